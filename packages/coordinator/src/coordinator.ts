@@ -60,6 +60,7 @@ import { TransactionCommitter } from './commit/transaction-committer.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
 import { openAdvisoryLocks } from './locks/advisory-locks.ts';
 import type { LockHolder } from './locks/lock-holder.ts';
+import { awaitRemovalsOptimistically } from './locks/await-removals.ts';
 import { queueForLocks } from './locks/row-locks.ts';
 import { InPlaceSplit, type SplitNodes } from './moves/in-place-split.ts';
 import { RangeMover, type MoveStep, type RangeMove } from './moves/range-mover.ts';
@@ -601,6 +602,8 @@ export class Coordinator implements Store, ChangeFeed {
       runOnShards,
       collectionVersion,
       scanCached,
+      awaitRemovals: (state, keys) =>
+        awaitRemovalsOptimistically(this.#pessimisticDeps, state, keys),
       commit: (state) => {
         const grants = state.priorityLock && this.#rowLocks.get(state.priorityLock)?.grants;
         return committer.commit(state, grants && { grants, isPessimistic: false });

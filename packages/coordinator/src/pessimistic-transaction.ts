@@ -13,7 +13,6 @@ import {
 } from '@themisdb/base';
 import { defaultNamespace, themisError, type Uuid } from '@themisdb/protocol';
 import {
-  emptyWriteSet,
   revealsState,
   validatedError,
   type CollectionInfo,
@@ -34,7 +33,6 @@ import {
   lockModes,
   modeOfWrite,
   onShard,
-  rangeOf,
   schemaChanged,
   space,
   spaceOf,
@@ -50,11 +48,13 @@ import {
 } from '@themisdb/storage/internal';
 import { partsOf } from './commit/split.ts';
 import type { TransactionCommitter } from './commit/transaction-committer.ts';
-import { allOrFirstError, viewOf, type DistributedView } from './read/distributed-view.ts';
+import { viewOf, type DistributedView } from './read/distributed-view.ts';
 import type { ShardMap } from '@themisdb/sharding';
+import { awaitRemovals } from './locks/await-removals.ts';
 import { areLocksLost, LockHolder, WaitLimit, type LockHolderDeps } from './locks/lock-holder.ts';
 import { restart, restartOf } from './locks/restart.ts';
 import { WantedLocks } from './locks/row-locks.ts';
+import { mustBeUnchanged } from './schema/unchanged-tables.ts';
 import { SchemaTransaction, type SchemaTransactionDeps } from './schema/schema-transaction.ts';
 
 export interface PessimisticDeps extends LockHolderDeps, SchemaTransactionDeps {
@@ -268,6 +268,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     await this.#holder.lockTable(id, mode, { ...this.#wait, policy });
     if (mode !== 'key share')
       for (const shard of this.#deps.shards.keys()) this.#essential.add(shard);
+    await this.#deps.syncCatalog();
+    // A rewrite can have replaced the table during the wait.
+    if (this.#deps.catalog().byId(id) === undefined) throw restart('schema');
   }
 
   onTable(collectionId: number): ReturnType<TransactionLocks['onTable']> {
@@ -338,6 +341,11 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     super.rollback();
   }
 
+  protected override async awaitRemovals(keys: readonly KeyText[]): Promise<void> {
+    if (this.#isReadCommitted && this.#unlocked !== undefined)
+      await awaitRemovals(this.#holder, this.#view, keys, this.#wait);
+  }
+
   protected override get isEmpty(): boolean {
     return super.isEmpty && !this.schema.hasChanges;
   }
@@ -391,7 +399,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     const end = (outcome: Outcome<Result>): Outcome<Result> => {
       if ('error' in outcome && state.status === 'open') undo.rollback();
       undo.release();
-      this.#unlocked = state.lockedRow = undefined;
+      this.#unlocked = state.lockedRow = state.obstacles = undefined;
       this.#forgetRequests();
       return outcome;
     };
@@ -634,23 +642,11 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   async #refresh(): Promise<void> {
     if (this.#isReadCommitted) return this.#advance();
     const [old, next] = [this.#view, this.#openView()];
-    const { keys, views } = this.#deps.context;
+    const { views } = this.#deps.context;
     try {
       await next.pin();
       const used = [...old.schema.keys()].filter((id) => !this.schema.isPrivate(id));
-      const ranges = used
-        .flatMap((id) => [keys.owned(space.record, id), keys.owned(space.series, id)])
-        .map((prefix) => rangeOf(prefix))
-        .flatMap(({ gte, lt }) => partsOf(next.fixed!.map, { gte: keyText(gte), lt: keyText(lt) }));
-      await allOrFirstError(
-        [...new Set(ranges.map(({ shard }) => shard))].map((shard) =>
-          this.#deps.shards.get(shard)!.validate({
-            ...emptyWriteSet,
-            since: old.since(shard),
-            reads: { keys: [], ranges: ranges.filter((range) => range.shard === shard) },
-          }),
-        ),
-      );
+      await mustBeUnchanged(this.#deps, used, old, next);
       for (const id of used) next.use(id);
       this.transactionState.mustBeOpen();
     } catch (error) {

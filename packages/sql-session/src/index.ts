@@ -13,3 +13,4 @@ export type { SqlRow } from './statement/statement.ts';
 export type { ErasedObject } from './system-catalog/scope.ts';
 export type { Monitor, SessionSignal } from './system-catalog/monitor.ts';
 export { pidsOf } from './session/activity.ts';
+export { lockRows } from './system-catalog/pg-locks.ts';

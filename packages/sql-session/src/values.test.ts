@@ -216,3 +216,19 @@ test.each(['row(x, x)', 'row(array[x], t)'])(
       'ERROR 54000',
     ])(),
 );
+
+test.each([
+  `INSERT INTO t VALUES ('[1.50]')`,
+  'UPDATE t SET j = to_jsonb(1.50)',
+  'COPY t FROM STDIN',
+])('each session is warned once that %s drops a trailing zero', (text) =>
+  withDatabase({}, async ({ open }) => {
+    const sessions = [new TestConnection(open), new TestConnection(open)];
+    await sessions[0]!.must(`CREATE TABLE t (j jsonb); INSERT INTO t VALUES ('[1.5]'), ('null')`);
+    for (const sql of sessions) {
+      expect(sql.notices).toEqual([]);
+      for (let n = 0; n < 2; n++) await sql.must(text, ['[1.50]\n']);
+      expect(sql.notices).toEqual([expect.stringContaining('zeros at the end')]);
+    }
+  }),
+);

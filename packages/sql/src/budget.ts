@@ -61,6 +61,10 @@ export class Budget implements SqlContext {
     this.#outer.charge(bytes);
   }
 
+  warn(message: string): void {
+    this.#outer.warn?.(message);
+  }
+
   get timeZone(): string {
     return this.#outer.timeZone;
   }

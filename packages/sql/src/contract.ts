@@ -67,6 +67,8 @@ export interface SqlContext {
   charge(bytes: number): void;
   /** Is told the work of each call, so that the caller can yield between calls. See budget.ts. */
   work?(units: number): void;
+  /** Sends the client a warning, once in each session. */
+  readonly warn?: ((message: string) => void) | undefined;
   readonly catalog: SqlCatalog;
 }
 
@@ -144,7 +146,7 @@ export interface StoredColumn {
 export interface ColumnStorage {
   readonly column: StoredColumn;
   /** Expects a value to which the type modifier has been applied. */
-  readonly store?: (value: Value) => Value;
+  readonly store?: (value: Value, context?: SqlContext) => Value;
   readonly storeId?: string;
   readonly load?: (stored: Value) => Value;
   readonly loadId?: string | undefined;

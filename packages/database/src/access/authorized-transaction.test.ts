@@ -36,6 +36,7 @@ const required: Record<
   removePoints: 'entity:write',
   lockForWrite: 'entity:write',
   lockRow: 'entity:write',
+  noteObstacle: 'entity:write',
   mustSeeCommitted: null,
   isSkipped: null,
   readTimestamp: null,

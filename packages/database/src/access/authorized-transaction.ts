@@ -319,6 +319,11 @@ export class AuthorizedTransaction implements Transaction {
     this.inner.lockRow(collection, uuid, mode, policy);
   }
 
+  noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {
+    this.#checkWrite(collection);
+    this.inner.noteObstacle(collection, uuid, document);
+  }
+
   lockForWrite(collection: CollectionInfo, uuid: Uuid, intent: WriteIntent): Awaitable<void> {
     this.#checkWrite(collection);
     return this.inner.lockForWrite(collection, uuid, intent);

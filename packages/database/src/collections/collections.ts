@@ -186,6 +186,7 @@ export class Collections {
   async createIndex(
     name: string,
     spec: IndexSpec,
+    onProgress?: () => void,
   ): Promise<{ readonly index: IndexInfo; readonly isNew: boolean }> {
     const { database } = this.#beginChange();
     const collection = this.get(name);
@@ -198,7 +199,7 @@ export class Collections {
     // unique index can detect duplicates only if all entities use the same key, so finish any key
     // rotation first.
     if (spec.unique && tokenKeysOf(collection).length > 1) await rewriteStale(database, collection);
-    const index = await this.#session.schema.createIndex(collection, stored);
+    const index = await this.#session.schema.createIndex(collection, stored, onProgress);
     return { index, isNew: collection.indexes.every((other) => other.id !== index.id) };
   }
 

@@ -210,6 +210,7 @@ async function releaseTarget(
     const own = new Map(columnsAt(key, 'to').map((name, i) => [name, values[i]!]));
     if (isDeferred && declared !== 'restrict' && (await targetExists(transaction, key, own)))
       return;
+    transaction.noteObstacle(from, referring[0]!);
     if (spec.name !== undefined) throw namedViolation(key, 'to', before);
     throw violation(key, `entities of ${from.name} still refer to it by ${spec.column}`);
   }

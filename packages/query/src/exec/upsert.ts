@@ -73,7 +73,11 @@ async function upsertRow(
   }
   const key = found['_key'] as string;
   const result = await firstResult(deps.modify, row, run);
-  if (result === undefined) return undefined;
+  if (result === undefined) {
+    if (written !== undefined)
+      run.transaction.noteObstacle(collection, uuidOfKey(collection, key), found);
+    return undefined;
+  }
   if (written?.has(key) === true) throw affectedTwice();
   const target = { uuid: uuidOfKey(collection, key), key };
   return writeChange(

@@ -78,6 +78,9 @@ export function makeFoldingContext(unitsMax: number = foldedUnitsMax): Evaluatio
       bytes += amount;
       if (bytes > foldedBytesMax) refuse();
     },
+    get session() {
+      return refuse();
+    },
     get listIndexes() {
       return refuse();
     },

@@ -148,6 +148,9 @@ class CallContext implements SqlContext {
   charge(bytes: number): void {
     this.#context.charge(bytes);
   }
+  warn(message: string): void {
+    this.#context.session?.warn?.(message);
+  }
   /** Routines count their worst case, and most calls take a fraction of it. */
   work(units: number): void {
     this.#context.work(Math.ceil(units / 2));

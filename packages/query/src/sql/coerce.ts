@@ -102,6 +102,9 @@ function tryEvaluate(
       charge(bytes) {
         if (bytes > foldedBytesMax + 4 * valueBytes(values)) throw postpone();
       },
+      warn() {
+        throw postpone();
+      },
       work(units) {
         if ((context.foldedUnits += units) > foldedUnitsMax) throw postpone();
       },

@@ -364,6 +364,7 @@ export class Connection implements ClientRequest {
     signal: Abortable,
   ): AsyncGenerator<Uint8Array, void> {
     const wire = this.#wire;
+    wire.probe = 'copy';
     wire.out.copyResponse('in', columns, asBinary);
     await wire.flush();
     for (
@@ -445,6 +446,7 @@ export class Connection implements ClientRequest {
     const { stopping } = this.services;
     this.#isInBatch = false;
     this.#parsed = undefined;
+    this.#wire.probe = 'pipeline';
     this.#batches++;
     this.#batchStatus = 200;
     this.session.parameters.reportChanges(this.#reportSetting);

@@ -65,6 +65,9 @@ test.each([
       patiently,
     )
     .toEqual([['waiter', event, wanted, 'idle in transaction', held, true]]);
+  const holders =
+    'SELECT DISTINCT application_name FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE granted';
+  expect(await rowsOf(admin!, holders)).toContainEqual(['holder']);
   expect((await send('GET', '/metrics')).text).toMatch(/^themis_lock_waiters\S* 1$/m);
   if (wanted === update)
     expect((await send('GET', '/queries')).json.queries).toMatchObject([{ state: 'waiting' }]);
@@ -88,6 +91,20 @@ test('a waiter that disconnects in the middle of a batch releases its locks', as
   const other = await connect(cluster.nodes[2]!);
   await expect
     .poll(() => rowsOf(other, 'SELECT pg_try_advisory_xact_lock(2)'), patiently)
+    .toEqual([[true]]);
+});
+
+test('a client that disconnects behind a long pipeline loses its locks', async () => {
+  const client = await RawClient.loggedIn(cluster.nodes[0]!.running!.port);
+  await client.exchange(query('SELECT pg_advisory_lock(4)'));
+  const other = await connect(cluster.nodes[2]!);
+  client.socket.write(Buffer.concat(Array(50_000).fill(query('SELECT pg_sleep(3600)'))));
+  const sleepers =
+    "SELECT count(*)::int FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(3600)'";
+  await expect.poll(() => rowsOf(other, sleepers), patiently).toEqual([[1]]);
+  client.socket.destroy();
+  await expect
+    .poll(() => rowsOf(other, 'SELECT pg_try_advisory_xact_lock(4)'), patiently)
     .toEqual([[true]]);
 });
 

@@ -1,5 +1,11 @@
 import type { Duplex } from 'node:stream';
-import { throwIfAborted, type Abortable, type Lease, type Timers } from '@themisdb/base';
+import {
+  throwIfAborted,
+  type Abortable,
+  type Lease,
+  type TimerHandle,
+  type Timers,
+} from '@themisdb/base';
 import { FrameReader, MessageWriter, type Frame } from '@themisdb/pgwire';
 import { memoryExhausted } from '@themisdb/protocol';
 import { toSqlError } from '@themisdb/sql';
@@ -8,6 +14,8 @@ import { toSqlError } from '@themisdb/sql';
 const readAheadBytes = 65_536;
 /** The time for which a closing connection waits for the client to take the last messages. */
 const lingerMs = 1_000;
+/** The intervals at which a connection whose input has backed up is tested. */
+const probeMs = { pipeline: 1_000, copy: 10_000 };
 
 /** The messages on a socket, with backpressure in both directions. */
 export class Wire {
@@ -15,6 +23,8 @@ export class Wire {
   readonly out: MessageWriter = new MessageWriter();
   /** Called when the client has gone. Messages that it has left get a moment to be processed first. */
   onGone: () => void = () => undefined;
+  /** How to test whether the client is still there. Undefined until it has logged in. */
+  probe: keyof typeof probeMs | undefined;
   /** Pays for long messages. */
   memory: Lease | undefined;
   /** Awaited before a long message is received. Its result is called when the next message is awaited. */
@@ -24,6 +34,7 @@ export class Wire {
   readonly #timers: Pick<Timers, 'after'>;
   readonly #stallMs: number;
   #wake: (() => void) | undefined;
+  #probeTimer: TimerHandle | undefined;
   #hasEnded = false;
   #isClosed = false;
   #chargedBytes = 0;
@@ -45,9 +56,31 @@ export class Wire {
   readonly #receive = (chunk: Uint8Array): void => {
     if (this.#isClosed) return;
     this.reader.push(chunk);
-    if (this.reader.buffered > readAheadBytes) this.#socket.pause();
+    if (this.reader.buffered > readAheadBytes) {
+      this.#socket.pause();
+      this.#scheduleProbe();
+    }
     this.#resume();
   };
+
+  /**
+   * The end of a connection is queued behind its unread input, so only a write reveals that the client has gone. The
+   * protocol allows both of these messages at any time, but not every driver accepts a parameter status during COPY.
+   */
+  #scheduleProbe(): void {
+    this.#probeTimer?.cancel();
+    this.#probeTimer = this.#timers.after(probeMs[this.probe ?? 'pipeline'], () => {
+      if (this.isClosed || this.probe === undefined || !this.#socket.isPaused()) return;
+      if (this.probe === 'pipeline') this.out.parameterStatus('server_encoding', 'UTF8');
+      else
+        this.out.report('NOTICE', {
+          sqlstate: '00000',
+          message: 'COPY is not ready for more data yet',
+        });
+      this.#socket.write(this.out.take());
+      this.#scheduleProbe();
+    });
+  }
 
   readonly #end = (): void => {
     this.#hasEnded = true;
@@ -149,6 +182,7 @@ export class Wire {
         .resume();
     }
     this.#isClosed = true;
+    this.#probeTimer?.cancel();
     this.memory?.close();
     this.#endTurn?.();
     this.memory = undefined;

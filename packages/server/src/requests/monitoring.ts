@@ -22,6 +22,10 @@ export function monitorOf(request: ClientRequest): Monitor {
     async collect(kind) {
       const { services, principal, namespace } = request;
       if (kind === 'sessions') return await sessionsOf(request);
+      if (kind === 'locks') {
+        const { found, unreachable } = await fromAllNodes(services, 'locks', () => ({ namespace }));
+        return { locks: found.flat(), unreachable };
+      }
       if (kind === 'sizes') {
         if (!services.isAllowed(principal, { permission: 'server:observe', namespace }))
           return { unreachable: [] };

@@ -9,7 +9,7 @@ import {
   type SlowQueryBody,
 } from '@themisdb/protocol';
 import { z } from 'zod';
-import type { SessionSignal } from '@themisdb/sql-session';
+import { lockRows, type SessionSignal } from '@themisdb/sql-session';
 import { redactedSettings } from '../config/redact.ts';
 import {
   cancelledByUser,
@@ -38,6 +38,7 @@ const request = z.object({
     'cancelStatement',
     'temporarySchemas',
     'sessions',
+    'locks',
     'signalSession',
   ]),
   session: z.object({ id: z.string(), signal: z.enum(['cancel', 'terminate']) }).optional(),
@@ -87,6 +88,7 @@ interface Reports {
   readonly recoveryStep: object;
   readonly cancelStatement: true;
   readonly sessions: readonly ReportedSession[];
+  readonly locks: ReturnType<typeof lockRows>;
   readonly signalSession: boolean;
   readonly temporarySchemas: readonly string[];
 }
@@ -135,6 +137,7 @@ const reports: {
       id: each.lockSession,
       holder: holderOf(each.session.caller.principal),
     })),
+  locks: ({ sql }, { namespace }) => lockRows(sql.sessions, namespace),
   signalSession({ sql }, { session: asked }) {
     const session = [...sql.sessions].find(({ lockSession }) => lockSession === asked?.id);
     if (asked?.signal === 'cancel') session?.cancel(cancelledByUser());

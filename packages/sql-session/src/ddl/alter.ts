@@ -1,7 +1,8 @@
+import { hasCode, throwIfAborted } from '@themisdb/base';
 import { objectFrom } from '@themisdb/base';
 import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
 import { searchedAttributes, sqlTree, tableColumns, type RelationName } from '@themisdb/query';
-import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, toSqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { indexOfSql, type CollectionInfo, type IndexSpec } from '@themisdb/storage';
 import { metricOfOperatorClass } from '../system-catalog/extensions.ts';
 import type { Index } from '../system-catalog/relations.ts';
@@ -70,22 +71,43 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
     !ddl.isNew({ schema: sqlSchemaOf(table), name: idxname }, if_not_exists)
   )
     return;
-  if (accessMethod === 'hnsw')
-    return void (await ddl.collections.createIndex(table.name, hnswIndex(create, table, ddl)));
-  if (accessMethod === 'gin')
-    return void (await ddl.collections.createIndex(table.name, ginIndex(create, table, ddl)));
+  if (accessMethod === 'hnsw') return buildIndex(table, hnswIndex(create, table, ddl), ddl);
+  if (accessMethod === 'gin') return buildIndex(table, ginIndex(create, table, ddl), ddl);
   // A collection that was declared over HTTP stays that way if it can.
   const plain = table.sql === undefined ? plainIndex(create, table, ddl) : undefined;
-  if (plain !== undefined) return void (await ddl.collections.createIndex(table.name, plain));
+  if (plain !== undefined) return buildIndex(table, plain, ddl);
   const change = new TableChange(table, ddl);
   addIndex(change.draft, create);
   if (concurrent !== true) return change.commit();
   // The online build lets writers continue, and the migration then finds the index ready.
   const built = change.draft.finish().sql.indexes!.at(-1)!;
-  await ddl.collections.createIndex(table.name, indexOfSql(built));
-  const rest = new TableChange(ddl.collections.get(table.name), ddl);
-  rest.draft.indexes.push(built);
-  await rest.commit();
+  await buildIndex(table, indexOfSql(built), ddl, () => {
+    const rest = new TableChange(ddl.collections.get(table.name), ddl);
+    rest.draft.indexes.push(built);
+    return rest.commit();
+  });
+}
+
+/** Builds an index and runs `finish`. Even outside a transaction, a cancellation or a failure leaves no index behind. */
+async function buildIndex(
+  table: CollectionInfo,
+  spec: IndexSpec,
+  ddl: Ddl,
+  finish?: () => Promise<void>,
+): Promise<void> {
+  const { signal, transaction } = ddl.names.statement!;
+  const { index, isNew } = await ddl.collections.createIndex(table.name, spec, () => {
+    if (signal?.aborted === true) throw sqlError('57014', toSqlError(signal.reason).message);
+  });
+  try {
+    throwIfAborted(signal);
+    await finish?.();
+  } catch (error) {
+    // After an unknown outcome, the table's definition may name the index.
+    if (isNew && transaction === undefined && !hasCode(error, 'UNKNOWN_OUTCOME'))
+      await ddl.session.schema.dropIndex(table, index);
+    throw error;
+  }
 }
 
 /** Translates pgvector's `USING hnsw (embedding vector_cosine_ops)`. Like other storage parameters, `m` has no effect. */

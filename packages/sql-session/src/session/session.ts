@@ -132,7 +132,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     this.#caller = new StatementCaller({ namespace, principal: own }, options.request);
     this.session = new Session(database, this.#caller);
     this.activity = new Activity(database.env.clock);
-    this.monitor = options.monitor ?? unmonitored(() => this.describe());
+    this.monitor = options.monitor ?? unmonitored(this);
     this.memory = new SessionMemory(this.lease());
     try {
       this.parameters = new SqlSettings(options.user, options.settings, this.memory);
@@ -163,7 +163,12 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
       queries,
     } = this.engine.database;
     const startMs = (): number => (this.#startMs ??= Math.floor(clock.nowMs()));
+    const warned = new Set<string>();
     return {
+      warn: (message) => {
+        if (!warned.has(message)) this.notice('WARNING', '01000', message);
+        warned.add(message);
+      },
       get timeZone() {
         return parameters.get('timezone')!;
       },

@@ -66,6 +66,20 @@ describe.each(['', `BEGIN; INSERT INTO other VALUES (1);`])(
         expect(await a.query(text)).toBe(expected);
       }),
     );
+
+    test.each([
+      ['CREATE TABLE old.t AS SELECT 7 AS k', 'TABLE t', '7'],
+      ['CREATE SCHEMA new; CREATE TABLE new.t (id int, n int)', bump(1), 'UPDATE 0'],
+    ])('sees that %s hides a table from %s', (change, text, expected) =>
+      withAccounts({ shards: 2 }, async ({ a, b, store }) => {
+        await a.must(
+          'CREATE TABLE other (id int); CREATE SCHEMA old; SET search_path = new, old, public',
+        );
+        await a.must(before);
+        await lagBehind(store, () => b.must(change));
+        expect(await a.query(text)).toBe(expected);
+      }),
+    );
   },
 );
 
@@ -78,6 +92,8 @@ test('a statement whose definitions are current does not visit the catalog shard
       'SELECT jpg_url FROM v WHERE id = 1',
       `BEGIN; ${bump(1)}; COMMIT`,
       'SELECT 1',
+      'SET search_path = public, later; TABLE t',
+      'SET search_path = earlier, public; TABLE public.t',
     ])
       await a.must(text);
     expect(counts.syncs).toBe(0);

@@ -1,5 +1,6 @@
 import { withDatabase } from '@themisdb/database/testing';
 import { expect, test } from 'vitest';
+import { withAccounts } from '../testing/accounts.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
 
 test.each([
@@ -7,12 +8,17 @@ test.each([
   'TRUNCATE t',
   'DROP TABLE t; CREATE TABLE t (n int)',
 ])('LOCK TABLE locks the table that has the name after its wait for %s', async (change) => {
-  for (const shards of [1, 3])
+  for (const [shards, begin] of [
+    [1, 'BEGIN'],
+    [3, 'BEGIN'],
+    [3, 'BEGIN; CREATE TABLE own ()'],
+    [1, 'BEGIN ISOLATION LEVEL REPEATABLE READ; CREATE TABLE own ()'],
+  ] as const)
     await withDatabase({ shards }, async ({ open, env }) => {
       const [a, b] = [new TestConnection(open), new TestConnection(open)];
       await a.must('CREATE TABLE t (n int); INSERT INTO t VALUES (1)');
       await a.must(`BEGIN; ${change}`);
-      const locking = b.must('BEGIN; LOCK TABLE t');
+      const locking = b.must(`${begin}; LOCK TABLE t`);
       await env.timers.sleep(100);
       await a.must('COMMIT');
       await locking;
@@ -20,3 +26,21 @@ test.each([
       await b.must('COMMIT');
     });
 });
+
+test('a delete from a reloaded table excludes the writers of a referring table that was replaced meanwhile', () =>
+  withAccounts({ limits: { transactionWritesMax: 40 } }, async ({ a, b, env }) => {
+    await a.must('CREATE TABLE child (parent int REFERENCES t)');
+    await a.must(
+      'BEGIN; COPY t FROM STDIN',
+      Array.from({ length: 30 }, (_, i) => `${21 + i}\t0\n`),
+    );
+    await b.must('BEGIN; TRUNCATE child');
+    const deleting = a.must('DELETE FROM t WHERE id = 1');
+    await env.timers.sleep(100);
+    await b.must('COMMIT');
+    await deleting;
+    const inserting = b.query('INSERT INTO child VALUES (1)');
+    await env.timers.sleep(100);
+    await a.must('COMMIT');
+    expect(await inserting).toBe('ERROR 23503');
+  }));

@@ -31,20 +31,15 @@ export async function lockTables(
   const [mode, locks] = [modes[number!], transaction && withoutAuthorization(transaction).locks];
   await database.store.syncCatalog();
   for (const name of sqlTree.nodesAs(relations, 'RangeVar')) {
-    // A rewrite can replace the table during the wait, so the name is looked up again until it means the locked one.
-    for (let lockedId: number | undefined; ;) {
-      const table = mustRelation(name, { catalog: session.catalog, namespace, ...path });
-      if (mode === undefined || table.id === lockedId) break;
-      if (table.sql?.view !== undefined) throw unsupported('LOCK on a view', 'Lock its tables.');
-      mustBeAllowed(caller, 'entity:write', database.isAllowed, table.name);
-      if (locks === undefined)
-        throw unsupported(
-          'LOCK in this transaction',
-          'Use a read-write transaction of a PostgreSQL connection.',
-        );
-      await locks.lockTable(table, mode, nowait === true ? 'nowait' : 'wait');
-      lockedId = table.id;
-      await database.store.syncCatalog();
-    }
+    const table = mustRelation(name, { catalog: session.catalog, namespace, ...path });
+    if (mode === undefined) continue;
+    if (table.sql?.view !== undefined) throw unsupported('LOCK on a view', 'Lock its tables.');
+    mustBeAllowed(caller, 'entity:write', database.isAllowed, table.name);
+    if (locks === undefined)
+      throw unsupported(
+        'LOCK in this transaction',
+        'Use a read-write transaction of a PostgreSQL connection.',
+      );
+    await locks.lockTable(table, mode, nowait === true ? 'nowait' : 'wait');
   }
 }

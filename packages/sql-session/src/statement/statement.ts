@@ -34,6 +34,7 @@ import { builtInExtensions } from '../system-catalog/extensions.ts';
 import { figuresReadBy, type Figures } from '../system-catalog/monitor.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
+import { referencesIn, type Reference } from '../system-catalog/stored-text.ts';
 import { Ddl, isOn, type RunStatement } from '../ddl/ddl-context.ts';
 import { withDependenciesLocked } from '../ddl/dependencies.ts';
 import { objectWord, schemaChangeOf } from '../ddl/run-ddl.ts';
@@ -44,6 +45,7 @@ import type { Description, StatementCache } from './statement-cache.ts';
 export type Declared = readonly (SqlType | undefined)[];
 
 export interface StatementScope extends SqlScope {
+  readonly catalog: SessionCatalog;
   readonly cancel: (reason: Error) => void;
   readonly engine: SqlScope['engine'] & { readonly cache: StatementCache };
 }
@@ -270,6 +272,7 @@ class Query implements PreparedStatement {
   readonly #statement: ParsedStatement;
   readonly #description: Description;
   #unused: UnusedPlan | undefined;
+  #unqualified: readonly Reference[] | undefined;
 
   constructor(
     scope: StatementScope,
@@ -361,15 +364,29 @@ class Query implements PreparedStatement {
   }
 
   execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult> {
-    if (!this.#description.readsCatalog) return this.#run(params, options);
+    if (!this.#needsNewestCatalog) return this.#run(params, options);
     return this.gather(options).then((figures) => this.#run(params, options, figures));
+  }
+
+  /** Shards check the definitions that a statement uses, but cannot tell that a new object has taken over a name. */
+  get #needsNewestCatalog(): boolean {
+    if (this.#description.readsCatalog) return true;
+    const { catalog } = this.#scope;
+    const { fallbacks } = catalog.path;
+    if (fallbacks.length === 0) return false;
+    this.#unqualified ??= referencesIn(this.#statement.tree).filter(
+      ({ schema }) => schema === undefined,
+    );
+    return this.#unqualified.some((name) =>
+      fallbacks.includes(catalog.schemaOf(name.kind, name) ?? ''),
+    );
   }
 
   /** Fetches the catalog and the figures that the statement reads. */
   async gather({ transaction }: ExecuteOptions): Promise<Figures> {
     const scope = this.#scope;
     const figures: Figures = {};
-    if (this.#description.readsCatalog)
+    if (this.#needsNewestCatalog)
       await syncCatalog({ scope, parser: scope.engine.cache.parser, transaction });
     for (const kind of this.#description.figures) {
       const { unreachable, ...found } = await scope.session.caller.wait(

@@ -12,13 +12,14 @@ export type StatementContext = SqlContext & { readonly catalog: SessionCatalog }
 
 export function contextOf(statement: RunningStatement): StatementContext {
   const { context } = statement.scope;
-  const { timeZone, nowMs, clockMs, random, charge } = context;
+  const { timeZone, nowMs, clockMs, random, charge, warn } = context;
   return {
     timeZone,
     nowMs,
     clockMs,
     random,
     charge,
+    warn,
     catalog: new SessionCatalog(statement.scope, statement),
   };
 }

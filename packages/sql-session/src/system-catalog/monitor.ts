@@ -1,8 +1,11 @@
 import type { CollectionSize, SessionBody, StatementBody } from '@themisdb/protocol';
+import { lockRows, type LockOwner } from './pg-locks.ts';
+import type { SystemRow } from './system-row.ts';
 
 /** The figures of the cluster that a statement reads. They are collected once, before it starts. */
 export interface Figures {
   sessions?: readonly SessionBody[];
+  locks?: readonly SystemRow[];
   statements?: readonly StatementBody[];
   sizes?: readonly CollectionSize[];
 }
@@ -16,16 +19,27 @@ export interface Monitor {
   signal(pid: number, signal: SessionSignal): Promise<boolean>;
 }
 
-/** Outside a server, a session knows only itself. */
-export function unmonitored(own: () => SessionBody): Monitor {
+/** Outside a server, a session knows only itself, and the locks in its process. */
+export function unmonitored(
+  own: LockOwner & {
+    readonly engine: { readonly sessions: Iterable<LockOwner> };
+    describe(): SessionBody;
+  },
+): Monitor {
   return {
-    collect: () => Promise.resolve({ sessions: [own()], unreachable: [] }),
+    collect: () =>
+      Promise.resolve({
+        sessions: [own.describe()],
+        locks: lockRows(own.engine.sessions, own.session.namespace),
+        unreachable: [],
+      }),
     signal: () => Promise.resolve(false),
   };
 }
 
 const readers: Readonly<Record<keyof Figures, readonly string[]>> = {
   sessions: ['pg_catalog.pg_stat_activity', 'pg_blocking_pids'],
+  locks: ['pg_catalog.pg_locks'],
   statements: ['pg_catalog.pg_stat_statements'],
   sizes: [
     'pg_table_size',

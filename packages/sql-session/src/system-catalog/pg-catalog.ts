@@ -7,7 +7,6 @@ import { columnPairsOf, type ReferentialAction, type SqlSequence } from '@themis
 import { defaultText, indexDefinition, viewDefinition } from './definitions.ts';
 import { extensionRows } from './extensions.ts';
 import { databaseOid, oidOfSchema, ownerOid, rowTypeAt } from './oids.ts';
-import { lockRows } from './pg-locks.ts';
 import { dependencyRows } from './pg-depend.ts';
 import { activityRows, statementRows } from './pg-stat.ts';
 import { collationOf, layoutOf, typeRows } from './pg-type.ts';
@@ -401,7 +400,11 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
       source: 'session',
       pending_restart: false,
     })),
-  pg_locks: ({ statement, relations }) => lockRows(statement!.scope, relations.all),
+  pg_locks: ({ statement, relations }) =>
+    (statement!.figures?.locks ?? []).filter(
+      ({ relation }) =>
+        relation === undefined || relations.relation(relation as number) !== undefined,
+    ),
   pg_stat_activity: activityRows,
   pg_stat_statements: statementRows,
   // Drizzle finds the indexes of a table here. The counters are null.

@@ -1,11 +1,12 @@
-import type { LockMode } from '@themisdb/storage';
-import { databaseOid } from './oids.ts';
-import type { Relation } from './relations.ts';
-import type { SqlScope } from './scope.ts';
+import type { Session } from '@themisdb/database';
+import type { LockMode, Transaction } from '@themisdb/storage';
+import type { SessionAdvisoryLocks } from './advisory-locks.ts';
+import { databaseOid, oidOfCollection } from './oids.ts';
 import type { SystemRow } from './system-row.ts';
 
 const tableModes: Readonly<Record<LockMode, string>> = {
   'key share': 'AccessShareLock',
+  probe: 'AccessShareLock',
   intent: 'RowExclusiveLock',
   share: 'ShareLock',
   barrier: 'ShareLock',
@@ -14,21 +15,28 @@ const tableModes: Readonly<Record<LockMode, string>> = {
   remove: 'AccessExclusiveLock',
 };
 
-/** Returns the rows of `pg_locks` for the connections to one database, and for the relations that the caller sees. */
-export function lockRows(
-  { engine, session: { namespace } }: SqlScope,
-  relations: readonly Relation[],
-): SystemRow[] {
-  return [...engine.sessions]
+/** The part of a session that holds locks. */
+export interface LockOwner {
+  readonly session: Session;
+  readonly backendPid: number;
+  readonly advisoryLocks: SessionAdvisoryLocks;
+  readonly block: { readonly locks: Transaction['locks'] };
+}
+
+/** Returns the rows of `pg_locks` for those of the sessions that are connected to one database. */
+export function lockRows(sessions: Iterable<LockOwner>, namespace: string): SystemRow[] {
+  return [...sessions]
     .filter(({ session }) => session.namespace === namespace)
-    .flatMap(({ backendPid: pid, block: { locks }, advisoryLocks }) => {
+    .flatMap(({ session, backendPid: pid, block: { locks }, advisoryLocks }) => {
       const common = { database: databaseOid(namespace), pid, fastpath: false };
-      const onTables = (locks === undefined ? [] : relations).flatMap(({ oid, collection }) =>
+      const tables =
+        locks === undefined ? [] : session.database.store.catalog().collections(namespace);
+      const onTables = tables.flatMap((collection) =>
         locks!.onTable(collection.id).map(({ mode, isGranted: granted }) => {
           return {
             ...common,
             locktype: 'relation',
-            relation: oid,
+            relation: oidOfCollection(collection),
             mode: tableModes[mode],
             granted,
           };

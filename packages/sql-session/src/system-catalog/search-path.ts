@@ -9,6 +9,8 @@ export interface SearchPath {
   readonly listed: readonly string[];
   /** The schemas in which unqualified names are looked up, after `pg_catalog`. */
   readonly searchPath: readonly string[];
+  /** Those of them whose objects another session can hide, by creating one in a schema that the setting names earlier. */
+  readonly fallbacks: readonly string[];
   readonly temporarySchema: string | undefined;
   /** The schemas that exist, also those that the caller may not see. */
   readonly existing: ReadonlySet<string>;
@@ -51,15 +53,21 @@ export function searchPathOf(
 ): SearchPath {
   const existing = schemasOf(catalog, namespace);
   const listed: string[] = [];
+  let preferred: string | undefined;
   for (const name of namesIn(setting)) {
     const schema = name === '$user' ? userName : name === 'pg_temp' ? temporarySchema : name;
     if (schema === undefined || listed.includes(schema)) continue;
     if (existing.has(schema) || name === 'pg_temp') listed.push(schema);
+    // Nearly every path begins with a "$user" for which no schema is ever created.
+    if (!name.startsWith('pg_') && (name !== '$user' || existing.has(schema))) preferred ??= schema;
   }
   const first =
     temporarySchema === undefined || listed.includes(temporarySchema) ? [] : [temporarySchema];
   const searchPath = [...first, ...listed].filter(
     (schema) => existing.has(schema) && schema !== 'pg_catalog',
   );
-  return { listed, searchPath, temporarySchema, existing };
+  const fallbacks = searchPath.filter(
+    (schema) => schema !== preferred && schema !== temporarySchema,
+  );
+  return { listed, searchPath, fallbacks, temporarySchema, existing };
 }

@@ -12,6 +12,7 @@ const engines = new WeakMap<OpenDatabase, { readonly engine: SqlEngine; lastPid:
 /** An SQL session as a connection has it, but without a socket. */
 export class TestConnection {
   readonly session: SqlSession;
+  readonly notices: string[] = [];
   /** The error with which the server would have closed the connection. */
   fatal: Error | undefined;
 
@@ -29,7 +30,7 @@ export class TestConnection {
       user: 'name' in principal ? principal.name : 'postgres',
       settings: [],
       connection: { backendPid: ++shared.lastPid, terminate: (error) => void (this.fatal = error) },
-      onNotice() {},
+      onNotice: (_severity, _sqlstate, message) => void this.notices.push(message),
     });
   }
 

@@ -103,13 +103,18 @@ export function plainDocument(document: Value): Value {
  *
  * @throws 22003 for a number whose value would change.
  */
-export function storedDocument(value: Value): Value {
-  return withPlainNumbers(value, (digits) => {
+export function storedDocument(value: Value, context?: SqlContext): Value {
+  const stored = withPlainNumbers(value, (digits) => {
     throw sqlError('22003', `the number ${quoted(digits)} cannot be stored exactly in jsonb`, {
       detail: 'A stored document holds 64-bit integers and double-precision numbers.',
       hint: 'Round it to 15 significant digits, write it as a string, or use a column of type numeric or json.',
     });
   });
+  if (stored !== value)
+    context?.warn?.(
+      'jsonb does not store the zeros at the end of a fraction; to keep them, use a string, or the type json or numeric',
+    );
+  return stored;
 }
 
 /** Converts a document, or a part of one, to a jsonb value. */

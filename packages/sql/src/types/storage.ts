@@ -1,7 +1,7 @@
 /** How the columns of relational collections store SQL's types. */
 import { fromDouble, isArray, type Value } from '@themisdb/base';
 import { doubleDigits } from '@themisdb/protocol';
-import type { ColumnStorage, ColumnType, SqlType, StoredColumn } from '../contract.ts';
+import type { ColumnStorage, ColumnType, SqlContext, SqlType, StoredColumn } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import {
   comparableWithDoubles,
@@ -18,7 +18,7 @@ import { typeModifier } from './modifiers.ts';
 import { numericLimits } from './numeric.ts';
 import { types } from './registry.ts';
 
-type Conversion = (value: Value) => Value;
+type Conversion = (value: Value, context?: SqlContext) => Value;
 type Conversions = Omit<ColumnStorage, `${string}Id`>;
 
 const plainColumns: Readonly<Record<string, StoredColumn['type']>> = {
@@ -61,8 +61,8 @@ function numericConversions(typmod: number): Conversions {
 }
 
 function each(convert: Conversion): Conversion {
-  return (items) =>
-    isArray(items) ? items.map((item) => (item === null ? null : convert(item))) : items;
+  return (items, context) =>
+    isArray(items) ? items.map((item) => (item === null ? null : convert(item, context))) : items;
 }
 
 function conversionsOf(type: SqlType, typmod: number): Conversions {

@@ -11,10 +11,10 @@ import type {
 /**
  * The first four are PostgreSQL's row-level lock modes. `remove` is `update` for a row that is being deleted, and
  * also excludes optimistic writers that have read the row. A writer holds `intent` on the table.
- * `barrier` on a table excludes pessimistic writers only.
+ * `barrier` on a table excludes pessimistic writers only. `probe` waits for `remove`, and excludes nothing.
  */
 export type LockMode =
-  'key share' | 'share' | 'no key update' | 'update' | 'remove' | 'intent' | 'barrier';
+  'key share' | 'share' | 'no key update' | 'update' | 'remove' | 'intent' | 'barrier' | 'probe';
 
 /** The reaction to a lock that another session holds. */
 export type WaitPolicy = 'wait' | 'nowait' | 'skip locked';
@@ -78,7 +78,12 @@ export interface SchemaEditor {
   migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo>;
   dropCollection(collection: CollectionInfo): Promise<void>;
   truncateCollection(collection: CollectionInfo): Promise<void>;
-  createIndex(collection: CollectionInfo, spec: IndexSpec): Promise<IndexInfo>;
+  /** An error of `onProgress` that is not retryable abandons an online build, and removes its index. */
+  createIndex(
+    collection: CollectionInfo,
+    spec: IndexSpec,
+    onProgress?: () => void,
+  ): Promise<IndexInfo>;
   dropIndex(collection: CollectionInfo, index: IndexInfo): Promise<void>;
 }
 

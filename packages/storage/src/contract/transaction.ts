@@ -453,6 +453,11 @@ export interface Transaction {
    */
   lockRow(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void;
   /**
+   * Notes a row because of which an SQL statement fails or skips a write. If an open transaction has removed it, or one of
+   * the unique values of `document`, validation waits for that transaction and has the statement repeated, where possible.
+   */
+  noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void;
+  /**
    * Announces that the statement will write a row if it exists. At READ COMMITTED, this locks the row, and `get` then
    * returns its newest version, so that the statement need not be repeated. It has no effect otherwise.
    */

@@ -9,7 +9,7 @@ import type {
   Timestamp,
   TransactionOptions,
 } from '../contract/transaction.ts';
-import type { KeySpace } from '../format/keys.ts';
+import type { KeySpace, KeyText } from '../format/keys.ts';
 import type { StoreLimits } from '../format/limits.ts';
 import type { HybridClock } from '../format/timestamp.ts';
 import type { EntryEncoder } from '../index/entries.ts';
@@ -76,6 +76,8 @@ export interface TransactionContext {
   mustBeAlive(): void;
   /** See `CommitPipeline.visibleUpTo`. */
   visibleUpTo(readTimestamp: Timestamp): Promise<void> | undefined;
+  /** See `Transaction.noteObstacle`. @throws WRITE_CONFLICT after a wait. */
+  awaitRemovals?(state: TransactionState, keys: readonly KeyText[]): Promise<void>;
   /** Returns the version of the writes. */
   commit(state: TransactionState): Promise<Timestamp>;
 }

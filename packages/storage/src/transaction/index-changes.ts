@@ -151,6 +151,7 @@ export function checkOwners(
     }
     if (!isFree && !isOwn) {
       state.noteRead(text);
+      state.noteObstacle(text);
       const holderKey = holderOf(state, draft.collection, holder, stored);
       throw valueTaken(change, draft, holderKey);
     }

@@ -11,14 +11,17 @@ export const lockModes: Readonly<Record<LockMode, LockModes>> = {
   remove: 16,
   intent: 32,
   barrier: 64,
+  probe: 128,
 };
 
-const { share, 'no key update': noKeyUpdate, update, remove, intent, barrier } = lockModes;
+const { share, 'no key update': noKeyUpdate, update, remove, intent, barrier, probe } = lockModes;
 const exclusive = update | remove;
 
 /** Returns the modes that no other session may hold together with any of `modes`. */
 export function conflictsOf(modes: LockModes): LockModes {
-  if ((modes & exclusive) !== 0) return ~0;
+  // A probe waits for a removal, and nothing waits for a probe.
+  if (modes === probe) return remove;
+  if ((modes & exclusive) !== 0) return ~probe;
   return (
     exclusive |
     ((modes & share) === 0 ? 0 : noKeyUpdate | intent) |

@@ -20,6 +20,8 @@ import { ReadSet } from './read-set.ts';
 import { waitUntil, type PriorityHolder, type WaitFor } from './retry-priority.ts';
 import { WriteBuffer } from './write-buffer.ts';
 
+const obstaclesMax = 1000;
+
 /** The state shared by the read, write and commit paths of one transaction. */
 export class TransactionState {
   readonly context: TransactionContext;
@@ -34,6 +36,8 @@ export class TransactionState {
   reads: ReadSet | undefined;
   /** The reads of constraint checks at snapshot isolation, which the commit validates. */
   constraintReads: ReadSet | undefined;
+  /** See `Transaction.noteObstacle`. */
+  obstacles: KeyText[] | undefined;
   /** The checks that wait for the end of an SQL statement. Undefined outside a statement. */
   deferred: (() => Promise<void>)[] | undefined;
   readonly origin: WriteOrigin = { user: undefined, clock: undefined };
@@ -92,6 +96,12 @@ export class TransactionState {
   /** Keys that must not have changed at commit, whatever the isolation. */
   get guards(): Set<KeyText> {
     return (this.#guards ??= new Set());
+  }
+
+  /** Has no effect outside an SQL statement. */
+  noteObstacle(key: KeyText): void {
+    if (this.deferred !== undefined && (this.obstacles ??= []).length < obstaclesMax)
+      this.obstacles.push(key);
   }
 
   /** The change in the number of entities, by collection. */

@@ -18,7 +18,7 @@ import type {
   WaitPolicy,
   WriteIntent,
 } from '../contract/locks.ts';
-import { keyText } from '../format/keys.ts';
+import { keyText, ownedPrefixBytes, type KeyText } from '../format/keys.ts';
 import type { SearchHit, SearchRequest } from '../contract/search-index.ts';
 import type {
   PointRange,
@@ -180,7 +180,28 @@ export class StoreTransaction implements Transaction {
   }
 
   validate(): Promise<void> | undefined {
-    return this.#state.status === 'open' ? this.#state.view.validate?.() : undefined;
+    const state = this.#state;
+    if (state.status !== 'open') return undefined;
+    const { obstacles } = state;
+    if (obstacles === undefined) return state.view.validate?.();
+    state.obstacles = undefined;
+    return this.awaitRemovals(obstacles).then(() => this.validate());
+  }
+
+  noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {
+    const state = this.#state;
+    const key = state.recordKey(collection, uuid);
+    state.noteObstacle(keyText(key));
+    if (document === undefined || collection.encryption !== undefined) return;
+    for (const index of collection.indexes.filter(({ unique }) => unique)) {
+      const encoder = state.context.encoderOf(index);
+      for (const entry of encoder.entriesOf(document, key.subarray(ownedPrefixBytes)))
+        state.noteObstacle(keyText(encoder.claimOf(entry.key).key));
+    }
+  }
+
+  protected async awaitRemovals(keys: readonly KeyText[]): Promise<void> {
+    await this.#state.context.awaitRemovals?.(this.#state, keys);
   }
 
   pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined {
@@ -341,6 +362,7 @@ export class StoreTransaction implements Transaction {
 
   async commit(): Promise<Timestamp> {
     const state = this.#state;
+    if (state.obstacles !== undefined) await this.validate();
     state.mustBeOpen();
     if (state.awaitedLock !== undefined) {
       // Fail the commit, because a batch operation may have reported the lock conflict only as the

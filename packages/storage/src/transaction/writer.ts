@@ -614,6 +614,7 @@ export class TransactionWriter {
     const isTaken = pending === undefined ? stored.has(text!) : pending.after !== undefined;
     if (!isTaken) return;
     this.#state.noteRead(text!);
+    this.#state.noteObstacle(text!);
     throw keyExists(collection, key);
   }
 }

@@ -1,0 +1,27 @@
+import { emptyWriteSet } from '@themisdb/storage';
+import { keyText, rangeOf, space } from '@themisdb/storage/internal';
+import { partsOf } from '../commit/split.ts';
+import { allOrFirstError, type DistributedView } from '../read/distributed-view.ts';
+import type { SchemaTransactionDeps } from './schema-transaction.ts';
+
+/** @throws WRITE_CONFLICT if one of the tables has been written since the view `old`. `next` must be pinned. */
+export async function mustBeUnchanged(
+  { context: { keys }, shards }: SchemaTransactionDeps,
+  tableIds: readonly number[],
+  old: DistributedView,
+  next: DistributedView,
+): Promise<void> {
+  const ranges = tableIds
+    .flatMap((id) => [keys.owned(space.record, id), keys.owned(space.series, id)])
+    .map((prefix) => rangeOf(prefix))
+    .flatMap(({ gte, lt }) => partsOf(next.fixed!.map, { gte: keyText(gte), lt: keyText(lt) }));
+  await allOrFirstError(
+    [...new Set(ranges.map(({ shard }) => shard))].map((shard) =>
+      shards.get(shard)!.validate({
+        ...emptyWriteSet,
+        since: old.since(shard),
+        reads: { keys: [], ranges: ranges.filter((range) => range.shard === shard) },
+      }),
+    ),
+  );
+}

@@ -4,6 +4,7 @@ const connection = 'server/src/postgres/connection.ts';
 const executor = 'sql-session/src/statement/executor.ts';
 const admission = 'server/src/postgres/admission.int.test.ts';
 const cursors = 'sql-session/src/session/cursor-snapshots.test.ts';
+const model = 'database/src/model.test.ts';
 
 const sqlBug = (test: string, name: string, edit: Parameters<typeof bug>[1]): PlantedBug => ({
   ...bug(`SQL: ${name}`, edit),
@@ -29,6 +30,16 @@ export const sessionBugs: readonly PlantedBug[] = [
   sqlBug(cursors, 'a statement sends rows before its snapshot is fixed', [
     executor,
     'transaction.pin()',
+    'undefined',
+  ]),
+  sqlBug(model, 'a restore gives old rows the defaults of their columns', [
+    'models/src/rules/collection-rules.ts',
+    "if (collection.state === 'hidden') return undefined;",
+    '',
+  ]),
+  sqlBug(model, "a change of type ignores the session's time zone", [
+    'query/src/storage-extensions.ts',
+    'this.#origin.clock?.timeZone',
     'undefined',
   ]),
 ];

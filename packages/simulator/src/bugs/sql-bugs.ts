@@ -29,6 +29,7 @@ function under(
     sqlSequences: 0,
     sqlLoads: 0,
     sqlMigrations: 0,
+    slowSlicePercent: 0,
   };
   return {
     ...bug(`SQL: ${name}`, ...edits),
@@ -47,5 +48,35 @@ export const sqlBugs: readonly PlantedBug[] = [
     pessimistic,
     "await this.lockTable(other, 'share');",
     'continue;',
+  ]),
+  under(
+    { sqlLists: 4, sqlMigrations: 2, slowSlicePercent: 30 },
+    'a plan runs on a table that a migration has replaced',
+    ['query/src/engine.ts', 'this.#planner.isCurrent(prepared, request)', 'true'],
+  ),
+  under(
+    { sqlAdvisoryLocks: 4, shards: 1, transfer: 30 },
+    'an advisory lock has two holders after a change of leader',
+    ['storage/src/participant/lock-table.ts', 'advisoryLeaseMs + 1000', '0'],
+    [
+      'coordinator/src/locks/advisory-locks.ts',
+      'return holder.grants.get(1);',
+      'return undefined;',
+    ],
+  ),
+  under(
+    { sqlSequences: 4, shards: 1 },
+    'nextval waits as another session, and without a limit',
+    [
+      sql('system-catalog/sequences'),
+      "'read committed',\n      lockSession,",
+      "'read committed',\n      lockSession: `${lockSession}-lease`,",
+    ],
+    [sql('system-catalog/sequences'), 'work(each), user.lockWait())', 'work(each), {})'],
+  ),
+  under({ sqlLoads: 3, sqlLists: 3 }, 'the commit of an expired transaction reports success', [
+    sql('statement/transaction-block'),
+    'this.rollback();\n      throw this.#abortReason!;',
+    'return this.rollback();',
   ]),
 ];

@@ -83,6 +83,7 @@ const described = {
   sqlSequences: 'SQL sessions that use, alter and restart sequences',
   sqlLoads: 'SQL sessions that COPY into a table to which a foreign key refers',
   sqlMigrations: 'SQL sessions that change the tables of the other SQL sessions',
+  slowSlicePercent: 'time slices of queries that run out, on complete servers',
 } as const;
 
 export type SettingName = keyof typeof described;
@@ -110,6 +111,7 @@ export const canBeOff: readonly SettingName[] = [
   'lockingPercent',
   'migrations',
   'registers',
+  'slowSlicePercent',
   ...settingNames.filter((name) => name.startsWith('sql')),
 ];
 
@@ -196,6 +198,7 @@ export function drawSettings(
     sqlSequences: Math.round(sometimes(0.25, 2, 3)),
     sqlLoads: Math.round(sometimes(0.25, 2, 3)),
     sqlMigrations: Math.round(sometimes(0.5, 1, 1)),
+    slowSlicePercent: Math.round(sometimes(0.5, 5, 30)),
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };

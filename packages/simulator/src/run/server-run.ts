@@ -47,6 +47,8 @@ export class ServerRun {
     await cluster.start();
     await clients.prepare(cluster.client());
     await sql.prepare();
+    for (const server of cluster.servers)
+      server.slowSliceShare = this.#settings.slowSlicePercent / 100;
     const isRunning = (): boolean => !this.#isCalm;
     const work = Array.from({ length: count }, (_, n) =>
       clients.run(`c${n}`, Math.max(thinkMsMin, thinkMs), isRunning),

@@ -82,7 +82,11 @@ export class SqlClient {
 
   /** Runs `body` in a transaction block, which is occasionally rolled back on purpose. */
   async transaction(level: string, body: () => Promise<unknown>): Promise<Outcome> {
-    const ran = await this.outcomeOf(() => this.sql(`BEGIN ISOLATION LEVEL ${level}`).then(body));
+    const ran = await this.outcomeOf(() =>
+      this.sql(`BEGIN ISOLATION LEVEL ${level}`)
+        .then(body)
+        .then(() => this.hesitate()),
+    );
     if (ran === 'committed' && this.prng.chance(0.9))
       return this.outcomeOf(async () => {
         const { tag } = await this.sql('COMMIT');

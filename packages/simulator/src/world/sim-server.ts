@@ -54,6 +54,8 @@ export class SimServer {
   freeBytes: number | undefined;
   /** If set, the failure of a replica is expected, and is no violation. */
   onReplicaFailed: (() => void) | undefined;
+  /** The share of queries' time slices that run out. Otherwise, computation takes no virtual time. */
+  slowSliceShare = 0;
   readonly #deps: SimServerDeps;
   readonly #inFlight = new Set<SimRequest>();
   readonly #sockets = new Set<SimSocket>();
@@ -109,25 +111,42 @@ export class SimServer {
     const { id, env, prng, network, violations, settings, segmentBytes = 256 * 1024 } = this.#deps;
     const { life } = this;
     const own = { 'cluster.node': id, 'cluster.listen': addressOf(id), data: `/node${id}` };
-    return DatabaseNode.open(makeConfig({ ...settings, ...overrides, ...own }), {
-      env,
-      log: env.log,
-      drainOperations: this.#deps.drainOperations ?? prng.pick([1, 8, 60, 1000]),
-      openEngine: () => Promise.resolve(this.#engine),
-      openLog: async () =>
-        this.wrapLog(
-          await openWal(env, { directory: 'log', segmentBytes, firstSegmentBytes: 16 * 1024 }),
-        ),
-      network: network.host(this.host),
-      diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
-      replicaOptions: this.#deps.replicaOptions,
-      testing,
-      onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
-      onReplicaFailed: ({ failure }) => {
-        // A process that was killed in mid-turn finds its files closed.
-        if (life === this.life) this.replicaFailed(String(failure));
+    const watchdog = {
+      onTimeSlice: (query: unknown) => void (query !== undefined && this.#beginSlice()),
+      start() {},
+      stop: () => Promise.resolve(),
+    };
+    return DatabaseNode.open(
+      makeConfig({ ...settings, ...overrides, ...own }),
+      {
+        env,
+        log: env.log,
+        drainOperations: this.#deps.drainOperations ?? prng.pick([1, 8, 60, 1000]),
+        openEngine: () => Promise.resolve(this.#engine),
+        openLog: async () =>
+          this.wrapLog(
+            await openWal(env, { directory: 'log', segmentBytes, firstSegmentBytes: 16 * 1024 }),
+          ),
+        network: network.host(this.host),
+        diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
+        replicaOptions: this.#deps.replicaOptions,
+        testing,
+        onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
+        onReplicaFailed: ({ failure }) => {
+          // A process that was killed in mid-turn finds its files closed.
+          if (life === this.life) this.replicaFailed(String(failure));
+        },
       },
-    });
+      () => watchdog,
+    );
+  }
+
+  #beginSlice(): void {
+    const { env, prng } = this.#deps;
+    if (this.slowSliceShare === 0 || !prng.chance(this.slowSliceShare)) return;
+    const ms = prng.between(10, 100);
+    env.clock.spend(ms);
+    env.timers.delayNextYield(ms);
   }
 
   protected openFailed(error: unknown): void {

@@ -6,6 +6,7 @@ export class SimClock implements Clock {
   readonly #scheduler: SimScheduler;
   #wallMs: number;
   #rate = 1;
+  #busyUntilMs = 0;
   #sinceMs: number;
   #monotonicMs: number;
 
@@ -21,7 +22,12 @@ export class SimClock implements Clock {
   }
 
   monotonicMs(): number {
-    return this.#monotonicMs + this.#elapsedMs();
+    return Math.max(this.#busyUntilMs, this.#monotonicMs + this.#elapsedMs());
+  }
+
+  /** Makes the running computation seem to take time. The monotonic clock then stands still until virtual time has caught up. */
+  spend(ms: number): void {
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, this.#monotonicMs + this.#elapsedMs() + ms);
   }
 
   /** Moves the wall clock forwards or backwards without affecting the monotonic clock. */

@@ -11,6 +11,7 @@ export class SimTimers implements Timers {
   readonly #scheduler: SimScheduler;
   readonly #trace: Trace;
   #life = 0;
+  #nextYieldMs = turnMs;
 
   constructor(scheduler: SimScheduler, trace: Trace) {
     this.#scheduler = scheduler;
@@ -44,7 +45,14 @@ export class SimTimers implements Timers {
   }
 
   yield(): Promise<void> {
-    return this.sleep(turnMs);
+    const delayMs = this.#nextYieldMs;
+    this.#nextYieldMs = turnMs;
+    return this.sleep(delayMs);
+  }
+
+  /** Makes the next `yield` as slow as on a busy event loop. */
+  delayNextYield(delayMs: number): void {
+    this.#nextYieldMs = delayMs;
   }
 
   defer(run: () => void): void {

@@ -4,38 +4,87 @@
  */
 export type Awaitable<T> = T | Promise<T>;
 
+// Several functions below pass their last arguments on to their callbacks. Code that runs for every request uses this
+// instead of a closure, which would be allocated even if nothing has to wait.
+
+type Callback = (...given: never[]) => unknown;
+type Untyped = (value: unknown, a?: unknown, b?: unknown, c?: unknown) => unknown;
+
+function withArguments(callback: Callback, a: unknown, b?: unknown, c?: unknown): Untyped {
+  return (value) => (callback as Untyped)(value, a, b, c);
+}
+
 /**
  * Like `Promise.then`, but calls `next` synchronously if `value` is not a promise. It can therefore
  * throw as well as reject.
  */
-export function andThen<T, R>(value: Awaitable<T>, next: (value: T) => Awaitable<R>): Awaitable<R> {
-  return value instanceof Promise ? value.then(next) : next(value);
+export function andThen<T, R>(value: Awaitable<T>, next: (value: T) => Awaitable<R>): Awaitable<R>;
+export function andThen<T, R, Rest extends [unknown, unknown?, unknown?]>(
+  value: Awaitable<T>,
+  next: (value: T, ...rest: Rest) => Awaitable<R>,
+  ...rest: Rest
+): Awaitable<R>;
+export function andThen(
+  value: unknown,
+  next: Callback,
+  a?: unknown,
+  b?: unknown,
+  c?: unknown,
+): unknown {
+  if (!(value instanceof Promise)) return (next as Untyped)(value, a, b, c);
+  return value.then(
+    a === undefined && b === undefined && c === undefined
+      ? (next as Untyped)
+      : withArguments(next, a, b, c),
+  );
 }
 
+/** Returns `result` once `waiting` has ended. */
+export function thenReturn<R>(waiting: Awaitable<unknown>, result: R): Awaitable<R> {
+  return andThen(waiting, second<R>, result);
+}
+
+const second = <R>(_: unknown, result: R): R => result;
+
 /** Like `try` and `catch` around `await work()`, but without a promise unless `work` returns one. */
-export function orElse<T>(
-  work: () => Awaitable<T>,
-  recover: (error: unknown) => Awaitable<T>,
+export function orElse<T, State = undefined>(
+  work: (state: State) => Awaitable<T>,
+  recover: (error: unknown, state: State) => Awaitable<T>,
+  state?: State,
 ): Awaitable<T> {
   let result: Awaitable<T>;
   try {
-    result = work();
+    result = work(state!);
   } catch (error) {
-    return recover(error);
+    return recover(error, state!);
   }
-  return result instanceof Promise ? result.catch(recover) : result;
+  return result instanceof Promise ? result.catch(withState(recover, state!)) : result;
+}
+
+function withState<T, R, State>(
+  callback: (value: T, state: State) => R,
+  state: State,
+): (value: T) => R {
+  return (state === undefined ? callback : withArguments(callback, state)) as (value: T) => R;
 }
 
 /** Like `try` and `finally` around `await work()`, but without a promise unless `work` returns one. */
-export function andFinally<T>(work: () => Awaitable<T>, cleanUp: () => void): Awaitable<T> {
+export function andFinally<T, State = undefined>(
+  work: (state: State) => Awaitable<T>,
+  cleanUp: () => void,
+  state?: State,
+): Awaitable<T> {
   let result: Awaitable<T> | undefined;
   try {
-    result = work();
+    result = work(state!);
   } finally {
     if (!(result instanceof Promise)) cleanUp();
   }
-  if (!(result instanceof Promise)) return result;
-  // `Promise.finally` would create three promises.
+  return result instanceof Promise ? cleanUpAfter(result, cleanUp) : result;
+}
+
+/** `Promise.finally` would create three promises. */
+function cleanUpAfter<T>(result: Promise<T>, cleanUp: () => void): Promise<T> {
   return result.then(
     (value) => {
       cleanUp();
@@ -49,25 +98,27 @@ export function andFinally<T>(work: () => Awaitable<T>, cleanUp: () => void): Aw
 }
 
 /** Like `while (condition()) await step()`, but without a promise until a step returns one. */
-export function repeatWhile(
-  condition: () => boolean,
-  step: () => Awaitable<void>,
+export function repeatWhile<State = undefined>(
+  condition: (state: State) => boolean,
+  step: (state: State) => Awaitable<void>,
+  state?: State,
 ): Awaitable<void> {
-  while (condition()) {
-    const waiting = step();
-    if (waiting instanceof Promise) return repeatAfter(waiting, condition, step);
+  while (condition(state!)) {
+    const waiting = step(state!);
+    if (waiting instanceof Promise) return repeatAfter(waiting, condition, step, state!);
   }
   return undefined;
 }
 
-async function repeatAfter(
+async function repeatAfter<State>(
   first: Promise<void>,
-  condition: () => boolean,
-  step: () => Awaitable<void>,
+  condition: (state: State) => boolean,
+  step: (state: State) => Awaitable<void>,
+  state: State,
 ): Promise<void> {
   await first;
-  while (condition()) {
-    const waiting = step();
+  while (condition(state)) {
+    const waiting = step(state);
     if (waiting instanceof Promise) await waiting;
   }
 }
@@ -82,18 +133,21 @@ export function rejecting<T>(work: () => Awaitable<T>): Awaitable<T> {
 }
 
 /** Like `Promise.then` with two handlers, which needs one promise less than `andThen` around `orElse`. */
-export function settle<T, R>(
-  work: () => Awaitable<T>,
-  next: (value: T) => Awaitable<R>,
-  recover: (error: unknown) => Awaitable<R>,
+export function settle<T, R, State = undefined>(
+  work: (state: State) => Awaitable<T>,
+  next: (value: T, state: State) => Awaitable<R>,
+  recover: (error: unknown, state: State) => Awaitable<R>,
+  state?: State,
 ): Awaitable<R> {
   let result: Awaitable<T>;
   try {
-    result = work();
+    result = work(state!);
   } catch (error) {
-    return recover(error);
+    return recover(error, state!);
   }
-  return result instanceof Promise ? result.then(next, recover) : next(result);
+  return result instanceof Promise
+    ? result.then(withState(next, state!), withState(recover, state!))
+    : next(result, state!);
 }
 
 /**

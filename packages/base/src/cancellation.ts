@@ -1,4 +1,5 @@
 import type { Timers } from './env.ts';
+import { appended, noItems } from './lists.ts';
 
 /** The subset of AbortSignal that is needed to observe an abort. */
 export interface Abortable {
@@ -18,8 +19,8 @@ export function throwIfAborted(signal: Abortable | undefined): void {
  */
 export class Cancellation implements Abortable {
   #controller: AbortController | undefined;
-  #listeners: readonly (() => void)[] = [];
-  #undo: (() => void)[] = [];
+  #listeners: readonly (() => void)[] = noItems;
+  #undo: (() => void)[] | undefined;
 
   /**
    * An AbortSignal for this cancellation. It is created on first use, because that is expensive. Where
@@ -38,11 +39,13 @@ export class Cancellation implements Abortable {
   }
 
   addEventListener(_type: 'abort', listener: () => void): void {
-    this.#listeners = [...this.#listeners, listener];
+    if (!this.#listeners.includes(listener))
+      this.#listeners = this.#listeners.toSpliced(Infinity, 0, listener);
   }
 
   removeEventListener(_type: 'abort', listener: () => void): void {
-    this.#listeners = this.#listeners.filter((other) => other !== listener);
+    const at = this.#listeners.indexOf(listener);
+    if (at >= 0) this.#listeners = this.#listeners.toSpliced(at, 1);
   }
 
   abort(reason?: unknown): void {
@@ -68,13 +71,13 @@ export class Cancellation implements Abortable {
   }
 
   onEnd(undo: () => void): this {
-    this.#undo.push(undo);
+    this.#undo = appended(this.#undo, undo);
     return this;
   }
 
   end(): void {
     const undo = this.#undo;
-    this.#undo = [];
-    for (const run of undo) run();
+    this.#undo = undefined;
+    if (undo !== undefined) for (const run of undo) run();
   }
 }

@@ -25,3 +25,4 @@ export type * from './tracer.ts';
 export { InFlightList } from './in-flight-list.ts';
 
 export { TimeSlice } from './time-slice.ts';
+export * from './lists.ts';

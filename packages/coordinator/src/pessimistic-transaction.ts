@@ -1,14 +1,11 @@
 import {
   andThen,
-  assert,
-  awaited,
   hasCode,
   merge,
-  perform,
   settle,
+  thenReturn,
   throwIfAborted,
   type Awaitable,
-  type Task,
   type ThemisError,
 } from '@themisdb/base';
 import { defaultNamespace, themisError, type Uuid } from '@themisdb/protocol';
@@ -41,28 +38,34 @@ import {
   textOnShard,
   tokenOfKey,
   virtualShard,
-  type KeyText,
-  type TextRange,
   type TransactionContext,
-  type WriteBufferMark,
+  type TransactionState,
 } from '@themisdb/storage/internal';
 import { partsOf } from './commit/split.ts';
 import type { TransactionCommitter } from './commit/transaction-committer.ts';
 import { viewOf, type DistributedView } from './read/distributed-view.ts';
 import type { ShardMap } from '@themisdb/sharding';
 import { awaitRemovals } from './locks/await-removals.ts';
-import { areLocksLost, LockHolder, WaitLimit, type LockHolderDeps } from './locks/lock-holder.ts';
+import { areLocksLost, LockHolder, WaitLimit, type Acquired, type LockHolderDeps } from './locks/lock-holder.ts';
 import { restart, restartOf } from './locks/restart.ts';
 import { WantedLocks } from './locks/row-locks.ts';
 import { mustBeUnchanged } from './schema/unchanged-tables.ts';
 import { SchemaTransaction, type SchemaTransactionDeps } from './schema/schema-transaction.ts';
+import { StatementLocks } from './locks/statement-locks.ts';
 
 export interface PessimisticDeps extends LockHolderDeps, SchemaTransactionDeps {
   readonly committer: TransactionCommitter;
   map(): ShardMap;
 }
 
-type Outcome<Result> = { readonly result: Result } | { readonly error: unknown };
+/** The state to which a statement or a savepoint can return. */
+interface Mark {
+  readonly writes: ReturnType<TransactionState['mark']>;
+  readonly points: TransactionState['points'];
+  readonly schema: SchemaTransaction['mark'];
+  /** The number of tables that were written. */
+  readonly tables: number;
+}
 
 /** A statement is repeated this often after conflicts that locks do not resolve, such as leader changes. */
 const conflictsMax = 20;
@@ -105,24 +108,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   readonly #deps: PessimisticDeps;
   readonly #holder: LockHolder;
   readonly #isReadCommitted: boolean;
-  /** The shards whose locks must last until the commit. Other locks only delay. */
-  readonly #essential = new Set<number>();
-  /** The version of the definition of each table whose rows are locked. */
-  #written: ReadonlyMap<number, number> = new Map();
+  readonly #rows: StatementLocks;
   /** The catalog with which those versions were last compared. */
   #checkedCatalog: unknown;
-  #wait: LockWait = {};
-  /** The start of the writes that are not locked yet. Undefined outside a statement. */
-  #unlocked: WriteBufferMark | undefined;
-  /** The rows of `lockRow` that are not locked yet. */
-  readonly #requested = new Map<WaitPolicy, WantedLocks>();
-  #requestedCount = 0;
-  /** The tables of these rows. */
-  #requestedTables: Set<number> | undefined;
-  readonly #skipped = new Set<KeyText>();
-  /** The ranges that have passed step 3 since the last new lock. */
-  readonly #settled = new Set<string>();
-
   /** The shards whose rows a blind write has read without a leadership check. */
   #unconfirmed: number[] = [];
   /** The highest version among those rows that was only proposed, or 0. */
@@ -139,39 +127,36 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       state: this.transactionState,
       lockTable: async (id, policy) => {
         const { mark } = this.#holder;
-        await this.#holder.lockTable(id, 'update', { ...this.#wait, policy });
+        await this.#holder.lockTable(id, 'update', { ...this.#rows.wait, policy });
         return this.#holder.mark > mark;
       },
       lockKey: async (key, mode) => {
-        this.#essential.add(1);
-        await this.#holder.acquire(1, [{ key, modes: lockModes[mode] }], this.#wait);
+        this.#rows.essential.add(1);
+        await this.#holder.acquire(1, [{ key, modes: lockModes[mode] }], this.#rows.wait);
         return this.#holder.grants.get(1)!;
       },
       settle: async () => this.#settle(),
       refresh: () => this.#refresh(),
       checkAborted: () => this.#checkAborted(),
     });
+    this.#rows = new StatementLocks(deps, this, this.#holder);
     this.#view.overlay = this.schema.overlay;
   }
 
   runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Awaitable<Result> {
     const state = this.transactionState;
-    assert(this.#unlocked === undefined, 'statements do not nest');
     state.mustBeOpen();
-    this.#wait = wait;
     state.resetSlice();
-    if (this.#skipped.size > 0) this.#skipped.clear();
-    if (this.#settled.size > 0) this.#settled.clear();
-    return andThen(this.#attempt(work, false), (first) =>
-      'result' in first ? first.result : this.#repeat(work, first),
-    );
+    this.#rows.beginStatement(wait);
+    // An attempt reports every failure as a rejection.
+    const first = this.#attempt(work, false);
+    return first instanceof Promise ? first.catch((this.#repeat<Result>).bind(this, work)) : first;
   }
 
   override mustSeeCommitted(): void {
     if (this.#proposedVersion === 0n) return;
     const view = this.#view;
-    if (view.sole === undefined || view.timestamp < this.#proposedVersion)
-      throw restart('proposed');
+    if (!view.isSole || view.timestamp < this.#proposedVersion) throw restart('proposed');
     this.#proposedVersion = 0n;
   }
 
@@ -182,17 +167,17 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   ): Awaitable<void> {
     const state = this.transactionState;
     const { id } = collection;
-    if (!this.#isReadCommitted || this.#unlocked === undefined || this.schema.hasChanges) return;
+    if (!this.#isReadCommitted || !this.#rows.isActive || this.schema.hasChanges) return;
     const key = state.recordKey(collection, uuid);
     const text = keyText(key);
     if (state.writeBuffer.records.get(text) !== undefined) return;
     const view = this.#view;
-    const shard = view.sole === undefined ? view.shardOf(tokenOfKey(key)!) : virtualShard;
+    const shard = view.isSole ? virtualShard : view.shardOf(tokenOfKey(key)!);
     view.use(id);
-    const locks = this.#intentOn(id, shard);
-    locks.push({ key: textOnShard(text, shard), modes: modeOfWrite(isRemoval) });
-    this.#essential.add(shard);
-    const { signal, timeoutMs, onWait } = this.#wait;
+    const intent = this.#rows.intentOn(id, shard);
+    const lock = { key: textOnShard(text, shard), modes: modeOfWrite(isRemoval) };
+    this.#rows.essential.add(shard);
+    const { signal, timeoutMs, onWait } = this.#rows.wait;
     const how = {
       signal,
       timeoutMs,
@@ -201,62 +186,74 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       read: onShard(key, shard),
       isRevealed: !isBlind,
     };
-    const fail = (error: unknown): Promise<never> =>
-      view.recover(error).then(() => Promise.reject(error as Error));
-    return settle(
-      () => this.#holder.acquire(shard, locks, how),
-      ({ status, value, isProposed }) => {
-        if (status === 'stale') return fail(schemaChanged());
-        // The absence of a row is read from the snapshot, whose leadership check covers it.
-        if (value === undefined) return this.mustSeeCommitted();
-        const { version } = (state.lockedRow = new CommittedRecord(collection, key, value));
-        if (version > state.after) state.after = version;
-        if (isProposed === true && version > this.#proposedVersion) this.#proposedVersion = version;
-        if (isBlind && !this.#unconfirmed.includes(shard)) this.#unconfirmed.push(shard);
-      },
-      fail,
-    );
+    const locks = intent === undefined ? [lock] : [intent, lock];
+    return settle(() => this.#holder.acquire(shard, locks, how), this.#rowLocked, failRead, {
+      view,
+      shard,
+      collection,
+      key,
+      isBlind,
+    });
   }
+
+  readonly #rowLocked = (
+    { status, value, isProposed }: Acquired,
+    row: LockedRead,
+  ): Awaitable<void> => {
+    const { shard, collection, key, isBlind } = row;
+    const state = this.transactionState;
+    if (status === 'stale') return failRead(schemaChanged(), row);
+    // The absence of a row is read from the snapshot, whose leadership check covers it.
+    if (value === undefined) return this.mustSeeCommitted();
+    const { version } = (state.lockedRow = new CommittedRecord(collection, key, value));
+    if (version > state.after) state.after = version;
+    if (isProposed === true && version > this.#proposedVersion) this.#proposedVersion = version;
+    if (isBlind && !this.#unconfirmed.includes(shard)) this.#unconfirmed.push(shard);
+  };
 
   /** Waits until everything that blind writes have read is known to be committed (rule E1). */
   async #confirmReads(): Promise<void> {
     for (const shard of this.#unconfirmed)
-      await this.#holder.acquire(shard, [], merge(this.#wait, { isRevealed: true }));
+      await this.#holder.acquire(shard, [], merge(this.#rows.wait, { isRevealed: true }));
     this.#unconfirmed = [];
     this.#proposedVersion = 0n;
   }
 
   /** Repeats a statement whose attempt has failed, for as long as that may help. */
-  async #repeat<Result>(work: () => Awaitable<Result>, first: Outcome<Result>): Promise<Result> {
-    const wait = this.#wait;
+  async #repeat<Result>(work: () => Awaitable<Result>, firstError: unknown): Promise<Result> {
+    const wait = this.#rows.wait;
     let migrationLimit: WaitLimit | undefined;
+    let conflicts = 0;
+    const prepareRetry = async (error: unknown): Promise<void> => {
+      if (restartOf(error) === 'proposed' || revealsState(error)) {
+        const wasAhead = this.#proposedVersion > 0n;
+        await this.#confirmReads();
+        // The snapshot has lacked the other writes of the proposed transaction, which may have caused the error.
+        // A wait for a lock that has failed is not repeated.
+        if (wasAhead && !hasCode(error, 'SQL_INVALID_STATE')) return;
+      }
+      if (!hasCode(error, 'WRITE_CONFLICT') || areLocksLost(error)) throw error;
+      const reason = restartOf(error);
+      const migrating = this.#migratingIn(error);
+      if (!this.#isReadCommitted && (reason === undefined || reason === 'changed')) throw error;
+      if (migrating !== undefined) {
+        migrationLimit ??= new WaitLimit(this.#deps.env, wait.signal, wait.timeoutMs);
+        await migrationLimit.race(this.#awaitMigration(migrating));
+      } else if (reason === undefined) {
+        if (++conflicts === conflictsMax) throw error;
+        await this.#backOff(conflicts);
+      } else if (reason === 'schema' && !this.#isReadCommitted) await this.#refresh();
+      this.#checkAborted();
+    };
     try {
-      for (
-        let conflicts = 0, outcome = first;
-        ;
-        outcome = await this.#attempt(work, conflicts >= 2)
-      ) {
-        if ('result' in outcome) return outcome.result;
-        const { error } = outcome;
-        if (restartOf(error) === 'proposed' || revealsState(error)) {
-          const wasAhead = this.#proposedVersion > 0n;
-          await this.#confirmReads();
-          // The snapshot has lacked the other writes of the proposed transaction, which may have caused the error.
-          // A wait for a lock that has failed is not repeated.
-          if (wasAhead && !hasCode(error, 'SQL_INVALID_STATE')) continue;
+      for (let error = firstError; ;) {
+        await prepareRetry(error);
+        const attempt = this.#attempt(work, conflicts >= 2);
+        try {
+          return await attempt;
+        } catch (next) {
+          error = next;
         }
-        if (!hasCode(error, 'WRITE_CONFLICT') || areLocksLost(error)) throw error;
-        const reason = restartOf(error);
-        const migrating = this.#migratingIn(error);
-        if (!this.#isReadCommitted && (reason === undefined || reason === 'changed')) throw error;
-        if (migrating !== undefined) {
-          migrationLimit ??= new WaitLimit(this.#deps.env, wait.signal, wait.timeoutMs);
-          await migrationLimit.race(this.#awaitMigration(migrating));
-        } else if (reason === undefined) {
-          if (++conflicts === conflictsMax) throw error;
-          await this.#backOff(conflicts);
-        } else if (reason === 'schema' && !this.#isReadCommitted) await this.#refresh();
-        this.#checkAborted();
       }
     } finally {
       migrationLimit?.end();
@@ -265,9 +262,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
 
   async lockTable({ id }: CollectionInfo, mode: LockMode, policy?: WaitPolicy): Promise<void> {
     if (this.schema.isPrivate(id)) return;
-    await this.#holder.lockTable(id, mode, { ...this.#wait, policy });
+    await this.#holder.lockTable(id, mode, { ...this.#rows.wait, policy });
     if (mode !== 'key share')
-      for (const shard of this.#deps.shards.keys()) this.#essential.add(shard);
+      for (const shard of this.#deps.shards.keys()) this.#rows.essential.add(shard);
     await this.#deps.syncCatalog();
     // A rewrite can have replaced the table during the wait.
     if (this.#deps.catalog().byId(id) === undefined) throw restart('schema');
@@ -291,32 +288,20 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     mode: LockMode,
     policy: WaitPolicy,
   ): void {
-    const state = this.transactionState;
-    if (this.#unlocked === undefined) return;
-    const { transactionWritesMax } = state.context.limits;
-    if (this.#holder.mark + ++this.#requestedCount > transactionWritesMax)
-      throw themisError('TRANSACTION_TOO_LARGE', {
-        message: `a transaction can lock at most ${transactionWritesMax} rows; use LOCK TABLE`,
-      });
-    (this.#requestedTables ??= new Set()).add(collection.id);
-    if (!this.#requested.has(policy)) this.#requested.set(policy, new WantedLocks());
-    this.#requested.get(policy)!.add(keyText(state.recordKey(collection, uuid)), lockModes[mode]);
+    if (this.#rows.isActive) this.#rows.request(collection, uuid, mode, policy);
   }
 
   override isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {
-    return (
-      this.#skipped.size > 0 &&
-      this.#skipped.has(keyText(this.transactionState.recordKey(collection, uuid)))
-    );
+    return this.#rows.isSkipped(collection, uuid);
   }
 
   override savepoint(): Savepoint {
-    const { rollback, release } = this.#markWrites();
+    const writes = this.#mark();
     const { mark } = this.#holder;
     return {
-      release,
+      release: () => this.transactionState.forgetMark(),
       rollback: () => {
-        rollback();
+        this.#rollbackTo(writes);
         // Staged definitions stay in the catalog until the transaction ends, and so do their locks.
         const { hasStaged } = this.schema;
         this.#holder.releaseTo(mark, (key) => hasStaged && spaceOf(keyBytes(key)) === space.meta);
@@ -328,7 +313,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     this.transactionState.mustBeOpen();
     try {
       // No write set presents the grants, but the client has relied on its locks all the same.
-      if (this.isEmpty && this.#essential.size > 0) await this.#holder.confirm(this.#grants.keys());
+      if (this.isEmpty && this.#rows.essential.size > 0)
+        await this.#holder.confirm(this.#grants.keys());
       return await super.commit();
     } finally {
       super.rollback();
@@ -342,8 +328,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   }
 
   protected override async awaitRemovals(keys: readonly KeyText[]): Promise<void> {
-    if (this.#isReadCommitted && this.#unlocked !== undefined)
-      await awaitRemovals(this.#holder, this.#view, keys, this.#wait);
+    if (this.#isReadCommitted && this.#rows.isActive)
+      await awaitRemovals(this.#holder, this.#view, keys, this.#rows.wait);
   }
 
   protected override get isEmpty(): boolean {
@@ -352,7 +338,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
 
   get #grants(): ReadonlyMap<number, number> {
     const { grants } = this.#holder;
-    for (const shard of grants.keys()) if (!this.#essential.has(shard)) grants.delete(shard);
+    for (const shard of grants.keys()) if (!this.#rows.essential.has(shard)) grants.delete(shard);
     return grants;
   }
 
@@ -391,33 +377,31 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   }
 
   /** @param isPinned Whether to read a snapshot of all shards, whose reads cannot conflict. */
-  #attempt<Result>(work: () => Awaitable<Result>, isPinned: boolean): Awaitable<Outcome<Result>> {
-    const state = this.transactionState;
+  #attempt<Result>(work: () => Awaitable<Result>, isPinned: boolean): Awaitable<Result> {
     if (this.#isReadCommitted) this.#advance();
-    const undo = this.#markWrites();
-    this.#unlocked = state.writeBuffer.position;
-    const end = (outcome: Outcome<Result>): Outcome<Result> => {
-      if ('error' in outcome && state.status === 'open') undo.rollback();
-      undo.release();
-      this.#unlocked = state.lockedRow = state.obstacles = undefined;
-      this.#forgetRequests();
-      return outcome;
-    };
-    const fail = (thrown: unknown): Promise<Outcome<Result>> =>
-      validatedError(this, this.#isStaleCollision(thrown) ? schemaChanged() : thrown).then(
-        (error) => end({ error }),
-      );
-    return settle(
-      () => andThen(isPinned ? this.pin() : undefined, work),
-      (result) =>
-        settle(
-          () => this.#settle(),
-          () => end({ result }),
-          fail,
-        ),
-      fail,
-    );
+    const mark = this.#mark();
+    this.#rows.beginAttempt();
+    const run = isPinned ? () => andThen(this.pin(), work) : work;
+    return settle(run, this.#settleAttempt<Result>, this.#failAttempt, mark);
   }
+
+  readonly #settleAttempt = <Result>(result: Result, mark: Mark): Awaitable<Result> =>
+    thenReturn(settle(this.#settle, this.#endAttempt, this.#failAttempt, mark), result);
+
+  readonly #failAttempt = async (thrown: unknown, mark: Mark): Promise<never> => {
+    const error = await validatedError(
+      this,
+      this.#isStaleCollision(thrown) ? schemaChanged() : thrown,
+    );
+    if (this.transactionState.status === 'open') this.#rollbackTo(mark);
+    this.#endAttempt();
+    throw error;
+  };
+
+  readonly #endAttempt = (): void => {
+    this.transactionState.forgetMark();
+    this.#rows.endAttempt();
+  };
 
   /** After TRUNCATE … RESTART IDENTITY, a new key can collide with a row that only the snapshot still has. */
   #isStaleCollision(error: unknown): boolean {
@@ -426,188 +410,45 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     return [...this.#view.schema.keys()].some((id) => catalog.entry(id)?.isDropped === true);
   }
 
-  #markWrites(): Savepoint {
-    const { rollback, release } = super.savepoint();
-    const restoreSchema = this.schema.mark();
-    const written = this.#written;
+  /** Marks the writes and schema changes so far. The caller must call `forgetMark` on the state later. */
+  #mark(): Mark {
+    const state = this.transactionState;
+    state.mustBeOpen();
     return {
-      release,
-      rollback: () => {
-        rollback();
-        restoreSchema();
-        this.#written = written;
-      },
+      writes: state.mark(),
+      points: state.points?.copy(),
+      schema: this.schema.mark,
+      tables: this.#rows.written.size,
     };
   }
 
-  #forgetRequests(): void {
+  #rollbackTo({ writes, points, schema, tables }: Mark): void {
     const state = this.transactionState;
-    if (this.#requested.size > 0) this.#requested.clear();
-    this.#requestedCount = 0;
-    this.#requestedTables = undefined;
-    if (state.guards.size > 0) state.guards.clear();
-    state.constraintReads = undefined;
+    state.mustBeOpen();
+    state.rollbackTo(writes);
+    state.points = points?.copy();
+    this.schema.rollbackTo(schema);
+    this.#rows.keepTables(tables);
   }
 
   /** Performs steps 2 and 3 for the statement's work so far, and validates its reads. */
-  #settle(): Awaitable<void> {
-    const unlocked = this.#unlocked;
-    if (unlocked === undefined || !this.#needsLocks(unlocked)) return this.validate();
-    return andThen(perform(this.#lockAll(unlocked)), () => this.validate());
-  }
-
-  /** False if the statement has at most updated the row that it has already locked. */
-  #needsLocks(unlocked: WriteBufferMark): boolean {
-    const { writeBuffer, guards, constraintReads, lockedRow } = this.transactionState;
-    let isNeeded = this.#requested.size + guards.size > 0 || constraintReads !== undefined;
-    writeBuffer.forEachSince(
-      unlocked,
-      ({ committed, parts }) =>
-        (isNeeded ||=
-          lockedRow === undefined || committed !== lockedRow || parts.body === undefined),
-      ({ isClaim }) => (isNeeded ||= isClaim),
-    );
-    return isNeeded;
-  }
-
-  *#lockAll(unlocked: WriteBufferMark): Task<void> {
-    const state = this.transactionState;
-    const { writeBuffer, guards, constraintReads } = state;
-    const wanted = this.#requested.get('wait') ?? new WantedLocks();
-    this.#requested.set('wait', wanted);
-    writeBuffer.forEachSince(
-      unlocked,
-      (record) => {
-        if (!this.schema.isLoading(record.parts.collection.id)) wanted.addRecord(record);
-      },
-      wanted.addEntry,
-    );
-    const hasRemoved = [...wanted.modes.values()].some((modes) => (modes & lockModes.remove) !== 0);
-    const dependents: TextRange[] = [];
-    for (const key of guards) wanted.add(key, lockModes.share);
-    constraintReads?.forEach(
-      (key) => {
-        wanted.add(key, lockModes['key share']);
-        if (hasRemoved) dependents.push({ gte: key, lt: `${key}\0` as KeyText });
-      },
-      (range) => dependents.push(range),
-    );
-    const { mark } = this.#holder;
-    const [skippedBefore, view] = [this.#skipped.size, this.#view];
-    let isChanged = false;
-    try {
-      if (hasRemoved && this.schema.hasChanges) yield this.#lockReferrers(wanted);
-      // A statement must not wait to write a row that it is going to skip.
-      isChanged = yield* this.#lockRows('skip locked');
-      if (this.#skipped.size > skippedBefore && !isChanged) throw restart('skipped');
-      isChanged ||= yield* this.#lockRows('nowait');
-      isChanged ||= yield* this.#lockRows('wait');
-      if (this.#holder.mark > mark) this.#settled.clear();
-      if (dependents.length > 0)
-        isChanged = (yield* awaited(this.#checkRanges(dependents))) || isChanged;
-    } catch (error) {
-      if (this.#holder.mark > mark) this.#settled.clear();
-      if (restartOf(error) === undefined) yield view.recover(error);
-      throw error;
-    }
-    if (isChanged) throw restart('changed');
-    this.#unlocked = writeBuffer.position;
-    this.#forgetRequests();
-  }
-
-  /** Establishes invariant P4. */
-  async #lockReferrers(wanted: WantedLocks): Promise<void> {
-    const { catalog, schema } = this;
-    const copies = new Set<CollectionInfo>();
-    for (const [key, modes] of wanted.modes) {
-      const id = (modes & lockModes.remove) === 0 ? undefined : this.#view.useKey(keyBytes(key));
-      const copy = id !== undefined && schema.isPrivate(id) ? catalog.byId(id) : undefined;
-      if (copy !== undefined) copies.add(copy);
-    }
-    for (const { namespace, name } of copies)
-      for (const other of catalog.collections(namespace))
-        if (other.foreignKeys?.some(({ references }) => references.collection === name) === true)
-          await this.lockTable(other, 'share');
-  }
-
-  /** Returns whether one of the rows has changed since the snapshot. */
-  *#lockRows(policy: WaitPolicy): Task<boolean> {
-    const wanted = this.#requested.get(policy);
-    if (wanted === undefined) return false;
-    const view = this.#view;
-    const tableOf = new Map<KeyText, number>();
-    for (const key of wanted.modes.keys()) {
-      const id = view.useKey(keyBytes(key));
-      if (id === undefined || !this.schema.needsRowLocks(id)) wanted.modes.delete(key);
-      else if (
-        wanted.modes.get(key) !== lockModes['key share'] ||
-        this.#requestedTables?.has(id) === true
-      )
-        tableOf.set(key, id);
-    }
-    let isChanged = false;
-    for (const [shard, locks] of wanted.byShard((token) => view.shardOf(token))) {
-      const how = merge(this.#wait, { policy, since: view.since(shard), schema: view.schema });
-      const tables = new Set(locks.map(({ key }) => tableOf.get(textOnShard(key, virtualShard))));
-      const intents = [...tables].flatMap((id) =>
-        id === undefined ? [] : this.#intentOn(id, shard),
-      );
-      this.#essential.add(shard);
-      // A table lock is always waited for.
-      const parts = policy === 'wait' ? [[...intents, ...locks]] : [intents, locks];
-      for (const part of parts) {
-        const { status, skipped } = yield* awaited(
-          this.#holder.acquire(
-            shard,
-            part,
-            part === intents ? merge(how, { policy: 'wait' }) : how,
-          ),
-        );
-        if (status === 'stale') throw schemaChanged();
-        isChanged ||= status === 'changed';
-        for (const key of skipped) this.#skipped.add(textOnShard(key, virtualShard));
-      }
-    }
-    return isChanged;
-  }
-
-  /** Notes that a table is written, and returns its intent lock unless another shard has it (invariant P3). */
-  #intentOn(id: number, shard: number): { key: KeyText; modes: number }[] {
-    if (this.#written.has(id)) return [];
-    this.#written = new Map(this.#written).set(id, this.#view.schema.get(id)!);
-    return [{ key: tableKey(new KeySpace(shard), id), modes: lockModes.intent }];
-  }
-
-  async #checkRanges(ranges: readonly TextRange[]): Promise<boolean> {
-    const view = this.#view;
-    const byShard = new Map<number, TextRange[]>();
-    const fresh = ranges.filter(({ gte, lt }) => !this.#settled.has(gte + lt));
-    for (const range of fresh)
-      for (const { shard, ...part } of partsOf(view.fixed?.map ?? this.#deps.map(), range)) {
-        if (!view.hasRead(shard)) continue;
-        if (!byShard.has(shard)) byShard.set(shard, []);
-        byShard.get(shard)!.push(part);
-      }
-    let isChanged = false;
-    for (const [shard, parts] of byShard) {
-      const how = { ...this.#wait, ranges: parts, since: view.since(shard) };
-      isChanged = (await this.#holder.acquire(shard, [], how)).status !== 'unchanged' || isChanged;
-    }
-    for (const { gte, lt } of fresh) this.#settled.add(gte + lt);
-    return isChanged;
-  }
+  readonly #settle = (): Awaitable<void> => {
+    const locking = this.#rows.lockAll();
+    return locking instanceof Promise ? locking.then(this.validate.bind(this)) : this.validate();
+  };
 
   /** The versions that the committed definitions must still have. */
   #expectedVersions(): ReadonlyMap<number, number> {
-    if (!this.schema.hasChanges) return this.#written;
-    return new Map([...this.#written, ...this.schema.expectedVersions()]);
+    if (!this.schema.hasChanges) return this.#rows.written;
+    return new Map([...this.#rows.written, ...this.schema.expectedVersions()]);
   }
 
   /** Replaces the view. @throws WRITE_CONFLICT if a table that was written has another definition by now. */
   #advance(): void {
     const next = this.#openView();
     this.#adopt(next);
-    const isChecked = this.#written.size === 0 || next.committedCatalog === this.#checkedCatalog;
+    const isChecked =
+      this.#rows.written.size === 0 || next.committedCatalog === this.#checkedCatalog;
     if (isChecked && !this.schema.hasChanges) return;
     for (const [id, version] of this.#expectedVersions()) {
       const { info } = next.committedCatalog.entry(id) ?? {};
@@ -667,7 +508,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   async #awaitMigration(id: number): Promise<void> {
     const { mark } = this.#holder;
     const key = tableKey(new KeySpace(1), id);
-    await this.#holder.acquire(1, [{ key, modes: lockModes['key share'] }], this.#wait);
+    await this.#holder.acquire(1, [{ key, modes: lockModes['key share'] }], this.#rows.wait);
     this.#holder.releaseTo(mark);
     await this.#deps.env.timers.sleep(migrationPollMs);
   }
@@ -678,7 +519,20 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   }
 
   #checkAborted(): void {
-    if (this.#wait.signal !== undefined) throwIfAborted(this.#wait.signal);
+    if (this.#rows.wait.signal !== undefined) throwIfAborted(this.#rows.wait.signal);
     this.transactionState.mustBeOpen();
   }
+}
+
+/** A row that is read together with its lock. */
+interface LockedRead extends Pick<WriteIntent, 'isBlind'> {
+  readonly view: DistributedView;
+  readonly shard: number;
+  readonly collection: CollectionInfo;
+  readonly key: Uint8Array;
+}
+
+async function failRead(error: unknown, { view }: LockedRead): Promise<never> {
+  await view.recover(error);
+  throw error;
 }

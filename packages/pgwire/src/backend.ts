@@ -1,4 +1,4 @@
-import { ByteWriter, pooledBytes, type Value } from '@themisdb/base';
+import { ByteWriter, type Value } from '@themisdb/base';
 import type { SqlContext, SqlErrorFields, SqlType } from '@themisdb/sql';
 import { isBinary, type CancelKey, type Formats } from './frontend.ts';
 
@@ -33,9 +33,8 @@ const errorFields = {
   constraint: 'n',
 };
 
-const initialBytes = 1_024;
-/** A buffer that has grown beyond this size is not kept for the next response. */
-const keptBytesMax = 16_384;
+/** Small responses share a buffer of this size, in which nothing is overwritten. */
+const initialBytes = 4_096;
 const encoder = new TextEncoder();
 
 /** Collects the server's messages, so that a response takes one write. */
@@ -43,22 +42,22 @@ export class MessageWriter {
   #out = new ByteWriter(initialBytes);
   /** The end of the last complete message. A message whose encoding has failed is dropped. */
   #completed = 0;
+  /** The end of the messages that have been taken. */
+  #taken = 0;
 
   get length(): number {
-    return this.#completed;
+    return this.#completed - this.#taken;
   }
 
   /** Removes and returns the messages so far. */
   take(): Uint8Array {
-    const messages = this.#out.bytes.subarray(0, this.#completed);
-    this.#completed = 0;
-    if (this.#out.bytes.length > keptBytesMax) {
+    const messages = this.#out.bytes.subarray(this.#taken, this.#completed);
+    if (this.#completed > 0.75 * initialBytes || this.#out.bytes.length > initialBytes) {
       this.#out = new ByteWriter(initialBytes);
-      return messages;
+      this.#completed = 0;
     }
-    const copy = pooledBytes(messages.length);
-    copy.set(messages);
-    return copy;
+    this.#taken = this.#completed;
+    return messages;
   }
 
   empty(name: keyof typeof emptyMessages): void {

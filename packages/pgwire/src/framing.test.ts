@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodeBind, decodeString, FrameReader, settingsInOptions } from './index.ts';
+import { decodeBind, decodeString, Frame, FrameReader, settingsInOptions } from './index.ts';
 
 const bytes = (text: string): Uint8Array =>
   Uint8Array.from(text, (character) => character.charCodeAt(0));
@@ -12,7 +12,7 @@ test('messages are found wherever the stream is cut', () => {
     for (let at = 0; at < stream.length; at += size) {
       reader.push(stream.subarray(at, at + size));
       for (let frame = reader.next(); frame !== undefined; frame = reader.next())
-        found.push(frame.type === 'Q' ? decodeString(frame.body) : frame.type);
+        found.push(frame.type === 'Q' ? decodeString(frame) : frame.type);
     }
     expect(found).toEqual(['ab', 'H', 'S']);
   }
@@ -26,13 +26,13 @@ test('an excessive length is refused before the body arrives', () => {
 
 test('every truncation of a Bind message is refused', () => {
   const body = bytes('p\0s\0\0\x01\0\x01\0\x02\0\0\0\x01x\xff\xff\xff\xff\0\0');
-  expect(decodeBind(body)).toMatchObject({
+  expect(decodeBind(new Frame('B', body, 0, body.length))).toMatchObject({
     portal: 'p',
     parameterFormats: [true],
     parameters: [bytes('x'), null],
   });
   for (let end = 0; end < body.length; end++)
-    expect(() => decodeBind(body.subarray(0, end))).toThrow(/in message/);
+    expect(() => decodeBind(new Frame('B', body, 0, end))).toThrow(/in message/);
 });
 
 test('the startup parameter options holds settings', () => {

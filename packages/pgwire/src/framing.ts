@@ -1,10 +1,72 @@
-import { emptyBytes, type ThemisError } from '@themisdb/base';
-import { sqlError } from '@themisdb/sql';
+import { emptyBytes, noItems, type ThemisError } from '@themisdb/base';
+import { decodeText, sqlError } from '@themisdb/sql';
 
-export interface Frame {
+/** A message, whose fields are read in order. Reading throws 08P01 beyond its end, and 22021 for bad UTF-8. */
+export class Frame {
   /** The letter of the message, or the empty string for a startup packet. */
   readonly type: string;
-  readonly body: Uint8Array;
+  readonly #bytes: Uint8Array;
+  readonly #start: number;
+  readonly #end: number;
+  #at: number;
+
+  constructor(type: string, bytes: Uint8Array, start: number, end: number) {
+    this.type = type;
+    this.#bytes = bytes;
+    this.#start = this.#at = start;
+    this.#end = end;
+  }
+
+  get body(): Uint8Array {
+    return this.#bytes.subarray(this.#start, this.#end);
+  }
+
+  uint16(): number {
+    const at = this.#take(2);
+    return (this.#bytes[at]! << 8) | this.#bytes[at + 1]!;
+  }
+
+  int32(): number {
+    return int32At(this.#bytes, this.#take(4));
+  }
+
+  letter(): string {
+    return String.fromCharCode(this.#bytes[this.#take(1)]!);
+  }
+
+  string(): string {
+    let end = this.#at;
+    while (end < this.#end && this.#bytes[end] !== 0) end++;
+    if (end === this.#end) throw protocolViolation('invalid string in message');
+    const start = this.#take(end + 1 - this.#at);
+    return start === end ? '' : decodeText(this.#bytes, start, end);
+  }
+
+  /** Bytes that follow their length. The length −1 means NULL. */
+  sized(): Uint8Array | null {
+    const length = this.int32();
+    return length === -1 ? null : this.#bytes.subarray(this.#take(length), this.#at);
+  }
+
+  list<T>(read: (frame: Frame) => T): readonly T[] {
+    const count = this.uint16();
+    if (count === 0) return noItems;
+    const items = new Array<T>(count);
+    for (let i = 0; i < count; i++) items[i] = read(this);
+    return items;
+  }
+
+  /** Checks that `message` has used the whole body. */
+  end<T>(message: T): T {
+    if (this.#at === this.#end) return message;
+    throw protocolViolation('invalid message format');
+  }
+
+  #take(length: number): number {
+    if (length < 0 || this.#at + length > this.#end)
+      throw protocolViolation('insufficient data left in message');
+    return (this.#at += length) - length;
+  }
 }
 
 export function protocolViolation(message: string): ThemisError {
@@ -62,11 +124,12 @@ export class FrameReader {
       );
     }
     if (!this.#gather(typeBytes + length)) return undefined;
-    const [buffer, start] = [this.#buffer, this.#at];
+    const start = this.#at;
+    const type = isStartup ? '' : String.fromCharCode(this.#buffer[start]!);
     this.#at += typeBytes + length;
-    const body = buffer.subarray(start + typeBytes + 4, this.#at);
-    if (this.#at === buffer.length) [this.#buffer, this.#at] = [emptyBytes, 0];
-    return { type: isStartup ? '' : String.fromCharCode(buffer[start]!), body };
+    const frame = new Frame(type, this.#buffer, start + typeBytes + 4, this.#at);
+    if (this.buffered === 0) this.push(emptyBytes);
+    return frame;
   }
 
   /** The type of the next message, if its beginning has arrived. */

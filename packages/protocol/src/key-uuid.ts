@@ -1,4 +1,3 @@
-import { utf8Encode } from '@themisdb/base';
 import { keyBytesMax } from './names.ts';
 import { sha1InPlace } from './sha1.ts';
 import { tryUuid, tryWriteUuid, uuidBytes, uuidFromBytes, uuidV5, type Uuid } from './uuid.ts';
@@ -27,11 +26,16 @@ export function uuidOfPlainKey(uuidNamespace: Uint8Array, key: string): Uuid {
 }
 
 function uuidOfName(uuidNamespace: Uint8Array, key: string): Uuid {
-  const name = utf8Encode(key);
-  if (name.length > keyBytesMax) return uuidV5(uuidNamespace, key);
-  writeUuidOfKey(uuidNamespace, name, 0, name.length, made, 0);
+  if (key.length > keyBytesMax) return uuidV5(uuidNamespace, key);
+  for (let i = 0; i < key.length; i++) {
+    if (key.charCodeAt(i) > 0x7f) return uuidV5(uuidNamespace, key);
+    name[i] = key.charCodeAt(i);
+  }
+  writeUuidOfKey(uuidNamespace, name, 0, key.length, made, 0);
   return uuidFromBytes(made);
 }
+
+const name = new Uint8Array(keyBytesMax);
 
 const made = new Uint8Array(16);
 

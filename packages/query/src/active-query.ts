@@ -3,11 +3,8 @@ import {
   Cancellation,
   hasCode,
   isThemisError,
-  settle,
+  thenReturn,
   type Awaitable,
-  type Env,
-  type Holder,
-  type Quota,
   type Value,
 } from '@themisdb/base';
 import { adviceText, themisError, type QueryAdvice } from '@themisdb/protocol';
@@ -16,15 +13,13 @@ import {
   retryOnConflict,
   validatedError,
   waitUntil,
+  type Savepoint,
   type Store,
   type Timestamp,
   type Transaction,
-  type TransactionSource,
 } from '@themisdb/storage';
 import type {
-  Explanation,
   FinishedQuery,
-  QueryIdentity,
   QueryProfile,
   QueryRun,
   QueryStats,
@@ -34,68 +29,28 @@ import type {
 import { isSingleRow, openResults, singleResult } from './exec/chain.ts';
 import { HeldMemory } from './exec/memory.ts';
 import { profileOf, Profiler } from './exec/profile.ts';
-import type { QueryScheduler } from './exec/query-scheduler.ts';
 import { Execution, asQueryError } from './exec/run.ts';
-import type { SpillFolder } from './exec/spill/spill-folder.ts';
 import { withhold } from './exec/spill/spool.ts';
 import { SubqueryTooLarge } from './exec/subquery.ts';
 import { finalRevisions } from './final-revisions.ts';
 import { adviceFor, isWorthwhile } from './optimizer/advice.ts';
 import { outlineOf } from './optimizer/outline.ts';
-import type { Statistics } from './optimizer/rule.ts';
-import { explanationValue } from './optimizer/explain.ts';
-import type { Prepared, StepRequest } from './planner.ts';
-import type { CachedRun } from './results/cached-run.ts';
+import { explainPlan, explanationValue } from './optimizer/explain.ts';
+import type { Prepared } from './planner.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
 import { readsOneValue, routingParameterOf, type RoutingParameter } from './plan/strategy.ts';
 import type { Row } from './exec/operator.ts';
-
-/** A request's options, validated and capped by the engine's limits. */
-export interface QuerySettings {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
-  readonly scheduler: QueryScheduler;
-  readonly name: QueryIdentity;
-  readonly pool: Quota;
-  readonly spill: SpillFolder | undefined;
-  readonly holder: Holder | undefined;
-  readonly memoryLimit: number;
-  readonly maxRuntimeMs: number;
-  readonly deadlineMs: number;
-  readonly rowsMax: number;
-  readonly batchSize: number;
-  readonly batchRows: number;
-  readonly failOnWarning: boolean;
-  readonly maxWarningCount: number;
-  readonly conflictRetriesMax: number;
-}
-
-export interface ActiveQueryDeps {
-  readonly request: StepRequest;
-  readonly prepared: Prepared;
-  readonly settings: QuerySettings;
-  readonly store: TransactionSource;
-  /** Joins the request's transaction, or begins a new one (with `begin`, if given). */
-  begin(prepared: Prepared, begin: Store['begin'] | undefined): Transaction;
-  /** Replans before a retry, because the schema may have changed. */
-  prepareAgain(joinsSubqueries: boolean): Prepared;
-  explain(prepared: Prepared): Explanation;
-  /** Set if the result cache was requested and the query is cacheable. */
-  readonly cached: CachedRun | undefined;
-  onEnd(query: ActiveQuery): void;
-  readonly onFinish: ((query: FinishedQuery) => void) | undefined;
-  readonly statistics: Statistics;
-  readonly planMs: number;
-  /** The start time on the monotonic clock. */
-  readonly startMs: number;
-}
+import type { ActiveQueryDeps, QueryHost } from './query-host.ts';
 
 /** Implements `QueryRun`: manages a query's transaction, batches, conflict retries and cancellation. */
 export class ActiveQuery implements QueryRun {
   readonly id: string;
   readonly modifies: boolean;
+  readonly #host: QueryHost;
   readonly #deps: ActiveQueryDeps;
+  readonly #link: ReturnType<QueryHost['running']['add']> | undefined;
   readonly #startedWallMs: number;
-  readonly #onAbort: () => void = () => this.kill();
+  readonly #onAbort: () => void = this.kill.bind(this);
   #prepared: Prepared;
   #execution: Execution | undefined;
   #transaction: Transaction | undefined;
@@ -114,12 +69,16 @@ export class ActiveQuery implements QueryRun {
   #joinsSubqueries = false;
   #waiting: Cancellation | undefined;
   #endMs: number | undefined;
+  #finalStats: QueryStats | undefined;
   /** The time for which the consumer has held earlier batches, and when it received the one that it holds now. */
   #idleMs = 0;
   #idleSinceMs: number | undefined;
   #commitTimestamp: Timestamp | undefined;
 
-  constructor(deps: ActiveQueryDeps) {
+  constructor(host: QueryHost, deps: ActiveQueryDeps) {
+    this.#host = host;
+    // The selection of a write with `commitEvery` stands for its batches.
+    this.#link = deps.request.step?.type === 'write' ? undefined : host.running.add(this);
     this.id = deps.settings.name.id;
     this.#prepared = deps.prepared;
     this.modifies = deps.prepared.plan.modifies;
@@ -130,16 +89,25 @@ export class ActiveQuery implements QueryRun {
 
   /** Starts a read-only query, or runs a modifying query to completion. Only the latter can return a promise. */
   start(): Awaitable<void> {
-    return settle(
-      () => this.#begin(),
-      (result) => void (this.#result = result),
-      (error) => this.#fail(error),
+    try {
+      const result = this.#begin();
+      if (result instanceof Promise) return this.#keepResult(result);
+      this.#result = result;
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #keepResult(result: Promise<readonly Value[] | undefined>): Promise<void> {
+    return result.then(
+      (values) => void (this.#result = values),
+      (error: unknown) => this.#fail(error),
     );
   }
 
   #begin(): Awaitable<readonly Value[] | undefined> {
     if (this.#prepared.ast.mode === 'explain')
-      return [explanationValue(this.#deps.explain(this.#prepared))];
+      return [explanationValue(explainPlan(this.#prepared, this.#host.statistics))];
     if (this.modifies) return this.#runModification();
     const execution = this.#newExecution();
     if (this.#deps.cached !== undefined || !isSingleRow(this.#prepared.program.chain, execution))
@@ -166,24 +134,28 @@ export class ActiveQuery implements QueryRun {
 
   #readSingleRow(): Awaitable<Value[] | undefined> {
     if (this.#killed) throw killed();
-    const isOwn = this.#deps.request.transaction === undefined;
+    const own = this.#deps.request.transaction === undefined ? this.#transaction : undefined;
     this.#busy = true;
-    return settle(
-      () =>
-        andThen(
-          this.#allValues(this.#execution!),
-          (values) =>
-            (isOwn ? this.#transaction!.validate()?.then(() => values) : undefined) ?? values,
-        ),
-      (values) => {
-        this.#result = values;
-        return this.next();
-      },
-      (thrown) =>
-        this.#restartAfter(thrown).then(
-          () => this.#readSingleRow(),
-          (error: unknown) => this.#fail(error),
-        ),
+    let values: Awaitable<Value[]>;
+    try {
+      values = andThen(this.#allValues(this.#execution!), validated, own);
+    } catch (error) {
+      return this.#readAgain(error);
+    }
+    return values instanceof Promise
+      ? values.then(this.#firstOf.bind(this), this.#readAgain.bind(this))
+      : this.#firstOf(values);
+  }
+
+  #firstOf(result: Value[]): Awaitable<Value[] | undefined> {
+    this.#result = result;
+    return this.next();
+  }
+
+  #readAgain(thrown: unknown): Promise<Value[] | undefined> {
+    return this.#restartAfter(thrown).then(
+      () => this.#readSingleRow(),
+      (error: unknown) => this.#fail(error),
     );
   }
 
@@ -207,6 +179,7 @@ export class ActiveQuery implements QueryRun {
   }
 
   get stats(): QueryStats {
+    if (this.#finalStats !== undefined) return this.#finalStats;
     const execution = this.#execution;
     const counters = execution?.counters;
     const { request, cached } = this.#deps;
@@ -252,7 +225,7 @@ export class ActiveQuery implements QueryRun {
     if (this.#profiler === undefined || this.#state !== 'finished') return undefined;
     const { planMs } = this.#deps;
     const executeMs = this.#runtimeMs() - planMs;
-    const explanation = this.#deps.explain(this.#prepared);
+    const explanation = explainPlan(this.#prepared, this.#host.statistics);
     const profile = profileOf(explanation, this.#profiler, { planMs, executeMs });
     const advice = this.#advice().filter((each) => isWorthwhile(each, this.stats));
     if (advice.length === 0) return profile;
@@ -261,9 +234,11 @@ export class ActiveQuery implements QueryRun {
   }
 
   #advice(): QueryAdvice[] {
-    const { request, statistics } = this.#deps;
+    const { request } = this.#deps;
     // A read of a past snapshot cannot use an index.
-    return request.options?.asOf === undefined ? adviceFor(this.#prepared.plan, statistics) : [];
+    return request.options?.asOf === undefined
+      ? adviceFor(this.#prepared.plan, this.#host.statistics)
+      : [];
   }
 
   get commitTimestamp(): Timestamp | undefined {
@@ -308,6 +283,19 @@ export class ActiveQuery implements QueryRun {
     };
   }
 
+  /** Whether the query can still start again, because it has delivered no row. */
+  get mayReplan(): boolean {
+    return this.#rows === 0;
+  }
+
+  /** Plans again before a retry, because the schema may have changed. */
+  #replan(): void {
+    this.#prepared = this.#host.prepare({
+      ...this.#deps.request,
+      joinsSubqueries: this.#joinsSubqueries,
+    });
+  }
+
   #runtimeMs(): number {
     const { settings, startMs } = this.#deps;
     return (this.#endMs ?? settings.env.clock.monotonicMs()) - startMs;
@@ -316,7 +304,7 @@ export class ActiveQuery implements QueryRun {
   #newExecution(begin?: Store['begin']): Execution {
     const { settings, request } = this.#deps;
     const prepared = this.#prepared;
-    const transaction = this.#deps.begin(prepared, begin);
+    const transaction = this.#host.begin(request, prepared, begin);
     const { definitions, modifies } = prepared.plan;
     if (definitions?.length) transaction.useDefinitions(definitions, !modifies);
     if (prepared.program.write?.isBlind !== true) transaction.mustSeeCommitted();
@@ -343,7 +331,7 @@ export class ActiveQuery implements QueryRun {
       user: request.user,
       session: request.sql?.context,
       profiler: this.#profiler,
-      mayReplan: () => this.#rows === 0,
+      owner: this,
     });
     this.#execution = execution;
     if (this.#killed) execution.kill();
@@ -367,10 +355,7 @@ export class ActiveQuery implements QueryRun {
   #allValues(execution: Execution): Awaitable<Value[]> {
     const { chain } = this.#prepared.program;
     if (!isSingleRow(chain, execution)) return this.#collect(execution);
-    return andThen(singleResult(chain, this.#firstRow(), execution), (values) => {
-      if (values.length > 0) execution.memory.charge(bytesOf(values));
-      return values;
-    });
+    return andThen(singleResult(this.#firstRow(), chain, execution), charged, execution);
   }
 
   async #collect(execution: Execution): Promise<Value[]> {
@@ -389,31 +374,41 @@ export class ActiveQuery implements QueryRun {
     const mayReplan = this.#prepared.program.joinableSubqueries.length > 0;
     const savepoint = mayReplan ? request.transaction?.savepoint() : undefined;
     this.#busy = true;
-    const end = (): void => {
-      savepoint?.release();
-      this.#busy = false;
-      this.#waiting?.end();
-    };
-    return settle(
+    let values: Awaitable<readonly Value[]>;
+    try {
       // Retrying a caller's transaction is the caller's responsibility.
-      (): Awaitable<readonly Value[]> =>
+      values =
         request.transaction === undefined
           ? this.#autocommit()
-          : this.#allValues(this.#newExecution()),
-      (values) => (end(), values),
-      (error) => {
-        if (error instanceof SubqueryTooLarge) savepoint?.rollback();
-        end();
-        if (!(error instanceof SubqueryTooLarge)) throw error;
-        this.#waiting = undefined;
-        this.#joinSubqueries();
-        return this.#runModification();
-      },
+          : this.#allValues(this.#newExecution());
+    } catch (error) {
+      return this.#modifyAgain(savepoint, error);
+    }
+    if (!(values instanceof Promise)) return this.#endModification(savepoint, values);
+    return values.then(
+      this.#endModification.bind(this, savepoint),
+      this.#modifyAgain.bind(this, savepoint),
     );
   }
 
+  #endModification(savepoint: Savepoint | undefined, values: readonly Value[]): readonly Value[] {
+    savepoint?.release();
+    this.#busy = false;
+    this.#waiting?.end();
+    return values;
+  }
+
+  #modifyAgain(savepoint: Savepoint | undefined, error: unknown): Awaitable<readonly Value[]> {
+    if (error instanceof SubqueryTooLarge) savepoint?.rollback();
+    this.#endModification(savepoint, []);
+    if (!(error instanceof SubqueryTooLarge)) throw error;
+    this.#waiting = undefined;
+    this.#joinSubqueries();
+    return this.#runModification();
+  }
+
   #autocommit(): Promise<readonly Value[]> {
-    const { settings, store } = this.#deps;
+    const { settings } = this.#deps;
     const options = {
       onLockWait: (blockers: readonly string[], waitedMs: number) => {
         this.#blockers = blockers;
@@ -423,10 +418,10 @@ export class ActiveQuery implements QueryRun {
       attemptsMax: settings.conflictRetriesMax + 1,
       signal: () => this.#timeout(),
     };
-    return retryOnConflict(store, options, (begin, attempt) => {
+    return retryOnConflict(this.#host.store, options, (begin, attempt) => {
       if (attempt > 1) {
         this.#conflictRetries = attempt - 1;
-        this.#prepared = this.#deps.prepareAgain(this.#joinsSubqueries);
+        this.#replan();
       }
       return this.#modifyOnce(begin);
     });
@@ -434,7 +429,8 @@ export class ActiveQuery implements QueryRun {
 
   #joinSubqueries(): void {
     if (this.#deps.request.transaction === undefined) this.#transaction!.rollback();
-    this.#prepared = this.#deps.prepareAgain((this.#joinsSubqueries = true));
+    this.#joinsSubqueries = true;
+    this.#replan();
   }
 
   /** Returns a signal that aborts waits for other transactions when the query is killed or times out. */
@@ -585,8 +581,8 @@ export class ActiveQuery implements QueryRun {
     if (!mayRestart || !hasCode(error, 'WRITE_CONFLICT')) throw error;
     this.#transaction!.rollback();
     const attempt = ++this.#conflictRetries + 1;
-    this.#prepared = this.#deps.prepareAgain(this.#joinsSubqueries);
-    return this.#newExecution((options) => this.#deps.store.begin({ ...options, attempt }));
+    this.#replan();
+    return this.#newExecution((options) => this.#host.store.begin({ ...options, attempt }));
   }
 
   async *#deliverResult(): AsyncIterableIterator<Value[]> {
@@ -634,13 +630,15 @@ export class ActiveQuery implements QueryRun {
     this.#execution?.close();
     if (this.#deps.request.transaction === undefined) this.#transaction?.rollback();
     this.#deps.request.signal?.removeEventListener('abort', this.#onAbort);
-    this.#deps.onEnd(this);
-    if (this.#prepared.ast.mode !== 'explain') this.#deps.onFinish?.(this.#finished(error));
+    if (this.#link !== undefined) this.#host.running.remove(this.#link);
+    const { resultCache } = (this.#finalStats = this.stats);
+    if (resultCache !== undefined) this.#host.results.count(resultCache);
+    if (this.#prepared.ast.mode !== 'explain') this.#host.onFinish?.(this.#finished(error));
   }
 
   #finished(thrown: unknown): FinishedQuery {
-    const { request, startMs, statistics } = this.#deps;
-    const { ast, catalogVersion, plan } = this.#prepared;
+    const { request, startMs } = this.#deps;
+    const { ast, catalogVersion } = this.#prepared;
     const error = this.#state === 'failed' ? asQueryError(thrown) : undefined;
     return {
       request,
@@ -650,7 +648,14 @@ export class ActiveQuery implements QueryRun {
       lockWaitMs: this.#lockWaitMs,
       errorCode: error === undefined ? undefined : isThemisError(error) ? error.code : 'INTERNAL',
       stats: this.stats,
-      summarize: () => ({ plan: outlineOf(plan, statistics.shards), advice: this.#advice() }),
+      summarize: this.#summarize.bind(this),
+    };
+  }
+
+  #summarize(): ReturnType<FinishedQuery['summarize']> {
+    return {
+      plan: outlineOf(this.#prepared.plan, this.#host.statistics.shards),
+      advice: this.#advice(),
     };
   }
 }
@@ -660,5 +665,16 @@ function killed(): Error {
 }
 
 function bytesOf(values: readonly Value[]): number {
-  return values.reduce((sum: number, value) => sum + 8 + valueBytes(value), 0);
+  let bytes = 0;
+  for (const value of values) bytes += 8 + valueBytes(value);
+  return bytes;
+}
+
+function charged(values: Value[], execution: Execution): Value[] {
+  if (values.length > 0) execution.memory.charge(bytesOf(values));
+  return values;
+}
+
+function validated(values: Value[], transaction: Transaction | undefined): Awaitable<Value[]> {
+  return thenReturn(transaction?.validate(), values);
 }

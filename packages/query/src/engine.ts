@@ -15,7 +15,7 @@ import { positionAt, type Span } from '@themisdb/aql';
 import { indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type { FragmentSources, Store, Transaction } from '@themisdb/storage';
-import { ActiveQuery, type QuerySettings } from './active-query.ts';
+import { ActiveQuery } from './active-query.ts';
 import { writeInBatches } from './batched-write.ts';
 import type { Fragment } from './exec/fragment.ts';
 import { runFragment } from './exec/run-fragment.ts';
@@ -44,6 +44,7 @@ import { CachedRun } from './results/cached-run.ts';
 import { ResultCache } from './results/result-cache.ts';
 import { requestKey } from './result-cache-key.ts';
 import { catalogKey } from './results/catalog-key.ts';
+import type { ListedQuery, QueryHost, QuerySettings } from './query-host.ts';
 
 /** The limits that apply unless `QueryEngineOptions.limits` overrides them. */
 export const defaultQueryLimits: QueryLimits = {
@@ -88,11 +89,12 @@ class Engine implements QueryEngine {
   readonly #limits: QueryLimits;
   readonly #trees: SyntaxTreeCache;
   readonly #planner: Planner;
-  readonly #running = new InFlightList<ActiveQuery>();
+  readonly #running = new InFlightList<ListedQuery>();
   readonly #scheduler: QueryScheduler;
   readonly memory: Quota;
   readonly spill: SpillFolder | undefined;
   readonly #results: ResultCache;
+  readonly #host: QueryHost;
   #lastId = 0;
 
   constructor(options: QueryEngineOptions) {
@@ -115,6 +117,15 @@ class Engine implements QueryEngine {
       this.#trees,
       options.indexKinds ?? indexKinds,
     );
+    this.#host = {
+      store: options.store,
+      running: this.#running,
+      results: this.#results,
+      statistics: this.#planner.statistics,
+      onFinish: options.onFinish,
+      begin: this.#begin.bind(this),
+      prepare: this.#prepareAtOnce.bind(this),
+    };
     options.store.fragments.runner = (sources, fragment) => this.#runFragment(sources, fragment);
   }
 
@@ -143,62 +154,45 @@ class Engine implements QueryEngine {
     const settings = this.#settings(request, startMs);
     const cachedRunOf =
       request.options?.cache === true ? this.#caching(request, settings) : undefined;
-    // Planning can yield to a schema change. Nothing may yield between the check and the start of the transaction.
-    const launch = (prepared: Prepared | undefined, attempt: number): Awaitable<QueryRun> => {
-      if (prepared !== undefined && this.#planner.isCurrent(prepared, request))
-        return this.#launch(request, prepared, { settings, startMs, cachedRunOf });
-      return andThen(
-        attempt < slicedPlansMax ? this.#prepare(request, settings) : this.#prepareAtOnce(request),
-        (again) => launch(again, attempt + 1),
-      );
-    };
-    return launch(this.#planner.findCached(request), 0);
+    return this.#launchIfCurrent(
+      this.#planner.findCached(request),
+      { request, settings, startMs, cachedRunOf },
+      0,
+    );
   }
 
+  /** Planning can yield to a schema change. Nothing may yield between the check and the start of the transaction. */
+  readonly #launchIfCurrent = (
+    prepared: Prepared | undefined,
+    launch: Launch,
+    attempt: number,
+  ): Awaitable<QueryRun> => {
+    const { request, settings } = launch;
+    if (prepared !== undefined && this.#planner.isCurrent(prepared, request))
+      return this.#launch(prepared, launch);
+    const planning =
+      attempt < slicedPlansMax ? this.#prepare(request, settings) : this.#prepareAtOnce(request);
+    return andThen(planning, this.#launchIfCurrent, launch, attempt + 1);
+  };
+
   #launch(
-    request: StepRequest,
     prepared: Prepared,
-    { settings, startMs, cachedRunOf }: Launch,
+    { request, settings, startMs, cachedRunOf }: Launch,
   ): Awaitable<QueryRun> {
     // The signal may have aborted during planning, and ActiveQuery only observes later aborts.
     throwIfAborted(request.signal);
     const {
-      store,
       env: { clock },
     } = this.#options;
     const { commitEvery } = prepared.plan;
     if (commitEvery !== undefined && prepared.ast.mode !== 'explain') {
       const write = { commitEvery, collectionId: prepared.plan.writes[0]!.id };
-      return writeInBatches(request, write, { clock, execute: (step) => this.execute(step) });
+      return writeInBatches(request, write, { clock, execute: this.execute.bind(this) });
     }
 
-    const query: ActiveQuery = new ActiveQuery({
-      request,
-      prepared,
-      settings,
-      store,
-      begin: (planned, begin) => this.#begin(request, planned, begin),
-      prepareAgain: (joinsSubqueries) => this.#prepareAtOnce({ ...request, joinsSubqueries }),
-      explain: (done) => explainPlan(done, this.#planner.statistics),
-      cached: cachedRunOf?.(prepared),
-      onEnd: (ended) => {
-        if (link !== undefined) this.#running.remove(link);
-        if (cachedRunOf !== undefined) this.#results.count(ended.stats.resultCache!);
-      },
-      onFinish: this.#options.onFinish,
-      statistics: this.#planner.statistics,
-      planMs: clock.monotonicMs() - startMs,
-      startMs,
-    });
-    // The selection of a write with `commitEvery` stands for its batches.
-    const link = request.step?.type === 'write' ? undefined : this.#running.add(query);
-    return settle(
-      () => query.start(),
-      () => query,
-      (error) => {
-        throw withPosition(asQueryError(error), request.text);
-      },
-    );
+    const planMs = clock.monotonicMs() - startMs;
+    const deps = { request, prepared, settings, cached: cachedRunOf?.(prepared), planMs, startMs };
+    return settle(startQuery, startedQuery, failQuery, new ActiveQuery(this.#host, deps));
   }
 
   preparse({
@@ -326,7 +320,7 @@ class Engine implements QueryEngine {
     begin: Store['begin'] | undefined,
   ): Transaction {
     if (request.transaction !== undefined) return request.transaction;
-    const { isolation, asOf } = request.options ?? {};
+    const { isolation, asOf } = request.options ?? noOptions;
     if (asOf !== undefined && typeof asOf !== 'bigint') {
       throw themisError('INVALID_FIELD', {
         message: `asOf must be a timestamp (a bigint, as timestampOfMs makes it), not a ${typeof asOf}`,
@@ -349,7 +343,7 @@ class Engine implements QueryEngine {
   }
 
   #settings(request: QueryRequest, startMs: number): QuerySettings {
-    const options = request.options ?? {};
+    const options = request.options ?? noOptions;
     if (request.transaction !== undefined && options.asOf !== undefined) {
       throw themisError('BAD_REQUEST', {
         message: 'asOf cannot be given to a query that joins a transaction.',
@@ -378,6 +372,15 @@ class Engine implements QueryEngine {
       conflictRetriesMax: this.#limits.conflictRetriesMax,
     };
   }
+}
+
+const noOptions: QueryOptions = {};
+
+const startQuery = (query: ActiveQuery): Awaitable<void> => query.start();
+const startedQuery = (_: void, query: ActiveQuery): QueryRun => query;
+
+function failQuery(error: unknown, query: ActiveQuery): never {
+  throw withPosition(asQueryError(error), query.describe().text);
 }
 
 function runtimeMs(options: QueryOptions): number {
@@ -415,6 +418,7 @@ function withPosition(error: unknown, text: string): unknown {
 }
 
 interface Launch {
+  readonly request: StepRequest;
   readonly settings: QuerySettings;
   /** The time of the request's arrival, on the monotonic clock. */
   readonly startMs: number;

@@ -5,7 +5,8 @@ export {
   isSchemaChange,
   runJsonStatement,
 } from './session/json-statement.ts';
-export { SqlSession, type ResultSink, type RowSink } from './session/session.ts';
+export type { ResultSink, RowSink } from './session/delivery.ts';
+export { SqlSession } from './session/session.ts';
 export type { ForwardedStatement, SqlSessionOptions } from './session/session-options.ts';
 export { temporarySchemasOf } from './session/temporary-objects.ts';
 export type { Portal, SessionStatement } from './statement/portal.ts';

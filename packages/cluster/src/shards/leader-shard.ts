@@ -193,10 +193,10 @@ export class LeaderShard implements Shard {
       request.locks.length > 0;
     if (isFirstLease && this.isLocal && this.#leadership.sinceTakeoverMs < advisoryGraceMs)
       return this.#leadership.awaitChange(notYet.waitedMs).then(() => notYet);
-    const lock = (): Awaitable<LockResult> => this.#participant.lock(request);
+    const participant = this.#participant;
     return request.isConfirmed && !this.#leadership.replica.isAlone
-      ? this.#confirmed(lock)
-      : lock();
+      ? this.#confirmed(participant.lock.bind(participant, request))
+      : participant.lock(request);
   }
 
   unlock(holder: string): Promise<void> {

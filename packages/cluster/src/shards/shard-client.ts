@@ -34,6 +34,15 @@ export interface ShardClientOptions {
   readonly leaderWaitMs: number;
 }
 
+interface Call<Name extends Method, Result> {
+  readonly method: Name;
+  readonly argument: ArgumentOf<Name>;
+  readonly locally: (shard: Shard, argument: ArgumentOf<Name>) => Awaitable<Result>;
+  readonly fromRemote: (result: ResultOf<Name>, node: number) => Result;
+  /** The monotonic time until which a leader is looked for. */
+  readonly endMs: number;
+}
+
 const retryMs = 20;
 const callMsMin = 100;
 /** These methods are not sent again if their outcome is unknown. */
@@ -164,7 +173,7 @@ export class ShardClient implements Shard {
   }
 
   lock(request: LockRequest): Awaitable<LockResult> {
-    return this.#attempt('lock', request, (shard) => shard.lock(request), same);
+    return this.#attempt('lock', request, lockAt, same);
   }
 
   unlock(holder: string): Promise<void> {
@@ -200,29 +209,50 @@ export class ShardClient implements Shard {
   #attempt<Name extends Method, Result>(
     method: Name,
     argument: ArgumentOf<Name>,
-    locally: (shard: Shard) => Awaitable<Result>,
+    locally: (shard: Shard, argument: ArgumentOf<Name>) => Awaitable<Result>,
     fromRemote: (result: ResultOf<Name>, node: number) => Result,
-    endMs: number = this.#options.clock.monotonicMs() + this.#options.leaderWaitMs,
   ): Awaitable<Result> {
-    const { clock, tracer, calls, leadership } = this.#options;
-    const retry = (error: unknown): Promise<Result> =>
-      this.#awaitRetry(method, error, endMs).then(() =>
-        this.#attempt(method, argument, locally, fromRemote, endMs),
-      );
-    const node = leadership.knownLeader;
-    if (node === undefined) return retry(undefined);
+    const endMs = this.#options.clock.monotonicMs() + this.#options.leaderWaitMs;
+    return this.#send({ method, argument, locally, fromRemote, endMs });
+  }
+
+  #send<Name extends Method, Result>(call: Call<Name, Result>): Awaitable<Result> {
+    const { knownLeader: node, nodeId } = this.#options.leadership;
+    if (node === undefined) return this.#retry(undefined, call);
     this.#outage = undefined;
-    if (node === leadership.nodeId)
-      return orElse(
-        () => (tracer === undefined ? locally(this.#local) : this.#traced(tracer, method, locally)),
-        retry,
-      );
+    return node === nodeId
+      ? orElse(this.#callLocal<Name, Result>, this.#retry<Name, Result>, call)
+      : this.#callRemote(call, node);
+  }
+
+  readonly #callLocal = <Name extends Method, Result>(
+    call: Call<Name, Result>,
+  ): Awaitable<Result> => {
+    const { tracer } = this.#options;
+    return tracer === undefined
+      ? call.locally(this.#local, call.argument)
+      : this.#traced(tracer, call);
+  };
+
+  readonly #retry = <Name extends Method, Result>(
+    error: unknown,
+    call: Call<Name, Result>,
+  ): Promise<Result> =>
+    this.#awaitRetry(call.method, error, call.endMs).then(() => this.#send(call));
+
+  #callRemote<Name extends Method, Result>(
+    call: Call<Name, Result>,
+    node: number,
+  ): Promise<Result> {
+    const { clock, calls } = this.#options;
+    const { method, argument, fromRemote, endMs } = call;
     // A leader that is removed during the call may never respond, so reserve half of the time for a retry.
     const leftMs = endMs - clock.monotonicMs();
     const callMs = Math.max(notIdempotent.has(method) ? leftMs : leftMs / 2, callMsMin);
-    return calls
-      .call({ node, shard: this.id }, method, argument, callMs)
-      .then((result) => fromRemote(result, node), retry);
+    return calls.call({ node, shard: this.id }, method, argument, callMs).then(
+      (result) => fromRemote(result, node),
+      (error: unknown) => this.#retry(error, call),
+    );
   }
 
   /** Waits until a leader is known. After an error, throws unless another attempt is safe and may help. */
@@ -246,13 +276,12 @@ export class ShardClient implements Shard {
       throw (this.#outage = this.#noLeader());
   }
 
-  #traced<Result>(
+  #traced<Name extends Method, Result>(
     tracer: Tracer,
-    method: Method,
-    locally: (shard: Shard) => Awaitable<Result>,
+    { method, argument, locally }: Call<Name, Result>,
   ): Promise<Result> {
     return tracer.span(`shard.${method}`, { 'themisdb.shard': this.id }, async () =>
-      locally(this.#local),
+      locally(this.#local, argument),
     );
   }
 
@@ -288,3 +317,5 @@ export class ShardClient implements Shard {
 function same<Result>(result: Result): Result {
   return result;
 }
+
+const lockAt = (shard: Shard, request: LockRequest): Awaitable<LockResult> => shard.lock(request);

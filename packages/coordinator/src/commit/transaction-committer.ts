@@ -76,7 +76,9 @@ export class TransactionCommitter {
    * Whether the transaction can commit directly to the local replica of shard 1, without being split by
    * shard. This requires that shard 1 owns all data and that this node is its leader.
    */
-  #isInPlace({ fixed, reads, absent }: DistributedView): boolean {
+  #isInPlace(view: DistributedView): boolean {
+    if (view.isSole) return this.#deps.first.participant.isLocal;
+    const { fixed, reads, absent } = view;
     if (absent !== undefined) return false;
     const { shards } = (fixed ?? this.#deps.snapshots).map;
     const isOnFirst = shards.length === 1 && shards[0] === virtualShard;

@@ -1,7 +1,6 @@
 import {
   andThen,
   hasCode,
-  rejecting,
   throwIfAborted,
   utf8Encode,
   type Abortable,
@@ -152,7 +151,7 @@ export class LockHolder {
    * @throws The errors of `TransactionLocks`; WRITE_CONFLICT if earlier locks are lost or a key has moved.
    */
   acquire(shard: number, given: readonly KeyLock[], how: Acquisition): Awaitable<Acquired> {
-    const locks = given.filter(({ key, modes }) => !this.holds(shard, key, modes));
+    const locks = this.#notHeld(shard, given);
     const {
       policy = 'wait',
       since = sinceWithoutReads,
@@ -164,12 +163,8 @@ export class LockHolder {
     if (locks.length + ranges.length === 0 && read === undefined && !isRevealed) return unchanged;
     if (locks.length > locksPerRequestMax) return this.#acquireInParts(shard, locks, how);
     const here = this.#on(shard);
-    const { releasing } = here;
-    if (releasing !== undefined)
-      return releasing.then(() => {
-        if (here.releasing === releasing) here.releasing = undefined;
-        return this.acquire(shard, locks, how);
-      });
+    if (here.releasing !== undefined)
+      return untilReleased(here).then(this.acquire.bind(this, shard, locks, how));
     for (const { key, modes } of locks)
       this.#log.push({ shard, key, modes: modes & ~(here.held.get(key) ?? 0) });
     const request = {
@@ -184,13 +179,19 @@ export class LockHolder {
     };
     const first = this.#send(shard, request);
     const isAnswered = !(first instanceof Promise) && first.status !== 'waiting';
-    return andThen(isAnswered ? first : this.#poll(shard, request, how, first), (result) => {
-      const refused = result.skipped.length === 0 ? undefined : new Set(result.skipped);
-      here.grant = result.grant;
-      for (const { key, modes } of locks)
-        if (refused?.has(key) !== true) here.held.set(key, (here.held.get(key) ?? 0) | modes);
-      return result as Acquired;
-    });
+    return andThen(
+      isAnswered ? first : this.#poll(shard, request, how, first),
+      noteGranted,
+      here,
+      locks,
+    );
+  }
+
+  #notHeld(shard: number, locks: readonly KeyLock[]): readonly KeyLock[] {
+    for (const lock of locks)
+      if (this.holds(shard, lock.key, lock.modes))
+        return locks.filter(({ key, modes }) => !this.holds(shard, key, modes));
+    return locks;
   }
 
   async #acquireInParts(
@@ -337,8 +338,9 @@ export class LockHolder {
     if (this.#isClosed) return Promise.reject(ended());
     const isLeased = this.#options.onLost !== undefined;
     const sentMs = isLeased ? this.#deps.env.clock.monotonicMs() : 0;
-    const sending = rejecting(() =>
-      this.#deps.shards.get(shard)!.lock({
+    let sending: Awaitable<LockResult>;
+    try {
+      sending = this.#deps.shards.get(shard)!.lock({
         holder: this.#id,
         session: this.#session,
         grant: this.#shards.get(shard)?.grant,
@@ -352,8 +354,10 @@ export class LockHolder {
         isConfirmed: isLeased || request.isConfirmed === true,
         read: request.read,
         acceptsProposed: request.isConfirmed !== true,
-      }),
-    );
+      });
+    } catch (error) {
+      sending = Promise.reject(error as Error);
+    }
     return isLeased ? this.#extendLease(Promise.resolve(sending), sentMs) : sending;
   }
 
@@ -388,6 +392,20 @@ export class LockHolder {
       this.#heartbeat = this.#scheduleHeartbeat();
     });
   }
+}
+
+async function untilReleased(here: OnShard): Promise<void> {
+  const { releasing } = here;
+  await releasing;
+  if (here.releasing === releasing) here.releasing = undefined;
+}
+
+function noteGranted(result: LockResult, here: OnShard, locks: readonly KeyLock[]): Acquired {
+  const refused = result.skipped.length === 0 ? undefined : new Set(result.skipped);
+  here.grant = result.grant;
+  for (const { key, modes } of locks)
+    if (refused?.has(key) !== true) here.held.set(key, (here.held.get(key) ?? 0) | modes);
+  return result as Acquired;
 }
 
 /** Ends a wait early, after a cancellation or a timeout. */

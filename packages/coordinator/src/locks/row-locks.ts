@@ -1,4 +1,4 @@
-import { hasCode, tryFromHex } from '@themisdb/base';
+import { appended, hasCode, tryFromHex } from '@themisdb/base';
 import type { KeyLock, LockWait } from '@themisdb/storage';
 import {
   keyBytes,
@@ -17,12 +17,24 @@ import {
 } from '@themisdb/storage/internal';
 import { areLocksLost, isLockError, LockHolder, type LockHolderDeps } from './lock-holder.ts';
 
+/** Whether a key needs no lock, only its own, or also an intent lock on the table with this id. */
+export type LockScope = 'none' | 'key' | number;
+
+interface ShardLocks {
+  readonly shard: number;
+  locks: KeyLock[];
+  /** The tables that need an intent lock. */
+  tables: number[];
+}
+
 /** Wanted locks, by keys with the prefix `virtualShard`. */
 export class WantedLocks {
   readonly modes: Map<KeyText, LockModes> = new Map();
+  hasRemoval = false;
 
   add(key: KeyText, modes: LockModes): void {
     this.modes.set(key, (this.modes.get(key) ?? 0) | modes);
+    this.hasRemoval ||= (modes & lockModes.remove) !== 0;
   }
 
   readonly addRecord = ({ text, parts }: PendingRecord): void =>
@@ -34,14 +46,24 @@ export class WantedLocks {
   };
 
   /** Returns the locks by shard. Everything is sorted, so that two statements alone cannot deadlock. */
-  byShard(shardOf: (token: bigint) => number): [shard: number, locks: KeyLock[]][] {
-    const groups = new Map<number, KeyLock[]>();
+  byShard(
+    view: Pick<TransactionState['view'], 'shardOf'>,
+    scopeOf?: (key: Uint8Array, modes: LockModes) => LockScope,
+  ): ShardLocks[] {
+    const groups = new Map<number, ShardLocks>();
     for (const text of [...this.modes.keys()].sort()) {
-      const shard = shardOf(tokenOfKey(keyBytes(text))!);
-      if (!groups.has(shard)) groups.set(shard, []);
-      groups.get(shard)!.push({ key: textOnShard(text, shard), modes: this.modes.get(text)! });
+      const key = keyBytes(text);
+      const modes = this.modes.get(text)!;
+      const scope = scopeOf?.(key, modes) ?? 'key';
+      if (scope === 'none') continue;
+      const shard = view.shardOf!(tokenOfKey(key)!);
+      let group = groups.get(shard);
+      if (group === undefined) groups.set(shard, (group = { shard, locks: [], tables: [] }));
+      group.locks = appended(group.locks, { key: textOnShard(text, shard), modes });
+      if (scope !== 'key' && !group.tables.includes(scope))
+        group.tables = appended(group.tables, scope);
     }
-    return [...groups].sort(([a], [b]) => a - b);
+    return [...groups.values()].sort((a, b) => a.shard - b.shard);
   }
 }
 
@@ -65,19 +87,17 @@ export async function queueForLocks(
   const wanted = new WantedLocks();
   writeBuffer.records.forEach(wanted.addRecord);
   writeBuffer.entries.forEach(wanted.addEntry);
-  const groups = wanted.byShard((token) => view.shardOf!(token));
+  const groups = wanted.byShard(view);
   const bytes = keyBytes(lockedKey);
-  if (!groups.some(([, locks]) => locks.some(({ key }) => key === lockedKey))) {
+  if (!groups.some(({ locks }) => locks.some(({ key }) => key === lockedKey))) {
     const modes = spaceOf(bytes) === space.meta ? lockModes.intent : lockModes['key share'];
-    groups.unshift([
-      new DataView(bytes.buffer, bytes.byteOffset).getUint32(0),
-      [{ key: lockedKey, modes }],
-    ]);
+    const shard = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
+    groups.unshift({ shard, locks: [{ key: lockedKey, modes }], tables: [] });
   }
   for (;;) {
     const holder = new LockHolder(deps, { isRestartable: true });
     try {
-      for (const [shard, locks] of groups)
+      for (const { shard, locks } of groups)
         await holder.acquire(shard, locks, { ...wait, onWait: options.onLockWait });
       return holder;
     } catch (error) {

@@ -49,7 +49,7 @@ import {
   type TextRange,
   type TransactionView,
 } from '@themisdb/storage/internal';
-import { ownersOf, ShardStates } from './shard-states.ts';
+import { BoundStates, ownersOf, ShardStates } from './shard-states.ts';
 import { highest, type ClusterSnapshot, type SnapshotProvider } from './snapshot-provider.ts';
 
 /** A transaction that reads more keys than this from several shards takes a snapshot. */
@@ -144,7 +144,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
    * The shard snapshots that serve all further reads. They are either a snapshot of the whole cluster, or the
    * snapshot of a shard that owns all data.
    */
-  #fixed: ShardStates | undefined;
+  #states: ShardStates | undefined;
   /** The state that `tryPin` has pinned. */
   #sole: ShardSnapshot | undefined;
   #snapshot: ClusterSnapshot | undefined;
@@ -179,7 +179,6 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.#sole = state;
     this.committedCatalog = state.catalog!;
     this.#raise(state.timestamp);
-    this.#fixed = ShardStates.of(virtualShard, state);
     return true;
   }
 
@@ -187,7 +186,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   adopt(snapshot: ClusterSnapshot): ShardStates {
     this.#snapshot = snapshot;
     this.#raise(snapshot.timestamp);
-    return (this.#fixed = new BoundStates(snapshot, (shard, state) => this.#bind(shard, state)));
+    return (this.#states = new BoundStates(snapshot, (shard, state) => this.#bind(shard, state)));
   }
 
   /**
@@ -195,7 +194,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
    * responsible for releasing them.
    */
   borrow(states: ShardStates): void {
-    this.#fixed = states;
+    this.#states = states;
   }
 
   get timestamp(): Timestamp {
@@ -207,12 +206,21 @@ export class DistributedView implements TransactionView, KvSnapshot {
    * shard on first use.
    */
   get fixed(): ShardStates | undefined {
-    return this.#fixed;
+    return (this.#states ??= this.#sole && ShardStates.of(virtualShard, this.#sole));
+  }
+
+  get #isFixed(): boolean {
+    return (this.#sole ?? this.#states) !== undefined;
+  }
+
+  /** Whether the transaction pinned the only shard when it began. */
+  get isSole(): boolean {
+    return this.#sole !== undefined;
   }
 
   /** The result of every `cover`, if the transaction pinned the only shard when it began. */
   get sole(): ShardStates | undefined {
-    return this.#sole && this.#fixed;
+    return this.#sole && this.fixed;
   }
 
   /** The reads recorded so far, by shard. While `fixed` is undefined, they include every read. */
@@ -221,7 +229,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   get isDistributed(): boolean {
-    return this.#fixed !== undefined && this.#fixed.map.shards.length > 1;
+    return this.#states !== undefined && this.#states.map.shards.length > 1;
   }
 
   snapshot(): KvSnapshot {
@@ -230,7 +238,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
 
   /** Returns the log index at which the transaction read a shard. */
   since(shard: number): number {
-    const state = this.#fixed?.states.get(shard) ?? this.#joined.get(shard)?.state;
+    if (this.#sole !== undefined && shard === virtualShard) return this.#sole.index;
+    const state = this.#states?.states.get(shard) ?? this.#joined.get(shard)?.state;
     return state?.index ?? sinceWithoutReads;
   }
 
@@ -240,7 +249,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
 
   /** Returns the shard that owns a ring token, as far as this view knows. */
   shardOf(token: bigint): number {
-    if (this.#fixed !== undefined) return this.#fixed.map.shardOf(token);
+    if (this.#sole !== undefined) return virtualShard;
+    if (this.fixed !== undefined) return this.fixed.map.shardOf(token);
     const hinted = this.#deps.snapshots.map.shardOf(token);
     const pinned = this.#joined.get(hinted)?.state;
     if (pinned !== undefined && hasToken(pinned.owned, token)) return hinted;
@@ -296,7 +306,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   #route(keys: readonly Uint8Array[], reroutes = 0): Awaitable<Values> {
     return orElse(
       () =>
-        this.#fixed === undefined && this.#needsSnapshot(keys.length)
+        !this.#isFixed && this.#needsSnapshot(keys.length)
           ? this.#upgrade().then(() => this.#getByShard(keys))
           : this.#getByShard(keys),
       (error) => this.#recoverRead(error, reroutes).then(() => this.#route(keys, reroutes + 1)),
@@ -311,7 +321,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   async cover(ringRanges: readonly TokenRange[], read?: KeyRange): Promise<ShardStates> {
     for (let reroutes = 0; ; reroutes++) {
       try {
-        const states = this.#fixed ?? (await this.#coverLazily(ringRanges, read));
+        const states = this.fixed ?? (await this.#coverLazily(ringRanges, read));
         if (read !== undefined && this.#recordsFixedReads)
           for (const shard of ownersOf(states.map, ringRanges))
             this.#recordRange(shard, read, ringRanges);
@@ -323,7 +333,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   narrowScan(read: KeyRange): void {
-    if (this.#fixed !== undefined) return;
+    if (this.fixed !== undefined) return;
     const shards = [...this.#reads.keys()];
     assert(shards.length <= 1, 'a scan without a snapshot reads one shard');
     this.#reads.clear();
@@ -331,14 +341,14 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   pin(ringRanges: readonly TokenRange[] = wholeRing): Promise<void> | undefined {
-    if (this.#fixed !== undefined) return undefined;
+    if (this.#isFixed) return undefined;
     const isSpread = this.#joined.size > 1;
     return this.cover(isSpread ? wholeRing : ringRanges).then(() => undefined);
   }
 
   validate(): Promise<void> | undefined {
     if (this.#conflict !== undefined) return Promise.reject(this.#conflict as Error);
-    if (this.#hasUncheckedDefinitions && this.#fixed === undefined && this.#joined.size === 0)
+    if (this.#hasUncheckedDefinitions && !this.#isFixed && this.#joined.size === 0)
       return this.#checkDefinitions();
     if (this.#hasSpeculated)
       return Promise.reject(
@@ -354,12 +364,15 @@ export class DistributedView implements TransactionView, KvSnapshot {
 
   refreshCatalog(hasWrites: boolean): void {
     const newest = this.#deps.catalog();
-    if (newest.version === this.committedCatalog.version) return;
+    if (newest.version !== this.committedCatalog.version) this.#tryAdopt(newest, hasWrites);
+  }
+
+  #tryAdopt(newest: CatalogView, hasWrites: boolean): void {
     // Keep the current definition once the transaction has read a shard, because a newer definition would
     // only cause a conflict there. Also keep it once the transaction has buffered writes. Those writes lack
     // the index entries and checks of a newer definition, so the commit must name the definition under which
     // they were made.
-    const isPinned = hasWrites || this.#fixed !== undefined || this.#joined.size > 0;
+    const isPinned = hasWrites || this.fixed !== undefined || this.#joined.size > 0;
     const ids = isPinned
       ? this.committedCatalog.all().map(({ id }) => id)
       : [...this.schema.keys()];
@@ -393,7 +406,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.#isReleased = true;
     this.#snapshot?.release();
     this.#sole?.release();
-    for (const { state } of this.#joined.values()) state?.release();
+    if (this.#joined.size > 0) for (const { state } of this.#joined.values()) state?.release();
   }
 
   get #recordsFixedReads(): boolean {
@@ -462,13 +475,13 @@ export class DistributedView implements TransactionView, KvSnapshot {
 
   #getFrom(shard: number, keys: readonly Uint8Array[], isFinal: boolean): Awaitable<Values> {
     const cache = this.#snapshot === undefined ? this.#cache : undefined;
-    const isRecorded = this.#fixed === undefined || this.#recordsFixedReads;
+    const isRecorded = !this.#isFixed || this.#recordsFixedReads;
     const texts = isRecorded || cache !== undefined ? keys.map(keyText) : [];
     if (cache !== undefined && texts.every((text) => cache.has(text)))
       return texts.map((text) => cache.get(text));
-    if (this.#fixed !== undefined) {
+    if (this.fixed !== undefined) {
       if (isRecorded) this.#recordKeys(shard, texts);
-      return this.#fixed.at(shard).get(keys);
+      return this.fixed.at(shard).get(keys);
     }
     const joined = this.#joined.get(shard);
     if (joined === undefined) {
@@ -514,7 +527,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
       : undefined;
     const { state } = await (joined?.result ??
       this.#join(shard, { keys: [], ringRanges, prefetch }, !isGlobal));
-    if (this.#fixed !== undefined) return this.#fixed;
+    if (this.fixed !== undefined) return this.fixed;
     if (this.#upgrading !== undefined) return this.#upgrading;
     if (!coversRanges(state.owned, ringRanges)) throw await this.#pinIsOutdated();
     if (read !== undefined) this.#recordRange(shard, read, ringRanges);
@@ -567,7 +580,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
         const state = (joined.state = pinned.withSchema(this.schema));
         this.#raise(state.timestamp);
         const isWhole = isWholeRing(state.owned) && this.#joined.size === 1;
-        if (isWhole && this.#upgrading === undefined) this.#fixed = ShardStates.of(shard, state);
+        if (isWhole && this.#upgrading === undefined) this.#states = ShardStates.of(shard, state);
         return (joined.result = { state, values });
       },
       (error: unknown) => {
@@ -698,7 +711,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   /** Records the part of a key range that lies in `ringRanges` and on the shard. */
   #recordRange(shard: number, { gte, lt }: KeyRange, ringRanges: readonly TokenRange[]): void {
     const reads = this.#readsOf(shard);
-    const map = this.#fixed?.map ?? {
+    const map = this.fixed?.map ?? {
       ranges: ringRanges.map(({ start, end }) => ({ start, end, shard })),
     };
     const ranges =
@@ -726,26 +739,6 @@ export class DistributedView implements TransactionView, KvSnapshot {
     if (timestamp <= this.#timestamp) return;
     this.#timestamp = timestamp;
     this.#deps.observe(timestamp);
-  }
-}
-
-/**
- * The shard snapshots of a shared cluster snapshot. Each one is bound to this transaction when it is first
- * used.
- */
-class BoundStates extends ShardStates {
-  readonly #bind: (shard: number, state: ShardSnapshot) => ShardSnapshot;
-  readonly #bound = new Map<number, ShardSnapshot>();
-
-  constructor(of: ShardStates, bind: (shard: number, state: ShardSnapshot) => ShardSnapshot) {
-    super(of.map, of.states, of.outages);
-    this.#bind = bind;
-  }
-
-  override at(shard: number): ShardSnapshot {
-    let state = this.#bound.get(shard);
-    if (state === undefined) this.#bound.set(shard, (state = this.#bind(shard, super.at(shard))));
-    return state;
   }
 }
 

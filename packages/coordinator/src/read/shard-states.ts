@@ -51,3 +51,23 @@ export function ownersOf(map: ShardMap, ringRanges: readonly TokenRange[]): read
     }
   return [...owners];
 }
+
+/**
+ * The shard snapshots of a shared cluster snapshot. Each one is bound to this transaction when it is first
+ * used.
+ */
+export class BoundStates extends ShardStates {
+  readonly #bind: (shard: number, state: ShardSnapshot) => ShardSnapshot;
+  readonly #bound = new Map<number, ShardSnapshot>();
+
+  constructor(of: ShardStates, bind: (shard: number, state: ShardSnapshot) => ShardSnapshot) {
+    super(of.map, of.states, of.outages);
+    this.#bind = bind;
+  }
+
+  override at(shard: number): ShardSnapshot {
+    let state = this.#bound.get(shard);
+    if (state === undefined) this.#bound.set(shard, (state = this.#bind(shard, super.at(shard))));
+    return state;
+  }
+}

@@ -160,10 +160,13 @@ export class SchemaTransaction implements TransactionSchema {
     return id === this.#loading;
   }
 
-  /** Returns the function that restores the current private catalog. */
-  mark(): () => void {
-    const changes = this.#changes;
-    return () => void (this.#changes = changes);
+  /** The private catalog, for `rollbackTo`. */
+  get mark(): ReadonlyMap<number, Change> {
+    return this.#changes;
+  }
+
+  rollbackTo(mark: SchemaTransaction['mark']): void {
+    this.#changes = mark;
   }
 
   /** The versions that the committed definitions must have at the commit. */
@@ -175,8 +178,10 @@ export class SchemaTransaction implements TransactionSchema {
   }
 
   /** Lays the changes over a committed catalog. */
-  readonly overlay = (base: CatalogView): CatalogView => {
-    if (!this.hasChanges) return base;
+  readonly overlay = (base: CatalogView): CatalogView =>
+    this.hasChanges ? this.#withChanges(base) : base;
+
+  #withChanges(base: CatalogView): CatalogView {
     const [changes, staged] = [this.#changes, this.#staged.size];
     if (this.#last?.base === base && this.#last.changes === changes && this.#last.staged === staged)
       return this.#last.result;
@@ -192,7 +197,7 @@ export class SchemaTransaction implements TransactionSchema {
     const result = base.with([...rivals, ...entries]).asVersion(--lastVersion);
     this.#last = { base, changes, staged, result };
     return result;
-  };
+  }
 
   catalog(): CatalogView {
     return this.#host.state.view.catalog;

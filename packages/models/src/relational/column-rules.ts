@@ -47,8 +47,8 @@ export function columnRules(
   return {
     prepare(document, context) {
       const { operation, before, origin } = context;
-      const unknown = Object.keys(document).find((name) => !known.has(name));
-      if (unknown !== undefined) throw unknownColumn(collection, columns, unknown);
+      for (const name in document)
+        if (!known.has(name)) throw unknownColumn(collection, columns, name);
       // The row has all declared columns, in declared order after the system attributes.
       const row = makeObject();
       const spent: RowExpenses = { units: 0, bytes: 0 };

@@ -48,6 +48,7 @@ function combine(parts: readonly CollectionRules[]): CollectionRules {
 }
 
 function chainPrepare(steps: readonly Prepare[]): Prepare {
+  if (steps.length === 1) return steps[0]!;
   return (document, context) =>
     steps.reduce<ValueObject>((current, step) => step(current, context), document);
 }

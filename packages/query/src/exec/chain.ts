@@ -1,4 +1,4 @@
-import type { Awaitable, Value } from '@themisdb/base';
+import { andThen, thenReturn, type Awaitable, type Value } from '@themisdb/base';
 
 import type { Batches, Operator, Origin, Row, Run } from './operator.ts';
 
@@ -32,14 +32,16 @@ export function openChainOver(chain: Chain, input: Batches, run: Run, origin: Or
 
 /** Whether a chain turns one row into at most one, so that `singleResult` can run it. */
 export function isSingleRow(chain: Chain, run: Run): boolean {
-  return run.profiler === undefined && chain.operators.every(({ mapRow }) => mapRow !== undefined);
+  return run.profiler === undefined && chain.operators.every(mapsRow);
 }
+
+const mapsRow = ({ mapRow }: Operator): boolean => mapRow !== undefined;
 
 /** Streams the result values of a chain. */
 export function openResults(chain: Chain, row: Row, run: Run): AsyncIterableIterator<Value[]> {
   if (!isSingleRow(chain, run)) return streamResults(chain, row, run);
   return new SingleBatch(async () => {
-    const value = await singleResult(chain, row, run);
+    const value = await singleResult(row, chain, run);
     return value.length === 0 ? end : { done: false, value };
   });
 }
@@ -52,22 +54,22 @@ async function* streamResults(chain: Chain, row: Row, run: Run): AsyncGenerator<
 
 /** Runs a chain of `mapRow` operators as plain calls, from the operator `from` on. Returns no value or one. */
 export function singleResult(
-  chain: Chain,
   first: Row | undefined,
+  chain: Chain,
   run: Run,
   from = 0,
 ): Awaitable<Value[]> {
   const { operators, result } = chain;
   let row = first;
   for (let i = from; i < operators.length && row !== undefined; i++) {
-    if (run.pausable.mustPause) return run.pause().then(() => singleResult(chain, row, run, i));
+    if (run.pausable.mustPause)
+      return andThen(thenReturn(run.pause(), row), singleResult, chain, run, i);
     const mapped: Awaitable<Row | undefined> = operators[i]!.mapRow!(row, run);
-    if (mapped instanceof Promise)
-      return mapped.then((next) => singleResult(chain, next, run, i + 1));
+    if (mapped instanceof Promise) return andThen(mapped, singleResult, chain, run, i + 1);
     row = mapped;
   }
   const values = row === undefined || result === undefined ? [] : [row[result]!];
-  return run.checkpoint() ? run.pause().then(() => values) : values;
+  return run.checkpoint() ? thenReturn(run.pause(), values) : values;
 }
 
 const end = { done: true, value: undefined } as const;

@@ -15,6 +15,7 @@ export class Layout implements CompileScope {
   readonly #variables = new Map<string, number>();
   readonly #projections = new Map<string, number>();
   readonly #attributes: ProjectedAttribute[] = [];
+  readonly #nulls: Row = [];
   #width = 0;
 
   get width(): number {
@@ -64,9 +65,8 @@ export class Layout implements CompileScope {
 
   /** A row of nulls, as wide as all registers allocated so far. */
   emptyRow(): Row {
-    const row: Row = [];
-    while (row.length < this.#width) row.push(null);
-    return row;
+    while (this.#nulls.length < this.#width) this.#nulls.push(null);
+    return this.#nulls.slice();
   }
 }
 

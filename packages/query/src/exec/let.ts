@@ -1,18 +1,20 @@
+import { andThen, type Value } from '@themisdb/base';
 import type { Evaluate } from '../runtime/contract.ts';
 import { HeldMemory } from './memory.ts';
-import type { Batches, Operator, Run } from './operator.ts';
+import type { Batches, Operator, Row, Run } from './operator.ts';
 
 /** LET: puts a value computed from the row into a register. */
 export function makeLet(nodeId: number, register: number, value: Evaluate): Operator {
   return {
     nodeId,
     open: (input, run) => computeRows(input, register, value, run),
-    mapRow: (row, run) =>
-      run.evaluate((context) => {
-        row[register] = value(row, context);
-        return row;
-      }),
+    mapRow: (row, run) => andThen(run.evaluateFor(value, row), stored, row, register),
   };
+}
+
+function stored(value: Value, row: Row, register: number): Row {
+  row[register] = value;
+  return row;
 }
 
 async function* computeRows(input: Batches, register: number, value: Evaluate, run: Run): Batches {

@@ -6,6 +6,7 @@ import {
   isThemisError,
   merge,
   orElse,
+  thenReturn,
   type Awaitable,
   type Value,
   type ValueObject,
@@ -56,22 +57,36 @@ export function makeModify(deps: ModifyDeps): Operator {
     return { nodeId, mapRow, open: (input, run) => modifyRows(input, deps, run) };
   return {
     nodeId,
-    mapRow:
-      mapRow &&
-      ((row, run) => {
-        const { finish, close } = run.transaction.beginStatement(collection, run.pausable.session);
-        return andFinally(
-          () => andThen(mapRow(row, run), (out) => andThen(finish(), () => out)),
-          close,
-        );
-      }),
+    mapRow: mapRow && ((row, run) => modifyAsStatement(row, deps, run)),
     open: (input, run) => asStatement(modifyRows(input, deps, run), collection, run),
   };
 }
 
+function modifyAsStatement(row: Row, deps: ModifyDeps, run: Run): Awaitable<Row | undefined> {
+  const { finish, close } = run.transaction.beginStatement(deps.collection, run.pausable.session);
+  return andFinally(() => andThen(modifyRow(row, deps, run), afterFinish, finish), close);
+}
+
+const afterFinish = (
+  row: Row | undefined,
+  finish: () => Awaitable<void>,
+): Awaitable<Row | undefined> => thenReturn(finish(), row);
+
 function modifyRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Row | undefined> {
-  const writing = ignoring(deps.options, run, () => writeRow(row, deps, run));
-  return andThen(writing, (outcome) => outcome && finishRow(row, outcome, deps, run));
+  const { options } = deps;
+  const writing = options.ignoreErrors
+    ? ignoring(options, run, writeRow.bind(undefined, row, deps, run))
+    : writeRow(row, deps, run);
+  return andThen(writing, finishIfWritten, row, deps, run);
+}
+
+function finishIfWritten(
+  outcome: Outcome | undefined,
+  row: Row,
+  deps: ModifyDeps,
+  run: Run,
+): Row | undefined {
+  return outcome && finishRow(row, outcome, deps, run);
 }
 
 async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
@@ -224,25 +239,44 @@ function isRefusal(error: unknown): boolean {
 }
 
 function writeRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
+  return andThen(
+    deps.document === undefined ? null : valueOf(deps.document, row, run),
+    writeDocument,
+    row,
+    deps,
+    run,
+  );
+}
+
+function writeDocument(document: Value, row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
+  if (deps.operation === 'insert')
+    return insertOrOverwrite(documentOf(document, 'INSERT'), deps, run);
+  return andThen(
+    deps.key === undefined ? document : valueOf(deps.key, row, run),
+    writeTarget,
+    document,
+    deps,
+    run,
+  );
+}
+
+const clauses = { insert: 'INSERT', update: 'UPDATE', replace: 'REPLACE', remove: 'REMOVE' };
+
+function writeTarget(key: Value, document: Value, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
   const { operation, collection, options } = deps;
-  const { transaction } = run;
-  return andThen(deps.document && valueOf(deps.document, row, run), (document) => {
-    if (operation === 'insert')
-      return insertOrOverwrite(documentOf(document!, 'INSERT'), deps, run);
-    const clause = operation.toUpperCase();
-    return andThen(deps.key === undefined ? document! : valueOf(deps.key, row, run), (key) => {
-      const target = mustTarget(key, collection, clause);
-      const condition = options.ignoreRevs ? undefined : ifVersionOf(key);
-      const writeOptions: WriteOptions = { ifVersion: condition, key: target.key };
-      if (operation === 'remove') return transaction.remove(collection, target.uuid, writeOptions);
-      const change = changesOf(document!, clause);
-      return writeChange(operation, target, change, writeOptions, deps, run);
-    });
-  });
+  const clause = clauses[operation];
+  const target = mustTarget(key, collection, clause);
+  const writeOptions = {
+    ifVersion: options.ignoreRevs ? undefined : ifVersionOf(key),
+    key: target.key,
+  };
+  return operation === 'update' || operation === 'replace'
+    ? writeChange(operation, target, changesOf(document, clause), writeOptions, deps, run)
+    : run.transaction.remove(collection, target.uuid, writeOptions);
 }
 
 export function valueOf(code: Evaluate, row: Row, run: Run): Value | Promise<Value> {
-  return run.evaluate((context) => code(row, context));
+  return run.evaluateFor(code, row);
 }
 
 /** Updates or replaces a document, unless `versionAttribute` shows that the change is older than the stored one. */

@@ -107,6 +107,11 @@ export interface Run {
   interrupted(error: unknown): void;
   /** Evaluates expressions once, yielding to the event loop if necessary. */
   evaluate<T>(compute: (context: EvaluationContext) => T): T | Promise<T>;
+  /** Like `evaluate`, for compiled code and its row. */
+  evaluateFor<T, Input>(
+    compute: (input: Input, context: EvaluationContext) => T,
+    input: Input,
+  ): T | Promise<T>;
   /** Runs `steps` to completion in time slices. */
   finish<T>(steps: Steps<T>): Promise<T>;
   /** Reports the progress of a long operation, for the list of running queries. */

@@ -30,21 +30,39 @@ export function makePrimaryScan(nodeId: number, deps: PrimaryScanDeps): Operator
 }
 
 function lookUpRow(row: Row, deps: PrimaryScanDeps, run: Run): Awaitable<Row | undefined> {
-  const fetching = andThen(
-    run.evaluate((context) => deps.value(row, context)),
-    (key) => {
-      const uuid = uuidOf(deps, key);
-      if (uuid === undefined) return undefined;
-      const { collection, lock } = deps;
-      const locking = lock && run.transaction.lockForWrite(collection, uuid, lock);
-      return andThen(locking, () => run.transaction.get(collection, uuid));
-    },
+  return andThen(
+    andThen(run.evaluateFor(deps.value, row), lockAndFetch, deps, run),
+    fillRow,
+    row,
+    deps,
+    run,
   );
-  return andThen(fetching, (record) => {
-    if (record === undefined) return undefined;
-    run.counters.scannedIndex++;
-    return run.evaluate((context) => filled(row, record, deps, run, context));
-  });
+}
+
+function lockAndFetch(
+  key: Value,
+  deps: PrimaryScanDeps,
+  { transaction }: Run,
+): Awaitable<StoredRecord | undefined> {
+  const uuid = uuidOf(deps, key);
+  if (uuid === undefined) return undefined;
+  const { collection, lock } = deps;
+  const locking = lock && transaction.lockForWrite(collection, uuid, lock);
+  return locking instanceof Promise
+    ? locking.then(transaction.get.bind(transaction, collection, uuid))
+    : transaction.get(collection, uuid);
+}
+
+function fillRow(
+  record: StoredRecord | undefined,
+  row: Row,
+  deps: PrimaryScanDeps,
+  run: Run,
+): Awaitable<Row | undefined> {
+  if (record === undefined) return undefined;
+  run.counters.scannedIndex++;
+  if (deps.test === undefined) return filled(row, record, deps, run, run.pausable);
+  return run.evaluate(filled.bind(undefined, row, record, deps, run));
 }
 
 /** Reads a record into a row. Returns undefined if the row fails the scan's filter. */

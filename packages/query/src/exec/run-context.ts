@@ -1,21 +1,15 @@
+import type { Env } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import type { ReplayLog } from '../runtime/steps.ts';
 
 /** The services that a context delegates to its execution. */
 export interface RunServices extends Pick<
   EvaluationContext,
-  | 'nowMs'
-  | 'namespace'
-  | 'user'
-  | 'session'
-  | 'random'
-  | 'randomBytes'
-  | 'warn'
-  | 'charge'
-  | 'nextTimeSlice'
-  | 'listIndexes'
-  | 'invariantLists'
-> {}
+  'warn' | 'nextTimeSlice' | 'listIndexes' | 'invariantLists'
+> {
+  readonly random: Env['random'];
+  readonly memory: { chargeTransient(bytes: number): void };
+}
 
 /** The work in one expression time slice, in units of `EvaluationContext.work`: about a millisecond. */
 export const sliceUnits = 30_000;
@@ -31,8 +25,6 @@ export class RunContext implements EvaluationContext {
   readonly user: string | null;
   readonly session: EvaluationContext['session'];
   readonly canPause: boolean;
-  readonly listIndexes: EvaluationContext['listIndexes'];
-  readonly invariantLists: EvaluationContext['invariantLists'];
   replayLog: ReplayLog | undefined = undefined;
   /** Set when a row loop must call `Run.advance` before it continues. */
   mustPause = false;
@@ -40,15 +32,26 @@ export class RunContext implements EvaluationContext {
   #unitsLeft = sliceUnits;
   #uncharged = 0;
 
-  constructor(services: RunServices, canPause: boolean) {
-    this.nowMs = services.nowMs;
-    this.namespace = services.namespace;
-    this.user = services.user ?? null;
-    this.session = services.session;
+  constructor(
+    services: RunServices,
+    caller: Pick<EvaluationContext, 'namespace' | 'user' | 'session'>,
+    nowMs: number,
+    canPause: boolean,
+  ) {
+    this.nowMs = nowMs;
+    this.namespace = caller.namespace;
+    this.user = caller.user ?? null;
+    this.session = caller.session;
     this.canPause = canPause;
-    this.listIndexes = services.listIndexes;
-    this.invariantLists = services.invariantLists;
     this.#services = services;
+  }
+
+  get listIndexes(): EvaluationContext['listIndexes'] {
+    return this.#services.listIndexes;
+  }
+
+  get invariantLists(): EvaluationContext['invariantLists'] {
+    return this.#services.invariantLists;
   }
 
   work(units: number): boolean {
@@ -73,11 +76,11 @@ export class RunContext implements EvaluationContext {
   }
 
   random(): number {
-    return this.#services.random();
+    return this.#services.random.float();
   }
 
   randomBytes(length: number): Uint8Array {
-    return this.#services.randomBytes(length);
+    return this.#services.random.bytes(length);
   }
 
   warn(...warning: Parameters<EvaluationContext['warn']>): void {
@@ -90,6 +93,6 @@ export class RunContext implements EvaluationContext {
     const together = this.#uncharged;
     this.#uncharged = 0;
     if (together > 0) this.work(together >> 7);
-    this.#services.charge(together);
+    this.#services.memory.chargeTransient(together);
   }
 }

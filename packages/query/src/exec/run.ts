@@ -40,7 +40,7 @@ export interface ExecutionOptions {
   /** The value of DATE_NOW(). Defaults to the current time. */
   readonly nowMs?: number;
   /** Whether the caller can handle `SubqueryTooLarge` now. */
-  readonly mayReplan?: () => boolean;
+  readonly owner?: { readonly mayReplan: boolean };
 }
 
 /** How long a query may run before it yields to the event loop. */
@@ -50,7 +50,7 @@ const sliceMs = 5;
 const sleepMsMax = 50;
 
 /** One attempt at running a query. */
-export class Execution implements Run {
+export class Execution implements Run, RunServices {
   ringRanges: readonly TokenRange[] | undefined;
   readonly transaction: Transaction;
   readonly memory: Meter;
@@ -72,7 +72,8 @@ export class Execution implements Run {
   readonly #options: ExecutionOptions;
   #shared: Map<number, unknown> | undefined;
   #sliceEndMs: number;
-  readonly #services: RunServices;
+  #listIndexes: RunServices['listIndexes'] | undefined;
+  #invariantLists: RunServices['invariantLists'] | undefined;
   #context: EvaluationContext | undefined;
   #killed = false;
   #files: QueryFiles | undefined;
@@ -90,21 +91,25 @@ export class Execution implements Run {
     this.batchRows = options.batchRows;
     this.profiler = options.profiler;
     this.#sliceEndMs = env.clock.monotonicMs() + sliceMs;
-    const services = {
-      nowMs: options.nowMs ?? env.clock.nowMs(),
-      namespace: options.namespace,
-      user: options.user,
-      session: options.session,
-      random: () => env.random.float(),
-      randomBytes: (length: number) => env.random.bytes(length),
-      warn: (code: string, message: string) => this.warn(code, message),
-      charge: (bytes: number) => this.memory.chargeTransient(bytes),
-      nextTimeSlice: () => void this.#check(),
-      listIndexes: new QueryLocalCache<readonly Value[], KeyTable<number>>(this.memory),
-      invariantLists: new QueryLocalCache<object, InvariantList>(this.memory),
-    };
-    this.#services = services;
-    this.pausable = new RunContext(services, true);
+    this.pausable = new RunContext(this, options, options.nowMs ?? env.clock.nowMs(), true);
+  }
+
+  get listIndexes(): RunServices['listIndexes'] {
+    return (this.#listIndexes ??= new QueryLocalCache<readonly Value[], KeyTable<number>>(
+      this.memory,
+    ));
+  }
+
+  get invariantLists(): RunServices['invariantLists'] {
+    return (this.#invariantLists ??= new QueryLocalCache<object, InvariantList>(this.memory));
+  }
+
+  get random(): Env['random'] {
+    return this.#options.env.random;
+  }
+
+  nextTimeSlice(): void {
+    this.#check();
   }
 
   kill(): void {
@@ -118,7 +123,7 @@ export class Execution implements Run {
   }
 
   get context(): EvaluationContext {
-    return (this.#context ??= new RunContext(this.#services, false));
+    return (this.#context ??= new RunContext(this, this.#options, this.pausable.nowMs, false));
   }
 
   get spools(): ValueSpools {
@@ -126,7 +131,7 @@ export class Execution implements Run {
   }
 
   mayReplan(): boolean {
-    return this.#options.mayReplan?.() === true;
+    return this.#options.owner?.mayReplan === true;
   }
 
   temporaryFile(): TemporaryFile {
@@ -185,13 +190,20 @@ export class Execution implements Run {
   }
 
   evaluate<T>(compute: (context: EvaluationContext) => T): T | Promise<T> {
+    return this.evaluateFor(callWith<T>, compute);
+  }
+
+  evaluateFor<T, Input>(
+    compute: (input: Input, context: EvaluationContext) => T,
+    input: Input,
+  ): T | Promise<T> {
     const { pausable } = this;
     try {
-      return compute(pausable);
+      return compute(input, pausable);
     } catch (error) {
       if (!(error instanceof EvaluationSuspended)) throw error;
       this.#hasRepeated = true;
-      return this.finish(resume(error, () => compute(pausable), pausable));
+      return this.finish(resume(error, compute.bind(undefined, input, pausable), pausable));
     }
   }
 
@@ -259,6 +271,10 @@ export class Execution implements Run {
     if (now < this.#options.deadlineMs) return now;
     throw pastDeadline(this.#options.maxRuntimeMs);
   }
+}
+
+function callWith<T>(compute: (context: EvaluationContext) => T, context: EvaluationContext): T {
+  return compute(context);
 }
 
 export function pastDeadline(maxRuntimeMs: number): Error {

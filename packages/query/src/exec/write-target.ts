@@ -45,7 +45,8 @@ const systemAttributes = ['_key', '_id', '_rev', '_urn'] as const;
 /** The attributes to change. System attributes are ignored, as in ArangoDB. */
 export function changesOf(value: Value, clause: string): ValueObject {
   const document = documentOf(value, clause);
-  if (!systemAttributes.some((name) => Object.hasOwn(document, name))) return document;
+  if (!('_key' in document || '_id' in document || '_rev' in document || '_urn' in document))
+    return document;
   const out = makeObject();
   for (const name of Object.keys(document)) {
     if (!(systemAttributes as readonly string[]).includes(name)) out[name] = document[name]!;

@@ -45,11 +45,11 @@ function comparison(test: (a: Value, b: Value, context: EvaluationContext) => bo
 
 /** A form that evaluates all its operands first. */
 function eager(compute: (values: List, context: EvaluationContext) => Value): Form {
-  return (operands) => (row, context) =>
-    compute(
-      operands.map((operand) => operand(row, context)),
-      context,
-    );
+  return (operands) => (row, context) => {
+    const values = new Array<Value>(operands.length);
+    for (let i = 0; i < values.length; i++) values[i] = operands[i]!(row, context);
+    return compute(values, context);
+  };
 }
 
 /** The operands alternate between values and their sort keys. Nulls are ignored. */

@@ -1,4 +1,4 @@
-import { andThen, isThemisError, type Abortable, type Awaitable } from '@themisdb/base';
+import { andThen, isThemisError, type Abortable, type Awaitable, type Value } from '@themisdb/base';
 import { denial, type Authorizer, type Principal } from '@themisdb/database';
 import {
   decodeBind,
@@ -194,23 +194,23 @@ export class Connection implements ClientRequest {
     }
   }
 
-  #handle({ type, body }: Frame): Promise<void> | void {
+  #handle(frame: Frame): Promise<void> | void {
     this.#source = undefined;
     if (this.#refusal !== undefined) throw this.#refusal;
-    switch (type) {
+    switch (frame.type) {
       case 'Q':
         this.#admit();
-        return this.session.query((this.#source = decodeString(body)), this.#results);
+        return this.session.query((this.#source = decodeString(frame)), this.#results);
       case 'P':
-        return this.#parse(body);
+        return this.#parse(frame);
       case 'B':
-        return this.#bind(body);
+        return this.#bind(frame);
       case 'D':
-        return this.#describe(body);
+        return this.#describe(frame);
       case 'E':
-        return this.#execute(body);
+        return this.#execute(frame);
       case 'C':
-        return this.#close(body);
+        return this.#close(frame);
       case 'S':
         return this.session.finish();
       case 'F':
@@ -235,9 +235,9 @@ export class Connection implements ClientRequest {
     void authorize(this, 'query:run');
   }
 
-  #parse(body: Uint8Array): Awaitable<void> {
+  #parse(frame: Frame): Awaitable<void> {
     const { session } = this;
-    const { name, text, typeOids } = decodeParse(body);
+    const { name, text, typeOids } = decodeParse(frame);
     this.#source = text;
     if (name === '') session.statements.close(name);
     this.#admit();
@@ -254,7 +254,7 @@ export class Connection implements ClientRequest {
     });
   }
 
-  #bind(body: Uint8Array): void {
+  #bind(frame: Frame): void {
     const session = this.session;
     const {
       portal,
@@ -262,7 +262,7 @@ export class Connection implements ClientRequest {
       parameterFormats,
       parameters,
       resultFormats,
-    } = decodeBind(body);
+    } = decodeBind(frame);
     const statement = session.statements.named(name);
     const { parameterTypes, columns } = statement.prepared;
     if (parameterFormats.length > 1 && parameterFormats.length !== parameters.length)
@@ -282,20 +282,21 @@ export class Connection implements ClientRequest {
         `bind message has ${resultFormats.length} result formats but query has ${columns.length} columns`,
       );
     session.mustBeUsable(statement.parsed);
-    const params = parameters.map((bytes, i) => {
-      if (bytes === null) return null;
+    const params = new Array<Value>(parameters.length);
+    for (let i = 0; i < params.length; i++) {
+      const bytes = parameters[i] ?? null;
       const type = parameterTypes[i]!;
-      return isBinary(parameterFormats, i)
-        ? type.receive(bytes)
-        : type.input(decodeText(bytes), session.context);
-    });
+      if (bytes === null) params[i] = null;
+      else if (isBinary(parameterFormats, i)) params[i] = type.receive(bytes);
+      else params[i] = type.input(decodeText(bytes), session.context);
+    }
     session.portals.bind(portal, statement, params).formats = resultFormats;
     this.#wire.out.empty('BindComplete');
   }
 
-  #describe(body: Uint8Array): void {
+  #describe(frame: Frame): void {
     const { out } = this.#wire;
-    const { isPortal, name } = decodeTarget(body);
+    const { isPortal, name } = decodeTarget(frame);
     const portal = isPortal ? this.session.portals.named(name) : undefined;
     if (
       portal?.columns !== undefined &&
@@ -321,8 +322,8 @@ export class Connection implements ClientRequest {
     if (portal !== undefined) this.#wire.out.rowDescription(portal.columns!, portal.formats);
   }
 
-  #execute(body: Uint8Array): Awaitable<void> {
-    const { portal: name, rowsMax } = decodeExecute(body);
+  #execute(frame: Frame): Awaitable<void> {
+    const { portal: name, rowsMax } = decodeExecute(frame);
     const portal = this.session.portals.named(name);
     portal.mayChangeColumns = portal === this.#describing;
     if (!portal.mayChangeColumns) this.#sendDescription();
@@ -338,8 +339,8 @@ export class Connection implements ClientRequest {
   readonly #complete = (tag: string | undefined): void =>
     tag === undefined ? this.#wire.out.empty('PortalSuspended') : this.#results.complete(tag);
 
-  #close(body: Uint8Array): void {
-    const { isPortal, name } = decodeTarget(body);
+  #close(frame: Frame): void {
+    const { isPortal, name } = decodeTarget(frame);
     if (isPortal) this.session.portals.close(name);
     else this.session.statements.close(name);
     this.#wire.out.empty('CloseComplete');
@@ -353,7 +354,7 @@ export class Connection implements ClientRequest {
       wire.out.dataRow(rows[i]!, columns, formats, this.session.context);
       if (wire.out.length < flushBytes) continue;
       const pause = wire.flush() ?? this.#yieldIfDue();
-      if (pause !== undefined) return pause.then(() => this.#sendFrom(i + 1, rows, portal));
+      if (pause !== undefined) return pause.then(this.#sendFrom.bind(this, i + 1, rows, portal));
     }
     return undefined;
   }
@@ -373,7 +374,7 @@ export class Connection implements ClientRequest {
     ) {
       if (frame === undefined) throw sqlError('57014', 'the client has closed the connection');
       if (frame.type === 'f')
-        throw sqlError('57014', `COPY from stdin failed: ${decodeString(frame.body)}`);
+        throw sqlError('57014', `COPY from stdin failed: ${decodeString(frame)}`);
       if (!'dHS'.includes(frame.type))
         throw protocolViolation(
           `unexpected message type ${frame.type.charCodeAt(0)} during COPY from stdin`,

@@ -1,7 +1,12 @@
 import { boundScramMechanism, limitToRouter, scramMechanism } from '@themisdb/auth';
 import { hasCode } from '@themisdb/base';
 import { systemNamespace, type Principal } from '@themisdb/database';
-import { decodeSaslInitialResponse, decodeString, protocolViolation } from '@themisdb/pgwire';
+import {
+  decodeSaslInitialResponse,
+  decodeString,
+  protocolViolation,
+  type Frame,
+} from '@themisdb/pgwire';
 import { defaultNamespace, isName } from '@themisdb/protocol';
 import { decodeText, sqlError } from '@themisdb/sql';
 import type { Services } from '../requests/services.ts';
@@ -46,15 +51,12 @@ async function identify(
   client: ClientFacts,
   user: string,
 ): Promise<Principal> {
-  const ask = async (
-    step: 'password' | 'sasl' | 'saslContinue',
-    data?: string,
-  ): Promise<Uint8Array> => {
+  const ask = async (step: 'password' | 'sasl' | 'saslContinue', data?: string): Promise<Frame> => {
     wire.out.authentication(step, data);
     await wire.flush();
     const frame = await wire.read();
     if (frame?.type !== 'p') throw protocolViolation('expected a password response');
-    return frame.body;
+    return frame;
   };
   if (client.principal !== undefined) {
     if ('name' in client.principal && client.principal.name === user) return client.principal;
@@ -80,7 +82,7 @@ async function identify(
     channelBinding,
   });
   const { principal, serverFinal } = await login.finish(
-    decodeText(await ask('saslContinue', login.challenge)),
+    decodeText((await ask('saslContinue', login.challenge)).body),
   );
   wire.out.authentication('saslFinal', serverFinal);
   return principal;

@@ -62,7 +62,7 @@ export async function readStartup(
       wire.close();
       return undefined;
     }
-    const packet = decodeStartup(frame.body);
+    const packet = decodeStartup(frame);
     if (packet.type === 'startup' && startTls !== undefined)
       throw sqlError('28000', 'this server accepts only encrypted connections', {
         hint: 'Connect with sslmode=verify-full.',

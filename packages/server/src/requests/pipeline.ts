@@ -76,10 +76,15 @@ export function authorize(
   } catch (error) {
     if (request.transport.forwardedBy === undefined) throw error;
     // The node that forwarded the request has allowed it, and may have seen newer users or grants.
-    return access.catchUp().then(() => mustBeAllowed(request, permission, isAllowed));
+    return authorizeWhenCurrent(request, permission);
   }
   if (request.principal.type === 'user' && !isAlwaysServed) access.mustBeCurrent();
   return undefined;
+}
+
+async function authorizeWhenCurrent(request: ClientRequest, permission: Permission): Promise<void> {
+  await request.services.access.catchUp();
+  mustBeAllowed(request, permission, request.services.isAllowed);
 }
 
 /** Resolves with the function that ends the turn. Returns undefined if the request needs none. */

@@ -36,8 +36,9 @@ import { Portal } from '../statement/portal.ts';
 import type { PreparedStatement } from '../statement/statement.ts';
 import type { SqlEngine } from './engine.ts';
 import type { SqlSessionOptions } from './session-options.ts';
-import { SqlSession, type RowSink } from './session.ts';
+import { SqlSession } from './session.ts';
 import { discardTemporary, type TemporarySchema } from './temporary-objects.ts';
+import type { RowSink } from './delivery.ts';
 
 export interface SqlRequest {
   readonly text: string;

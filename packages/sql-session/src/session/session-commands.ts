@@ -45,11 +45,12 @@ function command(
     kind: 'utility',
     parameterTypes,
     columns,
-    execute: (params, { signal }) =>
-      andThen(run(params, signal), (result) =>
-        typeof result === 'string' ? fixedRows(result) : result,
-      ),
+    execute: (params, { signal }) => andThen(run(params, signal), asResult),
   };
+}
+
+function asResult(result: string | StatementResult): StatementResult {
+  return typeof result === 'string' ? fixedRows(result) : result;
 }
 
 function textColumns(...names: readonly string[]): SqlColumns {

@@ -11,6 +11,7 @@ import {
   isThemisError,
   orElse,
   repeatWhile,
+  settle,
   throwIfAborted,
   toHex,
   type Awaitable,
@@ -23,7 +24,6 @@ import { tryFormatIso, type SessionBody, type SqlResponse } from '@themisdb/prot
 import {
   normalizeSql,
   sqlError,
-  sqlstateOf,
   toSqlError,
   types,
   type ParsedStatement,
@@ -40,14 +40,13 @@ import { SessionMemory } from '../settings/session-memory.ts';
 import { messageLevels, SqlSettings } from '../settings/settings.ts';
 import { Executor, type ExecutorOwner } from '../statement/executor.ts';
 import { withLiteralParameters } from '../statement/literal-parameters.ts';
-import { Portal, type SessionStatement, type SqlColumns } from '../statement/portal.ts';
+import { Portal, type SessionStatement } from '../statement/portal.ts';
 import { PortalRegistry } from '../statement/portal-registry.ts';
 import {
   fixedRows,
   prepareStatement,
   type Declared,
   type PreparedStatement,
-  type SqlRow,
   type StatementResult,
   type StatementScope,
 } from '../statement/statement.ts';
@@ -69,21 +68,13 @@ import type { SqlSessionOptions } from './session-options.ts';
 import { StatementCaller } from './statement-caller.ts';
 import { StatementRegistry } from './statement-registry.ts';
 import { commitActions, discardTemporary } from './temporary-objects.ts';
-
-/** Receives the result of a portal. */
-export interface RowSink {
-  /** Called before the rows, if the statement returns any. */
-  columns?(columns: NonNullable<SqlColumns>, portal: Portal): void;
-  /** Returns a promise to make the statement wait for a slow client. */
-  rows(rows: readonly SqlRow[], portal: Portal): Awaitable<void>;
-}
-
-/** Receives the results of the statements of a simple query. */
-export interface ResultSink extends RowSink {
-  /** The tag of an empty query is empty. */
-  complete(commandTag: string): void;
-}
-
+import {
+  deliver,
+  deliveryError,
+  type Delivery,
+  type ResultSink,
+  type RowSink,
+} from './delivery.ts';
 export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget {
   readonly engine: SqlEngine;
   readonly session: Session;
@@ -309,11 +300,14 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     this.engine.database.queries.memory.lease(holderOf(this.#options.principal));
 
   /** Works for the client. Meanwhile the session is not idle, and `cancel` and the statement timeout end its waits. */
-  work<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
-    if (this.#isBusy) return work();
+  work<Result, State = undefined>(
+    work: (state: State) => Awaitable<Result>,
+    state?: State,
+  ): Awaitable<Result> {
+    if (this.#isBusy) return work(state!);
     this.#isBusy = true;
     this.block.stopIdling();
-    const result = andFinally(work, this.#endWork);
+    const result = andFinally(work, this.#endWork, state);
     if (result instanceof Promise && this.#timeout === undefined) this.#restartTimeout();
     return result;
   }
@@ -503,45 +497,31 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     if (!this.#isBusy) this.activity.begin(portal.statement.source);
     this.portals.running = portal;
     this.executor.beginStatement(isLast);
-    let isDescribed = false;
-    const send = (): Awaitable<string | undefined> => {
-      isDescribed = true;
-      if (portal.columns !== undefined) sink.columns?.(portal.columns, portal);
-      return this.#sendRows(portal, rowsMax, sink);
-    };
-    const fail = (error: unknown): never => {
-      this.#endStatement(portal);
-      if (!isDescribed && portal.hasStarted && portal.columns !== undefined)
-        sink.columns?.(portal.columns, portal);
-      // The engine reports a cancellation in its own words.
-      throw portal.cancellation.aborted && sqlstateOf(error) === '57014'
-        ? portal.cancellation.reason
-        : error;
-    };
-    return this.work(() =>
-      orElse(() => andThen(portal.hasStarted ? undefined : this.executor.open(portal), send), fail),
-    );
-  }
-
-  #sendRows(portal: Portal, rowsMax: number, sink: RowSink): Awaitable<string | undefined> {
-    let count = 0;
-    const sending = repeatWhile(
-      () => count < rowsMax && (portal.isLive || portal.hasBufferedRows),
-      () => {
-        if (!portal.hasBufferedRows) return this.executor.fill(portal);
-        const rows = portal.take(rowsMax - count);
-        count += rows.length;
-        return sink.rows(rows, portal);
-      },
-    );
-    return andThen(sending, () => {
-      this.#endStatement(portal);
-      if (count === rowsMax) return undefined;
-      return portal.commandTag.startsWith('SELECT') && portal.columns !== undefined
-        ? `SELECT ${count}`
-        : portal.commandTag;
+    return this.work(this.#deliver, {
+      executor: this.executor,
+      portal,
+      rowsMax,
+      sink,
+      count: 0,
+      isDescribed: false,
     });
   }
+
+  readonly #deliver = (delivery: Delivery): Awaitable<string | undefined> =>
+    settle(deliver, this.#delivered, this.#notDelivered, delivery);
+
+  readonly #delivered = (_: void, { portal, count, rowsMax }: Delivery): string | undefined => {
+    this.#endStatement(portal);
+    if (count === rowsMax) return undefined;
+    return portal.commandTag.startsWith('SELECT') && portal.columns !== undefined
+      ? `SELECT ${count}`
+      : portal.commandTag;
+  };
+
+  readonly #notDelivered = (error: unknown, delivery: Delivery): never => {
+    this.#endStatement(delivery.portal);
+    throw deliveryError(error, delivery);
+  };
 
   #endStatement({ statement }: Portal): void {
     this.portals.running = undefined;
@@ -610,19 +590,23 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   }
 
   readonly commit = (): Awaitable<void> =>
-    andThen(this.block.commit(this.#beforeCommit), () => this.#endTransaction(true));
+    andThen(this.block.commit(this.#beforeCommit), this.#committed);
 
-  readonly #beforeCommit = (): Awaitable<void> => {
-    const actions = this.executor.hasWritten ? commitActions(this.catalog) : [];
-    const acting = repeatWhile(
+  readonly #committed = (): void => this.#endTransaction(true);
+
+  readonly #beforeCommit = (): Awaitable<void> =>
+    andThen(
+      this.executor.hasWritten ? this.#runCommitActions() : undefined,
+      this.executor.holdCursors,
+    );
+
+  #runCommitActions(): Awaitable<void> {
+    const actions = commitActions(this.catalog);
+    return repeatWhile(
       () => actions.length > 0,
       () => this.#runInternal(actions.shift()!),
     );
-    const holding = andThen(acting, () =>
-      this.executor.materialize(({ hold }) => hold === 'wanted'),
-    );
-    return andThen(holding, () => this.portals.closeWhere(({ hold }) => hold === 'no'));
-  };
+  }
 
   rollback(): void {
     this.#endTransaction(false);
@@ -630,9 +614,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   }
 
   #endTransaction(isCommitted: boolean): void {
-    for (const portal of this.portals.values())
-      if (isCommitted && portal.hold === 'wanted') portal.hold = 'held';
-    this.portals.closeWhere(({ hold }) => hold !== 'held');
+    this.portals.endTransaction(isCommitted);
     this.parameters.endTransaction(isCommitted);
     this.executor.endTransaction();
     this.#startMs = undefined;

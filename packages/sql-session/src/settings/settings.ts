@@ -300,11 +300,12 @@ export class SqlSettings {
   }
 
   get(name: string): string | undefined {
-    const key = name.toLowerCase();
-    const value = this.values.local.get(key) ?? this.values.session.get(key);
-    return (
-      value ?? (isOfTransaction(key) ? this.get(`default_${key}`) : definitions.get(key)?.initial)
-    );
+    const { local, session } = this.#values;
+    const key = definitions.has(name) ? name : name.toLowerCase();
+    const value = local.get(key) ?? session.get(key);
+    if (value !== undefined) return value;
+    const fallback = transactionDefaults.get(key);
+    return fallback === undefined ? definitions.get(key)?.initial : this.get(fallback);
   }
 
   get formats(): OutputFormats {
@@ -392,3 +393,8 @@ export class SqlSettings {
     }
   }
 }
+
+/** For each mode of a transaction, the setting that has its default. */
+const transactionDefaults = new Map(
+  [...definitions.keys()].filter(isOfTransaction).map((key) => [key, `default_${key}`]),
+);

@@ -32,6 +32,13 @@ export interface ExecutorOwner extends BlockOwner {
   forward(parsed: ParsedStatement): Promise<StatementResult> | undefined;
 }
 
+interface Opening {
+  readonly portal: Portal;
+  readonly attempt: number;
+  /** The version of the catalog when the attempt began. */
+  readonly version: number;
+}
+
 /** The errors that an outdated definition can cause before any shard has checked it. */
 const definitionErrors = /^(22|42|23502|23514)/;
 const attemptsMax = 40;
@@ -94,18 +101,25 @@ export class Executor {
   /** Starts a portal and computes its first rows. It starts again after an outdated definition or an overload. */
   open(portal: Portal, attempt: number = 1): Awaitable<void> {
     const { version } = this.#owner.session.database.store.catalog();
-    return orElse(
-      () => andThen(this.start(portal), () => this.fill(portal)),
-      async (error) => {
-        const { kind } = portal.statement.prepared;
-        if (attempt === attemptsMax || kind === 'utility' || kind === 'ddl') throw error;
-        portal.discardRows();
-        if (this.#isOverload(error)) await this.#backOff(attempt);
-        else if (!(await this.#refresh(portal, error, version))) throw error;
-        return await this.open(portal, attempt + 1);
-      },
-    );
+    return orElse(this.#startAndFill, this.#reopen, { portal, attempt, version });
   }
+
+  readonly #startAndFill = ({ portal }: Opening): Awaitable<void> =>
+    andThen(this.start(portal), this.#fillStarted, portal);
+
+  readonly #fillStarted = (_: void, portal: Portal): Awaitable<void> => this.fill(portal);
+
+  readonly #reopen = async (
+    error: unknown,
+    { portal, attempt, version }: Opening,
+  ): Promise<void> => {
+    const { kind } = portal.statement.prepared;
+    if (attempt === attemptsMax || kind === 'utility' || kind === 'ddl') throw error;
+    portal.discardRows();
+    if (this.#isOverload(error)) await this.#backOff(attempt);
+    else if (!(await this.#refresh(portal, error, version))) throw error;
+    return await this.open(portal, attempt + 1);
+  };
 
   /** Whether others hold the memory that a statement has lacked. PostgreSQL's clients do not retry, unlike the SDKs. */
   #isOverload(error: unknown): boolean {
@@ -165,7 +179,11 @@ export class Executor {
       (kind === 'read' && block.isTransparent) ||
       (!block.hasBegun && !this.#needsTransaction(prepared));
     if (!isOutside) return this.#startInTransaction(portal, isAlone);
-    if (kind !== 'write') return startIn(undefined, portal);
+    return kind === 'write' ? this.#autocommit(portal) : startIn(undefined, portal);
+  }
+
+  #autocommit(portal: Portal): Awaitable<void> {
+    const { block } = this.#owner;
     return orElse(
       () => this.#runToEnd(undefined, portal),
       (error) => {
@@ -191,21 +209,26 @@ export class Executor {
     const { kind } = portal.statement.prepared;
     if (!block.hasBegun) {
       this.#owner.arrive(false);
-      return andThen(block.begin(isAlone), () => this.#startInTransaction(portal, isAlone));
+      return andThen(block.begin(isAlone), this.#startInTransaction.bind(this, portal, isAlone));
     }
     portal.usesTransaction = true;
-    if (kind === 'read' && !block.isReadCommitted)
-      return block.use((transaction) => startIn(transaction, portal));
-    const attempt = (transaction: Transaction): Awaitable<void> =>
-      kind === 'read' ? startReading(transaction, portal) : this.#runToEnd(transaction, portal);
+    if (kind === 'read' && !block.isReadCommitted) return block.use(startIn, portal);
     // Open cursors must see neither the writes nor the snapshot of this statement.
-    return andThen(this.materialize(usesTransaction), () => block.run(attempt, kind === 'ddl'));
+    return andThen(this.materialize(usesTransaction), this.#runInBlock, portal);
   }
 
+  readonly #runInBlock = (_: void, portal: Portal): Awaitable<void> => {
+    const { kind } = portal.statement.prepared;
+    return this.#owner.block.run(
+      kind === 'read' ? startReading : this.#runToEnd,
+      portal,
+      kind === 'ddl',
+    );
+  };
+
   /** A write takes its full effect, however few of its rows the client fetches. */
-  #runToEnd(transaction: Transaction | undefined, portal: Portal): Awaitable<void> {
-    return andThen(startIn(transaction, portal), () => portal.materialize(this.#owner.lease));
-  }
+  readonly #runToEnd = (transaction: Transaction | undefined, portal: Portal): Awaitable<void> =>
+    andThen(startIn(transaction, portal), materializeStarted, portal, this.#owner.lease);
 
   #needsTransaction({ kind, needsTransaction }: PreparedStatement): boolean {
     const { block, parameters, advisoryLocks } = this.#owner;
@@ -226,12 +249,15 @@ export class Executor {
 
   /** Computes the remaining rows of the matching cursors. */
   materialize(matches: (portal: Portal) => boolean): Awaitable<void> {
-    const { portals } = this.#owner;
-    for (const portal of portals.values())
-      if (portal.isLive && portal !== portals.running && matches(portal))
-        return this.#materialize(portal).then(() => this.materialize(matches));
-    return undefined;
+    const portal = this.#owner.portals.findLive(matches);
+    return portal && this.#materialize(portal).then(this.materialize.bind(this, matches));
   }
+
+  /** Before a commit, materializes the cursors `WITH HOLD`, and closes the other portals. */
+  readonly holdCursors = (): Awaitable<void> =>
+    andThen(this.materialize(wantsHold), this.#closeUnheld);
+
+  readonly #closeUnheld = (): void => this.#owner.portals.closeWhere(wantsNoHold);
 
   async #materialize(portal: Portal): Promise<void> {
     const { session, lease } = this.#owner;
@@ -245,14 +271,16 @@ export class Executor {
 
   /** Computes rows until the portal has some, or has ended. */
   fill(portal: Portal): Awaitable<void> {
-    return repeatWhile(
-      () => portal.isLive && !portal.hasBufferedRows,
-      () => this.#continue(portal, () => portal.fill()),
-    );
+    return repeatWhile(needsRows, this.#fillOnce, portal);
   }
 
-  #continue(portal: Portal, work: () => Awaitable<void>): Awaitable<void> {
-    return portal.usesTransaction ? this.#owner.block.use(work) : work();
+  readonly #fillOnce = (portal: Portal): Awaitable<void> => this.#continue(portal, fillPortal);
+
+  #continue(
+    portal: Portal,
+    work: (transaction: unknown, portal: Portal) => Awaitable<void>,
+  ): Awaitable<void> {
+    return portal.usesTransaction ? this.#owner.block.use(work, portal) : work(undefined, portal);
   }
 
   /** Returns the next rows of another portal than the running one, or undefined at its end. */
@@ -265,21 +293,23 @@ export class Executor {
 
 const usesTransaction = (portal: Portal): boolean => portal.usesTransaction;
 
+const wantsHold = ({ hold }: Portal): boolean => hold === 'wanted';
+const wantsNoHold = ({ hold }: Portal): boolean => hold === 'no';
+const needsRows = (portal: Portal): boolean => portal.isLive && !portal.hasBufferedRows;
+const fillPortal = (_: unknown, portal: Portal): Awaitable<void> =>
+  portal.isLive ? portal.fill() : undefined;
+const startPortal = (rows: StatementResult, portal: Portal): void => portal.start(rows);
+const materializeStarted = (_: void, portal: Portal, lease: () => Lease): Awaitable<void> =>
+  portal.materialize(lease);
+
 function startIn(transaction: Transaction | undefined, portal: Portal): Awaitable<void> {
   const { statement, params, cancellation: signal } = portal;
-  return andThen(statement.prepared.execute(params, { transaction, signal }), (rows) =>
-    portal.start(rows),
-  );
+  return andThen(statement.prepared.execute(params, { transaction, signal }), startPortal, portal);
 }
 
 /** A statement cannot be repeated once rows have been sent, so the later reads of a long result must not conflict. */
 function startReading(transaction: Transaction, portal: Portal): Awaitable<void> {
-  let batches = 0;
-  const filling = andThen(startIn(transaction, portal), () =>
-    repeatWhile(
-      () => portal.isLive && batches++ < 2,
-      () => portal.fill(),
-    ),
-  );
+  const first = andThen(startIn(transaction, portal), fillPortal, portal);
+  const filling = andThen(first, fillPortal, portal);
   return andThen(filling, () => (portal.isLive ? transaction.pin() : undefined));
 }

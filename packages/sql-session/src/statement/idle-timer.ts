@@ -16,7 +16,10 @@ export class IdleTimer {
   /** @param deadlineMs A monotonic time, or Infinity for none. */
   set(deadlineMs: number): void {
     this.#deadlineMs = deadlineMs;
-    if (deadlineMs >= this.#firesMs) return;
+    if (deadlineMs < this.#firesMs) this.#schedule(deadlineMs);
+  }
+
+  #schedule(deadlineMs: number): void {
     const { clock, timers } = this.#env;
     this.#timer?.cancel();
     this.#firesMs = deadlineMs;

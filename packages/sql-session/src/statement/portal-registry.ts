@@ -11,6 +11,7 @@ const chargedBytesMin = 64 * 1024;
 export class PortalRegistry {
   /** The portal that is being executed, which need not be registered. */
   running: Portal | undefined;
+  #unnamed: Portal | undefined;
   readonly #portals = new Map<string, Portal>();
   readonly #lease: () => Lease;
 
@@ -20,7 +21,25 @@ export class PortalRegistry {
   }
 
   values(): Iterable<Portal> {
-    return this.#portals.values();
+    return this.#unnamed === undefined
+      ? this.#portals.values()
+      : [this.#unnamed, ...this.#portals.values()];
+  }
+
+  /** Returns a matching portal, other than the running one, that has rows left to compute. */
+  findLive(matches: (portal: Portal) => boolean): Portal | undefined {
+    if (this.#portals.size === 0 && this.#unnamed?.isLive !== true) return undefined;
+    for (const portal of this.values())
+      if (portal.isLive && portal !== this.running && matches(portal)) return portal;
+    return undefined;
+  }
+
+  /** Closes all portals, except for the cursors `WITH HOLD` whose transaction has committed. */
+  endTransaction(isCommitted: boolean): void {
+    if (isCommitted && this.#portals.size > 0)
+      for (const portal of this.#portals.values())
+        if (portal.hold === 'wanted') portal.hold = 'held';
+    this.closeWhere(isNotHeld);
   }
 
   add(name: string, portal: Portal): void {
@@ -30,7 +49,8 @@ export class PortalRegistry {
       throw sqlError('54000', `a session can have at most ${portalsMax} open cursors`);
     else portal.keep(this.#lease(), 2 * name.length + statementBytes(portal.statement));
     if (name === '' && valueBytes(portal.params) >= chargedBytesMin) portal.keep(this.#lease(), 0);
-    this.#portals.set(name, portal);
+    if (name === '') this.#unnamed = portal;
+    else this.#portals.set(name, portal);
   }
 
   /** Creates a portal. Its parameters have the types of the statement. */
@@ -41,7 +61,7 @@ export class PortalRegistry {
   }
 
   named(name: string, noun = 'portal'): Portal {
-    const portal = this.#portals.get(name);
+    const portal = name === '' ? this.#unnamed : this.#portals.get(name);
     if (portal === undefined) throw sqlError('34000', `${noun} "${name}" does not exist`);
     return portal;
   }
@@ -49,12 +69,17 @@ export class PortalRegistry {
   /** Without a name, closes all. The running portal only loses its name. */
   close(name?: string): void {
     if (name === undefined) return this.closeWhere(() => true);
-    const portal = this.#portals.get(name);
+    const portal = name === '' ? this.#unnamed : this.#portals.get(name);
     if (portal !== this.running) portal?.close();
-    this.#portals.delete(name);
+    if (name === '') this.#unnamed = undefined;
+    else this.#portals.delete(name);
   }
 
   closeWhere(matches: (portal: Portal) => boolean): void {
+    if (this.#unnamed !== undefined && matches(this.#unnamed)) this.close('');
+    if (this.#portals.size === 0) return;
     for (const [name, portal] of this.#portals) if (matches(portal)) this.close(name);
   }
 }
+
+const isNotHeld = ({ hold }: Portal): boolean => hold !== 'held';

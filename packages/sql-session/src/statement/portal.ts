@@ -1,6 +1,8 @@
 import {
   andThen,
+  appended,
   Cancellation,
+  noItems,
   repeatWhile,
   throwIfAborted,
   type Awaitable,
@@ -37,7 +39,7 @@ export class Portal {
   mayChangeColumns = false;
   readonly params: readonly Value[];
   /** For each column, whether the client wants its binary form. */
-  formats: readonly boolean[] = [];
+  formats: readonly boolean[] = noItems;
   readonly cancellation: Cancellation = new Cancellation();
   /** Whether the portal outlives a commit, and whether it has done so. */
   hold: 'no' | 'wanted' | 'held' = 'no';
@@ -49,6 +51,8 @@ export class Portal {
   /** Once the statement has committed, it is too late to cancel it. */
   #isFinal = false;
   #batches: (readonly SqlRow[])[] = [];
+  /** Set once the rows are being materialized. It pays for the further ones. */
+  #lease: (() => Lease) | undefined;
   /** The number of rows of the first batch that have been returned. */
   #offset = 0;
   #memory: Lease | undefined;
@@ -101,21 +105,30 @@ export class Portal {
   fill(): Awaitable<void> {
     if (!this.#isFinal) throwIfAborted(this.cancellation);
     const source = this.#source!;
-    return andThen(source.next(), (batch) => this.#add(source, batch));
+    return andThen(source.next(), Portal.#add, this, source);
   }
 
-  #add(source: StatementResult, batch: readonly SqlRow[] | undefined): void {
+  static #add(batch: readonly SqlRow[] | undefined, portal: Portal, source: StatementResult): void {
     if (batch === undefined) {
-      this.commandTag = source.commandTag;
-      this.#source = undefined;
+      portal.commandTag = source.commandTag;
+      portal.#source = undefined;
       source.close();
-    } else if (batch.length > 0) this.#batches.push(batch);
+    } else if (batch.length > 0) portal.#buffer(batch);
+  }
+
+  #buffer(batch: readonly SqlRow[]): void {
+    this.#batches = appended(this.#batches, batch);
+    if (this.#lease === undefined) return;
+    const memory = (this.#memory ??= this.#lease());
+    if (this.#isFinal) memory.add(valueBytes(batch));
+    else if (!memory.tryAdd(valueBytes(batch))) throw memoryExhausted(memory);
   }
 
   /** Removes at most `rowsMax` buffered rows. */
   take(rowsMax: number): readonly SqlRow[] {
     if (!this.#isFinal) throwIfAborted(this.cancellation);
-    const [batch, start] = [this.#batches[0]!, this.#offset];
+    const batch = this.#batches[0]!;
+    const start = this.#offset;
     this.#offset += rowsMax;
     if (this.#offset >= batch.length) {
       this.#batches.shift();
@@ -126,18 +139,8 @@ export class Portal {
 
   /** Computes all remaining rows, so that they no longer depend on the transaction. */
   materialize(lease: () => Lease): Awaitable<void> {
-    let charged = this.#batches.length;
-    const charge = (): void => {
-      if (this.#batches.length === charged) return;
-      const memory = (this.#memory ??= lease());
-      const bytes = valueBytes(this.#batches[charged++]!);
-      if (this.#isFinal) memory.add(bytes);
-      else if (!memory.tryAdd(bytes)) throw memoryExhausted(memory);
-    };
-    return repeatWhile(
-      () => this.isLive,
-      () => andThen(this.fill(), charge),
-    );
+    this.#lease = lease;
+    return repeatWhile<Portal>(isLive, fill, this);
   }
 
   discardRows(): void {
@@ -152,3 +155,6 @@ export class Portal {
     this.#memory?.close();
   }
 }
+
+const isLive = (portal: Portal): boolean => portal.isLive;
+const fill = (portal: Portal): Awaitable<void> => portal.fill();

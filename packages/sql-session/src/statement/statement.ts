@@ -271,6 +271,7 @@ class Query implements PreparedStatement {
   readonly #scope: StatementScope;
   readonly #statement: ParsedStatement;
   readonly #description: Description;
+  readonly #verb: string;
   #unused: UnusedPlan | undefined;
   #unqualified: readonly Reference[] | undefined;
 
@@ -287,6 +288,7 @@ class Query implements PreparedStatement {
     this.#scope = scope;
     this.#statement = statement;
     this.#description = description;
+    this.#verb = queryTags[sqlTree.typeOfNode(statement.tree)]!;
     this.#unused = unused;
   }
 
@@ -365,7 +367,7 @@ class Query implements PreparedStatement {
 
   execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult> {
     if (!this.#needsNewestCatalog) return this.#run(params, options);
-    return this.gather(options).then((figures) => this.#run(params, options, figures));
+    return this.gather(options).then(this.#run.bind(this, params, options));
   }
 
   /** Shards check the definitions that a statement uses, but cannot tell that a new object has taken over a name. */
@@ -408,13 +410,15 @@ class Query implements PreparedStatement {
     options: ExecuteOptions,
     figures?: Figures,
   ): Awaitable<StatementResult> {
-    const verb = queryTags[sqlTree.typeOfNode(this.#statement.tree)]!;
     return andThen(
       this.#scope.session.database.queries.start(this.request(params, options, figures)),
-      (run) => new QueryResult(run, verb),
+      resultOf,
+      this.#verb,
     );
   }
 }
+
+const resultOf = (run: QueryRun, verb: string): StatementResult => new QueryResult(run, verb);
 
 class QueryResult implements StatementResult {
   readonly #run: QueryRun;

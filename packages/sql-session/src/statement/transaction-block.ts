@@ -1,4 +1,4 @@
-import { andThen, assert, hasCode, orElse, type Awaitable, type Lease } from '@themisdb/base';
+import { andThen, assert, hasCode, thenReturn, type Awaitable, type Lease } from '@themisdb/base';
 import { mustBeAllowed } from '@themisdb/database';
 import { isTemporary } from '@themisdb/models';
 import { sqlError } from '@themisdb/sql';
@@ -34,6 +34,11 @@ interface Begun {
   readonly deadlineMs: number;
   lockBytes: number;
 }
+
+type Work<Result, Input, Outside = never> = (
+  transaction: Transaction | Outside,
+  input: Input,
+) => Awaitable<Result>;
 
 const savepointsMax = 10_000;
 
@@ -194,25 +199,29 @@ export class TransactionBlock {
   }
 
   /** Runs `work`, which only reads, in the transaction if there is one. */
-  use<Result>(
-    work: (transaction: Transaction | undefined) => Awaitable<Result>,
+  use<Result, Input = undefined>(
+    work: Work<Result, Input, undefined>,
+    input?: Input,
   ): Awaitable<Result> {
-    if (this.#begun === undefined) return work(this.joined);
-    return this.#use((transaction) => work(this.#owner.session.authorize(transaction)));
+    if (this.#begun === undefined) return work(this.joined, input!);
+    return this.#validated(this.#authorized(work, input!));
   }
 
   /** Runs a statement in the transaction, which must have begun. It may be repeated; see `runStatement`. */
-  run<Result>(
-    work: (transaction: Transaction) => Awaitable<Result>,
+  run<Result, Input = undefined>(
+    work: Work<Result, Input>,
+    input?: Input,
     isDdl: boolean = false,
   ): Awaitable<Result> {
-    const { session } = this.#owner;
-    return this.#use((transaction) => {
-      const attempt = (): Awaitable<Result> => work(session.authorize(transaction));
-      if (transaction.locks === undefined) return attempt();
-      if (isDdl) session.schemaTransaction = transaction;
-      return transaction.locks.runStatement(attempt, this.#owner.lockWait());
-    });
+    if (isDdl && this.locks !== undefined)
+      this.#owner.session.schemaTransaction = this.#begun!.transaction;
+    return this.#validated(this.#authorized(work, input!), this.locks);
+  }
+
+  #authorized<Result, Input>(work: Work<Result, Input>, input: Input): () => Awaitable<Result> {
+    this.mustNotBeAborted();
+    const { transaction } = this.#begun!;
+    return () => work(this.#owner.session.authorize(transaction), input);
   }
 
   /**
@@ -247,8 +256,15 @@ export class TransactionBlock {
     };
   }
 
-  /** The reads of `work` are validated before its result or its error is returned. */
   #use<Result>(work: (transaction: Transaction) => Awaitable<Result>): Awaitable<Result> {
+    return this.#validated(() => work(this.#begun!.transaction));
+  }
+
+  /** The reads of `work` are validated before its result or its error is returned. With `locks`, it is a statement. */
+  #validated<Result>(
+    work: () => Awaitable<Result>,
+    locks?: Transaction['locks'],
+  ): Awaitable<Result> {
     this.mustNotBeAborted();
     const begun = this.#begun!;
     const { transaction } = begun;
@@ -256,22 +272,31 @@ export class TransactionBlock {
     for (let i = all.length - 1; i >= 0 && all[i]!.writes === undefined; i--)
       all[i]!.writes = transaction.savepoint();
     if (!transaction.readOnly) transaction.refreshCatalog();
-    const finish = (result: Result): Awaitable<Result> => {
-      this.mustNotBeAborted();
-      const bytes = lockBytes * (transaction.locks?.lockCount ?? 0);
-      this.#owner.memory.charge(bytes - begun.lockBytes, 'row locks');
-      begun.lockBytes = bytes;
-      return transaction.validate()?.then(() => result) ?? result;
-    };
-    return orElse(
-      () => andThen(work(transaction), finish),
-      async (thrown) => {
-        this.mustNotBeAborted();
-        const error = await validatedError(transaction, thrown);
-        if (hasCode(error, 'WRITE_CONFLICT')) transaction.rollback();
-        throw error;
-      },
-    );
+    try {
+      const working =
+        locks === undefined ? work() : locks.runStatement(work, this.#owner.lockWait());
+      const result = andThen(working, this.#finishUse<Result>, begun);
+      return result instanceof Promise
+        ? result.catch(this.#failUse.bind(this, transaction))
+        : result;
+    } catch (error) {
+      return this.#failUse(transaction, error);
+    }
+  }
+
+  readonly #finishUse = <Result>(result: Result, begun: Begun): Awaitable<Result> => {
+    this.mustNotBeAborted();
+    const bytes = lockBytes * (begun.transaction.locks?.lockCount ?? 0);
+    this.#owner.memory.charge(bytes - begun.lockBytes, 'row locks');
+    begun.lockBytes = bytes;
+    return thenReturn(begun.transaction.validate(), result);
+  };
+
+  async #failUse(transaction: Transaction, thrown: unknown): Promise<never> {
+    this.mustNotBeAborted();
+    const error = await validatedError(transaction, thrown);
+    if (hasCode(error, 'WRITE_CONFLICT')) transaction.rollback();
+    throw error;
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Helpers that the files of the types share. */
-import { utf8Decode, utf8Encode, type ThemisError, type Value } from '@themisdb/base';
+import { latin1Slice, utf8Decode, utf8Encode, type ThemisError, type Value } from '@themisdb/base';
 import type { SqlContext, SqlType, TypeCategory } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 
@@ -69,7 +69,14 @@ export function written(length: number, write: (view: DataView) => void): Uint8A
 }
 
 /** Decodes text from a client, which must be UTF-8 without zero bytes. */
-export function decodeText(bytes: Uint8Array): string {
+export function decodeText(bytes: Uint8Array, start = 0, end: number = bytes.length): string {
+  let at = start;
+  // Calling the decoder costs more than copying a short ASCII text.
+  if (end - start <= 64) while (at < end && bytes[at]! > 0 && bytes[at]! < 0x80) at++;
+  return at === end ? latin1Slice(bytes, start, end) : decodeUtf8(bytes.subarray(start, end));
+}
+
+function decodeUtf8(bytes: Uint8Array): string {
   try {
     if (!bytes.includes(0)) return utf8Decode(bytes);
   } catch {

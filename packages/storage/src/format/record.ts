@@ -194,11 +194,14 @@ export class CommittedRecord extends EncodedRecord {
   }
 
   get recordKey(): Uint8Array {
+    if (this.#keySource.length === recordKeyBytes) return this.#keySource;
     return this.#keySource.subarray(this.#keyStart, this.#keyStart + recordKeyBytes);
   }
 
   get envelope(): Uint8Array {
-    return this.checkedBytes().subarray(this.bodyStart - envelopeBytes, this.#end);
+    const bytes = this.checkedBytes();
+    const start = this.bodyStart - envelopeBytes;
+    return start === 0 && this.#end === bytes.length ? bytes : bytes.subarray(start, this.#end);
   }
 
   get uuid(): Uuid {

@@ -127,7 +127,7 @@ export class CommitPipeline implements Proposer {
   /** The catalog after the last command that was built, whether or not it is applied. */
   get catalog(): CatalogView {
     const { index, catalog } = this.#context.views.current;
-    this.#catalogs = this.#catalogs.filter((built) => built.index > index);
+    while (this.#catalogs.length > 0 && this.#catalogs[0]!.index <= index) this.#catalogs.shift();
     return this.#catalogs.at(-1)?.catalog ?? catalog;
   }
 
@@ -289,7 +289,7 @@ export class CommitPipeline implements Proposer {
 
   /** Called whenever commits may have ended. */
   #wakeIdlers(): void {
-    for (const wake of this.#idlers.splice(0)) wake();
+    while (this.#idlers.length > 0) this.#idlers.shift()!();
     this.#visibilityWaits.settle(this.#oldestPending());
   }
 

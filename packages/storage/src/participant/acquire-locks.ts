@@ -1,4 +1,4 @@
-import { awaited, hasCode, type Task } from '@themisdb/base';
+import { hasCode, noItems, thenReturn, type Awaitable } from '@themisdb/base';
 import { keyBytes, keyText, ownedPrefixBytes, type KeyText } from '../format/keys.ts';
 import { Footprint } from '../transaction/footprint.ts';
 import { lockModes } from '../transaction/lock-modes.ts';
@@ -16,117 +16,187 @@ export const lockPollMs = 500;
 const reportedMax = 1000;
 
 /** Implements `Shard.lock` on the leader. */
-export function* acquireLocks(context: ParticipantContext, request: LockRequest): Task<LockResult> {
-  const { locks: table, pipeline, env, engine } = context;
-  const { sequence, locks, ranges, policy, read, acceptsProposed } = request;
-  const holder = table.enter(request);
-  const result = (status: LockResult['status'], blockers: readonly Holder[] = []): LockResult => ({
-    status,
-    grant: holder.grant,
-    blockers: blockers.map(({ session }) => session),
-    waitedMs: Math.round(waitedMs),
-    skipped,
-    value,
-    isProposed,
-  });
-  let value: Uint8Array | undefined;
-  let isProposed = false;
-  const readText = read && keyText(read);
-  let waitedMs = 0;
-  const skipped: KeyText[] = [];
-  // A heartbeat has the number 0. Any other older request is a delayed duplicate.
-  if (sequence < holder.sequence) return result('waiting');
-  if (sequence > holder.sequence) table.stopWaiting(holder);
-  holder.sequence = sequence;
-  for (const { key, modes } of request.releases) table.unlock(holder, key, modes);
-  const mustOwnKeys = (): void => {
-    const owned = ownedIn(context, pipeline.catalog);
-    if (!isWholeRing(owned)) for (const { key } of locks) mustOwnKey(owned, keyBytes(key));
-  };
-  mustOwnKeys();
-  const heldBack = locks.length === 0 ? undefined : table.holdBack(holder);
-  if (heldBack !== undefined) {
-    yield heldBack;
-    return result('waiting');
+export function acquireLocks(
+  context: ParticipantContext,
+  request: LockRequest,
+): Awaitable<LockResult> {
+  return new Acquisition(context, request).start();
+}
+
+/** The steps of one lock request, in order. Each calls the next, at once or after its wait. */
+class Acquisition {
+  readonly #context: ParticipantContext;
+  readonly #request: LockRequest;
+  readonly #holder: Holder;
+  readonly #readText: KeyText | undefined;
+  /** The position of the next key to lock. */
+  #at = 0;
+  #endMs: number | undefined;
+  #waitedMs = 0;
+  #skipped: KeyText[] | undefined;
+
+  constructor(context: ParticipantContext, request: LockRequest) {
+    this.#context = context;
+    this.#request = request;
+    this.#holder = context.locks.enter(request);
+    this.#readText = request.read && keyText(request.read);
   }
 
-  const endMs = env.clock.monotonicMs() + lockPollMs;
-  const leftMs = (): number => endMs - env.clock.monotonicMs();
-  const isCurrent = (): boolean => {
-    pipeline.mustLead();
-    return table.mustHold(holder.grant).sequence === sequence;
-  };
-  for (const { key, modes } of locks) {
-    for (let blockers; (blockers = table.tryLock(holder, key, modes)).length > 0;) {
-      if (policy === 'nowait' || leftMs() <= 0) return result('waiting', blockers);
-      if (policy === 'skip locked') {
-        // The statement is going to be repeated, and should not choose the next locked row then.
-        const prefix = key.slice(0, ownedPrefixBytes);
-        if (skipped.length === 0)
-          skipped.push(...table.lockedWith(prefix, holder, modes, reportedMax));
-        skipped.push(key);
-        break;
-      }
-      // As in PostgreSQL, a statement does not wait for a row whose insertion has not committed.
-      if (key === readText && (yield* awaited(engine.get(read!))) === undefined) {
-        table.stopWaiting(holder);
-        skipped.push(key);
-        return result('unchanged');
-      }
-      if (!isCurrent()) return result('waiting');
-      if (table.tryLock(holder, key, modes).length === 0) break;
-      yield table.wait(holder, key, modes, leftMs());
-      waitedMs = lockPollMs - leftMs();
-      if (!isCurrent()) return result('waiting');
+  start(): Awaitable<LockResult> {
+    const table = this.#context.locks;
+    const holder = this.#holder;
+    const { sequence, locks, releases } = this.#request;
+    // A heartbeat has the number 0. Any other older request is a delayed duplicate.
+    if (sequence < holder.sequence) return this.#result('waiting');
+    if (sequence > holder.sequence) table.stopWaiting(holder);
+    holder.sequence = sequence;
+    for (const { key, modes } of releases) table.unlock(holder, key, modes);
+    this.#mustOwnKeys();
+    const heldBack = locks.length === 0 ? undefined : table.holdBack(holder);
+    return heldBack === undefined
+      ? this.#lockKeys()
+      : thenReturn(heldBack, this.#result('waiting'));
+  }
+
+  #lockKeys(): Awaitable<LockResult> {
+    const table = this.#context.locks;
+    const { locks, policy } = this.#request;
+    for (; this.#at < locks.length; this.#at++) {
+      const { key, modes } = locks[this.#at]!;
+      const blockers = table.tryLock(this.#holder, key, modes);
+      if (blockers.length === 0) continue;
+      if (policy === 'nowait' || this.#leftMs <= 0)
+        return { ...this.#result('waiting'), blockers: blockers.map(({ session }) => session) };
+      if (policy === 'wait') return this.#awaitKey();
+      // The statement is going to be repeated, and should not choose the next locked row then.
+      this.#skipped ??= table.lockedWith(
+        key.slice(0, ownedPrefixBytes),
+        this.#holder,
+        modes,
+        reportedMax,
+      );
+      this.#skipped.push(key);
     }
+    const prepared = this.#context.prepared.isEmpty
+      ? noItems
+      : preparedInTheWay(this.#context, this.#request);
+    return prepared.length === 0 ? this.#checkChanges() : this.#awaitPrepared(prepared);
   }
 
-  // A prepared transaction has passed validation before the locks were granted, so its outcome decides.
-  for (const entry of preparedInTheWay(context, request)) {
+  async #awaitKey(): Promise<LockResult> {
+    const { locks: table, engine } = this.#context;
+    const { key, modes } = this.#request.locks[this.#at]!;
+    if (key === this.#readText) {
+      const reading = engine.get(this.#request.read!);
+      // As in PostgreSQL, a statement does not wait for a row whose insertion has not committed.
+      if ((reading instanceof Promise ? await reading : reading) === undefined) {
+        table.stopWaiting(this.#holder);
+        this.#skipped = [key];
+        return this.#result('unchanged');
+      }
+    }
+    if (this.#isCurrent() && table.tryLock(this.#holder, key, modes).length > 0) {
+      await table.wait(this.#holder, key, modes, this.#leftMs);
+      this.#waitedMs = lockPollMs - this.#leftMs;
+    }
+    return this.#isCurrent() ? this.#lockKeys() : this.#result('waiting');
+  }
+
+  /** A prepared transaction has passed validation before the locks were granted, so its outcome decides. */
+  async #awaitPrepared(entries: readonly Prepared[]): Promise<LockResult> {
+    const { timers } = this.#context.env;
     try {
-      yield entry.ended(env.timers, Math.max(1, leftMs()));
+      for (const entry of entries) await entry.ended(timers, Math.max(1, this.#leftMs));
     } catch (error) {
       if (!hasCode(error, 'NO_LEADER')) throw error;
-      yield env.timers.sleep(Math.max(0, leftMs()));
-      return result('waiting');
+      await timers.sleep(Math.max(0, this.#leftMs));
+      return this.#result('waiting');
     }
+    return this.#checkChanges();
   }
-  if (!isCurrent()) return result('waiting');
-  mustOwnKeys();
-  const { recent, clock, views } = context;
-  const { since } = request;
-  const isStale = !matchesSchema(pipeline.catalog, request.schema);
-  const isChangedSince = (index: number): boolean =>
-    recent.isForgotten(index) ||
-    locks.some(({ key }) => !skipped.includes(key) && recent.changedSince(key, index)) ||
-    ranges.some((range) => recent.rangeChangedSince(range, index));
-  const isChanged = isChangedSince(since);
-  const proposed = acceptsProposed && readText !== undefined ? table.proposed(readText) : undefined;
-  if (proposed !== undefined && !isStale) {
-    [value, isProposed] = [proposed.value, true];
-    if (proposed.timestamp > holder.dependsOn) holder.dependsOn = proposed.timestamp;
-    return result('unchanged');
+
+  #checkChanges(): Awaitable<LockResult> {
+    if (!this.#isCurrent()) return this.#result('waiting');
+    this.#mustOwnKeys();
+    const { locks: table, pipeline, clock, views } = this.#context;
+    const { locks, since, schema, read, acceptsProposed } = this.#request;
+    const holder = this.#holder;
+    const isStale = !matchesSchema(pipeline.catalog, schema);
+    const isChanged = this.#isChangedSince(since);
+    const proposed =
+      acceptsProposed && this.#readText !== undefined ? table.proposed(this.#readText) : undefined;
+    if (proposed !== undefined && !isStale) {
+      if (proposed.timestamp > holder.dependsOn) holder.dependsOn = proposed.timestamp;
+      return this.#result('unchanged', proposed.value, true);
+    }
+    // The caller's next snapshot must have the change, because a lock that is held is not checked again. After a
+    // wait for a lock, the change is usually visible, and the commits of other rows need not be awaited.
+    const mustSee =
+      isChanged || read !== undefined || locks.some(({ key }) => table.proposed(key) !== undefined);
+    const needsNewest = isStale || (mustSee && this.#isChangedSince(views.current.index));
+    const upTo = needsNewest ? clock.now() : acceptsProposed ? 0n : holder.dependsOn;
+    const status = isStale ? 'stale' : isChanged ? 'changed' : 'unchanged';
+    const applying = upTo === 0n ? undefined : pipeline.visibleUpTo(upTo);
+    return applying?.then(this.#read.bind(this, status)) ?? this.#read(status);
   }
-  // The caller's next snapshot must have the change, because a lock that is held is not checked again. After a
-  // wait for a lock, the change is usually visible, and the commits of other rows need not be awaited.
-  const mustSee =
-    isChanged || read !== undefined || locks.some(({ key }) => table.proposed(key) !== undefined);
-  const upTo =
-    isStale || (mustSee && isChangedSince(views.current.index))
-      ? clock.now()
-      : acceptsProposed
-        ? 0n
-        : holder.dependsOn;
-  const applying = upTo === 0n ? undefined : pipeline.visibleUpTo(upTo);
-  if (applying !== undefined) yield applying;
-  if (read !== undefined) value = yield* awaited(engine.get(read));
-  if (!isCurrent()) return result('waiting');
-  for (const { key, modes } of locks) {
-    if (key !== readText || value !== undefined) continue;
-    table.unlock(holder, key, modes);
-    skipped.push(key);
+
+  #read(status: LockResult['status']): Awaitable<LockResult> {
+    const { read } = this.#request;
+    const value = read && this.#context.engine.get(read);
+    return value instanceof Promise
+      ? value.then(this.#finish.bind(this, status))
+      : this.#finish(status, value);
   }
-  return result(isStale ? 'stale' : isChanged ? 'changed' : 'unchanged');
+
+  #finish(status: LockResult['status'], value: Uint8Array | undefined): LockResult {
+    if (!this.#isCurrent()) return this.#result('waiting');
+    for (const { key, modes } of value === undefined ? this.#request.locks : noItems) {
+      if (key !== this.#readText) continue;
+      this.#context.locks.unlock(this.#holder, key, modes);
+      (this.#skipped ??= []).push(key);
+    }
+    return this.#result(status, value);
+  }
+
+  #result(status: LockResult['status'], value?: Uint8Array, isProposed = false): LockResult {
+    return {
+      status,
+      grant: this.#holder.grant,
+      blockers: noItems,
+      waitedMs: Math.round(this.#waitedMs),
+      skipped: this.#skipped ?? noItems,
+      value,
+      isProposed,
+    };
+  }
+
+  /** The time counts from the first wait. */
+  get #leftMs(): number {
+    const nowMs = this.#context.env.clock.monotonicMs();
+    return (this.#endMs ??= nowMs + lockPollMs) - nowMs;
+  }
+
+  #isCurrent(): boolean {
+    const { pipeline, locks } = this.#context;
+    pipeline.mustLead();
+    return locks.mustHold(this.#holder.grant).sequence === this.#request.sequence;
+  }
+
+  #isChangedSince(index: number): boolean {
+    const { recent } = this.#context;
+    if (recent.isForgotten(index)) return true;
+    for (const { key } of this.#request.locks)
+      if (recent.changedSince(key, index) && this.#skipped?.includes(key) !== true) return true;
+    for (const range of this.#request.ranges)
+      if (recent.rangeChangedSince(range, index)) return true;
+    return false;
+  }
+
+  #mustOwnKeys(): void {
+    const owned = ownedIn(this.#context, this.#context.pipeline.catalog);
+    if (!isWholeRing(owned))
+      for (const { key } of this.#request.locks) mustOwnKey(owned, keyBytes(key));
+  }
 }
 
 function preparedInTheWay(
@@ -134,7 +204,7 @@ function preparedInTheWay(
   { locks, ranges, schema }: LockRequest,
 ): readonly Prepared[] {
   const { prepared } = context;
-  if (prepared.isEmpty || locks.length + ranges.length === 0) return [];
+  if (locks.length + ranges.length === 0) return [];
   const keys = locks.map(({ key }) => keyBytes(key));
   const scanned = new Footprint(new Set(), ranges);
   const removed = locks.filter(({ modes }) => (modes & lockModes.remove) !== 0);

@@ -31,7 +31,7 @@ export class HoldersByMode<Holder> {
 
   add(key: KeyText, modes: LockModes, holder: Holder): void {
     const groups = this.#groups.get(key);
-    const known = groups?.find((group) => group.modes === modes);
+    const known = groups?.[positionOf(groups, modes)];
     if (known !== undefined) return void known.holders.add(holder);
     const group = { modes, holders: new Set<Holder>().add(holder) };
     if (groups === undefined) this.#groups.set(key, [group]);
@@ -40,10 +40,17 @@ export class HoldersByMode<Holder> {
 
   delete(key: KeyText, modes: LockModes, holder: Holder): void {
     const groups = this.#groups.get(key)!;
-    const at = groups.findIndex((group) => group.modes === modes);
+    const at = positionOf(groups, modes);
     const { holders } = groups[at]!;
     if (holders.size > 1) holders.delete(holder);
     else if (groups.length > 1) groups.splice(at, 1);
     else this.#groups.delete(key);
   }
+}
+
+/** Returns the length of `groups` if none has these modes. */
+function positionOf(groups: readonly { readonly modes: LockModes }[], modes: LockModes): number {
+  let at = 0;
+  while (at < groups.length && groups[at]!.modes !== modes) at++;
+  return at;
 }

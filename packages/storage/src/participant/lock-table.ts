@@ -124,7 +124,7 @@ export class LockTable {
       };
       this.#holders.set(id, holder);
       this.#grants.set(holder.grant, holder);
-      this.#sweep ??= timers.after(lockLeaseMs / 8, () => this.#expire());
+      this.#sweep ??= timers.after(lockLeaseMs / 8, this.#expire.bind(this));
     }
     holder.expiresMs = clock.monotonicMs() + lockLeaseMs;
     return holder;
@@ -191,7 +191,11 @@ export class LockTable {
     this.#holders.delete(id);
     this.#grants.delete(holder.grant);
     this.stopWaiting(holder);
-    for (const key of holder.held.keys()) this.unlock(holder, key, ~0);
+    holder.held.forEach((modes, key) => {
+      this.#owners.delete(key, modes, holder);
+      this.#wake(key);
+    });
+    holder.held.clear();
   }
 
   /** Implements `StateMachine.afterLocks`. */

@@ -5,7 +5,6 @@ import {
   Cancellation,
   hasCode,
   merge,
-  perform,
   settle,
   type Awaitable,
 } from '@themisdb/base';
@@ -449,7 +448,7 @@ export class Participant implements Shard {
 
   lock(request: LockRequest): Awaitable<LockResult> {
     this.#mustLead();
-    return perform(acquireLocks(this.#context, request));
+    return acquireLocks(this.#context, request);
   }
 
   async unlock(holder: string): Promise<void> {

@@ -59,16 +59,15 @@ export function mustOwnWriteSet(owned: OwnedRanges, writeSet: ShardWriteSet): vo
  * @throws WRITE_CONFLICT if a definition differs from the version in `schema`.
  */
 export function mustMatchSchema(catalog: CatalogView, schema: SchemaVersions): void {
-  for (const [id, version] of schema) {
+  for (const id of schema.keys()) {
     const entry = catalog.entry(id);
-    if (!hasVersion(entry, version)) throw schemaChanged(entry?.info.name);
+    if (!hasVersion(entry, schema.get(id)!)) throw schemaChanged(entry?.info.name);
   }
 }
 
 export function matchesSchema(catalog: CatalogView, schema: SchemaVersions): boolean {
-  let matches = true;
-  schema.forEach((version, id) => (matches &&= hasVersion(catalog.entry(id), version)));
-  return matches;
+  for (const id of schema.keys()) if (!hasVersion(catalog.entry(id), schema.get(id)!)) return false;
+  return true;
 }
 
 function hasVersion(entry: CatalogEntry | undefined, version: number): boolean {

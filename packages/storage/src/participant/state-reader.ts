@@ -76,12 +76,12 @@ export class StateReader implements ShardSnapshot {
 
   get(keys: readonly Uint8Array[], areExpected = false): Awaitable<Values> {
     const settling = this.#pinned.settle({ keys }, this.#schema);
-    if (settling !== undefined) return settling.then(() => this.get(keys, areExpected));
+    if (settling !== undefined) return settling.then(this.get.bind(this, keys, areExpected));
     if (asksCollectionVersion(keys)) return [this.#collectionVersion(idAtEnd(keys[0]!))];
     const stored = this.#stored(keys, areExpected);
     return this.#pinned.state.patches === undefined
       ? stored
-      : andThen(stored, (values) => this.#patched(keys, values));
+      : andThen(stored, this.#patched.bind(this, keys));
   }
 
   #patched(keys: readonly Uint8Array[], values: Values): Values {
@@ -198,13 +198,23 @@ export class StateReader implements ShardSnapshot {
   /** Reads keys from the base snapshot, skipping those that a Bloom filter shows to be absent. */
   #stored(keys: readonly Uint8Array[], areExpected: boolean): Awaitable<Values> {
     const { engine, keyFilters } = this.#context;
+    if (keys.length !== 1) return this.#storedMany(keys, areExpected);
+    if (!areExpected && keyFilters.isSurelyAbsent(keys[0]!)) return [undefined];
+    return andThen(
+      engine.get(keys[0]!, { snapshot: this.#pinned.state.view.snapshot() }),
+      asValues,
+    );
+  }
+
+  #storedMany(keys: readonly Uint8Array[], areExpected: boolean): Awaitable<Values> {
+    const { engine, keyFilters } = this.#context;
     const isWanted = (key: Uint8Array): boolean => areExpected || !keyFilters.isSurelyAbsent(key);
     const wanted = keys.every(isWanted) ? keys : keys.filter(isWanted);
     if (wanted.length === 0) return keys.map(() => undefined);
     const options = { snapshot: this.#pinned.state.view.snapshot() };
     const reading =
       wanted.length === 1
-        ? andThen(engine.get(wanted[0]!, options), (value) => [value])
+        ? andThen(engine.get(wanted[0]!, options), asValues)
         : engine.multiGet(wanted, options);
     if (wanted === keys) return reading;
     let next = 0;
@@ -249,3 +259,5 @@ export function asksCollectionVersion(keys: readonly Uint8Array[]): boolean {
 }
 
 const noEdges: EdgeList = { targets: [], ownerAt: () => emptyBytes };
+
+const asValues = (value: Uint8Array | undefined): Values => [value];

@@ -1,7 +1,7 @@
 import { equalBytes, type Value } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { EntryEncoder, RawEntry } from '../index/entries.ts';
-import { keyText, space, spaceOf, type KeyText } from '../format/keys.ts';
+import { keyText, ownerBytes, space, spaceOf, type KeyText } from '../format/keys.ts';
 import { PendingEntry } from './write-buffer.ts';
 import type { TransactionState } from './state.ts';
 import { holderOf, valueTaken } from './value-taken.ts';
@@ -59,7 +59,7 @@ async function runSteps(state: TransactionState, all: readonly Iterable<void>[])
 export function entryChanges(
   state: TransactionState,
   collection: CollectionInfo,
-  owner: Uint8Array,
+  recordKey: Uint8Array,
   documents: { readonly before: Value | undefined; readonly after: Value | undefined },
 ): EntryChange[] {
   const changes: EntryChange[] = [];
@@ -69,6 +69,7 @@ export function entryChanges(
     if (after !== undefined) encoder.check?.(after);
     if (before !== undefined && after !== undefined && encoder.isUnaffected(before, after))
       continue;
+    const owner = recordKey.subarray(-ownerBytes);
     const old = before === undefined ? none : encoder.entriesOf(before, owner);
     const now = after === undefined ? none : encoder.entriesOf(after, owner);
     if (old.length === 0) for (const entry of now) add(encoder, entry, changes);
@@ -131,18 +132,18 @@ export function checkOwners(
     readonly changes: readonly EntryChange[];
     readonly key: string;
   },
-  owner: Uint8Array,
+  recordKey: Uint8Array,
   stored: ReadonlyMap<KeyText, Uint8Array | undefined>,
 ): readonly EntryChange[] {
   const { changes } = draft;
-  if (!changes.some(({ needsOwner }) => needsOwner)) return changes;
+  if (changes.length === 0 || !changes.some(({ needsOwner }) => needsOwner)) return changes;
   return changes.filter((change) => {
     if (!change.needsOwner) return true;
     const text = keyText(change.key);
     const pending = state.writeBuffer.entries.get(text);
     const holder = pending === undefined ? stored.get(text) : pending.value;
     const isFree = holder === undefined;
-    const isOwn = !isFree && equalBytes(holder, owner);
+    const isOwn = !isFree && equalBytes(holder, recordKey.subarray(-ownerBytes));
     if (change.value === undefined) {
       // The index build may reserve this value for the entity before the transaction commits. Watch the key,
       // so that this causes a conflict.

@@ -35,7 +35,7 @@ export function readRecord(
   uuid: Uuid,
 ): Awaitable<AnyRecord | undefined> {
   const key = state.recordKey(collection, uuid);
-  if (state.reads !== undefined || !state.writeBuffer.isEmpty) {
+  if (state.reads !== undefined || state.hasWrites) {
     const text = keyText(key);
     const pending = state.writeBuffer.records.get(text);
     if (pending !== undefined) return pending.after;
@@ -50,7 +50,15 @@ export function readRecord(
   // Read-only transactions skip the Bloom filter, because most of their lookups find a record.
   if (!state.readOnly && state.context.keyFilters.isSurelyAbsent(key)) return undefined;
   const reading = state.context.engine.get(key, { snapshot: state.snapshot() });
-  return andThen(reading, (envelope) => envelope && new CommittedRecord(collection, key, envelope));
+  return andThen(reading, recordOf, collection, key);
+}
+
+function recordOf(
+  envelope: Uint8Array | undefined,
+  collection: CollectionInfo,
+  key: Uint8Array,
+): AnyRecord | undefined {
+  return envelope && new CommittedRecord(collection, key, envelope);
 }
 
 export function readRecords(
@@ -64,7 +72,7 @@ export function readRecords(
   const missing: Uint8Array[] = [];
   const positions: number[] = [];
   const texts: (KeyText | undefined)[] = [];
-  const needsText = state.reads !== undefined || !state.writeBuffer.isEmpty;
+  const needsText = state.reads !== undefined || state.hasWrites;
   uuids.forEach((uuid, i) => {
     const key = state.recordKey(collection, uuid);
     const text = needsText ? keyText(key) : undefined;

@@ -18,7 +18,7 @@ import type { PendingPoints } from '../series/pending-points.ts';
 import type { TransactionContext } from './context.ts';
 import { ReadSet } from './read-set.ts';
 import { waitUntil, type PriorityHolder, type WaitFor } from './retry-priority.ts';
-import { WriteBuffer } from './write-buffer.ts';
+import { WriteBuffer, type WriteBufferMark } from './write-buffer.ts';
 
 const obstaclesMax = 1000;
 
@@ -31,7 +31,6 @@ export class TransactionState {
   /** The version of the commit must be above this timestamp. */
   after: Timestamp;
   readonly options: TransactionOptions;
-  readonly writeBuffer: WriteBuffer = new WriteBuffer();
   /** The read set, or undefined if the transaction's reads are not validated. */
   reads: ReadSet | undefined;
   /** The reads of constraint checks at snapshot isolation, which the commit validates. */
@@ -50,7 +49,6 @@ export class TransactionState {
   /** The writes to time series points, if any. */
   points: PendingPoints | undefined;
   readonly priorityLock: PriorityHolder | undefined;
-  readonly waitFor: WaitFor;
   /**
    * The ring token of this transaction's idempotency record. The first generated `_key` is chosen to fall on
    * the same shard, to avoid a two-phase commit. The field is cleared once that key is generated.
@@ -69,6 +67,7 @@ export class TransactionState {
   /** See `Transaction.chargeTo`. */
   memory: Lease | undefined;
   // These are allocated on first use, because most transactions only read.
+  #writeBuffer: WriteBuffer | undefined;
   #cell: VersionCell | undefined;
   #guards: Set<KeyText> | undefined;
   #counts: Map<number, number> | undefined;
@@ -84,9 +83,20 @@ export class TransactionState {
     const isSerializable = (options.isolation ?? 'serializable') === 'serializable';
     this.reads = isSerializable && !this.readOnly ? new ReadSet() : undefined;
     this.priorityLock = options.priorityLock as PriorityHolder | undefined;
-    this.waitFor = waitUntil(options.signal);
     this.view = context.views.hold(options);
     if (this.asOf !== undefined) this.#awaitTimestamp(this.asOf);
+  }
+
+  get writeBuffer(): WriteBuffer {
+    return (this.#writeBuffer ??= new WriteBuffer());
+  }
+
+  get hasWrites(): boolean {
+    return this.#writeBuffer?.isEmpty === false;
+  }
+
+  get waitFor(): WaitFor {
+    return waitUntil(this.options.signal);
   }
 
   get cell(): VersionCell {
@@ -239,20 +249,27 @@ export class TransactionState {
     throw tooLarge(`${memory.used} bytes of memory after ${this.writes} writes`);
   }
 
+  /** Marks the writes so far. The caller must call `forgetMark` later. */
+  mark(): WritesMark {
+    const counts = this.#counts?.size ? new Map(this.#counts) : undefined;
+    return { buffer: this.writeBuffer.mark(), writes: this.writes, counts };
+  }
+
+  /** Undoes the writes after a mark, which stays valid. */
+  rollbackTo({ buffer, writes, counts }: WritesMark): void {
+    this.writeBuffer.rollbackTo(buffer);
+    this.writeBuffer.mark();
+    this.#counts = new Map(counts);
+    this.writes = writes;
+  }
+
+  forgetMark(): void {
+    this.writeBuffer.forgetMark();
+  }
+
   savepoint(): Savepoint {
-    const { writeBuffer, writes } = this;
-    const counts = this.#counts?.size ? [...this.#counts] : [];
-    let mark = writeBuffer.mark();
-    return {
-      rollback: () => {
-        writeBuffer.rollbackTo(mark);
-        mark = writeBuffer.mark();
-        this.counts.clear();
-        for (const [id, count] of counts) this.counts.set(id, count);
-        this.writes = writes;
-      },
-      release: () => writeBuffer.forgetMark(),
-    };
+    const mark = this.mark();
+    return { rollback: () => this.rollbackTo(mark), release: () => this.forgetMark() };
   }
 
   addCount(collectionId: number, change: number): void {
@@ -290,4 +307,10 @@ function tooLarge(what: string): Error {
 function provisionalVersion(context: TransactionContext): Timestamp {
   const { random } = context.env;
   return provisionalFrom | BigInt((random.u32() & 0xffff) * 2 ** 32 + random.u32());
+}
+
+interface WritesMark {
+  readonly buffer: WriteBufferMark;
+  readonly writes: number;
+  readonly counts: ReadonlyMap<number, number> | undefined;
 }

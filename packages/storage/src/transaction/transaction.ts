@@ -102,12 +102,14 @@ export class StoreTransaction implements Transaction {
   }
 
   get(collection: CollectionInfo, uuid: Uuid): Awaitable<StoredRecord | undefined> {
-    return rejecting(() => {
+    try {
       this.#state.mustBeOpen();
       return this.#state.asOf === undefined
         ? reader.readRecord(this.#state, collection, uuid)
         : asOf.readRecord(this.#state, collection, uuid);
-    });
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
   getMany(
@@ -218,9 +220,7 @@ export class StoreTransaction implements Transaction {
   }
 
   refreshCatalog(): void {
-    this.#state.view.refreshCatalog?.(
-      !this.#state.writeBuffer.isEmpty || this.#state.points !== undefined,
-    );
+    this.#state.view.refreshCatalog?.(this.#state.hasWrites || this.#state.points !== undefined);
   }
 
   async count(collection: CollectionInfo): Promise<number> {

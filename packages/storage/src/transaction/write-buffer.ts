@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { appended, assert } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { Timestamp, WriteResult } from '../contract/transaction.ts';
@@ -199,6 +199,14 @@ export class WriteBuffer {
     this.entries.forEachSince(position.entries, onEntry);
   }
 
+  /** Whether the writes after a position have at most updated `row`, and have taken or freed no unique value. */
+  onlyUpdates(row: CommittedRecord | undefined, position: WriteBufferMark): boolean {
+    return (
+      !this.records.someSince(position.records, isOtherWrite, row) &&
+      !this.entries.someSince(position.entries, isClaim, undefined)
+    );
+  }
+
   rollbackTo(mark: WriteBufferMark): void {
     this.records.rollbackTo(mark.records);
     this.entries.rollbackTo(mark.entries);
@@ -240,6 +248,15 @@ interface Undo<T> {
   readonly previous: T | undefined;
 }
 
+function isOtherWrite(
+  { committed, parts }: PendingRecord,
+  row: CommittedRecord | undefined,
+): boolean {
+  return row === undefined || committed !== row || parts.body === undefined;
+}
+
+const isClaim = (entry: PendingEntry): boolean => entry.isClaim;
+
 function isAddition({ previous }: Undo<unknown>): boolean {
   return previous === undefined;
 }
@@ -272,7 +289,7 @@ export class PendingMap<T extends { readonly text: KeyText }> {
 
   get(text: KeyText): T | undefined {
     this.#settle();
-    return this.#byText.get(text);
+    return this.#map?.get(text);
   }
 
   set(item: T): void {
@@ -283,11 +300,11 @@ export class PendingMap<T extends { readonly text: KeyText }> {
   /** A faster `set` for a key that is known to have no pending item. */
   append(item: T): void {
     if (this.#marks > 0) this.set(item);
-    else this.#fresh.push(item);
+    else this.#fresh = appended(this.#fresh, item);
   }
 
   forEach(visit: (item: T) => void): void {
-    this.#byText.forEach(visit);
+    this.#map?.forEach(visit);
     this.#fresh.forEach(visit);
   }
 
@@ -318,6 +335,16 @@ export class PendingMap<T extends { readonly text: KeyText }> {
       visit(this.#byText.get(this.#undo[i]!.text)!);
   }
 
+  someSince<Input>(
+    position: number,
+    matches: (item: T, input: Input) => boolean,
+    input: Input,
+  ): boolean {
+    for (let i = position; i < this.#undo.length; i++)
+      if (matches(this.#byText.get(this.#undo[i]!.text)!, input)) return true;
+    return false;
+  }
+
   rollbackTo(mark: number): void {
     // A bulk load empties the buffer after each batch. Dropping the maps is faster than deleting each key.
     if (mark === 0 && this.#undo.length === this.size && this.#undo.every(isAddition)) {
@@ -340,7 +367,7 @@ export class PendingMap<T extends { readonly text: KeyText }> {
   forgetMark(): void {
     assert(this.#marks > 0, 'a mark is forgotten once');
     this.#marks--;
-    if (this.#marks === 0) this.#undo = [];
+    if (this.#marks === 0) this.#undo.length = 0;
   }
 
   #settle(): void {
@@ -351,7 +378,8 @@ export class PendingMap<T extends { readonly text: KeyText }> {
 
   #put(item: T): void {
     const { text } = item;
-    if (this.#marks > 0) this.#undo.push({ text, previous: this.#byText.get(text) });
+    if (this.#marks > 0)
+      this.#undo = appended(this.#undo, { text, previous: this.#byText.get(text) });
     this.#byText.set(text, item);
     this.#sorted?.set(text, item);
   }

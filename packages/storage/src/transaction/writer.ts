@@ -25,7 +25,7 @@ import type {
   WriteStatement,
 } from '../contract/transaction.ts';
 import { decodeValue } from '../format/codec/decode.ts';
-import { keyText, ownerBytes, type KeyText } from '../format/keys.ts';
+import { keyText, type KeyText } from '../format/keys.ts';
 import { CommittedRecord, type AnyRecord } from '../format/record.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import { keyExists, generateKey, keyOfNew, mergePatch, mustKey, toStored } from './document.ts';
@@ -51,6 +51,7 @@ import { readRecord } from './reader.ts';
 import type { TransactionState } from './state.ts';
 import { recordKeyOf } from './value-taken.ts';
 import { mustKeepShardKey } from '../catalog/shard-key.ts';
+import { nestedStatement, statementOf } from './write-statement.ts';
 
 type Operation = 'insert' | 'replace' | 'update' | 'remove';
 
@@ -121,6 +122,7 @@ const noneStored: StoredValues = new Map();
 export class TransactionWriter {
   readonly #state: TransactionState;
   readonly #transaction: Transaction;
+  #statement: WriteStatement | undefined;
 
   constructor(state: TransactionState, transaction: Transaction) {
     this.#state = state;
@@ -207,25 +209,9 @@ export class TransactionWriter {
   beginStatement(): WriteStatement {
     const state = this.#state;
     // The writes of a WITH clause belong to the enclosing statement.
-    if (state.deferred !== undefined) return { finish() {}, close() {} };
+    if (state.deferred !== undefined) return nestedStatement;
     state.deferred = [];
-    const runDeferred = async (): Promise<void> => {
-      const { reads } = state;
-      state.reads ??= state.constraintReads ??= new ReadSet();
-      try {
-        // An action can write, and so defer further checks.
-        while (state.deferred!.length > 0)
-          for (const check of state.deferred!.splice(0)) {
-            await check();
-            if (state.isSliceOver()) await state.pause();
-          }
-      } finally {
-        state.reads = reads;
-      }
-    };
-    const finish = (): Awaitable<void> =>
-      state.deferred!.length === 0 ? undefined : runDeferred();
-    return { finish, close: () => void (state.deferred = undefined) };
+    return (this.#statement ??= statementOf(state));
   }
 
   readonly #createSeries: CreateSeries = (collection, documents) =>
@@ -373,16 +359,23 @@ export class TransactionWriter {
 
   /** Performs the reads that a draft's index entries require, and then buffers the draft. */
   #finish(draft: Awaitable<Draft>): Awaitable<WriteResult> {
-    if (draft instanceof Promise) return draft.then((ready) => this.#finish(ready));
+    if (draft instanceof Promise) return draft.then(this.#finish.bind(this));
     const rules = this.#state.context.rulesOf(draft.collection, this.#state.view.catalog);
     if (this.#mustPause(draft.collection, rules))
-      return this.#state.pause().then(() => this.#finish(draft));
-    return andThen(this.#readStored([draft]), (stored) =>
-      rules?.afterWrite === undefined
-        ? this.#buffer(draft, stored)
-        : this.#bufferWithRules(draft, stored, rules),
-    );
+      return this.#state.pause().then(this.#finish.bind(this, draft));
+    const stored =
+      draft.mustBeNew || draft.changes.length > 0 ? this.#readStored([draft]) : noneStored;
+    return andThen(stored, this.#bufferChecked, draft, rules);
   }
+
+  readonly #bufferChecked = (
+    stored: StoredValues,
+    draft: Draft,
+    rules: CollectionRules | undefined,
+  ): Awaitable<WriteResult> =>
+    rules?.afterWrite === undefined
+      ? this.#buffer(draft, stored)
+      : this.#bufferWithRules(draft, stored, rules);
 
   /**
    * Whether to yield to the event loop. Writes without rules or indexes are always fast, so the clock is
@@ -409,11 +402,7 @@ export class TransactionWriter {
   }
 
   #mustRead(collection: CollectionInfo, uuid: Uuid, options: WriteOptions): Awaitable<AnyRecord> {
-    return andThen(this.#read(collection, uuid, options), (record) => {
-      options.check?.(record);
-      mustMatch(collection, uuid, record, options);
-      return record;
-    });
+    return andThen(this.#read(collection, uuid, options), checked, collection, uuid, options);
   }
 
   #read(
@@ -458,15 +447,17 @@ export class TransactionWriter {
   #draft(operation: Operation, collection: CollectionInfo, parts: DraftParts): Awaitable<Draft> {
     const precomputing = precomputeEntries(this.#state, collection, parts.old, parts.document);
     if (precomputing === undefined) return this.#encode(operation, collection, parts);
-    return precomputing.then(() => this.#encode(operation, collection, parts));
+    return precomputing.then(this.#encode.bind(this, operation, collection, parts));
   }
 
   #encode(operation: Operation, collection: CollectionInfo, parts: DraftParts): Draft {
     const { uuid, key, before, document, old } = parts;
     const recordKey = this.#state.recordKey(collection, uuid);
-    const owner = recordKey.subarray(recordKey.length - ownerBytes);
     const body = document && this.#state.context.arena.encode(document, key);
-    const changes = entryChanges(this.#state, collection, owner, { before: old, after: document });
+    const changes = entryChanges(this.#state, collection, recordKey, {
+      before: old,
+      after: document,
+    });
     return {
       operation,
       collection,
@@ -588,8 +579,7 @@ export class TransactionWriter {
     const { collection, uuid, key, recordKey, text, before, body } = draft;
     const pending = text === undefined ? undefined : state.writeBuffer.records.get(text);
     if (draft.mustBeNew) this.#mustBeFree(draft, pending, stored);
-    const owner = recordKey.subarray(recordKey.length - ownerBytes);
-    const changes = checkOwners(state, draft, owner, stored);
+    const changes = checkOwners(state, draft, recordKey, stored);
     state.mustFit(body?.length ?? 0, 1 + changes.length);
     const committed =
       pending === undefined ? (before as CommittedRecord | undefined) : pending.committed;
@@ -623,6 +613,17 @@ export class TransactionWriter {
 function uuidIn(collection: CollectionInfo, document: ValueObject): Uuid | undefined {
   if (!Object.hasOwn(document, '_key')) return undefined;
   return uuidOfKey(collection, mustKey(document['_key']!));
+}
+
+function checked(
+  record: AnyRecord | undefined,
+  collection: CollectionInfo,
+  uuid: Uuid,
+  options: WriteOptions,
+): AnyRecord {
+  options.check?.(record);
+  mustMatch(collection, uuid, record, options);
+  return record;
 }
 
 /** @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED */

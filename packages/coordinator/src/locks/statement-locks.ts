@@ -1,0 +1,279 @@
+import { assert, awaited, merge, perform, type Awaitable, type Task } from '@themisdb/base';
+import { themisError, type Uuid } from '@themisdb/protocol';
+import type {
+  CollectionInfo,
+  KeyLock,
+  LockMode,
+  LockWait,
+  TransactionLocks,
+  WaitPolicy,
+} from '@themisdb/storage';
+import {
+  keyBytes,
+  KeySpace,
+  keyText,
+  lockModes,
+  schemaChanged,
+  StoreTransaction,
+  tableKey,
+  textOnShard,
+  virtualShard,
+  type KeyText,
+  type LockModes,
+  type TextRange,
+  type WriteBufferMark,
+} from '@themisdb/storage/internal';
+import { partsOf } from '../commit/split.ts';
+import { viewOf, type DistributedView } from '../read/distributed-view.ts';
+import type { ShardMap } from '@themisdb/sharding';
+import type { LockHolder } from './lock-holder.ts';
+import { restart, restartOf } from './restart.ts';
+import { WantedLocks, type LockScope } from './row-locks.ts';
+import type { SchemaTransaction } from '../schema/schema-transaction.ts';
+
+/** The transaction whose statements take the locks. */
+interface Owner
+  extends
+    Pick<StoreTransaction, 'transactionState' | 'catalog'>,
+    Pick<TransactionLocks, 'lockTable'> {
+  readonly schema: SchemaTransaction;
+}
+
+/** Locks the rows that a statement has written or requested: steps 2 and 3 of `PessimisticTransaction`. */
+export class StatementLocks {
+  /** The shards whose locks must last until the commit. Other locks only delay. */
+  readonly essential: Set<number> = new Set();
+  /** The version of the definition of each table whose rows are locked, in the order of their first locks. */
+  readonly written: Map<number, number> = new Map();
+  /** How the running statement waits. */
+  wait: LockWait = {};
+  readonly #deps: { map(): ShardMap };
+  readonly #owner: Owner;
+  readonly #holder: LockHolder;
+  /** The start of the writes that are not locked yet. Undefined outside a statement. */
+  #unlocked: WriteBufferMark | undefined;
+  /** The rows of `request` that are not locked yet, and their tables. */
+  #requested:
+    | {
+        readonly rows: Partial<Record<WaitPolicy, WantedLocks>>;
+        readonly tables: Set<number>;
+        count: number;
+      }
+    | undefined;
+  #skipped: Set<KeyText> | undefined;
+  /** The ranges that have passed step 3 since the last new lock. */
+  #settled: Set<string> | undefined;
+
+  constructor(deps: { map(): ShardMap }, owner: Owner, holder: LockHolder) {
+    this.#deps = deps;
+    this.#owner = owner;
+    this.#holder = holder;
+  }
+
+  /** Whether an attempt of a statement is running. */
+  get isActive(): boolean {
+    return this.#unlocked !== undefined;
+  }
+
+  beginStatement(wait: LockWait): void {
+    assert(!this.isActive, 'statements do not nest');
+    this.wait = wait;
+    this.#skipped = this.#settled = undefined;
+  }
+
+  beginAttempt(): void {
+    this.#unlocked = this.#owner.transactionState.writeBuffer.position;
+  }
+
+  endAttempt(): void {
+    const state = this.#owner.transactionState;
+    this.#unlocked = state.lockedRow = state.obstacles = undefined;
+    this.#forgetRequests();
+  }
+
+  /** Forgets all but the first tables that were written. */
+  keepTables(count: number): void {
+    for (const id of [...this.written.keys()].slice(count)) this.written.delete(id);
+  }
+
+  /** Implements `Transaction.lockRow`. */
+  request(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
+    const state = this.#owner.transactionState;
+    const { transactionWritesMax } = state.context.limits;
+    this.#requested ??= { rows: {}, tables: new Set(), count: 0 };
+    if (this.#holder.mark + ++this.#requested.count > transactionWritesMax)
+      throw themisError('TRANSACTION_TOO_LARGE', {
+        message: `a transaction can lock at most ${transactionWritesMax} rows; use LOCK TABLE`,
+      });
+    this.#requested.tables.add(collection.id);
+    (this.#requested.rows[policy] ??= new WantedLocks()).add(
+      keyText(state.recordKey(collection, uuid)),
+      lockModes[mode],
+    );
+  }
+
+  isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {
+    return (
+      this.#skipped?.has(keyText(this.#owner.transactionState.recordKey(collection, uuid))) === true
+    );
+  }
+
+  /** Notes that a table is written, and returns its intent lock unless another shard has it (invariant P3). */
+  intentOn(id: number, shard: number): KeyLock | undefined {
+    if (this.written.has(id)) return undefined;
+    this.written.set(id, this.#view.schema.get(id)!);
+    return { key: tableKey(new KeySpace(shard), id), modes: lockModes.intent };
+  }
+
+  /** Locks the statement's work so far. @throws WRITE_CONFLICT if the statement has to be repeated. */
+  lockAll(): Awaitable<void> {
+    const unlocked = this.#unlocked;
+    if (unlocked === undefined) return undefined;
+    const { writeBuffer, guards, constraintReads, lockedRow } = this.#owner.transactionState;
+    const isLocked =
+      (this.#requested ?? constraintReads) === undefined &&
+      guards.size === 0 &&
+      writeBuffer.onlyUpdates(lockedRow, unlocked);
+    return isLocked ? undefined : perform(this.#lockSince(unlocked));
+  }
+
+  get #view(): DistributedView {
+    return viewOf(this.#owner.transactionState.snapshot());
+  }
+
+  #forgetRequests(): void {
+    const state = this.#owner.transactionState;
+    if (state.guards.size > 0) state.guards.clear();
+    this.#requested = state.constraintReads = undefined;
+  }
+
+  *#lockSince(unlocked: WriteBufferMark): Task<void> {
+    const {
+      schema,
+      transactionState: { writeBuffer, guards, constraintReads },
+    } = this.#owner;
+    const {
+      wait: wanted = new WantedLocks(),
+      nowait,
+      'skip locked': skippable,
+    } = this.#requested?.rows ?? {};
+    writeBuffer.forEachSince(
+      unlocked,
+      (record) => {
+        if (!schema.isLoading(record.parts.collection.id)) wanted.addRecord(record);
+      },
+      wanted.addEntry,
+    );
+    const { hasRemoval } = wanted;
+    const dependents: TextRange[] = [];
+    for (const key of guards) wanted.add(key, lockModes.share);
+    constraintReads?.forEach(
+      (key) => {
+        wanted.add(key, lockModes['key share']);
+        if (hasRemoval) dependents.push({ gte: key, lt: `${key}\0` as KeyText });
+      },
+      (range) => dependents.push(range),
+    );
+    const { mark } = this.#holder;
+    const skippedBefore = this.#skipped?.size;
+    const view = this.#view;
+    let isChanged = false;
+    try {
+      if (hasRemoval && schema.hasChanges) yield this.#lockReferrers(wanted);
+      // A statement must not wait to write a row that it is going to skip.
+      if (skippable !== undefined) isChanged = yield* this.#lockRows(skippable, 'skip locked');
+      if (this.#skipped?.size !== skippedBefore && !isChanged) throw restart('skipped');
+      if (nowait !== undefined) isChanged ||= yield* this.#lockRows(nowait, 'nowait');
+      isChanged ||= yield* this.#lockRows(wanted, 'wait');
+      if (this.#holder.mark > mark) this.#settled = undefined;
+      if (dependents.length > 0)
+        isChanged = (yield* awaited(this.#checkRanges(dependents))) || isChanged;
+    } catch (error) {
+      if (this.#holder.mark > mark) this.#settled = undefined;
+      if (restartOf(error) === undefined) yield view.recover(error);
+      throw error;
+    }
+    if (isChanged) throw restart('changed');
+    this.#unlocked = writeBuffer.position;
+    this.#forgetRequests();
+  }
+
+  /** Establishes invariant P4. */
+  async #lockReferrers(wanted: WantedLocks): Promise<void> {
+    const { catalog, schema } = this.#owner;
+    const copies = new Set<CollectionInfo>();
+    for (const [key, modes] of wanted.modes) {
+      const id = (modes & lockModes.remove) === 0 ? undefined : this.#view.useKey(keyBytes(key));
+      const copy = id !== undefined && schema.isPrivate(id) ? catalog.byId(id) : undefined;
+      if (copy !== undefined) copies.add(copy);
+    }
+    for (const { namespace, name } of copies)
+      for (const other of catalog.collections(namespace))
+        if (other.foreignKeys?.some(({ references }) => references.collection === name) === true)
+          await this.#owner.lockTable(other, 'share');
+  }
+
+  /** Returns whether one of the rows has changed since the snapshot. */
+  *#lockRows(wanted: WantedLocks, policy: WaitPolicy): Task<boolean> {
+    const view = this.#view;
+    const { signal, timeoutMs, onWait } = this.wait;
+    let isChanged = false;
+    for (const { shard, locks, tables } of wanted.byShard(view, (key, modes) =>
+      this.#tableToLock(key, modes),
+    )) {
+      const how = {
+        signal,
+        timeoutMs,
+        onWait,
+        policy,
+        since: view.since(shard),
+        schema: view.schema,
+      };
+      const intents = tables.flatMap((id) => this.intentOn(id, shard) ?? []);
+      this.essential.add(shard);
+      // A table lock is always waited for.
+      for (const part of policy === 'wait' ? [intents.concat(locks)] : [intents, locks]) {
+        const acquiring = this.#holder.acquire(
+          shard,
+          part,
+          part === intents ? merge(how, { policy: 'wait' }) : how,
+        );
+        const { status, skipped } =
+          acquiring instanceof Promise ? yield* awaited(acquiring) : acquiring;
+        if (status === 'stale') throw schemaChanged();
+        isChanged ||= status === 'changed';
+        for (const key of skipped)
+          (this.#skipped ??= new Set()).add(textOnShard(key, virtualShard));
+      }
+    }
+    return isChanged;
+  }
+
+  #tableToLock(key: Uint8Array, modes: LockModes): LockScope {
+    const id = this.#view.useKey(key);
+    if (id === undefined || !this.#owner.schema.needsRowLocks(id)) return 'none';
+    return modes !== lockModes['key share'] || this.#requested?.tables.has(id) === true
+      ? id
+      : 'key';
+  }
+
+  async #checkRanges(ranges: readonly TextRange[]): Promise<boolean> {
+    const view = this.#view;
+    const settled = (this.#settled ??= new Set());
+    const byShard = new Map<number, TextRange[]>();
+    const fresh = ranges.filter(({ gte, lt }) => !settled.has(gte + lt));
+    for (const range of fresh)
+      for (const { shard, ...part } of partsOf(view.fixed?.map ?? this.#deps.map(), range)) {
+        if (!view.hasRead(shard)) continue;
+        if (!byShard.has(shard)) byShard.set(shard, []);
+        byShard.get(shard)!.push(part);
+      }
+    let isChanged = false;
+    for (const [shard, parts] of byShard) {
+      const how = { ...this.wait, ranges: parts, since: view.since(shard) };
+      isChanged = (await this.#holder.acquire(shard, [], how)).status !== 'unchanged' || isChanged;
+    }
+    for (const { gte, lt } of fresh) settled.add(gte + lt);
+    return isChanged;
+  }
+}

@@ -1,0 +1,61 @@
+import type { Env, Holder, InFlightList, Quota } from '@themisdb/base';
+import type { Store, Transaction, TransactionSource } from '@themisdb/storage';
+import type {
+  FinishedQuery,
+  QueryIdentity,
+  QueryRun,
+  RunningQuery,
+} from './contract/query-engine.ts';
+import type { QueryScheduler } from './exec/query-scheduler.ts';
+import type { SpillFolder } from './exec/spill/spill-folder.ts';
+import type { Statistics } from './optimizer/rule.ts';
+import type { Prepared, StepRequest } from './planner.ts';
+import type { CachedRun } from './results/cached-run.ts';
+import type { ResultCache } from './results/result-cache.ts';
+
+/** A request's options, validated and capped by the engine's limits. */
+export interface QuerySettings {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
+  readonly scheduler: QueryScheduler;
+  readonly name: QueryIdentity;
+  readonly pool: Quota;
+  readonly spill: SpillFolder | undefined;
+  readonly holder: Holder | undefined;
+  readonly memoryLimit: number;
+  readonly maxRuntimeMs: number;
+  readonly deadlineMs: number;
+  readonly rowsMax: number;
+  readonly batchSize: number;
+  readonly batchRows: number;
+  readonly failOnWarning: boolean;
+  readonly maxWarningCount: number;
+  readonly conflictRetriesMax: number;
+}
+
+/** A query in the list of the running ones. */
+export interface ListedQuery extends Pick<QueryRun, 'id' | 'kill'> {
+  describe(): RunningQuery;
+}
+
+/** The parts of an engine that all its queries share. */
+export interface QueryHost {
+  readonly store: TransactionSource;
+  readonly running: InFlightList<ListedQuery>;
+  readonly results: ResultCache;
+  readonly statistics: Statistics;
+  readonly onFinish: ((query: FinishedQuery) => void) | undefined;
+  /** Joins the request's transaction, or begins a new one (with `begin`, if given). */
+  begin(request: StepRequest, prepared: Prepared, begin: Store['begin'] | undefined): Transaction;
+  prepare(request: StepRequest): Prepared;
+}
+
+export interface ActiveQueryDeps {
+  readonly request: StepRequest;
+  readonly prepared: Prepared;
+  readonly settings: QuerySettings;
+  /** Set if the result cache was requested and the query is cacheable. */
+  readonly cached: CachedRun | undefined;
+  readonly planMs: number;
+  /** The start time on the monotonic clock. */
+  readonly startMs: number;
+}

@@ -75,7 +75,7 @@ export class ByteWriter {
     this.reserve(8);
     let rest = value;
     if (value !== value >>> 0) {
-      assert(Number.isSafeInteger(value) && value >= 0, () => `${value} cannot be a varint`);
+      if (!Number.isSafeInteger(value) || value < 0) assert(false, `${value} cannot be a varint`);
       for (; rest > 0xffff_ffff; rest = Math.floor(rest / 0x80))
         this.bytes[this.length++] = (rest % 0x80) | 0x80;
     }

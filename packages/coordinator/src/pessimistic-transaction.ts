@@ -347,7 +347,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     const advisoryGrant = this.transactionState.options.advisoryLocks?.grant;
     for (let attempt = 1; ; attempt++) {
       if (this.#isReadCommitted) this.#advance();
-      for (const [id, version] of this.#expectedVersions()) this.#view.schema.set(id, version);
+      this.#expectedVersions().forEach((version, id) => this.#view.schema.set(id, version));
       try {
         let released: number | undefined;
         const extras = {

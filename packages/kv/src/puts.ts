@@ -28,6 +28,9 @@ export function* eachOperation(batch: KvBatch): Iterable<KvOperation> {
 /** Counts the operations of a batch, including each packed put. */
 export function operationCount(batch: KvBatch): number {
   let count = 0;
-  for (const write of batch) count += write.type === 'puts' ? putCount(write) : 1;
+  for (let i = 0; i < batch.length; i++) {
+    const write = batch[i]!;
+    count += write.type === 'puts' ? putCount(write) : 1;
+  }
   return count;
 }

@@ -347,7 +347,10 @@ export class ActiveQuery implements QueryRun {
   #firstRow(): Row {
     const { program, params } = this.#prepared;
     const row = program.layout.emptyRow();
-    for (const { name, register } of program.parameters) row[register] = params[name]!;
+    for (let i = 0; i < program.parameters.length; i++) {
+      const { name, register } = program.parameters[i]!;
+      row[register] = params[name]!;
+    }
     return row;
   }
 

@@ -25,6 +25,8 @@ export class CommitNotices {
   readonly #send: (to: number) => void;
   readonly #streams = new Map<number, Stream>();
   #timer: TimerHandle | undefined;
+  /** The last acknowledgement of this replica as a follower, with its commit index at that time. */
+  readonly #acknowledged = { term: 0, index: 0, commit: 0 };
 
   /** `send` is called when the notice for a follower can wait no longer. It must `take` the notice. */
   constructor(env: Pick<Env, 'clock' | 'timers'>, send: (to: number) => void) {
@@ -57,6 +59,20 @@ export class CommitNotices {
     stream.lastIndex = index + entries.length;
     stream.commit = commit;
     return isHeld;
+  }
+
+  /**
+   * Whether an outgoing message only answers a commit notice, and so tells the leader nothing new. If the earlier
+   * acknowledgement was lost, the leader sends a probe. That has no new commit index, and is answered.
+   */
+  isRedundant({ type, term, index, reject }: Message, commit: number): boolean {
+    if (type !== MessageType.AppResp || reject) return false;
+    const last = this.#acknowledged;
+    const isRedundant = term === last.term && index === last.index && commit > last.commit;
+    last.term = term;
+    last.index = index;
+    last.commit = commit;
+    return isRedundant;
   }
 
   /** Removes the notice for a follower, so that it can precede other messages. */

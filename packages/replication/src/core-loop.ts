@@ -1,4 +1,4 @@
-import { utf8Decode } from '@themisdb/base';
+import { appended, utf8Decode } from '@themisdb/base';
 import {
   holdsSnapshot,
   isConfChangeEntry,
@@ -231,13 +231,18 @@ export class CoreLoop implements LoopMember {
   }
 
   #route(message: Message): void {
-    if (message.to === LOCAL_APPEND_THREAD) this.#toPersist.push(message);
-    else if (message.to === LOCAL_APPLY_THREAD) this.#toApply.push(message);
+    if (message.to === LOCAL_APPEND_THREAD) this.#toPersist = appended(this.#toPersist, message);
+    else if (message.to === LOCAL_APPLY_THREAD) this.#toApply = appended(this.#toApply, message);
     else this.#post(message);
   }
 
   #post(message: Message): void {
-    if (!this.#notices.hold(message)) this.#outbox.push(message);
+    if (
+      this.#notices.hold(message) ||
+      this.#notices.isRedundant(message, this.#context.state.commitIndex)
+    )
+      return;
+    this.#outbox = appended(this.#outbox, message);
   }
 
   #sendAll(): void {
@@ -271,7 +276,7 @@ export class CoreLoop implements LoopMember {
 
   #persist(batch: readonly Message[], done: Completion): void {
     const { log } = this.#context;
-    const runs: (readonly Entry[])[] = [];
+    let runs: (readonly Entry[])[] = [];
     let hardState: { readonly term: number; readonly vote: number } | undefined;
     for (let i = 0; i < batch.length; i++) {
       const { term, vote, entries, snapshot } = batch[i]!;
@@ -285,7 +290,7 @@ export class CoreLoop implements LoopMember {
           else done(error);
         });
       }
-      if (entries.length > 0) runs.push(entries);
+      if (entries.length > 0) runs = appended(runs, entries);
     }
     log.append(runs, hardState, done);
   }

@@ -1,5 +1,5 @@
 import type { Pace } from '@themisdb/storage';
-import type { Env, TimerHandle } from '@themisdb/base';
+import { appended, type Env, type TimerHandle } from '@themisdb/base';
 import type { RaftTransport } from './contract.ts';
 
 /** A replica, as the node's loop drives it. */
@@ -53,7 +53,7 @@ export class NodeLoop {
 
   /** See `CommandLog.schedule`. */
   propose(proposer: () => void, pace: Pace): void {
-    this.#proposers.push(proposer);
+    this.#proposers = appended(this.#proposers, proposer);
     if (pace === 'eager') {
       this.#lastRound = [];
       this.#schedule();
@@ -65,7 +65,7 @@ export class NodeLoop {
 
   /** Makes the next round wait until `hasCommitted` holds. */
   noteProposal(hasCommitted: () => boolean): void {
-    this.#lastRound.push(hasCommitted);
+    this.#lastRound = appended(this.#lastRound, hasCommitted);
   }
 
   #wantRound(): void {

@@ -1,4 +1,4 @@
-import { isThemisError, utf8Decode, utf8Encode, type Log } from '@themisdb/base';
+import { appended, isThemisError, utf8Decode, utf8Encode, type Log } from '@themisdb/base';
 import type { CallContext, ChannelHandlers, Peer } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
 import {
@@ -22,7 +22,7 @@ const sharedBytesMax: number = 64 * 1024;
 
 /** The batches that wait for the next frame to one peer. */
 interface Outbox {
-  readonly batches: RaftBatch[];
+  batches: RaftBatch[];
   bytes: number;
 }
 
@@ -75,7 +75,7 @@ export class ChannelTransport implements RaftTransport {
       return;
     }
     const outbox = this.#outboxTo(to);
-    outbox.batches.push(batch);
+    outbox.batches = appended(outbox.batches, batch);
     outbox.bytes += bytes;
     if (outbox.bytes >= sharedBytesMax) this.#flush(to);
   }
@@ -112,7 +112,8 @@ export class ChannelTransport implements RaftTransport {
     const outbox = this.#outboxTo(to);
     if (outbox.batches.length === 0 && heartbeat === undefined) return;
     outbox.bytes = 0;
-    const batches = outbox.batches.splice(0);
+    const { batches } = outbox;
+    outbox.batches = [];
     this.#options.peerOf(to)?.send('raft', encodeFrame({ batches, heartbeat }));
   }
 

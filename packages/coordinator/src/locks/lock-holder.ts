@@ -188,8 +188,8 @@ export class LockHolder {
   }
 
   #notHeld(shard: number, locks: readonly KeyLock[]): readonly KeyLock[] {
-    for (const lock of locks)
-      if (this.holds(shard, lock.key, lock.modes))
+    for (let i = 0; i < locks.length; i++)
+      if (this.holds(shard, locks[i]!.key, locks[i]!.modes))
         return locks.filter(({ key, modes }) => !this.holds(shard, key, modes));
     return locks;
   }

@@ -267,7 +267,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   useDefinitions(collections: readonly { readonly id: number }[], mustCheck: boolean): void {
-    for (const { id } of collections) this.use(id);
+    for (let i = 0; i < collections.length; i++) this.use(collections[i]!.id);
     this.#hasUncheckedDefinitions ||= mustCheck && (this.#options.maxLagMs ?? 0) === 0;
   }
 

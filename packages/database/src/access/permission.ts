@@ -88,11 +88,8 @@ export function mustBeAllowed(
   authorizer: Authorizer,
   collection?: string,
 ): void {
-  const accessRequest = {
-    permission,
-    namespace,
-    ...(collection === undefined ? {} : { collection }),
-  };
+  const accessRequest =
+    collection === undefined ? { permission, namespace } : { permission, namespace, collection };
   if (authorizer(principal, accessRequest)) return;
   throw denial(principal, accessRequest);
 }

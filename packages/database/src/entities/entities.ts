@@ -2,10 +2,11 @@ import { andThen, type Awaitable, type ValueObject } from '@themisdb/base';
 import { themisError, type WriteResponse } from '@themisdb/protocol';
 import type { StoredRecord, Transaction, WriteOptions } from '@themisdb/storage';
 import { mustCollection } from '../lookup/must-collection.ts';
-import type { Session, ResultForRev, Written } from '../session/session.ts';
+import type { ResultCodec, ResultForRev, Session, Written } from '../session/session.ts';
 import { resolveReference, type EntityReference, type Target } from '../lookup/reference.ts';
 import { removedEntity, writtenEntity, type Returns } from './written-entity.ts';
 import { writeIn, type WriteEntityOptions } from './write-entity.ts';
+import { responseCodec } from './response-codec.ts';
 
 /** The entity, or undefined if it does not exist. Throws the errors of `resolveReference`. */
 export function findEntity(
@@ -39,10 +40,14 @@ export function writeEntity(
   document: ValueObject,
   how: WriteEntityOptions & { readonly returns?: Returns },
 ): Promise<Written<WriteResponse>> {
-  return writeOne(session, reference, (transaction, target) =>
-    andThen(writeIn(transaction, target, document, how), (result) =>
-      writtenEntity(result, how.returns),
-    ),
+  return writeOne(
+    session,
+    reference,
+    (transaction, target) =>
+      andThen(writeIn(transaction, target, document, how), (result) =>
+        writtenEntity(result, how.returns),
+      ),
+    responseCodec(how.returns),
   );
 }
 
@@ -73,7 +78,7 @@ export function insertEntity(
         writtenEntity(result, returns),
       );
     },
-    { isSingle: true },
+    { isSingle: true, codec: responseCodec(returns) },
   );
 }
 
@@ -81,11 +86,12 @@ function writeOne(
   session: Session,
   reference: EntityReference,
   work: (transaction: Transaction, target: Target) => Awaitable<ResultForRev<WriteResponse>>,
+  codec?: ResultCodec<WriteResponse>,
 ): Promise<Written<WriteResponse>> {
   return session.write(
     (transaction) =>
       work(transaction, resolveReference(transaction.catalog, session.namespace, reference)),
-    { entity: reference },
+    { entity: reference, codec },
   );
 }
 

@@ -217,13 +217,13 @@ export class IdempotentWrite {
       throw themisError('WRITE_CONFLICT', {
         message: 'the placement of the namespace was changed during the transaction; run it again',
       });
+    const provisional = formatTimestamp(transaction.provisionalVersion);
     const stored: IdempotencyRecordBody =
       text.length > responseLengthMax
         ? { oversize: text.length }
-        : {
-            provisional: formatTimestamp(transaction.provisionalVersion),
-            ...this.#stored(text, transaction),
-          };
+        : text.includes(provisional)
+          ? { provisional, ...this.#stored(text, transaction) }
+          : this.#stored(text, transaction);
     const rights = readRightsOf(
       withoutAuthorization(transaction).catalog,
       this.#owner,

@@ -47,7 +47,15 @@ export interface Written<Result> {
   readonly isReplayed: boolean;
 }
 
-export interface WriteOptions {
+/** The form in which an idempotency record holds a result. */
+export interface ResultCodec<Result> {
+  encode(result: Result, namespace: string): string;
+  decode(text: string, namespace: string, commit: Timestamp): Result;
+}
+
+export interface WriteOptions<Result = never> {
+  /** Default: JSON. */
+  readonly codec?: ResultCodec<Result> | undefined;
   /** The only entity that the work writes. Writes to the same entity queue up instead of conflicting. */
   readonly entity?: EntityReference | undefined;
   /** Whether the work is a single write, which fails as a whole. Default: whether `entity` is given. */
@@ -194,13 +202,17 @@ export class Session implements TransactionSource {
    */
   write<Result>(
     work: (transaction: Transaction) => Awaitable<ResultForRev<Result>>,
-    options: WriteOptions = {},
+    options: WriteOptions<Result> = {},
   ): Promise<Written<Result>> {
     if ((this.#joined ?? this.caller.transactionId) !== undefined) return this.#writeInOpen(work);
     return this.database.idempotency.once(
       this.caller,
       (key) => this.#commit(work, key, options),
-      ({ text, commit }) => replayed(parseJson(text) as Result, commit),
+      ({ text, commit }) =>
+        replayed(
+          options.codec?.decode(text, this.namespace, commit) ?? (parseJson(text) as Result),
+          commit,
+        ),
     );
   }
 
@@ -230,7 +242,7 @@ export class Session implements TransactionSource {
   async #commit<Result>(
     work: (transaction: Transaction) => Awaitable<ResultForRev<Result>>,
     key: IdempotentWrite | undefined,
-    { entity, isSingle = entity !== undefined }: WriteOptions,
+    { entity, isSingle = entity !== undefined, codec }: WriteOptions<Result>,
   ): Promise<Written<Result>> {
     const locking = entity === undefined ? undefined : this.#lock(entity);
     const release = locking instanceof Promise ? await locking : locking;
@@ -240,7 +252,10 @@ export class Session implements TransactionSource {
         const working = key === undefined ? work(transaction) : ifFirst(key, transaction, work);
         const makeResult = working instanceof Promise ? await working : working;
         const rev = formatTimestamp(transaction.provisionalVersion);
-        key?.putRecord(transaction, stringifyJson(makeResult(rev) as Value));
+        key?.putRecord(
+          transaction,
+          codec?.encode(makeResult(rev), this.namespace) ?? stringifyJson(makeResult(rev) as Value),
+        );
         const isLeadershipConfirmed = transaction.writes > 0 || key !== undefined;
         this.caller.checkDeadline();
         const commit = await transaction.commit();

@@ -284,7 +284,8 @@ class ApplyBuffer implements KvEngine {
   #isSmall(batch: KvBatch | undefined): batch is readonly PointWrite[] {
     if (batch === undefined || batch.length > fullFactor * this.#drainOperations) return false;
     let bytes = 0;
-    for (const write of batch) {
+    for (let i = 0; i < batch.length; i++) {
+      const write = batch[i]!;
       if (write.type === 'puts' || write.type === 'deleteRange') return false;
       bytes += sizeOf(write);
     }
@@ -293,7 +294,7 @@ class ApplyBuffer implements KvEngine {
 
   #add(batch: readonly PointWrite[]): void {
     const sequence = ++this.sequence;
-    for (const write of batch) this.layers.active.add(write, sequence);
+    for (let i = 0; i < batch.length; i++) this.layers.active.add(batch[i]!, sequence);
     this.#drainLater();
   }
 

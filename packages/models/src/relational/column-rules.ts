@@ -52,10 +52,12 @@ export function columnRules(
       // The row has all declared columns, in declared order after the system attributes.
       const row = makeObject();
       const spent: RowExpenses = { units: 0, bytes: 0 };
-      for (const name of systemAttributes) {
+      for (let i = 0; i < systemAttributes.length; i++) {
+        const name = systemAttributes[i]!;
         if (Object.hasOwn(document, name)) row[name] = document[name]!;
       }
-      for (const column of columns) {
+      for (let i = 0; i < columns.length; i++) {
+        const column = columns[i]!;
         const { name } = column;
         // A row written before the column was added has null in it. An update must not replace that
         // null with the default.
@@ -71,7 +73,8 @@ export function columnRules(
             column.default ?? computed.get(column)?.(null, spent, origin) ?? null,
           );
       }
-      for (const column of generated) {
+      for (let i = 0; i < generated.length; i++) {
+        const column = generated[i]!;
         row[column.name] = stored(collection, column, computed.get(column)!(row, spent));
         mustNotOverride(collection, column, document, [row, before]);
       }

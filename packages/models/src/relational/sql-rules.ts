@@ -109,14 +109,16 @@ export function sqlRules(
       if (isStatement !== true)
         for (const column of narrowed)
           row[column.name] = normalized(collection, column, row[column.name]!);
-      for (const { name: column } of required) {
+      for (let i = 0; i < required.length; i++) {
+        const { name: column } = required[i]!;
         if (row[column] !== null) continue;
         const message = `null value in column "${column}" of relation "${table}" violates not-null constraint`;
         const facts = { sqlstate: '23502', column, detail: failing(row) };
         throw sqlViolation('SCHEMA_VIOLATION', collection, message, facts);
       }
       const spent = { units: 0, bytes: 0 };
-      for (const { name: constraint, test } of tests) {
+      for (let i = 0; i < tests.length; i++) {
+        const { name: constraint, test } = tests[i]!;
         if (test(row, spent, origin) !== false) continue;
         const message = `new row for relation "${table}" violates check constraint "${constraint}"`;
         const facts = { sqlstate: '23514', constraint, detail: failing(row) };

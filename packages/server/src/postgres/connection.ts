@@ -162,11 +162,11 @@ export class Connection implements ClientRequest {
   /** Serves messages until the connection ends. With tracing it serves one batch, because each has its own span. */
   async #serveFrom(first: Frame, report?: (served: ServedRequest) => void): Promise<void> {
     const wire = this.#wire;
-    for (
-      let frame: Frame | undefined = first;
-      !wire.isClosed;
-      frame = wire.reader.next() ?? (await wire.read())
-    ) {
+    for (let frame: ReturnType<Wire['poll']> = first; !wire.isClosed; frame = wire.poll()) {
+      if (frame instanceof Promise) {
+        await frame;
+        continue;
+      }
       if (frame === undefined || frame.type === 'X') return wire.close();
       if (!knownTypes.includes(frame.type))
         throw protocolViolation(`invalid frontend message type ${frame.type.charCodeAt(0)}`);

@@ -35,6 +35,7 @@ export class Wire {
   readonly #stallMs: number;
   #wake: (() => void) | undefined;
   #probeTimer: TimerHandle | undefined;
+  #isAwaiting = false;
   #hasEnded = false;
   #isClosed = false;
   #chargedBytes = 0;
@@ -100,8 +101,13 @@ export class Wire {
 
   /** Waits for the next event of the socket. */
   #event(mayStall: boolean): Promise<void> {
-    const event = new Promise<void>((resolve) => (this.#wake = resolve));
-    if (mayStall) return event;
+    const event = new Promise<void>(this.#setWake);
+    return mayStall ? event : this.#withStallLimit(event);
+  }
+
+  readonly #setWake = (wake: () => void): void => void (this.#wake = wake);
+
+  #withStallLimit(event: Promise<void>): Promise<void> {
     const timer = this.#timers.after(this.#stallMs, () => this.#socket.destroy());
     return event.then(() => timer.cancel());
   }
@@ -112,32 +118,47 @@ export class Wire {
 
   /** Waits for the next message. Returns undefined once the connection has ended. */
   async read(isStartup = false, signal?: Abortable): Promise<Frame | undefined> {
-    this.#charge(0);
-    this.#endTurn?.();
-    this.#endTurn = undefined;
-    while (!this.isClosed) {
+    for (;;) {
       throwIfAborted(signal);
-      const frame = this.reader.next(isStartup);
-      if (frame !== undefined || this.#hasEnded) return frame;
-      const { buffered } = this.reader;
-      // The data of a COPY belongs to a request that is already running.
-      if (
-        buffered > readAheadBytes &&
-        this.takeTurn !== undefined &&
-        this.#endTurn === undefined &&
-        this.reader.nextType !== 'd'
-      ) {
-        this.#endTurn = await this.takeTurn(this.reader.nextLength);
-        if (this.isClosed) this.#endTurn();
-        continue;
-      }
-      this.#charge(buffered > readAheadBytes ? 2 * buffered : 0);
-      if (this.#socket.isPaused()) this.#socket.resume();
+      const next = this.poll(isStartup);
+      if (!(next instanceof Promise)) return next;
       signal?.addEventListener('abort', this.#resume);
-      await this.#event(buffered === 0);
+      await next;
       signal?.removeEventListener('abort', this.#resume);
     }
-    return undefined;
+  }
+
+  /** One step of `read`. Returns a promise if the caller has to wait, and then poll again. */
+  poll(isStartup = false): Frame | undefined | Promise<void> {
+    if (this.isClosed) return undefined;
+    const frame = this.reader.next(isStartup);
+    if (frame !== undefined || this.#hasEnded) {
+      this.#isAwaiting = false;
+      return frame;
+    }
+    if (!this.#isAwaiting) {
+      this.#isAwaiting = true;
+      this.#charge(0);
+      this.#endTurn?.();
+      this.#endTurn = undefined;
+    }
+    const { buffered } = this.reader;
+    // The data of a COPY belongs to a request that is already running.
+    if (
+      buffered > readAheadBytes &&
+      this.takeTurn !== undefined &&
+      this.#endTurn === undefined &&
+      this.reader.nextType !== 'd'
+    )
+      return this.#awaitTurn(this.takeTurn(this.reader.nextLength));
+    this.#charge(buffered > readAheadBytes ? 2 * buffered : 0);
+    if (this.#socket.isPaused()) this.#socket.resume();
+    return this.#event(buffered === 0);
+  }
+
+  async #awaitTurn(turn: Promise<() => void>): Promise<void> {
+    this.#endTurn = await turn;
+    if (this.isClosed) this.#endTurn();
   }
 
   #charge(bytes: number): void {

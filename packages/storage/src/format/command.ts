@@ -69,12 +69,8 @@ export class CommandWriter {
   isUrgent = false;
   readonly #out: ByteWriter;
   readonly #start: number;
-  /**
-   * The operations that `operationsOf` would decode. Record values are sliced from the payload in
-   * `finish`.
-   */
+  /** The operations that `operationsOf` would decode. */
   readonly #operations: KvWrite[] = [];
-  readonly #records: { readonly at: number; readonly start: number; readonly end: number }[] = [];
   readonly #block: CommandBlock | undefined;
   #changes: Uint8Array | undefined;
 
@@ -110,10 +106,7 @@ export class CommandWriter {
     out.bytes.set(body, at + envelopeBytes);
     sealEnvelope(out.bytes, at, { timestamp, bodyBytes: body.length });
     out.length = at + envelopeBytes + body.length;
-    const start = at - this.#start;
-    const end = out.length - this.#start;
-    this.#records.push({ at: this.#operations.length, start, end });
-    this.#operations.push({ type: 'put', key, value: body });
+    this.#operations.push({ type: 'put', key, value: out.subarray(at) });
   }
 
   delete(key: Uint8Array): void {
@@ -147,10 +140,6 @@ export class CommandWriter {
   finish(): Command {
     const payload = this.#out.subarray(this.#start);
     assert(payload[0] === commandFormat, 'a command starts with its format');
-    for (const { at, start, end } of this.#records) {
-      const { key } = this.#operations[at] as { key: Uint8Array };
-      this.#operations[at] = { type: 'put', key, value: payload.subarray(start, end) };
-    }
     if (this.#block !== undefined)
       this.#operations[0] = { type: 'puts', bytes: payload, places: this.#block.places };
     return {

@@ -78,7 +78,7 @@ export class ApplyStep {
     parts.clear();
     const { built, index, timestamp } = own;
     const { operations, changes } = built.command;
-    for (const operation of operations) this.operations.push(operation);
+    for (let i = 0; i < operations.length; i++) this.operations.push(operations[i]!);
     if (changes !== undefined) this.#addChanges(own, changes);
     if (built.catalog !== undefined) this.#setCatalog(index, built.catalog);
     this.own.push(own);
@@ -98,7 +98,7 @@ export class ApplyStep {
     const { keys, clock } = this.#context;
     const timestamp = timestampOfCommand(payload);
     const operations = operationsOf(payload, entry.index, keys);
-    for (const operation of operations) this.operations.push(operation);
+    for (let i = 0; i < operations.length; i++) this.operations.push(operations[i]!);
     this.#setCatalog(entry.index, this.#replicated.note(entry.index, operations, this.catalog));
     if (operations.some(isChange)) this.lastChange = { timestamp };
     clock.observe(timestamp);

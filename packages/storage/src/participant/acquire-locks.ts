@@ -150,12 +150,13 @@ class Acquisition {
 
   #finish(status: LockResult['status'], value: Uint8Array | undefined): LockResult {
     if (!this.#isCurrent()) return this.#result('waiting');
-    for (const { key, modes } of value === undefined ? this.#request.locks : noItems) {
+    if (value !== undefined || this.#readText === undefined) return this.#result(status, value);
+    for (const { key, modes } of this.#request.locks) {
       if (key !== this.#readText) continue;
       this.#context.locks.unlock(this.#holder, key, modes);
       (this.#skipped ??= []).push(key);
     }
-    return this.#result(status, value);
+    return this.#result(status);
   }
 
   #result(status: LockResult['status'], value?: Uint8Array, isProposed = false): LockResult {
@@ -185,6 +186,7 @@ class Acquisition {
   #isChangedSince(index: number): boolean {
     const { recent } = this.#context;
     if (recent.isForgotten(index)) return true;
+    if (index >= recent.lastIndex) return false;
     for (const { key } of this.#request.locks)
       if (recent.changedSince(key, index) && this.#skipped?.includes(key) !== true) return true;
     for (const range of this.#request.ranges)

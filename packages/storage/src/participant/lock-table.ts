@@ -1,4 +1,4 @@
-import { assert, merge, toHex, type Env, type TimerHandle } from '@themisdb/base';
+import { assert, noItems, toHex, type Env, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   keyBytes,
@@ -253,7 +253,7 @@ export class LockTable {
   mustAllow({ writeBuffer, reads, guards, points, locking }: Effects): void {
     const own = locking?.grant === undefined ? undefined : this.mustHold(locking.grant);
     if (locking?.advisoryGrant !== undefined) this.mustHold(locking.advisoryGrant);
-    if (this.isEmpty) return;
+    if (this.isEmpty || (own !== undefined && this.#holders.size === 1)) return;
     const bulkTable = writeBuffer.bulk?.collection.id;
     // Reading the records of a bulk insert would unpack it, which is slow.
     if (bulkTable !== undefined && (reads?.size ?? 0) === 0 && !this.#hasLocksIn(bulkTable)) return;
@@ -326,7 +326,14 @@ export class LockTable {
         if (this.#proposed.get(text)?.timestamp === timestamp) this.#proposed.delete(text);
       this.end(holder.id);
     };
-    return merge(built, {
+    const { command, written, ranges = noItems, catalog, version, counts } = built;
+    return {
+      command,
+      written,
+      ranges,
+      catalog,
+      version,
+      counts,
       applied: (position: CommitPosition) => {
         built.applied?.(position);
         end();
@@ -337,7 +344,7 @@ export class LockTable {
         for (const { id, dependsOn } of this.#holders.values())
           if (dependsOn >= timestamp) this.end(id);
       },
-    });
+    };
   }
 
   /** A commit that may hand a row on does not wait to be batched. */

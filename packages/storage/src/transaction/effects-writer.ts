@@ -147,15 +147,14 @@ export class EffectsWriter {
 
   #counts(command: CommandWriter): () => void {
     const { counters, keys } = this.#context;
+    const { counts } = this.#effects;
     const previous = new Map<number, number>();
-    for (const [id, change] of this.#effects.counts) {
-      if (change === 0) continue;
+    counts.forEach((change, id) => {
+      if (change === 0) return;
       previous.set(id, counters.get(id));
       counters.set(id, counters.get(id) + change);
       command.put(keys.meta(metaName.count, id), encodeCount(counters.get(id)));
-    }
-    return () => {
-      for (const [id, count] of previous) counters.set(id, count);
-    };
+    });
+    return () => previous.forEach((count, id) => counters.set(id, count));
   }
 }

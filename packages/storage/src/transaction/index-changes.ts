@@ -37,7 +37,8 @@ export function precomputeEntries(
   after: Value | undefined,
 ): Promise<void> | undefined {
   let slow: Iterable<void>[] | undefined;
-  for (const index of indexes) {
+  for (let i = 0; i < indexes.length; i++) {
+    const index = indexes[i]!;
     const { precompute } = state.context.encoderOf(index);
     if (precompute === undefined) continue;
     for (const document of [before, after]) {
@@ -64,7 +65,8 @@ export function entryChanges(
 ): EntryChange[] {
   const changes: EntryChange[] = [];
   const { before, after } = documents;
-  for (const index of collection.indexes) {
+  for (let i = 0; i < collection.indexes.length; i++) {
+    const index = collection.indexes[i]!;
     const encoder = state.context.encoderOf(index);
     if (after !== undefined) encoder.check?.(after);
     if (before !== undefined && after !== undefined && encoder.isUnaffected(before, after))
@@ -167,7 +169,8 @@ export function bufferChanges(
   isFresh: boolean,
 ): void {
   const { writeBuffer } = state;
-  for (const { index, key, value, replaces } of changes) {
+  for (let i = 0; i < changes.length; i++) {
+    const { index, key, value, replaces } = changes[i]!;
     if (isFresh && spaceOf(key) !== space.placed) {
       writeBuffer.entries.append(new PendingEntry(key, { index, existed: replaces, value }));
     } else {

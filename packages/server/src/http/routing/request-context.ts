@@ -258,7 +258,8 @@ export class RequestContext implements Caller, ClientRequest {
     const body = this.#received ?? noBytes;
     const bytes = Buffer.allocUnsafe(Buffer.byteLength(head) + body.length);
     bytes.set(body, bytes.write(head));
-    return hash('sha256', bytes, 'base64url');
+    // 132 bits are enough to tell apart the requests of one user with one key.
+    return hash('sha256', bytes, 'base64url').slice(0, 22);
   }
 
   /**

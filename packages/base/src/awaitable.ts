@@ -173,3 +173,12 @@ function resume<T>(task: Task<T>, step: IteratorResult<Promise<unknown>, T>): Aw
     (error: unknown) => resume(task, task.throw(error)),
   );
 }
+
+/** Like `Promise.all`, but waits for all calls, so that none is still in flight after an error. */
+export function allOrFirstError(calls: readonly unknown[]): Awaitable<void> {
+  const pending = calls.filter((call) => call instanceof Promise);
+  if (pending.length <= 1) return pending[0];
+  return Promise.allSettled(pending).then((settled) => {
+    for (const each of settled) if (each.status === 'rejected') throw each.reason;
+  });
+}

@@ -26,3 +26,4 @@ export { InFlightList } from './in-flight-list.ts';
 
 export { TimeSlice } from './time-slice.ts';
 export * from './lists.ts';
+export * from './retry.ts';

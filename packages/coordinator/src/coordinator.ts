@@ -1,8 +1,8 @@
-import { hasCode, type Env, type Value, type ValueObject } from '@themisdb/base';
+import { allOrFirstError, retry, type Env, type Value, type ValueObject } from '@themisdb/base';
 
 import { ShardMap } from '@themisdb/sharding';
 import {
-  attemptsMaxDefault,
+  afterConflict,
   runTransaction,
   type AdvisoryLocks,
   type AlterableSpec,
@@ -65,12 +65,7 @@ import { queueForLocks } from './locks/row-locks.ts';
 import { InPlaceSplit, type SplitNodes } from './moves/in-place-split.ts';
 import { RangeMover, type MoveStep, type RangeMove } from './moves/range-mover.ts';
 import { PessimisticTransaction, type PessimisticDeps } from './pessimistic-transaction.ts';
-import {
-  allOrFirstError,
-  DistributedView,
-  viewOf,
-  type DistributedViewDeps,
-} from './read/distributed-view.ts';
+import { DistributedView, viewOf, type DistributedViewDeps } from './read/distributed-view.ts';
 import { collectionVersion, DistributedEngine, scanCached } from './read/engine.ts';
 import { Fragments, runOnShards } from './read/fragments.ts';
 import { DistributedReader } from './read/reader.ts';
@@ -483,18 +478,14 @@ export class Coordinator implements Store, ChangeFeed {
     return (await runTransaction(this, { readOnly: true }, find)).result;
   }
 
-  async readChanges(request: ChangesRequest): Promise<ChangesPage> {
-    for (let attempt = 1; ; attempt++) {
+  readChanges(request: ChangesRequest): Promise<ChangesPage> {
+    // A conflict means that a shard's snapshot was lost when its leader changed.
+    return retry(afterConflict, async () => {
       const view = await this.#views.ofAllShards({ readOnly: true });
-      try {
-        return await readDistributedChanges(this.#context, view, request);
-      } catch (error) {
-        // A conflict here means that a shard's snapshot was lost when its leader changed, so retry.
-        if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMaxDefault) throw error;
-      } finally {
-        view.release();
-      }
-    }
+      return await readDistributedChanges(this.#context, view, request).finally(() =>
+        view.release(),
+      );
+    });
   }
 
   async waitForChange(token: ResumeToken, signal: AbortSignal): Promise<void> {

@@ -1,5 +1,6 @@
 import {
   andThen,
+  backOff,
   hasCode,
   merge,
   settle,
@@ -38,17 +39,22 @@ import {
   textOnShard,
   tokenOfKey,
   virtualShard,
+  type KeyText,
   type TransactionContext,
   type TransactionState,
 } from '@themisdb/storage/internal';
-import { partsOf } from './commit/split.ts';
 import type { TransactionCommitter } from './commit/transaction-committer.ts';
 import { viewOf, type DistributedView } from './read/distributed-view.ts';
 import type { ShardMap } from '@themisdb/sharding';
 import { awaitRemovals } from './locks/await-removals.ts';
-import { areLocksLost, LockHolder, WaitLimit, type Acquired, type LockHolderDeps } from './locks/lock-holder.ts';
+import {
+  areLocksLost,
+  LockHolder,
+  WaitLimit,
+  type Acquired,
+  type LockHolderDeps,
+} from './locks/lock-holder.ts';
 import { restart, restartOf } from './locks/restart.ts';
-import { WantedLocks } from './locks/row-locks.ts';
 import { mustBeUnchanged } from './schema/unchanged-tables.ts';
 import { SchemaTransaction, type SchemaTransactionDeps } from './schema/schema-transaction.ts';
 import { StatementLocks } from './locks/statement-locks.ts';
@@ -69,7 +75,7 @@ interface Mark {
 
 /** A statement is repeated this often after conflicts that locks do not resolve, such as leader changes. */
 const conflictsMax = 20;
-const backOffMsMax = 250;
+const backOffMs = { base: 1, max: 250 };
 /** The interval at which a statement checks whether a migration of its table has ended. */
 const migrationPollMs = 20;
 
@@ -241,7 +247,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
         await migrationLimit.race(this.#awaitMigration(migrating));
       } else if (reason === undefined) {
         if (++conflicts === conflictsMax) throw error;
-        await this.#backOff(conflicts);
+        await backOff(this.#deps.env, conflicts, backOffMs);
       } else if (reason === 'schema' && !this.#isReadCommitted) await this.#refresh();
       this.#checkAborted();
     };
@@ -367,7 +373,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
         // The rows are locked, so any other conflict is with a transaction that is about to end.
         const isTransient = hasCode(error, 'WRITE_CONFLICT') && !areLocksLost(error);
         if (!this.#isReadCommitted || !isTransient || attempt === conflictsMax) throw error;
-        await this.#backOff(attempt);
+        await backOff(this.#deps.env, attempt, backOffMs);
       }
     }
   }
@@ -511,11 +517,6 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     await this.#holder.acquire(1, [{ key, modes: lockModes['key share'] }], this.#rows.wait);
     this.#holder.releaseTo(mark);
     await this.#deps.env.timers.sleep(migrationPollMs);
-  }
-
-  #backOff(conflicts: number): Promise<void> {
-    const { timers, random } = this.#deps.env;
-    return timers.sleep(random.float() * Math.min(backOffMsMax, 2 ** conflicts));
   }
 
   #checkAborted(): void {

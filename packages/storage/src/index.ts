@@ -34,6 +34,7 @@ export { encodeValue } from './format/codec/encode.ts';
 export type { StoreLimits } from './format/limits.ts';
 export { formatTimestamp, msOfTimestamp, timestampOfMs, tryTimestamp } from './format/timestamp.ts';
 export {
+  afterConflict,
   attemptsMaxDefault,
   lockInTheWay,
   retryOnConflict,

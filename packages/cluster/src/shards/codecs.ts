@@ -1,4 +1,5 @@
 import {
+  appended,
   ByteReader,
   ByteWriter,
   pooledBytes,
@@ -63,8 +64,8 @@ export function list<T>(item: Codec<T>): Codec<readonly T[]> {
       for (const each of items) item.write(out, each);
     },
     read(from) {
-      const items: T[] = [];
-      for (let left = from.varint(); left > 0; left--) items.push(item.read(from));
+      let items: T[] = [];
+      for (let left = from.varint(); left > 0; left--) items = appended(items, item.read(from));
       return items;
     },
   };
@@ -82,14 +83,15 @@ export function optional<T>(inner: Codec<T>): Codec<T | undefined> {
 
 /** Encodes the fields of an object in the order in which they are declared. */
 export function struct<T>(fields: { readonly [Name in keyof T]-?: Codec<T[Name]> }): Codec<T> {
-  const entries = Object.entries(fields) as [keyof T, Codec<T[keyof T]>][];
+  const names = Object.keys(fields) as (keyof T)[];
+  const codecs = Object.values<Codec<T[keyof T]>>(fields);
   return {
     write(out, object) {
-      for (const [name, codec] of entries) codec.write(out, object[name]);
+      for (let i = 0; i < names.length; i++) codecs[i]!.write(out, object[names[i]!]);
     },
     read(from) {
       const object = {} as T;
-      for (const [name, codec] of entries) object[name] = codec.read(from);
+      for (let i = 0; i < names.length; i++) object[names[i]!] = codecs[i]!.read(from);
       return object;
     },
   };

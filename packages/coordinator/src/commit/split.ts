@@ -20,7 +20,8 @@ import {
   type TextRange,
   type TransactionState,
 } from '@themisdb/storage/internal';
-import { listsOf, type DistributedView } from '../read/distributed-view.ts';
+import type { DistributedView } from '../read/distributed-view.ts';
+import { listsOf } from '../read/shard-reads.ts';
 
 interface Draft extends ShardWriteSet {
   reads: { readonly keys: KeyText[]; readonly ranges: TextRange[] } | undefined;

@@ -19,7 +19,7 @@ export async function awaitRemovals(
   for (const key of keys) wanted.add(key, lockModes.probe);
   const { mark } = holder;
   try {
-    for (const [shard, locks] of wanted.byShard((token) => view.shardOf(token))) {
+    for (const { shard, locks } of wanted.byShard(view)) {
       if (!view.hasRead(shard)) continue;
       const how = { ...wait, since: view.since(shard) };
       const { skipped } = await holder.acquire(shard, locks, { ...how, policy: 'skip locked' });

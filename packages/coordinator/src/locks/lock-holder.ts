@@ -1,4 +1,5 @@
 import {
+  allOrFirstError,
   andThen,
   hasCode,
   throwIfAborted,
@@ -32,7 +33,6 @@ import {
   type LockModes,
   type TextRange,
 } from '@themisdb/storage/internal';
-import { allOrFirstError } from '../read/distributed-view.ts';
 
 export interface LockHolderDeps {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;

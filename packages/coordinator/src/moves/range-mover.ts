@@ -1,4 +1,11 @@
-import { concatBytes, equalBytes, hasCode, type Env } from '@themisdb/base';
+import {
+  concatBytes,
+  equalBytes,
+  hasCode,
+  retry,
+  type Env,
+  type RetryPolicy,
+} from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import {
@@ -102,19 +109,20 @@ export class RangeMover {
   ): Promise<MoveStep | undefined> {
     this.#stepBytes = bytes;
     const { env, shards } = this.#deps;
-    for (let attempt = 1; ; attempt++) {
-      try {
-        const source = await currentState(shards.get(from)!);
-        const found = await this.#tryStep(source, { from, to, range });
-        if (found === 'too much') this.#halve();
-        else return found;
-      } catch (error) {
-        if (!hasCode(error, 'WRITE_CONFLICT', 'SNAPSHOT_TOO_OLD') || attempt >= attemptsMax)
-          throw error;
+    const policy: RetryPolicy = {
+      attemptsMax,
+      isTransient: (error) => hasCode(error, 'WRITE_CONFLICT', 'SNAPSHOT_TOO_OLD'),
+      pause: (_, attempt) => {
         // The range is write-heavy, and a smaller step is less likely to conflict.
         if (attempt % 3 === 0) this.#halve();
-        await env.timers.sleep(retryMs * (0.5 + env.random.float()));
-      }
+        return env.timers.sleep(retryMs * (0.5 + env.random.float()));
+      },
+    };
+    for (; ; this.#halve()) {
+      const found = await retry(policy, async () =>
+        this.#tryStep(await currentState(shards.get(from)!), { from, to, range }),
+      );
+      if (found !== 'too much') return found;
     }
   }
 

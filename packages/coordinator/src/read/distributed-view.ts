@@ -1,4 +1,5 @@
 import {
+  allOrFirstError,
   andThen,
   assert,
   hasCode,
@@ -13,7 +14,6 @@ import { themisError } from '@themisdb/protocol';
 import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
 import {
   emptyWriteSet,
-  formatTimestamp,
   wholeRing,
   type Freshness,
   type ReadRequest,
@@ -26,18 +26,13 @@ import {
 import {
   coversRanges,
   hasToken,
-  indexOfEntry,
   isWholeRing,
-  KeySpace,
   keyText,
-  metaName,
   moved,
   mustMatchSchema,
   onShard,
   ownerOf,
-  partsOfRange,
   ReadSet,
-  ringRangeOf,
   sinceWithoutReads,
   space,
   spaceOf,
@@ -46,11 +41,17 @@ import {
   type CatalogView,
   type KeyRange,
   type KeyText,
-  type TextRange,
   type TransactionView,
 } from '@themisdb/storage/internal';
 import { BoundStates, ownersOf, ShardStates } from './shard-states.ts';
 import { highest, type ClusterSnapshot, type SnapshotProvider } from './snapshot-provider.ts';
+import {
+  collectionOfKey,
+  leadsToSameShard,
+  listsOf,
+  mustReachBack,
+  recordRange,
+} from './shard-reads.ts';
 
 /** A transaction that reads more keys than this from several shards takes a snapshot. */
 const keysMax = 10_000;
@@ -186,7 +187,9 @@ export class DistributedView implements TransactionView, KvSnapshot {
   adopt(snapshot: ClusterSnapshot): ShardStates {
     this.#snapshot = snapshot;
     this.#raise(snapshot.timestamp);
-    return (this.#states = new BoundStates(snapshot, (shard, state) => this.#bind(shard, state)));
+    return (this.#states = new BoundStates(snapshot, (shard, state) =>
+      mustReachBack(state, shard, this.#options.asOf).withSchema(this.schema),
+    ));
   }
 
   /**
@@ -273,12 +276,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
 
   /** Notes the collection to which a key belongs, and returns its id. */
   useKey(key: Uint8Array): number | undefined {
-    const where = spaceOf(key);
-    let id: number | undefined;
-    if (where === space.index || where === space.placed)
-      id = indexOfEntry(this.catalog, key)?.collectionId;
-    else if (where === space.record || where === space.history || where === space.series)
-      id = ownerOf(key);
+    const id = collectionOfKey(this.catalog, key);
     this.use(id);
     return id;
   }
@@ -545,7 +543,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   ): Awaitable<ReadResult> {
     const { shards, snapshots } = this.#deps;
     const isOnly = this.#joined.size === 0 && (isLast || snapshots.map.shards.length === 1);
-    if (isOnly && shards.get(shard)!.isRemote === true && this.#leadsToSameShard(keys))
+    if (isOnly && shards.get(shard)!.isRemote === true && leadsToSameShard(this.catalog, keys))
       this.#options.beforeRemoteRead?.(shard);
     const freshness = isOnly ? this.#freshness(shards.get(shard)!) : undefined;
     const isInteractive = this.#options.attempt === undefined;
@@ -590,16 +588,6 @@ export class DistributedView implements TransactionView, KvSnapshot {
         throw error;
       },
     ));
-  }
-
-  /**
-   * Whether the first read of a shard is likely to be followed by more reads of the same shard. If it is
-   * not, a single RPC, which concurrent reads can share, is cheaper than forwarding the whole request.
-   */
-  #leadsToSameShard([key]: readonly Uint8Array[]): boolean {
-    if (key === undefined || spaceOf(key) !== space.record) return true;
-    const info = this.catalog.entry(ownerOf(key))?.info;
-    return (info?.shardKey ?? info?.colocatedIn) !== undefined;
   }
 
   /**
@@ -708,31 +696,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.#keyCount += texts.length;
   }
 
-  /** Records the part of a key range that lies in `ringRanges` and on the shard. */
-  #recordRange(shard: number, { gte, lt }: KeyRange, ringRanges: readonly TokenRange[]): void {
-    const reads = this.#readsOf(shard);
-    const map = this.fixed?.map ?? {
-      ranges: ringRanges.map(({ start, end }) => ({ start, end, shard })),
-    };
-    const ranges =
-      ringRangeOf(gte, lt) === undefined
-        ? [{ gte: onShard(gte, shard), lt: onShard(lt, shard) }]
-        : partsOfRange(map, gte, lt).filter((part) => part.shard === shard);
-    for (const range of ranges) reads.addRange({ gte: keyText(range.gte), lt: keyText(range.lt) });
-    // Index entries are ordered by value rather than by ring token, so moving any data to or from the shard
-    // may affect this key range.
-    if (spaceOf(gte) === space.index)
-      reads.addKey(keyText(new KeySpace(shard).meta(metaName.ownedRanges)));
-  }
-
-  #bind(shard: number, state: ShardSnapshot): ShardSnapshot {
-    const { asOf } = this.#options;
-    if (asOf === undefined || asOf >= state.historyStart) return state.withSchema(this.schema);
-    const oldest = formatTimestamp(state.historyStart);
-    throw themisError('SNAPSHOT_TOO_OLD', {
-      message: `shard ${shard} keeps history from ${oldest} on, but ${formatTimestamp(asOf)} was requested`,
-      details: { oldest },
-    });
+  #recordRange(shard: number, read: KeyRange, ringRanges: readonly TokenRange[]): void {
+    recordRange(this.#readsOf(shard), read, { shard, ringRanges, fixedMap: this.fixed?.map });
   }
 
   #raise(timestamp: Timestamp): void {
@@ -749,22 +714,4 @@ export function viewOf(snapshot: KvSnapshot | undefined): DistributedView {
 
 export function staleHintOf(error: unknown): unknown {
   return hasCode(error, 'WRITE_CONFLICT') ? error.details['stale'] : undefined;
-}
-
-export function listsOf(reads: ReadSet): { keys: KeyText[]; ranges: TextRange[] } {
-  const lists = { keys: [] as KeyText[], ranges: [] as TextRange[] };
-  reads.forEach(
-    (key) => lists.keys.push(key),
-    (range) => lists.ranges.push(range),
-  );
-  return lists;
-}
-
-/** Like `Promise.all`, but waits for all calls, so that none is still in flight after an error. */
-export function allOrFirstError(calls: readonly unknown[]): Awaitable<void> {
-  const pending = calls.filter((call) => call instanceof Promise);
-  if (pending.length <= 1) return pending[0];
-  return Promise.allSettled(pending).then((settled) => {
-    for (const each of settled) if (each.status === 'rejected') throw each.reason;
-  });
 }

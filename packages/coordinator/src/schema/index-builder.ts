@@ -1,4 +1,4 @@
-import { concatBytes, hasCode } from '@themisdb/base';
+import { allOrFirstError, concatBytes, hasCode } from '@themisdb/base';
 import type { ShardMap } from '@themisdb/sharding';
 import type { BackfillRequest, IndexedBatch, IndexInfo, Shard } from '@themisdb/storage';
 import {
@@ -17,7 +17,6 @@ import {
   type KeyText,
   type TransactionContext,
 } from '@themisdb/storage/internal';
-import { allOrFirstError } from '../read/distributed-view.ts';
 
 export interface IndexBuilderDeps {
   readonly context: TransactionContext;

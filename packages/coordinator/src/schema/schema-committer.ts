@@ -1,4 +1,4 @@
-import { hasCode, type Env } from '@themisdb/base';
+import { hasCode, retry, type Env, type RetryPolicy } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { emptyWriteSet, type Shard, type ShardWriteSet } from '@themisdb/storage';
 import {
@@ -88,21 +88,23 @@ export class SchemaCommitter {
   ): Promise<void> {
     const { env, first, snapshots } = this.#deps;
     const twoPhaseCommit = new TwoPhaseCommit({ env, shards });
-    for (let attempt = 1; ; attempt++) {
+    let isSent = false;
+    const policy: RetryPolicy = {
+      attemptsMax,
+      isTransient: (error) => isSent && hasCode(error, 'WRITE_CONFLICT') && !areLocksLost(error),
+      pause: (error) =>
+        staleHintOf(error) === 'map' ? snapshots.refreshMap() : env.timers.sleep(retryMs),
+    };
+    await retry(policy, async () => {
+      isSent = false;
       const writeSets = this.#writeSets(step, first.context.views.current.catalog);
       if (grant !== undefined)
         writeSets.set(1, { ...writeSets.get(1)!, locking: { isPessimistic: false, grant } });
       await this.#mustBeAvailable([...writeSets.keys()].filter((shard) => shard !== 1));
       mustBeCurrent();
-      try {
-        await twoPhaseCommit.commit(writeSets, 1);
-        return;
-      } catch (error) {
-        if (!hasCode(error, 'WRITE_CONFLICT') || areLocksLost(error) || attempt === attemptsMax)
-          throw error;
-        await (staleHintOf(error) === 'map' ? snapshots.refreshMap() : env.timers.sleep(retryMs));
-      }
-    }
+      isSent = true;
+      await twoPhaseCommit.commit(writeSets, 1);
+    });
   }
 
   /** Lets open pessimistic transactions finish, because their clients do not expect to have to retry. */

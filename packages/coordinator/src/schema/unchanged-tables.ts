@@ -1,7 +1,8 @@
+import { allOrFirstError } from '@themisdb/base';
 import { emptyWriteSet } from '@themisdb/storage';
 import { keyText, rangeOf, space } from '@themisdb/storage/internal';
 import { partsOf } from '../commit/split.ts';
-import { allOrFirstError, type DistributedView } from '../read/distributed-view.ts';
+import type { DistributedView } from '../read/distributed-view.ts';
 import type { SchemaTransactionDeps } from './schema-transaction.ts';
 
 /** @throws WRITE_CONFLICT if one of the tables has been written since the view `old`. `next` must be pinned. */

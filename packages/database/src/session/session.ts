@@ -1,7 +1,7 @@
-import { hasCode, merge, rejecting, TimeSlice, type Awaitable, type Value } from '@themisdb/base';
+import { merge, rejecting, retry, TimeSlice, type Awaitable, type Value } from '@themisdb/base';
 import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
 import {
-  attemptsMaxDefault,
+  afterConflict,
   formatTimestamp,
   retryOnConflict,
   validatedError,
@@ -160,7 +160,8 @@ export class Session implements TransactionSource {
         work(this.authorize(transaction)),
       );
     }
-    for (let attempt = 1; ; attempt++) {
+    return await retry(afterConflict, async (attempt) => {
+      if (attempt > 1) this.caller.checkDeadline();
       const transaction = this.begin({ readOnly: true, attempt });
       try {
         const result = await work(transaction);
@@ -168,13 +169,11 @@ export class Session implements TransactionSource {
         if (validating !== undefined) await validating;
         return result;
       } catch (thrown) {
-        const error = await validatedError(transaction, thrown);
-        if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMaxDefault) throw error;
-        this.caller.checkDeadline();
+        throw await validatedError(transaction, thrown);
       } finally {
         transaction.rollback();
       }
-    }
+    });
   }
 
   /**

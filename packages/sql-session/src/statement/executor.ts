@@ -1,4 +1,12 @@
-import { andThen, hasCode, orElse, repeatWhile, type Awaitable, type Lease } from '@themisdb/base';
+import {
+  andThen,
+  backOff,
+  hasCode,
+  orElse,
+  repeatWhile,
+  type Awaitable,
+  type Lease,
+} from '@themisdb/base';
 import { sqlError, sqlstateOf, type ParsedStatement, type pg } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import { isImmediate } from '../ddl/run-ddl.ts';
@@ -43,7 +51,7 @@ interface Opening {
 const definitionErrors = /^(22|42|23502|23514)/;
 const attemptsMax = 40;
 /** With `attemptsMax`, a statement waits for memory for about a minute. */
-const backOffMs = { first: 20, max: 4000 };
+const backOffMs = { base: 20, max: 4000 };
 
 /**
  * Starts portals, each in the transaction that it needs. Outside a transaction block, a batch is atomic:
@@ -136,10 +144,7 @@ export class Executor {
 
   #backOff(attempt: number): Promise<void> {
     const { caller, database } = this.#owner.session;
-    const { timers, random } = database.env;
-    return caller.wait(
-      timers.sleep(random.float() * Math.min(backOffMs.max, backOffMs.first * 2 ** attempt)),
-    );
+    return caller.wait(backOff(database.env, attempt, backOffMs));
   }
 
   /** Returns whether an outdated definition may have caused an error. */

@@ -1,4 +1,4 @@
-import { hasCode, isThemisError, merge, type Awaitable } from '@themisdb/base';
+import { hasCode, isThemisError, merge, type Awaitable, type RetryPolicy } from '@themisdb/base';
 import { revealsState } from '../contract/errors.ts';
 import type { Store } from '../contract/store.ts';
 import type {
@@ -29,6 +29,12 @@ export interface RunOptions extends Omit<TransactionOptions, 'priorityLock'>, Re
 export type TransactionSource = Pick<Store, 'begin' | 'acquirePriority'>;
 
 export const attemptsMaxDefault = 20;
+
+/** Repeats work after a WRITE_CONFLICT, without the priority that `retryOnConflict` gives to a writer. */
+export const afterConflict: RetryPolicy = {
+  attemptsMax: attemptsMaxDefault,
+  isTransient: (error) => hasCode(error, 'WRITE_CONFLICT'),
+};
 
 /**
  * Calls `attempt`, and retries after each WRITE_CONFLICT. Each attempt must start its one transaction

@@ -1,5 +1,5 @@
 // The data that a transaction's schema changes write. See `SchemaTransaction` in `@themisdb/coordinator`.
-import { concatBytes, hasCode, type Awaitable } from '@themisdb/base';
+import { concatBytes, retry, type Awaitable } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { StoredRecord } from '../contract/transaction.ts';
@@ -8,7 +8,7 @@ import { keyText, rangeOf, space } from '../format/keys.ts';
 import type { AnyRecord } from '../format/record.ts';
 import type { TransactionContext } from './context.ts';
 import { bufferEntries } from './index-build.ts';
-import { attemptsMaxDefault } from './run.ts';
+import { afterConflict } from './run.ts';
 import { TransactionState } from './state.ts';
 import { PendingRecord, type WriteBuffer, type WriteBufferMark } from './write-buffer.ts';
 
@@ -81,17 +81,16 @@ async function commitStaged(
   context: TransactionContext,
   fill: (state: TransactionState) => Awaitable<void>,
 ): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    const state = new TransactionState(context, { isolation: 'snapshot' });
-    try {
-      await fill(state);
-      await context.commit(state);
-      return;
-    } catch (error) {
-      if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMaxDefault) throw error;
-      await context.env.timers.sleep(10 * attempt);
-    } finally {
-      state.end('rolled-back');
-    }
-  }
+  await retry(
+    { ...afterConflict, pause: (_, attempt) => context.env.timers.sleep(10 * attempt) },
+    async () => {
+      const state = new TransactionState(context, { isolation: 'snapshot' });
+      try {
+        await fill(state);
+        await context.commit(state);
+      } finally {
+        state.end('rolled-back');
+      }
+    },
+  );
 }

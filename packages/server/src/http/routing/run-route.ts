@@ -358,7 +358,7 @@ async function beginWith(
     await database.calls.transaction.mustNotBeAbandoned(ctx);
     return withHeaders(await withReadToken(ctx, execute, isUnknownName), headersOfBegun(id));
   } catch (error) {
-    // An error such as "not found" is a read of the transaction. After any other, the client begins anew.
+    // An error such as "not found" is a read of the transaction. After any other, the client begins another one.
     if (!revealsState(error)) {
       ctx.begunId = undefined;
       database.transactions.rollback(ctx, id).catch(() => undefined);

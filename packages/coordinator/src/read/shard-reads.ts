@@ -1,0 +1,91 @@
+import { themisError } from '@themisdb/protocol';
+import type { ShardMap, TokenRange } from '@themisdb/sharding';
+import { formatTimestamp, type ShardSnapshot, type Timestamp } from '@themisdb/storage';
+import {
+  indexOfEntry,
+  KeySpace,
+  keyText,
+  metaName,
+  onShard,
+  ownerOf,
+  partsOfRange,
+  ringRangeOf,
+  space,
+  spaceOf,
+  type CatalogView,
+  type KeyRange,
+  type KeyText,
+  type ReadSet,
+  type TextRange,
+} from '@themisdb/storage/internal';
+
+export function listsOf(reads: ReadSet): { keys: KeyText[]; ranges: TextRange[] } {
+  const lists = { keys: [] as KeyText[], ranges: [] as TextRange[] };
+  reads.forEach(
+    (key) => lists.keys.push(key),
+    (range) => lists.ranges.push(range),
+  );
+  return lists;
+}
+
+/** Records the part of a key range that lies in `ringRanges` and on the shard. */
+export function recordRange(
+  reads: ReadSet,
+  { gte, lt }: KeyRange,
+  {
+    shard,
+    ringRanges,
+    fixedMap,
+  }: {
+    readonly shard: number;
+    readonly ringRanges: readonly TokenRange[];
+    readonly fixedMap: ShardMap | undefined;
+  },
+): void {
+  const map = fixedMap ?? {
+    ranges: ringRanges.map(({ start, end }) => ({ start, end, shard })),
+  };
+  const ranges =
+    ringRangeOf(gte, lt) === undefined
+      ? [{ gte: onShard(gte, shard), lt: onShard(lt, shard) }]
+      : partsOfRange(map, gte, lt).filter((part) => part.shard === shard);
+  for (const range of ranges) reads.addRange({ gte: keyText(range.gte), lt: keyText(range.lt) });
+  // Index entries are ordered by value rather than by ring token, so moving any data to or from the shard
+  // may affect this key range.
+  if (spaceOf(gte) === space.index)
+    reads.addKey(keyText(new KeySpace(shard).meta(metaName.ownedRanges)));
+}
+
+/** @throws SNAPSHOT_TOO_OLD unless the shard has its history from `asOf` on. */
+export function mustReachBack(
+  state: ShardSnapshot,
+  shard: number,
+  asOf: Timestamp | undefined,
+): ShardSnapshot {
+  if (asOf === undefined || asOf >= state.historyStart) return state;
+  const oldest = formatTimestamp(state.historyStart);
+  throw themisError('SNAPSHOT_TOO_OLD', {
+    message: `shard ${shard} keeps history from ${oldest} on, but ${formatTimestamp(asOf)} was requested`,
+    details: { oldest },
+  });
+}
+
+/**
+ * Whether the first read of a shard is likely to be followed by more reads of the same shard. If it is
+ * not, a single RPC, which concurrent reads can share, is cheaper than forwarding the whole request.
+ */
+export function leadsToSameShard(catalog: CatalogView, [key]: readonly Uint8Array[]): boolean {
+  if (key === undefined || spaceOf(key) !== space.record) return true;
+  const info = catalog.entry(ownerOf(key))?.info;
+  return (info?.shardKey ?? info?.colocatedIn) !== undefined;
+}
+
+/** Returns the id of the collection to which a key belongs, if any. */
+export function collectionOfKey(catalog: CatalogView, key: Uint8Array): number | undefined {
+  const where = spaceOf(key);
+  if (where === space.index || where === space.placed)
+    return indexOfEntry(catalog, key)?.collectionId;
+  return where === space.record || where === space.history || where === space.series
+    ? ownerOf(key)
+    : undefined;
+}

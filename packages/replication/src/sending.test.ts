@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Message } from '@themisdb/raft';
+import { MessageType, type Message } from '@themisdb/raft';
 import { sampleByEffort } from '@themisdb/testing/effort';
 import type { RaftBatch, Replica } from './contract.ts';
 import { put, withTrio } from './testing/group-use.ts';
@@ -116,3 +116,17 @@ test.each([
     expect(group.replica(peer).status().term === 50).toBe(isAccepted);
   }),
 );
+
+test('a follower acknowledges an entry once, and not again when it learns of the commit', () =>
+  withTrio(123, async (group, leader) => {
+    await group.sleep(100);
+    const acknowledged: number[] = [];
+    group.onSend = (from, { messages }) => {
+      for (const { type } of messages) if (type === MessageType.AppResp) acknowledged.push(from);
+    };
+    await put(leader, 'k', 1);
+    await group.sleep(100);
+    expect(acknowledged.toSorted((a, b) => a - b)).toEqual(othersThan(leader));
+    for (const id of othersThan(leader))
+      expect(group.replica(id).status().commitIndex).toBe(leader.status().lastIndex);
+  }));

@@ -6,7 +6,6 @@ import {
   keyText,
   onShard,
   packRows,
-  partsOfRange,
   space,
   spaceOf,
   textOnShard,
@@ -21,7 +20,7 @@ import {
   type TransactionState,
 } from '@themisdb/storage/internal';
 import type { DistributedView } from '../read/distributed-view.ts';
-import { listsOf } from '../read/shard-reads.ts';
+import { listsOf, partsOf } from '../read/shard-reads.ts';
 
 interface Draft extends ShardWriteSet {
   reads: { readonly keys: KeyText[]; readonly ranges: TextRange[] } | undefined;
@@ -200,25 +199,6 @@ function addDefinitions(
       draft.definitions.push(
         encodeStep({ type: 'collection', entry: view.committedCatalog.entry(id)! }),
       );
-}
-
-/** Returns the parts of a key range by shard. An index range has a part on every shard. */
-export function partsOf(
-  map: ShardMap,
-  { gte, lt }: TextRange,
-): readonly (TextRange & { readonly shard: number })[] {
-  const from = keyBytes(gte);
-  if (spaceOf(from) === space.index || map.shards.length === 1)
-    return map.shards.map((shard) => ({
-      shard,
-      gte: textOnShard(gte, shard),
-      lt: textOnShard(lt, shard),
-    }));
-  return partsOfRange(map, from, keyBytes(lt)).map((part) => ({
-    shard: part.shard,
-    gte: keyText(part.gte),
-    lt: keyText(part.lt),
-  }));
 }
 
 function emptyDraft(view: DistributedView, shard: number, after: Timestamp): Draft {

@@ -14,7 +14,7 @@ import {
   keyText,
   lockModes,
   schemaChanged,
-  StoreTransaction,
+  type StoreTransaction,
   tableKey,
   textOnShard,
   virtualShard,
@@ -23,20 +23,24 @@ import {
   type TextRange,
   type WriteBufferMark,
 } from '@themisdb/storage/internal';
-import { partsOf } from '../commit/split.ts';
+import { partsOf } from '../read/shard-reads.ts';
 import { viewOf, type DistributedView } from '../read/distributed-view.ts';
 import type { ShardMap } from '@themisdb/sharding';
 import type { LockHolder } from './lock-holder.ts';
 import { restart, restartOf } from './restart.ts';
 import { WantedLocks, type LockScope } from './row-locks.ts';
-import type { SchemaTransaction } from '../schema/schema-transaction.ts';
 
 /** The transaction whose statements take the locks. */
 interface Owner
   extends
     Pick<StoreTransaction, 'transactionState' | 'catalog'>,
     Pick<TransactionLocks, 'lockTable'> {
-  readonly schema: SchemaTransaction;
+  readonly schema: {
+    readonly hasChanges: boolean;
+    isPrivate(id: number): boolean;
+    isLoading(id: number): boolean;
+    needsRowLocks(id: number): boolean;
+  };
 }
 
 /** Locks the rows that a statement has written or requested: steps 2 and 3 of `PessimisticTransaction`. */

@@ -28,7 +28,6 @@ import {
   hasToken,
   isWholeRing,
   keyText,
-  moved,
   mustMatchSchema,
   onShard,
   ownerOf,
@@ -50,7 +49,9 @@ import {
   leadsToSameShard,
   listsOf,
   mustReachBack,
+  pinIsOutdated,
   recordRange,
+  type JoinedShard,
 } from './shard-reads.ts';
 
 /** A transaction that reads more keys than this from several shards takes a snapshot. */
@@ -78,15 +79,6 @@ type Values = (Uint8Array | undefined)[];
 
 /** Stands for a map until its first entry is added, because most transactions add none. */
 const none = new Map<number, never>();
-
-/** A shard on which the transaction has opened a snapshot, or is opening one. */
-interface JoinedShard {
-  /** Undefined only while the call is being made. */
-  result?: Awaitable<ReadResult>;
-  state: ShardSnapshot | undefined;
-  /** Whether the shard's snapshot is known to be as fresh as the caller requires. */
-  isConfirmed: boolean;
-}
 
 /**
  * The data that one transaction sees. Only the shards that the transaction touches are contacted.
@@ -426,19 +418,6 @@ export class DistributedView implements TransactionView, KvSnapshot {
     throw error;
   }
 
-  /**
-   * Handles a mismatch: the shard map says that a shard owns the data, but the transaction's snapshot of that
-   * shard says otherwise. Either the map or the snapshot is out of date.
-   */
-  async #pinIsOutdated(): Promise<Error> {
-    const { snapshots } = this.#deps;
-    const before = snapshots.map;
-    await snapshots.refreshMap();
-    return snapshots.map === before
-      ? themisError('WRITE_CONFLICT', { message: moved().message })
-      : moved();
-  }
-
   #getByShard(keys: readonly Uint8Array[]): Awaitable<Values> {
     if (keys.length === 1) {
       const shard = this.shardOf(tokenOfKey(keys[0]!)!);
@@ -494,7 +473,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return andThen(joined.result!, ({ state }) => {
       if (this.#upgrading !== undefined) return this.#upgrading.then(() => this.#getByShard(keys));
       if (!keys.every((key) => hasToken(state.owned, tokenOfKey(key)!)))
-        return this.#pinIsOutdated().then((error) => Promise.reject(error));
+        return pinIsOutdated(this.#deps.snapshots).then((error) => Promise.reject(error));
       this.#recordKeys(shard, texts);
       return andThen(state.get(keys), (values) => this.#remember(texts, values));
     });
@@ -527,7 +506,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
       this.#join(shard, { keys: [], ringRanges, prefetch }, !isGlobal));
     if (this.fixed !== undefined) return this.fixed;
     if (this.#upgrading !== undefined) return this.#upgrading;
-    if (!coversRanges(state.owned, ringRanges)) throw await this.#pinIsOutdated();
+    if (!coversRanges(state.owned, ringRanges)) throw await pinIsOutdated(this.#deps.snapshots);
     if (read !== undefined) this.#recordRange(shard, read, ringRanges);
     return ShardStates.of(shard, state);
   }

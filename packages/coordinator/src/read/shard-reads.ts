@@ -1,23 +1,42 @@
+import type { Awaitable } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ShardMap, TokenRange } from '@themisdb/sharding';
-import { formatTimestamp, type ShardSnapshot, type Timestamp } from '@themisdb/storage';
+import {
+  formatTimestamp,
+  type ReadResult,
+  type ShardSnapshot,
+  type Timestamp,
+} from '@themisdb/storage';
 import {
   indexOfEntry,
+  keyBytes,
   KeySpace,
   keyText,
   metaName,
+  moved,
   onShard,
   ownerOf,
   partsOfRange,
   ringRangeOf,
   space,
   spaceOf,
+  textOnShard,
   type CatalogView,
   type KeyRange,
   type KeyText,
   type ReadSet,
   type TextRange,
 } from '@themisdb/storage/internal';
+import type { SnapshotProvider } from './snapshot-provider.ts';
+
+/** A shard on which the transaction has opened a snapshot, or is opening one. */
+export interface JoinedShard {
+  /** Undefined only while the call is being made. */
+  result?: Awaitable<ReadResult>;
+  state: ShardSnapshot | undefined;
+  /** Whether the shard's snapshot is known to be as fresh as the caller requires. */
+  isConfirmed: boolean;
+}
 
 export function listsOf(reads: ReadSet): { keys: KeyText[]; ranges: TextRange[] } {
   const lists = { keys: [] as KeyText[], ranges: [] as TextRange[] };
@@ -88,4 +107,35 @@ export function collectionOfKey(catalog: CatalogView, key: Uint8Array): number |
   return where === space.record || where === space.history || where === space.series
     ? ownerOf(key)
     : undefined;
+}
+
+/** Returns the parts of a key range by shard. An index range has a part on every shard. */
+export function partsOf(
+  map: ShardMap,
+  { gte, lt }: TextRange,
+): readonly (TextRange & { readonly shard: number })[] {
+  const from = keyBytes(gte);
+  if (spaceOf(from) === space.index || map.shards.length === 1)
+    return map.shards.map((shard) => ({
+      shard,
+      gte: textOnShard(gte, shard),
+      lt: textOnShard(lt, shard),
+    }));
+  return partsOfRange(map, from, keyBytes(lt)).map((part) => ({
+    shard: part.shard,
+    gte: keyText(part.gte),
+    lt: keyText(part.lt),
+  }));
+}
+
+/**
+ * Handles a mismatch: the shard map says that a shard owns the data, but the transaction's snapshot of that
+ * shard says otherwise. Either the map or the snapshot is out of date.
+ */
+export async function pinIsOutdated(snapshots: SnapshotProvider): Promise<Error> {
+  const before = snapshots.map;
+  await snapshots.refreshMap();
+  return snapshots.map === before
+    ? themisError('WRITE_CONFLICT', { message: moved().message })
+    : moved();
 }

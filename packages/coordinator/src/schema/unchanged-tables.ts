@@ -1,7 +1,7 @@
 import { allOrFirstError } from '@themisdb/base';
 import { emptyWriteSet } from '@themisdb/storage';
 import { keyText, rangeOf, space } from '@themisdb/storage/internal';
-import { partsOf } from '../commit/split.ts';
+import { partsOf } from '../read/shard-reads.ts';
 import type { DistributedView } from '../read/distributed-view.ts';
 import type { SchemaTransactionDeps } from './schema-transaction.ts';
 

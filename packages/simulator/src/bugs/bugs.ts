@@ -306,7 +306,7 @@ const groupBugs: readonly PlantedBug[] = [
   bug('the clock ignores commands of other leaders', [applyStep, 'clock.observe(timestamp);', '']),
   bug('idempotency records of other leaders are dropped', [
     applyStep,
-    'for (const operation of operations) this.operations.push(operation);\n    this.#setCatalog',
+    'for (let i = 0; i < operations.length; i++) this.operations.push(operations[i]!);\n    this.#setCatalog',
     'for (const operation of operations)\n      if (operation.type !== "put" || operation.key[4] !== 10) this.operations.push(operation);\n    this.#setCatalog',
   ]),
   {

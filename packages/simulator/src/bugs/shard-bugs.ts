@@ -46,17 +46,17 @@ const shardBug = (
 export const shardBugs: readonly PlantedBug[] = [
   shardBug(locks, 'a new lock does not report a change', [
     acquireLocks,
-    'const isChanged = isChangedSince(since);',
+    'const isChanged = this.#isChangedSince(since);',
     'const isChanged = false;',
   ]),
   shardBug(locks, 'a new lock does not wait for prepared transactions', [
     acquireLocks,
-    'if (prepared.isEmpty || locks.length + ranges.length === 0) return [];',
+    'if (locks.length + ranges.length === 0) return [];',
     'if (locks.length >= 0) return [];',
   ]),
   shardBug(locks, 'optimistic writes ignore locks', [
     lockTable,
-    '    if (this.isEmpty) return;',
+    '    if (this.isEmpty || (own !== undefined && this.#holders.size === 1)) return;',
     '    if (own === undefined) return;',
   ]),
   shardBug({ ...locks, transfer: 40 }, 'a commit does not present its grant', [

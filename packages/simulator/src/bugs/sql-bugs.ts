@@ -1,7 +1,6 @@
 import { bug, type PlantedBug } from './planted-bug.ts';
 
 const sql = (file: string): string => `sql-session/src/${file}.ts`;
-const pessimistic = 'coordinator/src/pessimistic-transaction.ts';
 
 /** These bugs need many contending statements, which outages prevent. */
 const noOutages = {
@@ -45,8 +44,8 @@ export const sqlBugs: readonly PlantedBug[] = [
     [sql('session/session'), 'portal.mayChangeColumns = true;', ''],
   ),
   under({ sqlLoads: 3 }, 'a large COPY does not exclude the writers of referring tables', [
-    pessimistic,
-    "await this.lockTable(other, 'share');",
+    'coordinator/src/locks/statement-locks.ts',
+    "await this.#owner.lockTable(other, 'share');",
     'continue;',
   ]),
   under(

@@ -33,7 +33,7 @@ function commandIn(checkout: string): string {
 
 /** Results go to standard output, and everything else to standard error. */
 async function measure(line: CommandLine): Promise<void> {
-  const machine = describeMachine();
+  const machine = await describeMachine();
   console.error(machine);
   const { against, pairs = 3 } = line;
   const given = against === undefined ? line : { ...line, noPostgres: true };

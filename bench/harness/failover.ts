@@ -4,9 +4,9 @@ export interface FailoverSystem {
   /** Tries one write on one node. Returns false if it fails or times out. */
   put(node: number, key: string, signal: AbortSignal): Promise<boolean>;
   leader(): Promise<number>;
-  /** Kills or freezes a node. `restart` undoes it. */
-  kill(node: number): Promise<void>;
-  restart(node: number): Promise<void>;
+  /** Kills, freezes or cuts off a node. `restart` undoes it. */
+  kill(node: number): Promise<void> | void;
+  restart(node: number): Promise<void> | void;
   /** Returns all stored keys. */
   keys(): Promise<ReadonlySet<string>>;
 }

@@ -1,13 +1,22 @@
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { cpus, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { Latencies } from './percentiles.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Latencies, sum } from './percentiles.ts';
 
 /** Describes the machine. Publish this description with every result. */
-export function describeMachine(): string {
+export async function describeMachine(): Promise<string> {
   const [cpu] = cpus();
   const processors = `${cpus().length} × ${cpu?.model.trim() ?? 'unknown processor'}`;
-  return `${processors}; ${Math.round(totalmem() / 2 ** 30)} GiB; Node ${process.version}; ${describeSync()}`;
+  return `${processors}${(await isIdle()) ? '' : ', not idle'}; ${Math.round(totalmem() / 2 ** 30)} GiB; Node ${process.version}; ${describeSync()}`;
+}
+
+/** Whether all programs together use less than a third of one processor. */
+async function isIdle(): Promise<boolean> {
+  const busyMs = (): number => sum(cpus().map(({ times }) => times.user + times.nice + times.sys));
+  const before = busyMs();
+  await sleep(900);
+  return busyMs() - before < 300;
 }
 
 /** Measures fdatasync latency over 200 appends of 4 KiB. */

@@ -11,6 +11,7 @@ const introduction = `# Performance
 
 A ratio above 1 means that ThemisDB is better than its peer. A target without a unit is a ratio.
 **Missed targets are bold.** Clients and all servers share one small machine, where runs can differ by a third or more.
+Each workload names the commit on which it was last measured.
 
 To repeat a row, run \`npm run bench -- WORKLOAD\` with [the options below](#measurements). This page is generated from
 \`bench/results\`; see [the benchmarks](../bench/README.md).`;
@@ -18,25 +19,32 @@ To repeat a row, run \`npm run bench -- WORKLOAD\` with [the options below](#mea
 /** Returns the generated files, by their paths in `docs/`. */
 export function generatedFiles(): Record<string, string> {
   const sections = published.map((section) => ({ ...section, measured: measuredIn(section) }));
-  const texts = sections.flatMap(({ title, text, measured }) => [
+  const texts = sections.flatMap(({ title, text, measured, workloads }) => [
     `## ${title}`,
     text,
     table(
-      ['Workload', 'Case', 'ThemisDB', 'Peer', 'Ratio', 'Target'],
-      measured.flatMap(({ name, rows }) =>
-        rows.map((row, n) => [n === 0 ? `\`${name}\`` : '', ...cellsOf(row)]),
+      ['Workload', 'Case', 'ThemisDB', 'Peer', 'Ratio', 'Target', 'Commit'],
+      measured.flatMap(({ name, rows, commit }) =>
+        rows.map((row, n) => [
+          n === 0 ? `\`${name}\`` : '',
+          ...cellsOf(row),
+          n === 0 ? commit : '',
+        ]),
       ),
     ),
+    ...notMeasuredIn(workloads),
   ]);
-  const bars = sections
-    .filter(({ isPlotted }) => isPlotted)
-    .flatMap(({ measured }) =>
-      measured.flatMap(({ name, rows }) => rows.map((row) => ({ name, ...row }))),
-    );
+  const barsOf = (image: Section['plot']): Parameters<typeof plot>[0] =>
+    sections
+      .filter((section) => section.plot === image)
+      .flatMap(({ measured }) =>
+        measured.flatMap(({ name, rows }) => rows.map((row) => ({ name, ...row }))),
+      );
   const all = sections.flatMap(({ measured }) => measured);
   return {
     'performance.md': `${[introduction, ...texts, '## Measurements', originsOf(all)].join('\n\n')}\n`,
-    'images/performance.svg': plot(bars),
+    'images/performance.svg': plot(barsOf('performance'), [0.03, 0.1, 0.3, 1, 3, 10]),
+    'images/scale-out.svg': plot(barsOf('scale-out'), [0.1, 0.2, 0.3, 0.5, 0.7, 1, 1.5]),
   };
 }
 
@@ -48,8 +56,24 @@ export function writePage(): void {
 function measuredIn({ workloads }: Section): (Measurement & { name: string; rows: Row[] })[] {
   return Object.keys(workloads).flatMap((name) => {
     const stored = load(name);
-    return stored === undefined ? [] : { ...stored, name, rows: rowsOf(name, stored.results) };
+    return stored === undefined
+      ? []
+      : { ...stored, name, rows: rowsOf(name, stored.results, missingCases(workloads, name)) };
   });
+}
+
+/** Returns the cases that were added after the workload was last measured. */
+function missingCases(workloads: Section['workloads'], name: string): string[] {
+  const stored = load(name)?.results.map(({ what }) => what) ?? [];
+  return Object.keys(workloads[name]!).filter((what) => !stored.includes(what));
+}
+
+function notMeasuredIn(workloads: Section['workloads']): string[] {
+  const missing = Object.keys(workloads).flatMap((name) => {
+    const cases = missingCases(workloads, name);
+    return cases.length === 0 ? [] : `\`${name}\` (${cases.join('; ')})`;
+  });
+  return missing.length === 0 ? [] : [`Not measured yet: ${missing.join(', ')}.`];
 }
 
 function cellsOf({ result, peer, ratio, target, isMissed }: Row): string[] {

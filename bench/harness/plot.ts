@@ -2,20 +2,22 @@ import { ratioOf } from './report.ts';
 import type { Row } from './stored.ts';
 
 const [width, top, rowHeight] = [900, 52, 19];
-const ticks = [0.03, 0.1, 0.3, 1, 3, 10];
-
-/** The axis is logarithmic. */
-function xOf(ratio: number): number {
-  return Math.round(630 + 125 * Math.log10(Math.min(12, Math.max(0.02, ratio))));
-}
 
 function text(x: number, y: number, content: string, anchor = 'start'): string {
   const escaped = content.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
   return `<text x="${x}" y="${y}" text-anchor="${anchor}">${escaped}</text>`;
 }
 
-/** Draws the ratios as bars to the left or right of 1, with a mark at each target. */
-export function plot(rows: readonly (Row & { readonly name: string })[]): string {
+/** Draws the ratios as bars to the left or right of 1, with a mark at each target. The axis is logarithmic. */
+export function plot(
+  rows: readonly (Row & { readonly name: string })[],
+  ticks: readonly number[],
+): string {
+  const [low, high] = [ticks[0]!, ticks.at(-1)!];
+  const xOf = (ratio: number): number =>
+    Math.round(
+      Math.min(765, Math.max(420, 440 + (315 * Math.log(ratio / low)) / Math.log(high / low))),
+    );
   const compared = rows.filter(({ peer }) => peer !== undefined);
   const height = top + rowHeight * compared.length + 8;
   const axis = ticks.map(

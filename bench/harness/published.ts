@@ -7,8 +7,9 @@ export interface Target {
 export interface Section {
   readonly title: string;
   readonly text: string;
-  readonly isPlotted: boolean;
-  /** By workload and by `Result.what`. A workload is left out until it has a stored measurement. */
+  /** The plot that shows the rows with a peer. */
+  readonly plot?: 'performance' | 'scale-out';
+  /** By workload and by `Result.what`. */
   readonly workloads: Readonly<Record<string, Readonly<Record<string, Target>>>>;
 }
 
@@ -17,7 +18,7 @@ export const published: readonly Section[] = [
   {
     title: 'Documents',
     text: 'One node with a million documents of 250 bytes, through the TypeScript client. `spill` is the CPU time for each of 1.2 million documents, with 32 MiB for a query.',
-    isPlotted: true,
+    plot: 'performance',
     workloads: {
       'point-read': { 'coalesced by the SDK': {}, 'one request each': {} },
       'durable-write': {
@@ -48,8 +49,8 @@ export const published: readonly Section[] = [
   },
   {
     title: 'SQL',
-    text: 'pgbench has 16 clients at scale 1, and TPC-H runs at scale 0.1. ThemisDB executes statements on one thread.',
-    isPlotted: true,
+    text: 'pgbench has 16 clients at scale 1, and TPC-H runs at scale 0.1. `sql-cost` is the CPU time for a transaction, and `hot-rows` its syncs when each takes 5 ms longer.',
+    plot: 'performance',
     workloads: {
       pgbench: {
         'lookup, simple protocol': { ratio: 0.7 },
@@ -57,6 +58,8 @@ export const published: readonly Section[] = [
         'TPC-B, simple protocol': { ratio: 0.5 },
         'TPC-B, prepared': { ratio: 0.5 },
       },
+      'sql-cost': { select: { ratio: 0.91 }, tpcb: { ratio: 0.67 } },
+      'hot-rows': { 'TPC-B': { value: 0.5 } },
       copy: { 'rows of three columns': { ratio: 0.5 } },
       tpch: {
         'geometric mean': { ratio: 0.5 },
@@ -69,7 +72,7 @@ export const published: readonly Section[] = [
   {
     title: 'Graphs, vectors, texts, series and places',
     text: 'One query at a time. PostgreSQL uses recursive SQL, pgvector and PostGIS. VictoriaMetrics acknowledges points before they are on disk.',
-    isPlotted: true,
+    plot: 'performance',
     workloads: {
       traversal: { '2 hops': { ratio: 3 }, '3 hops': { ratio: 3 } },
       'vector-search': { '128 dimensions': { ratio: 1.5 }, '768 dimensions': { ratio: 1.5 } },
@@ -86,21 +89,30 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Several replicas',
-    text: 'Three nodes acknowledge a write once a majority has synced it. `failover` kills or freezes the leader; see also the [times after a partition](internals/replication.md#failover).',
-    isPlotted: true,
+    text: 'Three nodes acknowledge a write once a majority has synced it. `failover` is the time from a fault of the leader to the next write of each client, which tries another node after a second; see also the [simulated times](internals/replication.md#failover).',
+    plot: 'performance',
     workloads: {
       'replicated-write': {
         '1 in flight at the leader': {},
-        '64 in flight at the leader': { ratio: 0.8 },
-        '64 in flight at all nodes': { ratio: 0.8 },
+        '16 in flight at the leader': { ratio: 1 },
+        '64 in flight at the leader': { ratio: 1 },
+        '64 in flight at all nodes': { ratio: 1 },
       },
-      failover: { 'next write, p99': {} },
+      failover: {
+        'killed, p99': { value: 3000 },
+        'frozen, p99': { value: 3000 },
+        'frozen, p99 of the first client': { value: 3000 },
+        'cannot send, p99': { value: 3000 },
+        'cannot send, p99 of the first client': { value: 3000 },
+        'cannot receive, p99': { value: 3000 },
+        'cannot receive, p99 of the first client': { value: 3000 },
+      },
     },
   },
   {
     title: 'Several shards',
-    text: 'CPU time of all nodes for one request. `shard-cost` has eight shards. `scale-out` compares nine nodes with three independent clusters of three, so 1 is perfect scaling. `3x8` means three nodes and eight shards.',
-    isPlotted: false,
+    text: '![Eight shards relative to one, and nine nodes relative to three clusters](images/scale-out.svg)\n\nCPU time of all nodes for one request. `shard-cost` has eight shards. `scale-out` compares nine nodes with three independent clusters of three on the same cores. At a ratio of 1, nine machines would serve three times as much as three. `3x8` means three nodes and eight shards.',
+    plot: 'scale-out',
     workloads: {
       'shard-cost': {
         get: { ratio: 0.67 },
@@ -109,15 +121,16 @@ export const published: readonly Section[] = [
         transfer: { ratio: 0.33 },
       },
       'scale-out': {
-        get: { value: 1.25 },
-        put: { value: 1.25 },
-        unique: { value: 1.4 },
-        transfer: { value: 1.4 },
+        get: { ratio: 0.8 },
+        put: { ratio: 0.8 },
+        unique: { ratio: 0.71 },
+        transfer: { ratio: 0.71 },
       },
       'request-cost': { 'counts above their limit': { value: 0 } },
       'round-trips': {
-        'update by key on 3x1, best node': {},
-        'three updates on 3x8, worst node': {},
+        'update by key on 3x1, worst node': { value: 2 },
+        'three updates on 3x1, worst node': { value: 8 },
+        'three updates on 3x8, worst node': { value: 10 },
       },
       forwarding: { 'at a router': { value: 0.3 } },
       idle: { '1000 shards': { value: 2 } },
@@ -126,7 +139,6 @@ export const published: readonly Section[] = [
   {
     title: 'Operations',
     text: 'Data moves while clients write. Backups count megabytes of JSON per second of CPU time. `restart` follows `kill -9`.',
-    isPlotted: false,
     workloads: {
       'replica-move': { rate: { value: 10 }, 'throughput lost': { value: 5 } },
       split: { rate: { value: 10 }, 'throughput lost': { value: 5 } },

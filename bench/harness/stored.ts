@@ -48,20 +48,26 @@ export async function save(
 }
 
 /** Selects the published results of a workload. Throws if one is missing, or lacks the peer that its target needs. */
-export function rowsOf(workload: string, results: readonly Result[]): Row[] {
+export function rowsOf(
+  workload: string,
+  results: readonly Result[],
+  omitted: readonly string[] = [],
+): Row[] {
   const targets = published.find(({ workloads }) => workload in workloads)?.workloads[workload];
-  return Object.entries(targets ?? {}).map(([what, target]) => {
-    const all = results.filter((each) => each.what === what);
-    const [result, peer] = [all.find(isOurs), all.find((each) => !isOurs(each))];
-    if (result === undefined || (target.ratio !== undefined && peer === undefined))
-      throw new Error(
-        `${workload} lacks ${result ? "the peer's" : 'the'} result for "${what}"; run all of it, with its peer`,
-      );
-    const ratio = peer && ratioOf(result, peer);
-    const bound = target.value ?? result.value;
-    const isMissed =
-      (ratio !== undefined && Number(ratio.toFixed(2)) < (target.ratio ?? 0)) ||
-      (isMoreBetter(result) ? result.value < bound : result.value > bound);
-    return { result, peer, ratio, target, isMissed };
-  });
+  return Object.entries(targets ?? {})
+    .filter(([what]) => !omitted.includes(what))
+    .map(([what, target]) => {
+      const all = results.filter((each) => each.what === what);
+      const [result, peer] = [all.find(isOurs), all.find((each) => !isOurs(each))];
+      if (result === undefined || (target.ratio !== undefined && peer === undefined))
+        throw new Error(
+          `${workload} lacks ${result ? "the peer's" : 'the'} result for "${what}"; run all of it, with its peer`,
+        );
+      const ratio = peer && ratioOf(result, peer);
+      const bound = target.value ?? result.value;
+      const isMissed =
+        (ratio !== undefined && Number(ratio.toFixed(2)) < (target.ratio ?? 0)) ||
+        (isMoreBetter(result) ? result.value < bound : result.value > bound);
+      return { result, peer, ratio, target, isMissed };
+    });
 }

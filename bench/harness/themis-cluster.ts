@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { ThemisClient } from '@themisdb/client';
+import { Network } from '@themisdb/testing/proxies';
 import {
   findLeader,
   findShardLeader,
@@ -18,6 +19,7 @@ export interface ThemisCluster {
   readonly nodes: readonly ServerProcess[];
   /** A client that knows all nodes and retries persistently. */
   readonly client: ThemisClient;
+  readonly network: Network | undefined;
   leader(shard?: number): Promise<ServerProcess>;
   createCollection(name: string): Promise<void>;
   /** The processor time of all nodes. */
@@ -32,10 +34,9 @@ export interface ThemisCluster {
   stop(): Promise<void>;
 }
 
-export interface ThemisClusterOptions extends Pick<
-  ServerClusterOptions,
-  'nodeFlagsOf' | 'openLinks'
-> {
+export interface ThemisClusterOptions extends Pick<ServerClusterOptions, 'nodeFlagsOf'> {
+  /** Whether the nodes reach each other through proxies, which `network` controls. */
+  readonly hasProxies?: boolean;
   readonly shards?: number;
   readonly settings?: Readonly<Record<string, unknown>>;
   /** Whether the client combines concurrent calls into batches. Default true. */
@@ -46,11 +47,13 @@ export interface ThemisClusterOptions extends Pick<
 export async function startThemisCluster(
   { folder, command }: Context,
   count: number,
-  { shards = 1, settings, coalesces = true, ...rest }: ThemisClusterOptions = {},
+  { shards = 1, settings, coalesces = true, hasProxies, ...rest }: ThemisClusterOptions = {},
 ): Promise<ThemisCluster> {
   const config = { ...settings, ...(shards > 1 && { 'cluster.shards': shards }) };
+  let network: Network | undefined;
   const servers = await ServerCluster.make({
     ...rest,
+    ...(hasProxies && { openLinks: async (ports) => (network = await Network.open(ports)) }),
     folder: mkdtempSync(join(folder, 'cluster-')),
     nodes: count,
     config,
@@ -80,6 +83,7 @@ export async function startThemisCluster(
   return {
     nodes,
     client,
+    network,
     leader: (shard = 1) => leaderOf(nodes, shard),
     createCollection: async (name) => void (await client.createCollection({ name })),
     cpuSeconds: () => nodes.reduce((sum, node) => sum + node.cpuSeconds(), 0),
@@ -107,6 +111,7 @@ export async function startThemisCluster(
     stop: async () => {
       await client.close();
       await Promise.all(started.map((server) => server.stop()));
+      await network?.close();
     },
   };
 }

@@ -34,6 +34,7 @@ import { memory } from './operations/memory.ts';
 import { restart } from './operations/restart.ts';
 import { securityCost } from './security/cost.ts';
 import { securityDrills } from './security/drills.ts';
+import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates, copy } from './sql/pgbench.ts';
 import { sqlAndAql } from './sql/sql-and-aql.ts';
 import { tpch } from './sql/tpch.ts';
@@ -48,6 +49,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     joinByKey,
     spill,
     pgbenchRates,
+    hotRows,
     copy,
     sqlAndAql,
     tpch,

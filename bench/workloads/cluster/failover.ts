@@ -11,29 +11,37 @@ const value = 'v'.repeat(256);
 /** Both systems are accessed over HTTP. etcd uses its JSON gateway and its default settings. */
 export const failover: Workload = {
   name: 'failover',
-  title: `time to the next acknowledged write after kill -9 or a freeze of the leader, ${clients} clients`,
+  title: `time to the next acknowledged write after the leader is killed, frozen or cut off, ${clients} clients`,
   async *run(context) {
     if (context.nodes < 3) {
       console.error('  skipped: failover needs three nodes');
       return;
     }
-    yield* await measureThemis(context);
+    yield* measureThemis(context);
     yield* await measureEtcd(context);
   },
 };
 
-async function measureThemis(context: Context): Promise<Result[]> {
-  const cluster = await startThemisCluster(context, context.nodes);
+async function* measureThemis(context: Context): AsyncIterable<Result> {
+  const cluster = await startThemisCluster(context, context.nodes, { hasProxies: true });
   try {
     await cluster.createCollection('entries');
     const killed = themisSystem(cluster);
-    const signal = (name: NodeJS.Signals) => (node: number) =>
-      Promise.resolve(cluster.nodes[node]!.signal(name));
-    const frozen = { ...killed, kill: signal('SIGSTOP'), restart: signal('SIGCONT') };
-    const results = await measure('ThemisDB', killed, context);
-    await post(`${cluster.nodes[0]!.url}/collections/entries/truncate`, {});
-    const [afterFreeze] = await measure('ThemisDB', frozen, context);
-    return [...results, { ...afterFreeze!, what: 'next write after a freeze, p99' }];
+    yield* await measure('ThemisDB', killed, context);
+    const [nodes, network] = [cluster.nodes, cluster.network!];
+    const restart = (): void => network.heal();
+    const faults: Record<string, Pick<FailoverSystem, 'kill' | 'restart'>> = {
+      frozen: {
+        kill: (n) => nodes[n]!.signal('SIGSTOP'),
+        restart: (n) => nodes[n]!.signal('SIGCONT'),
+      },
+      'cannot send': { kill: (n) => network.cutOutgoing(n), restart },
+      'cannot receive': { kill: (n) => network.cutIncoming(n), restart },
+    };
+    for (const [name, fault] of Object.entries(faults)) {
+      await cluster.client.request('PUT', '/collections/entries/truncate');
+      yield* await measure('ThemisDB', { ...killed, ...fault }, context, name);
+    }
   } finally {
     await cluster.stop();
   }
@@ -53,10 +61,12 @@ async function measure(
   system: string,
   under: FailoverSystem,
   { rounds }: Context,
+  fault = 'killed',
 ): Promise<Result[]> {
-  const options = { rounds, clients, attemptTimeoutMs: 1000, restMs: 2000 };
+  const options = { rounds, clients, attemptTimeoutMs: 1000, restMs: 1500 };
   const { failoverMs, firstMs, acknowledged, lost } = await measureFailover(under, options);
-  const note = `${rounds} failures, ${acknowledged} acknowledged writes, ${lost} lost`;
+  if (lost > 0) throw new Error(`${system} lost ${lost} acknowledged writes`);
+  const note = `${rounds} failures, ${acknowledged} acknowledged writes, none lost`;
   const result = (what: string, times: readonly number[]): Result => ({
     system,
     what,
@@ -66,7 +76,10 @@ async function measure(
     p99Ms: percentile(times, 99),
     note,
   });
-  return [result('next write, p99', failoverMs), result("any client's next write, p99", firstMs)];
+  return [
+    result(`${fault}, p99`, failoverMs),
+    result(`${fault}, p99 of the first client`, firstMs),
+  ];
 }
 
 function themisSystem({ nodes, leader }: ThemisCluster): FailoverSystem {

@@ -42,6 +42,7 @@ const metricNames = new Map([
   ['themis_shard_calls_total', 'shard calls'],
   ['themis_shard_leadership_checks_total', 'leadership checks'],
   ['themis_log_records_total', 'log records'],
+  ['themis_log_syncs_total', 'log syncs'],
   ['themis_engine_gets_total', 'keys read'],
   ['themis_engine_operations_total', 'keys written'],
 ]);

@@ -1,12 +1,9 @@
-import { once } from 'node:events';
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
-import type { Links } from '@themisdb/testing/server-cluster';
 import pg from 'pg';
 import { sqlUrlOf } from '../../harness/programs.ts';
 import { startThemisCluster } from '../../harness/themis-cluster.ts';
 import { ours, type Workload } from '../../harness/workload.ts';
 
-const roundTripMs = 300;
+const roundTripMs = 200;
 const update = (id: number): string => `UPDATE t SET n = n + 1 WHERE id = ${id}`;
 const cases: Readonly<Record<string, (newId: number) => readonly string[]>> = {
   'SELECT 1': () => ['SELECT 1'],
@@ -24,12 +21,13 @@ export const roundTrips: Workload = {
   defaults: { rounds: 3 },
   async *run(context) {
     for (const shards of context.shards) {
-      const cluster = await startThemisCluster(context, 3, { shards, openLinks });
+      const cluster = await startThemisCluster(context, 3, { shards, hasProxies: true });
       const clients = cluster.nodes.map((node) => new pg.Client(sqlUrlOf(node)));
       try {
         for (const client of clients) await client.connect();
         await clients[0]!.query('CREATE TABLE t (id int PRIMARY KEY, n int)');
         await clients[0]!.query('INSERT INTO t VALUES (1, 0), (2, 0), (3, 0)');
+        cluster.network!.delayAll(roundTripMs / 2);
         let newId = 100;
         for (const [name, statements] of Object.entries(cases)) {
           const counts = [];
@@ -40,6 +38,7 @@ export const roundTrips: Workload = {
         }
       } finally {
         await Promise.all(clients.map((client) => client.end()));
+        cluster.network!.heal();
         await cluster.stop();
       }
     }
@@ -57,27 +56,5 @@ async function fewest(
     for (const statement of statements()) await client.query(statement);
     fastestMs = Math.min(fastestMs, performance.now() - startMs);
   }
-  return Number((fastestMs / roundTripMs).toFixed(1));
-}
-
-async function openLinks(peerPorts: readonly number[]): Promise<Links> {
-  const proxies = peerPorts.map((port) =>
-    createServer((near) => {
-      const far = connect(port, '127.0.0.1');
-      relay(near, far);
-      relay(far, near);
-    }),
-  );
-  for (const proxy of proxies) await once(proxy.listen(0, '127.0.0.1').unref(), 'listening');
-  return {
-    portOf: (_, to) => (proxies[to]!.address() as AddressInfo).port,
-    replace: () => Promise.reject(new Error('this workload replaces no node')),
-  };
-}
-
-function relay(from: Socket, to: Socket): void {
-  from.setNoDelay().on('data', (bytes) => setTimeout(() => to.write(bytes), roundTripMs / 2));
-  from
-    .on('error', () => undefined)
-    .on('close', () => setTimeout(() => to.destroy(), roundTripMs / 2));
+  return Math.round(fastestMs / roundTripMs);
 }

@@ -15,19 +15,19 @@ const sdkRequests = ['get', 'put', 'unique', 'transfer'];
 export const scaleOut: Workload = {
   name: 'scale-out',
   title:
-    'CPU time for a request on nine nodes, over that on three clusters of three (half an hour)',
+    'CPU time for a request on nine nodes, and on three clusters of three (a quarter of an hour)',
   defaults: { rounds: 3 },
   async *run(context) {
     const clusters = ['9x27', '3x9', '3x9', '3x9'].map((layout) => startLayout(context, layout));
     for await (const [name, rounds] of underLoad(context, clusters, sdkRequests)) {
-      const ratios = rounds.map(([nine, ...threes]) => sum(nine!) / (sum(threes.flat()) / 3));
       const skews = rounds.map(([nine]) => Math.max(...nine!) / (sum(nine!) / 9));
-      yield ours(
-        name,
-        median(ratios),
-        '× control',
-        ratios.map((ratio) => ratio.toFixed(2)).join(', '),
+      const pairs = rounds.map(
+        ([nine, ...threes]) => [sum(nine!), sum(threes.flat()) / 3] as const,
       );
+      // Both figures come from the round with the median ratio.
+      const [nine, value] = pairs.sort(([a, b], [c, d]) => a / b - c / d)[pairs.length >> 1]!;
+      yield ours(name, nine, 'µs');
+      yield { system: 'three clusters', what: name, value, unit: 'µs' };
       yield ours(`${name}, busiest node`, median(skews), '× mean');
     }
   },

@@ -1,4 +1,4 @@
-import { emptyBytes, hasCode, type Env } from '@themisdb/base';
+import { appended, emptyBytes, hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { BatchWriter } from './batch.ts';
 import {
@@ -113,7 +113,7 @@ export class CommitQueue {
   add(frames: readonly FrameFields[], isAppend: boolean): Promise<void> {
     const bytes = sizeOf(frames);
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ frames, bytes, isAppend, resolve, reject });
+      this.#waiting = appended(this.#waiting, { frames, bytes, isAppend, resolve, reject });
       this.counts.waitingBytes += bytes;
       if (isAppend) this.counts.waitingAppends++;
       this.#start();
@@ -155,13 +155,13 @@ export class CommitQueue {
     // More appends may follow in the same turn of the event loop.
     if (this.#isRunning) return this.#env.timers.defer(this.#commitOne);
     this.#events.idle();
-    for (const wake of this.#idlers.splice(0)) wake();
+    while (this.#idlers.length > 0) this.#idlers.shift()!();
   }
 
   readonly #commitOne = (): void => {
     // Relocated records go first, because their locations are valid only until this batch is applied.
     const relocated = this.#relocations.splice(0, 1);
-    const frames = this.#stillLive(relocated[0]?.records ?? []);
+    const frames = relocated.length === 0 ? [] : this.#stillLive(relocated[0]!.records);
     const movedCount = frames.length;
     const { batch, rolls } = this.#take(sizeOf(frames));
     for (const waiting of batch) for (const frame of waiting.frames) frames.push(frame);

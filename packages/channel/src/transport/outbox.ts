@@ -1,4 +1,4 @@
-import type { NetworkConnection } from '@themisdb/base';
+import { appended, type NetworkConnection } from '@themisdb/base';
 
 const slabBytes = 65_536;
 // Up to this size, a copy costs less than a separate write.
@@ -65,7 +65,7 @@ export class Outbox {
   }
 
   #add(part: Uint8Array): void {
-    this.#parts.push(part);
+    this.#parts = appended(this.#parts, part);
     this.#partsBytes += part.length;
   }
 }

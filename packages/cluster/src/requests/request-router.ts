@@ -158,9 +158,17 @@ export class RequestRouter {
           : (leadership.knownLeader ??
             (await leadership.awaitLeader(endMs - clock.monotonicMs(), () => request.signal)));
       if (leader === undefined) throw this.#noLeader(leadership!);
-      const outcome = await (leader === nodeId
-        ? this.#tryLocally(run)
-        : this.#tryRemotely(request, leader, leadership!));
+      let outcome: Outcome<Response>;
+      if (leader !== nodeId) outcome = await this.#tryRemotely(request, leader, leadership!);
+      else {
+        try {
+          return await run();
+        } catch (error) {
+          if (hasCode(error, 'UNKNOWN_OUTCOME')) outcome = { type: 'unknown', error };
+          else if (hasCode(error, 'NOT_LEADER')) outcome = { type: 'not-done', error };
+          else throw error;
+        }
+      }
       if (outcome.type === 'response') return outcome.response;
       if (outcome.type === 'refused') {
         const { response, error } = outcome;
@@ -178,18 +186,6 @@ export class RequestRouter {
       if (clock.monotonicMs() >= endMs) throw before.unknown ?? outcome.error;
       leadership?.setLeaderHint(undefined);
       await (leadership ?? first).awaitChange(retryMs, request.signal);
-    }
-  }
-
-  async #tryLocally<Response extends ClusterResponse>(
-    run: () => Promise<Response>,
-  ): Promise<Outcome<Response>> {
-    try {
-      return { type: 'response', response: await run() };
-    } catch (error) {
-      if (hasCode(error, 'UNKNOWN_OUTCOME')) return { type: 'unknown', error };
-      if (!hasCode(error, 'NOT_LEADER')) throw error;
-      return { type: 'not-done', error };
     }
   }
 

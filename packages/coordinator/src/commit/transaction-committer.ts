@@ -1,4 +1,4 @@
-import type { Env } from '@themisdb/base';
+import { settle, type Env } from '@themisdb/base';
 import type { Shard, Timestamp } from '@themisdb/storage';
 import {
   sinceWithoutReads,
@@ -38,28 +38,35 @@ export class TransactionCommitter {
   }
 
   /** Commits the transaction and returns its version. Throws the same errors as `TwoPhaseCommit.commit`. */
-  async commit(state: TransactionState, extras?: CommitExtras): Promise<Timestamp> {
+  commit(state: TransactionState, extras?: CommitExtras): Promise<Timestamp> {
     const view = viewOf(state.snapshot());
     view.mustBeIntact();
-    try {
-      const version = await (extras?.publication === undefined && this.#isInPlace(view)
+    const send = (): Promise<Timestamp> =>
+      extras?.publication === undefined && this.#isInPlace(view)
         ? this.#inPlace(view, state, extras)
-        : this.#byShard(view, state, extras));
-      this.#deps.observe(version);
-      return version;
-    } catch (error) {
-      state.lockedKey = lockedKeyOf(error);
-      const { attempt, signal } = state.options;
-      // A transaction that is retried automatically waits before its next attempt instead.
-      if (
-        state.lockedKey !== undefined &&
-        (extras ?? attempt) === undefined &&
-        signal !== undefined
-      )
-        return await this.#commitWhenUnlocked(state, state.lockedKey);
-      await view.recover(error);
-      throw error;
-    }
+        : this.#byShard(view, state, extras);
+    return Promise.resolve(
+      settle(send, this.#observed, (error) => this.#afterFailure(error, state, extras)),
+    );
+  }
+
+  readonly #observed = (version: Timestamp): Timestamp => {
+    this.#deps.observe(version);
+    return version;
+  };
+
+  async #afterFailure(
+    error: unknown,
+    state: TransactionState,
+    extras: CommitExtras | undefined,
+  ): Promise<Timestamp> {
+    state.lockedKey = lockedKeyOf(error);
+    const { attempt, signal } = state.options;
+    // A transaction that is retried automatically waits before its next attempt instead.
+    if (state.lockedKey !== undefined && (extras ?? attempt) === undefined && signal !== undefined)
+      return await this.#commitWhenUnlocked(state, state.lockedKey);
+    await viewOf(state.snapshot()).recover(error);
+    throw error;
   }
 
   async #commitWhenUnlocked(state: TransactionState, lockedKey: KeyText): Promise<Timestamp> {

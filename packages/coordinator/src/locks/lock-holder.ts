@@ -165,8 +165,10 @@ export class LockHolder {
     const here = this.#on(shard);
     if (here.releasing !== undefined)
       return untilReleased(here).then(this.acquire.bind(this, shard, locks, how));
-    for (const { key, modes } of locks)
+    for (let i = 0; i < locks.length; i++) {
+      const { key, modes } = locks[i]!;
       this.#log.push({ shard, key, modes: modes & ~(here.held.get(key) ?? 0) });
+    }
     const request = {
       sequence: ++this.#sequence,
       locks,

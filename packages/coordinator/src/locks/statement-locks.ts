@@ -10,16 +10,15 @@ import type {
 } from '@themisdb/storage';
 import {
   keyBytes,
-  KeySpace,
   keyText,
   lockModes,
   schemaChanged,
-  type StoreTransaction,
   tableKey,
   textOnShard,
   virtualShard,
   type KeyText,
   type LockModes,
+  type StoreTransaction,
   type TextRange,
   type WriteBufferMark,
 } from '@themisdb/storage/internal';
@@ -126,7 +125,10 @@ export class StatementLocks {
   intentOn(id: number, shard: number): KeyLock | undefined {
     if (this.written.has(id)) return undefined;
     this.written.set(id, this.#view.schema.get(id)!);
-    return { key: tableKey(new KeySpace(shard), id), modes: lockModes.intent };
+    return {
+      key: textOnShard(tableKey(this.#owner.transactionState.context.keys, id), shard),
+      modes: lockModes.intent,
+    };
   }
 
   /** Locks the statement's work so far. @throws WRITE_CONFLICT if the statement has to be repeated. */

@@ -76,6 +76,8 @@ interface Change {
   readonly end?: Clearing['change'];
 }
 
+const noChanges: ReadonlyMap<number, Change> = new Map();
+
 /** Private catalogs count downwards, so that no plan cache confuses one with another catalog. */
 let lastVersion = 0;
 
@@ -105,7 +107,7 @@ export function stagingKey(collectionId: number): KeyText {
 export class SchemaTransaction implements TransactionSchema {
   readonly #deps: SchemaTransactionDeps;
   readonly #host: SchemaHost;
-  #changes: ReadonlyMap<number, Change> = new Map();
+  #changes: ReadonlyMap<number, Change> = noChanges;
   /** The staged collections, each with its committed version, and with its entry before the staging if it had one. */
   readonly #staged = new Map<number, Pick<Change, 'original'> & { readonly version: number }>();
   /** The hidden collection that a bulk load is filling. */

@@ -28,7 +28,7 @@ import {
   objectFrom,
   ShortLivedMap,
   type Awaitable,
-  type ValueObject,
+  type Value,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { tokenOfShardKey, tokenText } from '@themisdb/sharding';
@@ -229,7 +229,8 @@ export class IdempotentWrite {
       this.#owner,
       this.#authorizer,
     );
-    const body = (rights === undefined ? stored : { ...stored, rights }) as ValueObject;
+    const plain = stored.provisional === undefined ? stored.body : undefined;
+    const body = (rights === undefined ? (plain ?? stored) : { ...stored, rights }) as Value;
     transaction.putIdempotencyRecord(key, { fingerprint: this.#fingerprint, body });
   }
 
@@ -304,7 +305,7 @@ export class IdempotentWrite {
     if (known === undefined) return;
     if (known.fingerprint === fencedPrefix + this.#fingerprint) throw fencedOff();
     if (known.fingerprint === this.#fingerprint) {
-      const { encrypted, rights, ...body } = known.body as IdempotencyRecordBody;
+      const { encrypted, rights, ...body } = bodyOf(known);
       if (!hasReadRights(this.#owner, this.#authorizer, rights)) throw responseWithheld();
       if (encrypted === undefined) throw new AlreadyExecuted(storedResponseOf(known));
       const text = this.#cipher.keyrings.decryptText(this.#owner.namespace, this.#name, encrypted);
@@ -371,9 +372,9 @@ interface IdempotencyRecordBody {
   readonly rights?: ReadRights;
 }
 
-function storedResponseOf({ body, timestamp }: IdempotencyRecord): StoredResponse {
-  const { provisional, body: text = '', oversize } = body as IdempotencyRecordBody;
-  const commit = timestamp!;
+function storedResponseOf(record: IdempotencyRecord): StoredResponse {
+  const { provisional, body: text = '', oversize } = bodyOf(record);
+  const commit = record.timestamp!;
   const rev = formatTimestamp(commit);
   if (oversize !== undefined) {
     throw themisError('LIMIT_EXCEEDED', {
@@ -382,4 +383,9 @@ function storedResponseOf({ body, timestamp }: IdempotencyRecord): StoredRespons
     });
   }
   return { text: provisional === undefined ? text : text.replaceAll(provisional, rev), commit };
+}
+
+/** A response that needs no other field is stored as a string. */
+function bodyOf({ body }: IdempotencyRecord): IdempotencyRecordBody {
+  return typeof body === 'string' ? { body } : (body as IdempotencyRecordBody);
 }

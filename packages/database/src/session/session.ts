@@ -1,4 +1,13 @@
-import { merge, rejecting, retry, TimeSlice, type Awaitable, type Value } from '@themisdb/base';
+import {
+  andFinally,
+  andThen,
+  merge,
+  rejecting,
+  retry,
+  TimeSlice,
+  type Awaitable,
+  type Value,
+} from '@themisdb/base';
 import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
 import {
   afterConflict,
@@ -152,19 +161,20 @@ export class Session implements TransactionSource {
    * Runs `work` in the caller's open transaction, or else in a new read-only transaction. A new
    * transaction is validated before its result or error is returned, and is retried after a conflict.
    */
-  async read<Result>(work: (transaction: Transaction) => Awaitable<Result>): Promise<Result> {
-    if (this.#joined !== undefined) return work(this.#joined);
+  read<Result>(work: (transaction: Transaction) => Awaitable<Result>): Promise<Result> {
+    if (this.#joined !== undefined) return Promise.resolve(rejecting(() => work(this.#joined!)));
     const { transactionId } = this.caller;
     if (transactionId !== undefined) {
       return this.database.transactions.use(this.caller, transactionId, async (transaction) =>
         work(this.authorize(transaction)),
       );
     }
-    return await retry(afterConflict, async (attempt) => {
+    return retry(afterConflict, async (attempt) => {
       if (attempt > 1) this.caller.checkDeadline();
       const transaction = this.begin({ readOnly: true, attempt });
       try {
-        const result = await work(transaction);
+        const working = work(transaction);
+        const result = working instanceof Promise ? await working : working;
         const validating = transaction.validate();
         if (validating !== undefined) await validating;
         return result;
@@ -238,32 +248,44 @@ export class Session implements TransactionSource {
     return { check: () => caller.checkDeadline(), signal: () => caller.signal };
   }
 
-  async #commit<Result>(
+  #commit<Result>(
     work: (transaction: Transaction) => Awaitable<ResultForRev<Result>>,
     key: IdempotentWrite | undefined,
     { entity, isSingle = entity !== undefined, codec }: WriteOptions<Result>,
   ): Promise<Written<Result>> {
-    const locking = entity === undefined ? undefined : this.#lock(entity);
-    const release = locking instanceof Promise ? await locking : locking;
-    try {
-      return await retryOnConflict(this, this.retryOptions, async (begin, attempt) => {
-        const transaction = begin({ assumesUnique: isSingle && attempt === 1 });
-        const working = key === undefined ? work(transaction) : ifFirst(key, transaction, work);
-        const makeResult = working instanceof Promise ? await working : working;
-        const rev = formatTimestamp(transaction.provisionalVersion);
-        key?.putRecord(
+    const commit = (
+      makeResult: ResultForRev<Result>,
+      transaction: Transaction,
+    ): Promise<Written<Result>> => {
+      if (key !== undefined) {
+        const result = makeResult(formatTimestamp(transaction.provisionalVersion));
+        key.putRecord(
           transaction,
-          codec?.encode(makeResult(rev), this.namespace) ?? stringifyJson(makeResult(rev) as Value),
+          codec?.encode(result, this.namespace) ?? stringifyJson(result as Value),
         );
-        const isLeadershipConfirmed = transaction.writes > 0 || key !== undefined;
-        this.caller.checkDeadline();
-        const commit = await transaction.commit();
-        const value = makeResult(formatTimestamp(commit));
-        return { value, commit, isLeadershipConfirmed, isReplayed: false };
+      }
+      const isLeadershipConfirmed = transaction.writes > 0 || key !== undefined;
+      this.caller.checkDeadline();
+      return transaction
+        .commit()
+        .then((version) => ({
+          value: makeResult(formatTimestamp(version)),
+          commit: version,
+          isLeadershipConfirmed,
+          isReplayed: false,
+        }));
+    };
+    const run = (): Promise<Written<Result>> =>
+      retryOnConflict(this, this.retryOptions, (begin, attempt) => {
+        const transaction = begin({ assumesUnique: isSingle && attempt === 1 });
+        return andThen(
+          key === undefined ? work(transaction) : ifFirst(key, transaction, work),
+          commit,
+          transaction,
+        );
       });
-    } finally {
-      release?.();
-    }
+    if (entity === undefined) return run();
+    return Promise.resolve(andThen(this.#lock(entity), (release) => andFinally(run, release)));
   }
 
   #lock(entity: EntityReference): Awaitable<() => void> {

@@ -82,11 +82,12 @@ export class PointMap {
     const bytes = key.length + (value?.length ?? 0) + bookkeepingBytes;
     if (bytes > this.#bytesMax / 16) return;
     let slot = this.#slotOf(key, hash);
+    const known = slot < 0 ? undefined : this.#points[slot]!.key;
     if (slot < 0) this.#evict((slot = this.#victim(hash & this.#mask)));
     else this.#clearSlot(slot);
     // Copy the key and the value. Either may be a view into a larger buffer, which would be costly to
     // retain.
-    this.#points[slot] = { key: key.slice(), value: value?.slice(), validFrom, bytes };
+    this.#points[slot] = { key: known ?? key.slice(), value: value?.slice(), validFrom, bytes };
     this.#hashes[slot] = hash;
     this.#bytes += bytes;
     while (this.#bytes > this.#bytesMax) this.#evict(this.#hand++ & this.#mask);

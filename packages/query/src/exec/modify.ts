@@ -289,30 +289,33 @@ export function writeChange(
   run: Run,
 ): Awaitable<Outcome> {
   const { collection, options } = deps;
-  const { versionAttribute } = options;
-  return andThen(
-    versionAttribute === undefined ? undefined : run.transaction.get(collection, target.uuid),
-    (current): Awaitable<Outcome> => {
-      if (current !== undefined && isOutdated(change, current, versionAttribute!))
-        return { skipped: true, before: current };
-      const writing =
-        operation === 'replace'
-          ? run.transaction.replace(collection, target.uuid, change, writeOptions)
-          : run.transaction.update(
-              collection,
-              target.uuid,
-              change,
-              merge(writeOptions, {
-                removeNulls: !options.keepNull,
-                mergeObjects: options.mergeObjects,
-              }),
-            );
-      if (options.isStatement !== true || !(writing instanceof Promise)) return writing;
-      return writing.catch(async (error: unknown) => {
-        throw await asSqlViolation(error, { collection, written: change, key: target.key }, run);
-      });
-    },
-  );
+  const { versionAttribute, keepNull, mergeObjects } = options;
+  if (versionAttribute !== undefined)
+    return andThen(run.transaction.get(collection, target.uuid), (current): Awaitable<Outcome> =>
+      current !== undefined && isOutdated(change, current, versionAttribute)
+        ? { skipped: true, before: current }
+        : writeChange(
+            operation,
+            target,
+            change,
+            writeOptions,
+            { collection, options: { ...options, versionAttribute: undefined } },
+            run,
+          ),
+    );
+  const writing =
+    operation === 'replace'
+      ? run.transaction.replace(collection, target.uuid, change, writeOptions)
+      : run.transaction.update(
+          collection,
+          target.uuid,
+          change,
+          merge(writeOptions, { removeNulls: !keepNull, mergeObjects }),
+        );
+  if (options.isStatement !== true || !(writing instanceof Promise)) return writing;
+  return writing.catch(async (error: unknown) => {
+    throw await asSqlViolation(error, { collection, written: change, key: target.key }, run);
+  });
 }
 
 function isOutdated(change: ValueObject, current: StoredRecord, attribute: string): boolean {

@@ -127,10 +127,13 @@ function withoutRows(
   };
 }
 
+const nothing = (): undefined => undefined;
+
 /** Rows that are known in advance. */
 export function fixedRows(commandTag: string, rows: readonly SqlRow[] = []): StatementResult {
-  const batches = rows.length === 0 ? [] : [rows];
-  return { commandTag, isFinal: true, next: () => batches.pop(), close() {} };
+  if (rows.length === 0) return { commandTag, isFinal: true, next: nothing, close: nothing };
+  const batches = [rows];
+  return { commandTag, isFinal: true, next: () => batches.pop(), close: nothing };
 }
 
 function ddlOf(

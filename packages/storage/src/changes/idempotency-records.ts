@@ -4,12 +4,7 @@ import { tokenOfBytes } from '@themisdb/sharding';
 import type { IdempotencyRecord, Timestamp } from '../contract/transaction.ts';
 import { getU32, getU64, setU32, setU64 } from '../format/codec/integers.ts';
 import { openValue, sealValue } from '../format/sealed-value.ts';
-import {
-  formatTimestamp,
-  msOfTimestamp,
-  timestampOfMs,
-  tryTimestamp,
-} from '../format/timestamp.ts';
+import { msOfTimestamp, timestampOfMs } from '../format/timestamp.ts';
 import { periodOfName, tagOfPeriod } from '../format/timed-keys.ts';
 import { idempotencyTag, type KeySpace } from '../format/keys.ts';
 
@@ -105,21 +100,29 @@ export interface StoredIdempotencyRecord extends IdempotencyRecord {
 export function encodeIdempotencyRecord(idempotencyRecord: StoredIdempotencyRecord): Uint8Array {
   const { fingerprint, body, timestamp, expires } = idempotencyRecord;
   assert(expires >= timestamp, 'an idempotency record expires after it was written');
-  return sealValue([fingerprint, body, formatTimestamp(timestamp), msOfTimestamp(expires)]);
+  const ms = msOfTimestamp(timestamp);
+  return sealValue([
+    fingerprint,
+    body,
+    ms,
+    Number(timestamp - timestampOfMs(ms)),
+    msOfTimestamp(expires) - ms,
+  ]);
 }
 
 export function decodeIdempotencyRecord(bytes: Uint8Array): StoredIdempotencyRecord {
-  const [fingerprint, body, version, expiresMs] = openValue(bytes, 'an idempotency record') as [
+  const [fingerprint, body, ms, counter, lifeMs] = openValue(bytes, 'an idempotency record') as [
     string,
     Value,
-    string,
+    number,
+    number,
     number,
   ];
   return {
     fingerprint,
     body,
-    timestamp: tryTimestamp(version)!,
-    expires: timestampOfMs(expiresMs),
+    timestamp: timestampOfMs(ms) + BigInt(counter),
+    expires: timestampOfMs(ms + lifeMs),
   };
 }
 

@@ -224,8 +224,8 @@ export function mergePatch(
   options: { readonly mergeObjects: boolean; readonly removeNulls: boolean },
 ): ValueObject {
   const out = makeObject();
-  for (const name of Object.keys(before)) out[name] = before[name]!;
-  for (const name of Object.keys(patch)) {
+  for (const name in before) out[name] = before[name]!;
+  for (const name in patch) {
     const value = patch[name]!;
     if (value === null && options.removeNulls) delete out[name];
     else out[name] = mergedValue(Object.hasOwn(out, name) ? out[name]! : null, value, options);

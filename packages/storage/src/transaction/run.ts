@@ -44,7 +44,7 @@ export const afterConflict: RetryPolicy = {
 export async function retryOnConflict<Result>(
   store: TransactionSource,
   { attemptsMax = attemptsMaxDefault, check, signal, noWait, onLockWait }: RetryOptions,
-  attempt: (begin: Store['begin'], number: number) => Promise<Result>,
+  attempt: (begin: Store['begin'], number: number) => Awaitable<Result>,
 ): Promise<Result> {
   let priorityLock: PriorityLock | undefined;
   let last: Transaction | undefined;

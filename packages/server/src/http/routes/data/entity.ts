@@ -246,7 +246,7 @@ interface PutQuery {
   readonly merge_objects?: boolean | undefined;
 }
 
-async function write(
+function write(
   ctx: RequestContext,
   reference: string,
   document: ValueObject,
@@ -254,14 +254,16 @@ async function write(
   query: PutQuery,
 ): Promise<HttpResponse> {
   const isMergePatch = ctx.header('content-type')?.startsWith(mergePatchType) === true;
-  const written = await writeEntity(ctx.session, reference, document, {
+  const writing = writeEntity(ctx.session, reference, document, {
     mode,
     removeNulls: query.keep_null === undefined ? isMergePatch : !query.keep_null,
     mergeObjects: query.merge_objects ?? true,
     check: checkOf(ctx),
     returns: { new: query.return_new, old: query.return_old },
   });
-  return withPlacementRule(ctx, reference, responseToWrite(written, entityResponse));
+  return writing.then((written) =>
+    withPlacementRule(ctx, reference, responseToWrite(written, entityResponse)),
+  );
 }
 
 /** Responds with 201 if the entity is new, otherwise with 200. */

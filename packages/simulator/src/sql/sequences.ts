@@ -20,6 +20,8 @@ export class Sequences implements SqlWorkload {
       cluster.marks.hit('SQL: a sequence restarted');
     } else if (prng.chance(0.1))
       await client.transaction('READ COMMITTED', async () => {
+        // Only the deadlock detector can end the waits of this migration.
+        await client.sql('SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0');
         await client.sql(`ALTER SEQUENCE ${prng.pick(['numbers', 'tickets_id_seq'])} AS ${type}`);
         await client.hesitate();
         await client.sql(`ALTER TABLE tickets ALTER n TYPE ${type}`);

@@ -15,3 +15,7 @@ const runSql: RunSql = async (database, text) => {
 test.each(seedsByEffort(2, 16, 50))('the database behaves like the model with seed %i', (seed) =>
   runModel(seed, 150, runSql),
 );
+
+test.each(seedsByEffort(1, 3, 30))('so do SQL tables with a long history, with seed %i', (seed) =>
+  runModel(seed, 100, runSql, { isSqlOnly: true }),
+);

@@ -153,7 +153,8 @@ export class Lists implements SqlWorkload {
     const list = await this.#read(client, id, steps);
     await client.hesitate();
     // A lock that is lost here is noticed only by the commit. A change of leader waits two seconds for its holder.
-    if (lock !== undefined) await client.cluster.sleep((prng.chance(0.15) ? 4000 : 300) * prng.float());
+    if (lock !== undefined)
+      await client.cluster.sleep((prng.chance(0.15) ? 4000 : 300) * prng.float());
     if (promises === 'read-committed' || prng.chance(0.35)) return;
     // This would lose an update, unless the level or the lock prevents it.
     const value = this.#next++;

@@ -38,7 +38,12 @@ export type RunSql = (database: OpenDatabase, text: string) => Promise<void>;
  * Runs random steps against a database and the model, and compares them after each.
  * @throws An error with the seed and all steps so far, at the first difference.
  */
-export async function runModel(seed: number, steps: number, runSql: RunSql): Promise<void> {
+export async function runModel(
+  seed: number,
+  steps: number,
+  runSql: RunSql,
+  { isSqlOnly = false }: { readonly isSqlOnly?: boolean } = {},
+): Promise<void> {
   const env = makeSimEnv(seed);
   const options = { shards: seed % 2 === 0 ? 3 : 1, rootKeys: () => testRootKeys(1) };
   const run = new ModelRun(
@@ -49,7 +54,7 @@ export async function runModel(seed: number, steps: number, runSql: RunSql): Pro
   );
   try {
     for (let n = 0; n < steps; n++)
-      await env.run(() => run.step(), { virtualMsMax: 60_000, eventsMax: 20_000 });
+      await env.run(() => run.step(isSqlOnly), { virtualMsMax: 60_000, eventsMax: 20_000 });
     await env.run(() => run.close());
   } catch (error) {
     throw new Error(`seed ${seed}: ${String(error)}\n${run.history.join('\n')}`, { cause: error });
@@ -75,12 +80,16 @@ class ModelRun {
     this.#keys = new KeyManager(test.open, () => true);
   }
 
-  async step(): Promise<void> {
-    const weighted: [number, () => Promise<void>][] = [
-      [40, () => this.#alone(drawDataChange(this.#draw))],
-      [22, () => this.#alone(drawSchemaChange(this.#draw))],
+  /** @param isSqlOnly Whether to draw only SQL and recoveries, so that a table goes through many changes. */
+  async step(isSqlOnly: boolean): Promise<void> {
+    const sql: [number, () => Promise<void>][] = [
       [25, () => this.#alone(this.#drawSql())],
       [4, () => this.#recover()],
+    ];
+    const all: typeof sql = [
+      [40, () => this.#alone(drawDataChange(this.#draw))],
+      [22, () => this.#alone(drawSchemaChange(this.#draw))],
+      ...sql,
       [6, () => this.#transaction()],
       [10, () => this.#interleaved()],
       [10, () => this.#race()],
@@ -90,7 +99,7 @@ class ModelRun {
       [2, () => this.#rotateKeys()],
     ];
     await this.#env.prng.pick(
-      weighted.flatMap(([weight, step]) => Array<typeof step>(weight).fill(step)),
+      (isSqlOnly ? sql : all).flatMap(([weight, step]) => Array<typeof step>(weight).fill(step)),
     )();
     await this.#feed.catchUp(this.#test);
   }

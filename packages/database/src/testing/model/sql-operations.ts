@@ -109,6 +109,12 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
         for (const row of table.rows.values()) setValue(row, column, convert(row[column] ?? null));
     },
   });
+  // This gives the default only to new rows. The old ones lack the column.
+  if (old === undefined && prng.chance(0.4))
+    return change(
+      `ADD ${column} ${type}; ALTER TABLE ${name} ALTER ${column} SET DEFAULT ${literal}`,
+      { default: stored! },
+    );
   if (old === undefined)
     return prng.chance(0.8)
       ? change(`ADD ${column} ${type}`, {})
@@ -122,7 +128,7 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
     change(`ALTER ${column} ${old.notNull ? 'DROP' : 'SET'} NOT NULL`, { notNull: !old.notNull }),
     change(constraint('key', old.unique, `UNIQUE (${column})`), { unique: !old.unique }),
   ];
-  if (prng.chance(0.3)) choices.push(change(`DROP ${column}`, 'drop', () => null));
+  if (prng.chance(0.6)) choices.push(change(`DROP ${column}`, 'drop', () => null));
   if (type === 'int4')
     choices.push(
       change(constraint('check', old.isChecked, `CHECK (${column} >= 0)`), {
@@ -132,13 +138,12 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
   if (type.startsWith('timestamp') && old.default === null) {
     const to = type === 'timestamp' ? 'timestamptz' : 'timestamp';
     const [before, after] = [type, to].map((each) => Object.values(samples[each]!));
-    choices.push(
-      change(
+    if (prng.chance(0.5))
+      return change(
         `ALTER ${column} TYPE ${to}`,
         { type: to },
         (value) => after![before!.indexOf(value)] ?? null,
-      ),
-    );
+      );
   }
   return prng.pick(choices);
 }

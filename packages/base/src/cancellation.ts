@@ -39,13 +39,15 @@ export class Cancellation implements Abortable {
   }
 
   addEventListener(_type: 'abort', listener: () => void): void {
-    if (!this.#listeners.includes(listener))
-      this.#listeners = this.#listeners.toSpliced(Infinity, 0, listener);
+    if (this.#listeners.length === 0) this.#listeners = [listener];
+    else if (!this.#listeners.includes(listener))
+      this.#listeners = this.#listeners.toSpliced(this.#listeners.length, 0, listener);
   }
 
   removeEventListener(_type: 'abort', listener: () => void): void {
     const at = this.#listeners.indexOf(listener);
-    if (at >= 0) this.#listeners = this.#listeners.toSpliced(at, 1);
+    if (at >= 0)
+      this.#listeners = this.#listeners.length === 1 ? noItems : this.#listeners.toSpliced(at, 1);
   }
 
   abort(reason?: unknown): void {

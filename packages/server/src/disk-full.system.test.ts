@@ -66,7 +66,7 @@ test(
     expect(refusal.json.retryable).toBe(true);
     expect(acknowledged.size).toBeGreaterThan(10);
 
-    // The server may free a little space by itself, which must not decide this test.
+    // The server may free a little space in the background, which must not decide this test.
     appendFileSync(ballast, Buffer.alloc(8 * 1024 * 1024));
 
     // Every kind of write is refused, for as long as there is no room.

@@ -179,7 +179,7 @@ interface Entry {
 
 /**
  * The leases of a process. Sessions share one attempt to renew a lease, which never waits for a lock. After a
- * conflict, each session waits by itself: within its own limits, and visibly to the deadlock detector.
+ * conflict, each session waits separately: within its own limits, and visibly to the deadlock detector.
  */
 export class Sequences {
   readonly #database: OpenDatabase;

@@ -367,7 +367,7 @@ export class PendingMap<T extends { readonly text: KeyText }> {
   forgetMark(): void {
     assert(this.#marks > 0, 'a mark is forgotten once');
     this.#marks--;
-    if (this.#marks === 0) this.#undo.length = 0;
+    if (this.#marks === 0 && this.#undo.length > 0) this.#undo = [];
   }
 
   #settle(): void {

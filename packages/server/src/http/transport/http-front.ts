@@ -127,17 +127,21 @@ export class HttpFront {
   async close(graceMs: number): Promise<void> {
     const server = this.#server;
     const { timers } = this.#env;
-    await this.#acceptBacklog();
+    let isOver = false;
+    const cut = (): void => {
+      isOver = true;
+      server.closeAllConnections();
+      this.#frames.cut();
+      this.#shared.closeAll();
+    };
+    const timer = timers.after(graceMs, cut);
+    await this.#acceptBacklog(Math.min(graceMs / 2, backlogMsMax));
     // The HTTP server's own `close` would destroy the idle connections without notice.
     const closed = new Promise((resolve) => NetServer.prototype.close.call(server, resolve));
     this.#connections.drain();
     const silence = timers.after(firstRequestMs, () => this.#shared.closeIdle());
     this.#frames.drain();
-    const timer = timers.after(graceMs, () => {
-      server.closeAllConnections();
-      this.#frames.cut();
-      this.#shared.closeAll();
-    });
+    if (isOver) cut();
     await closed;
     server.close();
     silence.cancel();
@@ -148,9 +152,9 @@ export class HttpFront {
    * Closing a listener resets the connections that the kernel has established but the server has not accepted yet, which
    * leaves their requests in doubt. Node accepts as few as one in each turn of the event loop.
    */
-  async #acceptBacklog(): Promise<void> {
+  async #acceptBacklog(msMax: number): Promise<void> {
     const { clock, timers } = this.#env;
-    const endMs = clock.monotonicMs() + backlogMsMax;
+    const endMs = clock.monotonicMs() + msMax;
     let accepted = 0;
     this.#server.on('connection', () => accepted++);
     // The rest of the current turn may not poll the listener.

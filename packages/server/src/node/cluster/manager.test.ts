@@ -141,11 +141,11 @@ test('harmful operations are rejected and change nothing', async () => {
   );
   await operator.expectRefusal('shards', { shard_id: 'shard-007' }, /next one is shard-003/);
   await operator.expectRefusal('rebalance/undo', undefined, /none to undo/);
-  const stranger = await cluster.startUnlisted({ 'cluster.join': false });
-  await operator.expectRefusal('nodes', operator.placeOf(stranger), /a database of its own/);
+  const unlisted = await cluster.startUnlisted({ 'cluster.join': false });
+  await operator.expectRefusal('nodes', operator.placeOf(unlisted), /a database of its own/);
   await operator.expectRefusal(
     'nodes',
-    { ...operator.placeOf(stranger), id: 1 },
+    { ...operator.placeOf(unlisted), id: 1 },
     /another cluster.node/,
   );
   expect((await operator.until('cluster', () => true)).nodes).toHaveLength(1);

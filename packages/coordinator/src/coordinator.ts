@@ -455,6 +455,14 @@ export class Coordinator implements Store, ChangeFeed {
     return splitRows(this.#context, collection, rows, (token) => map.shardOf(token));
   }
 
+  approximateWrites(collection: CollectionInfo): number {
+    return this.#statistics.writesOf(collection);
+  }
+
+  sample(collection: CollectionInfo, rows: number): ReturnType<Store['sample']> {
+    return this.#statistics.sampleOf(collection, rows);
+  }
+
   approximateCount(collection: CollectionInfo): number {
     return this.#statistics.countOf(collection.id);
   }

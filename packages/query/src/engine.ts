@@ -23,6 +23,7 @@ import { pastDeadline, asQueryError } from './exec/run.ts';
 import { QueryScheduler } from './exec/query-scheduler.ts';
 import { SpillFolder } from './exec/spill/spill-folder.ts';
 import { explainPlan } from './optimizer/explain.ts';
+import type { Sample } from './optimizer/statistics/samples.ts';
 import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
 import { Planner, type Prepared, type StepRequest } from './planner.ts';
 import { modifiesData, queryAccess } from './query-access.ts';
@@ -64,6 +65,8 @@ export const defaultQueryLimits: QueryLimits = {
 const planSliceMs = 5;
 /** After schema changes have overtaken this many plans, the next one is made without a pause. */
 const slicedPlansMax = 3;
+/** A plan that has samples can turn out to need further ones. */
+const samplingRoundsMax = 3;
 
 /**
  * Creates a query engine for one store.
@@ -116,6 +119,7 @@ class Engine implements QueryEngine {
       this.#limits,
       this.#trees,
       options.indexKinds ?? indexKinds,
+      options.env.clock,
     );
     this.#host = {
       store: options.store,
@@ -208,6 +212,13 @@ class Engine implements QueryEngine {
     return explainPlan(this.#prepareAtOnce(request), this.#planner.statistics);
   }
 
+  async plan(request: QueryRequest): Promise<Explanation> {
+    const settings = this.#settings(request, this.#options.env.clock.monotonicMs());
+    const prepared = this.#planner.findCached(request) ?? (await this.#prepare(request, settings));
+    this.#scheduler.end();
+    return explainPlan(prepared, this.#planner.statistics);
+  }
+
   parse(text: string): ParsedQuery {
     return parsedQuery(this.#trees.of(text));
   }
@@ -277,13 +288,27 @@ class Engine implements QueryEngine {
       if (clock.monotonicMs() >= settings.deadlineMs) throw pastDeadline(settings.maxRuntimeMs);
       throwIfAborted(request.signal);
     };
+    let sliceEndMs = clock.monotonicMs() + planSliceMs;
+    const pause = (): Promise<void> | undefined =>
+      clock.monotonicMs() < sliceEndMs
+        ? undefined
+        : this.#scheduler.next().then(() => void (sliceEndMs = clock.monotonicMs() + planSliceMs));
     try {
-      const prepared = await this.#withPauses(this.#planner.prepare(request), settings.name, check);
-      const { unsampled = [] } = prepared;
-      if (unsampled.length === 0) return prepared;
-      this.#scheduler.end();
-      await Promise.all(unsampled.map((collection) => this.#planner.samples.load(collection)));
-      return await this.#withPauses(this.#planner.prepare(request), settings.name, check);
+      const loaded: Sample[] = [];
+      for (let round = 0; ; round++) {
+        const prepared = await this.#withPauses(
+          this.#planner.prepare(request, loaded),
+          settings.name,
+          check,
+        );
+        const { unsampled = [] } = prepared;
+        if (unsampled.length === 0 || round === samplingRoundsMax) return prepared;
+        this.#scheduler.end();
+        for (const collection of unsampled) {
+          loaded.push(await this.#planner.samples.load(collection, pause));
+          check();
+        }
+      }
     } catch (error) {
       throw withPosition(error, request.text);
     }

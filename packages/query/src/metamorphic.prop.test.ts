@@ -4,12 +4,12 @@ import { indexKinds } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
 import { seedsByEffort } from '@themisdb/testing/effort';
-import { rulesFor } from './optimizer/rules/index.ts';
+import { ruleNames } from './optimizer/optimize.ts';
 import { evaluateNaively } from './testing/naive.ts';
 import { randomDocuments, randomQuery } from './testing/random-query.ts';
 import { TestDatabase } from './testing/test-database.ts';
 
-const rules = rulesFor(indexKinds);
+const rules = ruleNames(indexKinds);
 
 /**
  * A query returns the same rows as the naive evaluator, regardless of optimizer rules, indexes and batch size. One
@@ -57,7 +57,7 @@ for (const seed of seedsByEffort(1, 4, 40)) {
       for (const [i, text] of queries.entries()) {
         expect(await rowsOf(database, text, {}), text).toEqual(plain[i]);
         expect(await rowsOf(database, text, { batchSize: 1 }), text).toEqual(plain[i]);
-        const off = `-${prng.pick(rules).name}`;
+        const off = `-${prng.pick(rules)}`;
         const without = await rowsOf(database, text, { optimizer: { rules: [off] } });
         expect(without, `${off}\n${text}`).toEqual(plain[i]);
       }

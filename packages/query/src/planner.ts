@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache';
-import { equalValues, isArray, typeRank, type Value } from '@themisdb/base';
+import { equalValues, isArray, typeRank, type Clock, type Value } from '@themisdb/base';
 import { parse, type Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
@@ -8,7 +8,6 @@ import { lowerPlan, type Program } from './exec/lower.ts';
 import { engineValue } from './params.ts';
 import type { SyntaxTreeCache } from './parsed-query.ts';
 import { catalogKey } from './results/catalog-key.ts';
-import { Samples } from './samples.ts';
 import { bindQuery } from './aql/bind.ts';
 import { checkCopies } from './aql/copies.ts';
 import { checkSize } from './aql/size.ts';
@@ -16,8 +15,9 @@ import { keysParameter, stepPlan, type BatchStep } from './plan/batch-steps.ts';
 import { withFullCount } from './plan/full-count.ts';
 import type { Plan } from './plan/node.ts';
 import { optimize } from './optimizer/optimize.ts';
-import type { Rule, Statistics } from './optimizer/rule.ts';
-import { rulesFor } from './optimizer/rules/index.ts';
+import type { Statistics } from './optimizer/rule.ts';
+import { Parameters, type Assumption, type Params } from './optimizer/statistics/parameters.ts';
+import { Samples, type Sample, type SampleStamp } from './optimizer/statistics/samples.ts';
 import type { BoundPlan, QueryLimits, QueryRequest } from './contract/query-engine.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
 
@@ -41,8 +41,6 @@ export interface StepRequest extends QueryRequest {
   readonly joinsSubqueries?: boolean;
 }
 
-type Params = Readonly<Record<string, Value>>;
-
 /** A cached plan and the assumptions under which it can be reused. */
 interface CachedPlan {
   readonly ast: Query;
@@ -57,6 +55,10 @@ interface CachedPlan {
   readonly structural: ReadonlyMap<string, Value>;
   /** Type ranks of the other parameters, because index selection may depend on them. */
   readonly types: ReadonlyMap<string, number>;
+  /** What the optimizer concluded from the values of the parameters. */
+  readonly assumptions: readonly Assumption[];
+  /** The samples on which the estimates rest. */
+  readonly sampled: readonly SampleStamp[];
   /** Long literals, keyed by their parameter names in the plan. */
   readonly literals: Params | undefined;
   /** Collection sizes at planning time. */
@@ -81,7 +83,7 @@ export class Planner {
   readonly statistics: Statistics;
   readonly indexKinds: readonly PlannedIndexKind[];
   readonly samples: Samples;
-  readonly #rules: readonly Rule[];
+  readonly #clock: Clock;
   readonly #store: Store;
   readonly #limits: QueryLimits;
   readonly #trees: SyntaxTreeCache;
@@ -95,9 +97,10 @@ export class Planner {
     limits: QueryLimits,
     trees: SyntaxTreeCache,
     indexKinds: readonly PlannedIndexKind[],
+    clock: Clock,
   ) {
     this.indexKinds = indexKinds;
-    this.#rules = rulesFor(indexKinds);
+    this.#clock = clock;
     this.#store = store;
     this.samples = new Samples(store);
     this.#limits = limits;
@@ -160,14 +163,18 @@ export class Planner {
     return plan;
   }
 
-  /** Builds and caches a new plan. Yields between phases so that the caller can release the event loop. */
-  *prepare(request: StepRequest): Generator<void, Prepared, void> {
+  /**
+   * Builds and caches a new plan. Yields often, so that the caller can release the event loop.
+   *
+   * @param loaded The samples that were read for this request. They serve it even if the cache has dropped them.
+   */
+  *prepare(request: StepRequest, loaded: readonly Sample[] = []): Generator<void, Prepared, void> {
     const params = engineParams(request);
     const catalog = this.#catalogOf(request);
     const tree =
       request.sql === undefined ? yield* this.#trees.read(request.text) : { ...noClauses };
     yield;
-    const made = yield* this.#plan(tree, catalog, request, params);
+    const made = yield* this.#plan(tree, catalog, request, params, loaded);
     if (made.unsampled.length === 0) this.#remember(forCatalog(planKey(request), catalog), made);
     return { ...made, params: allParams(params, made, request), cached: false };
   }
@@ -208,6 +215,7 @@ export class Planner {
     catalog: Catalog,
     request: StepRequest,
     params: Params,
+    loaded: readonly Sample[],
   ): Generator<void, CachedPlan, void> {
     const { options } = request;
     const bound =
@@ -216,25 +224,28 @@ export class Planner {
     const { literals: found } = bound;
     const unsampled = new Set<CollectionInfo>();
     const literals = found.size === 0 ? undefined : Object.fromEntries(found);
-    const valueOf = (name: string): Value | undefined => literals?.[name] ?? params[name];
+    const parameters = new Parameters(params, literals ?? noParams, this.#clock);
+    const samples = new Map(loaded.map((sample) => [sample.stamp.collection, sample]));
     const statistics: Statistics = {
       ...this.statistics,
       listLength(name) {
-        const value = valueOf(name);
+        const value = parameters.get(name);
         return isArray(value) ? value.length : undefined;
       },
       sample: (collection) => {
-        const sample = this.samples.get(collection);
+        const sample = samples.get(collection) ?? this.samples.get(collection);
         if (sample === undefined) unsampled.add(collection);
+        else samples.set(collection, sample);
         return sample;
       },
     };
     const whole = options?.fullCount === true ? withFullCount(bound.plan) : bound.plan;
     const start = request.step === undefined ? whole : stepPlan(whole, request.step);
     yield;
-    const { plan, applied } = yield* optimize(start, this.#rules, options?.optimizer?.rules ?? [], {
+    const { plan, applied } = yield* optimize(start, options?.optimizer?.rules ?? [], {
       id: () => bound.id(),
-      param: valueOf,
+      parameters,
+      indexKinds: this.indexKinds,
       indexesReadable: indexesReadable(request),
       shards: canRunOnShards(request) && !start.modifies ? statistics.shards : 1,
       statistics,
@@ -255,6 +266,8 @@ export class Planner {
       shards: statistics.shards,
       unsampled: [...unsampled],
       counts,
+      assumptions: parameters.assumptions,
+      sampled: Array.from(samples.values(), ({ stamp }) => stamp),
       literals,
       ...keyOf(bound, params),
     };
@@ -275,6 +288,8 @@ export class Planner {
       const given = params[name];
       if (given === undefined || !sameValue(given, value)) return false;
     }
+    for (const holds of entry.assumptions) if (!holds(params)) return false;
+    for (const stamp of entry.sampled) if (!this.samples.isCurrent(stamp)) return false;
     return entry.counts.every(({ collection, count }) =>
       isSimilar(this.statistics.approximateCount(collection), count),
     );
@@ -283,7 +298,9 @@ export class Planner {
   #remember(key: string, entry: CachedPlan): void {
     if (this.#limits.cachedPlansMax <= 0) return;
     const others = (this.#cache.get(key) ?? []).filter(
-      (other) => other.catalogVersion === entry.catalogVersion,
+      (other) =>
+        other.catalogVersion === entry.catalogVersion &&
+        other.sampled.every((stamp) => this.samples.isCurrent(stamp)),
     );
     this.#cache.set(key, [entry, ...others].slice(0, variantsMax));
   }
@@ -326,7 +343,7 @@ function forCatalog(key: string, catalog: Catalog): string {
 }
 
 /** The maximum number of plans cached per query text, for different parameters. */
-const variantsMax = 4;
+const variantsMax = 8;
 
 function flagsOf(request: StepRequest): number {
   const { options } = request;

@@ -18,7 +18,7 @@ import {
   type RulesFactory,
   type WriteOrigin,
 } from '@themisdb/storage';
-import { bindRowExpression } from './aql/row-expression.ts';
+import { bindRowExpression, splitIndexKey } from './aql/row-expression.ts';
 import { compileExpression, type EvaluationContext } from './expression/index.ts';
 import { QueryLocalCache } from './runtime/query-local-cache.ts';
 
@@ -34,9 +34,13 @@ const bytesMax = 16 * 1024 * 1024;
 /** The index kinds of the data models, with persistent indexes that accept expressions. */
 export const indexKindsWithExpressions: readonly PlannedIndexKind[] = indexKinds.map((kind) =>
   isPersistent(kind)
-    ? persistentIndexWith((text, columns) =>
-        evaluator(text, bindRowExpression(text, rowVariable, columns).key),
-      )
+    ? persistentIndexWith((text, columns) => {
+        const { predicate, value } = splitIndexKey(
+          bindRowExpression(text, rowVariable, columns).key,
+        );
+        const [test, read] = [predicate && evaluator(text, predicate), evaluator(text, value)];
+        return test === undefined ? read : (row) => (test(row) === true ? read(row) : undefined);
+      })
     : kind,
 );
 

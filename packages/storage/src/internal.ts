@@ -116,3 +116,4 @@ export type { PendingEntry, PendingRecord, WriteBufferMark } from './transaction
 export { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
 export { defaultSegmentLimits } from './index/segments/limits.ts';
 export { definitionsOf } from './catalog/schema-step.ts';
+export { sampleRecords } from './sample.ts';

@@ -1,12 +1,14 @@
 import type { Value } from '@themisdb/base';
 import { sizeOf, tokensEnd } from '@themisdb/sharding';
 import type {
+  CollectionInfo,
   IndexInfo,
   IndexStatistics,
   InMemoryStatistics,
   OwnedRanges,
+  StoredRecord,
 } from '@themisdb/storage';
-import { IndexStatisticsCache, type ShardStore } from '@themisdb/storage/internal';
+import { IndexStatisticsCache, sampleRecords, type ShardStore } from '@themisdb/storage/internal';
 
 /**
  * Estimates the statistics of the whole database from this node's replicas. That is possible because hashing
@@ -30,6 +32,23 @@ export class Statistics {
     for (const store of this.#replicas.values())
       if (holdsData(store)) here += store.context.counters.get(collectionId);
     return this.#estimate(here);
+  }
+
+  writesOf({ indexes }: CollectionInfo): number {
+    let here = 0;
+    for (const { context } of this.#replicas.values())
+      for (const { id } of indexes) here += context.statistics.added(id);
+    return this.#estimate(here);
+  }
+
+  /** Each replica contributes in proportion to its size. */
+  async *sampleOf(collection: CollectionInfo, rows: number): AsyncGenerator<StoredRecord[], void> {
+    const { held } = this;
+    const counts = held.map(({ context }) => context.counters.get(collection.id));
+    const total = counts.reduce((sum, count) => sum + count, 0);
+    for (const [i, { context }] of held.entries())
+      if (counts[i]! > 0)
+        yield* sampleRecords(context, collection, Math.ceil((rows * counts[i]!) / total));
   }
 
   ofIndex(index: IndexInfo): IndexStatistics {

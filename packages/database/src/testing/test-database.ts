@@ -27,6 +27,7 @@ export interface TestDatabaseOptions {
   readonly shards?: number;
   /** If set, queries can spill to disk. */
   readonly queryLimits?: Partial<QueryLimits>;
+  readonly onFinish?: Parameters<typeof makeQueryEngine>[0]['onFinish'];
   readonly rootKeys?: () => RootKeys;
   readonly isAllowed?: Authorizer;
   /** The files of a database that was closed, to open it again. */
@@ -77,6 +78,7 @@ export async function openTestDatabase(
       queries: makeQueryEngine({
         store,
         env,
+        ...(options.onFinish && { onFinish: options.onFinish }),
         ...(options.queryLimits && {
           limits: options.queryLimits,
           spill: { disk: env.disk, log: env.log, cipher: new EphemeralCipher() },

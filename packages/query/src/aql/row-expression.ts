@@ -14,7 +14,12 @@ import type { ColumnSpec } from '@themisdb/storage';
 import { mustFindFunction } from '../expression/call.ts';
 import { foldConstants } from '../expression/index.ts';
 import { mapOperands } from '../expression/map-node.ts';
-import { isPureTypedCall, isTypedCall, mustHaveRoutine } from '../expression/typed-call.ts';
+import {
+  isPureTypedCall,
+  isTypedCall,
+  mustHaveRoutine,
+  routineOf,
+} from '../expression/typed-call.ts';
 import { reference } from '../plan/build.ts';
 import { rowType, StaticTypes } from './static-types.ts';
 
@@ -127,4 +132,13 @@ export function bindRowExpression(
     (node) => types.apply(node),
   );
   return { value, key: foldConstants(types.sortKey(value), { bind: () => undefined }) };
+}
+
+/** Splits the key of a partial index into its predicate and the indexed value. Other keys have no predicate. */
+export function splitIndexKey(key: Expression): {
+  readonly predicate: Expression | undefined;
+  readonly value: Expression;
+} {
+  const [, predicate, value] = routineOf(key) === 'where' ? (key as FunctionCall).arguments : [];
+  return value === undefined ? { predicate: undefined, value: key } : { predicate, value };
 }

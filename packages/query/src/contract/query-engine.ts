@@ -60,7 +60,9 @@ export interface QueryEngine {
    * the event loop. Returns `undefined` if the text is short or already cached. Rejects with the errors of `parse`.
    */
   preparse(request: Pick<QueryRequest, 'text' | 'namespace'>): Promise<void> | undefined;
-  /** Plans a query without executing it. The result is serializable as JSON. */
+  /** Plans a query as `execute` would, in time slices, without executing it. The result is serializable as JSON. */
+  plan(request: QueryRequest): Promise<Explanation>;
+  /** Like `plan`, but at once, and so only with the statistics that earlier queries have read. */
   explain(request: QueryRequest): Explanation;
   /**
    * Parses a query without resolving names.

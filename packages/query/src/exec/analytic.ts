@@ -1,22 +1,24 @@
-import { equalValues, type Value } from '@themisdb/base';
-import type { AnalyticNode } from '../plan/relational.ts';
+import { compareValues, equalValues, type Value } from '@themisdb/base';
+import { isStreaming, type AnalyticNode } from '../plan/relational.ts';
 import type { Evaluate } from '../runtime/contract.ts';
 import { windowFunction } from './analytic-functions.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import { Spool } from './spill/spool.ts';
 
-export interface AnalyticDeps extends Pick<AnalyticNode, 'partition' | 'order' | 'functions'> {
+export interface AnalyticDeps extends Pick<
+  AnalyticNode,
+  'partition' | 'order' | 'functions' | 'limit'
+> {
   readonly nodeId: number;
   readonly inputs: readonly Evaluate[];
   /** The register of each function's result. */
   readonly registers: readonly number[];
 }
 
-/** The window functions of SQL. It spools one partition at a time, unless the only function is `row_number`. */
+/** The window functions of SQL. It spools one partition at a time, unless all functions only number the rows. */
 export function makeAnalytic(deps: AnalyticDeps): Operator {
-  const streams = deps.functions.every(({ name }) => name === 'row_number');
-  const rowsOf = streams ? numberedRows : analyticRows;
+  const rowsOf = isStreaming(deps) ? numberedRows : analyticRows;
   return { nodeId: deps.nodeId, open: (input, run) => rowsOf(input, deps, run) };
 }
 
@@ -32,12 +34,25 @@ function areEqual(a: Inputs | undefined, b: Inputs, positions: readonly number[]
 
 async function* numberedRows(input: Batches, deps: AnalyticDeps, run: Run): Batches {
   let last: Inputs | undefined;
-  let number = 0;
+  const numbers = { row_number: 0, rank: 0, dense_rank: 0 };
+  const names = deps.functions.map(({ name }) => name as keyof typeof numbers);
   for await (const batch of input) {
     for (const [i, own] of (await computeInputs(batch, deps, run)).entries()) {
-      number = areEqual(last, own, deps.partition) ? number + 1 : 1;
+      if (!areEqual(last, own, deps.partition)) numbers.row_number = numbers.dense_rank = 0;
+      if (++numbers.row_number === 1 || !areEqual(last, own, deps.order)) {
+        numbers.rank = numbers.row_number;
+        numbers.dense_rank++;
+      }
       last = own;
-      for (const register of deps.registers) batch[i]![register] = number;
+      const { limit } = deps;
+      if (
+        limit !== undefined &&
+        compareValues(numbers[limit.name as keyof typeof numbers], own[limit.input]!) > 0
+      ) {
+        if (i > 0) yield batch.slice(0, i);
+        return;
+      }
+      for (const [f, name] of names.entries()) batch[i]![deps.registers[f]!] = numbers[name];
     }
     yield batch;
   }

@@ -66,9 +66,10 @@ describe('a query on several shards', () => {
         const plan = await database.query(`EXPLAIN ${text}`, params);
         if (!JSON.stringify(plan).includes('on each of 4 shards')) unused.push(text);
       }
-      // Three queries are not pushed down: COLLECT INTO and PUSH need all rows on the coordinator, and an
-      // index scan must keep its order.
-      expect(unused.map((text) => /INTO rows|FOR e|PUSH/.exec(text)?.[0])).toEqual([
+      // Four queries are not pushed down: the first shard's first rows satisfy a LIMIT, COLLECT INTO and PUSH need
+      // all rows on the coordinator, and an index scan must keep its order.
+      expect(unused.map((text) => /LIMIT 5|INTO rows|FOR e|PUSH/.exec(text)?.[0])).toEqual([
+        'LIMIT 5',
         'INTO rows',
         'FOR e',
         'PUSH',

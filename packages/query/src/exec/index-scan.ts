@@ -1,8 +1,7 @@
-import { compareValues, equalValues, isArray, type Value } from '@themisdb/base';
+import { equalValues, isArray, type Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import {
   type CollectionInfo,
-  type IndexBound,
   type IndexEntry,
   type IndexInfo,
   type IndexRange,
@@ -10,13 +9,16 @@ import {
 } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
 import { sortInSteps } from '../runtime/merge-sort.ts';
+import type { FieldOrder } from '../plan/node.ts';
+import { after, compareInOrder, isEmpty, readInOrder, type ReadRange } from './index-order.ts';
 import type { Row, Run } from './operator.ts';
-import type { Source } from './scan.ts';
+import { firstBatchRows, inGrowingBatches, type Source } from './scan.ts';
 
 /** A range of an index whose values are computed from the outer row. */
 export interface RangeCode {
   readonly index: IndexInfo;
   readonly equal: readonly { readonly value: Evaluate; readonly many: boolean }[];
+  readonly skipped: number | undefined;
   readonly lower: BoundCode | undefined;
   readonly upper: BoundCode | undefined;
 }
@@ -28,27 +30,34 @@ interface BoundCode {
 export interface IndexScanDeps {
   readonly collection: CollectionInfo;
   readonly ranges: readonly RangeCode[];
-  readonly reverse: boolean;
+  readonly order: readonly FieldOrder[];
+  /** See `ScanNode.firstRows`. */
+  readonly firstRows: number | undefined;
   /** Whether an entity can be found twice and must be deduplicated. */
   readonly deduplicate: boolean;
 }
 
-/** Scans the entries of the index ranges, one range after another, each in index order. */
+/** Scans the entries of the index ranges, one range after another, each in the wanted order. */
 export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
   return {
     async *open(outer, run, limit, ringRanges) {
       const seen = deps.deduplicate ? new Set<Uuid>() : undefined;
-      const { collection, reverse } = deps;
-      const request = { ringRanges, reverse, limit: seen === undefined ? limit : undefined };
+      const { collection, order, firstRows } = deps;
       for (const code of deps.ranges) {
-        for await (const range of rangesOf(code, outer, run, reverse)) {
-          for await (const all of run.transaction.scanIndex(
-            collection,
-            code.index,
-            range,
-            request,
-          )) {
-            run.counters.scannedIndex += all.length;
+        const scan = (range: IndexRange, reverse: boolean, most: number | undefined): Entries => {
+          const batchRows = most === undefined ? firstBatchRows(firstRows ?? limit) : undefined;
+          const request = { ringRanges, reverse, limit: most, batchRows };
+          return run.transaction.scanIndex(collection, code.index, range, request);
+        };
+        const enough = seen === undefined ? limit : undefined;
+        const read: ReadRange = (range, reverse, readsAhead) =>
+          counted(scan(range, reverse, readsAhead ? undefined : enough), run);
+        for await (const range of rangesOf(code, order, outer, run, scan)) {
+          const isPlain = order.length === 0;
+          for await (const all of isPlain
+            ? scan(range, false, enough)
+            : readInOrder(range, order, read)) {
+            if (isPlain) run.counters.scannedIndex += all.length;
             const entries = seen
               ? all.filter(({ uuid }) => !seen.has(uuid) && seen.add(uuid))
               : all;
@@ -68,7 +77,8 @@ export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
   const entries = entryScan(deps);
   return {
     async *open(outer, run, limit, ringRanges) {
-      for await (const batch of entries.open(outer, run, limit, ringRanges)) {
+      const batches = entries.open(outer, run, limit, ringRanges);
+      for await (const batch of inGrowingBatches(batches, limit ?? deps.firstRows)) {
         const uuids = batch.map((entry) => entry.uuid);
         const records =
           uuids.length === 1
@@ -81,19 +91,31 @@ export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
   };
 }
 
-/** Produces one range per combination of IN values, in index order and without duplicates. */
+type Entries = AsyncIterable<readonly IndexEntry[]>;
+
+async function* counted(batches: Entries, run: Run): Entries {
+  for await (const batch of batches) {
+    run.counters.scannedIndex += batch.length;
+    yield batch;
+  }
+}
+
+const storedOrder: FieldOrder = { descending: false, isNullLargest: false };
+
+/** Produces one range per combination of IN values, in the wanted order and without duplicates. */
 async function* rangesOf(
   code: RangeCode,
+  order: readonly FieldOrder[],
   row: Row,
   run: Run,
-  reverse: boolean,
+  scan: (range: IndexRange, reverse: boolean, limit: number) => Entries,
 ): AsyncGenerator<IndexRange, void> {
   const lists: (readonly Value[])[] = [];
   for (const { value, many } of code.equal) {
     const computed = await run.evaluate((context) => value(row, context));
     if (many && !isArray(computed)) return;
     const list = many
-      ? await distinctInOrder(computed as readonly Value[], reverse, run)
+      ? await distinctInOrder(computed as readonly Value[], order[lists.length] ?? storedOrder, run)
       : [computed];
     lists.push(list);
   }
@@ -102,8 +124,23 @@ async function* rangesOf(
       (bound) => bound && { value: bound.value(row, context), inclusive: bound.inclusive },
     ),
   );
-  if (lower !== undefined && upper !== undefined && isEmpty(lower, upper)) return;
-  for (const equal of combinations(lists)) yield { equal, lower, upper };
+  if (isEmpty({ lower, upper })) return;
+  const { skipped } = code;
+  if (skipped === undefined) {
+    for (const equal of combinations(lists)) yield { equal, lower, upper };
+    return;
+  }
+  for (const equal of combinations(lists.slice(0, skipped)))
+    for (let rest: IndexRange = { equal }; ;) {
+      let value: Value | undefined;
+      for await (const [entry] of counted(scan(rest, false, 1), run))
+        if (entry !== undefined) value = entry.values[skipped];
+      if (run.checkpoint()) await run.pause();
+      if (value === undefined) break;
+      for (const more of combinations(lists.slice(skipped + 1)))
+        yield { equal: [...equal, value, ...more], lower, upper };
+      rest = after(rest, value, false);
+    }
 }
 
 /** The Cartesian product of the lists, with the last list varying fastest. */
@@ -115,15 +152,10 @@ function* combinations(lists: readonly (readonly Value[])[]): Generator<readonly
 
 async function distinctInOrder(
   values: readonly Value[],
-  reverse: boolean,
+  order: FieldOrder,
   run: Run,
 ): Promise<readonly Value[]> {
-  const sorted = await run.finish(sortInSteps(values, compareValues, run.pausable));
-  const distinct = sorted.filter((value, i) => i === 0 || !equalValues(value, sorted[i - 1]!));
-  return reverse ? distinct.reverse() : distinct;
-}
-
-function isEmpty(lower: IndexBound, upper: IndexBound): boolean {
-  const order = compareValues(lower.value, upper.value);
-  return order > 0 || (order === 0 && !(lower.inclusive && upper.inclusive));
+  const compare = (a: Value, b: Value): number => compareInOrder(a, b, order);
+  const sorted = await run.finish(sortInSteps(values, compare, run.pausable));
+  return sorted.filter((value, i) => i === 0 || !equalValues(value, sorted[i - 1]!));
 }

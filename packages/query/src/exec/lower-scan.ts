@@ -50,7 +50,8 @@ export function lowerScan(node: ScanNode, lowering: LoweringTools, lock?: WriteI
   const reading = open(declareFields(node, lowering));
   const test = lowering.test(node.filters);
   const limit = lowering.maybe(node.limit);
-  return makeScan(node.id, { ...reading, test, limit });
+  const { firstRows, isFirstMatch } = node;
+  return makeScan(node.id, { ...reading, test, limit, firstRows, isFirstMatch });
 }
 
 // The source and reader of a Reading have the same item type, which the union cannot express.
@@ -80,7 +81,10 @@ function sourceOf(
   lowering: LoweringTools,
 ): (fields: readonly Field[]) => Reading {
   if (access.type === 'full') {
-    return (fields) => ({ source: fullScan(node.collection), reader: recordReader(fields) });
+    return (fields) => ({
+      source: fullScan(node.collection, node.firstRows),
+      reader: recordReader(fields),
+    });
   }
   if (access.type === 'kind') {
     const { index } = access;
@@ -150,10 +154,12 @@ function pointsOf(
 function indexParts(node: ScanNode, access: IndexAccess, lowering: LoweringTools): IndexScanDeps {
   return {
     collection: node.collection,
-    reverse: access.reverse,
+    order: access.order ?? [],
+    firstRows: access === node.access ? node.firstRows : undefined,
     deduplicate: access.deduplicate,
-    ranges: access.ranges.map(({ index, equal, lower, upper }) => ({
+    ranges: access.ranges.map(({ index, equal, skipped, lower, upper }) => ({
       index,
+      skipped,
       equal: equal.map(({ value, many }) => ({ value: lowering.compile(value), many })),
       lower: lower && { value: lowering.compile(lower.value), inclusive: lower.inclusive },
       upper: upper && { value: lowering.compile(upper.value), inclusive: upper.inclusive },

@@ -281,7 +281,7 @@ class Lowering implements LoweringTools {
         }
         return node.top === undefined
           ? makeSort(node.id, keys)
-          : makeTopSort(node.id, keys, this.compile(node.top));
+          : makeTopSort(node.id, keys, this.compile(node.top), node.presorted);
       }
       case 'limit': {
         const { fullCount } = node;

@@ -37,6 +37,9 @@ export interface ScanDeps<Item> {
   readonly test: Test | undefined;
   /** The number of rows needed from the whole stream. */
   readonly limit: Evaluate | undefined;
+  /** See `ScanNode`. */
+  readonly firstRows?: number | undefined;
+  readonly isFirstMatch?: boolean | undefined;
 }
 
 /**
@@ -55,18 +58,22 @@ export function makeScan<Item>(nodeId: number, deps: ScanDeps<Item>): Operator {
 
 async function* scanRows<Item>(
   input: Batches,
-  { source, reader, test, limit }: ScanDeps<Item>,
+  { source, reader, test, limit, firstRows, isFirstMatch = false }: ScanDeps<Item>,
   run: Run,
   origin: Origin,
 ): Batches {
   const { pausable } = run;
   let missing = limit === undefined ? Infinity : await limitValue(limit, origin, run);
+  const isEager = source.isEager === true || (firstRows !== undefined && !isFirstMatch);
+  /** An eager scan emits its first rows at once, and ever larger batches after that. */
+  let emitted = 0;
   let out: Batch = [];
   let bytes = 0;
   outer: for await (const batch of input) {
     for (const outer of batch) {
       if (missing <= 0) break outer;
-      const enough = test === undefined && missing < Infinity ? missing : undefined;
+      const needed = isFirstMatch ? 1 : missing;
+      const enough = test === undefined && needed < Infinity ? needed : undefined;
       for await (const items of source.open(outer, run, enough)) {
         let found = 0;
         let row = outer.slice();
@@ -97,8 +104,10 @@ async function* scanRows<Item>(
         missing -= found;
         if (missing < 0) out.length += missing;
         if (run.checkpoint()) await run.pause();
-        if (missing <= 0) break;
-        if (out.length < (source.isEager === true ? 1 : run.batchRows)) continue;
+        if (missing <= 0 || (isFirstMatch && found > 0)) break;
+        if (out.length < (isEager ? Math.min(1 + emitted / 4, run.batchRows) : run.batchRows))
+          continue;
+        if (source.isEager !== true) emitted += out.length;
         yield out;
         out = [];
         bytes = 0;
@@ -114,14 +123,45 @@ async function* scanRows<Item>(
   if (out.length > 0) yield out;
 }
 
-export function fullScan(collection: CollectionInfo): Source<StoredRecord> {
-  return {
+export function fullScan(collection: CollectionInfo, firstRows?: number): Source<StoredRecord> {
+  const source: Source<StoredRecord> = {
     async *open(_outer, run, limit, ringRanges) {
-      const request = limit === undefined ? {} : { limit, batchRows: Math.min(limit, 1000) };
+      const batchRows = limit === undefined ? firstBatchRows(firstRows) : Math.min(limit, 1000);
+      // A scan with any limit starts on one shard, and reads no whole pages.
+      const request = { limit: limit ?? (batchRows && Number.MAX_SAFE_INTEGER), batchRows };
       for await (const records of run.transaction.scan(collection, { ...request, ringRanges })) {
         run.counters.scannedFull += records.length;
         yield records;
       }
     },
   };
+  if (firstRows === undefined) return source;
+  return { open: (...given) => inGrowingBatches(source.open(...given), firstRows) };
+}
+
+/** The batch size for storage if about `rows` rows are needed. For many, storage chooses it. */
+export function firstBatchRows(rows: number | undefined): number | undefined {
+  return rows === undefined || rows > 256 ? undefined : Math.min(Math.max(rows, 32), 128);
+}
+
+/** Splits the first batches, so that a consumer that ends early has not worked on many more items than it needed. */
+export function inGrowingBatches<Item>(
+  batches: AsyncIterable<readonly Item[]>,
+  firstRows: number | undefined,
+): AsyncIterable<readonly Item[]> {
+  return firstRows === undefined ? batches : split(batches, firstRows);
+}
+
+async function* split<Item>(
+  batches: AsyncIterable<readonly Item[]>,
+  firstRows: number,
+): AsyncIterable<readonly Item[]> {
+  let passed = 0;
+  for await (const batch of batches)
+    for (let start = 0; start < batch.length;) {
+      const part = batch.slice(start, start + Math.max(1, firstRows, passed));
+      start += part.length;
+      passed += part.length;
+      yield part;
+    }
 }

@@ -64,9 +64,41 @@ async function entriesOf(
 const topMax = 20_000;
 
 /** Top-k sort for a SORT followed by LIMIT. It retains only the first `top` rows. */
-export function makeTopSort(nodeId: number, keys: readonly SortKeyCode[], top: Evaluate): Operator {
+export function makeTopSort(
+  nodeId: number,
+  keys: readonly SortKeyCode[],
+  top: Evaluate,
+  presorted = 0,
+): Operator {
   const deps = { nodeId, keys, order: ledBy(orderOf(keys), 0, keys[0]?.descending) };
-  return { nodeId, open: (input, run, origin) => topRows(input, deps, top, run, origin) };
+  const prefix = keys.slice(0, presorted);
+  const sorted = { nodeId, keys: prefix, order: orderOf(prefix) };
+  return {
+    nodeId,
+    open(input, run, origin) {
+      const candidates = presorted === 0 ? input : withTies(input, sorted, top, run, origin);
+      return topRows(candidates, deps, top, run, origin);
+    },
+  };
+}
+
+/** Ends a sorted stream once it has passed the first `top` rows and all that tie with the last of them. */
+async function* withTies(
+  input: Batches,
+  deps: SortDeps,
+  top: Evaluate,
+  run: Run,
+  origin: Origin,
+): Batches {
+  let missing = await limitValue(top, origin, run);
+  let bound: Entry | undefined;
+  for await (const batch of input) {
+    if (missing <= batch.length) bound ??= (await entriesOf([batch[missing - 1]!], deps, run))[0];
+    missing -= batch.length;
+    const [last] = await entriesOf(batch.slice(-1), deps, run);
+    yield batch;
+    if (bound !== undefined && deps.order(last!, bound) !== 0) return;
+  }
 }
 
 async function* topRows(

@@ -17,6 +17,7 @@ import { pointTime } from '@themisdb/storage';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { compare, equal } from '../runtime/large-value.ts';
 import { includesValue } from '../runtime/list-search.ts';
+import { prefixOf, textAfter, type PatternSyntax } from '../runtime/text-prefix.ts';
 
 type Form = (operands: readonly Evaluate[]) => Evaluate;
 type List = readonly Value[];
@@ -96,8 +97,9 @@ function without(...names: readonly string[]): Form {
 
 const rowsMax: number = 2 ** 50;
 
-/** The stored values for which `->>` gives this text. */
-function valuesWithText(text: Value): Value {
+/** The stored values for which `->>` gives this text, or one of these texts. */
+function valuesWithText(text: Value): List {
+  if (isArray(text)) return text.flatMap(valuesWithText);
   if (typeof text !== 'string') return [];
   try {
     const parsed = /^[-\d[{tf]/.test(text) ? parseJson(text) : null;
@@ -167,6 +169,16 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
       return operands.at(-1)!(row, context);
     },
   ],
+  [
+    // The key of a partial index. The operands are its predicate and the indexed value.
+    'where',
+    ([predicate, value]) =>
+      (row, context) =>
+        predicate!(row, context) === true ? value!(row, context) : null,
+  ],
+  // The bounds of the texts that can match a pattern. An array follows all texts.
+  ['prefix', eager(([pattern, syntax]) => prefixOf(pattern as string, syntax as PatternSyntax))],
+  ['after prefix', eager(([prefix]) => textAfter(prefix as string) ?? [])],
   [
     'in',
     eager(([value, list], context) => {

@@ -162,3 +162,9 @@ export function mustHaveRoutine(node: Expression): void {
   const id = routineOf(node) ?? '';
   if (!sqlForms.has(id)) mustRoutine(id.startsWith(nonStrictMark) ? id.slice(1) : id);
 }
+
+/** The operands of an immutable typed call whose routine's id starts with `id`. Other expressions have none. */
+export function operandsOf(node: Expression, id: string): readonly Expression[] {
+  const isCall = node.type === 'FunctionCall' && node.name === typedCallNames.immutable;
+  return isCall && routineOf(node)?.startsWith(id) === true ? node.arguments.slice(1) : [];
+}

@@ -82,7 +82,9 @@ function indexFields({ access, collection, filters, variable, hint }: ScanNode):
 function isIndexable({ steps, elementSteps }: Condition): boolean {
   const path = [...steps, ...elementSteps];
   const isPlain =
-    path.length <= 8 && path.every((step) => /^[\p{L}_][\p{L}\d_-]{0,63}$/u.test(step));
+    path.length > 0 &&
+    path.length <= 8 &&
+    path.every((step) => /^[\p{L}_][\p{L}\d_-]{0,63}$/u.test(step));
   return isPlain && !['_id', '_rev', '_urn'].includes(steps[0]!);
 }
 

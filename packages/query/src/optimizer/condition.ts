@@ -1,16 +1,19 @@
-import { compareValues, type Value } from '@themisdb/base';
+import { isArray } from '@themisdb/base';
 import { withoutConversion } from '../aql/static-types.ts';
-import type { Binary, Expression } from '../plan/expression.ts';
-import { constantValue, isConstant } from '../expression/index.ts';
-import { asAccess } from '../plan/attribute-access.ts';
 import { isMovable } from '../expression/movable.ts';
+import { asAccess } from '../plan/attribute-access.ts';
+import { binary } from '../plan/build.ts';
+import type { Binary, Expression } from '../plan/expression.ts';
 import { variablesOf } from '../plan/variables.ts';
+import type { Parameters } from './statistics/parameters.ts';
 
 /**
- * An indexable (sargable) condition on one attribute of a scanned variable. `value` does not depend on the variable.
+ * An indexable (sargable) condition on an attribute or expression of a scanned variable. `value` does not depend on the variable.
  */
 export interface Condition {
   readonly kind: 'equal' | 'in' | 'lower' | 'upper' | 'contains';
+  readonly subject: Expression;
+  /** The path of the subject. It is empty unless that is an attribute. */
   readonly steps: readonly string[];
   /** For `contains`, the attribute path inside each element of the array that `steps` leads to. */
   readonly elementSteps: readonly string[];
@@ -21,9 +24,11 @@ export interface Condition {
   readonly source: Expression;
   /** Whether the condition is equivalent to its filter, rather than merely implied by it. */
   readonly exact: boolean;
+  /** Set if a bound applies only to values of this type. Other values, except null, may all satisfy the filter. */
+  readonly onlyFor?: 'number' | 'string';
 }
 
-/** Extracts a filter's conditions on attributes of `variable`. LIKE yields two, and most other filters one. */
+/** Extracts a filter's conditions on `variable` that are equivalent to it. */
 export function conditionsOf(filter: Expression, variable: string): Condition[] {
   if (!isMovable(filter)) return [];
   switch (filter.type) {
@@ -33,12 +38,6 @@ export function conditionsOf(filter: Expression, variable: string): Condition[] 
       const { quantifier, operator, left, right } = filter;
       if (quantifier.kind !== 'ANY' || operator !== '==') return [];
       return contains(left, right, filter, variable);
-    }
-    case 'FunctionCall': {
-      const [text, prefix] = filter.arguments;
-      if (filter.name !== 'STARTS_WITH' || filter.arguments.length !== 2) return [];
-      const constant = constantText(prefix!);
-      return constant === undefined ? [] : prefixRange(text!, constant, filter, variable);
     }
     default:
       return [];
@@ -76,18 +75,12 @@ function ofBinary(filter: Binary, variable: string): Condition[] {
         ...compare('in', false, left, right, filter, variable),
         ...contains(right, left, filter, variable),
       ];
-    case 'LIKE': {
-      const pattern = constantText(right);
-      if (pattern === undefined) return [];
-      const prefix = /^[^%_\\]*/.exec(pattern)![0];
-      return prefixRange(left, prefix, filter, variable);
-    }
     default:
       return [];
   }
 }
 
-/** Builds a condition if the operands are an attribute of `variable` and an independent value. */
+/** Builds a condition if the operands are an expression of `variable` and an independent value. */
 export function compare(
   kind: Condition['kind'],
   inclusive: boolean,
@@ -97,10 +90,13 @@ export function compare(
   variable: string,
 ): Condition[] {
   const access = asAccess(attribute);
-  if (access?.variable !== variable || access.steps.length === 0) return [];
+  const used = variablesOf(attribute);
+  if (used.size !== 1 || !used.has(variable) || access?.steps.length === 0) return [];
   if (variablesOf(value).has(variable)) return [];
-  const { steps } = access;
-  return [{ kind, steps, elementSteps: [], value, inclusive, source, exact: true }];
+  const steps = access?.steps ?? [];
+  return [
+    { kind, subject: attribute, steps, elementSteps: [], value, inclusive, source, exact: true },
+  ];
 }
 
 /**
@@ -117,7 +113,18 @@ function contains(
   const place = arrayPlace(array);
   if (place?.variable !== variable || place.steps.length === 0) return [];
   const { steps, elementSteps } = place;
-  return [{ kind: 'contains', steps, elementSteps, value, inclusive: true, source, exact: true }];
+  return [
+    {
+      kind: 'contains',
+      subject: array,
+      steps,
+      elementSteps,
+      value,
+      inclusive: true,
+      source,
+      exact: true,
+    },
+  ];
 }
 
 function arrayPlace(
@@ -140,63 +147,42 @@ function arrayPlace(
   return { ...source, elementSteps };
 }
 
-function constantText(node: Expression): string | undefined {
-  return node.type === 'String' ? node.value : undefined;
+export function operatorOf({ kind, inclusive }: Condition): Binary['operator'] {
+  if (kind === 'lower') return inclusive ? '>=' : '>';
+  if (kind === 'upper') return inclusive ? '<=' : '<';
+  return kind === 'equal' ? '==' : 'IN';
 }
 
-/** The range of strings that start with `prefix`. The filter is still rechecked. */
-function prefixRange(
-  attribute: Expression,
-  prefix: string,
-  source: Expression,
-  variable: string,
-): Condition[] {
-  const end = textAfter(prefix);
-  if (prefix === '' || end === undefined) return [];
-  const bound = (value: string): Expression => ({ type: 'String', span: source.span, value });
-  return [
-    ...compare('lower', true, attribute, bound(prefix), source, variable),
-    ...compare('upper', false, attribute, bound(end), source, variable),
-  ].map((condition) => ({ ...condition, exact: false }));
+/** A filter that passes the rows that an index finds for the condition. */
+export function filterOf(condition: Condition): Expression {
+  const { exact, source, subject, value } = condition;
+  return exact ? source : binary(operatorOf(condition), subject, value);
 }
 
-/** The smallest string, in code point order, that is greater than every string starting with `prefix`. */
-function textAfter(prefix: string): string | undefined {
-  const points = Array.from(prefix, (character) => character.codePointAt(0)!);
-  for (;;) {
-    const last = points.pop();
-    if (last === undefined) return undefined;
-    if (last === 0x10ffff) continue;
-    return String.fromCodePoint(...points, last === 0xd7ff ? 0xe000 : last + 1);
-  }
+/** Whether a condition holds only for subjects that are not null. */
+export function excludesNull(condition: Condition, parameters: Parameters): boolean {
+  const { kind, inclusive, exact } = condition;
+  if (kind === 'upper') return condition.onlyFor !== undefined;
+  if (!exact || (kind === 'lower' && !inclusive)) return true;
+  const value = withoutConversion(condition.value);
+  if (kind === 'in')
+    return parameters.assume(
+      'no nulls',
+      [value],
+      ([list]) => isArray(list) && !list.includes(null),
+    );
+  // A plan is only reused for parameters of the same types.
+  if (value.type === 'Reference') return (parameters.peek(value) ?? null) !== null;
+  return parameters.assume('not null', [value], ([known = null]) => known !== null);
 }
 
-/** Whether a condition holds only for attributes that are not null. */
-export function excludesNull(
-  condition: Condition,
-  param: (name: string) => Value | undefined,
+/** Whether one of the conditions excludes null. A test for null is tried first, because it needs no assumption. */
+export function someExcludesNull(
+  conditions: readonly Condition[],
+  parameters: Parameters,
 ): boolean {
-  const known = knownValue(withoutConversion(condition.value), param);
-  switch (condition.kind) {
-    case 'equal':
-    case 'contains':
-      return known !== undefined && known !== null;
-    case 'in':
-      return Array.isArray(known) && (known as readonly Value[]).every((item) => item !== null);
-    case 'lower':
-      return !condition.inclusive || (known !== undefined && compareValues(known, null) > 0);
-    case 'upper':
-      return false;
-  }
-}
-
-/** The value of a constant or a parameter. A cached plan is only reused for parameters of the same type. */
-function knownValue(
-  node: Expression,
-  param: (name: string) => Value | undefined,
-): Value | undefined {
-  if (node.type === 'Reference') {
-    return node.name.startsWith('@') ? param(node.name.slice(1)) : undefined;
-  }
-  return isConstant(node) ? constantValue(node, { bind: () => undefined }) : undefined;
+  return (
+    conditions.some(({ kind, inclusive }) => kind === 'lower' && !inclusive) ||
+    conditions.some((condition) => excludesNull(condition, parameters))
+  );
 }

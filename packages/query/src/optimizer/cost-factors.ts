@@ -20,6 +20,14 @@ export const costs = {
   hash: 0.3,
   /** One row computed, compared or moved. */
   row: 0.1,
+  /** Starting a nested pipeline. */
+  subquery: 5,
+  /** Starting a search of a text, vector or geo index. */
+  search: 100,
+  /** One hit of a ranked search. It is less than a fetch, because it saves computing the score or the distance. */
+  rankedHit: 0.5,
+  /** The least cost of a full scan that competes with an index, because a small collection may grow. */
+  scanMin: 200,
 } as const;
 
 /** Default selectivities of conditions. */
@@ -29,6 +37,8 @@ export const shares = {
   rangeClosed: 0.11,
   notNull: 0.95,
   other: 0.5,
+  /** The groups for each row. */
+  groups: 0.2,
 } as const;
 
 /** From this size on, the difference between a lookup and the next record of a scan decides how to join. */
@@ -36,10 +46,11 @@ const largeRowsMin = 10_000;
 
 /**
  * The cost of a lookup that a join repeats for each outer row. In a large collection, a fetch was measured to take as
- * long as scanning 14 records, and a seek as long as scanning 70.
+ * long as scanning 14 records, and a seek as long as scanning 70. That holds only while the whole collection is
+ * cached, and a scan also conflicts with more writers, so the factors lean towards lookups.
  */
 export function repeatedCost(cost: number, isIndex: boolean, collectionRows: number): number {
-  return collectionRows < largeRowsMin ? cost : 6 * cost + (isIndex ? 50 : 0);
+  return collectionRows < largeRowsMin ? cost : isIndex ? 3.5 * cost + 15 : 5 * cost;
 }
 
 /** The cost of adding a row to a hash table. A large table no longer fits into the processor's caches. */
@@ -50,4 +61,9 @@ export function buildCost(rows: number): number {
 /** Whether a hash join should read its outer rows first. See `HashAccess.isReduced`. */
 export function mayReduce(outerRows: number, innerRows: number, repeats: number): boolean {
   return repeats <= 1 && innerRows >= 1000 && outerRows < Math.min(innerRows / 2, 50_000);
+}
+
+/** The cost of sorting `rows` rows, of which the first `wanted` are kept. */
+export function sortCost(rows: number, wanted: number): number {
+  return rows * costs.row * Math.log2(Math.max(2, Math.min(rows, wanted)));
 }

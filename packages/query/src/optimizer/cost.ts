@@ -1,8 +1,7 @@
-import { isObject, type Value } from '@themisdb/base';
 import { asAccess } from '../plan/attribute-access.ts';
 import { isTypedCall, routineOf } from '../expression/typed-call.ts';
 import type { Expression, FunctionCall } from '../plan/expression.ts';
-import { costs, shares, type Estimate } from './cost-factors.ts';
+import { costs, shares, sortCost, type Estimate } from './cost-factors.ts';
 import { estimateWalk } from './graph/cost.ts';
 import type {
   Access,
@@ -12,8 +11,6 @@ import type {
   PlanNode,
   ScanNode,
 } from '../plan/node.ts';
-import { variablesOf } from '../plan/variables.ts';
-import { valueKey } from '../runtime/value-key.ts';
 import type { Statistics } from './rule.ts';
 
 /** The assumed length of an unknown array. */
@@ -29,7 +26,11 @@ export function estimatePipeline(pipeline: Pipeline, statistics: Statistics): Es
 
 export function estimateNode(node: PlanNode, input: Estimate, statistics: Statistics): Estimate {
   const { rows } = input;
-  const plus = (out: number, work: number): Estimate => ({ rows: out, cost: input.cost + work });
+  const fanOut = 'fanOut' in node ? node.fanOut : undefined;
+  const plus = (out: number, work: number): Estimate => ({
+    rows: fanOut === undefined ? out : rows * fanOut,
+    cost: input.cost + work,
+  });
   switch (node.type) {
     case 'scan':
       return estimateScan(node, input, statistics);
@@ -51,7 +52,7 @@ export function estimateNode(node: PlanNode, input: Estimate, statistics: Statis
       return plus(rows * found.rows, rows * found.cost);
     }
     case 'filter':
-      return plus(rows * (node.share ?? selectivityOf(node.condition)), rows * costs.row);
+      return plus(rows * selectivityOf(node.condition), rows * costs.row);
     case 'subquery': {
       const inner = estimatePipeline(node.body, statistics).at(-1)!;
       return plus(rows, inner.cost * (node.once ? 1 : rows));
@@ -71,7 +72,7 @@ export function estimateNode(node: PlanNode, input: Estimate, statistics: Statis
         input,
       );
       const out = node.kind === 'left' ? Math.max(rows, inner.rows) : rows * shares.other;
-      return { rows: out, cost: inner.cost };
+      return plus(out, inner.cost - input.cost);
     }
     case 'function-scan':
       return plus(rows * functionRows, rows * functionRows * costs.row);
@@ -84,7 +85,7 @@ export function estimateNode(node: PlanNode, input: Estimate, statistics: Statis
     }
     case 'sort': {
       const kept = node.top === undefined ? rows : Math.min(rows, limitOf(node.top));
-      return plus(kept, rows * costs.row * Math.log2(Math.max(2, kept)));
+      return plus(kept, sortCost(rows, kept));
     }
     case 'limit':
       return plus(Math.min(rows, limitOf(node.count)), 0);
@@ -148,7 +149,7 @@ export function estimateAccess(
       let rows = 0;
       let seeks = 0;
       for (const range of access.ranges) {
-        rows += rangeRows(range, node.collection, statistics);
+        rows += rangeRows(range, statistics);
         seeks += rangeCount(range, statistics);
       }
       rows = Math.min(rows, Math.max(count, rows > 0 ? 1 : 0));
@@ -157,11 +158,11 @@ export function estimateAccess(
     }
     case 'kind': {
       const rows = count * access.share;
-      return { rows, cost: searchCost + rows * (costs.entry + costs.fetch) };
+      return { rows, cost: costs.search + rows * (costs.entry + costs.fetch) };
     }
     case 'search': {
       const rows = Math.min(count, access.rows ?? count);
-      return { rows, cost: searchCost + rows * costs.fetch };
+      return { rows, cost: costs.search + rows * costs.fetch };
     }
     case 'points': {
       const series = estimateAccess(access.series, node, statistics);
@@ -201,12 +202,10 @@ export function isUniqueOnFields(
     bound.includes('_key') ||
     bound.includes('_id') ||
     (sql?.primaryKey !== undefined && areBound(sql.primaryKey.columns)) ||
-    indexes.some(({ unique, fields }) => unique && areBound(fields))
+    indexes.some(({ unique, state, fields }) => unique && state === 'ready' && areBound(fields))
   );
 }
 
-/** The cost of an index search, in records read. */
-const searchCost = 100;
 /** The assumed length of a time series, since there are no statistics for it. */
 const pointsPerSeries = 1000;
 
@@ -215,20 +214,14 @@ function rangeCount({ equal }: IndexRangePlan, statistics: Statistics): number {
 }
 
 /** Estimates the entries in a range, from the index statistics if the fields are bound by equality. */
-function rangeRows(
-  range: IndexRangePlan,
-  collection: ScanNode['collection'],
-  statistics: Statistics,
-): number {
+function rangeRows(range: IndexRangePlan, statistics: Statistics): number {
   const { entries, selectivity } = statistics.indexStatistics(range.index);
   if (entries === 0) return 0;
   const { fields } = range.index;
   const perKey = Math.max(1, 1 / Math.max(selectivity, 1 / entries));
   const given = range.equal.length;
   // With k of n fields bound, assume that there are (distinct keys)^(k/n) distinct prefixes.
-  const distinct =
-    sampledPrefixes(range, collection, statistics) ??
-    Math.pow(entries / perKey, given / fields.length);
+  const distinct = Math.pow(entries / perKey, given / fields.length);
   let rows = entries / Math.max(1, distinct);
   const bounds = Number(range.lower !== undefined) + Number(range.upper !== undefined);
   if (bounds > Number(range.lower?.value.type === 'Null'))
@@ -237,43 +230,8 @@ function rangeRows(
   return Math.min(entries, Math.max(1, rows) * rangeCount(range, statistics));
 }
 
-const sampledEntitiesMin = 5000;
-const prefixCounts = new WeakMap<readonly Value[], Map<string, number>>();
-
-/** For a join by the first fields of a large index: the number of distinct prefixes, according to a sample. */
-function sampledPrefixes(
-  { index, equal }: IndexRangePlan,
-  collection: ScanNode['collection'],
-  statistics: Statistics,
-): number | undefined {
-  const count = statistics.approximateCount(collection);
-  const isJoin = equal.some(({ value }) =>
-    [...variablesOf(value)].some((name) => !name.startsWith('@')),
-  );
-  // A sample reads all shards, which a query for one shard key value must not do.
-  const isWorthIt =
-    isJoin &&
-    equal.length < index.fields.length &&
-    count >= sampledEntitiesMin &&
-    collection.shardKey === undefined;
-  const isPlain = index.fields.every((field) => !/[([]/.test(field));
-  const sample = isWorthIt && isPlain ? statistics.sample?.(collection) : undefined;
-  if (sample === undefined || sample.length === 0) return undefined;
-  const known = prefixCounts.get(sample) ?? new Map<string, number>();
-  const key = `${index.id} ${equal.length}`;
-  const prefixOf = (entity: Value): Value =>
-    index.paths
-      .slice(0, equal.length)
-      .map(({ steps }) =>
-        steps.reduce<Value>((part, step) => (isObject(part) ? (part[step] ?? null) : null), entity),
-      );
-  if (!known.has(key))
-    prefixCounts.set(sample, known.set(key, distinctFromSample(sample.map(prefixOf), count)));
-  return known.get(key);
-}
-
 function groupsOf(groups: number, rows: number): number {
-  return groups === 0 ? 1 : Math.max(1, Math.min(rows, rows * 0.2));
+  return groups === 0 ? 1 : Math.max(1, Math.min(rows, rows * shares.groups));
 }
 
 export function listLengthOf(list: Expression, statistics?: Statistics): number {
@@ -317,13 +275,4 @@ export function selectivityOf(condition: Expression): number {
     default:
       return shares.other;
   }
-}
-
-/** The estimator Duj1 of Haas and Stokes, "Estimating the Number of Classes in a Finite Population" (1998). */
-export function distinctFromSample(values: readonly Value[], rows: number): number {
-  const counts = new Map<Value, number>();
-  for (const key of values.map(valueKey)) counts.set(key, (counts.get(key) ?? 0) + 1);
-  const n = values.length;
-  const singles = [...counts.values()].filter((count) => count === 1).length;
-  return (n * counts.size) / (n - singles + (singles * n) / Math.max(n, rows));
 }

@@ -7,6 +7,7 @@ import type { Estimate } from './cost-factors.ts';
 import { graphDetails, pathSearchText, traversalText } from './graph/explain.ts';
 import {
   type Access,
+  type IndexAccess,
   type IndexRangePlan,
   type Pipeline,
   type Plan,
@@ -175,7 +176,7 @@ function nodeText(node: PlanNode): string {
       const keys = node.keys.map(
         ({ expression, descending }) => show(expression) + (descending ? ' DESC' : ''),
       );
-      return `SORT ${keys.join(', ')}${node.top === undefined ? '' : ` keep first ${show(node.top)}`}`;
+      return `SORT ${keys.join(', ')}${node.top === undefined ? '' : ` keep first ${show(node.top)}`}${node.presorted === undefined ? '' : ', incremental'}`;
     }
     case 'limit':
       return `LIMIT ${node.offset === undefined ? '' : `${show(node.offset)}, `}${show(node.count)}${node.fullCount ? ' counting all' : ''}`;
@@ -264,7 +265,7 @@ function accessText(access: Access): string {
       return `by ${access.attribute} ${access.many ? 'IN' : '=='} ${show(access.value)}`;
     case 'index': {
       const words = [`index ${access.ranges.map(rangeText).join(' or ')}`];
-      if (access.reverse) words.push('reverse');
+      if (isReverse(access)) words.push('reverse');
       if (access.covering) words.push('covering');
       return words.join(' ');
     }
@@ -283,6 +284,10 @@ function accessText(access: Access): string {
       return `hash join on ${keys.join(' && ')} over ${accessText(access.build)}${filters}`;
     }
   }
+}
+
+export function isReverse({ order }: IndexAccess): boolean {
+  return order?.[0]?.descending === true;
 }
 
 function searchText({ index, text, score, rest, within }: SearchAccess): string {
@@ -309,9 +314,11 @@ function pointsText({ series, seriesFilters, times, ends }: PointsAccess): strin
   return words.join(', ');
 }
 
-function rangeText({ index, equal, lower, upper }: IndexRangePlan): string {
-  const conditions = equal.map(
-    ({ value, many }, i) => `${index.fields[i]!} ${many ? 'IN' : '=='} ${show(value)}`,
+function rangeText({ index, equal, skipped, lower, upper }: IndexRangePlan): string {
+  const conditions = equal.map(({ value, many }, i) =>
+    i === skipped
+      ? `each ${index.fields[i]!}`
+      : `${index.fields[i]!} ${many ? 'IN' : '=='} ${show(value)}`,
   );
   const field = index.fields[equal.length] ?? '';
   if (lower !== undefined) {
@@ -340,7 +347,7 @@ function scanDetails(node: ScanNode): ValueObject {
   if (used.type === 'index') {
     details['indexes'] = [...new Set(used.ranges.map(({ index }) => index.name))];
     details['covering'] = used.covering;
-    details['reverse'] = used.reverse;
+    details['reverse'] = isReverse(used);
   }
   if (used.type === 'kind' || used.type === 'search') details['indexes'] = [used.index.name];
   const route = routeOf(node);

@@ -4,34 +4,52 @@ import { estimatePipeline } from './cost.ts';
 import type { Pipeline, Plan, PlanNode } from '../plan/node.ts';
 import { isUncorrelated } from '../plan/variables.ts';
 import { mapNested, type Rule, type RuleContext } from './rule.ts';
+import { choosePaths, switchesFor } from './joins/choose-paths.ts';
+import { normalizations, refinements } from './rules/index.ts';
 
 export interface OptimizedPlan {
   readonly plan: Plan;
   /** The names of the rules that changed the plan, in execution order. */
   readonly applied: readonly string[];
+  /** The plan before the cost-based phase, and the cost that this phase arrived at. */
+  readonly normalized: Pipeline;
+  readonly cost: number;
+}
+
+/** The names that `OptimizerOptions.rules` accepts. */
+export function ruleNames(indexKinds: RuleContext['indexKinds']): readonly string[] {
+  const namesOf = (rules: readonly Rule[]): string[] => rules.map(({ name }) => name);
+  return [...namesOf(normalizations), ...switchesFor(indexKinds), ...namesOf(refinements)];
 }
 
 /**
- * Applies the rules that `selection` enables (see `OptimizerOptions.rules`), in order. Yields between rules so that the
- * caller can release the event loop.
+ * Normalizes a plan, chooses its joins and access paths by cost, and refines the result. `selection` is
+ * `OptimizerOptions.rules`. Yields often, so that the caller can release the event loop.
  */
 export function* optimize(
   plan: Plan,
-  rules: readonly Rule[],
   selection: readonly string[],
-  context: RuleContext,
+  given: Omit<RuleContext, 'isOn'>,
 ): Generator<void, OptimizedPlan, void> {
-  const isOn = ruleSwitch(rules, selection, context);
-  const applied: string[] = [];
-  let { root } = plan;
-  for (const rule of rules) {
-    if (!isOn(rule.name)) continue;
-    const rewritten = applyDeep(rule, root, context);
-    if (rewritten !== root) applied.push(rule.name);
-    root = rewritten;
-    yield;
+  const names = ruleNames(given.indexKinds);
+  const context = { ...given, isOn: ruleSwitch(names, selection, given) };
+  const used = new Set<string>();
+  function* applyAll(rules: readonly Rule[], start: Pipeline): Generator<void, Pipeline, void> {
+    let root = start;
+    for (const rule of rules) {
+      if (!context.isOn(rule.name)) continue;
+      const rewritten = applyDeep(rule, root, context);
+      if (rewritten !== root) used.add(rule.name);
+      root = rewritten;
+      yield;
+    }
+    return root;
   }
-  return { plan: { ...plan, root }, applied };
+  const normalized = yield* applyAll(normalizations, plan.root);
+  const { nodes, uses, cost, setupCost } = yield* choosePaths(normalized, context);
+  const root = yield* applyAll(refinements, nodes);
+  const applied = names.filter((name) => used.has(name) || uses.includes(name));
+  return { plan: { ...plan, root }, applied, normalized, cost: cost + setupCost };
 }
 
 function applyDeep(rule: Rule, pipeline: Pipeline, context: RuleContext): Pipeline {
@@ -63,11 +81,10 @@ function repeatsIn(node: PlanNode, nested: Pipeline, rows: number): number {
 const assumedRounds = 10;
 
 function ruleSwitch(
-  rules: readonly Rule[],
+  names: readonly string[],
   selection: readonly string[],
-  context: RuleContext,
+  context: Pick<RuleContext, 'warn'>,
 ): (name: string) => boolean {
-  const names = rules.map((rule) => rule.name);
   for (const entry of selection) {
     const name = entry.replace(/^[-+]/, '');
     if (name === 'all' || names.includes(name)) continue;

@@ -1,6 +1,9 @@
 import type { Value } from '@themisdb/base';
+import type { PlannedIndexKind } from '@themisdb/models';
 import type { CollectionInfo, IndexInfo, IndexStatistics } from '@themisdb/storage';
 import type { Pipeline, PlanNode } from '../plan/node.ts';
+import type { Parameters } from './statistics/parameters.ts';
+import type { Sample } from './statistics/samples.ts';
 
 /**
  * An optimizer rule: a plan rewrite that preserves results. A rule is applied to one pipeline at a time, innermost
@@ -16,8 +19,10 @@ export interface Rule {
 export interface RuleContext {
   /** A fresh node id. */
   id(): number;
-  /** The value of a bind parameter (without @), for estimates and type-dependent decisions. */
-  param(name: string): Value | undefined;
+  readonly parameters: Parameters;
+  /** Whether `optimizer.rules` leaves a rule or a choice of the search switched on. */
+  readonly isOn: (name: string) => boolean;
+  readonly indexKinds: readonly PlannedIndexKind[];
   /** False for `asOf` queries, because indexes have no entries for past snapshots. */
   readonly indexesReadable: boolean;
   readonly statistics: Statistics;
@@ -38,7 +43,7 @@ export interface Statistics {
   /** The length of a bind parameter (without @), if it is an array of known length. */
   listLength(name: string): number | undefined;
   /** A random sample of a collection's entities. If it is undefined, the planner may read one and plan again. */
-  sample?(collection: CollectionInfo): readonly Value[] | undefined;
+  sample?(collection: CollectionInfo): Sample | undefined;
 }
 
 /** The pipeline with `change` applied to the pipelines inside its nodes. */

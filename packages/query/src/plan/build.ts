@@ -1,5 +1,6 @@
+import { typedCallNames } from '../expression/typed-call.ts';
 import type { CollectionInfo } from '@themisdb/storage';
-import type { Reference, Span } from './expression.ts';
+import type { Binary, Expression, Reference, Span } from './expression.ts';
 import type { PointsAccess, ScanNode } from './node.ts';
 
 const allPoints: PointsAccess = {
@@ -28,4 +29,37 @@ export function scanAll(id: number, variable: string, collection: CollectionInfo
 
 export function reference(name: string, span: Span): Reference {
   return { type: 'Reference', span, name };
+}
+
+export function binary(
+  operator: Binary['operator'],
+  left: Expression,
+  right: Expression,
+): Expression {
+  return { type: 'Binary', span: left.span, operator, left, right };
+}
+
+export function isNotNull(value: Expression): Expression {
+  return binary('!=', value, { type: 'Null', span: value.span });
+}
+
+/** The attribute of `object` that `steps` lead to. */
+export function attribute(object: Expression, steps: readonly string[]): Expression {
+  const { span } = object;
+  return steps.reduce(
+    (part, name): Expression => ({ type: 'Member', span, object: part, name }),
+    object,
+  );
+}
+
+/** Calls one of `sqlForms`, or a strict and immutable routine. */
+export function form(id: string, operands: readonly Expression[]): Expression {
+  const span = operands[0]?.span ?? { start: 0, end: 0 };
+  const name = typedCallNames.immutable;
+  return {
+    type: 'FunctionCall',
+    span,
+    name,
+    arguments: [{ type: 'String', span, value: id }, ...operands],
+  };
 }

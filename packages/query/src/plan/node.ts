@@ -41,12 +41,17 @@ export type PlanNode =
   | UpsertNode
   | ReturnNode;
 
+interface Estimated {
+  /** The estimated output rows for each input row. That of a loop includes the filters after it, which have 1. */
+  readonly fanOut?: number | undefined;
+}
+
 export type Pipeline = readonly PlanNode[];
 
-export interface DerivedNode extends relational.DerivedNode<Pipeline> {}
-export interface JoinNode extends relational.JoinNode<Pipeline> {}
+export interface DerivedNode extends relational.DerivedNode<Pipeline>, Estimated {}
+export interface JoinNode extends relational.JoinNode<Pipeline>, Estimated {}
 
-interface NodeBase {
+interface NodeBase extends Estimated {
   /** Unique in the plan; kept by rewrites that keep the node's meaning. */
   readonly id: number;
 }
@@ -70,8 +75,10 @@ export interface ScanNode extends NodeBase {
    * still rechecked.
    */
   readonly routes?: readonly Route[] | undefined;
-  /** The rows for each input row that pass the scan and the filters after it, if samples have shown that. */
-  readonly fanOut?: number | undefined;
+  /** Set if probably only this many rows are read before the query ends. The scan then starts with small batches. */
+  readonly firstRows?: number | undefined;
+  /** Whether one row for each input row is enough, as in a semi-join. */
+  readonly isFirstMatch?: boolean | undefined;
 }
 
 /** An equality or IN condition from which the shard key value of every matching row can be derived. */
@@ -139,16 +146,25 @@ export interface PrimaryAccess {
 export interface IndexAccess {
   readonly type: 'index';
   readonly ranges: readonly IndexRangePlan[];
-  readonly reverse: boolean;
+  /** If later nodes rely on the order: that of the first fields of the index. A field with one value has any. */
+  readonly order: readonly FieldOrder[] | undefined;
   /** An index-only scan: the index has all required attributes, so no records are read. */
   readonly covering: boolean;
   /** Whether an entity can be found twice and must be deduplicated. */
   readonly deduplicate: boolean;
 }
 
+export interface FieldOrder {
+  readonly descending: boolean;
+  /** Null is the smallest value in an index and in AQL, but by default the largest in SQL. */
+  readonly isNullLargest: boolean;
+}
+
 export interface IndexRangePlan {
   readonly index: IndexInfo;
   readonly equal: readonly EqualBound[];
+  /** For a skip scan: the position in `equal` of a field without a condition, whose distinct values are all tried. */
+  readonly skipped?: number | undefined;
   readonly lower: RangeBound | undefined;
   readonly upper: RangeBound | undefined;
 }
@@ -246,8 +262,6 @@ export interface EnumerateNode extends NodeBase {
 export interface FilterNode extends NodeBase {
   readonly type: 'filter';
   readonly condition: Expression;
-  /** Replaces the default selectivity. It is 1 if the `fanOut` of a scan includes this filter. */
-  readonly share?: number | undefined;
 }
 
 export interface LetNode extends NodeBase {
@@ -317,6 +331,8 @@ export interface SortNode extends NodeBase {
   readonly keys: readonly PlanSortKey[];
   /** Makes this a top-k sort. The value is offset + count of a following LIMIT. */
   readonly top: Expression | undefined;
+  /** The number of leading keys by which the input is sorted already. A top-k sort then ends early. */
+  readonly presorted?: number | undefined;
   /** A variable that orders rows with equal keys. See `GatherNode.position`. */
   readonly tieBreaker?: string | undefined;
 }
@@ -361,6 +377,8 @@ export interface PlanAggregate {
   /** The name of the aggregate function, in upper case. */
   readonly function: string;
   readonly argument: Expression;
+  /** For `min` and `max` of SQL: the order in which the deciding row is the first whose key is not null. */
+  readonly extreme?: PlanSortKey | undefined;
 }
 
 export interface WindowNode extends NodeBase {

@@ -52,6 +52,8 @@ export interface AnalyticNode {
   readonly partition: readonly number[];
   readonly order: readonly number[];
   readonly functions: readonly AnalyticFunction[];
+  /** If set, the node ends at the first row whose number, by the function `name`, exceeds this input. */
+  readonly limit?: { readonly name: string; readonly input: number } | undefined;
 }
 
 export interface AnalyticFunction {
@@ -80,3 +82,8 @@ export type FrameBound =
       readonly offset: number;
       readonly limit?: number | undefined;
     };
+
+/** Whether the window functions only number the rows, and so need no later row. */
+export function isStreaming({ functions }: Pick<AnalyticNode, 'functions'>): boolean {
+  return functions.every(({ name }) => /^(row_number|rank|dense_rank)$/.test(name));
+}

@@ -1,7 +1,14 @@
 import type { Expression } from './expression.ts';
 import { mapOperands } from '../expression/map-node.ts';
 import type { StepTest } from './graph/graph-node.ts';
-import type { Access, IndexAccess, IndexRangePlan, Pipeline, PlanNode } from './node.ts';
+import type {
+  Access,
+  FilterNode,
+  IndexAccess,
+  IndexRangePlan,
+  Pipeline,
+  PlanNode,
+} from './node.ts';
 import { variablesOf } from './variables.ts';
 
 type Change = (expression: Expression) => Expression;
@@ -75,6 +82,10 @@ export function mapExpressions(node: PlanNode, change: Change): PlanNode {
         aggregates: node.aggregates.map((entry) => ({
           ...entry,
           argument: change(entry.argument),
+          extreme: entry.extreme && {
+            ...entry.extreme,
+            expression: change(entry.extreme.expression),
+          },
         })),
         into: node.into && { ...node.into, value: change(node.into.value) },
       };
@@ -224,4 +235,33 @@ export function resolveVariable(expression: Expression, before: Pipeline): Expre
     if (node.type === 'let' && node.variable === expression.name) return node.value;
   }
   return expression;
+}
+
+/** The alternatives of a disjunction. */
+export function disjuncts(condition: Expression): Expression[] {
+  if (condition.type !== 'Binary' || condition.operator !== '||') return [condition];
+  return [...disjuncts(condition.left), ...disjuncts(condition.right)];
+}
+
+/** The filters right after a node. */
+export function filtersAfter(pipeline: Pipeline, at: number): FilterNode[] {
+  const out: FilterNode[] = [];
+  for (const node of pipeline.slice(at + 1)) {
+    if (node.type !== 'filter') break;
+    out.push(node);
+  }
+  return out;
+}
+
+/** Replaces a variable by its value, and `variable[n]` by an element if that value is an array constructor. */
+export function inlined(expression: Expression, variable: string, value: Expression): Expression {
+  const isVariable = (part: Expression): boolean =>
+    part.type === 'Reference' && part.name === variable;
+  const change = (part: Expression): Expression => {
+    const isElement = part.type === 'Index' && isVariable(part.object) && value.type === 'Array';
+    if (isElement && part.index.type === 'Number')
+      return value.elements[Number(part.index.value)] ?? mapOperands(part, change);
+    return isVariable(part) ? value : mapOperands(part, change);
+  };
+  return change(expression);
 }

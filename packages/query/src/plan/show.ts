@@ -22,6 +22,15 @@ function withRoutineNames(node: Expression): Expression {
   return { ...mapped, name: routineName(id), arguments: operands };
 }
 
+const prints = new WeakMap<Expression, string>();
+
+/** A text that is equal exactly for equal expressions. */
+export function printOf(node: Expression): string {
+  let print = prints.get(node);
+  if (print === undefined) prints.set(node, (print = printExpression(node)));
+  return print;
+}
+
 export function sameExpression(a: Expression, b: Expression): boolean {
-  return printExpression(a) === printExpression(b);
+  return a.type === b.type && printOf(a) === printOf(b);
 }

@@ -234,3 +234,8 @@ export function variablesOfPipeline(pipeline: Pipeline): ReadonlySet<string> {
 export function isUncorrelated(node: PlanNode): boolean {
   return [...variablesOfNode(node)].every((name) => name.startsWith('@'));
 }
+
+/** The free variables of an expression, without the parameters. */
+export function rowVariablesOf(expression: Expression): string[] {
+  return [...variablesOf(expression)].filter((name) => !name.startsWith('@'));
+}

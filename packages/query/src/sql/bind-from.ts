@@ -133,15 +133,32 @@ class Exports {
     return arrayOf(this.#lists[body]!);
   }
 
+  #add(values: readonly (Expression | undefined)[]): Expression {
+    this.#lists.forEach((list, i) => list.push(values[i] ?? literal(null)));
+    return element(variable(this.variable), this.#lists[0]!.length - 1);
+  }
+
   /** Returns the outer form of a column. `sources` has its value in each body, or undefined where it is null. */
   column(sources: readonly (Column | undefined)[], isNullable: boolean): Column {
     const first = sources.find((source) => source !== undefined)!;
     let value: Typed | undefined;
     const add = (): Typed => {
       const inner = sources.map((source) => source?.get());
-      const held = heldBy(element(variable(this.variable), this.#lists[0]!.length), first.get());
-      this.#lists.forEach((list, i) => list.push(inner[i]?.expression ?? literal(null)));
-      return isNullable ? { ...held, isNullable } : held;
+      const held = heldBy(this.#add(inner.map((each) => each?.expression)), first.get());
+      const { comparableId } = first.get().stored ?? {};
+      let key: Expression | undefined;
+      const addKey = (): Expression => this.#add(inner.map((each) => each?.stored!.expression));
+      // A condition on the stored form can move into the bodies, and use an index there.
+      const stored =
+        comparableId === undefined
+          ? undefined
+          : {
+              comparableId,
+              get expression() {
+                return (key ??= addKey());
+              },
+            };
+      return { ...held, stored, isNullable: isNullable || held.isNullable };
     };
     return { ...first, get: () => (value ??= add()) };
   }

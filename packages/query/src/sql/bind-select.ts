@@ -104,7 +104,7 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
     ...input,
     clause: 'SELECT',
     allowsAggregates: true,
-    window: windowBinder(select.windowClause),
+    window: windowBinder(select),
   };
   if (!isAggregating(select, scope)) {
     if (hasWindowCall(select.targetList)) refuseLocking(select, 'window functions');

@@ -10,6 +10,8 @@ import {
   aqlCall,
   arrayOf,
   binary,
+  constant,
+  dependence,
   element,
   form,
   heldBy,
@@ -24,10 +26,18 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
-import { materialized, rowOf } from './value-lists.ts';
+import { fromBody, materialized, rowOf } from './value-lists.ts';
 
-function bindSubselect({ subselect }: pg.SubLink, { context, scope }: Site): BoundSelect {
-  const select = context.binders.select(nodeAs(subselect, 'SelectStmt')!, scope, context);
+function bindSubselect(
+  { subselect, subLinkType }: pg.SubLink,
+  { context, scope }: Site,
+): BoundSelect {
+  const written = nodeAs(subselect, 'SelectStmt')!;
+  const { limitCount, limitOption: _, ...unlimited } = written;
+  // Some ORMs write a LIMIT into EXISTS, where it has no effect.
+  const isNeedless =
+    subLinkType === 'EXISTS_SUBLINK' && (nodeAs(limitCount, 'A_Const')?.ival?.ival ?? 0) > 0;
+  const select = context.binders.select(isNeedless ? unlimited : written, scope, context);
   const outputs = select.outputs.map(({ name, value }) => ({
     name,
     value: resolved(value, context),
@@ -113,7 +123,13 @@ export function bindRowSubquery(link: pg.SubLink, site: Site): Typed[] {
   return outputs.map(({ value }, i) => ({ ...heldBy(element(row, i), value), isNullable: true }));
 }
 
-function bindQuantified(link: pg.SubLink, select: BoundSelect, site: Site): Typed {
+/** @param isFilter Whether the rows for which the result is not true are dropped. */
+function bindQuantified(
+  link: pg.SubLink,
+  select: BoundSelect,
+  site: Site,
+  isFilter = false,
+): Typed {
   const { nodes, outputs } = select;
   const { testexpr, operName, subLinkType, location } = link;
   const { context } = site;
@@ -142,6 +158,13 @@ function bindQuantified(link: pg.SubLink, select: BoundSelect, site: Site): Type
   const needsNoArray =
     isCorrelated([...nodes, { type: 'return', id: 0, value, distinct: false }]) ||
     (isMembership && left.length > 1);
+  if (isFilter && isMembership && needsNoArray) {
+    const isMerged =
+      select.isRowByRow && valuesOf(select).every((each) => each.dependence < dependence.volatile);
+    const rows = isMerged ? select : fromBody([...nodes, context.return(value)], outputs, context);
+    emitJoin('semi', [...rows.nodes, context.filter(truthOf(compare('=', valuesOf(rows))))], site);
+    return constant(true, types.bool);
+  }
   if (context.joinsSubqueries || needsNoArray) {
     const use = materialized(select, context);
     if (use !== undefined && isMembership) {
@@ -235,6 +258,10 @@ export function bindCondition(condition: pg.Node | undefined, site: Site): void 
   if (boolop === 'AND_EXPR') return args.forEach((each) => bindCondition(each, site));
   const isNegated = boolop === 'NOT_EXPR';
   const link = nodeAs(isNegated ? args[0] : condition, 'SubLink');
+  if (link?.subLinkType === 'ANY_SUBLINK' && !isNegated) {
+    const test = truthOf(bindQuantified(link, bindSubselect(link, site), site, true));
+    return void nodes.push(context.filter(test));
+  }
   if (link?.subLinkType !== 'EXISTS_SUBLINK') {
     const test = truthOf(mustBe(types.bool, bind(condition, site), site.clause, context));
     return void nodes.push(context.filter(test));
@@ -244,14 +271,16 @@ export function bindCondition(condition: pg.Node | undefined, site: Site): void 
     const test = truthOf(exists(select, site), !isNegated);
     return void nodes.push(context.filter(test));
   }
-  const body = [...select.nodes, context.return(literal(true))];
-  nodes.push({
-    type: 'join',
-    id: context.id(),
-    kind: isNegated ? 'anti' : 'semi',
-    variable: context.variable(),
-    body,
-  });
+  emitJoin(isNegated ? 'anti' : 'semi', select.nodes, site);
+}
+
+function emitJoin(
+  kind: 'semi' | 'anti',
+  matches: readonly PlanNode[],
+  { context, nodes }: Site,
+): void {
+  const body = [...matches, context.return(literal(true))];
+  nodes!.push({ type: 'join', id: context.id(), kind, variable: context.variable(), body });
 }
 
 function hasEquality(node: PlanNode): boolean {

@@ -13,6 +13,7 @@ import {
   connective,
   constant,
   form,
+  isNull,
   literal,
   not,
   typed,
@@ -86,9 +87,11 @@ const wholeFrame: Frame = {
 };
 
 /** Returns the function that binds the window calls of one query. */
-export function windowBinder(
-  clause: readonly pg.Node[] | undefined,
-): (call: pg.FuncCall, site: Site) => Typed {
+export function windowBinder({
+  windowClause: clause,
+  sortClause,
+  limitCount,
+}: pg.SelectStmt): (call: pg.FuncCall, site: Site) => Typed {
   const named = new Map<string, pg.WindowDef>();
   for (const definition of nodesAs(clause, 'WindowDef')) {
     if (named.has(definition.name!))
@@ -97,6 +100,8 @@ export function windowBinder(
       });
     named.set(definition.name!, inherited(definition, named));
   }
+  const isSortedBy = ({ orderClause }: pg.WindowDef, scope: Site['scope']): boolean =>
+    sortClause === undefined || fingerprint(orderClause, scope) === fingerprint(sortClause, scope);
   let last: { readonly print: string; readonly analytic: Analytic } | undefined;
   return (call, outer) => {
     const { context, scope } = outer;
@@ -116,11 +121,31 @@ export function windowBinder(
     const partition = (over.partitionClause ?? []).map(
       (node) => ownKey(value(node), 'equality', context).expression,
     );
-    const items = nodesAs(over.orderClause, 'SortBy').map((item) => ({
-      item,
-      value: value(item.node!),
-    }));
-    const order = items.flatMap((each) => sortKeysOf(each.value, each.item, context));
+    // Ranking the nearest rows, as a hybrid search does, takes them from the same search of the index as ORDER BY.
+    const isSearch =
+      limitCount !== undefined &&
+      partition.length === 0 &&
+      over.orderClause?.length === 1 &&
+      /^(row_number|rank|dense_rank)$/.test(unqualified(call.funcname, call.location)) &&
+      !(over.frameOptions! & bits.isExplicit);
+    const items = nodesAs(over.orderClause, 'SortBy').map((item) => {
+      const key = resolved(bind(item.node!, site), context);
+      const isNearest =
+        isSearch &&
+        item.sortby_dir !== 'SORTBY_DESC' &&
+        key.nearest !== undefined &&
+        isSortedBy(over, scope);
+      return {
+        item,
+        value: isNearest ? key : shared(key, site),
+        nearest: isNearest ? key.nearest : undefined,
+      };
+    });
+    const order = items.flatMap(
+      (each) => each.nearest ?? sortKeysOf(each.value, each.item, context),
+    );
+    if (items[0]?.nearest !== undefined)
+      nodes.push(context.filter(isNull(items[0].nearest.expression, false)));
     const { name, argument, type } = bindWindowFunction(call, site);
     const print = fingerprint([over.partitionClause, over.orderClause], scope);
     // The previous node can take this function too, unless its inputs needed nodes of their own.

@@ -22,7 +22,7 @@ import {
 import { ownKey } from './operators.ts';
 import { Scope as NameScope } from './scope.ts';
 import { namesOf, nodeAs, walk } from './tree.ts';
-import { arrayOf, dependence, form, literal, variable, type Typed } from './typed.ts';
+import { arrayOf, dependence, form, variable, type Typed } from './typed.ts';
 import { afterWriteQueries } from './write-queries.ts';
 
 const binders = { expression: bindExpression, select: bindSelect, write: bindWrite };
@@ -236,11 +236,13 @@ export function compileRowExpression(
     if (storeId !== undefined) value = { ...value, expression: form(storeId, [value.expression]) };
   } else if (use.kind === 'check constraint') value = mustBe(types.bool, given, 'CHECK', context);
   else {
-    value = ownKey(resolved(given, context), 'ordering', context);
+    // Equality compares the labels of an enum type.
+    const isLabel = use.predicate !== undefined && given.type.enum !== undefined;
+    value = isLabel ? given : ownKey(resolved(given, context), 'ordering', context);
     const test =
       use.predicate && mustBe(types.bool, bindExpression(use.predicate, site), 'WHERE', context);
     if (test !== undefined) {
-      const expression = form('case', [test.expression, value.expression, literal(null)]);
+      const expression = form('where', [test.expression, value.expression]);
       value = { ...value, expression, dependence: Math.max(value.dependence, test.dependence) };
     }
   }

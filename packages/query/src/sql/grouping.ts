@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import { sqlError, types, type pg } from '@themisdb/sql';
+import { sortKeyId, sqlError, types, type pg } from '@themisdb/sql';
 import { sqlAggregateName } from '../functions/sql-aggregates.ts';
 import type { Expression } from '../plan/expression.ts';
 import type {
@@ -94,7 +94,10 @@ export class Collector {
     const key = isPadded ? value.expression : ownKey(value, 'equality', this.#context).expression;
     const name = this.#context.variable();
     this.#groups.push({ variable: name, value: key });
-    return key === value.expression ? heldBy(variable(name), value) : this.any(value);
+    if (key === value.expression) return heldBy(variable(name), value);
+    // Conditions and sorts use the key, so that an index can serve them.
+    const comparableId = value.stored?.comparableId ?? sortKeyId(value.type)!;
+    return { ...this.any(value), stored: { expression: variable(name), comparableId } };
   }
 
   /** Returns a value that is the same in all rows of a group, or differs only in its representation. */
@@ -102,9 +105,9 @@ export class Collector {
     return heldBy(this.aggregate('MIN', value.expression), value);
   }
 
-  aggregate(name: string, argument: Expression): Expression {
+  aggregate(name: string, argument: Expression, extreme?: PlanSortKey): Expression {
     const result = this.#context.variable();
-    this.#aggregates.push({ variable: result, function: name, argument });
+    this.#aggregates.push({ variable: result, function: name, argument, extreme });
     return variable(result);
   }
 
@@ -130,6 +133,8 @@ export interface BoundAggregate {
   readonly isNullable: boolean;
   /** For `count(DISTINCT …)` of one value, its key. */
   readonly countedKey?: Typed | undefined;
+  /** See `PlanAggregate`. */
+  readonly extreme?: PlanSortKey | undefined;
 }
 
 /** The routine of `f(x) WITHIN GROUP (ORDER BY y)` has the arguments `x, y`. */
@@ -218,7 +223,15 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
   const argument =
     filter === undefined ? input : form('case', [filter.expression, input, literal(null)]);
   const countedKey = name === 'count' && filter === undefined ? keys[0] : undefined;
-  return { ...result, name: sqlAggregateName(spec), argument, countedKey };
+  const isExtreme =
+    (name === 'min' || name === 'max') && filter === undefined && operands[0]!.type.isComparable;
+  const extreme = isExtreme
+    ? {
+        expression: ownKey(operands[0]!, 'ordering', context).expression,
+        descending: name === 'max',
+      }
+    : undefined;
+  return { ...result, name: sqlAggregateName(spec), argument, countedKey, extreme };
 }
 
 /** The groups and aggregates of one query level. `site` is that of its input rows. */
@@ -339,14 +352,14 @@ export class Grouping implements Grouped {
     if (known !== undefined) return known;
     if (isHypothetical(call)) return this.#hypothetical(call);
     scope.grouped = undefined;
-    const { name, argument, type, isNullable, countedKey } = bindAggregate(call, {
+    const { name, argument, type, isNullable, countedKey, extreme } = bindAggregate(call, {
       ...this.#site,
       clause: 'aggregate arguments',
     });
     scope.grouped = this;
     const expression =
       countedKey === undefined
-        ? this.collector.aggregate(name, argument)
+        ? this.collector.aggregate(name, argument, extreme)
         : this.#countDistinct(countedKey);
     const value = typed(expression, type, [], { isNullable });
     this.#values.set(print, value);

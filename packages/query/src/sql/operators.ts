@@ -1,17 +1,9 @@
 // Operators. A comparison is not a routine: it compares sort keys, or the stored values of a column, with the engine's
 // own operators, so that indexes and hash joins serve it.
 
-import { isArray, isObject, type Value } from '@themisdb/base';
-import {
-  arrayTypeOf,
-  plainDocument,
-  resolveOperator,
-  sortKeyId,
-  sqlError,
-  types,
-} from '@themisdb/sql';
+import { arrayTypeOf, resolveOperator, sortKeyId, sqlError, types } from '@themisdb/sql';
 import type { Binary, Expression } from '../plan/expression.ts';
-import { coerce, constantOf, converted, invoke } from './coerce.ts';
+import { coerce, constantOf, converted, invoke, tryCoerce } from './coerce.ts';
 import { shared, type BindContext, type Site } from './context.ts';
 import { bindSearchOperator } from './text-search.ts';
 import {
@@ -20,6 +12,7 @@ import {
   binary,
   dependence,
   connective,
+  constant,
   form,
   isNull,
   joined,
@@ -128,9 +121,55 @@ export function compare(
       operator === '==' && text !== undefined && isFixed(other)
         ? [binary('IN', text, form('values with text', [other.expression]))]
         : [];
-    return joined('&&', [...lookup, binary(operator, a.expression, b.expression), ...guards]);
+    const bounds = [
+      ...localBound(left, operator, right, context),
+      ...localBound(right, mirrored(operator), left, context),
+    ];
+    return joined('&&', [
+      ...lookup,
+      ...bounds,
+      binary(operator, a.expression, b.expression),
+      ...guards,
+    ]);
   };
   return typedForm(name, types.bool, [a, b], { truth, isNullable: a.isNullable || b.isNullable });
+}
+
+function mirrored(operator: Binary['operator']): string {
+  return operator.replace(/[<>]/, (sign) => (sign === '<' ? '>' : '<'));
+}
+
+/**
+ * In `created > now() - …`, a date or a timestamp without time zone is converted, which hides it from its index. This
+ * derives a bound on the column itself.
+ */
+function localBound(
+  column: Typed,
+  operator: string,
+  other: Typed,
+  context: BindContext,
+): Expression[] {
+  const isWidened =
+    (column.type === types.date && other.type === types.timestamp) ||
+    ((column.type === types.date || column.type === types.timestamp) &&
+      other.type === types.timestamptz);
+  if (!isWidened || column.origin === undefined || other.origin !== undefined || operator === '!=')
+    return [];
+  const isExact = other.type === types.timestamp || context.schema.context.timeZone === 'UTC';
+  return (['>=', '<='] as const)
+    .filter((side) => operator === '==' || operator[0] === side[0])
+    .map((side) => {
+      // Local times repeat or are skipped where the offset changes, which it never does by more than a day.
+      const slack = coerce(constant('24 hours', types.unknown), types.interval, context);
+      const bound = isExact
+        ? other
+        : applyOperator(side === '>=' ? '-' : '+', other, slack, context);
+      return binary(
+        side,
+        column.expression,
+        tryCoerce(bound, column.type, 'assignment', context)!.expression,
+      );
+    });
 }
 
 /** Whether a value is a constant or a parameter, and not null. */
@@ -200,31 +239,7 @@ export function applyOperator(
     const expression = aqlCall(nearest!, stored.vector.attribute, target!.expression);
     return { ...result, nearest: { expression, descending: metric !== 'l2' } };
   }
-  if (name === '@>' && first.path !== undefined && key !== undefined) {
-    const truth = (wanted: boolean): Expression =>
-      wanted
-        ? joined('&&', [...containedValues(first.path!, plainDocument(key)), result.expression])
-        : binary('==', result.expression, literal(false));
-    return { ...result, truth };
-  }
-  return name === '~~' && typeof key === 'string' ? withPrefixRange(result, first, key) : result;
-}
-
-/** The conditions on single attributes that follow from `path @> document`, for indexes to serve. */
-function containedValues(path: Expression, document: Value, depth: number = 0): Expression[] {
-  const isScalar = (value: Value): boolean => typeof value !== 'object';
-  if (isArray(document))
-    return document
-      .filter(isScalar)
-      .slice(0, 10)
-      .map((item) => binary('IN', literal(item), path));
-  // At the top level, an array also contains each of its scalars.
-  if (!isObject(document))
-    return depth > 0 && document !== null ? [binary('==', path, literal(document))] : [];
-  return Object.entries(document)
-    .filter(([key]) => depth < 5 && !/^[_\0]/.test(key))
-    .slice(0, 10)
-    .flatMap(([key, value]) => containedValues(member(path, key), value, depth + 1));
+  return result;
 }
 
 /** The metric and the function of AQL for each distance operator of pgvector. */
@@ -233,16 +248,6 @@ const vectorSearches: Readonly<Record<string, readonly [string, string]>> = {
   '<->': ['l2', 'APPROX_NEAR_L2'],
   '<#>': ['innerProduct', 'APPROX_NEAR_INNER_PRODUCT'],
 };
-
-/** Adds the range of a LIKE pattern's prefix to the condition, for an index to serve. */
-function withPrefixRange(like: Typed, text: Typed, pattern: string): Typed {
-  const prefix = /^[^%_\\]*/.exec(pattern)![0];
-  if (prefix === '' || text.type !== types.text || text.expression.type !== 'Member') return like;
-  const range = binary('LIKE', text.expression, literal(`${prefix}%`));
-  const truth = (wanted: boolean): Expression =>
-    wanted ? binary('&&', range, like.expression) : binary('==', like.expression, literal(false));
-  return { ...like, truth };
-}
 
 /** Compares two row constructors, field by field. */
 export function compareRows(

@@ -1,8 +1,10 @@
 import type { Value } from '@themisdb/base';
 import { sqlError, types, type SqlType } from '@themisdb/sql';
 import { valueToExpression } from '../expression/index.ts';
-import { typedCallNames } from '../expression/typed-call.ts';
-import type { Binary, Expression, Span } from '../plan/expression.ts';
+import { binary, form } from '../plan/build.ts';
+import type { Expression, Span } from '../plan/expression.ts';
+
+export { binary, form };
 
 /** What the value of an expression depends on, in ascending order. See `typedCallNames`. */
 export const dependence = { immutable: 0, stable: 1, session: 2, volatile: 3 } as const;
@@ -131,14 +133,6 @@ export function objectOf(entries: Iterable<readonly [string, Expression]>): Expr
   return { type: 'Object', span, properties };
 }
 
-export function binary(
-  operator: Binary['operator'],
-  left: Expression,
-  right: Expression,
-): Expression {
-  return { type: 'Binary', span, operator, left, right };
-}
-
 export function isNull(value: Expression, wanted: boolean = true): Expression {
   return binary(wanted ? '==' : '!=', value, literal(null));
 }
@@ -146,16 +140,6 @@ export function isNull(value: Expression, wanted: boolean = true): Expression {
 /** Calls a function of AQL. */
 export function aqlCall(name: string, ...operands: readonly Expression[]): Expression {
   return { type: 'FunctionCall', span, name, arguments: operands };
-}
-
-/** Calls one of `sqlForms`, or a strict and immutable routine. */
-export function form(id: string, operands: readonly Expression[]): Expression {
-  return {
-    type: 'FunctionCall',
-    span,
-    name: typedCallNames.immutable,
-    arguments: [literal(id), ...operands],
-  };
 }
 
 /** Like `form`, for typed operands. */

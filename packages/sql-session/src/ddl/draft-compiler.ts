@@ -53,11 +53,10 @@ export function compileIndex(draft: TableDraft, index: DraftIndex): SqlIndex {
     const partial = draft.compile(text, { kind: 'index expression', predicate });
     if (!partial.isImmutable)
       throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
-    // An index without uniqueness may hold more rows than its predicate asks for, and so serves more queries.
-    if (predicate !== undefined && isUnique) return `(${partial.text})`;
+    if (predicate !== undefined) return `(${partial.text})`;
     return column !== undefined && isIndexedAsStored(draft.column(column))
       ? fieldOfColumn(column)
-      : `(${draft.compile(text, { kind: 'index expression' }).text})`;
+      : `(${partial.text})`;
   });
   // The `_key` makes a primary key unique, unless equal values can be stored in different forms.
   const isEnforcing =

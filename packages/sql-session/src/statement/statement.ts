@@ -473,7 +473,7 @@ async function prepareExplain(
     throw unsupported(`the format ${given.get('format')} of EXPLAIN`, 'Use FORMAT TEXT.');
   const { queries } = scope.session.database;
   const planText = async (request: QueryRequest): Promise<string> => {
-    if (!isRun) return queries.explain(request).planText;
+    if (!isRun) return (await queries.plan(request)).planText;
     const run = await queries.execute({ ...request, options: { profile: true } });
     for await (const _ of run.batches());
     return run.profile!.planText;

@@ -17,6 +17,8 @@ export interface PostgresReference {
     statements: readonly string[],
     setups: readonly TestDatabaseOptions[],
   ): Promise<string[]>;
+  /** Runs the statements in a new database. */
+  outcomes(statements: readonly string[]): Promise<SqlOutcome[]>;
   /** Returns the script with PostgreSQL's results. */
   runScript(script: string): Promise<string>;
   end(): Promise<void>;
@@ -39,6 +41,7 @@ export async function startReference(): Promise<PostgresReference | undefined> {
         statements,
         setups,
       ),
+    outcomes: (statements) => onPostgres(postgres, `test_${++databases}`, statements),
     async runScript(script) {
       const outcomes = await onPostgres(postgres, `test_${++databases}`, statementsOf(script));
       return withResults(script, ';', (entry) => resultLines(outcomes.shift()!, entry));
@@ -73,7 +76,7 @@ export async function runScript(script: string, setup: TestDatabaseOptions): Pro
   return text;
 }
 
-function statementsOf(script: string): string[] {
+export function statementsOf(script: string): string[] {
   return script
     .replace(/^--.*\n/gm, '')
     .split(';\n')
@@ -122,7 +125,7 @@ async function onPostgres(
 }
 
 /** Messages are compared only for constraints, because applications read those. */
-function resultLines(
+export function resultLines(
   { columns = [], rows = [], tag, sqlstate, message }: SqlOutcome,
   text: string,
 ): string[] {

@@ -9,7 +9,8 @@ type Tuple = readonly Value[];
 
 const none: readonly Tuple[] = [];
 
-type Read = (document: Value) => Value;
+/** Returns undefined for a document that a partial index leaves out. */
+type Read = (document: Value) => Value | undefined;
 
 /** Compiles an expression to the function that computes its sort key. See `IndexKind.tuplesOf`. */
 type Compile = (expression: string, columns: readonly ColumnSpec[] | undefined) => Read;
@@ -30,7 +31,8 @@ export function persistentIndexWith(compile: Compile): IndexKind {
       const { sparse } = index;
       return (document) => {
         const values = reads.map((read) => read(document));
-        return sparse && values.includes(null) ? none : [values];
+        const isLeftOut = values.includes(undefined) || (sparse && values.includes(null));
+        return isLeftOut ? none : [values as Tuple];
       };
     },
   };
@@ -94,7 +96,7 @@ function expandedTuples(
   const path = paths[expanded]!;
   const array = valueAt(document, path.steps.slice(0, path.expandAfter));
   if (!Array.isArray(array)) return none;
-  const outer = reads.map((read, i) => (i === expanded ? null : read(document)));
+  const outer = reads.map((read, i) => (i === expanded ? null : (read(document) ?? null)));
   const inner = path.steps.slice(path.expandAfter);
   const tuples = (array as readonly Value[]).map((element) =>
     outer.with(expanded, valueAt(element, inner)),

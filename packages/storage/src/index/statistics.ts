@@ -34,6 +34,11 @@ export class IndexStatisticsCache {
     sketch.add(hashOf(bytes, start + ownedPrefixBytes, end - ownerBytes));
   }
 
+  /** The number of entries that were ever added to an index. */
+  added(indexId: number): number {
+    return this.#sketches.get(indexId)?.added ?? 0;
+  }
+
   drop(indexId: number): void {
     this.#sketches.delete(indexId);
   }

@@ -2,10 +2,9 @@ import { printExpression } from '@themisdb/aql';
 import { isMovable } from '../../expression/movable.ts';
 import type { Expression } from '../../plan/expression.ts';
 import type { PlanNode } from '../../plan/node.ts';
-import { conjuncts } from '../../plan/rewrite.ts';
-import { variablesOf } from '../../plan/variables.ts';
+import { conjuncts, disjuncts } from '../../plan/rewrite.ts';
+import { rowVariablesOf } from '../../plan/variables.ts';
 import type { Rule } from '../rule.ts';
-import { disjuncts } from './replace-or-with-in.ts';
 
 const alternativesMax = 50;
 
@@ -25,10 +24,6 @@ export const factorDisjunctions: Rule = {
     return out.every((node, i) => node === pipeline[i]) ? pipeline : out;
   },
 };
-
-function rowVariablesOf(expression: Expression): string[] {
-  return [...variablesOf(expression)].filter((name) => !name.startsWith('@'));
-}
 
 function disjunctionOf(alternatives: readonly (readonly Expression[])[]): Expression[] {
   const joined = (operator: '&&' | '||', parts: readonly Expression[]): Expression =>

@@ -78,6 +78,7 @@ function splitAt(
   const scans = scansOf(body);
   const scan = scans[0]!;
   const next = nodes[end];
+  if (next?.type === 'sort' && next.presorted !== undefined) return undefined;
   const rest = nodes.slice(end + 1);
   if (next?.type === 'collect' && canBeSplit(next, scan)) {
     const { partial, whole } = inTwoStages(next, context);
@@ -143,9 +144,18 @@ function canRunOnShard(scan: ScanNode): boolean {
   // filters on a shard key, or if its namespace is co-located on one shard.
   if (scan.routes !== undefined || scan.collection.colocatedIn !== undefined) return false;
   if (usesGlobalIndex(scan.access)) return false;
+  // The shards would each read ahead, although the query needs only the first rows of them all.
+  if (scan.firstRows !== undefined && (scan.firstRows <= directRowsMax || isOrdered(scan)))
+    return false;
   // Attributes are decrypted on the node that authenticated the caller. The shards would compare ciphertext.
   if (hasServerKeys(scan.collection)) return false;
   return ['full', 'index', 'kind', 'points'].includes(scan.access.type) && isEachMovable(scan);
+}
+
+const directRowsMax = 1000;
+
+function isOrdered({ access }: ScanNode): boolean {
+  return access.type === 'index' ? access.order !== undefined : access.type === 'kind';
 }
 
 function isForEachRow(node: PlanNode | undefined): boolean {
@@ -158,7 +168,10 @@ function isEachMovable(node: PlanNode): boolean {
 
 function canBeSplit(node: CollectNode, { access }: ScanNode): boolean {
   // A reverse index scan may have replaced a descending SORT. Merging partial groups would lose that order.
-  const isReverse = node.method === 'sorted' && access.type === 'index' && access.reverse;
+  const isReverse =
+    node.method === 'sorted' &&
+    access.type === 'index' &&
+    access.order?.some((each) => each.descending || each.isNullLargest) === true;
   // PUSH keeps every value in input order, so partial results would save nothing and lose that order.
   const keepsRows =
     node.into !== undefined || node.aggregates.some((each) => each.function === 'PUSH');
@@ -181,6 +194,7 @@ function inTwoStages(
     whole: {
       ...node,
       stage: 'whole',
+      fanOut: 1,
       method: 'hash',
       ordered: node.ordered || node.method === 'sorted',
       groups: node.groups.map(({ variable, value }) => {

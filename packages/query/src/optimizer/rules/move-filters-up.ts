@@ -1,3 +1,6 @@
+import { mapOperands } from '../../expression/map-node.ts';
+import type { Expression } from '../../plan/expression.ts';
+import { sameExpression } from '../../plan/show.ts';
 import type { Pipeline, PlanNode } from '../../plan/node.ts';
 import { isMovable } from '../../expression/movable.ts';
 import type { Rule } from '../rule.ts';
@@ -29,11 +32,25 @@ function placeOf(node: Extract<PlanNode, { type: 'filter' }>, before: Pipeline):
   for (let i = before.length - 1; i >= 0; i--) {
     const previous = before[i]!;
     if (previous.type === 'filter') continue;
-    if (!isCrossable(previous)) break;
+    if (!isCrossable(previous) && !keepsPartitions(node.condition, previous, before)) break;
     if (definitionsOf(previous).some((name) => needed.has(name))) break;
     place = i;
   }
   return place;
+}
+
+/** Whether a condition keeps or drops each partition of a window function as a whole. */
+function keepsPartitions(condition: Expression, node: PlanNode, before: Pipeline): boolean {
+  if (node.type !== 'analytic' || !node.inputs.every(isMovable)) return false;
+  const local = new Set(before.flatMap(definitionsOf));
+  let isWhole = true;
+  const visit = (part: Expression): Expression => {
+    if (node.partition.some((at) => sameExpression(node.inputs[at]!, part))) return part;
+    isWhole &&= part.type !== 'Reference' || !local.has(part.name);
+    return mapOperands(part, visit);
+  };
+  visit(condition);
+  return isWhole;
 }
 
 function isCrossable(node: PlanNode): boolean {

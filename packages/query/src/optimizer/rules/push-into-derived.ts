@@ -1,12 +1,10 @@
-import { mapOperands } from '../../expression/map-node.ts';
 import { isMovable } from '../../expression/movable.ts';
-import type { Expression } from '../../plan/expression.ts';
 import type { DerivedNode, FilterNode, Pipeline, PlanNode, ReturnNode } from '../../plan/node.ts';
-import { substitute } from '../../plan/rewrite.ts';
-import { variablesOf } from '../../plan/variables.ts';
+import { filtersAfter, inlined, substitute } from '../../plan/rewrite.ts';
+import { rowVariablesOf, variablesOfPipeline } from '../../plan/variables.ts';
 import type { Rule, RuleContext } from '../rule.ts';
 import { moveFiltersUp } from './move-filters-up.ts';
-import { filtersAfter } from './use-indexes.ts';
+import { simplifyOuterJoins } from './simplify-outer-joins.ts';
 
 /**
  * Moves the filters on a derived table into its bodies, such as the operands of a union, and the filters on the keys of
@@ -19,8 +17,12 @@ export const pushIntoDerived: Rule = {
     for (let i = out.length - 1; i >= 0; i--) {
       const node = out[i]!;
       const names = namesOf(node);
+      // The variables of an enclosing query are the same for all groups.
+      const outer = node.type === 'collect' ? variablesOfPipeline(out) : undefined;
       const pushed =
-        names === undefined ? [] : filtersAfter(out, i).filter((filter) => isOn(filter, names));
+        names === undefined
+          ? []
+          : filtersAfter(out, i).filter((filter) => isOn(filter, names, outer));
       if (pushed.length === 0) continue;
       const rest = out.slice(i + 1).filter((each) => !pushed.includes(each as FilterNode));
       if (node.type === 'derived')
@@ -47,20 +49,27 @@ function namesOf(node: PlanNode): readonly string[] | undefined {
     return node.fixedGroups === undefined && node.groups.every(({ value }) => isMovable(value))
       ? node.groups.map(({ variable }) => variable)
       : undefined;
-  if (node.type !== 'derived' || node.recursion !== undefined) return undefined;
+  return node.type === 'derived' && acceptsFilters(node) ? [node.variable] : undefined;
+}
+
+export function acceptsFilters(node: DerivedNode): boolean {
   const returnsPlainly = (body: Pipeline): boolean => {
     const last = body.at(-1);
     return last?.type === 'return' && isMovable(last.value);
   };
-  return node.bodies.every(returnsPlainly) ? [node.variable] : undefined;
+  return (node.recursion ?? node.keys) === undefined && node.bodies.every(returnsPlainly);
 }
 
-function isOn({ condition }: FilterNode, names: readonly string[]): boolean {
-  const used = [...variablesOf(condition)].filter((name) => !name.startsWith('@'));
+function isOn(
+  { condition }: FilterNode,
+  names: readonly string[],
+  outer?: ReadonlySet<string>,
+): boolean {
+  const used = rowVariablesOf(condition).filter((name) => outer?.has(name) !== true);
   return used.length > 0 && used.every((name) => names.includes(name)) && isMovable(condition);
 }
 
-function withFilters(
+export function withFilters(
   node: DerivedNode,
   filters: readonly FilterNode[],
   context: RuleContext,
@@ -72,23 +81,10 @@ function withFilters(
       id: context.id(),
       condition: inlined(condition, node.variable, last.value),
     }));
-    return pushIntoDerived.apply(
-      moveFiltersUp.apply([...body.slice(0, -1), ...inner, last], context),
-      context,
+    return [moveFiltersUp, pushIntoDerived, simplifyOuterJoins].reduce<Pipeline>(
+      (nodes, rule) => rule.apply(nodes, context),
+      [...body.slice(0, -1), ...inner, last],
     );
   });
   return { ...node, bodies };
-}
-
-/** Replaces a variable by its value, and `variable[n]` by an element if that value is an array constructor. */
-function inlined(expression: Expression, variable: string, value: Expression): Expression {
-  const isVariable = (part: Expression): boolean =>
-    part.type === 'Reference' && part.name === variable;
-  const change = (part: Expression): Expression => {
-    const isElement = part.type === 'Index' && isVariable(part.object) && value.type === 'Array';
-    if (isElement && part.index.type === 'Number')
-      return value.elements[Number(part.index.value)] ?? mapOperands(part, change);
-    return isVariable(part) ? value : mapOperands(part, change);
-  };
-  return change(expression);
 }

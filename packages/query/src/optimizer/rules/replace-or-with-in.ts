@@ -1,3 +1,4 @@
+import { disjuncts } from '../../plan/rewrite.ts';
 import { printExpression } from '@themisdb/aql';
 import type { Binary, Expression } from '../../plan/expression.ts';
 import { isConstant } from '../../expression/index.ts';
@@ -40,11 +41,6 @@ function merged(condition: Expression): Expression | undefined {
     left: first.subject,
     right: { type: 'Array', span, elements },
   };
-}
-
-export function disjuncts(condition: Expression): Expression[] {
-  if (condition.type !== 'Binary' || condition.operator !== '||') return [condition];
-  return [...disjuncts(condition.left), ...disjuncts(condition.right)];
 }
 
 interface Choice {

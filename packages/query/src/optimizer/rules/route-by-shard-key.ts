@@ -32,7 +32,13 @@ function withRoutes(pipeline: Pipeline, outer: readonly Fact[]): Pipeline {
     const start = pipeline.slice(0, at).findLastIndex(({ type }) => type === 'collect') + 1;
     return [...(start === 0 ? outer : []), ...pipeline.slice(start, at).flatMap(factsOf)];
   };
-  let out = mapNested(pipeline, (inner, at) => withRoutes(inner, factsBefore(at)));
+  let out = mapNested(pipeline, (inner, at) => {
+    const node = pipeline[at]!;
+    // The result of such a node serves all rows, so it must not depend on one.
+    const isShared =
+      node.type === 'subquery' ? node.once : node.type === 'derived' && node.keys !== undefined;
+    return isShared ? inner : withRoutes(inner, factsBefore(at));
+  });
   for (const [at, node] of pipeline.entries()) {
     if (node.type !== 'scan' || node.collection.shardKey === undefined) continue;
     const rest = pipeline.slice(at);
@@ -68,9 +74,13 @@ function allowsFilterPushdown(node: PlanNode): boolean {
 }
 
 function factsOf(node: PlanNode): Fact[] {
-  if (node.type !== 'filter' || node.condition.type !== 'Binary' || !isMovable(node.condition))
-    return [];
-  const { operator, left, right } = node.condition;
+  if (node.type === 'scan') return node.covered.flatMap(factsOfCondition);
+  return node.type === 'filter' ? factsOfCondition(node.condition) : [];
+}
+
+function factsOfCondition(condition: Expression): Fact[] {
+  if (condition.type !== 'Binary' || !isMovable(condition)) return [];
+  const { operator, left, right } = condition;
   const fact = (side: Expression, value: Expression): Fact[] => {
     const subject = subjectOf(side);
     return subject === undefined ? [] : [{ subject, value, many: operator === 'IN' }];

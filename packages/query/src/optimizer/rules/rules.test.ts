@@ -2,9 +2,9 @@ import { objectFrom } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
 import { indexKinds } from '@themisdb/models';
 import { TestDatabase } from '../../testing/test-database.ts';
-import { rulesFor } from './index.ts';
+import { ruleNames } from '../optimize.ts';
 
-const rules = rulesFor(indexKinds);
+const rules = ruleNames(indexKinds);
 
 /** For each rule, a query that it changes. The resulting plans are in testdata/explain. */
 const examples: Readonly<Record<string, string>> = {
@@ -16,13 +16,18 @@ const examples: Readonly<Record<string, string>> = {
   'remove-unnecessary-calculations': 'FOR d IN docs LET m = d.n * 2 RETURN d.n',
   'optimize-subqueries':
     'FOR d IN docs RETURN FIRST(FOR e IN docs FILTER e.n > d.n SORT e.n RETURN e.t)',
+  'remove-redundant-sorts': 'FOR d IN docs SORT d.t, d.n LIMIT 5 SORT d.t RETURN d.n',
+  'simplify-conditions': 'FOR d IN docs FILTER d.n == 3 || 1 == 2 RETURN d.t',
+  'optimize-min-max': 'FOR d IN docs COLLECT AGGREGATE n = MAX(d.n) RETURN n',
+  'join-subqueries':
+    'FOR d IN docs FILTER d._key == "k3" FILTER d.n IN (FOR e IN docs FOR i IN 1..100 RETURN e.n) RETURN d.t',
   'split-filters': 'FOR d IN docs FILTER d.n > 1 && d.t == "a" RETURN d.n',
   'factor-disjunctions':
     'FOR d IN docs FOR e IN docs FILTER (d.t == e.t && d.n == 1 && e.n == 4) || (d.t == e.t && d.n == 2 && e.n > 5) RETURN [d.n, e.n]',
   'move-filters-up': 'FOR d IN docs FOR i IN 1..2 FILTER d.n == 1 RETURN [d.n, i]',
   'replace-or-with-in': 'FOR d IN docs FILTER d.t == "a" || d.t == "b" RETURN d.n',
   'order-joins':
-    'FOR a IN docs FOR b IN docs FOR e IN docs FOR c IN docs FILTER a.n == c.n && b.n == c.n && e.n == c.n && c._key == "k3" RETURN [a.t, b.t]',
+    'FOR a IN docs FOR b IN docs FOR e IN docs FOR c IN docs FILTER a.n == c.n && b.n == c.n + 1 && e.n == c.n + 2 && c._key == "k3" RETURN [a.t, b.t]',
   'evaluate-subqueries-once':
     'FOR d IN docs LET s = (FOR e IN docs RETURN e.n) RETURN [d.n, SUM(s)]',
   'optimize-count': 'FOR d IN docs COLLECT WITH COUNT INTO n RETURN n',
@@ -66,8 +71,17 @@ const documents = Array.from({ length: 12 }, (_, n) => ({
 describe('every rule', () => {
   test('has an example', () => {
     // Only SQL has derived tables. Its plans are tested in the package `sql-session`.
-    const names = [...Object.keys(examples), 'hash-derived-tables', 'push-filters-into-subqueries'];
-    expect(names.sort()).toEqual(rules.map((rule) => rule.name).sort());
+    const names = [
+      ...Object.keys(examples),
+      'hash-derived-tables',
+      'push-filters-into-subqueries',
+      'push-limit-into-subqueries',
+      'simplify-outer-joins',
+      'reverse-semi-joins',
+      'limit-windows',
+      'sort-by-attribute',
+    ];
+    expect(names.sort()).toEqual(rules.toSorted());
   });
 
   test.each(Object.entries(examples))(

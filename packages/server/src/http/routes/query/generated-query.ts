@@ -29,7 +29,7 @@ export async function runGeneratedQuery(
   const request = requestOf({ query: text, params });
   if (explain === true) {
     const { queries } = ctx.services.database;
-    const { planText } = queries.explain({
+    const { planText } = await queries.plan({
       ...request,
       namespace: ctx.namespace,
       visibleCatalog: ctx.session.visibleCatalog,

@@ -88,12 +88,12 @@ export const queryRoutes: readonly Route[] = [
     body: { schema: queryRequest, heapBytes: planBytes },
     responses: { 200: { description: 'The plan, as data and as text.', schema: anyJson } },
     errors: queryErrors,
-    handle(ctx, { body }) {
+    async handle(ctx, { body }) {
       const { database } = ctx.services;
       const { namespace } = ctx;
       return json(
         200,
-        database.queries.explain({
+        await database.queries.plan({
           ...requestOf(body),
           namespace,
           visibleCatalog: ctx.session.visibleCatalog,

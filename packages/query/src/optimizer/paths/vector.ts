@@ -3,71 +3,62 @@ import { vectorIndex } from '@themisdb/models';
 import { literalValue } from '../../expression/literal-value.ts';
 import type { Expression, Property } from '../../plan/expression.ts';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
-import { conditionsOf, type Condition } from '../condition.ts';
-import { estimateAccess } from '../cost.ts';
 import { vectorDistanceCallOf, type VectorDistanceCall } from '../../plan/nearness.ts';
-import type { PlanNode, ScanNode, SearchAccess, SearchLimits } from '../../plan/node.ts';
-import { findOrderedScan } from '../ordered-scan.ts';
+import type { Pipeline, PlanNode, ScanNode, SearchAccess } from '../../plan/node.ts';
 import { resolveVariable } from '../../plan/rewrite.ts';
-import type { Rule, RuleContext } from '../rule.ts';
 import { list, literal } from '../../plan/search/search-term.ts';
 import { sameExpression, show } from '../../plan/show.ts';
-import { definitionsOf, variablesOf } from '../../plan/variables.ts';
-import { rowsWanted } from './sort-limit.ts';
+import { operatorOf } from '../condition.ts';
+import { costs } from '../cost-factors.ts';
+import { cheapest, isKnown, type AccessPath, type PathRequest } from './access-path.ts';
 
 /**
- * Serves `SORT APPROX_NEAR_COSINE(d.f, @q) DESC LIMIT n` with a nearest-neighbour search of a vector index. The search
- * continues until n rows have passed the filters.
+ * Serves `SORT APPROX_NEAR_COSINE(d.f, @q) DESC LIMIT n` with a search of a vector index, which delivers rows in the
+ * order of their distance for as long as later nodes ask for more. Another index can restrict it to the rows that it finds.
  */
-export const useVectorIndex: Rule = {
-  name: 'use-vector-index',
-  apply(pipeline, context) {
-    const ordered = findOrderedScan(pipeline);
-    if (ordered === undefined || !context.indexesReadable) return pipeline;
-    const { scan, sort, between, limit } = ordered;
-    const [key, ...others] = sort.keys;
-    const nearness = vectorDistanceCallOf(resolveVariable(key!.expression, between));
-    if (nearness === undefined || others.length > 0) return pipeline;
-    if (key!.descending !== nearness.metric.isSimilarity) return pipeline;
-    const made = between.flatMap(definitionsOf);
-    if (made.some((name) => variablesOf(nearness.target).has(name))) return pipeline;
-    const access = nearestAccess(scan, nearness);
-    const within = access && limitsOf(scan, context);
-    if (access === undefined || within === 'better') return pipeline;
-    const wanted = rowsWanted(limit);
-    const rest = between.filter((node) => !isMissingVectorFilter(node, key!.expression));
-    // The vector index replaces the scan's previous index, so the conditions that it guaranteed become
-    // filters again.
-    const again = scan.covered.map((condition): PlanNode => ({
-      type: 'filter',
-      id: context.id(),
-      condition,
-    }));
-    const where = comparisonsOf(scan, [...again, ...rest], made);
-    const nearest: ScanNode = {
-      ...scan,
+export function vectorPaths(request: PathRequest, found: readonly AccessPath[]): AccessPath[] {
+  const { scan, order, context } = request;
+  const [key, ...others] = order?.limit === undefined ? [] : order.keys;
+  const nearness = key && vectorDistanceCallOf(key.expression);
+  if (nearness === undefined || others.length > 0 || !context.indexesReadable) return [];
+  const access =
+    key!.descending === nearness.metric.isSimilarity ? nearestAccess(scan, nearness) : undefined;
+  if (access === undefined || !isKnown(access.query, request)) return [];
+  const count = context.estimator.count(scan);
+  const other = cheapest(found.filter(({ sorted }) => sorted === 0));
+  const rows = other?.rows ?? count;
+  if (other !== undefined && (other.access.type !== 'index' || (rows < rowsMin && count > rowsMin)))
+    return [];
+  const within =
+    other?.access.type === 'index' && other.totalCost < Math.max(count, costs.scanMin)
+      ? { access: other.access, isNarrow: rows < Math.min(count * narrowShare, narrowRowsMax) }
+      : undefined;
+  return [
+    {
+      access: { ...access, wanted: order!.limit, within, where: comparisonsOf(request) },
       covered: [],
-      access: { ...access, wanted, within, where },
-    };
-    return ordered.replace(nearest, [...again, ...rest]);
-  },
-};
+      sorted: 1,
+      rows,
+      startupCost: Math.min(rows, costs.search),
+      totalCost: Math.min(rows, costs.search) + rows * costs.rankedHit,
+      uses: [...(within ? other!.uses : []), 'use-vector-index'],
+      adapt: (nodes) =>
+        nodes.filter((node) => !isMissingVectorFilter(node, key!.expression, nodes)),
+    },
+  ];
+}
 
 /** Converts filters that compare an attribute with a value known before the search to `Comparison`s. */
-function comparisonsOf(
-  scan: ScanNode,
-  after: readonly PlanNode[],
-  unknown: readonly string[],
-): Expression | undefined {
+function comparisonsOf({ scan, filters, context }: PathRequest): Expression | undefined {
   // A vector index cannot evaluate filters on an encrypted collection, because it would compare ciphertext.
   if (scan.collection.encryption !== undefined) return undefined;
-  const comparisons = after.flatMap((node) => {
-    if (node.type !== 'filter') return [];
-    const ofElements = elementComparison(node.condition);
-    return conditionsOf(ofElements ?? node.condition, scan.variable)
+  const comparisons = filters.flatMap((filter) => {
+    const ofElements = elementComparison(filter);
+    return context.estimator
+      .conditions(ofElements ?? filter, scan)
       .filter(
-        ({ kind, value }) =>
-          kind !== 'contains' && !unknown.some((name) => variablesOf(value).has(name)),
+        ({ kind, steps, onlyFor }) =>
+          kind !== 'contains' && steps.length > 0 && onlyFor === undefined,
       )
       .map((condition) => {
         const { steps, value } = condition;
@@ -106,12 +97,6 @@ function elementComparison(node: Expression): Expression | undefined {
     : { type: 'Binary', span, operator: known, left, right: right! };
 }
 
-function operatorOf({ kind, inclusive }: Condition): string {
-  if (kind === 'equal') return '==';
-  if (kind === 'in') return 'IN';
-  return (kind === 'lower' ? '>' : '<') + (inclusive ? '=' : '');
-}
-
 /** Below this row count, an exact comparison is faster than an index search. */
 const rowsMin = 50;
 /** Below this selectivity, an unfiltered search would mostly return rows that the filters reject. */
@@ -120,27 +105,15 @@ const narrowShare = 0.03;
 const narrowRowsMax = 300;
 
 /**
- * Decides how to use the index that the scan already has. It may become a pre-filter, which limits the
- * vector search to the rows that it finds. If it finds so few rows that the vector index is not worth
- * using, the result is `'better'`.
- */
-function limitsOf(scan: ScanNode, context: RuleContext): SearchLimits | 'better' | undefined {
-  const { access, collection } = scan;
-  if (access.type !== 'index') return undefined;
-  const { rows } = estimateAccess(access, scan, context.statistics);
-  const count = context.statistics.approximateCount(collection);
-  if (rows < rowsMin && count > rowsMin) return 'better';
-  return { access, isNarrow: rows < Math.min(count * narrowShare, narrowRowsMax) };
-}
-
-/**
  * Whether a node is the filter that `filterMissingVectors` added to drop rows without a vector. A vector
  * index never returns such rows, so the filter can be removed.
  */
-function isMissingVectorFilter(node: PlanNode, key: Expression): boolean {
+function isMissingVectorFilter(node: PlanNode, key: Expression, nodes: Pipeline): boolean {
   if (node.type !== 'filter' || node.condition.type !== 'Binary') return false;
   const { operator, left, right } = node.condition;
-  return operator === '!=' && right.type === 'Null' && sameExpression(left, key);
+  return (
+    operator === '!=' && right.type === 'Null' && sameExpression(resolveVariable(left, nodes), key)
+  );
 }
 
 function nearestAccess(
@@ -148,9 +121,7 @@ function nearestAccess(
   { stored, target, options, metric }: VectorDistanceCall,
 ): SearchAccess | undefined {
   const path = asAccess(stored);
-  const isFree = scan.access.type === 'full' || scan.access.type === 'index';
-  if (!isFree || scan.hint !== undefined) return undefined;
-  if (path?.variable !== scan.variable || variablesOf(target).has(scan.variable)) return undefined;
+  if (scan.hint !== undefined || path?.variable !== scan.variable) return undefined;
   const index = scan.collection.indexes.find(
     ({ type, state, paths, params }) =>
       type === vectorIndex.type &&

@@ -1,7 +1,6 @@
 import { assert } from '@themisdb/base';
 import type { IndexInfo } from '@themisdb/storage';
 import type { Expression } from '../../plan/expression.ts';
-import { accessChoices, cheapest } from '../choose-access.ts';
 import { sameExpression } from '../../plan/show.ts';
 import type {
   CountNode,
@@ -11,73 +10,129 @@ import type {
   ScanNode,
   SearchAccess,
 } from '../../plan/node.ts';
-import { findOrderedScan } from '../ordered-scan.ts';
 import { resolveVariable } from '../../plan/rewrite.ts';
-import type { Rule, RuleContext } from '../rule.ts';
+import type { RuleContext } from '../rule.ts';
 import { estimateSearch } from '../search/estimate-search.ts';
 import { list, literal, patternExpression } from '../../plan/search/search-term.ts';
 import {
   conditionAcross,
   indexedSteps,
   isScore,
+  textConditionOf,
   textIndexesOf,
+  type TextCondition,
   type ScoreCall,
   type SearchedAttribute,
 } from '../search/text-condition.ts';
-import { definitionsOf, variablesOf } from '../../plan/variables.ts';
-import { rowsWanted } from './sort-limit.ts';
+import { variablesOf } from '../../plan/variables.ts';
+import { costs } from '../cost-factors.ts';
+import { estimateAccess } from '../cost.ts';
+import { cheapest, isKnown, type AccessPath, type PathRequest } from './access-path.ts';
 
-/**
- * Serves `SORT FULLTEXT(d.text, words) DESC LIMIT n` with a top-k search of a text index, and likewise a
- * sort by BM25(). If the query also stores the FULLTEXT() score in a variable, the score is taken from
- * the index instead of being recomputed. The two values are identical.
- */
-export const useTextIndexForSort: Rule = {
-  name: 'use-text-index-for-sort',
-  apply(pipeline, context) {
-    const ordered = findOrderedScan(pipeline);
-    const [key, ...others] = ordered?.sort.keys ?? [];
-    if (ordered === undefined || !context.indexesReadable) return pipeline;
-    if (!key!.descending || others.length > 0) return pipeline;
-    const { scan, between, limit } = ordered;
-    const score = resolveVariable(key!.expression, between);
-    if (!isScore(score)) return pipeline;
-    if (hasFewRows(scan, between, context)) return pipeline;
-    const counts = between.find((node) => isCountFor(node, score));
-    const isPositive = between.some((node) => isAboveZero(node, score, between));
-    const access = counts && bestFirst(scan, score, isPositive, context);
-    if (access === undefined) return pipeline;
-    const rest = between.filter((node) => node !== counts);
-    if (rest.flatMap(definitionsOf).some((name) => variablesOf(access.query).has(name)))
-      return pipeline;
-    const named = rest.find(
-      (node): node is LetNode =>
-        node.type === 'let' && node.value === score && score.name === 'fulltext',
-    );
-    const best: ScanNode = {
-      ...scan,
-      access: { ...access, wanted: rowsWanted(limit), score: named?.variable },
-    };
-    // The search needs the term statistics, so they are computed first.
-    return ordered
-      .replace(
-        best,
-        rest.filter((node) => node !== named),
-      )
-      .flatMap((node) => (node === best ? [counts!, best] : [node]));
-  },
-};
+/** Searches of text indexes: for full-text filters, and best first for a sort by relevance. */
+export function textPaths(request: PathRequest, found: readonly AccessPath[]): AccessPath[] {
+  const { scan, filters, context } = request;
+  if (!context.indexesReadable) return [];
+  const paths = textIndexesOf(scan).flatMap((index): AccessPath[] => {
+    const conditions = filters.map((filter) => textConditionOf(filter, scan, index, context));
+    const served = conditions.filter((each) => each !== undefined);
+    if (served.length === 0) return [];
+    const access = searchFor(index, served, context);
+    const covered = filters.filter((_, i) => conditions[i]?.isExact === true);
+    const { rows, cost } = estimateAccess(access, scan, context.statistics);
+    return [
+      {
+        access,
+        covered,
+        sorted: 0,
+        rows,
+        startupCost: costs.search,
+        totalCost: cost,
+        uses: ['use-text-index'],
+      },
+    ];
+  });
+  const best = cheapest([...paths, ...found]);
+  const filtered = paths.find((path) => path === best);
+  if (filtered === undefined && best !== undefined && best.totalCost < fewRowsCost) return paths;
+  return [...paths, ...rankedPaths(request, filtered)];
+}
 
-/** Below this cost, scoring the rows directly is no slower than filtering the top hits of the text index. */
+/** Below this cost, scoring the rows of another index is no slower than filtering the top hits of the text index. */
 const fewRowsCost = 1_000;
 
-/** Whether a non-text index narrows the scan to so few rows that scoring them directly is cheaper. */
-function hasFewRows(scan: ScanNode, between: Pipeline, context: RuleContext): boolean {
-  if (scan.access.type !== 'full') return false;
-  const filters = between.filter((node) => node.type === 'filter');
-  const conditions = filters.map(({ condition }) => condition);
-  const best = cheapest(accessChoices(scan, conditions, context));
-  return best !== undefined && best.cost < fewRowsCost;
+function searchFor(
+  index: IndexInfo,
+  conditions: readonly TextCondition[],
+  context: RuleContext,
+): SearchAccess {
+  const [first] = conditions;
+  const { span } = first!.query;
+  const condition =
+    conditions.length === 1
+      ? first!.query
+      : patternExpression(span, {
+          all: list(
+            span,
+            conditions.map(({ query }) => query),
+          ),
+        });
+  const query = patternExpression(span, { condition });
+  return {
+    type: 'search',
+    index,
+    query,
+    wanted: undefined,
+    rows: estimateSearch(index, query, context),
+    text: conditions.map(({ text }) => text).join(' and '),
+  };
+}
+
+/**
+ * Serves `SORT FULLTEXT(d.text, words) DESC LIMIT n` with a top-k search, and likewise a sort by BM25(). If the query
+ * also stores the FULLTEXT() score in a variable, the index supplies that identical value.
+ */
+function rankedPaths(
+  { scan, order, later, context }: PathRequest,
+  filtered: AccessPath | undefined,
+): AccessPath[] {
+  const key = order?.limit && order.keys[0];
+  const score = key?.expression;
+  if (key?.descending !== true || key.isNullLargest || !isScore(score!)) return [];
+  const counts = later.find((node) => isCountFor(node, score));
+  const isPositive = later.some((node) => isAboveZero(node, score, later));
+  const search =
+    counts &&
+    bestFirst({ ...scan, access: filtered?.access ?? scan.access }, score, isPositive, context);
+  if (
+    search === undefined ||
+    !isKnown(search.query, { scan, later: later.filter((node) => node !== counts) })
+  )
+    return [];
+  const named = later.find(
+    (node): node is LetNode =>
+      node.type === 'let' && node.value === score && score.name === 'fulltext',
+  );
+  const rows =
+    search.rest === true
+      ? context.estimator.count(scan)
+      : estimateAccess(search, scan, context.statistics).rows;
+  return [
+    {
+      access: { ...search, wanted: order!.limit, score: named?.variable },
+      covered: filtered?.covered ?? [],
+      sorted: 1,
+      rows,
+      startupCost: costs.search,
+      totalCost: costs.search + rows * costs.rankedHit,
+      uses: [...(filtered?.uses ?? []), 'use-text-index-for-sort'],
+      // The search needs the term statistics, so they are computed first.
+      adapt: (nodes) =>
+        nodes
+          .filter(({ id }) => id !== counts!.id && id !== named?.id)
+          .flatMap((node) => (node.id === scan.id ? [counts!, node] : [node])),
+    },
+  ];
 }
 
 function isCountFor(node: PlanNode, { arguments: [counts] }: ScoreCall): node is CountNode {

@@ -1,0 +1,157 @@
+// The conditions that follow from a filter which is not a plain comparison. The filter is still rechecked.
+
+import { encryptionOf, hasServerKeys } from '@themisdb/storage';
+import { foldConstants, valueToExpression } from '../expression/index.ts';
+import { isMovable } from '../expression/movable.ts';
+import { operandsOf, routineOf } from '../expression/typed-call.ts';
+import { asAccess } from '../plan/attribute-access.ts';
+import { form } from '../plan/build.ts';
+import type { Expression } from '../plan/expression.ts';
+import type { ScanNode } from '../plan/node.ts';
+import { prefixOf, type PatternSyntax } from '../runtime/text-prefix.ts';
+import { compare, conditionsOf, type Condition } from './condition.ts';
+import type { Parameters } from './statistics/parameters.ts';
+
+type Scanned = Pick<ScanNode, 'collection' | 'variable'>;
+
+/** Extracts all conditions of a filter that an index scan can use. */
+export function scanConditions(
+  filter: Expression,
+  scan: Scanned,
+  parameters: Parameters,
+): Condition[] {
+  if (!isMovable(filter)) return [];
+  const plain = conditionsOf(filter, scan.variable);
+  const match = patternMatchOf(filter);
+  const conditions = [
+    ...plain,
+    ...plain.flatMap((condition) => onAttribute(condition, scan.variable)),
+    ...onBoolean(filter, scan),
+    ...(match === undefined ? [] : prefixRange(match, filter, scan.variable, parameters)),
+  ];
+  if (!hasServerKeys(scan.collection)) return conditions;
+  // The index of an encrypted attribute is not in the order of the values. It takes the pattern as its lower bound.
+  const isPrefixBound = ({ kind, steps }: Condition): boolean =>
+    (kind === 'lower' || kind === 'upper') &&
+    encryptionOf(scan.collection, steps[0] ?? '')?.includes('prefix') === true;
+  const patterns =
+    match === undefined || match.syntax === 'regex'
+      ? []
+      : compare('lower', true, match.text, match.pattern, filter, scan.variable);
+  return [...conditions.filter((one) => !isPrefixBound(one)), ...patterns.filter(isPrefixBound)];
+}
+
+/** `WHERE done` is `done = true`. */
+function onBoolean(filter: Expression, { collection, variable }: Scanned): Condition[] {
+  const [name, ...more] = asAccess(filter)?.steps ?? [];
+  const isBoolean =
+    more.length === 0 && collection.columns?.find((each) => each.name === name)?.type === 'bool';
+  return isBoolean
+    ? compare('equal', false, filter, valueToExpression(true, filter.span), filter, variable)
+    : [];
+}
+
+interface PatternMatch {
+  readonly text: Expression;
+  readonly pattern: Expression;
+  readonly syntax: PatternSyntax;
+}
+
+const sqlMatches = { '~~': 'like', '~': 'regex', '^@': 'prefix', starts_with: 'prefix' } as const;
+
+function patternMatchOf(filter: Expression): PatternMatch | undefined {
+  if (filter.type === 'Binary' && filter.operator === 'LIKE')
+    return { text: filter.left, pattern: filter.right, syntax: 'like' };
+  if (
+    filter.type === 'FunctionCall' &&
+    /^(STARTS_WITH|LIKE)$/.test(filter.name) &&
+    filter.arguments.length === 2
+  ) {
+    const [text, pattern] = filter.arguments as [Expression, Expression];
+    return { text, pattern, syntax: filter.name === 'LIKE' ? 'like' : 'prefix' };
+  }
+  for (const [name, syntax] of Object.entries(sqlMatches)) {
+    const [text, pattern] = operandsOf(filter, `call ["${name}(text, text)`);
+    if (pattern !== undefined) return { text: text!, pattern, syntax };
+  }
+  return undefined;
+}
+
+/** The range of the texts that start as the pattern does. For a parameter, each execution computes it. */
+function prefixRange(
+  { text, pattern, syntax }: PatternMatch,
+  source: Expression,
+  variable: string,
+  parameters: Parameters,
+): Condition[] {
+  if (!parameters.assume(`${syntax} prefix`, [pattern], hasPrefix.bind(undefined, syntax)))
+    return [];
+  const start = form('prefix', [pattern, valueToExpression(syntax, pattern.span)]);
+  return [
+    ...compare('lower', true, text, folded(start), source, variable),
+    ...compare('upper', false, text, folded(form('after prefix', [start])), source, variable),
+  ].flatMap((condition) => [{ ...condition, exact: false }, ...onAttribute(condition, variable)]);
+}
+
+function hasPrefix(syntax: PatternSyntax, [pattern]: readonly unknown[]): boolean {
+  return typeof pattern === 'string' && prefixOf(pattern, syntax) !== '';
+}
+
+function folded(expression: Expression): Expression {
+  return foldConstants(expression, { bind: () => undefined });
+}
+
+/** The attribute of a document whose text an expression of SQL is, as in `doc->>'city'`. */
+export function attributeWithText(expression: Expression): Expression | undefined {
+  const [object] = operandsOf(expression, 'call ["->>(jsonb, text)');
+  const [typed, type] = operandsOf(expression, 'typed');
+  if (type?.type === 'String' && type.value === 'string') return typed;
+  const [property] = object?.type === 'Object' ? object.properties : [];
+  return property?.type === 'NamedProperty' ? property.value : undefined;
+}
+
+/** The same for `(doc->>'age')::int`. */
+export function attributeWithInteger(subject: Expression): Expression | undefined {
+  const [typed, type] = operandsOf(subject, 'typed');
+  const isCast = /^cast \[25,2[013]\]$/.test(routineOf(subject) ?? '');
+  const isInteger = type?.type === 'String' && type.value === 'integer';
+  return isCast
+    ? attributeWithText(operandsOf(subject, 'cast')[0]!)
+    : isInteger
+      ? typed
+      : undefined;
+}
+
+/** Translates a condition on the text of an attribute, or on its cast to an integer, to the attribute itself. */
+function onAttribute(condition: Condition, variable: string): Condition[] {
+  const { kind, inclusive, subject, value, source } = condition;
+  const on = (
+    attribute: Expression,
+    as: Condition['kind'],
+    bound: Expression,
+    more?: Partial<Condition>,
+  ): Condition[] =>
+    compare(as, inclusive, attribute, bound, source, variable).map((each) => ({
+      ...each,
+      exact: false,
+      ...more,
+    }));
+  if (kind === 'contains' || value.type === 'Null') return [];
+  const isRange = kind === 'lower' || kind === 'upper';
+  const text = attributeWithText(subject);
+  if (text !== undefined)
+    return isRange
+      ? on(text, kind, value, { onlyFor: 'string' })
+      : kind === 'in'
+        ? on(text, 'in', folded(form('values with text', [value])))
+        : [];
+  const number = attributeWithInteger(subject);
+  if (number === undefined || kind === 'in') return [];
+  if (isRange) return on(number, kind, value, { onlyFor: 'number' });
+  // Any other value could be null, which IS NOT DISTINCT FROM matches.
+  if (value.type !== 'Number' && !(value.type === 'Reference' && value.name.startsWith('@')))
+    return [];
+  return (['lower', 'upper'] as const).flatMap((side) =>
+    on(number, side, value, { onlyFor: 'number', inclusive: true }),
+  );
+}

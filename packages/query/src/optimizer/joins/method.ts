@@ -1,0 +1,90 @@
+import { isMovable } from '../../expression/movable.ts';
+import type { Expression } from '../../plan/expression.ts';
+import type { FilterNode, Pipeline, PlanNode } from '../../plan/node.ts';
+import { variablesOf } from '../../plan/variables.ts';
+import type { AccessPath, PlanningContext } from '../paths/access-path.ts';
+
+/** A computation that yields often, so that planning can be interrupted. */
+export type Planning<T> = Generator<void, T, void>;
+
+/** How a pipeline or a node is used. */
+export interface Demand {
+  /** The estimated number of input rows in the whole execution. */
+  readonly runs: number;
+  /** Whether there is certainly at most one. */
+  readonly isOnce: boolean;
+  /** The number of rows that are read for each, or Infinity for all. */
+  readonly wanted: number;
+}
+
+/** Nodes with their access paths and algorithms. */
+export interface Planned {
+  readonly nodes: Pipeline;
+  /** All output rows for one input row, and the cost of those that are read. */
+  readonly rows: number;
+  readonly cost: number;
+  /** The cost that an execution pays once, as for a hash table. */
+  readonly setupCost: number;
+  /** Whether there is certainly at most one output row for each input row. */
+  readonly isSingle: boolean;
+  /** The optimizer switches that the nodes rely on. */
+  readonly uses: readonly string[];
+}
+
+/** One way to run a step of a join, with its filters. */
+export interface Method extends Planned, Pick<AccessPath, 'sorted' | 'adapt'> {}
+
+/** The use of a step, which depends on the order that it delivers. */
+export interface Load extends Pick<Demand, 'runs' | 'isOnce'> {
+  /** The share of the rows for one input row that is read. */
+  readonly share: number;
+  /** Whether the query may end before it has read all rows. */
+  readonly mayEndEarly: boolean;
+}
+
+export interface SearchContext extends PlanningContext {
+  plan(pipeline: Pipeline, demand: Demand): Planning<Planned>;
+}
+
+export function totalCost(
+  { cost, setupCost }: Pick<Planned, 'cost' | 'setupCost'>,
+  runs: number,
+): number {
+  return setupCost + cost * runs;
+}
+
+/** A loop and its filters, with the estimate for them all. */
+export function withEstimate(
+  node: PlanNode,
+  filters: readonly FilterNode[],
+  fanOut: number,
+): Pipeline {
+  return [{ ...node, fanOut } as PlanNode, ...filters.map((filter) => ({ ...filter, fanOut: 1 }))];
+}
+
+/** Matches `inner == outer`, where one side uses only the scanned variable and the other uses outer variables. */
+export function keyOf(
+  filter: Expression,
+  variable: string,
+): { inner: Expression; outer: Expression } | undefined {
+  if (filter.type !== 'Binary' || filter.operator !== '==' || !isMovable(filter)) return undefined;
+  const { left, right } = filter;
+  if (isInner(left, variable) && isOuter(right, variable)) return { inner: left, outer: right };
+  if (isInner(right, variable) && isOuter(left, variable)) return { inner: right, outer: left };
+  return undefined;
+}
+
+function isInner(node: Expression, variable: string): boolean {
+  const used = variablesOf(node);
+  return used.has(variable) && isLocal(node, variable);
+}
+
+function isOuter(node: Expression, variable: string): boolean {
+  const used = variablesOf(node);
+  return !used.has(variable) && [...used].some((name) => !name.startsWith('@'));
+}
+
+/** Whether an expression is independent of outer rows. */
+export function isLocal(node: Expression, variable: string): boolean {
+  return [...variablesOf(node)].every((name) => name === variable || name.startsWith('@'));
+}

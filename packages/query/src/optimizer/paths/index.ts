@@ -1,0 +1,92 @@
+import { themisError } from '@themisdb/protocol';
+import type { ScanNode } from '../../plan/node.ts';
+import { conditionsOf } from '../condition.ts';
+import { costs } from '../cost-factors.ts';
+import { estimateAccess } from '../cost.ts';
+import type { AccessPath, PathRequest, PathSource } from './access-path.ts';
+import { kindPaths } from './kind.ts';
+import { persistentPaths, uniquePaths } from './persistent.ts';
+import { pointsPaths } from './points.ts';
+import { primaryPaths } from './primary.ts';
+import { textPaths } from './text.ts';
+import { vectorPaths } from './vector.ts';
+
+const sources: readonly PathSource[] = [
+  primaryPaths,
+  uniquePaths,
+  persistentPaths,
+  kindPaths,
+  textPaths,
+  vectorPaths,
+];
+
+/** Lists the ways to read a scan's rows. At least one has no order. @throws AQL_INDEX_HINT */
+export function accessPaths(request: PathRequest): readonly AccessPath[] {
+  const { scan, context } = request;
+  const { type } = scan.access;
+  const paths: AccessPath[] = [];
+  for (const source of type === 'full' ? sources : type === 'points' ? [pointsPaths] : []) {
+    paths.push(...source(request, paths).filter(({ uses }) => uses.every(context.isOn)));
+    // No value and no statistics can lead to a better path.
+    const unique = paths.find(({ isUnique }) => isUnique === true);
+    if (unique !== undefined && scan.hint === undefined) return [unique];
+  }
+  for (const name of scan.hint?.names ?? []) {
+    const hinted = paths.filter((path) => isNamed(path, name));
+    if (hinted.some(({ sorted }) => sorted === 0)) return hinted;
+  }
+  if (scan.hint?.force === true && type === 'full' && context.isOn('use-indexes'))
+    throw hintFailed(scan);
+  // The filters that these indexes serve take much longer to evaluate than a record takes to read.
+  const isServed = paths.some(
+    ({ access, sorted }) => sorted === 0 && access.type !== 'index' && access.type !== 'primary',
+  );
+  return isServed ? paths : [...paths, writtenPath(request, paths)];
+}
+
+/** The access that the scan has already, which is usually a full scan. */
+function writtenPath(
+  { scan, filters, context }: PathRequest,
+  others: readonly AccessPath[],
+): AccessPath {
+  const { access, collection, variable } = scan;
+  const whole = estimateAccess(access, scan, context.statistics);
+  // A condition on the shard key restricts the scan to the records with its values.
+  const routing = filters.filter((filter) =>
+    conditionsOf(filter, variable).some(
+      ({ kind, steps }) =>
+        (kind === 'equal' || kind === 'in') && steps.join() === collection.shardKey,
+    ),
+  );
+  const share = context.estimator.selectivity(routing, variable);
+  const cost = Math.min(whole.cost, whole.cost * share * routedCostFactor + costs.seek);
+  const startupCost = others.length === 0 ? 0 : Math.max(costs.seek, costs.scanMin - cost);
+  return {
+    access,
+    covered: [],
+    sorted: 0,
+    rows: whole.rows * share,
+    startupCost,
+    totalCost: startupCost + cost,
+    uses: [],
+  };
+}
+
+/** A routed scan bypasses the cache of whole pages. */
+const routedCostFactor = 3;
+
+function isNamed({ access }: AccessPath, name: string): boolean {
+  if (access.type === 'primary') return name === 'primary';
+  if (access.type === 'search') return access.index.name === name;
+  return (
+    access.type === 'index' &&
+    access.ranges.every(({ index }) => index.name === name || String(index.id) === name)
+  );
+}
+
+function hintFailed(scan: ScanNode): Error {
+  return themisError('AQL_INDEX_HINT', {
+    message: `None of the indexes forced for ${scan.collection.name} (${scan.hint!.names.join(', ')}) can serve this query.`,
+    details: { collection: scan.collection.name, indexes: scan.hint!.names },
+  });
+}

@@ -1,0 +1,119 @@
+import type { Clock, Value } from '@themisdb/base';
+import type { Expression } from '../../plan/expression.ts';
+import { printOf } from '../../plan/show.ts';
+import { rowVariablesOf, variablesOf } from '../../plan/variables.ts';
+import { compileForPlanning } from './evaluate.ts';
+
+export type Params = Readonly<Record<string, Value>>;
+
+/** Tells whether a cached plan suits the parameters of another execution. */
+export type Assumption = (params: Params) => boolean;
+
+/** Undefined if the value is not known before the query runs. */
+export type Known = Value | undefined;
+type Read = (params: Params) => Known;
+
+/** A plan is reused for values whose estimates differ by at most this factor. */
+const similarFactor = 3;
+const similarRows = 10;
+
+/**
+ * The values for which a statement is planned. The optimizer states what it concludes from a value, and the plan is
+ * reused for all values that lead to the same conclusions. A lookup by a unique key concludes nothing, and so has one plan.
+ */
+export class Parameters {
+  readonly assumptions: Assumption[] = [];
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly #params: Params;
+  readonly #literals: Params;
+  readonly #reads = new Map<Expression, Read>();
+  readonly #conclusions = new Map<string, unknown>();
+
+  /** @param literals The parameters that stand for long literals, and so never change. */
+  constructor(params: Params, literals: Params, clock: Pick<Clock, 'nowMs'>) {
+    this.#params = params;
+    this.#literals = literals;
+    this.clock = clock;
+  }
+
+  /** The value of a parameter (without @). Only its type is the same in every execution of the plan. */
+  get(name: string): Known {
+    return Object.hasOwn(this.#literals, name) ? this.#literals[name] : this.#params[name];
+  }
+
+  /** The value of an expression in this execution. Results must not depend on it. */
+  peek(expression: Expression): Known {
+    return this.#readOf(expression)(this.#params);
+  }
+
+  /** Returns a fact about some values that holds in every execution of the plan. `topic` identifies `conclude`. */
+  assume<T extends boolean | string | undefined>(
+    topic: string,
+    expressions: readonly Expression[],
+    conclude: (values: readonly Known[]) => T,
+  ): T {
+    // AQL reads the time only when the execution starts.
+    if (expressions.some((each) => /NOW\(/.test(printOf(each)))) return conclude([]);
+    return this.#conclude(topic, expressions, conclude, Object.is);
+  }
+
+  /** Like `assume`, for a number of rows, which only has to stay similar. */
+  estimate(
+    topic: string,
+    expressions: readonly Expression[],
+    rowsOf: (values: readonly Known[]) => number,
+  ): number {
+    return this.#conclude(topic, expressions, rowsOf, isSimilar);
+  }
+
+  #conclude<T>(
+    topic: string,
+    expressions: readonly Expression[],
+    conclude: (values: readonly Known[]) => T,
+    isSame: (a: T, b: T) => boolean,
+  ): T {
+    const key = `${topic} ${expressions.map(printOf).join()}`;
+    if (this.#conclusions.has(key)) return this.#conclusions.get(key) as T;
+    const reads = expressions.map((each) => this.#readOf(each));
+    const result = conclude(reads.map((read) => read(this.#params)));
+    this.#conclusions.set(key, result);
+    const varies = (each: Expression): boolean =>
+      rowVariablesOf(each).length === 0 &&
+      [...variablesOf(each)].some((name) => !Object.hasOwn(this.#literals, name.slice(1)));
+    if (expressions.some(varies))
+      this.assumptions.push(assumption(reads, conclude, isSame, result));
+    return result;
+  }
+
+  #readOf(expression: Expression): Read {
+    let read = this.#reads.get(expression);
+    if (read === undefined)
+      this.#reads.set(expression, (read = readOf(expression, this.#literals, this.clock)));
+    return read;
+  }
+}
+
+function assumption<T>(
+  reads: readonly Read[],
+  conclude: (values: readonly Known[]) => T,
+  isSame: (a: T, b: T) => boolean,
+  planned: T,
+): Assumption {
+  return (params) => isSame(planned, conclude(reads.map((read) => read(params))));
+}
+
+function isSimilar(a: number, b: number): boolean {
+  return Math.max(a, b) <= similarFactor * Math.min(a, b) + similarRows;
+}
+
+function readOf(expression: Expression, literals: Params, clock: Pick<Clock, 'nowMs'>): Read {
+  if (rowVariablesOf(expression).length > 0) return () => undefined;
+  const variables = [...variablesOf(expression)];
+  const reads = variables.map((variable): Read => {
+    const name = variable.slice(1);
+    return Object.hasOwn(literals, name) ? () => literals[name] : (params) => params[name];
+  });
+  if (expression.type === 'Reference') return reads[0] ?? (() => undefined);
+  const evaluate = compileForPlanning(expression, variables);
+  return (params) => evaluate([reads.map((read) => read(params) ?? null)], clock.nowMs())?.[0];
+}

@@ -1,0 +1,39 @@
+import { afterAll, describe, expect, test } from 'vitest';
+import { Prng } from '@themisdb/base';
+import { seedsByEffort } from '@themisdb/testing/effort';
+import { needs } from '@themisdb/testing/needs';
+import { withResults } from '@themisdb/testing/stored-results';
+import { startReference } from '../testing/postgres-reference.ts';
+import { randomWorkload } from '../testing/random-workload.ts';
+import {
+  compareRowsRead,
+  corpus,
+  corpusPath,
+  corpusText,
+  measurePostgres,
+} from '../testing/rows-read.ts';
+
+const postgres = await startReference();
+afterAll(() => postgres?.end());
+
+describe('the rows that PostgreSQL reads', needs('PostgreSQL', postgres !== undefined), () => {
+  test('are stored in the corpus', async () => {
+    const lines = (await measurePostgres(postgres!, corpus)).map(
+      ({ rowsRead, result }) => `${rowsRead} read, ${result}`,
+    );
+    await expect(await withResults(corpusText, ';', () => [lines.shift()!])).toMatchFileSnapshot(
+      corpusPath,
+    );
+  });
+
+  test.each(seedsByEffort(1, 2, 20))(
+    'bound ours for random schemas, indexes and queries, seed %i',
+    async (seed) => {
+      const workload = randomWorkload(new Prng(seed));
+      const expected = await measurePostgres(postgres!, workload);
+      const { wrong, slow } = await compareRowsRead(workload, expected, seed % 2 === 0 ? 4 : 1);
+      expect(wrong.join('\n\n')).toBe('');
+      expect(slow.length, slow.join('\n\n')).toBeLessThanOrEqual(0.02 * workload.queries.length);
+    },
+  );
+});

@@ -1,20 +1,26 @@
 /** A change that would make a query cheaper. */
 export interface QueryAdvice {
   /**
-   * `create-index`: a full scan discards most of its rows. `filter-by-shard-key`: the query asks every shard, because
+   * `create-index`: the query gets a much cheaper plan with this index. `filter-by-shard-key`: the query asks every shard, because
    * it has no condition on the shard key.
    */
   readonly type: 'create-index' | 'filter-by-shard-key';
   readonly collection: string;
   /** The fields of the index, or the shard key. */
   readonly fields: readonly string[];
+  /** For a query in SQL: the CREATE INDEX statement. */
+  readonly statement?: string | undefined;
 }
 
 /** Returns the advice in English, with the command that applies it. */
-export function adviceText({ type, collection, fields }: QueryAdvice, namespace: string): string {
+export function adviceText(
+  { type, collection, fields, statement }: QueryAdvice,
+  namespace: string,
+): string {
   if (type === 'filter-by-shard-key')
     return `the query asks every shard of ${collection}; a filter on its shard key "${fields[0]!}" would ask only one`;
-  const quoted = fields.map((field) => (field.includes('[') ? `'${field}'` : field));
+  if (statement !== undefined) return `an index would avoid the full scan: ${statement};`;
+  const quoted = fields.map((field) => (/[[(]/.test(field) ? `'${field}'` : field));
   const flag = namespace === 'default' ? '' : ` --namespace ${namespace}`;
   return `an index would avoid the full scan: themisdb create-index ${collection} ${quoted.join(' ')}${flag}`;
 }

@@ -33,7 +33,6 @@ import { Execution, asQueryError } from './exec/run.ts';
 import { withhold } from './exec/spill/spool.ts';
 import { SubqueryTooLarge } from './exec/subquery.ts';
 import { finalRevisions } from './final-revisions.ts';
-import { adviceFor, isWorthwhile } from './optimizer/advice.ts';
 import { outlineOf } from './optimizer/outline.ts';
 import { explainPlan, explanationValue } from './optimizer/explain.ts';
 import type { Prepared } from './planner.ts';
@@ -227,18 +226,15 @@ export class ActiveQuery implements QueryRun {
     const executeMs = this.#runtimeMs() - planMs;
     const explanation = explainPlan(this.#prepared, this.#host.statistics);
     const profile = profileOf(explanation, this.#profiler, { planMs, executeMs });
-    const advice = this.#advice().filter((each) => isWorthwhile(each, this.stats));
+    const advice = this.#advice();
     if (advice.length === 0) return profile;
     const lines = advice.map((each) => `advice: ${adviceText(each, this.#deps.request.namespace)}`);
     return { ...profile, planText: [profile.planText, ...lines].join('\n'), advice };
   }
 
   #advice(): QueryAdvice[] {
-    const { request } = this.#deps;
-    // A read of a past snapshot cannot use an index.
-    return request.options?.asOf === undefined
-      ? adviceFor(this.#prepared.plan, this.#host.statistics)
-      : [];
+    const { scannedFull, scannedIndex } = this.stats;
+    return this.#host.advise(this.#prepared, scannedFull + scannedIndex);
   }
 
   get commitTimestamp(): Timestamp | undefined {

@@ -126,6 +126,7 @@ class Engine implements QueryEngine {
       running: this.#running,
       results: this.#results,
       statistics: this.#planner.statistics,
+      advise: (prepared, rowsRead) => this.#planner.advise(prepared, rowsRead),
       onFinish: options.onFinish,
       begin: this.#begin.bind(this),
       prepare: this.#prepareAtOnce.bind(this),

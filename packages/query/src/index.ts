@@ -4,6 +4,7 @@ export { isBatchedInTransaction } from './batched-write.ts';
 export { defaultQueryLimits, makeQueryEngine } from './engine.ts';
 export { removeSpillFiles } from './exec/spill/spill-folder.ts';
 export { aggregateTable, functionFamilies, functionTable } from './functions/index.ts';
+export { sqlTextOfField } from './optimizer/sql/sql-text.ts';
 export { hasIndexOn, isWorthwhile } from './optimizer/advice.ts';
 export { planBytesPerCharacter } from './planner.ts';
 export { checkRowExpression, renameAttributes } from './aql/row-expression.ts';
@@ -14,6 +15,7 @@ export {
 } from './storage-extensions.ts';
 export {
   bindStatement,
+  indexedExpression,
   searchedAttributes,
   compileRowExpression,
   statementParams,

@@ -2,7 +2,7 @@ import { LRUCache } from 'lru-cache';
 import { equalValues, isArray, typeRank, type Clock, type Value } from '@themisdb/base';
 import { parse, type Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
-import { stringifyJson } from '@themisdb/protocol';
+import { stringifyJson, type QueryAdvice } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, Store } from '@themisdb/storage';
 import { lowerPlan, type Program } from './exec/lower.ts';
 import { engineValue } from './params.ts';
@@ -13,7 +13,8 @@ import { checkCopies } from './aql/copies.ts';
 import { checkSize } from './aql/size.ts';
 import { keysParameter, stepPlan, type BatchStep } from './plan/batch-steps.ts';
 import { withFullCount } from './plan/full-count.ts';
-import type { Plan } from './plan/node.ts';
+import type { Pipeline, Plan } from './plan/node.ts';
+import { indexAdvice, isWorthwhile, routingAdvice } from './optimizer/advice.ts';
 import { optimize } from './optimizer/optimize.ts';
 import type { Statistics } from './optimizer/rule.ts';
 import { Parameters, type Assumption, type Params } from './optimizer/statistics/parameters.ts';
@@ -89,6 +90,11 @@ export class Planner {
   readonly #trees: SyntaxTreeCache;
   /** Keyed by `planKey`. */
   readonly #cache: LRUCache<string, CachedPlan[]>;
+  /** The input for the index advice of each plan, and the advice once it has been asked for. */
+  readonly #advice = new WeakMap<
+    Plan,
+    { readonly normalized: Pipeline; indexes?: readonly QueryAdvice[] }
+  >();
   #generation = 0;
   #last: { text: string; namespace: string; variant: string | undefined; key: string } | undefined;
 
@@ -179,6 +185,33 @@ export class Planner {
     return { ...made, params: allParams(params, made, request), cached: false };
   }
 
+  /** Lists the changes that would make a query cheaper, after an execution that has read this many rows. */
+  advise({ plan, params }: Prepared, rowsRead: number): QueryAdvice[] {
+    const known = this.#advice.get(plan);
+    if (known === undefined) return [];
+    const { shards } = this.statistics;
+    let lastId = 0;
+    if (isWorthwhile({ type: 'create-index' }, rowsRead))
+      known.indexes ??= indexAdvice(known.normalized, plan.definitions !== undefined, {
+        id: () => --lastId,
+        parameters: new Parameters(params, noParams, this.#clock),
+        statistics: {
+          ...this.statistics,
+          sample: (collection) =>
+            this.samples.get(
+              [...plan.reads, ...plan.writes].find(({ id }) => id === collection.id) ?? collection,
+            ),
+        },
+        indexKinds: this.indexKinds,
+        indexesReadable: true,
+        shards,
+        repeats: 1,
+        isOn: () => true,
+        warn() {},
+      });
+    return [...(known.indexes ?? []), ...routingAdvice(plan, shards)];
+  }
+
   /** Discards all cached plans and samples. */
   clear(): void {
     this.#generation++;
@@ -242,7 +275,7 @@ export class Planner {
     const whole = options?.fullCount === true ? withFullCount(bound.plan) : bound.plan;
     const start = request.step === undefined ? whole : stepPlan(whole, request.step);
     yield;
-    const { plan, applied } = yield* optimize(start, options?.optimizer?.rules ?? [], {
+    const { plan, applied, normalized } = yield* optimize(start, options?.optimizer?.rules ?? [], {
       id: () => bound.id(),
       parameters,
       indexKinds: this.indexKinds,
@@ -253,6 +286,7 @@ export class Planner {
       warn: (code, message) => bound.warn(code, message),
     });
     const program = lowerPlan(plan, { catalog, indexKinds: this.indexKinds });
+    if (indexesReadable(request)) this.#advice.set(plan, { normalized });
     const counts = plan.reads.map((collection) => ({
       collection,
       count: this.statistics.approximateCount(collection),

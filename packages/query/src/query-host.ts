@@ -1,3 +1,4 @@
+import type { QueryAdvice } from '@themisdb/protocol';
 import type { Env, Holder, InFlightList, Quota } from '@themisdb/base';
 import type { Store, Transaction, TransactionSource } from '@themisdb/storage';
 import type {
@@ -43,6 +44,8 @@ export interface QueryHost {
   readonly running: InFlightList<ListedQuery>;
   readonly results: ResultCache;
   readonly statistics: Statistics;
+  /** See `Planner.advise`. */
+  advise(prepared: Prepared, rowsRead: number): QueryAdvice[];
   readonly onFinish: ((query: FinishedQuery) => void) | undefined;
   /** Joins the request's transaction, or begins a new one (with `begin`, if given). */
   begin(request: StepRequest, prepared: Prepared, begin: Store['begin'] | undefined): Transaction;

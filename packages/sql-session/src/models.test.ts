@@ -244,12 +244,12 @@ test('conditions use keys and indexes, and a shard key routes to one shard', () 
       'CREATE TABLE events (tenant text, id int, PRIMARY KEY (tenant, id)) WITH (shard_key = tenant)',
     );
     for (const [rest, access] of [
-      ['customers WHERE id = 1', 'by _key'],
-      ['orders WHERE n = 2 AND customer = 1', 'by _key'],
-      ["customers WHERE name LIKE 'a%'", 'index'],
-      ["customers WHERE NOT (since >= '2021-01-01')", 'index by_since'],
-      ["customers WHERE lower(name) = 'ada'", 'index by_lower'],
-      ["people WHERE doc->>'city' = 'Bonn'", 'index by_city'],
+      ['customers WHERE id = 1', 'Key Lookup'],
+      ['orders WHERE n = 2 AND customer = 1', 'Key Lookup'],
+      ["customers WHERE name LIKE 'a%'", 'Index Scan'],
+      ["customers WHERE NOT (since >= '2021-01-01')", 'using by_since'],
+      ["customers WHERE lower(name) = 'ada'", 'using by_lower'],
+      ["people WHERE doc->>'city' = 'Bonn'", 'using by_city'],
       ["events WHERE tenant = 'a'", 'single shard'],
     ])
       expect(await planOf(sql, `SELECT * FROM ${rest}`), rest).toContain(access);
@@ -276,7 +276,7 @@ test('the work of a join does not depend on the order in which it is written', (
         sql,
         `SELECT c.id FROM ${Array.from(order).join()} WHERE a.next = b.id AND b.next = c.id AND a.tag = 7`,
       );
-      expect(plan.match(/(?<=IN )\w/g), order).toEqual(['a', 'b', 'c']);
+      expect(plan.match(/(?<= on )\w/g), order).toEqual(['a', 'b', 'c']);
     }
   }));
 

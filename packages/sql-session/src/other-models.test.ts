@@ -87,21 +87,21 @@ test('each form uses its index', () =>
     );
     const search = "websearch_to_tsquery('english', $1)";
     for (const [text, params, access, rows] of [
-      ["SELECT _key FROM people WHERE doc->>'city' = $1", ['c1'], 'index by_city', 'p1'],
+      ["SELECT _key FROM people WHERE doc->>'city' = $1", ['c1'], 'using by_city', 'p1'],
       [
         `SELECT _key FROM people WHERE doc @> '{"city": "c2", "tags": ["all"]}'`,
         [],
-        'index by_city',
+        'using by_city',
         'p2',
       ],
-      [`SELECT _key FROM people WHERE doc @> '{"tags": ["t3"]}'`, [], 'index by_tag', 'p3'],
+      [`SELECT _key FROM people WHERE doc @> '{"tags": ["t3"]}'`, [], 'using by_tag', 'p3'],
       [
         'SELECT id FROM items WHERE year > 2020 ORDER BY embedding <=> $1 LIMIT 1',
         ['[0,1]'],
         'nearest to',
         '21',
       ],
-      [`SELECT id FROM posts WHERE ${body} @@ ${search}`, ['dog'], 'index words', '3'],
+      [`SELECT id FROM posts WHERE ${body} @@ ${search}`, ['dog'], 'using words', '3'],
       [
         `SELECT id FROM posts WHERE ${body} @@ ${search} ORDER BY ts_rank(${body}, ${search}) DESC LIMIT 1`,
         ['fat'],
@@ -111,7 +111,7 @@ test('each form uses its index', () =>
       [
         "SELECT time_bucket('5 min', time), avg(value) FROM cpu WHERE tags->>'host' = 'a' AND time > $1 GROUP BY 1",
         ['2025-01-01'],
-        'points of series where',
+        'Series Cond',
         '2026-01-01 00:00:00+00,2',
       ],
       [
@@ -141,7 +141,7 @@ test('each form uses its index', () =>
       [
         'SELECT * FROM (SELECT id FROM items UNION ALL SELECT id FROM posts GROUP BY id) s WHERE id = 5',
         [],
-        /by _key[^]*by _key/,
+        /Key Lookup[^]*Key Lookup/,
         '5',
       ],
     ] as const) {

@@ -22,7 +22,13 @@ export {
 export { indexOfSql, vectorSpecOf } from './catalog/definition.ts';
 export { columnPairsOf, fieldOfColumn, isUniqueOn } from './catalog/keys.ts';
 export { parseAttributePath } from './catalog/attribute-path.ts';
-export { isPersistent, persistentIndex, persistentIndexWith } from './catalog/persistent-index.ts';
+export {
+  hasDistinctNulls,
+  isPersistent,
+  isUniqueFor,
+  persistentIndex,
+  persistentIndexWith,
+} from './catalog/persistent-index.ts';
 export { PathReader, valueAt, valueOfPath } from './format/codec/path-reader.ts';
 export { openMachine, type OpenMachineOptions } from './open.ts';
 export * as shardRules from './participant/rules.ts';

@@ -92,7 +92,7 @@ interface Shard {
 interface ExpectedClaims {
   readonly collection: CollectionInfo;
   readonly index: IndexInfo;
-  readonly count: number;
+  count: number;
 }
 
 class Verifier {
@@ -138,6 +138,9 @@ class Verifier {
           index,
         );
     const expected = new Map(indexes.map(({ id }) => [id, 0]));
+    for (const index of this.#hasClaims ? indexes.filter(hasPlacedEntries) : [])
+      if (!this.#claims.has(index.claimsId))
+        this.#claims.set(index.claimsId, { collection, index, count: 0 });
     let count = 0;
     for await (const batch of scan(shard, keys.owned(space.record, collection.id))) {
       this.#signal?.throwIfAborted();
@@ -152,9 +155,6 @@ class Verifier {
     for (const index of indexes) {
       const count = expected.get(index.id)!;
       await this.#checkEntries(shard, { collection, index }, count);
-      if (!hasPlacedEntries(index) || !this.#hasClaims) continue;
-      const before = this.#claims.get(index.claimsId)?.count ?? 0;
-      this.#claims.set(index.claimsId, { collection, index, count: before + count });
     }
     await this.#checkHistory(shard, collection);
   }
@@ -212,6 +212,7 @@ class Verifier {
         }
       }
     }
+    for (const { index } of claims) this.#claims.get(index.claimsId)!.count++;
     const stored = await read(shard, wanted);
     const claimed = await Promise.all(this.#shards.map((each) => read(each, claims)));
     for (const i of claims.keys()) stored.push(claimed.map((all) => all[i]).find(Boolean));

@@ -37,13 +37,13 @@ interface AdviceProps {
 export function Advice({ advice, namespace }: AdviceProps): ReactElement {
   const text = useWords(words);
   const [state, setState] = useState<'open' | 'building' | 'done'>('open');
-  const { type, collection, fields } = advice;
+  const { type, collection, fields, statement } = advice;
   const create = async (): Promise<void> => {
     setState('building');
     try {
-      await clientOf(namespace)
-        .collection(collection)
-        .createIndex({ fields: [...fields] });
+      const client = clientOf(namespace);
+      if (statement !== undefined) await client.sql(statement);
+      else await client.collection(collection).createIndex({ fields: [...fields] });
       setState('done');
       showToast(text.created);
       await Promise.all([collectionsChanged(namespace), refetchAll()]);

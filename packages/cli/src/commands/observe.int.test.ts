@@ -66,7 +66,7 @@ test('a slow query is found afterwards, and the advised command repairs it', asy
   );
 });
 
-test('a slow SQL statement gets advice, which reveals no key of a JSON value', async () => {
+test('a slow SQL statement gets advice, which reveals no rare key of a JSON value', async () => {
   await client.sql('CREATE TABLE trips (id int PRIMARY KEY, driver int, extra jsonb)');
   await client.sql('INSERT INTO trips SELECT n, n % 100 FROM generate_series(1, 1200) n');
   await cli.run(['statements', '--reset']);
@@ -74,10 +74,11 @@ test('a slow SQL statement gets advice, which reveals no key of a JSON value', a
   await client.sql(select);
   await client.sql("SELECT id FROM trips WHERE extra ->> 'SECRET' = 'a'");
   const { out } = await cli.run(['statements']);
-  expect(out.match(/create-index .*|SECRET/g)).toEqual(['create-index trips driver']);
-  await cli.run(['create-index', 'trips', 'driver']);
+  expect(out.match(/CREATE INDEX .*|SECRET/g)).toEqual(['CREATE INDEX ON trips (driver);']);
+  await client.sql('CREATE INDEX ON trips (driver);');
   await client.sql(select);
   expect((await cli.run(['slow-queries', '--limit', '1'])).out).toContain('12 read, 12 returned');
+  expect((await cli.run(['statements', '--unused-indexes'])).out).not.toContain('trips');
   await client.sql('DROP TABLE trips');
 });
 

@@ -1,12 +1,13 @@
 import { equalValues, hasCode } from '@themisdb/base';
 import { checkReferences } from '@themisdb/models';
-import type {
-  CollectionInfo,
-  IndexEntry,
-  IndexInfo,
-  Store,
-  Transaction,
-  VerifyFault,
+import {
+  isUniqueFor,
+  type CollectionInfo,
+  type IndexEntry,
+  type IndexInfo,
+  type Store,
+  type Transaction,
+  type VerifyFault,
 } from '@themisdb/storage';
 
 /**
@@ -49,7 +50,11 @@ async function duplicatesIn(
   for await (const batch of transaction.scanIndex(collection, index, { equal: [] })) {
     signal.throwIfAborted();
     for (const entry of batch) {
-      if (previous !== undefined && equalValues(previous.values, entry.values)) {
+      if (
+        previous !== undefined &&
+        isUniqueFor(index, entry.values) &&
+        equalValues(previous.values, entry.values)
+      ) {
         const what = `the entities ${previous.uuid} and ${entry.uuid} have the same value in unique index "${index.name}"`;
         return [{ collection: collection.name, index: index.name, what }];
       }

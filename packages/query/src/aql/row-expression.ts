@@ -142,3 +142,16 @@ export function splitIndexKey(key: Expression): {
   const [, predicate, value] = routineOf(key) === 'where' ? (key as FunctionCall).arguments : [];
   return value === undefined ? { predicate: undefined, value: key } : { predicate, value };
 }
+
+/** The reverse of `bindRowExpression`. Returns undefined if the expression uses more than attributes of `variable`. */
+export function rowExpressionText(expression: Expression, variable: string): string | undefined {
+  let isValid = true;
+  const unbound = (node: Expression): Expression => {
+    if (node.type === 'Member' && node.object.type === 'Reference' && node.object.name === variable)
+      return reference(node.name, node.span);
+    isValid &&= node.type !== 'Reference';
+    return mapOperands(node, unbound);
+  };
+  const text = printExpression(unbound(expression));
+  return isValid ? text : undefined;
+}

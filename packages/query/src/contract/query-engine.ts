@@ -406,6 +406,18 @@ export interface Explanation {
   readonly modifies: boolean;
   /** Present only if the data is on several shards. */
   readonly strategy?: Strategy;
+  /** Present only for SQL. */
+  readonly tree?: PlanTree;
+}
+
+/** A node of a plan in the terms of SQL. Types and properties have the names that PostgreSQL's EXPLAIN gives them. */
+export interface PlanTree extends Pick<ExplainedNode, 'estimatedRows' | 'estimatedCost'> {
+  /** The ids of the operator that emits the node's rows, and of the one that reads and spills them. */
+  readonly id: number;
+  readonly source: number | undefined;
+  readonly type: string;
+  readonly properties: Readonly<Record<string, string | number | readonly string[] | undefined>>;
+  readonly children: readonly PlanTree[];
 }
 
 export type { RoutingParameter, Strategy };
@@ -421,7 +433,7 @@ export interface ExplainedNode {
   readonly details: ValueObject;
 }
 
-export interface QueryProfile {
+export interface QueryProfile extends Pick<Explanation, 'tree' | 'strategy'> {
   readonly planText: string;
   readonly nodes: readonly ProfiledNode[];
   readonly phases: { readonly planMs: number; readonly executeMs: number };
@@ -437,7 +449,9 @@ export interface ProfiledNode {
   readonly calls: number;
   readonly batches: number;
   readonly rows: number;
-  /** Cumulative time of this operator and its inputs. */
+  /** The records and index entries that this operator has read. */
+  readonly rowsRead: number;
+  /** Cumulative time of this operator and its inputs. Below a `gather`, that of the slowest node. */
   readonly runtimeMs: number;
   readonly estimatedRows: number;
   /** Read statistics of a traversal or path search. */

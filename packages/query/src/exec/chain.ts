@@ -25,7 +25,8 @@ export function openChainOver(chain: Chain, input: Batches, run: Run, origin: Or
   let stream = input;
   for (const operator of chain.operators) {
     stream = operator.open(stream, run, origin);
-    if (run.profiler !== undefined) stream = run.profiler.measure(operator.nodeId, stream);
+    if (run.profiler !== undefined)
+      stream = run.profiler.measure(operator.nodeId, stream, run.counters);
   }
   return stream;
 }

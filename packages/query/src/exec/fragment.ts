@@ -26,7 +26,16 @@ export interface Fragment {
   readonly nowMs: number;
   readonly runtimeMs: number;
   readonly memoryBytes: number;
+  readonly isProfiled: boolean;
 }
+
+export type MeasuredNode = readonly [
+  id: number,
+  batches: number,
+  rows: number,
+  rowsRead: number,
+  runtimeMs: number,
+];
 
 /** The executable form of a fragment. */
 export interface FragmentProgram {
@@ -37,7 +46,7 @@ export interface FragmentProgram {
   readonly outputs: readonly number[];
 }
 
-/** The summary that a node sends after its last row. */
+/** The summary that a node sends after its last row. If the query may end earlier, one precedes each batch. */
 export interface FragmentSummary {
   readonly scannedFull: number;
   readonly scannedIndex: number;
@@ -45,6 +54,8 @@ export interface FragmentSummary {
   readonly spilledBytes: number;
   /** For each scanned shard: its position, the rows that passed the scan's filters, and the elapsed time. */
   readonly parts: readonly (readonly [position: number, rows: number, runtimeMs: number])[];
+  /** Empty unless the query is profiled. */
+  readonly nodes: readonly MeasuredNode[];
   readonly warnings: readonly {
     readonly code: Parameters<EvaluationContext['warn']>[0];
     readonly message: string;

@@ -106,8 +106,9 @@ async function* fromNodes(
       for (const [position, reader] of byPosition.entries()) yield* reader.upTo(position);
     }
     for (const reader of readers) yield* reader.upTo(Infinity);
-    note(readers, nodeId, run);
+    warn(readers, run);
   } finally {
+    note(readers, nodeId, run);
     await Promise.all(readers.map((reader) => reader.close()));
   }
 }
@@ -125,6 +126,7 @@ function fragmentFor(outer: Row, deps: GatherDeps, run: Run): Value {
     namespace,
     user: user ?? null,
     nowMs,
+    isProfiled: run.profiler !== undefined,
     ...run.allowance(),
   };
   return objectFrom({
@@ -134,22 +136,24 @@ function fragmentFor(outer: Row, deps: GatherDeps, run: Run): Value {
   });
 }
 
-/** Adds the nodes' statistics and warnings to the query's. */
+/** The nodes report the same warnings, so duplicates are removed. */
+function warn(readers: readonly NodeReader[], { context }: Run): void {
+  const warnings = readers.flatMap(({ summary }) => summary?.warnings ?? []);
+  for (const [message, code] of new Map(warnings.map((each) => [each.message, each.code])))
+    context.warn(code, message);
+}
+
+/** Adds the nodes' statistics to the query's. */
 function note(readers: readonly NodeReader[], nodeId: number, run: Run): void {
-  const { counters, context, profiler } = run;
+  const { counters, profiler } = run;
   // A node sends no summary if its shards have never stored an entity of the collection.
   const summaries = readers.flatMap(({ summary }) => summary ?? []);
-  const warned = new Set<string>();
-  for (const { scannedFull, scannedIndex, filtered, spilledBytes, warnings } of summaries) {
+  for (const { scannedFull, scannedIndex, filtered, spilledBytes, nodes } of summaries) {
     counters.scannedFull += scannedFull;
     counters.scannedIndex += scannedIndex;
     counters.filtered += filtered;
     run.noteSpill(nodeId, spilledBytes);
-    // The nodes report the same warnings, so remove duplicates.
-    for (const { code, message } of warnings) {
-      if (!warned.has(message)) context.warn(code, message);
-      warned.add(message);
-    }
+    profiler?.merge(nodes);
   }
   if (profiler === undefined) return;
   const parts = new Map(summaries.flatMap(({ parts: all }) => all.map((part) => [part[0], part])));

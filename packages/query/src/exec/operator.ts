@@ -2,7 +2,7 @@ import type { Awaitable, Value } from '@themisdb/base';
 import type { Transaction } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
 import type { EvaluationContext, Row } from '../runtime/contract.ts';
-import type { Fragment } from './fragment.ts';
+import type { Fragment, MeasuredNode } from './fragment.ts';
 import type { TemporaryFile } from './spill/spill-folder.ts';
 import type { Steps } from '../runtime/steps.ts';
 import type { GraphReads, ShardWork } from '../contract/query-engine.ts';
@@ -74,7 +74,8 @@ export interface Run {
   /** Set when the query is profiled. */
   readonly profiler:
     | {
-        measure(nodeId: number, stream: Batches): Batches;
+        measure(nodeId: number, stream: Batches, counters: Counters): Batches;
+        merge(nodes: readonly MeasuredNode[]): void;
         /** Returns counters for the operator to increment. */
         graphReads(nodeId: number): GraphReads;
         noteShard(nodeId: number, work: ShardWork): void;

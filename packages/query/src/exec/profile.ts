@@ -6,12 +6,14 @@ import type {
   QueryProfile,
   ShardWork,
 } from '../contract/query-engine.ts';
-import type { Batches } from './operator.ts';
+import type { MeasuredNode } from './fragment.ts';
+import type { Batches, Counters } from './operator.ts';
 
 interface Measured {
   calls: number;
   batches: number;
   rows: number;
+  rowsRead: number;
   runtimeMs: number;
   spilledBytes?: number;
 }
@@ -22,6 +24,9 @@ export class Profiler {
   readonly #measured = new Map<number, Measured>();
   readonly #graphReads = new Map<number, GraphReads>();
   readonly #shards = new Map<number, ShardWork[]>();
+  /** The operator that is running, and the rows that had been read when it took over. */
+  #running: Measured | undefined;
+  #rowsRead = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -56,29 +61,69 @@ export class Profiler {
     return reads;
   }
 
-  measure(nodeId: number, stream: Batches): Batches {
-    let counts = this.#measured.get(nodeId);
-    if (counts === undefined) {
-      this.#measured.set(nodeId, (counts = { calls: 0, batches: 0, rows: 0, runtimeMs: 0 }));
-    }
-    counts.calls++;
-    return measured(stream, counts, this.#clock);
+  /** The measurements of a fragment, for the coordinating node to `merge`. */
+  summary(): MeasuredNode[] {
+    return Array.from(this.#measured, ([id, { batches, rows, rowsRead, runtimeMs }]) => [
+      id,
+      batches,
+      rows,
+      rowsRead,
+      runtimeMs,
+    ]);
   }
-}
 
-async function* measured(stream: Batches, counts: Measured, clock: Clock): Batches {
-  try {
-    for (;;) {
-      const startMs = clock.monotonicMs();
-      const next = await stream.next();
-      counts.runtimeMs += clock.monotonicMs() - startMs;
-      if (next.done === true) return;
-      counts.batches++;
-      counts.rows += next.value.length;
-      yield next.value;
+  merge(nodes: readonly MeasuredNode[]): void {
+    for (const [id, batches, rows, rowsRead, runtimeMs] of nodes) {
+      const counts = this.#countsOf(id);
+      counts.calls ||= 1;
+      counts.batches += batches;
+      counts.rows += rows;
+      counts.rowsRead += rowsRead;
+      counts.runtimeMs = Math.max(counts.runtimeMs, runtimeMs);
     }
-  } finally {
-    await stream.return?.();
+  }
+
+  measure(nodeId: number, stream: Batches, counters: Counters): Batches {
+    const counts = this.#countsOf(nodeId);
+    counts.calls++;
+    return this.#measure(stream, counts, counters);
+  }
+
+  #countsOf(nodeId: number): Measured {
+    if (!this.#measured.has(nodeId))
+      this.#measured.set(nodeId, { calls: 0, batches: 0, rows: 0, rowsRead: 0, runtimeMs: 0 });
+    return this.#measured.get(nodeId)!;
+  }
+
+  async *#measure(stream: Batches, counts: Measured, counters: Counters): Batches {
+    try {
+      for (;;) {
+        const startMs = this.#clock.monotonicMs();
+        const consumer = this.#switchTo(counts, counters);
+        const next = await stream.next();
+        this.#switchTo(consumer, counters);
+        counts.runtimeMs += this.#clock.monotonicMs() - startMs;
+        if (next.done === true) return;
+        counts.batches++;
+        counts.rows += next.value.length;
+        yield next.value;
+      }
+    } finally {
+      const consumer = this.#switchTo(counts, counters);
+      await stream.return?.();
+      this.#switchTo(consumer, counters);
+    }
+  }
+
+  /** Charges the latest reads to the operator that has been running, and returns that operator. */
+  #switchTo(
+    next: Measured | undefined,
+    { scannedFull, scannedIndex }: Counters,
+  ): Measured | undefined {
+    const previous = this.#running;
+    if (previous !== undefined) previous.rowsRead += scannedFull + scannedIndex - this.#rowsRead;
+    [this.#running, this.#rowsRead] = [next, scannedFull + scannedIndex];
+    return previous;
   }
 }
 
@@ -92,9 +137,25 @@ export function profileOf(
     const counts = profiler.get(node.id);
     if (counts === undefined) return [];
     const { id, depth, type, text, estimatedRows } = node;
-    return [{ id, depth, type, text, estimatedRows, ...counts }];
+    return [
+      {
+        id,
+        depth,
+        type,
+        text,
+        estimatedRows,
+        ...counts,
+        ...(type === 'gather' && { rowsRead: 0 }),
+      },
+    ];
   });
-  return { planText: profileText(nodes), nodes, phases };
+  const { tree, strategy } = explanation;
+  return {
+    planText: profileText(nodes),
+    nodes,
+    phases,
+    ...(tree && { tree, ...(strategy && { strategy }) }),
+  };
 }
 
 function profileText(nodes: readonly ProfiledNode[]): string {

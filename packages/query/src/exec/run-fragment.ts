@@ -6,6 +6,7 @@ import { openChain } from './chain.ts';
 import { pipelineOf, type Fragment, type FragmentSummary } from './fragment.ts';
 import { lowerFragment } from './lower.ts';
 import type { Operator, Row, Run } from './operator.ts';
+import { Profiler } from './profile.ts';
 import { Execution, type ExecutionOptions } from './run.ts';
 
 export interface FragmentServices extends Pick<
@@ -54,7 +55,7 @@ export async function* runFragment(
     batchRows,
     failOnWarning: false,
     maxWarningCount: warningsMax,
-    profiler: undefined,
+    profiler: fragment.isProfiled ? new Profiler(clock) : undefined,
     nowMs: fragment.nowMs,
   });
   const { chain, outputs } = program;
@@ -70,29 +71,37 @@ export async function* runFragment(
     program.firstRow(Object.values(fragment.inputs)),
     execution,
   );
-  const out = new Outbox(clock);
-  let next = batches.next();
-  try {
-    for (;;) {
-      while (await isLate(next, timers)) yield out.take();
-      const { value: batch, done } = await next;
-      if (done === true) break;
-      next = batches.next();
-      next.catch(() => undefined);
-      for (const each of batch) out.add(outputs.map((register) => each[register]!));
-      if (out.isDue) yield out.take();
-    }
-    yield out.take();
+  const summarize = (): Value => {
     const { scannedFull, scannedIndex, filtered, spilledBytes } = execution.counters;
     const summary: FragmentSummary = {
       scannedFull,
       scannedIndex,
       filtered,
       spilledBytes,
-      parts: scanned,
+      parts: [...scanned],
+      nodes: execution.profiler?.summary() ?? [],
       warnings: execution.warnings.map(({ code, message }) => objectFrom({ code, message })),
     } as unknown as FragmentSummary;
-    yield objectFrom({ ...summary } as unknown as ValueObject);
+    return objectFrom({ ...summary } as unknown as ValueObject);
+  };
+  const mayEndEarly =
+    body[0]?.type === 'scan' && (body[0].firstRows ?? body[0].limit) !== undefined;
+  const out = new Outbox(clock);
+  const flush = (): Value[] =>
+    mayEndEarly || fragment.isProfiled ? [summarize(), out.take()] : [out.take()];
+  let next = batches.next();
+  try {
+    for (;;) {
+      while (await isLate(next, timers)) yield* flush();
+      const { value: batch, done } = await next;
+      if (done === true) break;
+      next = batches.next();
+      next.catch(() => undefined);
+      for (const each of batch) out.add(outputs.map((register) => each[register]!));
+      if (out.isDue) yield* flush();
+    }
+    yield* flush();
+    yield summarize();
   } finally {
     execution.kill();
     await next.catch(() => undefined);
@@ -118,7 +127,8 @@ interface PartsDeps extends Pick<FragmentSources, 'parts'> {
 function onEachPart(scan: Operator, { parts, position, clock, scanned }: PartsDeps): Operator {
   const chain = { operators: [scan], result: undefined };
   return {
-    nodeId: scan.nodeId,
+    // The scan itself is measured.
+    nodeId: -1,
     async *open(_input, run, origin) {
       for (const part of parts) {
         const startMs = clock.monotonicMs();

@@ -100,7 +100,7 @@ const rowsMax: number = 2 ** 50;
 /** The stored values for which `->>` gives this text, or one of these texts. */
 function valuesWithText(text: Value): List {
   if (isArray(text)) return text.flatMap(valuesWithText);
-  if (typeof text !== 'string') return [];
+  if (typeof text !== 'string') return [null];
   try {
     const parsed = /^[-\d[{tf]/.test(text) ? parseJson(text) : null;
     return parsed === null ? [text] : [text, parsed];

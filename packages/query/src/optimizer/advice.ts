@@ -1,93 +1,123 @@
 import type { QueryAdvice } from '@themisdb/protocol';
 import { isPersistent, type CollectionInfo } from '@themisdb/storage';
-import type { Plan, ScanNode } from '../plan/node.ts';
-import { conjuncts } from '../plan/rewrite.ts';
+import type { Pipeline, Plan } from '../plan/node.ts';
 import { routeOf, usesGlobalIndex } from '../plan/route.ts';
 import { eachNode } from '../plan/strategy.ts';
-import { conditionsOf, type Condition } from './condition.ts';
-import type { Statistics } from './rule.ts';
+import { candidatesFor, type Candidate } from './index-candidates.ts';
+import { choosePaths } from './joins/choose-paths.ts';
+import { totalCost, type Planned } from './joins/method.ts';
+import { mapNested, type RuleContext } from './rule.ts';
+import { sqlTextOfField } from './sql/sql-text.ts';
 
-/** A scan that discards fewer rows is fast enough without an index. */
-const discardedRowsMin = 1000;
-/** An index costs a random read per row, so it pays only if the filter discards most rows. */
-const discardedShareMin = 0.8;
-const fieldsMax = 4;
-const adviceMax = 4;
+/** A query that reads fewer rows is fast enough without another index. */
+const rowsReadMin = 1000;
+/** An index slows down writes, so it must save a good part of a query's cost. */
+const costShareMax = 0.6;
+const adviceMax = 3;
+const candidatesMax = 12;
+/** Advice is computed without a pause, so all its plans together may take only this many steps. */
+const stepsMax = 600;
 
-/** The work of one execution of a query, or the average of several. */
-export interface ScannedRows {
-  readonly scannedFull: number;
-  readonly filtered: number;
+/** @param rowsRead That of one execution, or the average of several. */
+export function isWorthwhile({ type }: Pick<QueryAdvice, 'type'>, rowsRead: number): boolean {
+  return type !== 'create-index' || rowsRead >= rowsReadMin;
 }
 
-/** Lists the changes that could make a plan cheaper. `isWorthwhile` decides whether an execution bears them out. */
-export function adviceFor(plan: Plan, statistics: Statistics): QueryAdvice[] {
+/** Names the collections that have a shard key, but of which the plan asks every shard. */
+export function routingAdvice(plan: Plan, shards: number): QueryAdvice[] {
   const found = new Map<string, QueryAdvice>();
-  for (const node of eachNode(plan.root)) {
+  for (const node of shards > 1 ? eachNode(plan.root) : []) {
     if (node.type !== 'scan' || found.size >= adviceMax) continue;
     const { name: collection, shardKey, colocatedIn } = node.collection;
-    const isLarge = statistics.approximateCount(node.collection) >= discardedRowsMin;
-    const fields = isLarge ? indexFields(node) : [];
-    if (fields.length > 0 && !hasIndexOn(node.collection, fields))
-      found.set(`${collection} ${fields.join()}`, { type: 'create-index', collection, fields });
-    const asksAllShards =
-      statistics.shards > 1 &&
-      colocatedIn === undefined &&
-      node.access.type !== 'primary' &&
-      !usesGlobalIndex(node.access) &&
-      routeOf(node) === undefined;
-    if (shardKey !== undefined && asksAllShards)
+    const isRouted =
+      (colocatedIn ?? routeOf(node)) !== undefined ||
+      node.access.type === 'primary' ||
+      usesGlobalIndex(node.access);
+    if (shardKey !== undefined && !isRouted)
       found.set(collection, { type: 'filter-by-shard-key', collection, fields: [shardKey] });
   }
   return [...found.values()];
 }
 
-export function isWorthwhile(
-  { type }: QueryAdvice,
-  { scannedFull, filtered }: ScannedRows,
-): boolean {
-  if (type !== 'create-index') return true;
-  return filtered >= discardedRowsMin && filtered >= discardedShareMin * scannedFull;
-}
-
-/** Whether a collection has an index for all rows whose first fields are `fields`. */
-export function hasIndexOn({ indexes }: CollectionInfo, fields: readonly string[]): boolean {
-  return indexes.some(
-    (index) =>
-      isPersistent(index) && !index.sparse && fields.every((field, i) => index.fields[i] === field),
+/**
+ * Proposes the indexes with which a query gets a much cheaper plan. Each request for access paths suggests candidates,
+ * and the query is planned as if they existed. Those that it can do without are then dropped, longest first.
+ */
+export function indexAdvice(
+  normalized: Pipeline,
+  isSql: boolean,
+  context: RuleContext,
+): QueryAdvice[] {
+  let steps = 0;
+  const planWith = (
+    indexes: readonly Candidate[],
+    onRequest?: Parameters<typeof choosePaths>[2],
+  ): Planned | undefined => {
+    const planning = choosePaths(withIndexes(normalized, indexes), context, onRequest);
+    while (steps++ < stepsMax) {
+      const next = planning.next();
+      if (next.done === true) return next.value;
+    }
+    return undefined;
+  };
+  const candidates = new Map<string, Candidate>();
+  const current = planWith([], (request) => {
+    if (
+      candidates.size >= candidatesMax ||
+      request.context.estimator.count(request.scan) < rowsReadMin
+    )
+      return;
+    for (const each of candidatesFor(request, isSql))
+      if (!hasIndexOn(request.scan.collection, each.advice.fields))
+        candidates.set(JSON.stringify(each.advice), each);
+  });
+  const all = [...candidates.values()].sort(
+    (a, b) => a.index.fields.length - b.index.fields.length,
   );
+  const best = all.length === 0 ? undefined : planWith(all);
+  if (best === undefined || totalCost(best, 1) > costShareMax * totalCost(current!, 1)) return [];
+  const costMax = Math.min(costShareMax * totalCost(current!, 1), 2 * totalCost(best, 1));
+  let needed = all.filter((each) => isUsed(each, best.nodes));
+  for (const candidate of needed.length > 1 ? needed.toReversed() : []) {
+    const others = needed.filter((each) => each !== candidate);
+    const without = planWith(others);
+    if (without !== undefined && totalCost(without, 1) <= costMax) needed = others;
+  }
+  return needed.length > adviceMax ? [] : needed.map(({ advice }) => advice);
 }
 
-/** Returns the fields of the best index for a full scan: the equalities, then one range. */
-function indexFields({ access, collection, filters, variable, hint }: ScanNode): string[] {
-  // An index on an encrypted attribute needs search tokens, which the collection must declare.
-  if (collection.encryption !== undefined || hint?.disable === true) return [];
-  const isHashed = access.type === 'hash' && access.build.type === 'full';
-  const tested = isHashed ? access.buildFilters : access.type === 'full' ? filters : [];
-  const conditions = tested
-    .flatMap(conjuncts)
-    .flatMap((filter) => conditionsOf(filter, variable))
-    .filter(isIndexable);
-  const fieldsOf = (...kinds: Condition['kind'][]): string[] =>
-    conditions.filter(({ kind }) => kinds.includes(kind)).map(fieldOf);
-  const fields = [
-    ...fieldsOf('equal', 'in'),
-    ...fieldsOf('contains').slice(0, 1),
-    ...fieldsOf('lower', 'upper').slice(0, 1),
-  ];
-  return [...new Set(fields)].slice(0, fieldsMax);
+function withIndexes(pipeline: Pipeline, candidates: readonly Candidate[]): Pipeline {
+  return mapNested(pipeline, (inner) => withIndexes(inner, candidates)).map((node) => {
+    if (node.type !== 'scan') return node;
+    const { collection } = node;
+    const added = candidates
+      .map(({ index }) => index)
+      .filter(({ collectionId }) => collectionId === collection.id);
+    return { ...node, collection: { ...collection, indexes: [...collection.indexes, ...added] } };
+  });
 }
 
-/** Whether the attribute has a plain name, which an index definition and a shell command can hold without quoting. */
-function isIndexable({ steps, elementSteps }: Condition): boolean {
-  const path = [...steps, ...elementSteps];
-  const isPlain =
-    path.length > 0 &&
-    path.length <= 8 &&
-    path.every((step) => /^[\p{L}_][\p{L}\d_-]{0,63}$/u.test(step));
-  return isPlain && !['_id', '_rev', '_urn'].includes(steps[0]!);
+function isUsed({ index }: Candidate, pipeline: Pipeline): boolean {
+  return eachNode(pipeline).some((node) => {
+    const access =
+      node.type !== 'scan'
+        ? undefined
+        : node.access.type === 'hash'
+          ? node.access.build
+          : node.access;
+    return access?.type === 'index' && access.ranges.some((range) => range.index === index);
+  });
 }
 
-function fieldOf({ kind, steps, elementSteps }: Condition): string {
-  return [steps.join('.') + (kind === 'contains' ? '[*]' : ''), ...elementSteps].join('.');
+/** Whether a collection has an index for all rows that starts with the fields of some advice. */
+export function hasIndexOn(collection: CollectionInfo, fields: readonly string[]): boolean {
+  const isSame = (stored: string, advised: string): boolean =>
+    stored === advised ||
+    (stored.startsWith('(PG') && sqlTextOfField(stored, collection) === advised);
+  return collection.indexes.some(
+    (index) =>
+      isPersistent(index) &&
+      !index.sparse &&
+      fields.every((field, i) => isSame(index.fields[i] ?? '', field)),
+  );
 }

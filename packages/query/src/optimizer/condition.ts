@@ -163,7 +163,7 @@ export function filterOf(condition: Condition): Expression {
 export function excludesNull(condition: Condition, parameters: Parameters): boolean {
   const { kind, inclusive, exact } = condition;
   if (kind === 'upper') return condition.onlyFor !== undefined;
-  if (!exact || (kind === 'lower' && !inclusive)) return true;
+  if (kind === 'lower' && (!exact || !inclusive)) return true;
   const value = withoutConversion(condition.value);
   if (kind === 'in')
     return parameters.assume(

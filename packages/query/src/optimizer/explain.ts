@@ -17,6 +17,7 @@ import {
   type SearchAccess,
   type Route,
 } from '../plan/node.ts';
+import { planTreeOf } from './sql/plan-tree.ts';
 import type { Statistics } from './rule.ts';
 import { parseSqlAggregate } from '../functions/sql-aggregates.ts';
 import { routineName, show } from '../plan/show.ts';
@@ -49,6 +50,7 @@ export function explainPlan(
     warnings,
     modifies: plan.modifies,
     ...(strategy && { strategy }),
+    ...(plan.definitions && { tree: planTreeOf(plan.root, nodes) }),
   };
 }
 
@@ -62,9 +64,11 @@ function explainPipeline(
   depth: number,
   out: ExplainedNode[],
   statistics: Statistics,
+  rows = 1,
 ): Estimate {
-  let estimate: Estimate = { rows: 1, cost: 0 };
+  let estimate: Estimate = { rows, cost: 0 };
   for (const node of pipeline) {
+    const input = node.type === 'join' ? estimate.rows : 1;
     estimate = estimateNode(node, estimate, statistics);
     const explained = {
       id: node.id,
@@ -79,7 +83,7 @@ function explainPipeline(
     // An UPSERT's update is shown inline, unless it has hoisted nodes.
     const isPlain = node.type === 'upsert' && node.modify.length === 1;
     for (const inner of isPlain ? [node.search] : nestedOf(node)) {
-      explainPipeline(inner, depth + 1, out, statistics);
+      explainPipeline(inner, depth + 1, out, statistics, input);
     }
   }
   return estimate;
@@ -286,7 +290,7 @@ function accessText(access: Access): string {
   }
 }
 
-export function isReverse({ order }: IndexAccess): boolean {
+function isReverse({ order }: IndexAccess): boolean {
   return order?.[0]?.descending === true;
 }
 

@@ -84,17 +84,37 @@ function prefixRange(
   variable: string,
   parameters: Parameters,
 ): Condition[] {
-  if (!parameters.assume(`${syntax} prefix`, [pattern], hasPrefix.bind(undefined, syntax)))
-    return [];
+  const kind = parameters.assume(
+    `${syntax} prefix`,
+    [pattern],
+    kindOfPrefix.bind(undefined, syntax),
+  );
+  if (kind === undefined) return [];
+  // AQL converts other values to texts before it matches them.
+  const types = kind === 'json' &&
+    routineOf(source) === undefined && { onlyFor: 'string' as const };
   const start = form('prefix', [pattern, valueToExpression(syntax, pattern.span)]);
   return [
     ...compare('lower', true, text, folded(start), source, variable),
     ...compare('upper', false, text, folded(form('after prefix', [start])), source, variable),
-  ].flatMap((condition) => [{ ...condition, exact: false }, ...onAttribute(condition, variable)]);
+  ].flatMap((condition) => [
+    { ...condition, ...types, exact: false },
+    ...onAttribute(condition, variable),
+  ]);
 }
 
-function hasPrefix(syntax: PatternSyntax, [pattern]: readonly unknown[]): boolean {
-  return typeof pattern === 'string' && prefixOf(pattern, syntax) !== '';
+/** Tells whether a pattern has a prefix, and whether the text of a number, boolean, array or object could start with it. */
+function kindOfPrefix(
+  syntax: PatternSyntax,
+  [pattern]: readonly unknown[],
+): 'text' | 'json' | undefined {
+  const prefix = typeof pattern === 'string' ? prefixOf(pattern, syntax) : '';
+  if (prefix === '') return undefined;
+  return /^([[{]|[-\d][\d.]*(e[-+\d]*)?$)/.test(prefix) ||
+    'true'.startsWith(prefix) ||
+    'false'.startsWith(prefix)
+    ? 'json'
+    : 'text';
 }
 
 function folded(expression: Expression): Expression {
@@ -136,15 +156,16 @@ function onAttribute(condition: Condition, variable: string): Condition[] {
       exact: false,
       ...more,
     }));
-  if (kind === 'contains' || value.type === 'Null') return [];
+  if (kind === 'contains') return [];
   const isRange = kind === 'lower' || kind === 'upper';
   const text = attributeWithText(subject);
+  // The text is null exactly if the attribute is.
+  if (value.type === 'Null')
+    return text === undefined ? [] : on(text, kind, value, { exact: true });
   if (text !== undefined)
     return isRange
       ? on(text, kind, value, { onlyFor: 'string' })
-      : kind === 'in'
-        ? on(text, 'in', folded(form('values with text', [value])))
-        : [];
+      : on(text, 'in', folded(form('values with text', [value])));
   const number = attributeWithInteger(subject);
   if (number === undefined || kind === 'in') return [];
   if (isRange) return on(number, kind, value, { onlyFor: 'number' });

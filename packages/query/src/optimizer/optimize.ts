@@ -11,9 +11,8 @@ export interface OptimizedPlan {
   readonly plan: Plan;
   /** The names of the rules that changed the plan, in execution order. */
   readonly applied: readonly string[];
-  /** The plan before the cost-based phase, and the cost that this phase arrived at. */
+  /** The plan before the cost-based phase. */
   readonly normalized: Pipeline;
-  readonly cost: number;
 }
 
 /** The names that `OptimizerOptions.rules` accepts. */
@@ -46,10 +45,10 @@ export function* optimize(
     return root;
   }
   const normalized = yield* applyAll(normalizations, plan.root);
-  const { nodes, uses, cost, setupCost } = yield* choosePaths(normalized, context);
+  const { nodes, uses } = yield* choosePaths(normalized, context);
   const root = yield* applyAll(refinements, nodes);
   const applied = names.filter((name) => used.has(name) || uses.includes(name));
-  return { plan: { ...plan, root }, applied, normalized, cost: cost + setupCost };
+  return { plan: { ...plan, root }, applied, normalized };
 }
 
 function applyDeep(rule: Rule, pipeline: Pipeline, context: RuleContext): Pipeline {

@@ -7,7 +7,7 @@ import { coerce, mustBe, resolved, tryCoerce, unified } from './coerce.ts';
 import { bind, shared, type BindContext, type Site } from './context.ts';
 import { bindAggregate, fingerprint, sortKeysOf } from './grouping.ts';
 import { applyOperator, compare, ownKey, sortKey } from './operators.ts';
-import { nodesAs, unqualified } from './tree.ts';
+import { namesOf, nodeAs, nodesAs, unqualified } from './tree.ts';
 import {
   arrayOf,
   connective,
@@ -91,6 +91,7 @@ export function windowBinder({
   windowClause: clause,
   sortClause,
   limitCount,
+  targetList,
 }: pg.SelectStmt): (call: pg.FuncCall, site: Site) => Typed {
   const named = new Map<string, pg.WindowDef>();
   for (const definition of nodesAs(clause, 'WindowDef')) {
@@ -100,8 +101,24 @@ export function windowBinder({
       });
     named.set(definition.name!, inherited(definition, named));
   }
-  const isSortedBy = ({ orderClause }: pg.WindowDef, scope: Site['scope']): boolean =>
-    sortClause === undefined || fingerprint(orderClause, scope) === fingerprint(sortClause, scope);
+  /** Whether the query is sorted as the window is, or by the window function. */
+  const isSortedBy = (
+    { orderClause }: pg.WindowDef,
+    call: pg.FuncCall,
+    scope: Site['scope'],
+  ): boolean => {
+    const [item, ...more] = nodesAs(sortClause, 'SortBy');
+    if (item === undefined) return true;
+    const alias = namesOf(nodeAs(item.node, 'ColumnRef')?.fields).join();
+    const key =
+      nodesAs(targetList, 'ResTarget').find(({ name }) => name === alias)?.val ?? item.node;
+    const same = [{ FuncCall: call }, nodesAs(orderClause, 'SortBy')[0]!.node];
+    return (
+      more.length === 0 &&
+      item.sortby_dir !== 'SORTBY_DESC' &&
+      same.some((each) => fingerprint(each, scope) === fingerprint(key, scope))
+    );
+  };
   let last: { readonly print: string; readonly analytic: Analytic } | undefined;
   return (call, outer) => {
     const { context, scope } = outer;
@@ -134,7 +151,7 @@ export function windowBinder({
         isSearch &&
         item.sortby_dir !== 'SORTBY_DESC' &&
         key.nearest !== undefined &&
-        isSortedBy(over, scope);
+        isSortedBy(over, call, scope);
       return {
         item,
         value: isNearest ? key : shared(key, site),

@@ -3,6 +3,7 @@ import { makeObject, type Value } from '@themisdb/base';
 import { sqlNameOf } from '@themisdb/models';
 import { sqlError, types, type pg, type SqlType } from '@themisdb/sql';
 import type { CollectionInfo, ColumnSpec } from '@themisdb/storage';
+import { rowExpressionText } from '../aql/row-expression.ts';
 import type { BoundPlan } from '../contract/query-engine.ts';
 import { engineValue } from '../params.ts';
 import { asAccess } from '../plan/attribute-access.ts';
@@ -17,6 +18,7 @@ import {
   parameterArray,
   separateParametersMax,
   type Scope,
+  type Site,
   type SqlSchema,
 } from './context.ts';
 import { ownKey } from './operators.ts';
@@ -163,21 +165,38 @@ export function searchedAttributes(
   collection: CollectionInfo,
   schema: SqlSchema,
 ): { readonly fields: readonly string[]; readonly analyzer: Value } | undefined {
-  const table = tableOver(collection, variable('row'), sqlNameOf(collection), schema);
-  const scope: Scope = new NameScope(undefined, { tables: [table], columns: table.columns });
-  const site = {
-    context: new BindContext(schema, binders),
-    scope,
-    nodes: undefined,
-    clause: 'index expression',
-  };
-  const { searched = [] } = bindExpression(node, site);
+  const { searched = [] } = bindExpression(node, indexSite(collection, schema));
   const paths = searched.map(({ text }) => asAccess(text)?.steps ?? []);
   const analyzer = searched[0]?.analyzer;
   const isPlain = paths.every((steps) => steps.length > 0 && !/[.[\]()]/.test(steps.join()));
   if (analyzer === undefined || !isPlain || searched.some((each) => each.analyzer !== analyzer))
     return undefined;
   return { fields: [...new Set(paths.map((steps) => steps.join('.')))], analyzer };
+}
+
+function indexSite(collection: CollectionInfo, schema: SqlSchema): Site {
+  const table = tableOver(collection, variable('row'), sqlNameOf(collection), schema);
+  const scope: Scope = new NameScope(undefined, { tables: [table], columns: table.columns });
+  return {
+    context: new BindContext(schema, binders),
+    scope,
+    nodes: undefined,
+    clause: 'index expression',
+  };
+}
+
+/** The field for an index on an expression over the attributes of documents, or undefined if it needs whole documents. */
+export function indexedExpression(
+  node: pg.Node,
+  collection: CollectionInfo,
+  schema: SqlSchema,
+): string | undefined {
+  const site = indexSite(collection, schema);
+  const key = ownKey(resolved(bindExpression(node, site), site.context), 'ordering', site.context);
+  if (key.dependence !== dependence.immutable)
+    throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
+  const text = rowExpressionText(key.expression, 'row');
+  return text && `(${text})`;
 }
 
 /** A table can have 1,600 columns and as many expressions, so each expression sees only those that it needs. */

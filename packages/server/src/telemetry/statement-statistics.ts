@@ -139,9 +139,7 @@ export class StatementStatistics {
     if (isSlow || isStale) {
       const { plan, advice } = query.summarize();
       totals.plan = plan;
-      totals.advice = advice.filter((each) =>
-        isNamedIn(totals.statement, each, request.sql !== undefined),
-      );
+      totals.advice = advice.filter((each) => isNamedIn(totals.statement, each));
       entry.summarizedMs = nowMs;
       entry.catalogVersion = query.catalogVersion;
     }
@@ -270,16 +268,11 @@ function covers(wanted: string, namespace: string): boolean {
   return wanted === allNamespaces || wanted === namespace;
 }
 
-/** In `d[@name]`, `d["name"]` and `d ->> 'name'` the attribute is a value, which advice must not reveal. */
-function isNamedIn(statement: string, { type, fields }: QueryAdvice, isSql: boolean): boolean {
-  if (type !== 'create-index') return true;
-  const found = statement.match(isSql ? /[\p{L}\d_]+/gu : /(?<=\.)\w+|(?<=\.`)[^`]+/g) ?? [];
-  // SQL folds unquoted names to lower case.
-  const names = new Set(isSql ? found.flatMap((name) => [name, name.toLowerCase()]) : found);
-  return fields.every((field) =>
-    field
-      .replace('[*]', '')
-      .split('.')
-      .every((step) => names.has(step)),
-  );
+/** In `d[@name]` and `d["name"]` the attribute is a value, which advice must not reveal. That for SQL has no such names. */
+function isNamedIn(text: string, { type, fields, statement }: QueryAdvice): boolean {
+  if (type !== 'create-index' || statement !== undefined) return true;
+  const names = new Set(text.match(/(?<=\.)\w+|(?<=\.`)[^`]+/g));
+  return fields
+    .flatMap((field) => field.replace(/\[\*\]|\w+\(|\)/g, '').split('.'))
+    .every((name) => names.has(name));
 }

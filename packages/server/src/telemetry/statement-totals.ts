@@ -37,6 +37,10 @@ export const adviceSchema: z.ZodType<QueryAdvice> = z
     type: z.enum(['create-index', 'filter-by-shard-key']),
     collection: z.string(),
     fields: z.array(z.string()).meta({ description: 'The fields of the index, or the shard key.' }),
+    statement: z
+      .string()
+      .optional()
+      .meta({ description: 'For a query in SQL: the CREATE INDEX statement.' }),
   })
   .meta({ id: 'QueryAdvice' });
 
@@ -138,7 +142,6 @@ export function roundMs(ms: number): number {
 /** Converts totals to the API's form. Advice that has been applied in `catalog` is left out. */
 export function statementBody(totals: StatementTotals, catalog: Catalog): StatementBody {
   const { namespace, statement, calls, rowsRead, rowsDiscarded } = totals;
-  const perCall = { scannedFull: rowsRead / calls, filtered: rowsDiscarded / calls };
   const isOpen = ({ type, collection: name, fields }: QueryAdvice): boolean => {
     const collection = catalog.find(namespace, name);
     return collection !== undefined && (type !== 'create-index' || !hasIndexOn(collection, fields));
@@ -166,6 +169,8 @@ export function statementBody(totals: StatementTotals, catalog: Catalog): Statem
     last_run: new Date(totals.lastMs).toISOString(),
     last_error: totals.lastError,
     plan: totals.plan,
-    advice: totals.advice.filter((advice) => isOpen(advice) && isWorthwhile(advice, perCall)),
+    advice: totals.advice.filter(
+      (advice) => isOpen(advice) && isWorthwhile(advice, rowsRead / calls),
+    ),
   };
 }

@@ -34,8 +34,17 @@ export function unusedIndexes(
 
 function isOptional(
   { type, state, unique, fields }: IndexInfo,
-  { foreignKeys = [] }: CollectionInfo,
+  { foreignKeys = [], sql }: CollectionInfo,
 ): boolean {
   const servesForeignKey = foreignKeys.some(({ column }) => column === fields[0]);
-  return type === 'persistent' && state === 'ready' && !unique && !servesForeignKey;
+  const isConstraint = sql?.indexes?.some(
+    (each) => each.constraint !== undefined && each.fields.join() === fields.join(),
+  );
+  return (
+    type === 'persistent' &&
+    state === 'ready' &&
+    !unique &&
+    !servesForeignKey &&
+    isConstraint !== true
+  );
 }

@@ -1,7 +1,13 @@
 import { hasCode, throwIfAborted } from '@themisdb/base';
 import { objectFrom } from '@themisdb/base';
 import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
-import { searchedAttributes, sqlTree, tableColumns, type RelationName } from '@themisdb/query';
+import {
+  indexedExpression,
+  searchedAttributes,
+  sqlTree,
+  tableColumns,
+  type RelationName,
+} from '@themisdb/query';
 import { sqlError, toSqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { indexOfSql, type CollectionInfo, type IndexSpec } from '@themisdb/storage';
 import { metricOfOperatorClass } from '../system-catalog/extensions.ts';
@@ -165,9 +171,17 @@ function ginIndex(create: pg.IndexStmt, table: CollectionInfo, ddl: Ddl): IndexS
   );
 }
 
-/** Returns the index on attributes that a statement asks for, if its keys are columns or paths such as `doc->>'city'`. */
+/** Returns the index on attributes that a statement asks for, if its keys are columns, paths such as `doc->>'city'`, or functions of paths. */
 function plainIndex(
-  { idxname, indexParams, unique, whereClause, nulls_not_distinct, options }: pg.IndexStmt,
+  {
+    idxname,
+    indexParams,
+    unique,
+    whereClause,
+    nulls_not_distinct,
+    options,
+    accessMethod,
+  }: pg.IndexStmt,
   table: CollectionInfo,
   ddl: Ddl,
 ): IndexSpec | undefined {
@@ -190,24 +204,34 @@ function plainIndex(
   const paths = keys.map(({ name, expr }) =>
     pathOf(expr ?? { ColumnRef: { fields: [{ String: { sval: name! } }] } }),
   );
-  if (paths.some((path) => !path?.length) || (whereClause !== undefined && unique === true))
+  const fields = paths.map((path, i) => {
+    const { expr } = keys[i]!;
+    if (!path?.length)
+      return expr && table.columns === undefined && accessMethod !== 'gin'
+        ? indexedExpression(expr, table, ddl.schema)
+        : undefined;
+    // Different values can have the same text, such as 7 and "7".
+    return unique === true && namesOf(nodeAs(expr, 'A_Expr')?.name).join() === '->>'
+      ? textField(path)
+      : path.join('.');
+  });
+  // An index without uniqueness may hold more rows than its predicate asks for, but an expression could fail on them.
+  if (
+    fields.includes(undefined) ||
+    (whereClause !== undefined && (unique === true || paths.includes(undefined)))
+  )
     return undefined;
   return {
     name: collectionNameOf(
       idxname ??
         ddl.freeName(
           qualifiedNameOf(table),
-          paths.map((path) => path!.at(-1)!),
+          paths.map((path) => path?.at(-1) ?? 'expr'),
           'idx',
         ),
     ),
     type: 'persistent',
-    // Different values can have the same text, such as 7 and "7".
-    fields: paths.map((path, i) =>
-      unique === true && namesOf(nodeAs(keys[i]!.expr, 'A_Expr')?.name).join() === '->>'
-        ? textField(path!)
-        : path!.join('.'),
-    ),
+    fields: fields as string[],
     ...(unique === true
       ? { unique, sparse: nulls_not_distinct !== true }
       : isOn(optionsOf(options).get('global')) && { global: true }),

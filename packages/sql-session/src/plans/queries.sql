@@ -306,6 +306,8 @@ SELECT id FROM jobs WHERE (queue, priority, id) < («'default'», «1», «9») 
 --> 10 read, SELECT 10 c17fc60a
 SELECT id FROM users ORDER BY last, first LIMIT «10»;
 --> 10 read, SELECT 10 61e2228f
+SELECT email FROM users ORDER BY email DESC LIMIT «10»;
+SELECT id FROM users WHERE email IS NULL ORDER BY id DESC;
 SELECT 1 FROM orders LIMIT «10»;
 --> 10 read, SELECT 10 84f4915e
 SELECT 1 FROM orders WHERE note = «'n1'» LIMIT «1»;

@@ -2,19 +2,19 @@
 CREATE TABLE countries (id int PRIMARY KEY, code text NOT NULL);
 INSERT INTO countries SELECT i, 'c' || i FROM generate_series(0, 149) i;
 
-CREATE TABLE users (id int PRIMARY KEY, email varchar(80) NOT NULL UNIQUE, login text NOT NULL, first text, last text,
+CREATE TABLE users (id int PRIMARY KEY, email varchar(80) UNIQUE, login text NOT NULL, first text, last text,
   country_id int, manager_id int, admin boolean NOT NULL, joined timestamp NOT NULL, deleted timestamptz, meta jsonb);
 CREATE UNIQUE INDEX ON users (login) WHERE deleted IS NULL;
 CREATE INDEX ON users (lower(email));
 CREATE INDEX ON users ((first || ' ' || last));
 CREATE INDEX ON users (last, first);
-CREATE INDEX ON users (country_id);
+CREATE UNIQUE INDEX ON users (country_id, manager_id);
 CREATE INDEX ON users (manager_id);
 CREATE INDEX ON users (admin);
 CREATE INDEX ON users (joined);
 CREATE INDEX ON users ((meta->>'plan'));
 CREATE INDEX ON users (((meta->>'age')::int));
-INSERT INTO users SELECT i, 'U' || i || '@example.org', 'l' || i, 'f' || i % 97, 'n' || i % 401, i % 150, nullif(i / 4, 0),
+INSERT INTO users SELECT i, 'U' || nullif(i % 999, 0) + i / 999 * 999 || '@example.org', 'l' || i, 'f' || i % 97, 'n' || i % 401, i % 150, nullif(i / 4, 0),
   i % 500 = 0, timestamp '2020-01-01' + i * interval '1 day', CASE WHEN i % 10 = 0 THEN timestamptz '2026-01-01' END,
   jsonb_build_object('plan', 'p' || i % 300, 'age', i % 500) FROM generate_series(1, 2000) i;
 

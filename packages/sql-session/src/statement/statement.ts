@@ -35,9 +35,10 @@ import { figuresReadBy, type Figures } from '../system-catalog/monitor.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
 import { referencesIn, type Reference } from '../system-catalog/stored-text.ts';
-import { Ddl, isOn, type RunStatement } from '../ddl/ddl-context.ts';
+import { Ddl, type RunStatement } from '../ddl/ddl-context.ts';
 import { withDependenciesLocked } from '../ddl/dependencies.ts';
 import { objectWord, schemaChangeOf } from '../ddl/run-ddl.ts';
+import { explainOptionsOf, explainRows } from './explain.ts';
 import { lockTables, takesTableLock } from './lock-table.ts';
 import type { Description, StatementCache } from './statement-cache.ts';
 
@@ -459,8 +460,8 @@ async function prepareExplain(
   parameterTypes: Declared,
   transaction: Transaction | undefined,
 ): Promise<PreparedStatement> {
-  const given = checkedOptions(options, 'EXPLAIN');
-  const isRun = isOn(given.get('analyze'));
+  const given = explainOptionsOf(checkedOptions(options, 'EXPLAIN'));
+  const isRun = given.analyze;
   const query = await prepareStatement(
     scope,
     { ...statement, tree: tree! },
@@ -469,26 +470,32 @@ async function prepareExplain(
   );
   if (!(query instanceof Query))
     throw unsupported('EXPLAIN of this statement', 'Explain a SELECT, INSERT, UPDATE or DELETE.');
-  if ((given.get('format') ?? 'text') !== 'text')
-    throw unsupported(`the format ${given.get('format')} of EXPLAIN`, 'Use FORMAT TEXT.');
   const { queries } = scope.session.database;
-  const planText = async (request: QueryRequest): Promise<string> => {
-    if (!isRun) return (await queries.plan(request)).planText;
+  const planRows = async (request: QueryRequest): Promise<string[]> => {
+    if (!isRun) return explainRows(await queries.plan(request), given, request.namespace);
     const run = await queries.execute({ ...request, options: { profile: true } });
     for await (const _ of run.batches());
-    return run.profile!.planText;
+    return explainRows(run.profile!, given, request.namespace);
   };
   return {
     kind: isRun ? query.kind : 'read',
     needsTransaction: isRun && query.needsTransaction,
     parameterTypes: query.parameterTypes,
-    columns: [{ name: 'QUERY PLAN', type: types.text, typmod: -1, tableOid: 0, columnNumber: 0 }],
+    columns: [
+      {
+        name: 'QUERY PLAN',
+        type: given.isJson ? types.json : types.text,
+        typmod: -1,
+        tableOid: 0,
+        columnNumber: 0,
+      },
+    ],
     execute: async (params, each) =>
       fixedRows(
         'EXPLAIN',
-        (await planText(query.request(params, each, await query.gather(each))))
-          .split('\n')
-          .map((line) => [line]),
+        (await planRows(query.request(params, each, await query.gather(each)))).map((line) => [
+          line,
+        ]),
       ),
   };
 }

@@ -1,11 +1,18 @@
 // The catalog of a namespace in PostgreSQL's terms: relations, indexes and constraints, each with an oid.
 
 import { collectionNameOf, isTemporary, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
-import { sqlTree, tableColumns, textSearchConfigOf, type TableColumn } from '@themisdb/query';
+import {
+  sqlTree,
+  sqlTextOfField,
+  tableColumns,
+  textSearchConfigOf,
+  type TableColumn,
+} from '@themisdb/query';
 import { enumType, quoteIdentifier, quoteLiteral, type SqlType } from '@themisdb/sql';
 import {
   columnIndexes,
   columnPairsOf,
+  hasDistinctNulls,
   isPersistent,
   type Catalog,
   type CollectionInfo,
@@ -209,6 +216,7 @@ function indexesOf(
   const indexKeyOf = (field: string): SqlIndex['keys'][number] => {
     if (columns.some((column) => column.name === field && column.rest === undefined))
       return { column: field, text: quoteIdentifier(field) };
+    if (field.startsWith('(PG(')) return { text: sqlTextOfField(field, collection) };
     const steps = field.split('.').map(quoteLiteral);
     return {
       text:
@@ -253,7 +261,7 @@ function indexesOf(
             : stored.fields.map(pathOfTextField).map(indexKeyOf),
         isUnique: stored.unique,
         isGlobal: stored.global,
-        nullsNotDistinct: stored.unique && !stored.sparse,
+        nullsNotDistinct: stored.unique && !stored.sparse && !hasDistinctNulls(stored),
         method: isPersistent(stored)
           ? 'btree'
           : stored.type === 'vector'

@@ -146,10 +146,17 @@ export function columnIndexes(
   });
   const declared = (spec.sql?.indexes ?? []).map(indexOfSql);
   const seen = new Set<string>();
-  return [...unique, ...declared, ...foreign].filter(({ name, fields, unique, sparse, global }) => {
-    const definition = JSON.stringify([fields, unique, sparse, global]);
-    return !seen.has(name!) && !seen.has(definition) && seen.add(name!).add(definition);
-  });
+  return [...unique, ...declared, ...foreign].filter(
+    ({ name, fields, unique, sparse, global, params }) => {
+      const definition = JSON.stringify([
+        fields,
+        unique,
+        sparse ?? params?.['nullsDistinct'],
+        global,
+      ]);
+      return !seen.has(name!) && !seen.has(definition) && seen.add(name!).add(definition);
+    },
+  );
 }
 
 /** Returns the index that implements one declared in SQL. */
@@ -159,7 +166,10 @@ export function indexOfSql(index: SqlIndex): IndexSpec {
     name: isName(name) ? name : indexName('sql', uuidV5(new Uint8Array(16), name)),
     type: 'persistent',
     fields,
-    ...(isEnforcing && { unique: true, ...(nullsNotDistinct !== true && { sparse: true }) }),
+    ...(isEnforcing && {
+      unique: true,
+      ...(nullsNotDistinct !== true && { params: { nullsDistinct: true } }),
+    }),
     ...(isGlobal === true && !isEnforcing && { global: true }),
   };
 }

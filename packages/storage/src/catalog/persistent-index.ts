@@ -1,4 +1,4 @@
-import { makeObject, type Value } from '@themisdb/base';
+import { objectFrom, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { isDerived, valueAt } from '../format/codec/path-reader.ts';
 import type { ColumnSpec, IndexInfo, IndexSpec } from '../contract/catalog.ts';
@@ -59,6 +59,16 @@ export function hasPlacedEntries({ unique, global }: IndexDefinition): boolean {
   return unique || global === true;
 }
 
+/** Whether a unique index allows equal entries that contain a null, as in SQL. Unlike a sparse index, it holds them. */
+export function hasDistinctNulls({ params }: Pick<IndexDefinition, 'params'>): boolean {
+  return params['nullsDistinct'] === true;
+}
+
+/** Whether at most one entry of the index can have these values. */
+export function isUniqueFor(index: IndexDefinition, values: readonly Value[]): boolean {
+  return index.unique && !(values.includes(null) && hasDistinctNulls(index));
+}
+
 function definePersistent(spec: IndexSpec): IndexDefinition {
   const { fields, storedValues = [], unique = false, sparse = false, deduplicate = true } = spec;
   if (!Array.isArray(fields) || fields.length === 0 || fields.length > 32)
@@ -75,11 +85,12 @@ function definePersistent(spec: IndexSpec): IndexDefinition {
     refuse('stored values cannot be expressions');
   if ([...paths, ...storedPaths].some(({ steps }) => isDerived(steps[0])))
     refuse('_id, _rev and _urn cannot be indexed; _key can');
-  if (spec.params !== undefined && Object.keys(spec.params).length > 0)
-    refuse('a persistent index takes no "params"');
+  const params = objectFrom(spec.params ?? {});
+  if (Object.keys(params).length > Number(unique && hasDistinctNulls({ params })))
+    refuse('a persistent index takes no "params", except "nullsDistinct": true if it is unique');
   if (spec.global === true && unique)
     refuse('a unique index is always distributed by its values; leave out "global"');
-  const definition = { fields, storedValues, unique, sparse, deduplicate, params: makeObject() };
+  const definition = { fields, storedValues, unique, sparse, deduplicate, params };
   return spec.global === true ? { ...definition, global: true } : definition;
 }
 

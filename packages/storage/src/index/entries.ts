@@ -1,7 +1,7 @@
 import { assert, isObject, type Value, ByteWriter } from '@themisdb/base';
 import { TupleReader, TupleWriter } from '@themisdb/kv';
 import { themisError, uuidFromBytes, type Uuid } from '@themisdb/protocol';
-import { isPersistent } from '../catalog/persistent-index.ts';
+import { hasDistinctNulls, isPersistent } from '../catalog/persistent-index.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
 import type { IndexEntry } from '../contract/transaction.ts';
@@ -77,6 +77,16 @@ export class EntryEncoder {
     return entries.length < 2 ? entries : withoutDuplicateEntries(entries, this.index);
   }
 
+  /** Whether an entry reserves its values. */
+  hasClaim(entryKey: Uint8Array): boolean {
+    const { index } = this;
+    if (!index.unique || !hasDistinctNulls(index)) return index.unique;
+    const reader = new TupleReader(entryKey, ownedPrefixBytes);
+    while (reader.position < entryKey.length - ownerBytes)
+      if (reader.value() === null) return false;
+    return true;
+  }
+
   /**
    * Returns the claim for an entry of a unique index. The claim is a second entry that reserves the indexed
    * values.
@@ -105,7 +115,7 @@ export class EntryEncoder {
    * undefined for other indexes.
    */
   placedOf({ key, value }: RawEntry): RawEntry | undefined {
-    if (this.index.unique) return this.claimOf(key);
+    if (this.hasClaim(key)) return this.claimOf(key);
     return this.index.global && { key: this.globalKey(key), value };
   }
 

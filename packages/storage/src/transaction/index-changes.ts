@@ -115,7 +115,7 @@ function remove(encoder: EntryEncoder, key: Uint8Array, changes: EntryChange[]):
   const removed = { index, value: undefined, replaces: true };
   changes.push({ ...removed, key, needsOwner: false });
   if (index.global) changes.push({ ...removed, key: encoder.globalKey(key), needsOwner: false });
-  if (!index.unique) return;
+  if (!encoder.hasClaim(key)) return;
   // While a unique index is being built, duplicates may still exist, so another entity may have reserved this
   // value.
   const needsOwner = index.state === 'building';

@@ -1,3 +1,4 @@
+import { isUniqueFor } from '../catalog/persistent-index.ts';
 import {
   andThen,
   assert,
@@ -182,7 +183,7 @@ export async function* scanEntries(
 ): AsyncIterableIterator<IndexEntry[]> {
   const index = mustBeUsable(state, given);
   const range = keyRangeOf(state.context.encoderOf(index), indexRange);
-  if (index.unique && indexRange.equal.length === index.paths.length) {
+  if (isUniqueFor(index, indexRange.equal) && indexRange.equal.length === index.paths.length) {
     const entry = await readUnique(state, index, range.gte, indexRange.equal);
     if (entry !== undefined && (request.limit ?? 1) > 0) yield [entry];
     return;

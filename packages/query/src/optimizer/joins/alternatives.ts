@@ -28,7 +28,7 @@ import { moveFiltersUp } from '../rules/move-filters-up.ts';
 import { acceptsFilters } from '../rules/push-into-derived.ts';
 import { limitAfter, rowsWanted } from '../rules/sort-limit.ts';
 import { orderKeysOf } from './goal.ts';
-import { hasNoEffects, isRowByRow, JoinGraph } from './join-graph.ts';
+import { hasNoEffects, isRowByRow } from './join-graph.ts';
 
 /** Returns the pipeline with another form of the node at `at`, if there is one. */
 type Alternative = (pipeline: Pipeline, at: number, context: RuleContext) => Pipeline | undefined;
@@ -258,7 +258,7 @@ function sortByAttribute(
   if (sort.type !== 'sort' || limit === undefined) return undefined;
   const end = pipeline.slice(0, at).findLastIndex(({ type }) => type !== 'let') + 1;
   const lets = pipeline.slice(end, at);
-  const [first] = orderKeysOf(sort.keys, new JoinGraph(lets, context));
+  const [first] = orderKeysOf(sort.keys, lets);
   const text = attributeWithText(first!.expression);
   // A typed column is null for a fraction, whereas a cast fails.
   const attribute =

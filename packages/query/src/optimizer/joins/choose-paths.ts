@@ -48,13 +48,18 @@ export function switchesFor(indexKinds: readonly PlannedIndexKind[]): readonly s
 }
 
 /** The cost-based phase of the optimizer. It plans from the outside in, because the best plan depends on its use. */
-export function* choosePaths(root: Pipeline, rules: RuleContext): Planning<Planned> {
+export function* choosePaths(
+  root: Pipeline,
+  rules: RuleContext,
+  onRequest?: SearchContext['onRequest'],
+): Planning<Planned> {
   if (!eachNode(root).some(({ type }) => type === 'scan' || type === 'derived'))
     return { nodes: root, rows: 1, cost: 0, setupCost: 0, isSingle: false, uses: [] };
   const known = new Map<Pipeline, Map<string, Planned>>();
   const budget = { alternatives: alternativesMax, plans: plansMax };
   const context: SearchContext = {
     ...rules,
+    onRequest,
     estimator: new Estimator(rules),
     *plan(pipeline, { runs, isOnce, wanted }) {
       // Similar demands share a plan.

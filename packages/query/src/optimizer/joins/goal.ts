@@ -93,8 +93,11 @@ function rowsNeeded(nodes: Pipeline, { wanted, context }: GoalRequest): number {
 }
 
 /** Reads `x == null, x`, which is how SQL's order is written, as one key. */
-export function orderKeysOf(keys: readonly PlanSortKey[], graph: JoinGraph): OrderKey[] {
-  const found: OrderKey[] = [];
+export function orderKeysOf(
+  keys: readonly PlanSortKey[],
+  before: Pipeline,
+): Omit<OrderKey, 'equivalents'>[] {
+  const found: Omit<OrderKey, 'equivalents'>[] = [];
   for (let i = 0; i < keys.length; i++) {
     const [{ expression: test, descending }, next] = [keys[i]!, keys[i + 1]];
     const isNullLargest =
@@ -103,12 +106,11 @@ export function orderKeysOf(keys: readonly PlanSortKey[], graph: JoinGraph): Ord
       test.right.type === 'Null' &&
       next?.descending === descending &&
       sameExpression(test.left, next.expression);
-    const expression = resolveVariable(keys[isNullLargest ? ++i : i]!.expression, graph.nodes);
+    const expression = resolveVariable(keys[isNullLargest ? ++i : i]!.expression, before);
     found.push({
       expression,
       descending,
       isNullLargest,
-      equivalents: graph.equivalents(expression),
     });
   }
   return found;
@@ -116,7 +118,10 @@ export function orderKeysOf(keys: readonly PlanSortKey[], graph: JoinGraph): Ord
 
 function sortGoal(sort: SortNode, request: GoalRequest): Goal | undefined {
   const { graph, rest, rows, context } = request;
-  const keys = orderKeysOf(sort.keys, graph);
+  const keys = orderKeysOf(sort.keys, graph.nodes).map((key) => ({
+    ...key,
+    equivalents: graph.equivalents(key.expression),
+  }));
   if (!keys.every(({ expression }) => isMovable(expression))) return undefined;
   const after = rest.slice(1);
   const wanted = rowsNeeded(after, request);
@@ -156,7 +161,7 @@ function groupGoal(collect: CollectNode, request: GoalRequest): Goal | undefined
   const next = rest.slice(1).find(({ type }) => type !== 'let' && type !== 'filter');
   const sort = next?.type === 'sort' ? next : undefined;
   const after = rest.slice(1).filter((node) => node !== sort);
-  const leading = orderKeysOf(sort?.keys ?? [], graph).map((key) => ({
+  const leading = orderKeysOf(sort?.keys ?? [], []).map((key) => ({
     ...key,
     group: groups.find(
       ({ variable }) => key.expression.type === 'Reference' && key.expression.name === variable,

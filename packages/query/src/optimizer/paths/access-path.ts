@@ -29,6 +29,8 @@ export type PathSource = (request: PathRequest, found: readonly AccessPath[]) =>
 
 export interface PlanningContext extends RuleContext {
   readonly estimator: Estimator;
+  /** Sees each request, to learn which indexes are missing. */
+  readonly onRequest?: ((request: PathRequest) => void) | undefined;
 }
 
 export interface PathRequest {

@@ -1,6 +1,7 @@
 // Matches the conditions and the sort keys of a query against the fields of a persistent index.
 
 import {
+  hasDistinctNulls,
   isPersistent,
   tokensAt,
   type AttributePath,
@@ -36,6 +37,8 @@ interface Field extends AttributePath {
 export interface IndexMatch extends BoundIndex {
   readonly range: IndexRangePlan;
   readonly used: readonly Condition[];
+  /** Whether the range has at most one entry. */
+  readonly isUnique: boolean;
 }
 
 const span = { start: 0, end: 0 };
@@ -115,8 +118,18 @@ export function matchIndex(
     break;
   }
   if (!holdsAllRows(bound, equal.length, conditions, request)) return undefined;
+  const { index, fields } = bound;
+  const isUnique =
+    index.unique &&
+    skipped === undefined &&
+    fields.every(
+      (field, i) =>
+        equal[i]?.many === false &&
+        (!hasDistinctNulls(index) || isNeverNull(field, conditions, request)),
+    );
   return {
     ...bound,
+    isUnique,
     used,
     range: { index: bound.index, equal, skipped, lower: boundOf(lower), upper: boundOf(upper) },
   };

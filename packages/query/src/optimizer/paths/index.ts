@@ -31,6 +31,7 @@ export function accessPaths(request: PathRequest): readonly AccessPath[] {
     const unique = paths.find(({ isUnique }) => isUnique === true);
     if (unique !== undefined && scan.hint === undefined) return [unique];
   }
+  context.onRequest?.(request);
   for (const name of scan.hint?.names ?? []) {
     const hinted = paths.filter((path) => isNamed(path, name));
     if (hinted.some(({ sorted }) => sorted === 0)) return hinted;

@@ -27,6 +27,7 @@ const globalCostShare = 0.5;
 /** A skip scan finds each value by a read of its own, and waits for it. */
 const skipCost = 20;
 const alternativesMax = 1000;
+const sampledAlternativesMax = 16;
 
 /** Lookups by all fields of a unique index. They need no statistics. */
 export function uniquePaths(request: PathRequest): IndexPath[] {
@@ -35,7 +36,7 @@ export function uniquePaths(request: PathRequest): IndexPath[] {
     .filter(({ kind, value }) => kind === 'equal' || value.type === 'Null');
   return usableIndexes(request).flatMap((bound) => {
     const match = bound.index.unique ? matchIndex(bound, conditions, request) : undefined;
-    return match !== undefined && isUnique(match) ? [pathOf(match, request)] : [];
+    return match !== undefined && match.isUnique ? [pathOf(match, request)] : [];
   });
 }
 
@@ -66,7 +67,11 @@ export function persistentPaths(request: PathRequest): IndexPath[] {
     if (matches.some(({ length }) => length === 0)) continue;
     paths.push(
       unionOf(
-        matches.map((some) => cheapest(some.map((match) => pathOf(match, request)))!),
+        matches.map((some) =>
+          cheapest(
+            some.map((match) => pathOf(match, request, sides.length > sampledAlternativesMax)),
+          )!,
+        ),
         true,
       ),
     );
@@ -86,16 +91,8 @@ function conditionsIn(filters: readonly Expression[], { scan, context }: PathReq
   return filters.flatMap((filter) => context.estimator.conditions(filter, scan));
 }
 
-function isUnique({ index, fields, range: { equal, skipped } }: IndexMatch): boolean {
-  return (
-    index.unique &&
-    skipped === undefined &&
-    equal.length === fields.length &&
-    equal.every(({ many }) => !many)
-  );
-}
-
-function pathOf(match: IndexMatch, request: PathRequest): IndexPath {
+/** @param isRough Whether to estimate without the sample, which would take too long for each of many ranges. */
+function pathOf(match: IndexMatch, request: PathRequest, isRough = false): IndexPath {
   const { range, used, fields, predicate } = match;
   const { estimator, shards } = request.context;
   // Such an index stores the same search token for different values, so it returns false positives and duplicates.
@@ -109,7 +106,11 @@ function pathOf(match: IndexMatch, request: PathRequest): IndexPath {
     covering: false,
     deduplicate: isLossy || type !== undefined,
   };
-  const rows = isUnique(match) ? 1 : rowsOf(match, { ...access, ranges: [range] }, request);
+  const rows = match.isUnique
+    ? 1
+    : isRough
+      ? estimateAccess(access, request.scan, request.context.statistics).rows
+      : rowsOf(match, { ...access, ranges: [range] }, request);
   const skips =
     range.skipped === undefined
       ? 1
@@ -131,7 +132,7 @@ function pathOf(match: IndexMatch, request: PathRequest): IndexPath {
     totalCost:
       share * (Math.max(1, seeks) * costs.seek + risk * rows * (costs.entry + costs.fetch)),
     uses: used.length > 0 || predicate !== undefined ? ['use-indexes'] : [],
-    isUnique: isUnique(match),
+    isUnique: match.isUnique,
   };
 }
 
@@ -150,9 +151,14 @@ function rowsOf(
   { scan, context }: PathRequest,
 ): number {
   const { estimator, statistics } = context;
+  if (used.length === 0 && predicate === undefined) return estimator.count(scan);
   const subjects = [...used.map(({ subject }) => subject), ...(predicate ? [predicate] : [])];
   if (!subjects.every((each) => estimator.isSampled(each)))
-    return estimateAccess(access, scan, statistics).rows;
+    // An index without entries is new, or only proposed.
+    return (
+      estimateAccess(access, scan, statistics).rows ||
+      estimator.count(scan) * estimator.selectivity(used.map(filterOf), scan.variable)
+    );
   const filters = [...used.map(filterOf), ...(predicate ? conjuncts(predicate) : [])];
   return Math.max(1, estimator.count(scan) * estimator.selectivity(filters, scan.variable));
 }

@@ -2,6 +2,7 @@ import { mapOperands } from '../../expression/map-node.ts';
 import { isMovable } from '../../expression/movable.ts';
 import type { Expression } from '../../plan/expression.ts';
 import type { PlanSortKey } from '../../plan/node.ts';
+import { isStreaming } from '../../plan/relational.ts';
 import { resolveVariable } from '../../plan/rewrite.ts';
 import { sameExpression } from '../../plan/show.ts';
 import { isRowByRow } from '../joins/join-graph.ts';
@@ -18,7 +19,21 @@ export const removeRedundantSorts: Rule = {
       order[i]?.descending === descending &&
       isMovable(resolved(expression)) &&
       sameExpression(resolved(order[i].expression), resolved(expression));
+    /** The row numbers and ranks that ascend in this order. */
+    let numbers: readonly string[] = [];
+    const isNumber = ({ expression, descending }: PlanSortKey): boolean => {
+      const isNullTest =
+        expression.type === 'Binary' &&
+        expression.operator === '==' &&
+        expression.right.type === 'Null';
+      const key = isNullTest ? expression.left : expression;
+      return !descending && key.type === 'Reference' && numbers.includes(key.name);
+    };
     const out = pipeline.filter((node) => {
+      if (node.type === 'sort' && node.keys.every(isNumber)) return false;
+      if (node.type === 'sort' || node.type === 'collect') numbers = [];
+      if (node.type === 'analytic' && node.partition.length === 0 && isStreaming(node))
+        numbers = node.functions.map(({ variable }) => variable);
       if (node.type === 'sort' && node.keys.every(isDelivered)) return false;
       if (node.type === 'sort') order = node.keys;
       else if (!isRowByRow(node) && node.type !== 'analytic' && node.type !== 'limit') order = [];

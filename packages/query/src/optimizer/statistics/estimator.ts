@@ -126,6 +126,9 @@ export class Estimator {
     const inner =
       operandsOf(list, 'keys')[1] ?? (list.type === 'Expansion' ? list.source : undefined);
     if (inner !== undefined) return this.listLength(inner);
+    const [texts] = operandsOf(list, 'values with text');
+    if (texts !== undefined)
+      return this.#context.parameters.estimate('length', [texts], lengthOr.bind(undefined, 1));
     const assumed = listLengthOf(list);
     if (list.type !== 'Reference') return assumed;
     return (

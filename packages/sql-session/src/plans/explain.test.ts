@@ -1,0 +1,70 @@
+import { expect, test } from 'vitest';
+import { withCountingSql } from '../testing/rows-read.ts';
+
+const shop = [
+  'CREATE TABLE users (id int PRIMARY KEY, email text UNIQUE)',
+  'CREATE TABLE orders (id int PRIMARY KEY, user_id int, status text, "Ref" text, total numeric, created date, meta jsonb)',
+  "INSERT INTO users SELECT i, 'u' || i FROM generate_series(0, 299) i",
+  `INSERT INTO orders SELECT i, i % 300, CASE WHEN i % 200 = 0 THEN 'new' ELSE 'done' END, 'R' || i, i,
+    date '2020-01-01' + i, jsonb_build_object('k', i) FROM generate_series(1, 1000) i`,
+];
+
+test('EXPLAIN ANALYZE shows the whole plan in the terms of SQL', () =>
+  withCountingSql(3, async ({ sql }) => {
+    await sql.rows(...shop);
+    const plans: string[] = [];
+    for (const text of [
+      'SELECT * FROM orders WHERE total > 990',
+      'SELECT o.id, email FROM users u JOIN orders o ON user_id = u.id ORDER BY o.id DESC LIMIT 5',
+      "SELECT email, count(o.id) FROM users u LEFT JOIN orders o ON user_id = u.id AND meta->>'k' <> '1' GROUP BY 1 HAVING sum(o.id) > 2100 ORDER BY 2",
+      "UPDATE orders SET status = 'new' WHERE id = (SELECT max(id) FROM users WHERE email LIKE 'u29%')",
+    ])
+      plans.push(
+        text,
+        ...(await sql.rows(`EXPLAIN (ANALYZE, COSTS off, TIMING off, SUMMARY off) ${text}`)),
+        '',
+      );
+    expect(plans.join('\n')).toMatchInlineSnapshot();
+    const { columns, rows } = await sql.outcome(
+      'EXPLAIN (ANALYZE, FORMAT JSON) SELECT * FROM orders WHERE user_id = $1',
+      ['7'],
+    );
+    const scan = {
+      'Node Type': 'Seq Scan',
+      'Relation Name': 'orders',
+      Filter: '(user_id = $1)',
+      'Actual Rows': 4,
+      'Rows Read': 1000,
+    };
+    expect(columns).toEqual(['QUERY PLAN 114']);
+    expect(JSON.parse(rows![0]![0]!)).toMatchObject([
+      { Plan: { 'Node Type': 'Gather', Plans: [scan] } },
+    ]);
+  }));
+
+test('an advised index can be created as it is printed, and is then used', () =>
+  withCountingSql(1, async ({ sql, measure, database }) => {
+    await database.createCollection({ name: 'docs' });
+    await sql.rows(...shop, 'INSERT INTO docs (doc) SELECT meta FROM orders');
+    for (const [rest, index] of [
+      ["orders WHERE status = 'done'"],
+      ["orders WHERE coalesce(status, 'secret') = 'new'"],
+      ["orders WHERE meta->>'secret' = '7'"],
+      ["orders WHERE status = 'new'", 'orders (status)'],
+      [`orders WHERE "Ref" = 'R7'`, 'orders ("Ref")'],
+      [`orders WHERE lower("Ref") = 'r7'`, 'orders (lower("Ref"))'],
+      ["orders WHERE meta->>'k' = '7'", "orders ((meta ->> 'k'))"],
+      ["orders WHERE (meta->>'k')::int < 7", "orders ((((meta ->> 'k'))::integer))"],
+      ['orders WHERE total > 995', 'orders (total)'],
+      ['orders ORDER BY created DESC LIMIT 10', 'orders (created)'],
+      ["orders JOIN users u ON u.id = user_id WHERE email = 'u7'", 'orders (user_id)'],
+      ["docs WHERE doc->>'k' = '7'", "docs ((doc ->> 'k'))"],
+    ]) {
+      const lines = await sql.rows(`EXPLAIN ANALYZE SELECT * FROM ${rest}`);
+      const advice = lines.flatMap((line) => /^Advice: (.*)/.exec(line)?.[1] ?? []);
+      expect.soft(advice, rest).toEqual(index === undefined ? [] : [`CREATE INDEX ON ${index};`]);
+      if (advice.length === 0) continue;
+      await sql.rows(...advice);
+      expect.soft((await measure(`SELECT * FROM ${rest}`)).rowsRead, rest).toBeLessThan(20);
+    }
+  }));

@@ -1,0 +1,166 @@
+// The plans that the corpus cannot compare with PostgreSQL's: other data models, AQL, statistics and the plan cache.
+import { expect, test } from 'vitest';
+import { withCountingSql } from '../testing/rows-read.ts';
+
+test("an index on a document's attribute serves every operator, whatever the types of the values", () =>
+  withCountingSql(1, async ({ sql, measure, database }) => {
+    const people = await database.createCollection({ name: 'people' });
+    await people.insertMany([
+      ...Array.from({ length: 600 }, (_, n) => ({ city: `c${1000 + n}`, age: n, tags: [`t${n}`] })),
+      ...[7, true, ['x'], { a: 1 }, null].map((city, n) => ({ city, age: `${n}` })),
+    ]);
+    const where = (condition: string): string => `SELECT _key FROM people WHERE ${condition}`;
+    const queries: [string, ...string[]][] = [
+      [where("doc->>'city' IN ('c1007', '7')")],
+      [where("doc->>'city' = ANY ($1)"), '{c1007,true}'],
+      [where("doc->>'city' > $1"), 'c1590'],
+      [where("doc->>'city' < 'c1005'")],
+      [where("doc->>'city' BETWEEN '5' AND 'c1005'")],
+      [where("doc->>'city' LIKE $1"), 'c101%'],
+      [where("doc->>'city' IS NULL")],
+      [where("(doc->>'age')::int < 10")],
+      [where("(doc->>'age')::int = $1"), '3'],
+      [where("(doc->>'age')::numeric > 590.5")],
+      [where("upper(doc->>'city') = 'C1007'")],
+      [where('doc @> $1'), '{"city": "c1007"}'],
+      [where('doc @> $1'), '{"tags": ["t9"]}'],
+      [where('doc @> $1'), '{"city": "c1008"}'],
+      ["SELECT doc->>'city' FROM people ORDER BY 1 DESC LIMIT 8"],
+      ["SELECT (doc->>'age')::int FROM people ORDER BY 1 LIMIT 8"],
+      ["SELECT min(doc->>'city') FROM people"],
+      [
+        "SELECT p._key FROM (VALUES ('c1007'), ('7')) v (city) JOIN people p ON p.doc->>'city' = v.city",
+      ],
+    ];
+    const expected: string[] = [];
+    for (const [text, ...params] of queries) expected.push((await measure(text, params)).result);
+    for (const field of ['city', 'age', 'tags[*]']) await people.createIndex({ fields: [field] });
+    await sql.rows(
+      "CREATE INDEX ON people (upper(doc->>'city'))",
+      "CREATE INDEX exact ON people (((doc->>'age')::numeric))",
+    );
+    await sql.rows(
+      'DROP INDEX exact',
+      ...(await sql.rows("SELECT pg_get_indexdef('exact'::regclass)")),
+    );
+    for (const [i, [text, ...params]] of queries.entries()) {
+      const { result, rowsRead } = await measure(text, params);
+      expect.soft(result, text).toMatch(/^SELECT [1-9]/);
+      expect.soft(result, text).toBe(expected[i]);
+      expect.soft(rowsRead, text).toBeLessThan(50);
+    }
+    for (const [text, rows] of [
+      [
+        'FOR p IN people COLLECT AGGREGATE a = MIN(p.age), b = MAX(p.age) RETURN [a, b]',
+        [[0, '4']],
+      ],
+      ['FOR p IN people FILTER p.city LIKE "7%" RETURN p.city', [7]],
+      [
+        'FOR q IN people FOR p IN people FILTER p._key == q._key SORT p.age, q.city LIMIT 1 RETURN q.city',
+        ['c1000'],
+      ],
+    ] as const) {
+      const run = await database.query(text).run();
+      expect(await run.all(), text).toEqual(rows);
+      expect(run.stats.scannedFull + run.stats.scannedIndex, text).toBeLessThan(50);
+    }
+  }));
+
+test('vector and text indexes deliver their order through joins and windows', () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE docs (id int PRIMARY KEY, title text)',
+      'CREATE TABLE chunks (id int PRIMARY KEY, doc int NOT NULL, e vector(2), body text)',
+      "INSERT INTO docs SELECT i, 't' || i FROM generate_series(0, 299) i",
+      "INSERT INTO chunks SELECT i, i % 300, ARRAY[i, 1]::vector, repeat('cat ', greatest(1, 9 - i)) || 'dog' FROM generate_series(1, 600) i",
+    );
+    const [nearest, words] = ["ORDER BY e <-> '[70.2,1]'", "to_tsvector('english', body)"];
+    const queries = [
+      `SELECT c.id, title FROM docs d JOIN chunks c ON d.id = doc ${nearest} LIMIT 5`,
+      `SELECT c.id, title FROM chunks c LEFT JOIN docs d ON d.id = doc ${nearest} LIMIT 5`,
+      `SELECT id FROM chunks WHERE EXISTS (SELECT 1 FROM docs d WHERE d.id = doc AND title <> 't70') ${nearest} LIMIT 5`,
+      `SELECT id FROM chunks WHERE doc IN (SELECT id FROM docs WHERE title <> 't70') ${nearest} LIMIT 5`,
+      `SELECT id, rank() OVER (${nearest}) FROM chunks ${nearest} LIMIT 5`,
+      `SELECT id, row_number() OVER (${nearest}) AS n FROM chunks ORDER BY n LIMIT 5`,
+      "SELECT id FROM (SELECT id, e <-> '[70.2,1]' AS d FROM chunks) s ORDER BY d LIMIT 5",
+      `SELECT c.id, title FROM docs d JOIN chunks c ON d.id = doc WHERE ${words} @@ 'cat' ORDER BY ts_rank(${words}, 'cat') DESC LIMIT 5`,
+    ];
+    const expected: string[] = [];
+    for (const text of queries) expected.push((await measure(text)).result);
+    await sql.rows(
+      'CREATE INDEX ON chunks USING hnsw (e vector_l2_ops)',
+      `CREATE INDEX ON chunks USING gin (${words})`,
+    );
+    for (const [i, text] of queries.entries()) {
+      const { result, rowsRead } = await measure(text);
+      expect.soft(result, text).toMatch(/^SELECT 5/);
+      expect.soft(result, text).toBe(expected[i]);
+      expect.soft(rowsRead, text).toBeLessThan(100);
+    }
+  }));
+
+test('a plan is shared by similar values, and replaced after the data has changed', () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE t (id int PRIMARY KEY, state int)',
+      'CREATE INDEX ON t (state)',
+      'INSERT INTO t SELECT i, CASE WHEN i <= 3 THEN i ELSE 0 END FROM generate_series(1, 2100) i',
+    );
+    const byState = 'SELECT id FROM t WHERE state = $1';
+    const byKey = 'SELECT id FROM t WHERE state = $1 AND id = $2 ORDER BY id LIMIT $3';
+    for (const [text, params, isPlanCached, rowsRead] of [
+      [byState, ['0'], false, 2100],
+      [byState, ['1'], false, 1],
+      [byState, ['2'], true, 1],
+      [byState, ['0'], true, 2100],
+      [byKey, ['0', '9', '1'], false, 1],
+      [byKey, ['1', '1', '1000'], true, 1],
+    ] as const)
+      expect(await measure(text, params), `${text} ${params.join()}`).toMatchObject({
+        isPlanCached,
+        rowsRead,
+      });
+    await sql.rows('UPDATE t SET state = 1 WHERE id > 5');
+    expect(await measure(byState, ['0'])).toMatchObject({ isPlanCached: false, rowsRead: 2 });
+  }));
+
+test('the sample is uniform under a shard key', () =>
+  withCountingSql(2, async ({ sql }) => {
+    await sql.rows(
+      'CREATE TABLE t (tenant int, id int, copy int, PRIMARY KEY (tenant, id)) WITH (shard_key = tenant)',
+      'INSERT INTO t SELECT i % 5, i, i % 5 FROM generate_series(1, 3000) i',
+    );
+    for (let tenant = 0; tenant < 5; tenant++) {
+      const [line] = await sql.rows(`EXPLAIN SELECT * FROM t WHERE copy = ${tenant}`);
+      expect(Math.abs(Number(/rows=(\d+)/.exec(line!)![1]) - 600), line).toBeLessThan(120);
+    }
+  }));
+
+test('a partial index holds only the rows of its predicate, and a unique one also those with nulls', () =>
+  withCountingSql(2, async ({ sql, open }) => {
+    await sql.rows(
+      'CREATE TABLE t (a int, b int UNIQUE)',
+      'CREATE INDEX ON t ((10 / a), b) WHERE a > 0',
+      'INSERT INTO t VALUES (0, NULL), (1, NULL), (2, 2), (NULL, NULL), (3, NULL)',
+      'UPDATE t SET a = 0, b = 3 WHERE a = 3',
+    );
+    const { indexes } = open.store.catalog().find('default', 't')!;
+    expect(indexes.map((index) => open.store.indexStatistics(index).entries)).toEqual([5, 2]);
+    expect(await sql.rows('SELECT a FROM t WHERE b IS NULL ORDER BY a')).toEqual(['0', '1', '']);
+    expect((await sql.outcome('UPDATE t SET b = 3 WHERE a = 1')).sqlstate).toBe('23505');
+  }));
+
+test('a join of 30 tables starts from its selective end', () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE t (id int PRIMARY KEY, next int)',
+      'INSERT INTO t SELECT i, i + 1 FROM generate_series(1, 500) i',
+    );
+    const joins = Array.from(
+      { length: 29 },
+      (_, n) => `JOIN t t${n + 1} ON t${n + 1}.next = t${n}.id`,
+    );
+    expect(
+      await measure(`SELECT t0.id FROM t t0 ${joins.join(' ')} WHERE t29.id = 7`),
+    ).toMatchObject({ rowsRead: 30 });
+  }));

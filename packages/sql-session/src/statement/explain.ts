@@ -1,0 +1,153 @@
+// The output of EXPLAIN, in PostgreSQL's formats.
+
+import { adviceText } from '@themisdb/protocol';
+import type { Explanation, PlanTree, ProfiledNode, QueryProfile } from '@themisdb/query';
+import { quoteIdentifier, sqlError, unsupported } from '@themisdb/sql';
+import { isOn } from '../ddl/ddl-context.ts';
+
+export type ExplainOptions = Readonly<
+  Record<'analyze' | 'costs' | 'timing' | 'summary' | 'isJson', boolean>
+>;
+
+export function explainOptionsOf(given: ReadonlyMap<string, string>): ExplainOptions {
+  const format = given.get('format') ?? 'text';
+  if (format === 'xml' || format === 'yaml')
+    throw unsupported(`the format ${format} of EXPLAIN`, 'Use FORMAT TEXT or FORMAT JSON.');
+  if (format !== 'text' && format !== 'json')
+    throw sqlError('22023', `unrecognized value for EXPLAIN option "format": "${format}"`);
+  const isKept = (name: string): boolean => !given.has(name) || isOn(given.get(name));
+  return {
+    analyze: isOn(given.get('analyze')),
+    costs: isKept('costs'),
+    timing: isKept('timing'),
+    summary: isKept('summary'),
+    isJson: format === 'json',
+  };
+}
+
+type Fields = PlanTree['properties'];
+
+interface Described {
+  readonly fields: Fields;
+  readonly children: readonly Described[];
+}
+
+/** Returns the rows of the result. */
+export function explainRows(
+  plan: Explanation | QueryProfile,
+  options: ExplainOptions,
+  namespace: string,
+): string[] {
+  const profile = 'phases' in plan ? plan : undefined;
+  const root = describe(
+    plan.tree!,
+    new Map(profile?.nodes.map((node) => [node.id, node])),
+    options,
+  );
+  const phases = options.summary ? profile?.phases : undefined;
+  const totals: Fields = {
+    Distribution: plan.strategy,
+    Advice: profile?.advice?.map((each) =>
+      each.statement === undefined ? adviceText(each, namespace) : `${each.statement};`,
+    ),
+    'Planning Time': phases && rounded(phases.planMs, 3),
+    'Execution Time': phases && rounded(phases.executeMs, 3),
+  };
+  if (options.isJson) return [JSON.stringify([{ Plan: jsonOf(root), ...totals }], undefined, 2)];
+  const lines = Object.entries(totals).flatMap(([name, values]) =>
+    [values ?? []]
+      .flat()
+      .map((value) => `${name}: ${typeof value === 'number' ? `${value.toFixed(3)} ms` : value}`),
+  );
+  return [...linesOf(root, '', ''), ...lines];
+}
+
+function rounded(value: number, digits: number): number {
+  return Number(value.toFixed(digits));
+}
+
+function describe(
+  tree: PlanTree,
+  measured: ReadonlyMap<number, ProfiledNode>,
+  options: ExplainOptions,
+): Described {
+  const { calls = 0, rows = 0, runtimeMs = 0 } = measured.get(tree.id) ?? {};
+  const source = tree.source === undefined ? undefined : measured.get(tree.source);
+  const fields = {
+    'Node Type': tree.type,
+    ...tree.properties,
+    ...(options.costs && {
+      'Total Cost': rounded(tree.estimatedCost, 2),
+      'Plan Rows': Math.max(1, Math.round(tree.estimatedRows)),
+    }),
+    // As in PostgreSQL, times and rows are averages over the loops.
+    ...(options.analyze && {
+      'Actual Total Time': options.timing ? rounded(runtimeMs / Math.max(1, calls), 3) : undefined,
+      'Actual Rows': rounded(rows / Math.max(1, calls), 2),
+      'Actual Loops': calls,
+      'Rows Read': source?.type === 'scan' || source?.rowsRead !== 0 ? source?.rowsRead : undefined,
+      'Rows by Shard': source?.shards?.map((each) => `${each.shard}=${each.rows}`),
+      'Spilled Bytes': source?.spilledBytes,
+    }),
+  };
+  return { fields, children: tree.children.map((child) => describe(child, measured, options)) };
+}
+
+function jsonOf({ fields, children }: Described): object {
+  return children.length === 0 ? fields : { ...fields, Plans: children.map(jsonOf) };
+}
+
+/** The fields that the first line of a node shows. */
+const headFields =
+  /^(Node Type|Join Type|Strategy|Partial Mode|Operation|Scan Direction|Alias|\w+ (Name|Cost)|Plan Rows|Actual .*)$/;
+
+function linesOf({ fields, children }: Described, outer: string, arrow: string): string[] {
+  const label = fields['Subplan Name'] as string | undefined;
+  const start = label === undefined ? outer : `${outer}  `;
+  const indent = ' '.repeat(start.length + arrow.length + 2);
+  const details = Object.entries(fields).filter(
+    ([name, value]) => value !== undefined && !headFields.test(name),
+  );
+  return [
+    ...(label === undefined ? [] : [outer + label]),
+    start + arrow + titleOf(fields as Texts) + figuresOf(fields as Figures),
+    ...details.map(([name, value]) => `${indent}${name}: ${[value].flat().join(', ')}`),
+    ...children.flatMap((child) => linesOf(child, indent, '->  ')),
+  ];
+}
+
+type Texts = Readonly<Record<string, string | undefined>>;
+type Figures = Readonly<Record<string, number | undefined>>;
+
+function titleOf(fields: Texts): string {
+  const {
+    'Node Type': type,
+    'Join Type': join = 'Inner',
+    'Partial Mode': mode = 'Simple',
+    'Index Name': index,
+  } = fields;
+  const strategy = { Hashed: 'Hash', Sorted: 'Group' }[fields['Strategy'] ?? ''] ?? '';
+  const names = [...new Set([fields['Relation Name'], fields['Alias']])].filter(
+    (each) => each !== undefined,
+  );
+  return [
+    mode === 'Simple' ? [] : mode,
+    join === 'Inner'
+      ? strategy + (fields['Operation'] ?? type!)
+      : `${type!.replace(' Join', '')} ${join} Join`,
+    fields['Scan Direction'] === 'Backward' ? 'Backward' : [],
+    index === undefined ? [] : ['using', index],
+    names.length === 0 ? [] : ['on', ...names.map((name) => quoteIdentifier(name))],
+  ]
+    .flat()
+    .join(' ');
+}
+
+function figuresOf(fields: Figures): string {
+  const { 'Total Cost': cost, 'Actual Total Time': ms, 'Actual Loops': loops } = fields;
+  const estimated =
+    cost === undefined ? '' : `  (cost=${cost.toFixed(2)} rows=${fields['Plan Rows']})`;
+  if (loops === undefined) return estimated;
+  const time = ms === undefined ? '' : `time=${ms.toFixed(3)} `;
+  return `${estimated} (${loops === 0 ? 'never executed' : `actual ${time}rows=${fields['Actual Rows']} loops=${loops}`})`;
+}

@@ -1,12 +1,15 @@
 import { tokensEnd, tokensPerValue, valueBoundary } from '@themisdb/sharding';
 import type { CollectionInfo } from './contract/catalog.ts';
 import type { StoredRecord } from './contract/transaction.ts';
-import { space } from './format/keys.ts';
+import { decodeCount } from './format/counters.ts';
+import { metaName, space } from './format/keys.ts';
 import { keysInRingRange, tokenOfKey } from './format/ring-keys.ts';
 import { CommittedRecord } from './format/record.ts';
 import type { ShardStore } from './store.ts';
 
 const batchEntries = 16;
+const appliedShareMin = 0.9;
+const waitMsMax = 500;
 /** For each wanted record, at most this many are passed over. */
 const skippedPerRecordMax = 50;
 
@@ -18,11 +21,18 @@ const skippedPerRecordMax = 50;
  * order too, so a sample that ends early still consists of random values.
  */
 export async function* sampleRecords(
-  { engine, keys, counters }: ShardStore['context'],
+  { engine, keys, counters, pipeline, env }: ShardStore['context'],
   collection: CollectionInfo,
   rows: number,
 ): AsyncGenerator<StoredRecord[], void> {
-  const fraction = collection.shardKey === undefined ? 1 : rows / counters.get(collection.id);
+  const count = counters.get(collection.id);
+  // The counter includes a bulk load that is committed, but not applied yet.
+  if (
+    decodeCount(await engine.get(keys.meta(metaName.count, collection.id))) <
+    count * appliedShareMin - batchEntries
+  )
+    await Promise.race([pipeline.idle(), env.timers.sleep(waitMsMax)]);
+  const fraction = collection.shardKey === undefined ? 1 : rows / Math.max(1, count);
   const tokens = BigInt(Math.ceil(Math.min(1, fraction) * Number(tokensPerValue)));
   const isSampled = (key: Uint8Array): boolean => tokenOfKey(key)! % tokensPerValue < tokens;
   const prefix = keys.owned(space.record, collection.id);

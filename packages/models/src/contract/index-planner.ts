@@ -18,7 +18,7 @@ export interface PlannedIndexKind extends IndexKind {
 
 /**
  * Tells the query engine which conditions and sort orders an index can serve, and executes the resulting
- * plans. The engine derives the optimizer rules `use-TYPE-index` and `use-TYPE-index-for-sort`, cost
+ * plans. The engine derives access paths, the switches `use-TYPE-index` and `use-TYPE-index-for-sort`, cost
  * estimates, and EXPLAIN and PROFILE output from it, and runs the scan on the shards.
  */
 export interface IndexPlanner {

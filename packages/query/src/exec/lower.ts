@@ -250,6 +250,7 @@ class Lowering implements LoweringTools {
           register,
           chain,
           when,
+          determinedBy: node.determinedBy?.map((each) => this.compile(each)),
           once,
           modifies,
           isSpooled,

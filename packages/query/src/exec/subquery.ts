@@ -1,5 +1,6 @@
 import { valueBytes } from '../runtime/value-bytes.ts';
 import type { Value } from '@themisdb/base';
+import type { Evaluate } from '../runtime/contract.ts';
 import type { Test } from './filter.ts';
 import { openChain, openResults, type Chain } from './chain.ts';
 import { HeldMemory } from './memory.ts';
@@ -17,6 +18,7 @@ export interface SubqueryDeps {
   /** Whether the subquery writes. If so, all input is read first, so that the query's reads do not see its effects. */
   readonly modifies: boolean;
   /** See `SubqueryNode`. */
+  readonly determinedBy: readonly Evaluate[] | undefined;
   readonly isSpooled: boolean | undefined;
   readonly isJoinable: boolean | undefined;
 }
@@ -41,6 +43,7 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batc
   const { register, nodeId, when } = deps;
   for await (const batch of deps.modifies ? readFirst(input, run, nodeId) : input) {
     const held = new HeldMemory(run.memory);
+    const known = new Map<string | undefined, Value>();
     try {
       for (const row of batch) {
         if (when !== undefined && !(await run.evaluate((context) => when(row, context)))) {
@@ -56,7 +59,10 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batc
           row[register] = await values;
           continue;
         }
-        row[register] = await collectValues(deps, row.slice(), run, held);
+        const key =
+          deps.determinedBy && keyOf(deps.determinedBy.map((each) => each(row, run.context)));
+        row[register] = known.get(key) ?? (await collectValues(deps, row.slice(), run, held));
+        if (key !== undefined) known.set(key, row[register]);
         if (run.checkpoint()) await run.pause();
       }
       yield batch;
@@ -64,6 +70,17 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batc
       held.release();
     }
   }
+}
+
+const keyLengthMax = 200;
+
+/** Only short scalars have a key, because other values can be equal without being the same. */
+function keyOf(values: readonly Value[]): string | undefined {
+  const isPlain = (value: Value): boolean =>
+    typeof value === 'string'
+      ? value.length <= keyLengthMax
+      : typeof value === 'number' && !Object.is(value, -0);
+  return values.every(isPlain) ? JSON.stringify(values) : undefined;
 }
 
 async function spoolValues({ chain, nodeId }: SubqueryDeps, row: Row, run: Run): Promise<number> {

@@ -143,7 +143,7 @@ function nodeText(node: PlanNode): string {
     case 'let':
       return `LET ${node.variable} = ${show(node.value)}`;
     case 'subquery':
-      return `LET ${node.variable} = (subquery)${node.once ? ' once' : ''}${node.when === undefined ? '' : ` where ${show(node.when)}`}`;
+      return `LET ${node.variable} = (subquery)${node.once ? ' once' : node.determinedBy ? ' memoized' : ''}${node.when === undefined ? '' : ` where ${show(node.when)}`}`;
     case 'lookup':
       return `LET ${node.variable} = DOCUMENT(${[node.collection, node.ids].flatMap((part) => (part === undefined ? [] : [show(part)])).join(', ')})`;
     case 'derived': {

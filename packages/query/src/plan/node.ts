@@ -281,6 +281,8 @@ export interface SubqueryNode extends NodeBase {
   readonly when: Expression | undefined;
   /** Whether the subquery is uncorrelated, and therefore computed once per execution on first use. */
   readonly once: boolean;
+  /** The values of the outer row that determine the result. Rows of a batch in which they are equal share it. */
+  readonly determinedBy?: readonly Expression[] | undefined;
   readonly modifies: boolean;
   /** Set if the variable receives the number of a spool that holds the results. Such a subquery must run once. */
   readonly isSpooled?: boolean | undefined;

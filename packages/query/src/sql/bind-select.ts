@@ -52,7 +52,7 @@ export function bindSelect(select: pg.SelectStmt, outer: Scope, context: BindCon
   if (select.intoClause !== undefined)
     throw sqlError('42601', 'SELECT ... INTO is not allowed here');
   const scope: Scope = new NameScope(outer);
-  bindWith(select.withClause, scope, context);
+  bindWith(select.withClause, scope, context, select);
   const before: PlanNode[] = [];
   const limited = {
     ...select,

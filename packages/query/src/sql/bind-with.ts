@@ -9,13 +9,15 @@ import { namesOf, nodeAs, nodesAs, walk } from './tree.ts';
 import { fromArray, fromBody, fromSpool, materialized, outputsOf, rowOf } from './value-lists.ts';
 import { addWriteQuery } from './write-queries.ts';
 
-/** Declares the queries of a WITH clause in `scope`. */
+/** Declares the queries of a WITH clause in `scope`. `select` is the query that the clause belongs to. */
 export function bindWith(
   clause: pg.WithClause | undefined,
   scope: Scope,
   context: BindContext,
+  select?: pg.SelectStmt,
 ): void {
   const all = nodesAs(clause?.ctes, 'CommonTableExpr');
+  let uses: ReadonlyMap<string, number> | undefined;
   for (const cte of clause?.recursive === true ? inOrderOfUse(all) : all) {
     const { ctename, ctequery, location } = cte;
     const name = ctename!;
@@ -26,8 +28,11 @@ export function bindWith(
     const isRecursive = clause!.recursive === true && mentions(ctequery, name) > 0;
     if (!isRecursive && addedNames(cte).length > 0)
       throw sqlError('42601', 'WITH query is not recursive', { location });
+    const isShared = (): boolean =>
+      cte.ctematerialized !== 'CTEMaterializeNever' &&
+      (uses ??= relationsIn(select)).get(name)! > 1;
     if ('SelectStmt' in ctequery!)
-      scope.ctes.set(name, declareQuery(cte, isRecursive, visible, context));
+      scope.ctes.set(name, declareQuery(cte, { isRecursive, isShared }, visible, context));
     else if (isRecursive)
       throw sqlError(
         '42P19',
@@ -59,7 +64,7 @@ function inOrderOfUse(all: readonly pg.CommonTableExpr[]): pg.CommonTableExpr[] 
 
 function declareQuery(
   cte: pg.CommonTableExpr,
-  isRecursive: boolean,
+  { isRecursive, isShared }: { readonly isRecursive: boolean; readonly isShared: () => boolean },
   scope: Scope,
   context: BindContext,
 ): Cte {
@@ -86,7 +91,11 @@ function declareQuery(
     // The first binding does not hide the effects of the writes that were declared after it.
     const select = (context.writeQueries.length === writes ? unused : undefined) ?? bindOnce();
     unused = undefined;
-    once = isVolatile ? materialized(select, context) : undefined;
+    // A query that groups or sorts is computed once for all references. Any other is better merged into each.
+    once =
+      isVolatile || (!select.isRowByRow && context.writeQueries.length === 0 && isShared())
+        ? materialized(select, context)
+        : undefined;
     return once?.() ?? select;
   };
   return { use };
@@ -110,18 +119,19 @@ function declareWrite(cte: pg.CommonTableExpr, scope: Scope, context: BindContex
   };
 }
 
+/** Counts the references to each name without a schema. */
+function relationsIn(tree: unknown): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  walk(tree, (node) => {
+    const { schemaname, relname } = nodeAs(node, 'RangeVar') ?? {};
+    if (schemaname === undefined && relname !== undefined)
+      counts.set(relname, (counts.get(relname) ?? 0) + 1);
+  });
+  return counts;
+}
+
 function mentions(tree: unknown, name: string): number {
-  let count = 0;
-  walk(
-    tree,
-    (node) =>
-      void (count += Number(
-        'RangeVar' in node &&
-          node.RangeVar.schemaname === undefined &&
-          node.RangeVar.relname === name,
-      )),
-  );
-  return count;
+  return relationsIn(tree).get(name) ?? 0;
 }
 
 function renamed(

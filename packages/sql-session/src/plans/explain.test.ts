@@ -24,7 +24,59 @@ test('EXPLAIN ANALYZE shows the whole plan in the terms of SQL', () =>
         ...(await sql.rows(`EXPLAIN (ANALYZE, COSTS off, TIMING off, SUMMARY off) ${text}`)),
         '',
       );
-    expect(plans.join('\n')).toMatchInlineSnapshot();
+    expect(plans.join('\n')).toMatchInlineSnapshot(`
+      "SELECT * FROM orders WHERE total > 990
+      Gather (actual rows=10 loops=1)
+        Shards: 3
+        Rows by Shard: shard-001=4, shard-002=1, shard-003=5
+        ->  Seq Scan on orders (actual rows=10 loops=1)
+              Filter: (total > 990)
+              Rows Read: 1000
+      Distribution: scatter-gather
+      Advice: CREATE INDEX ON orders (total);
+
+      SELECT o.id, email FROM users u JOIN orders o ON user_id = u.id ORDER BY o.id DESC LIMIT 5
+      Limit (actual rows=5 loops=1)
+        ->  Nested Loop (actual rows=5 loops=1)
+              ->  Index Scan Backward using orders_pkey on orders o (actual rows=5 loops=1)
+                    Filter: (o.user_id IS NOT NULL)
+                    Rows Read: 71
+              ->  Key Lookup using users_pkey on users u (actual rows=5 loops=1)
+                    Index Cond: (u.id = o.user_id)
+                    Rows Read: 5
+      Distribution: cross-shard join
+
+      SELECT email, count(o.id) FROM users u LEFT JOIN orders o ON user_id = u.id AND meta->>'k' <> '1' GROUP BY 1 HAVING sum(o.id) > 2100 ORDER BY 2
+      Sort (actual rows=25 loops=1)
+        Sort Key: count(o.id)
+        ->  HashAggregate (actual rows=25 loops=1)
+              Group Key: u.email
+              Filter: (sum(o.id) > 2100)
+              ->  Hash Left Join (actual rows=999 loops=1)
+                    Hash Cond: (o.user_id = u.id)
+                    ->  Seq Scan on users u (actual rows=300 loops=1)
+                          Rows Read: 300
+                    ->  Seq Scan on orders o (actual rows=999 loops=1)
+                          Filter: ((o.meta ->> 'k') <> '1')
+                          Rows Read: 1000
+      Distribution: cross-shard join
+
+      UPDATE orders SET status = 'new' WHERE id = (SELECT max(id) FROM users WHERE email LIKE 'u29%')
+      Update on orders (actual rows=1 loops=1)
+        One-Time Filter: ((InitPlan 1) IS NOT NULL)
+        InitPlan 1
+          ->  Limit (actual rows=1 loops=1)
+                ->  Aggregate (actual rows=1 loops=1)
+                      ->  Index Scan using users_email_key on users (actual rows=11 loops=1)
+                            Index Cond: ((users.email >= 'u29') AND (users.email < 'u2:'))
+                            Filter: (users.email ~~ 'u29%')
+                            Rows Read: 11
+        ->  Key Lookup using orders_pkey on orders (actual rows=1 loops=1)
+              Index Cond: (orders.id = (InitPlan 1))
+              Rows Read: 1
+      Distribution: cross-shard join
+      "
+    `);
     const { columns, rows } = await sql.outcome(
       'EXPLAIN (ANALYZE, FORMAT JSON) SELECT * FROM orders WHERE user_id = $1',
       ['7'],

@@ -34,7 +34,8 @@ test("an index on a document's attribute serves every operator, whatever the typ
     ];
     const expected: string[] = [];
     for (const [text, ...params] of queries) expected.push((await measure(text, params)).result);
-    for (const field of ['city', 'age', 'tags[*]']) await people.createIndex({ fields: [field] });
+    for (const field of ['city', 'age', 'tags[*]'])
+      await people.createIndex({ type: 'persistent', fields: [field] });
     await sql.rows(
       "CREATE INDEX ON people (upper(doc->>'city'))",
       "CREATE INDEX exact ON people (((doc->>'age')::numeric))",
@@ -163,4 +164,17 @@ test('a join of 30 tables starts from its selective end', () =>
     expect(
       await measure(`SELECT t0.id FROM t t0 ${joins.join(' ')} WHERE t29.id = 7`),
     ).toMatchObject({ rowsRead: 30 });
+  }));
+
+test('an aggregate is not computed again for a second reference, or for an equal outer value', () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows('CREATE TABLE t AS SELECT i, i % 2 AS g FROM generate_series(1, 20) i');
+    for (const [text, rowsRead] of [
+      [
+        'WITH s AS (SELECT g, sum(i) FROM t GROUP BY g) SELECT * FROM s WHERE sum = (SELECT max(sum) FROM s)',
+        20,
+      ],
+      ['SELECT (SELECT sum(i) FROM t u WHERE u.g <> t.g) FROM t', 60],
+    ] as const)
+      expect(await measure(text), text).toMatchObject({ rowsRead });
   }));

@@ -307,7 +307,9 @@ SELECT id FROM jobs WHERE (queue, priority, id) < («'default'», «1», «9») 
 SELECT id FROM users ORDER BY last, first LIMIT «10»;
 --> 10 read, SELECT 10 61e2228f
 SELECT email FROM users ORDER BY email DESC LIMIT «10»;
+--> 10 read, SELECT 10 f0d6c0c7
 SELECT id FROM users WHERE email IS NULL ORDER BY id DESC;
+--> 2 read, SELECT 2 752d033
 SELECT 1 FROM orders LIMIT «10»;
 --> 10 read, SELECT 10 84f4915e
 SELECT 1 FROM orders WHERE note = «'n1'» LIMIT «1»;
@@ -399,7 +401,7 @@ SELECT o.id, u.email FROM users u FULL JOIN orders o ON u.id = o.user_id WHERE o
 SELECT o.id, u.email FROM users u FULL JOIN orders o ON u.id = o.user_id WHERE u.id = «8»;
 --> 3 read, SELECT 2 80260c63
 SELECT o.id, u.email FROM users u LEFT JOIN orders o ON u.id = o.user_id ORDER BY u.id DESC, o.id LIMIT «10»;
---> 11 read, SELECT 10 8f6c3345
+--> 11 read, SELECT 10 3e4cc507
 SELECT o.id, u.email FROM users u JOIN orders o ON u.id = o.user_id WHERE u.id = «1» ORDER BY o.created DESC LIMIT «10»;
 --> 31 read, SELECT 10 65763093
 SELECT o.id, u.email FROM users u, orders o, countries c WHERE u.id = o.user_id AND c.id = u.country_id AND c.code = «'c7'»;
@@ -415,7 +417,7 @@ SELECT o.id, u.email FROM users u, LATERAL (SELECT id FROM orders WHERE user_id 
 SELECT o.id, u.email FROM users u LEFT JOIN LATERAL (SELECT id FROM orders WHERE user_id = u.id ORDER BY created DESC LIMIT 1) o ON true ORDER BY u.id LIMIT «10»;
 --> 20 read, SELECT 10 92bf6eee
 SELECT o.id, u.email FROM (SELECT * FROM users ORDER BY joined DESC LIMIT «10») u LEFT JOIN orders o ON o.user_id = u.id;
---> 5010 read, SELECT 10 bfe27918
+--> 5010 read, SELECT 10 3439f3c
 SELECT 1 FROM orders o JOIN users u ON u.id = o.user_id LIMIT «10»;
 --> 11 read, SELECT 10 84f4915e
 SELECT u.id, m.email FROM users u JOIN users m ON m.id = u.manager_id WHERE m.last = «'n7'»;

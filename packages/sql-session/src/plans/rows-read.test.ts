@@ -9,7 +9,6 @@ const stored = Array.from(corpusText.matchAll(/^--> (\d+) read, (.*)$/gm), ([, r
 
 test.each([1, 4])(
   'everyday queries read about as few rows as in PostgreSQL, on %i shards',
-  { timeout: 120_000 },
   async (shards) => {
     expect(stored).toHaveLength(corpus.queries.length);
     const { wrong, slow } = await compareRowsRead(corpus, stored, shards);

@@ -1,6 +1,7 @@
 // Random tables, indexes and queries that are large enough for plans to matter. See `rows-read.ts`.
 
 import type { Prng } from '@themisdb/base';
+import { tryFormatIso } from '@themisdb/protocol';
 import type { Workload } from './rows-read.ts';
 
 interface Column {
@@ -96,7 +97,7 @@ function definitionOf({ name, rows, columns, indexes }: Table): string[] {
 }
 
 function literalOf({ type }: Column, number: number): string {
-  if (type === 'date') return `«'${new Date(number * 86_400_000).toISOString().slice(0, 10)}'»`;
+  if (type === 'date') return `«'${tryFormatIso(number * 86_400_000)!.slice(0, 10)}'»`;
   return type === 'text' ? `«'v${10_000 + number}'»` : `«${number}»`;
 }
 

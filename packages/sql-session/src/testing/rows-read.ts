@@ -82,7 +82,7 @@ export async function measurePostgres(
   });
 }
 
-export interface CountingSql {
+export interface CountingSql extends TestDatabase {
   readonly sql: TestSql;
   readonly measure: (
     text: string,
@@ -92,7 +92,7 @@ export interface CountingSql {
 
 export function withCountingSql(
   shards: number,
-  body: (test: CountingSql & TestDatabase) => Promise<void>,
+  body: (test: CountingSql) => Promise<void>,
 ): Promise<void> {
   let [rowsRead, isPlanCached] = [0, false];
   const onFinish: TestDatabaseOptions['onFinish'] = ({ stats }) => {

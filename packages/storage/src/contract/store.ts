@@ -144,7 +144,7 @@ export interface Store {
   approximateCount(collection: CollectionInfo): number;
   /** Returns a number that grows by about one for each index entry that a write to the collection adds. */
   approximateWrites(collection: CollectionInfo): number;
-  /** Reads a uniform random sample of about `rows` records from this node's replicas. It waits for no other node. */
+  /** Reads a uniform random sample of about `rows` records from this node's replicas. It asks no other node. */
   sample(collection: CollectionInfo, rows: number): AsyncIterable<readonly StoredRecord[]>;
   indexStatistics(index: IndexInfo): IndexStatistics;
   /** The last saved progress of an index in state `building`. */

@@ -97,7 +97,9 @@ export function matchIndex(
     const best = (...kinds: Condition['kind'][]): Condition | undefined =>
       narrowest(
         on.filter(
-          ({ kind, onlyFor }) => kinds.includes(kind) && (!lower || lower.onlyFor === onlyFor),
+          ({ kind, onlyFor }) =>
+            kinds.includes(kind) &&
+            (!lower || lower.value.type === 'Null' || lower.onlyFor === onlyFor),
         ),
         request,
       );

@@ -24,9 +24,8 @@ export function kindPaths(request: PathRequest): AccessPath[] {
       if (plan === undefined) return [];
       const access = { type: 'kind', index, ...plan } as const;
       const { rows, cost } = estimateAccess(access, scan, context.statistics);
-      return [
-        { access, covered: [], sorted, rows, startupCost: costs.search, totalCost: cost, uses },
-      ];
+      const totalCost = sorted === 0 ? cost : costs.search + rows * costs.rankedHit;
+      return [{ access, covered: [], sorted, rows, startupCost: costs.search, totalCost, uses }];
     };
     const [filtered] = filters
       .flatMap((filter) => planner.forFilter?.(filter, scope) ?? [])

@@ -12,6 +12,7 @@ import { inlineSubqueries } from './inline-subqueries.ts';
 import { lateDocumentMaterialization } from './late-document-materialization.ts';
 import { limitIntoScan } from './limit-into-scan.ts';
 import { limitWindows } from './limit-windows.ts';
+import { memoizeSubqueries } from './memoize-subqueries.ts';
 import { moveFiltersUp } from './move-filters-up.ts';
 import { optimizeSubqueries } from './optimize-subqueries.ts';
 import { optimizeTraversals } from './optimize-traversals.ts';
@@ -19,6 +20,7 @@ import { pushIntoDerived } from './push-into-derived.ts';
 import { reduceExtractionToProjection } from './reduce-extraction-to-projection.ts';
 import { reduceModificationToKey } from './reduce-modification-to-key.ts';
 import { removeUnnecessaryCalculations } from './remove-unnecessary-calculations.ts';
+import { replaceCountWithJoin } from './replace-count-with-join.ts';
 import { replaceOrWithIn } from './replace-or-with-in.ts';
 import { sortLimit } from './sort-limit.ts';
 import { splitFilters } from './split-filters.ts';
@@ -39,6 +41,7 @@ export const normalizations: readonly Rule[] = [
   optimizeSubqueries,
   simplifyConditions,
   splitFilters,
+  replaceCountWithJoin,
   simplifyOuterJoins,
   factorDisjunctions,
   moveFiltersUp,
@@ -61,5 +64,6 @@ export const refinements: readonly Rule[] = [
   reduceExtractionToProjection,
   lateDocumentMaterialization,
   useCoveringIndex,
+  memoizeSubqueries,
   gatherFromShards,
 ];

@@ -21,6 +21,10 @@ const examples: Readonly<Record<string, string>> = {
   'optimize-min-max': 'FOR d IN docs COLLECT AGGREGATE n = MAX(d.n) RETURN n',
   'join-subqueries':
     'FOR d IN docs FILTER d._key == "k3" FILTER d.n IN (FOR e IN docs FOR i IN 1..100 RETURN e.n) RETURN d.t',
+  'replace-count-with-join':
+    'FOR d IN docs FILTER LENGTH(FOR e IN docs FILTER e.n == d.n * 2 LIMIT 1 RETURN 1) > 0 RETURN d.n',
+  'memoize-subqueries':
+    'FOR d IN docs RETURN [d.n, (FOR e IN docs FILTER e.t == d.t COLLECT AGGREGATE s = SUM(e.n) RETURN s)]',
   'split-filters': 'FOR d IN docs FILTER d.n > 1 && d.t == "a" RETURN d.n',
   'factor-disjunctions':
     'FOR d IN docs FOR e IN docs FILTER (d.t == e.t && d.n == 1 && e.n == 4) || (d.t == e.t && d.n == 2 && e.n > 5) RETURN [d.n, e.n]',

@@ -1,5 +1,5 @@
 import { stringifyJson } from '@themisdb/protocol';
-import { quoteIdentifier, quoteLiteral, typeByOid } from '@themisdb/sql';
+import { quoteIdentifier, quoteLiteral, sortKeyId, typeByOid, types } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { bindRowExpression } from '../../aql/row-expression.ts';
 import { literalValue } from '../../expression/literal-value.ts';
@@ -27,6 +27,13 @@ const infixForms: ReadonlyMap<string, string> = new Map([
 /** The routines that only change the representation of their first operand. */
 const conversions =
   /^((sortKey|load|store|comparable|modifier) |(single|sized|limit|offset|typed|point time|time of point|values with text)$)/;
+
+/** Replaces the sort keys of numeric constants by the numbers with which they start. */
+function withoutKeys(node: Expression): Expression {
+  if (node.type !== 'Array' || node.elements.length === 0) return node;
+  const isKey = ['Number', 'Unary', 'String'].includes(node.elements[0]!.type);
+  return isKey ? node.elements[0]! : { ...node, elements: node.elements.map(withoutKeys) };
+}
 
 /** The name that the statement gave to a table or a subquery. */
 export function aliasOf(variable: string): string | undefined {
@@ -191,7 +198,9 @@ export class SqlText {
   }
 
   #binary(node: Binary): string {
-    const { operator, left, right } = node;
+    const { operator, left } = node;
+    const right =
+      routineOf(left) === sortKeyId(types.numeric) ? withoutKeys(node.right) : node.right;
     if (operator === '&&') return this.all([node])!;
     if (operator === 'IN') return `(${this.of(left)} = ANY (${this.of(right)}))`;
     if (right.type === 'Null' && /^([=!]=|>)$/.test(operator))

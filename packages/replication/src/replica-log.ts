@@ -1,4 +1,4 @@
-import { hasCode, type Env } from '@themisdb/base';
+import { appended, hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   EntryType,
@@ -169,11 +169,12 @@ export class ReplicaLog implements Storage {
     hardState: { readonly term: number; readonly vote: number } | undefined,
     done: Completion,
   ): void {
-    const records: WalRecord[] = [];
+    let records: WalRecord[] = [];
     // Write the hard state first, so that after a crash no entry has a term newer than the stored term.
     if (hardState !== undefined && this.#isNew(hardState))
       records.push(this.#stateRecord({ ...this.#state, ...hardState }));
-    for (const run of runs) for (const entry of run) records.push(this.#entryRecord(entry));
+    for (const run of runs)
+      for (const entry of run) records = appended(records, this.#entryRecord(entry));
     if (records.length === 0) return done();
     this.#write(records, (error) => {
       if (error !== undefined) return done(error);

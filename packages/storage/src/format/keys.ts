@@ -131,6 +131,7 @@ export type TransactionRecord = keyof typeof transactionTag;
 
 /** Builds the keys of one shard. Keys must not be modified, because small ones share pooled buffers. */
 export class KeySpace {
+  #definition: Uint8Array | undefined;
   readonly shard: number;
 
   constructor(shard: number) {
@@ -143,6 +144,13 @@ export class KeySpace {
     key[prefixBytes] = name.charCodeAt(0);
     if (id !== undefined) setU32(key, prefixBytes + 1, id);
     return key;
+  }
+
+  /** The text of the key of a collection's definition. */
+  definitionText(collectionId: number): KeyText {
+    const key = (this.#definition ??= this.meta(metaName.collection, 0).slice());
+    setU32(key, prefixBytes + 1, collectionId);
+    return keyText(key);
   }
 
   record(collectionId: number, token: bigint, uuid: Uuid): Uint8Array {

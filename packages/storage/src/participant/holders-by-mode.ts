@@ -3,8 +3,8 @@ import type { LockModes } from '../transaction/lock-modes.ts';
 
 export interface ModeGroup<Holder> {
   readonly modes: LockModes;
-  /** Never empty, and in the order of arrival. */
-  readonly holders: Set<Holder>;
+  /** Never empty, and in the order of arrival. Most groups never get a second holder, and need no set. */
+  holders: [Holder] | Set<Holder>;
 }
 
 const noGroups: readonly never[] = [];
@@ -32,8 +32,13 @@ export class HoldersByMode<Holder> {
   add(key: KeyText, modes: LockModes, holder: Holder): void {
     const groups = this.#groups.get(key);
     const known = groups?.[positionOf(groups, modes)];
-    if (known !== undefined) return void known.holders.add(holder);
-    const group = { modes, holders: new Set<Holder>().add(holder) };
+    if (known !== undefined) {
+      known.holders = (known.holders instanceof Set ? known.holders : new Set(known.holders)).add(
+        holder,
+      );
+      return;
+    }
+    const group: ModeGroup<Holder> = { modes, holders: [holder] };
     if (groups === undefined) this.#groups.set(key, [group]);
     else groups.push(group);
   }
@@ -42,7 +47,7 @@ export class HoldersByMode<Holder> {
     const groups = this.#groups.get(key)!;
     const at = positionOf(groups, modes);
     const { holders } = groups[at]!;
-    if (holders.size > 1) holders.delete(holder);
+    if (holders instanceof Set && holders.size > 1) holders.delete(holder);
     else if (groups.length > 1) groups.splice(at, 1);
     else this.#groups.delete(key);
   }

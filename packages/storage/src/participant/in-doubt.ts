@@ -43,8 +43,7 @@ export function affects(
   )
     return false;
   const locks = prepared.locksOf(entry);
-  const isRedefined = (id: number): boolean =>
-    locks.written.has(keyText(keys.meta(metaName.collection, id)));
+  const isRedefined = (id: number): boolean => locks.written.has(keys.definitionText(id));
   if (schemaStep !== undefined && [...schema.keys()].some(isRedefined)) return true;
   if ('keys' in target) return target.keys.some((key) => writesKey(locks, key));
   if ('range' in target) return writesRange(locks, target.range);

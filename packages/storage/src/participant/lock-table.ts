@@ -1,14 +1,6 @@
 import { assert, noItems, toHex, type Env, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import {
-  keyBytes,
-  keyText,
-  metaName,
-  space,
-  spaceOf,
-  type KeySpace,
-  type KeyText,
-} from '../format/keys.ts';
+import { keyBytes, keyText, space, spaceOf, type KeySpace, type KeyText } from '../format/keys.ts';
 import { Footprint } from '../transaction/footprint.ts';
 import { conflictsOf, lockModes, modeOfWrite, type LockModes } from '../transaction/lock-modes.ts';
 import type { Effects } from '../transaction/validation.ts';
@@ -404,7 +396,8 @@ export class LockTable {
       const [first] = holders;
       // Among upgrades, the first can be waiting for a later one.
       const [next = first!] = this.#blockers(first!, key, modes);
-      if (holders.has(next) && this.#blockers(next, key, modes).length === 0) next.wake?.();
+      const isQueued = holders instanceof Set ? holders.has(next) : next === first;
+      if (isQueued && this.#blockers(next, key, modes).length === 0) next.wake?.();
     }
   }
 
@@ -421,7 +414,7 @@ const none: readonly Holder[] = [];
 
 /** The key of a table lock, which is also the key of the table's definition. */
 export function tableKey(keys: KeySpace, collectionId: number): KeyText {
-  return keyText(keys.meta(metaName.collection, collectionId));
+  return keys.definitionText(collectionId);
 }
 
 function lockedOut(key: KeyText): Error {

@@ -3,14 +3,7 @@ import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import { idempotencySuffix } from '../changes/idempotency-records.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import {
-  keyText,
-  metaName,
-  ownerOf,
-  type KeySpace,
-  type KeyText,
-  type TextRange,
-} from '../format/keys.ts';
+import { keyText, ownerOf, type KeySpace, type KeyText, type TextRange } from '../format/keys.ts';
 import { PendingPoints } from '../series/pending-points.ts';
 import { Footprint, footprintOf, writesInto } from '../transaction/footprint.ts';
 import type { Effects, Locks } from '../transaction/validation.ts';
@@ -307,7 +300,7 @@ export class PreparedTransactions {
     }
     for (const { recordKey } of writeSet.points) collections.add(ownerOf(recordKey));
     // Also lock the definitions, because the write set could not be applied if they changed.
-    for (const id of collections) touched.add(keyText(keys.meta(metaName.collection, id)));
+    for (const id of collections) touched.add(keys.definitionText(id));
     for (const [name] of writeSet.idempotencyRecords) texts.add(this.#textOfRecord(name));
     const days: TextRange[] = [];
     PendingPoints.of(writeSet.points).forEachRange((range) => days.push(range));
@@ -335,7 +328,7 @@ function hasScanned({ reads }: Effects, footprint: Footprint): boolean {
 /** The read and written keys, including idempotency records and the definitions of written collections. */
 function withDefinitions(effects: Effects, keys: KeySpace): Footprint {
   const texts = new Set<KeyText>();
-  const note = (id: number): unknown => texts.add(keyText(keys.meta(metaName.collection, id)));
+  const note = (id: number): unknown => texts.add(keys.definitionText(id));
   const { writeBuffer } = effects;
   if (writeBuffer.bulk !== undefined) note(writeBuffer.bulk.collection.id);
   else {

@@ -2,7 +2,7 @@ import { themisError } from '@themisdb/protocol';
 import { idempotencyPeriod, idempotencySuffix } from '../changes/idempotency-records.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { IdempotencyRecord } from '../contract/transaction.ts';
-import { keyText, metaName, type KeyText, type TextRange } from '../format/keys.ts';
+import { keyText, type KeyText, type TextRange } from '../format/keys.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
 import type { ShardContext } from './context.ts';
 import type { ReadSet } from './read-set.ts';
@@ -84,7 +84,7 @@ export class Validation {
     for (const id of writeBuffer.bulk === undefined
       ? this.#validateWriteBuffer(from)
       : this.#validateBulk(writeBuffer.bulk, from)) {
-      const text = keyText(keys.meta(metaName.collection, id));
+      const text = keys.definitionText(id);
       if (recent.changedSince(text, from))
         this.#conflict('the definition of a collection it wrote to was changed');
     }

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
 import { effort, seedsByEffort } from '@themisdb/testing/effort';
+import { drawnSeeds } from './bugs/standard-seeds.ts';
 import { drawSettings } from './config/settings.ts';
 import { runSeed } from './run/run-seed.ts';
 import { reportOf, Tally } from './run/tally.ts';
 
-const seeds = seedsByEffort(1, 50, 200);
+const seeds = seedsByEffort(1, drawnSeeds, 200);
 
 /** Any hundred seeds should reach all of these rare paths; if not, the faults have become too weak. */
 const important = [

@@ -102,6 +102,21 @@ describe('a request that another node leads', () => {
     expect(await write([unknown, undefined], spent)).toEqual(once);
   });
 
+  test.each([
+    [true, 'UNKNOWN_OUTCOME'],
+    [false, 'done'],
+  ])(
+    'is sent again after a broken connection only if it was not sent (%s)',
+    async (sent, outcome) => {
+      const errors = [themisError('CONNECTION_FAILED', { message: 'm', details: { sent } })];
+      const forward = (): Promise<Forwarded<TestResponse>> =>
+        errors.length > 0
+          ? Promise.reject(errors.pop()!)
+          : Promise.resolve({ response: done, refusal: undefined });
+      expect(await outcomeOf(routerOf(2).atLeader(requestOf({ forward })))).toBe(outcome);
+    },
+  );
+
   test('stays unknown if the retry times out or meets a shutdown', async () => {
     const late = themisError('REQUEST_TIMEOUT', { message: 'm' });
     for (const word of [late, stopped]) {

@@ -18,6 +18,31 @@ const applyStep = 'storage/src/log/apply-step.ts';
 
 /** Settings for frequent snapshots, with power failures during their installation. */
 const installs = { crashInstallPercent: 20, logCacheKb: 1, checkpointKb: 4, cutNode: 15 };
+const smallLogs = { registers: 1, logCacheKb: 1, checkpointKb: 4 };
+const crashedInstalls = only({
+  ...smallLogs,
+  crashInstallPercent: 8,
+  cutNode: 40,
+  engineMs: 20,
+  snapshotKbPerSecond: 1000,
+});
+const lateMessages = only({
+  ...smallLogs,
+  nodes: 5,
+  transfer: 120,
+  kill: 60,
+  delayMs: 60,
+  duplicatePercent: 20,
+  reorderPercent: 30,
+});
+const powerFailures = only({
+  ...smallLogs,
+  crash: 120,
+  checkpointKb: 1,
+  segmentKb: 16,
+  thinkMs: 30,
+});
+const leases = only({ registers: 1, leaseMs: 800, depose: 30, cutNode: 60, clients: 8 });
 
 const groupBugs: readonly PlantedBug[] = [
   {
@@ -27,27 +52,38 @@ const groupBugs: readonly PlantedBug[] = [
       '',
     ]),
     fixed: { depose: 10, cutNode: 15 },
+    test: 'cluster/src/requests/request-router.test.ts',
   },
-  bug('a leader serves a read before applying all committed entries', [
-    'cluster/src/leadership/leadership.ts',
-    "this.replica.awaitReadable({ type: 'committed' }, options)",
-    'undefined',
-  ]),
+  {
+    ...bug('a leader serves a read before applying all committed entries', [
+      'cluster/src/leadership/leadership.ts',
+      "this.replica.awaitReadable({ type: 'committed' }, options)",
+      'undefined',
+    ]),
+    test: 'cluster/src/leadership/leadership.test.ts',
+  },
   bug('a write of unknown outcome is retried without an idempotency key', [
     router,
     'if (!request.isKeyed) throw outcome.error;',
     '',
   ]),
-  bug('a forwarded request that may have run counts as not run', [
-    'cluster/src/requests/outcome.ts',
-    "return isCutOff && error.details['sent'] !== false;",
-    'return false;',
-  ]),
-  bug('the log acknowledges before the sync', [
-    'wal/src/commit-queue.ts',
-    'segment.file.writeDurably(',
-    'segment.file.write(',
-  ]),
+  {
+    ...bug('a forwarded request that may have run counts as not run', [
+      'cluster/src/requests/outcome.ts',
+      "return isCutOff && error.details['sent'] !== false;",
+      'return false;',
+    ]),
+    test: 'cluster/src/requests/request-router.test.ts',
+  },
+  {
+    ...bug('the log acknowledges before the sync', [
+      'wal/src/commit-queue.ts',
+      'segment.file.writeDurably(',
+      'segment.file.write(',
+    ]),
+    fixed: powerFailures,
+    seeds: 6,
+  },
   bug(
     'the log does not check payloads',
     [
@@ -61,11 +97,15 @@ const groupBugs: readonly PlantedBug[] = [
       '|| (crc32c(bytes, from, to) !== header.payloadCrc && from < 0))',
     ],
   ),
-  bug('data covered by a failed sync is trusted after a restart', [
-    'wal/src/recovery.ts',
-    'await last.file.write(at, bytes);',
-    '',
-  ]),
+  {
+    ...bug('data covered by a failed sync is trusted after a restart', [
+      'wal/src/recovery.ts',
+      'await last.file.write(at, bytes);',
+      '',
+    ]),
+    fixed: only({ registers: 1, failSync: 60, crash: 40, checkpointKb: 200, segmentKb: 256 }),
+    seeds: 2,
+  },
   bug('votes are not stored', [
     replicaLog,
     'records.push(this.#stateRecord({ ...this.#state, ...hardState }));',
@@ -94,11 +134,15 @@ const groupBugs: readonly PlantedBug[] = [
     'for (const message of deferVoteRequests(ready.messages)) this.#route(message);',
     'for (const message of ready.messages) this.#route(message);',
   ]),
-  bug('a replica votes twice in a term', [
-    'raft/src/election.ts',
-    'if (raft.vote === NONE && raft.lead === NONE) return true;',
-    'return true;',
-  ]),
+  {
+    ...bug('a replica votes twice in a term', [
+      'raft/src/election.ts',
+      'if (raft.vote === NONE && raft.lead === NONE) return true;',
+      'return true;',
+    ]),
+    fixed: lateMessages,
+    seeds: 5,
+  },
   bug('votes are granted to candidates with an outdated log', [
     'raft/src/election.ts',
     'if (mayVote(raft, message) && raft.log.isUpToDate(candidate)) {',
@@ -125,7 +169,8 @@ const groupBugs: readonly PlantedBug[] = [
       'round.startMs + leaseMs)',
       'round.startMs + 5 * leaseMs)',
     ]),
-    fixed: { leaseMs: 800, cutNode: 20, registers: 3 },
+    fixed: leases,
+    seeds: 4,
   },
   {
     ...bug('a restarted replica votes while a lease that it confirmed is valid', [
@@ -142,6 +187,7 @@ const groupBugs: readonly PlantedBug[] = [
       thinkMs: 10,
       delayMs: 2,
     },
+    test: 'replication/src/reads.test.ts',
   },
   {
     ...bug('a broken connection triggers an election during a lease', [
@@ -149,7 +195,8 @@ const groupBugs: readonly PlantedBug[] = [
       'if (timing.leaseMs > 0 || id',
       'if (id',
     ]),
-    fixed: { leaseMs: 800, cutNode: 60, registers: 3, clients: 8 },
+    fixed: leases,
+    seeds: 4,
   },
   bug(
     'the lease outlives a transfer and a step down',
@@ -165,38 +212,53 @@ const groupBugs: readonly PlantedBug[] = [
     'if (this.#readsByLease()) return probe',
     'return probe',
   ]),
-  bug('a leader reads by an expired lease', [
-    reads,
-    'index !== undefined && this.#now() < this.#leaseEndMs &&',
-    'index !== undefined &&',
-  ]),
+  {
+    ...bug('a leader reads by an expired lease', [
+      reads,
+      'index !== undefined && this.#now() < this.#leaseEndMs &&',
+      'index !== undefined &&',
+    ]),
+    fixed: leases,
+    seeds: 4,
+  },
   bug('reads do not wait until the index is applied', [
     reads,
     'const isReached = (): boolean => machine.applied.index >= index;',
     'const isReached = (): boolean => machine.applied.index >= index - 1000;',
   ]),
-  bug('reads do not wait for the commit they name', [
-    reads,
-    'return this.#context.machine.applied.timestamp >= timestamp;',
-    'return this.#context.machine.applied.timestamp >= timestamp - 0x10_0000_0000n;',
-  ]),
-  bug('bounded reads exceed their staleness bound', [
-    reads,
-    'if (this.#now() - this.#freshMs <= mode.maxLagMs) return;',
-    'if (this.#now() - this.#freshMs <= 20 * mode.maxLagMs) return;',
-  ]),
-  bug('a checkpoint does not drain the apply buffer', [
-    'kv/src/buffer/apply-buffer.ts',
-    'await this.#drained();\n    await this.#engine.flush();',
-    'await this.#engine.flush();',
-  ]),
+  {
+    ...bug('reads do not wait for the commit they name', [
+      reads,
+      'return this.#context.machine.applied.timestamp >= timestamp;',
+      'return this.#context.machine.applied.timestamp >= timestamp - 0x10_0000_0000n;',
+    ]),
+    test: 'replication/src/reads.test.ts',
+  },
+  {
+    ...bug('bounded reads exceed their staleness bound', [
+      reads,
+      'if (this.#now() - this.#freshMs <= mode.maxLagMs) return;',
+      'if (this.#now() - this.#freshMs <= 20 * mode.maxLagMs) return;',
+    ]),
+    test: 'replication/src/reads.test.ts',
+  },
+  {
+    ...bug('a checkpoint does not drain the apply buffer', [
+      'kv/src/buffer/apply-buffer.ts',
+      'await this.#drained();\n    await this.#engine.flush();',
+      'await this.#engine.flush();',
+    ]),
+    fixed: powerFailures,
+    seeds: 6,
+  },
   {
     ...bug('the filter of timed idempotency keys is trusted after a restart', [
       'storage/src/mvcc/key-filter.ts',
       'timestamp === 0n ? 0 : lastPeriodAt(timestamp) + 1',
       '0',
     ]),
-    fixed: only({ keyed: 3, kill: 30, checkpointKb: 4, logCacheKb: 1 }),
+    fixed: only({ keyed: 3, kill: 60, checkpointKb: 4, logCacheKb: 1, seconds: 10 }),
+    seeds: 3,
   },
   {
     ...bug('expired timed idempotency keys are not refused', [
@@ -204,35 +266,51 @@ const groupBugs: readonly PlantedBug[] = [
       'if (age > live.before)',
       'if (age === Infinity)',
     ]),
-    fixed: only({ keyed: 3, clockLeap: 40, checkpointKb: 4 }),
+    fixed: only({ keyed: 3, clockLeap: 60, checkpointKb: 4, seconds: 15 }),
+    seeds: 1,
   },
   bug('the log is cut before the engine has flushed', [
     'storage/src/log/checkpoint.ts',
     'await sharedFlush(engine);',
     '',
   ]),
-  bug(
-    'a snapshot is restored over a newer state',
-    ['raft/src/membership.ts', 'if (index <= raft.log.committed) return false;', ''],
-    [
-      'raft/src/membership.ts',
-      'if (raft.log.matches({ index, term })) {',
-      'if (raft.log.matches({ index, term }) && index < 0) {',
-    ],
-  ),
+  {
+    ...bug(
+      'a snapshot is restored over a newer state',
+      ['raft/src/membership.ts', 'if (index <= raft.log.committed) return false;', ''],
+      [
+        'raft/src/membership.ts',
+        'if (raft.log.matches({ index, term })) {',
+        'if (raft.log.matches({ index, term }) && index < 0) {',
+      ],
+    ),
+    fixed: lateMessages,
+    seeds: 5,
+  },
   {
     ...bug('a snapshot installation is not recorded in the WAL', [
       'replication/src/state-record.ts',
       'out.u8(installing === undefined ? 0 : 1);\n  if (installing !== undefined) {',
       'out.u8(0);\n  if (installing !== undefined && installing.index < 0) {',
     ]),
-    fixed: installs,
+    fixed: crashedInstalls,
+    seeds: 10,
   },
-  bug('a snapshot download resumes after a failed write', [
-    incoming,
-    "if (hasCode(error, 'DISK_FULL', 'DISK_IO')) await this.#forget();",
-    '',
-  ]),
+  {
+    ...bug('a snapshot download resumes after a failed write', [
+      incoming,
+      "if (hasCode(error, 'DISK_FULL', 'DISK_IO')) await this.#forget();",
+      '',
+    ]),
+    fixed: only({
+      registers: 1,
+      fullFetchPercent: 40,
+      logCacheKb: 1,
+      checkpointKb: 4,
+      cutNode: 40,
+    }),
+    seeds: 4,
+  },
   {
     ...bug(
       'the snapshot folder is not synced, and a lost snapshot file goes unnoticed',
@@ -243,8 +321,8 @@ const groupBugs: readonly PlantedBug[] = [
         'const isLost = installing !== undefined && installing.index < 0 &&',
       ],
     ),
-    // The crash rate is low enough that many snapshot transfers complete before a crash.
-    fixed: { ...installs, crashInstallPercent: 6, flood: 0, snapshotKbPerSecond: 1000 },
+    fixed: crashedInstalls,
+    seeds: 10,
   },
   bug(
     'the last entries are applied again after a restart',
@@ -265,7 +343,8 @@ const groupBugs: readonly PlantedBug[] = [
       'this.#loop.greet(this.#peers.toGreet());',
       '',
     ]),
-    fixed: { wipeHolder: 10 },
+    fixed: only({ registers: 1, wipeHolder: 60 }),
+    seeds: 8,
   },
   {
     ...bug(
@@ -281,7 +360,7 @@ const groupBugs: readonly PlantedBug[] = [
         'if (toIncarnation >= 0) return true;',
       ],
     ),
-    fixed: { wipeHolder: 10 },
+    fixed: only({ registers: 1, wipeHolder: 60 }),
   },
   bug('pages outlive commands of other leaders', [
     replicated,
@@ -298,12 +377,23 @@ const groupBugs: readonly PlantedBug[] = [
     'return catalog.with(decodeEntry(id, value));',
     'return catalog;',
   ]),
-  bug('validation ignores commands of other leaders', [
-    replicated,
-    'this.#context.recent.record(index, written, ranges);',
-    '',
-  ]),
-  bug('the clock ignores commands of other leaders', [applyStep, 'clock.observe(timestamp);', '']),
+  {
+    ...bug('validation ignores commands of other leaders', [
+      replicated,
+      'this.#context.recent.record(index, written, ranges);',
+      '',
+    ]),
+    test: 'storage/src/log/parts.test.ts',
+  },
+  {
+    ...bug('the clock ignores commands of other leaders', [
+      applyStep,
+      'clock.observe(timestamp);',
+      '',
+    ]),
+    fixed: only({ registers: 1, clockJump: 60, transfer: 60 }),
+    seeds: 1,
+  },
   bug('idempotency records of other leaders are dropped', [
     applyStep,
     'for (let i = 0; i < operations.length; i++) this.operations.push(operations[i]!);\n    this.#setCatalog',
@@ -318,21 +408,30 @@ const groupBugs: readonly PlantedBug[] = [
     // This bug needs inserts and deletes to produce a wrong count, and only the bank workload has both.
     fixed: { depose: 15, bank: 3 },
   },
-  bug('a leader accepts commits before applying earlier terms', [
-    'replication/src/roles.ts',
-    'leading.isReady || machine.applied.index < leading.index)',
-    'leading.isReady)',
-  ]),
-  bug('an unknown outcome is reported as a failure', [
-    pipeline,
-    'each.reject(unknownOutcome())',
-    'each.reject(notLeading(leader))',
-  ]),
-  bug('membership changes older than a snapshot are applied on top of it', [
-    applier,
-    'Math.max(machine.applied.index, state.restoredTo)',
-    'machine.applied.index',
-  ]),
+  {
+    ...bug('a leader accepts commits before applying earlier terms', [
+      'replication/src/roles.ts',
+      'leading.isReady || machine.applied.index < leading.index)',
+      'leading.isReady)',
+    ]),
+    test: 'replication/src/reads.test.ts',
+  },
+  {
+    ...bug('an unknown outcome is reported as a failure', [
+      pipeline,
+      'each.reject(unknownOutcome())',
+      'each.reject(notLeading(leader))',
+    ]),
+    test: 'storage/src/log/parts.test.ts',
+  },
+  {
+    ...bug('membership changes older than a snapshot are applied on top of it', [
+      applier,
+      'Math.max(machine.applied.index, state.restoredTo)',
+      'machine.applied.index',
+    ]),
+    test: 'replication/src/applier.test.ts',
+  },
   bug('the membership is not stored', [
     applyStep,
     'if (this.membership !== undefined)\n      this.operations.push',
@@ -349,6 +448,7 @@ const groupBugs: readonly PlantedBug[] = [
       ],
     ),
     fixed: { churn: 12, cutNode: 12, checkpointKb: 200, logCacheKb: 200 },
+    test: 'replication/src/members.test.ts',
   },
   {
     ...bug(
@@ -368,6 +468,7 @@ const groupBugs: readonly PlantedBug[] = [
       flood: 1.5,
       streamBreakPercent: 0,
     },
+    test: 'replication/src/snapshots.test.ts',
   },
   {
     ...bug('the entries that follow a snapshot in transit are evicted', [
@@ -375,7 +476,15 @@ const groupBugs: readonly PlantedBug[] = [
       'const joiner = this.#joiners.get(id);',
       'const joiner = this.#joiners.get(-id);',
     ]),
-    fixed: { flood: 1.5, snapshotKbPerSecond: 100, logCacheKb: 4, churn: 6 },
+    fixed: only({
+      registers: 1,
+      flood: 1.5,
+      snapshotKbPerSecond: 50,
+      logCacheKb: 4,
+      checkpointKb: 4,
+      churn: 20,
+    }),
+    seeds: 3,
   },
   {
     ...bug('a state record that waits for disk space is written after newer ones', [
@@ -399,7 +508,8 @@ const groupBugs: readonly PlantedBug[] = [
         'truncateBefore(stateGroupOf(this.#options.shard), this.#stateIndex)',
       ],
     ),
-    fixed: { fullStatePercent: 60, crash: 20, churn: 12, slowDisk: 10 },
+    fixed: only({ registers: 1, fullStatePercent: 40, crash: 30, transfer: 60, churn: 12 }),
+    seeds: 5,
   },
   {
     ...bug(
@@ -420,6 +530,7 @@ const groupBugs: readonly PlantedBug[] = [
       'if (lost.length > 0) this.#parts.clear();\n    this.#undo(lost);',
     ]),
     fixed: { partBytes: 300, packs: 2, cutNode: 15 },
+    test: 'storage/src/log/parts.test.ts',
   },
   {
     ...bug('commits that a snapshot overtakes never end', [
@@ -434,6 +545,7 @@ const groupBugs: readonly PlantedBug[] = [
       logCacheKb: 1,
       checkpointKb: 4,
     },
+    test: 'storage/src/log/overtaken.test.ts',
   },
   bug('node heartbeats carry no hash of the quiesced groups', [
     'replication/src/node-heartbeats.ts',
@@ -446,7 +558,8 @@ const groupBugs: readonly PlantedBug[] = [
       'if (!this.#logStall.isStalled) heartbeats.sendWhenDue();',
       'heartbeats.sendWhenDue();',
     ]),
-    fixed: { shards: 4 },
+    fixed: only({ registers: 1, shards: 4, seconds: 1 }),
+    seeds: 12,
   },
 ];
 

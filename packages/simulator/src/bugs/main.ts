@@ -1,5 +1,6 @@
 // `npm run sim:bugs [-- --starts 3 --seeds 300 --workers 2 --only TEXT]`: plants bugs one by one and
 // counts the seeds until each is found, from several starting seeds. A bug that names a test must fail that test.
+// With `--standard`, there is one search, over exactly the seeds of `npm run test:search`.
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
@@ -22,12 +23,13 @@ const { values } = parseArgs({
     starts: { type: 'string', default: '3' },
     seeds: { type: 'string', default: '300' },
     workers: { type: 'string', default: '1' },
+    standard: { type: 'boolean', default: false },
     only: { type: 'string', default: '' },
   },
 });
 const trial = fileURLToPath(new URL('./trial.ts', import.meta.url));
 
-async function runTrial(bug: PlantedBug, from: number): Promise<Found | undefined> {
+async function runTrial(bug: PlantedBug, from: number | 'standard'): Promise<Found | undefined> {
   const args = [trial, JSON.stringify(bug), String(from), values.seeds];
   const child = spawn(process.execPath, [...process.execArgv, ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -59,6 +61,7 @@ async function rowOf(bug: PlantedBug): Promise<Row> {
     const [title] = await failingTests(bug.test, bug.edits);
     return { bug, found: [title === undefined ? undefined : { seeds: 1, invariant: title }] };
   }
+  if (values.standard) return { bug, found: [await runTrial(bug, 'standard')] };
   const found: (Found | undefined)[] = [];
   for (let start = 0; start < Number(values.starts); start++)
     found.push(await runTrial(bug, 1 + 10_000 * start));
@@ -69,10 +72,8 @@ function describe({ bug, found }: Row): string {
   const seeds = found.map((each) => each?.seeds ?? Infinity).sort((a, b) => a - b);
   const median = seeds[Math.floor(seeds.length / 2)]!;
   const by = [...new Set(found.flatMap((each) => (each === undefined ? [] : [each.invariant])))];
-  const fixed = Object.entries(bug.fixed ?? {}).flatMap(([setting, value]) =>
-    value === 0 ? [] : [setting],
-  );
-  const name = fixed.length === 0 ? bug.name : `${bug.name} (${fixed.join(', ')} fixed)`;
+  const name =
+    bug.fixed === undefined || bug.test !== undefined ? bug.name : `${bug.name} (forced)`;
   return `| ${name} | ${Number.isFinite(median) ? median : 'not found'} | ${seeds.join(', ')} | ${by.join('; ')} |`;
 }
 

@@ -6,6 +6,8 @@ export interface PlantedBug {
   readonly edits: readonly Edit[];
   /** Settings fixed for all seeds, for bugs that need a rare combination of faults. */
   readonly fixed?: Partial<Settings>;
+  /** The number of seeds that `test:search` runs with these settings. Default 1. */
+  readonly seeds?: number;
   /** The test file, relative to `packages`, that must find the bug instead of the simulator's seeds. */
   readonly test?: string;
 }

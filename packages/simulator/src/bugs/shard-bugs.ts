@@ -1,5 +1,5 @@
 import { canBeOff, type SettingName } from '../config/settings.ts';
-import { bug, type PlantedBug } from './planted-bug.ts';
+import { bug, only, type PlantedBug } from './planted-bug.ts';
 
 const participant = 'storage/src/participant/participant.ts';
 const proposals = 'storage/src/participant/proposals.ts';
@@ -34,6 +34,7 @@ const oldLeaders = { ...distributed, pause: 60, seconds: 20 };
 const newLeaders = { ...distributed, transfer: 40, kill: 10 };
 const skews = { ...distributed, bank: 0, clients: 12 };
 const moves = { ...distributed, moveRange: 60 };
+const keyedMoves = only({ keyed: 3, shards: 2, moveRange: 120, seconds: 8 });
 const locks = { ...distributed, bank: 0, lockingPercent: 60 };
 
 const shardBug = (
@@ -49,31 +50,40 @@ export const shardBugs: readonly PlantedBug[] = [
     'const isChanged = this.#isChangedSince(since);',
     'const isChanged = false;',
   ]),
-  shardBug(locks, 'a new lock does not wait for prepared transactions', [
-    acquireLocks,
-    'if (locks.length + ranges.length === 0) return [];',
-    'if (locks.length >= 0) return [];',
-  ]),
+  {
+    ...shardBug(locks, 'a new lock does not wait for prepared transactions', [
+      acquireLocks,
+      'if (locks.length + ranges.length === 0) return [];',
+      'if (locks.length >= 0) return [];',
+    ]),
+    seeds: 4,
+  },
   shardBug(locks, 'optimistic writes ignore locks', [
     lockTable,
     '    if (this.isEmpty || (own !== undefined && this.#holders.size === 1)) return;',
     '    if (own === undefined) return;',
   ]),
-  shardBug({ ...locks, transfer: 40 }, 'a commit does not present its grant', [
-    lockTable,
-    'this.mustHold(locking.grant);',
-    'this.#grants.get(locking.grant);',
-  ]),
+  {
+    ...shardBug({ ...locks, transfer: 40 }, 'a commit does not present its grant', [
+      lockTable,
+      'this.mustHold(locking.grant);',
+      'this.#grants.get(locking.grant);',
+    ]),
+    test: 'simulator/src/write-faults.test.ts',
+  },
   shardBug(oldLeaders, 'a deposed leader reports its stale state as the latest', [
     leaderShard,
     'return this.#confirmed(() => this.#participant.latest());',
     'return this.#participant.latest();',
   ]),
-  shardBug(
-    { ...distributed, shards: 1, registers: 3, lists: 0, bank: 0, cutNode: 30, seconds: 20 },
-    'the reads of one shard need no leadership check',
-    [view, 'if (!joined.isConfirmed) await joined.state!.confirm();', ''],
-  ),
+  {
+    ...shardBug(
+      { ...distributed, shards: 1, registers: 3, lists: 0, bank: 0, cutNode: 30, seconds: 20 },
+      'the reads of one shard need no leadership check',
+      [view, 'if (!joined.isConfirmed) await joined.state!.confirm();', ''],
+    ),
+    test: 'server/src/node/cluster/leader-change.test.ts',
+  },
   shardBug(distributed, 'the reads of several shards are not validated', [
     view,
     'await allOrFirstError(validations);',
@@ -84,21 +94,27 @@ export const shardBugs: readonly PlantedBug[] = [
     'readers.map(async ([shard, reads]) => this.#shard(shard).validate({ ...reads, after })),',
     '[],',
   ]),
-  shardBug(skews, 'read-only participants are validated below the version', [
-    twoPhaseCommit,
-    'validate({ ...reads, after })',
-    'validate(reads)',
-  ]),
+  {
+    ...shardBug(skews, 'read-only participants are validated below the version', [
+      twoPhaseCommit,
+      'validate({ ...reads, after })',
+      'validate(reads)',
+    ]),
+    seeds: 3,
+  },
   shardBug(skews, 'a validation does not move the clock', [
     participant,
     'this.#context.clock.observe(reads.after);',
     '',
   ]),
-  shardBug({ ...distributed, registers: 3 }, 'a point read does not wait for a prepared write', [
-    participant,
-    'const atArrival = context.prepared.all;',
-    'const atArrival = [];',
-  ]),
+  {
+    ...shardBug(
+      { ...distributed, registers: 3 },
+      'a point read does not wait for a prepared write',
+      [participant, 'const atArrival = context.prepared.all;', 'const atArrival = [];'],
+    ),
+    test: 'coordinator/src/read/global-index.prop.test.ts',
+  },
   shardBug(distributed, 'a snapshot lacks the transactions that were in doubt', [
     inDoubt,
     'if (isVisible) addToState(this.state, result);',
@@ -122,11 +138,14 @@ export const shardBugs: readonly PlantedBug[] = [
     'clock.observe(readTimestamp);',
     '',
   ]),
-  shardBug(
-    { ...distributed, engineMs: 40, commitFaultPercent: 0, clients: 16 },
-    'a read does not wait for commits below its read timestamp',
-    [participant, 'await pipeline.visibleUpTo(readTimestamp);', ''],
-  ),
+  {
+    ...shardBug(
+      { ...distributed, engineMs: 40, commitFaultPercent: 0, clients: 16 },
+      'a read does not wait for commits below its read timestamp',
+      [participant, 'await pipeline.visibleUpTo(readTimestamp);', ''],
+    ),
+    seeds: 3,
+  },
   shardBug(distributed, 'a read does not wait for transactions prepared below its read timestamp', [
     inDoubt,
     'this.#inDoubt = context.prepared.upTo(readTimestamp);',
@@ -167,16 +186,22 @@ export const shardBugs: readonly PlantedBug[] = [
     'validated, { timestamp, version });',
     'validated, { timestamp, version: timestamp });',
   ]),
-  shardBug(distributed, 'the clock ignores the versions of decisions', [
-    participant,
-    'if (version !== undefined) context.clock.observe(version);',
-    '',
-  ]),
-  shardBug(oldLeaders, 'a deposed leader confirms that a prepared transaction has finished', [
-    leaderShard,
-    'if (!wasPrepared) await this.#confirm(term);',
-    '',
-  ]),
+  {
+    ...shardBug(distributed, 'the clock ignores the versions of decisions', [
+      participant,
+      'if (version !== undefined) context.clock.observe(version);',
+      '',
+    ]),
+    seeds: 4,
+  },
+  {
+    ...shardBug(oldLeaders, 'a deposed leader confirms that a prepared transaction has finished', [
+      leaderShard,
+      'if (!wasPrepared) await this.#confirm(term);',
+      '',
+    ]),
+    seeds: 3,
+  },
   shardBug(oldLeaders, 'a deposed leader reports the outcome of a transaction', [
     leaderShard,
     'return this.#confirmed(() => this.#participant.outcome(id));',
@@ -197,29 +222,35 @@ export const shardBugs: readonly PlantedBug[] = [
     "return hasCode(error, 'WRITE_CONFLICT',",
     "return hasCode(error, 'UNKNOWN_OUTCOME', 'WRITE_CONFLICT',",
   ]),
-  shardBug(moves, 'a shard transfers a range that it no longer owns', [
-    proposals,
-    'mustOwnStill(transfer, owned);',
-    ';',
-  ]),
+  {
+    ...shardBug(moves, 'a shard transfers a range that it no longer owns', [
+      proposals,
+      'mustOwnStill(transfer, owned);',
+      ';',
+    ]),
+    test: 'coordinator/src/races.test.ts',
+  },
   // Two checks are removed, because either one alone prevents the bug unless the range moves away and back.
+  {
+    ...shardBug(
+      moves,
+      'a transaction that used a range before it moved may still commit',
+      [transfer, 'ranges: writtenBy(keys, catalog, transfer),', 'ranges: [],'],
+      [
+        'storage/src/participant/preconditions.ts',
+        'if (isWholeRing(owned) || writeSet.transfer !== undefined) return;',
+        'return;',
+      ],
+    ),
+    test: 'coordinator/src/moves/returned-range.test.ts',
+  },
+  shardBug(keyedMoves, 'idempotency records stay behind when their range moves', [
+    transfer,
+    '...[idempotencyTag.record, ...slotTags]',
+    '...[]',
+  ]),
   shardBug(
-    moves,
-    'a transaction that used a range before it moved may still commit',
-    [transfer, 'ranges: writtenBy(keys, catalog, transfer),', 'ranges: [],'],
-    [
-      'storage/src/participant/preconditions.ts',
-      'if (isWholeRing(owned) || writeSet.transfer !== undefined) return;',
-      'return;',
-    ],
-  ),
-  shardBug(
-    { ...moves, keyed: 3, kill: 10 },
-    'idempotency records stay behind when their range moves',
-    [transfer, '...[idempotencyTag.record, ...slotTags]', '...[]'],
-  ),
-  shardBug(
-    { ...moves, keyed: 3, kill: 10 },
+    keyedMoves,
     'the filter of timed idempotency keys is trusted after a move',
     [transfer, 'keyFilters.add(key);', 'if (spaceOf(key) !== space.dedup) keyFilters.add(key);'],
     ['storage/src/log/pipeline.ts', 'this.#context.keyFilters.restartPeriods(timestamp);', ';'],

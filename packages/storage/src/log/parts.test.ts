@@ -107,3 +107,20 @@ test('a command whose last parts were lost in a crash does not hold back the app
     expect(await keysOf(again.store)).toEqual(['a', 'b']);
   });
 });
+
+test('a transaction conflicts with a command that was applied under another leader', async () => {
+  const env = makeSimEnv(5);
+  await env.run(async () => {
+    const held = await openHeld({ env, engine: makeMemoryEngine(), partBytesMax });
+    const { store, machine, log } = held;
+    await store.createCollection('default', { name: 'c' });
+    const early = store.begin();
+    await early.insert(store.catalog().find('default', 'c')!, doc({ _key: 'long' }));
+    const { parts } = await proposeLong(held, env);
+    machine.follow({ leader: 2, committedIndex: machine.applied.index });
+    await machine.apply(parts);
+    log.isHeld = false;
+    await machine.lead((log.term = 3));
+    await expect(early.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
+  });
+});

@@ -1,5 +1,5 @@
 // The plans that the corpus cannot compare with PostgreSQL's: other data models, AQL, statistics and the plan cache.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { withCountingSql } from '../testing/rows-read.ts';
 
 test("an index on a document's attribute serves every operator, whatever the types of the values", () =>
@@ -22,6 +22,8 @@ test("an index on a document's attribute serves every operator, whatever the typ
       [where("(doc->>'age')::int = $1"), '3'],
       [where("(doc->>'age')::numeric > 590.5")],
       [where("upper(doc->>'city') = 'C1007'")],
+      [where('doc->>$1 = $2'), 'city', 'c1007'],
+      [where('doc->>$1 = $2'), 'age', '7'],
       [where('doc @> $1'), '{"city": "c1007"}'],
       [where('doc @> $1'), '{"tags": ["t9"]}'],
       [where('doc @> $1'), '{"city": "c1008"}'],
@@ -151,8 +153,8 @@ test('a partial index holds only the rows of its predicate, and a unique one als
     expect((await sql.outcome('UPDATE t SET b = 3 WHERE a = 1')).sqlstate).toBe('23505');
   }));
 
-test('a join of 30 tables starts from its selective end', () =>
-  withCountingSql(1, async ({ sql, measure }) => {
+test('a join of 30 tables starts from its selective end, and its planning obeys the timeout', () =>
+  withCountingSql(1, async ({ sql, measure, env }) => {
     await sql.rows(
       'CREATE TABLE t (id int PRIMARY KEY, next int)',
       'INSERT INTO t SELECT i, i + 1 FROM generate_series(1, 500) i',
@@ -161,9 +163,25 @@ test('a join of 30 tables starts from its selective end', () =>
       { length: 29 },
       (_, n) => `JOIN t t${n + 1} ON t${n + 1}.next = t${n}.id`,
     );
-    expect(
-      await measure(`SELECT t0.id FROM t t0 ${joins.join(' ')} WHERE t29.id = 7`),
-    ).toMatchObject({ rowsRead: 30 });
+    const text = `SELECT t0.id FROM t t0 ${joins.join(' ')}`;
+    expect(await measure(`${text} WHERE t29.id = 7`)).toMatchObject({ rowsRead: 30 });
+    // Each step of the search now takes a second.
+    let nowMs = env.clock.monotonicMs();
+    const clock = vi.spyOn(env.clock, 'monotonicMs').mockImplementation(() => (nowMs += 1000));
+    const { sqlstate } = await sql.outcome(`EXPLAIN ${text}`);
+    clock.mockRestore();
+    expect(sqlstate).toBe('57014');
+  }));
+
+test('the first and last time of a series are read from its ends', () =>
+  withCountingSql(1, async ({ sql, measure, database }) => {
+    await database.createCollection({ name: 'cpu', model: 'timeseries' });
+    await sql.rows(
+      "INSERT INTO cpu SELECT to_timestamp(i), i, '{}' FROM generate_series(1, 600) i",
+    );
+    const text = 'SELECT min(time), max(time) FROM cpu';
+    expect(await sql.rows(text)).toEqual(['1970-01-01 00:00:01+00|1970-01-01 00:10:00+00']);
+    expect((await measure(text)).rowsRead).toBeLessThan(10);
   }));
 
 test('an aggregate is not computed again for a second reference, or for an equal outer value', () =>

@@ -154,6 +154,13 @@ SELECT id FROM users WHERE lower(email) IN («'u7@example.org'», «'u9@example.
 --> 2 read, SELECT 2 b1905cc
 SELECT id FROM users WHERE lower(email) LIKE «'u123%'»;
 --> 11 read, SELECT 11 6fd4478f
+SELECT id FROM users WHERE upper(email) = «'U7@EXAMPLE.ORG'»;
+SELECT id FROM users WHERE meta->>«'age'» = «'7'»;
+SELECT id FROM users WHERE meta->>«'plan'» = «'p7'»;
+SELECT id FROM users WHERE date_trunc(«'week'», joined) = «'2021-03-01'»;
+SELECT id FROM users WHERE date_trunc(«'month'», joined) = «'2021-03-01'»;
+SELECT o.id FROM orders o LEFT JOIN users u ON u.id = o.user_id WHERE u.meta->>'plan' = «'p8'»;
+SELECT i.line FROM items i LEFT JOIN orders o ON o.id = i.order_id WHERE o.total > «1248»;
 SELECT id FROM users ORDER BY lower(email) LIMIT «10»;
 --> 10 read, SELECT 10 c487c14b
 SELECT id FROM users WHERE first || ' ' || last = «'f7 n7'»;

@@ -6,6 +6,8 @@ CREATE TABLE users (id int PRIMARY KEY, email varchar(80) UNIQUE, login text NOT
   country_id int, manager_id int, admin boolean NOT NULL, joined timestamp NOT NULL, deleted timestamptz, meta jsonb);
 CREATE UNIQUE INDEX ON users (login) WHERE deleted IS NULL;
 CREATE INDEX ON users (lower(email));
+CREATE INDEX ON users (upper(email)) WHERE email IS NOT NULL;
+CREATE INDEX ON users (date_trunc('week', joined));
 CREATE INDEX ON users ((first || ' ' || last));
 CREATE INDEX ON users (last, first);
 CREATE UNIQUE INDEX ON users (country_id, manager_id);

@@ -5,13 +5,20 @@ import { valueToExpression } from '../../expression/index.ts';
 import { operandsOf, routineOf } from '../../expression/typed-call.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
 import { binary, isNotNull } from '../../plan/build.ts';
-import type { Binary, Expression } from '../../plan/expression.ts';
+import type { Binary, Expression, FunctionCall } from '../../plan/expression.ts';
 import type { ScanNode } from '../../plan/node.ts';
 import { conjuncts, disjuncts } from '../../plan/rewrite.ts';
 import { printOf, sameExpression } from '../../plan/show.ts';
 import { variablesOf } from '../../plan/variables.ts';
-import { compare, operatorOf, someExcludesNull, type Condition } from '../condition.ts';
-import type { Known } from '../statistics/parameters.ts';
+import {
+  compare,
+  conditionsOf,
+  operatorOf,
+  someExcludesNull,
+  type Condition,
+} from '../condition.ts';
+import { attributeWithText } from '../implied-conditions.ts';
+import type { Known, Parameters } from '../statistics/parameters.ts';
 import type { PathRequest } from './access-path.ts';
 
 /** The operator of each comparison of SQL, and that of its negation. */
@@ -96,10 +103,7 @@ function impliesTest(
   if (operatorOf(wanted) === '>' && wanted.value.type === 'Null')
     return (
       isNotNullColumn(wanted.subject, scan) ||
-      someExcludesNull(
-        given.filter(({ isNegated }) => !isNegated),
-        parameters,
-      )
+      filters.some((filter) => rejectsNull(filter, wanted.subject, parameters))
     );
   return given.some((test) =>
     parameters.assume(
@@ -107,6 +111,38 @@ function impliesTest(
       [test.value, wanted.value],
       follows.bind(undefined, test, wanted),
     ),
+  );
+}
+
+/** Whether a filter is false if `subject`, an expression of one variable, is null. */
+export function rejectsNull(
+  filter: Expression,
+  subject: Expression,
+  parameters: Parameters,
+): boolean {
+  if (filter.type !== 'Binary') return isNullWith(filter, subject);
+  const sides = [filter.left, filter.right];
+  if (filter.operator === '&&') return sides.some((side) => rejectsNull(side, subject, parameters));
+  if (filter.operator === '||')
+    return sides.every((side) => rejectsNull(side, subject, parameters));
+  const tests = [...variablesOf(subject)].flatMap((variable) => conditionsOf(filter, variable));
+  return someExcludesNull(
+    tests.filter((test) => isNullWith(test.subject, subject)),
+    parameters,
+  );
+}
+
+/** Whether an expression is null if `subject` is. */
+function isNullWith(expression: Expression, subject: Expression): boolean {
+  if (sameExpression(expression, subject)) return true;
+  if (expression.type === 'Index' || expression.type === 'Member')
+    return isNullWith(expression.object, subject);
+  const attribute = attributeWithText(expression);
+  if (attribute !== undefined) return isNullWith(attribute, subject);
+  // The id of a strict routine is a word and an array.
+  const isStrict = /^\w+ \[/.test(routineOf(expression) ?? '');
+  return (
+    isStrict && (expression as FunctionCall).arguments.some((each) => isNullWith(each, subject))
   );
 }
 

@@ -12,6 +12,7 @@ import { inlineSubqueries } from './inline-subqueries.ts';
 import { lateDocumentMaterialization } from './late-document-materialization.ts';
 import { limitIntoScan } from './limit-into-scan.ts';
 import { limitWindows } from './limit-windows.ts';
+import { matchIndexedExpressions } from './match-indexed-expressions.ts';
 import { memoizeSubqueries } from './memoize-subqueries.ts';
 import { moveFiltersUp } from './move-filters-up.ts';
 import { optimizeSubqueries } from './optimize-subqueries.ts';
@@ -47,6 +48,7 @@ export const normalizations: readonly Rule[] = [
   moveFiltersUp,
   pushIntoDerived,
   replaceOrWithIn,
+  matchIndexedExpressions,
   limitWindows,
   evaluateSubqueriesOnce,
   collectCount,

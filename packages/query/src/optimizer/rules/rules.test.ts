@@ -83,6 +83,7 @@ describe('every rule', () => {
       'simplify-outer-joins',
       'reverse-semi-joins',
       'limit-windows',
+      'match-indexed-expressions',
       'sort-by-attribute',
     ];
     expect(names.sort()).toEqual(rules.toSorted());

@@ -1,5 +1,5 @@
-import { routineOf } from '../../expression/typed-call.ts';
-import type { Expression, FunctionCall } from '../../plan/expression.ts';
+import { reference } from '../../plan/build.ts';
+import type { Expression } from '../../plan/expression.ts';
 import type { JoinNode, Pipeline, ReturnNode } from '../../plan/node.ts';
 import { conjuncts, inlined, mapPipeline } from '../../plan/rewrite.ts';
 import { sameExpression } from '../../plan/show.ts';
@@ -7,7 +7,7 @@ import { variablesOf, variablesOfPipeline } from '../../plan/variables.ts';
 import { conditionsOf, someExcludesNull } from '../condition.ts';
 import { isUniqueOnFields } from '../cost.ts';
 import { hasNoEffects, isRowByRow } from '../joins/join-graph.ts';
-import { isNotNullColumn } from '../paths/implication.ts';
+import { isNotNullColumn, rejectsNull } from '../paths/implication.ts';
 import type { Rule, RuleContext } from '../rule.ts';
 
 /**
@@ -27,7 +27,9 @@ export const simplifyOuterJoins: Rule = {
         if (findsAtMostOne(node, context)) out = out.toSpliced(i, 1);
       } else if (
         value.type === 'Array' &&
-        requiredOf(rest).some((each) => rejectsNull(each, node.variable, context))
+        requiredOf(rest).some((each) =>
+          rejectsNull(each, reference(node.variable, each.span), context.parameters),
+        )
       ) {
         const merged = mapPipeline(rest, (each) =>
           variablesOf(each).has(node.variable) ? inlined(each, node.variable, value) : each,
@@ -48,32 +50,6 @@ function requiredOf(nodes: Pipeline): Expression[] {
     if (node.type === 'join' && node.kind === 'semi') return requiredOf(node.body);
     return node.type === 'filter' ? [node.condition] : [];
   });
-}
-
-/** Whether a condition is false if `variable` is null. */
-function rejectsNull(condition: Expression, variable: string, context: RuleContext): boolean {
-  if (condition.type !== 'Binary') return isNullWith(condition, variable);
-  const sides = [condition.left, condition.right];
-  if (condition.operator === '&&')
-    return sides.some((side) => rejectsNull(side, variable, context));
-  if (condition.operator === '||')
-    return sides.every((side) => rejectsNull(side, variable, context));
-  const tests = conditionsOf(condition, variable).filter(({ subject }) =>
-    isNullWith(subject, variable),
-  );
-  return someExcludesNull(tests, context.parameters);
-}
-
-/** Whether an expression is null if `variable` is. */
-function isNullWith(expression: Expression, variable: string): boolean {
-  if (expression.type === 'Reference') return expression.name === variable;
-  if (expression.type === 'Index' || expression.type === 'Member')
-    return isNullWith(expression.object, variable);
-  // The id of a strict routine is a word and an array.
-  const isStrict = /^\w+ \[/.test(routineOf(expression) ?? '');
-  return (
-    isStrict && (expression as FunctionCall).arguments.some((each) => isNullWith(each, variable))
-  );
 }
 
 function findsAtMostOne({ body }: JoinNode, { parameters }: RuleContext): boolean {

@@ -72,13 +72,17 @@ export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
   };
 }
 
+/** Fetching so few records together takes hardly longer than fetching one. */
+const fetchedRowsMin = 4;
+
 /** Fetches the records of the index entries in batches. */
 export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
   const entries = entryScan(deps);
   return {
     async *open(outer, run, limit, ringRanges) {
+      const first = limit ?? (deps.firstRows && Math.max(deps.firstRows, fetchedRowsMin));
       const batches = entries.open(outer, run, limit, ringRanges);
-      for await (const batch of inGrowingBatches(batches, limit ?? deps.firstRows)) {
+      for await (const batch of inGrowingBatches(batches, first)) {
         const uuids = batch.map((entry) => entry.uuid);
         const records =
           uuids.length === 1

@@ -155,12 +155,19 @@ SELECT id FROM users WHERE lower(email) IN («'u7@example.org'», «'u9@example.
 SELECT id FROM users WHERE lower(email) LIKE «'u123%'»;
 --> 11 read, SELECT 11 6fd4478f
 SELECT id FROM users WHERE upper(email) = «'U7@EXAMPLE.ORG'»;
+--> 1 read, SELECT 1 4bc2563c
 SELECT id FROM users WHERE meta->>«'age'» = «'7'»;
+--> 2000 read, SELECT 4 2ad69c2c
 SELECT id FROM users WHERE meta->>«'plan'» = «'p7'»;
+--> 7 read, SELECT 7 634d15c2
 SELECT id FROM users WHERE date_trunc(«'week'», joined) = «'2021-03-01'»;
+--> 7 read, SELECT 7 4c9ef887
 SELECT id FROM users WHERE date_trunc(«'month'», joined) = «'2021-03-01'»;
+--> 2000 read, SELECT 31 6fbcfc8d
 SELECT o.id FROM orders o LEFT JOIN users u ON u.id = o.user_id WHERE u.meta->>'plan' = «'p8'»;
+--> 21 read, SELECT 12 ae96fa2f
 SELECT i.line FROM items i LEFT JOIN orders o ON o.id = i.order_id WHERE o.total > «1248»;
+--> 20 read, SELECT 6 1e30322f
 SELECT id FROM users ORDER BY lower(email) LIMIT «10»;
 --> 10 read, SELECT 10 c487c14b
 SELECT id FROM users WHERE first || ' ' || last = «'f7 n7'»;

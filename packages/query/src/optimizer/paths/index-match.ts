@@ -104,6 +104,14 @@ export function matchIndex(
         request,
       );
     const list = on.find(({ kind }) => kind === 'equal') ?? best('contains', 'in');
+    // `== null` is also the bound `<= null`, so together with a lower bound the range is empty.
+    if (list?.kind === 'equal' && list.value.type === 'Null' && field.search === undefined)
+      lower = on.find(({ kind, exact }) => kind === 'lower' && exact);
+    if (lower !== undefined) {
+      upper = { ...list!, kind: 'upper', inclusive: true };
+      used.push(lower, upper);
+      break;
+    }
     if (list !== undefined) {
       used.push(list);
       equal.push({ value: list.value, many: list.kind === 'in' });

@@ -120,7 +120,7 @@ function estimateScan(node: ScanNode, input: Estimate, statistics: Statistics): 
     if (rows > 0) work *= kept / rows;
     rows = kept;
   }
-  return { rows, cost: input.cost + work };
+  return { rows, cost: input.cost + (node.cost === undefined ? work : node.cost * input.rows) };
 }
 
 /** Whether a filter only rechecks the condition that a primary key access was derived from. */

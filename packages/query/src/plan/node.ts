@@ -75,6 +75,8 @@ export interface ScanNode extends NodeBase {
    * still rechecked.
    */
   readonly routes?: readonly Route[] | undefined;
+  /** The cost that the join search has estimated for each input row, unless the rows come from a hash table. */
+  readonly cost?: number | undefined;
   /** Set if probably only this many rows are read before the query ends. The scan then starts with small batches. */
   readonly firstRows?: number | undefined;
   /** Whether one row for each input row is enough, as in a semi-join. */

@@ -110,8 +110,9 @@ function* planBestForm(
       if (other === undefined) continue;
       budget.alternatives--;
       const planned = yield* planPipeline(other, demand, context);
-      const gain = isSafe && planned.uses.includes('use-index-for-sort') ? 1 / gainMin : gainMin;
-      if (gain * totalCost(planned, demand.runs) >= cost) continue;
+      const isOrdered = isSafe && planned.uses.includes('use-index-for-sort');
+      const costMax = isOrdered ? Math.max(cost * gainMin, rewrittenCostMin) : cost / gainMin;
+      if (totalCost(planned, demand.runs) >= costMax) continue;
       [form, best] = [other, planned];
       uses.push(name);
     }

@@ -96,7 +96,7 @@ export class ScanMethods {
     const startsSmall =
       load.mayEndEarly && !(isUnique && load.isOnce) && (access.type !== 'full' || load.share < 1);
     const firstRows = startsSmall ? Math.ceil(Math.max(1, path.rows * load.share)) : undefined;
-    const nodes = this.#nodes({ access, covered, firstRows }, rows);
+    const nodes = this.#nodes({ access, covered, firstRows, cost }, rows);
     return {
       nodes,
       rows,
@@ -139,7 +139,10 @@ export class ScanMethods {
     };
   }
 
-  #nodes(chosen: Pick<ScanNode, 'access' | 'covered' | 'firstRows'>, rows: number): Pipeline {
+  #nodes(
+    chosen: Pick<ScanNode, 'access' | 'covered' | 'firstRows' | 'cost'>,
+    rows: number,
+  ): Pipeline {
     const rest = this.#filters.nodes.filter(({ condition }) => !chosen.covered.includes(condition));
     return withEstimate({ ...this.#request.scan, ...chosen }, rest, rows);
   }

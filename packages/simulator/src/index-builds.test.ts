@@ -24,7 +24,8 @@ test('the next leader completes an index build, without another request', () => 
     await creation.catch(() => undefined);
 
     while ((await indexOf())!.state === 'building') await cluster.sleep(100);
-    const text = 'FOR item IN items FILTER item.n > 0 COLLECT WITH COUNT INTO n RETURN n';
+    const text = `FOR item IN items OPTIONS { indexHint: "${(await indexOf())!.name}" }
+      FILTER item.n > 0 COLLECT WITH COUNT INTO n RETURN n`;
     expect(JSON.stringify(await client.explain(text))).toContain((await indexOf())!.name);
     expect(await client.query(text).all()).toEqual([count]);
   });

@@ -61,7 +61,7 @@ import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
 import { openAdvisoryLocks } from './locks/advisory-locks.ts';
 import type { LockHolder } from './locks/lock-holder.ts';
 import { awaitRemovalsOptimistically } from './locks/await-removals.ts';
-import { queueForLocks } from './locks/row-locks.ts';
+import { queueForLocks, WantedLocks } from './locks/row-locks.ts';
 import { InPlaceSplit, type SplitNodes } from './moves/in-place-split.ts';
 import { RangeMover, type MoveStep, type RangeMove } from './moves/range-mover.ts';
 import { PessimisticTransaction, type PessimisticDeps } from './pessimistic-transaction.ts';
@@ -134,7 +134,10 @@ export class Coordinator implements Store, ChangeFeed {
   readonly #context: TransactionContext;
   readonly #pessimisticDeps: PessimisticDeps;
   /** The row locks for which a retry has queued. */
-  readonly #rowLocks = new WeakMap<PriorityLock, LockHolder>();
+  readonly #rowLocks = new WeakMap<
+    PriorityLock,
+    { readonly holder: LockHolder; readonly wanted: WantedLocks }
+  >();
   /** The shards whose log is known to record their ring ranges. */
   readonly #recordedOwners = new Set<number>();
   #lastSeen: Timestamp = 0n;
@@ -355,15 +358,24 @@ export class Coordinator implements Store, ChangeFeed {
     signal?: () => AbortSignal | undefined,
   ): Promise<PriorityLock> {
     const { transactionState: state } = conflicted as StoreTransaction;
-    if (state.lockedKey !== undefined) {
+    const earlier = before && this.#rowLocks.get(before)?.wanted;
+    // Priority delays neither SQL transactions nor those of other nodes, and a client's transaction is too slow to slip past them.
+    const isStarving =
+      before !== undefined && state.options.attempt === undefined && state.hasWrites;
+    if ((state.lockedKey ?? earlier) !== undefined || isStarving) {
       before?.end();
-      const holder = await queueForLocks(this.#pessimisticDeps, state, state.lockedKey, {
-        signal: signal?.(),
-      });
+      const wanted = earlier ?? new WantedLocks();
+      const holder = await queueForLocks(
+        this.#pessimisticDeps,
+        state,
+        { signal: signal?.() },
+        wanted,
+      );
       try {
         const priority = await this.#first.acquirePriority(conflicted, before, signal);
-        this.#rowLocks.set(priority, holder);
-        void priority.ended.then(() => holder.close());
+        this.#rowLocks.set(priority, { holder, wanted });
+        // The client may never return.
+        void this.#context.retryPriority.untilEnd(priority).then(() => holder.close());
         return priority;
       } catch (error) {
         holder.close();
@@ -604,7 +616,7 @@ export class Coordinator implements Store, ChangeFeed {
       awaitRemovals: (state, keys) =>
         awaitRemovalsOptimistically(this.#pessimisticDeps, state, keys),
       commit: (state) => {
-        const grants = state.priorityLock && this.#rowLocks.get(state.priorityLock)?.grants;
+        const grants = state.priorityLock && this.#rowLocks.get(state.priorityLock)?.holder.grants;
         return committer.commit(state, grants && { grants, isPessimistic: false });
       },
     };

@@ -3,7 +3,6 @@ import type { Shard, Timestamp } from '@themisdb/storage';
 import {
   sinceWithoutReads,
   virtualShard,
-  type KeyText,
   type ShardStore,
   type TransactionState,
 } from '@themisdb/storage/internal';
@@ -60,18 +59,19 @@ export class TransactionCommitter {
     state: TransactionState,
     extras: CommitExtras | undefined,
   ): Promise<Timestamp> {
-    state.lockedKey = lockedKeyOf(error);
+    // After a wait, the holder of the lock has usually changed the row. A retry must still queue for that lock.
+    state.lockedKey = lockedKeyOf(error) ?? state.lockedKey;
     const { attempt, signal } = state.options;
     // A transaction that is retried automatically waits before its next attempt instead.
     if (state.lockedKey !== undefined && (extras ?? attempt) === undefined && signal !== undefined)
-      return await this.#commitWhenUnlocked(state, state.lockedKey);
+      return await this.#commitWhenUnlocked(state);
     await viewOf(state.snapshot()).recover(error);
     throw error;
   }
 
-  async #commitWhenUnlocked(state: TransactionState, lockedKey: KeyText): Promise<Timestamp> {
+  async #commitWhenUnlocked(state: TransactionState): Promise<Timestamp> {
     const wait = { signal: state.options.signal!() };
-    const holder = await queueForLocks(this.#deps, state, lockedKey, wait);
+    const holder = await queueForLocks(this.#deps, state, wait);
     try {
       return await this.commit(state, { grants: holder.grants, isPessimistic: false });
     } finally {

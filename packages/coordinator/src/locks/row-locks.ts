@@ -77,19 +77,23 @@ export function lockedKeyOf(error: unknown): KeyText | undefined {
  * Makes an optimistic transaction wait for the lock that refused its commit. It queues for that lock and for the
  * rows that it writes, because it would otherwise starve beside pessimistic writers of the same rows. The caller
  * must close the returned holder.
+ *
+ * @param wanted The rows of earlier attempts, to which those of this one are added.
  */
 export async function queueForLocks(
   deps: LockHolderDeps,
-  { writeBuffer, view, options }: TransactionState,
-  lockedKey: KeyText,
+  { writeBuffer, view, options, lockedKey }: TransactionState,
   wait: LockWait,
+  wanted: WantedLocks = new WantedLocks(),
 ): Promise<LockHolder> {
-  const wanted = new WantedLocks();
   writeBuffer.records.forEach(wanted.addRecord);
   writeBuffer.entries.forEach(wanted.addEntry);
   const groups = wanted.byShard(view);
-  const bytes = keyBytes(lockedKey);
-  if (!groups.some(({ locks }) => locks.some(({ key }) => key === lockedKey))) {
+  if (
+    lockedKey !== undefined &&
+    !groups.some(({ locks }) => locks.some(({ key }) => key === lockedKey))
+  ) {
+    const bytes = keyBytes(lockedKey);
     const modes = spaceOf(bytes) === space.meta ? lockModes.intent : lockModes['key share'];
     const shard = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
     groups.unshift({ shard, locks: [{ key: lockedKey, modes }], tables: [] });
@@ -102,6 +106,8 @@ export async function queueForLocks(
       return holder;
     } catch (error) {
       holder.close();
+      // Other transactions lock these rows in another order, and would cause the same deadlock again.
+      if (isLockError(error, '40P01')) for (const { locks } of groups.reverse()) locks.reverse();
       if (isLockError(error, '40P01') || areLocksLost(error)) continue;
       // The rows have moved, so the next attempt has to find them first.
       if (hasCode(error, 'WRITE_CONFLICT')) return holder;

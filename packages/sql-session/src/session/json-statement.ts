@@ -32,7 +32,7 @@ import {
 } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
-import { Portal } from '../statement/portal.ts';
+import { Portal, type SessionStatement } from '../statement/portal.ts';
 import type { PreparedStatement } from '../statement/statement.ts';
 import type { SqlEngine } from './engine.ts';
 import type { SqlSessionOptions } from './session-options.ts';
@@ -122,8 +122,16 @@ async function runIn(
   };
   const read = <Result>(work: () => Awaitable<Result>): Awaitable<Result> =>
     isJoined ? given.read((transaction) => within(transaction, work)) : work();
-  const statement = await read(() => session.prepareParsed(text, parsed, []));
-  const params = paramsOf(statement.prepared, values, session.context);
+  let statement: SessionStatement;
+  let params: Value[];
+  try {
+    statement = await read(() => session.prepareParsed(text, parsed, []));
+    params = paramsOf(statement.prepared, values, session.context);
+  } catch (error) {
+    if (isJoined || caller.idempotency === undefined) throw error;
+    // The schema may have changed since an earlier request with this key. If there was one, its response is replayed.
+    return await given.write<SqlResponse>(() => Promise.reject(error as Error));
+  }
   const run = async (): Promise<SqlResponse> => ({
     ...(await execute(session, new Portal(statement, params))),
     notices,

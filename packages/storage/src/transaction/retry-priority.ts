@@ -85,6 +85,11 @@ export class RetryPriority {
     return holder;
   }
 
+  /** Resolves when the lock has been released, or has expired. */
+  async untilEnd(holder: PriorityHolder): Promise<void> {
+    while (!holder.isOver) await this.#awaitEnd(holder, (woken) => woken);
+  }
+
   /** Resets the lock's idle timer. */
   use(holder: PriorityHolder): void {
     holder.usedMs = this.#env.clock.monotonicMs();

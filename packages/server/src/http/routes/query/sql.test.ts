@@ -81,6 +81,19 @@ test('a write with an idempotency key takes effect once', async () => {
   expect(second).toMatchObject({ json: first.json, headers: { 'idempotency-replayed': 'true' } });
 });
 
+test('a response is replayed although its statement is no longer valid', async () => {
+  const insert = (key: string): Promise<TestResponse> =>
+    sql('insert into old values (1) returning id', [], { 'idempotency-key': key });
+  await sql('create table old (id int primary key)');
+  await insert('before');
+  await sql('alter table old rename to renamed');
+  expect(await insert('before')).toMatchObject({
+    json: { rows: [[1]] },
+    headers: { 'idempotency-replayed': 'true' },
+  });
+  expect((await insert('after')).text).toContain('42P01');
+});
+
 test('a write that fails ends its transaction', async () => {
   const { id } = (await server.send('POST', '/transaction/begin', { json: {} })).json;
   const headers = { 'x-themis-transaction': id as string };

@@ -89,7 +89,7 @@ export const sqlRoutes: readonly Route[] = [
     isInteractive: true,
     summary: 'Run one SQL statement.',
     description:
-      'Returns all rows in one response. Values of type `numeric` are strings, so that they keep their digits; `bytea` is hexadecimal, and dates and times follow ISO 8601. The `details` of most errors have the PostgreSQL error code as `sqlstate`. If a write fails inside a transaction, the transaction is rolled back. DDL cannot join a transaction, and ignores Idempotency-Key. Statements that need a connection, such as BEGIN and SET, are refused.',
+      'Returns all rows in one response. Values of type `numeric` are strings, so that they keep their digits; `bytea` is hexadecimal, and dates and times follow ISO 8601. The `details` of most errors have the PostgreSQL error code as `sqlstate`. If a write fails inside a transaction, the transaction is rolled back. DDL and TRUNCATE cannot join a transaction, and ignore Idempotency-Key. Statements that need a connection, such as BEGIN and SET, are refused.',
     headers: ['Idempotency-Key', 'X-Themis-First-Attempt', 'X-Themis-Transaction'],
     body: {
       schema: z

@@ -17,7 +17,7 @@ test('a transaction of an SDK gets its turn on a row that SQL keeps locked', () 
           await cluster.sleep(50);
           await transaction.put('t/1', { id: 1, n: (row!['n'] as number) + 1 });
         },
-        { attemptsMax: 3 },
+        { attemptsMax: 2 },
       );
     isOver = true;
     await Promise.all(writers);
@@ -41,4 +41,10 @@ test('a client that stops retrying loses its locks', () =>
     await sql.query("SET lock_timeout = '3s'");
     await sql.query(increment(1));
     expect(await countersIn(sql)).toEqual([1, 3, 0]);
+  }));
+
+test('a retry begins elsewhere if the node of its first attempt is unknown', () =>
+  withSqlCluster({}, async ({ cluster }) => {
+    const transaction = await cluster.client().begin({ retry_of: 'n9-abcdefgh' });
+    expect(await transaction.get('t/1')).toMatchObject({ n: 0 });
   }));

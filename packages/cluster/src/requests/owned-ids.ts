@@ -8,7 +8,7 @@ export class OwnedIds {
   readonly #node: number;
   readonly #run: string;
 
-  /** `run` consists of four base64url characters, and must be generated anew at every start. */
+  /** `run` consists of four base64url characters, and must be different at every start. */
   constructor(node: number, run: string) {
     this.#node = node;
     this.#run = run;

@@ -43,6 +43,8 @@ export type Placement =
        * names none. Throws if the name is invalid.
        */
       readonly ringToken?: (ctx: RequestContext, path: PathParams) => bigint | undefined;
+      /** A transaction that the request retries. Only its node can grant priority, and is tried first. */
+      readonly retryOf?: string | undefined;
     }
   | { readonly type: 'leader' }
   | { readonly type: 'manager' }
@@ -83,7 +85,11 @@ export function routedByRingToken(placement: Placement, ringToken: bigint | unde
   if (ringToken === undefined) return placement;
   return placement.type === 'read'
     ? merge(placement, { ringToken })
-    : { type: 'write', ringToken: () => ringToken };
+    : {
+        type: 'write',
+        ringToken: () => ringToken,
+        retryOf: placement.type === 'write' ? placement.retryOf : undefined,
+      };
 }
 
 /** Whether the request's namespace is co-located on one of several shards. */

@@ -98,6 +98,11 @@ export async function runRoute(
       return await (mayForward ? readLocallyOrForward(ctx, read) : read());
     }
     case 'write': {
+      const retried =
+        placement.retryOf === undefined
+          ? undefined
+          : await tryAtOwner(ctx, placement.retryOf, execute);
+      if (retried !== undefined) return retried;
       const { shard, recordToken } = targetOfWrite(ctx, placement, path);
       if (recordToken !== undefined && ctx.isFirstAttempt) await mustReachRecord(ctx, recordToken);
       return await cluster.requests.nearShard(
@@ -123,6 +128,25 @@ export async function runRoute(
           fence: () => fence(ctx),
         },
       );
+  }
+}
+
+/** Runs a request on the node of an earlier transaction. Returns undefined if that node is unavailable. */
+async function tryAtOwner(
+  ctx: RequestContext,
+  id: string,
+  execute: () => Awaitable<HttpResponse>,
+): Promise<HttpResponse | undefined> {
+  const owner = ctx.services.cluster.ids.find(id);
+  const run = (): Promise<HttpResponse> => withReadToken(ctx, execute);
+  if (owner.type === 'here') return await run();
+  if (owner.type !== 'node' || ctx.transport.forwardedBy !== undefined) return undefined;
+  try {
+    const { response } = await new RoutedRequest(ctx, run).forward(owner.node);
+    return response.status === 503 ? undefined : response;
+  } catch (error) {
+    if (hasCode(error, 'NOT_LEADER', 'NO_LEADER', 'CONNECTION_FAILED')) return undefined;
+    throw error;
   }
 }
 

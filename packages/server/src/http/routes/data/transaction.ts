@@ -10,13 +10,7 @@ import {
 import { themisError, type TransactionResponse } from '@themisdb/protocol';
 import { formatTimestamp } from '@themisdb/storage';
 import { tokenOfShardKey } from '@themisdb/sharding';
-import {
-  dataRead,
-  dataWrite,
-  type Placement,
-  withOwner,
-  routedByRingToken,
-} from '../../routing/placement.ts';
+import { dataRead, routedByRingToken, withOwner, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { isolation, shardKeyValue } from '../../routing/schemas.ts';
@@ -66,9 +60,9 @@ export const transactionRoutes: readonly Route[] = [
     ...place,
     method: 'POST',
     path: '/transaction/begin',
-    runs: (_, { body: { read_only, shard_key } }) =>
+    runs: (_, { body: { read_only, shard_key, retry_of: retryOf } }) =>
       routedByRingToken(
-        read_only === true ? dataRead : dataWrite,
+        read_only === true ? dataRead : { type: 'write', retryOf },
         shard_key === undefined ? undefined : tokenOfShardKey(shard_key),
       ),
     summary: 'Open a transaction.',

@@ -74,6 +74,12 @@ export function lockedKeyOf(error: unknown): KeyText | undefined {
 }
 
 /**
+ * How long a transaction that holds some of its locks waits for the others, before it releases all and starts again.
+ * The deadlock detector would keep SQL transactions waiting for a second.
+ */
+const firstPatienceMs = 50;
+
+/**
  * Makes an optimistic transaction wait for the lock that refused its commit. It queues for that lock and for the
  * rows that it writes, because it would otherwise starve beside pessimistic writers of the same rows. The caller
  * must close the returned holder.
@@ -98,17 +104,21 @@ export async function queueForLocks(
     const shard = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
     groups.unshift({ shard, locks: [{ key: lockedKey, modes }], tables: [] });
   }
-  for (;;) {
+  const how = { ...wait, onWait: options.onLockWait };
+  for (let timeoutMs = firstPatienceMs; ; timeoutMs *= 2) {
     const holder = new LockHolder(deps, { isRestartable: true });
     try {
-      for (const { shard, locks } of groups)
-        await holder.acquire(shard, locks, { ...wait, onWait: options.onLockWait });
+      for (const { shard, locks } of groups) {
+        if (holder.mark === 0) await holder.acquire(shard, locks.slice(0, 1), how);
+        await holder.acquire(shard, locks, { ...how, timeoutMs });
+      }
       return holder;
     } catch (error) {
       holder.close();
-      // Other transactions lock these rows in another order, and would cause the same deadlock again.
-      if (isLockError(error, '40P01')) for (const { locks } of groups.reverse()) locks.reverse();
-      if (isLockError(error, '40P01') || areLocksLost(error)) continue;
+      // Other transactions may lock these rows in the opposite order.
+      const mayBeDeadlock = isLockError(error, '55P03') || isLockError(error, '40P01');
+      if (mayBeDeadlock) for (const { locks } of groups.reverse()) locks.reverse();
+      if (mayBeDeadlock || areLocksLost(error)) continue;
       // The rows have moved, so the next attempt has to find them first.
       if (hasCode(error, 'WRITE_CONFLICT')) return holder;
       throw error;

@@ -55,7 +55,9 @@ interface CachedPlan {
   /** Parameters whose values are embedded in the plan. */
   readonly structural: ReadonlyMap<string, Value>;
   /** Type ranks of the other parameters, because index selection may depend on them. */
-  readonly types: ReadonlyMap<string, number>;
+  readonly types: readonly { readonly name: string; readonly rank: number }[];
+  /** The names of both kinds of parameters. */
+  readonly names: ReadonlySet<string>;
   /** What the optimizer concluded from the values of the parameters. */
   readonly assumptions: readonly Assumption[];
   /** The samples on which the estimates rest. */
@@ -311,23 +313,25 @@ export class Planner {
     if (entry.catalogVersion !== catalog.version) return false;
     if (entry.shards !== this.statistics.shards) return false;
     // The text of an SQL statement determines the names of its parameters.
-    if (!isSql)
-      for (const name of Object.keys(params))
-        if (!entry.types.has(name) && !entry.structural.has(name)) return false;
-    for (const [name, rank] of entry.types) {
+    if (!isSql) for (const name of Object.keys(params)) if (!entry.names.has(name)) return false;
+    const { types, assumptions, sampled, counts } = entry;
+    for (let i = 0; i < types.length; i++) {
+      const { name, rank } = types[i]!;
       const value = params[name];
       if (value === undefined || typeRank(value) !== rank) return false;
     }
-    for (const [name, value] of entry.structural) {
-      const given = params[name];
-      if (given === undefined || !sameValue(given, value)) return false;
-    }
-    for (const holds of entry.assumptions) if (!holds(params)) return false;
-    for (const stamp of entry.sampled) if (!this.samples.isCurrent(stamp)) return false;
-    return entry.counts.every(({ collection, count }) =>
-      isSimilar(this.statistics.approximateCount(collection), count),
-    );
+    if (entry.structural.size > 0)
+      for (const [name, value] of entry.structural) {
+        const given = params[name];
+        if (given === undefined || !sameValue(given, value)) return false;
+      }
+    for (let i = 0; i < assumptions.length; i++) if (!assumptions[i]!(params)) return false;
+    for (let i = 0; i < sampled.length; i++) if (!this.samples.isCurrent(sampled[i]!)) return false;
+    return counts.every(this.#hasSimilarCount);
   }
+
+  readonly #hasSimilarCount = ({ collection, count }: CachedPlan['counts'][number]): boolean =>
+    isSimilar(this.statistics.approximateCount(collection), count);
 
   #remember(key: string, entry: CachedPlan): void {
     if (this.#limits.cachedPlansMax <= 0) return;
@@ -412,11 +416,15 @@ function indexesReadable({ options, transaction }: QueryRequest): boolean {
   return options?.asOf === undefined && transaction?.indexesReadable !== false;
 }
 
-function keyOf(bound: BoundPlan, params: Params): Pick<CachedPlan, 'structural' | 'types'> {
+function keyOf(
+  bound: BoundPlan,
+  params: Params,
+): Pick<CachedPlan, 'structural' | 'types' | 'names'> {
   const { structuralParams, runtimeParams } = bound;
   return {
     structural: new Map([...structuralParams].map((name) => [name, params[name]!])),
-    types: new Map([...runtimeParams].map((name) => [name, typeRank(params[name]!)])),
+    types: [...runtimeParams].map((name) => ({ name, rank: typeRank(params[name]!) })),
+    names: new Set([...structuralParams, ...runtimeParams]),
   };
 }
 

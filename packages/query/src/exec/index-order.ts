@@ -15,6 +15,8 @@ const sortedEntriesMax = 24;
 
 export function compareInOrder(a: Value, b: Value, order: FieldOrder): number {
   const isFlipped = order.isNullLargest && (a === null || b === null);
+  if (order.labels !== undefined && a !== null && b !== null)
+    [a, b] = [order.labels.indexOf(a as string), order.labels.indexOf(b as string)];
   return isFlipped === order.descending ? compareValues(a, b) : compareValues(b, a);
 }
 

@@ -1,11 +1,12 @@
 // The conditions that follow from a filter which is not a plain comparison. The filter is still rechecked.
 
+import type { Value } from '@themisdb/base';
 import { encryptionOf, hasServerKeys } from '@themisdb/storage';
 import { foldConstants, valueToExpression } from '../expression/index.ts';
 import { isMovable } from '../expression/movable.ts';
 import { operandsOf, routineOf } from '../expression/typed-call.ts';
 import { asAccess } from '../plan/attribute-access.ts';
-import { form } from '../plan/build.ts';
+import { binary, form } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { ScanNode } from '../plan/node.ts';
 import { prefixOf, type PatternSyntax } from '../runtime/text-prefix.ts';
@@ -26,6 +27,7 @@ export function scanConditions(
   const conditions = [
     ...plain,
     ...plain.flatMap((condition) => onAttribute(condition, scan.variable)),
+    ...plain.flatMap((condition) => onLabels(condition, scan.variable)),
     ...onBoolean(filter, scan),
     ...(match === undefined ? [] : prefixRange(match, filter, scan.variable, parameters)),
   ];
@@ -49,6 +51,40 @@ function onBoolean(filter: Expression, { collection, variable }: Scanned): Condi
   return isBoolean
     ? compare('equal', false, filter, valueToExpression(true, filter.span), filter, variable)
     : [];
+}
+
+const labelsMax = 100;
+
+/** For the sort key of an enum type: the column, whose index holds labels, and all labels in their order. */
+export function enumKeyOf(
+  key: Expression,
+): { readonly column: Expression; readonly labels: readonly string[] } | undefined {
+  const [column] = operandsOf(key, 'sortKey [{');
+  if (column === undefined) return undefined;
+  const [{ labels }] = JSON.parse(routineOf(key)!.slice('sortKey '.length)) as [
+    { labels?: string[] },
+  ];
+  return labels !== undefined && labels.length <= labelsMax ? { column, labels } : undefined;
+}
+
+/** A bound on a value of an enum type is a list of labels. */
+function onLabels(
+  { kind, subject, value, inclusive, source }: Condition,
+  variable: string,
+): Condition[] {
+  const key =
+    (kind === 'lower' || kind === 'upper') && value.type !== 'Null'
+      ? enumKeyOf(subject)
+      : undefined;
+  if (key === undefined) return [];
+  const literal = (each: Value): Expression => valueToExpression(each, value.span);
+  const bound = binary(kind === 'lower' ? '+' : '-', value, literal(inclusive ? 0 : 1));
+  const positions = kind === 'lower' ? [bound, literal(labelsMax)] : [literal(0), bound];
+  const list = folded(form('slice', [literal(key.labels), literal(0), ...positions]));
+  return compare('in', false, key.column, list, source, variable).map((each) => ({
+    ...each,
+    exact: false,
+  }));
 }
 
 interface PatternMatch {

@@ -160,6 +160,8 @@ export interface FieldOrder {
   readonly descending: boolean;
   /** Null is the smallest value in an index and in AQL, but by default the largest in SQL. */
   readonly isNullLargest: boolean;
+  /** For an enum type: its values in ascending order. The range must list those that it reads. */
+  readonly labels?: readonly string[] | undefined;
 }
 
 export interface IndexRangePlan {

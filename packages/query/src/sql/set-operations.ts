@@ -67,11 +67,19 @@ export function bindSetOperation(
     return unified(values.with(0, coerce(values[0]!, first, context)), name, context);
   });
   const row = context.variable();
+  // A condition on the stored form of a column can move into the operands, and use their indexes.
+  const stored = columns.filter(({ values }) =>
+    values.every(
+      (each) =>
+        each.stored !== undefined && each.stored.comparableId === values[0]!.stored?.comparableId,
+    ),
+  );
   const bodies = operands.map(({ nodes }, n) => [
     ...nodes,
     context.return(
       rowOf(
         columns.map(({ values }) => values[n]!),
+        ...stored.map(({ values }) => values[n]!.stored!.expression),
         ...(name === 'UNION' ? [] : [literal(n)]),
       ),
     ),
@@ -81,14 +89,25 @@ export function bindSetOperation(
     ...each,
     value: { ...columns[i]!.values[0]!, typmod: columns[i]!.typmod },
   }));
-  const all = outputsOf(row, like);
+  const all = outputsOf(row, like).map((output, i) => {
+    const at = stored.indexOf(columns[i]!);
+    if (at < 0) return output;
+    const { comparableId } = like[i]!.value.stored!;
+    return {
+      ...output,
+      value: {
+        ...output.value,
+        stored: { comparableId, expression: element(variable(row), columns.length + at) },
+      },
+    };
+  });
   if (name === 'UNION' && select.all === true) return { nodes, outputs: all, isRowByRow: true };
   const collector = new Collector(context);
   const outputs = all.map((each) => ({ ...each, value: collector.groupBy(each.value) }));
   if (all.length === 0) collector.groupBy(typed(literal(0), types.int4));
   nodes.push(collector.node());
   if (name !== 'UNION') {
-    const right = collector.aggregate('SUM', element(variable(row), all.length));
+    const right = collector.aggregate('SUM', element(variable(row), all.length + stored.length));
     const left = binary('-', collector.aggregate('COUNT', literal(1)), right);
     nodes.push(...keptCopies(name, select.all === true, left, right, context));
   }

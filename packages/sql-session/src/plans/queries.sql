@@ -324,6 +324,13 @@ SELECT email FROM users ORDER BY email DESC LIMIT «10»;
 --> 10 read, SELECT 10 f0d6c0c7
 SELECT id FROM users WHERE email IS NULL ORDER BY id DESC;
 --> 2 read, SELECT 2 752d033
+SELECT size, order_id FROM items ORDER BY size, order_id LIMIT «10»;
+SELECT size, order_id FROM items ORDER BY size DESC, order_id DESC LIMIT «10»;
+SELECT size, order_id FROM items WHERE size >= «'large'» ORDER BY size DESC, order_id DESC LIMIT «10»;
+SELECT order_id FROM items WHERE size < «'medium'»;
+SELECT order_id FROM items WHERE size > «'large'»;
+SELECT min(size), max(size) FROM items;
+SELECT total FROM orders UNION ALL SELECT total FROM orders WHERE billed ORDER BY 1 DESC LIMIT «5»;
 SELECT 1 FROM orders LIMIT «10»;
 --> 10 read, SELECT 10 84f4915e
 SELECT 1 FROM orders WHERE note = «'n1'» LIMIT «1»;

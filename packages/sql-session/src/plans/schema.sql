@@ -35,9 +35,13 @@ INSERT INTO orders SELECT i, CASE WHEN i % 3 = 0 THEN 1 ELSE 1 + i * 7 % 1900 EN
   CASE WHEN i % 700 > 0 THEN timestamptz '2026-01-01' + i * 13 % 5003 * interval '20 minutes' END, i % 400 > 0, 'n' || i % 4
   FROM generate_series(1, 5000) i;
 
-CREATE TABLE items (order_id bigint, line int, product int NOT NULL, quantity int NOT NULL, PRIMARY KEY (order_id, line));
+CREATE TYPE size AS ENUM ('small', 'medium', 'large', 'huge');
+CREATE TABLE items (order_id bigint, line int, product int NOT NULL, quantity int NOT NULL, size size, PRIMARY KEY (order_id, line));
 CREATE INDEX ON items (product);
-INSERT INTO items SELECT 3501 + i / 2, i % 2, i % 600, 1 + i % 5 FROM generate_series(0, 2999) i;
+CREATE INDEX ON items (size, order_id);
+INSERT INTO items SELECT 3501 + i / 2, i % 2, i % 600, 1 + i % 5,
+  (CASE WHEN i < 3 THEN 'huge' WHEN i < 6 THEN 'small' WHEN i < 1000 THEN 'large' WHEN i > 1001 THEN 'medium' END)::size
+  FROM generate_series(0, 2999) i;
 
 CREATE TYPE job_state AS ENUM ('queued', 'running', 'failed', 'done');
 CREATE TABLE jobs (id int PRIMARY KEY, queue text NOT NULL, state job_state NOT NULL, priority int, run_at timestamptz,

@@ -17,6 +17,7 @@ import { printOf, sameExpression } from '../../plan/show.ts';
 import { rowVariablesOf } from '../../plan/variables.ts';
 import { filterOf, someExcludesNull, type Condition } from '../condition.ts';
 import { isUniqueOnFields } from '../cost.ts';
+import { enumKeyOf } from '../implied-conditions.ts';
 import { isKnown, type OrderKey, type PathRequest } from './access-path.ts';
 import { asFilter, implies, isNotNullColumn } from './implication.ts';
 
@@ -224,7 +225,9 @@ export function matchOrder(
     .filter(({ kind }) => kind === 'equal')
     .map(({ subject }) => subject);
   const isDetermined = (key: OrderKey): boolean => {
-    if (determined.some((subject) => isKey(key, subject))) return true;
+    const column = enumKeyOf(key.expression)?.column ?? key.expression;
+    if (determined.some((subject) => isKey(key, subject) || sameExpression(column, subject)))
+      return true;
     const columns = determined
       .filter((each) => isNotNullColumn(each, scan))
       .map((each) => asAccess(each)?.steps[0]);
@@ -238,9 +241,13 @@ export function matchOrder(
     const [field, key] = [fields[i], keys[sorted]];
     if (field === undefined || key === undefined) break;
     if (range.equal[i]?.many === false) continue;
-    if ((field.expandAfter ?? field.search) !== undefined || !isKey(key, field.subject)) break;
+    const listed = i < range.equal.length ? enumKeyOf(key.expression) : undefined;
+    const labels =
+      listed && sameExpression(listed.column, field.subject) ? listed.labels : undefined;
+    if ((field.expandAfter ?? field.search) !== undefined || !(labels ?? isKey(key, field.subject)))
+      break;
     const isNullLargest = key.isNullLargest && !isNeverNull(field, conditions, request);
-    order[i] = { descending: key.descending, isNullLargest };
+    order[i] = { descending: key.descending, isNullLargest, labels };
     determined.push(field.subject);
   }
   const any = {

@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
 import { valueToExpression } from '../../expression/index.ts';
+import { binary } from '../../plan/build.ts';
 import type { Expression } from '../../plan/expression.ts';
 import type { IndexAccess, IndexRangePlan, RangeBound } from '../../plan/node.ts';
 import { conjuncts, disjuncts } from '../../plan/rewrite.ts';
@@ -8,6 +9,7 @@ import { sameExpression } from '../../plan/show.ts';
 import { conditionsOf, excludesNull, filterOf, type Condition } from '../condition.ts';
 import { costs } from '../cost-factors.ts';
 import { estimateAccess } from '../cost.ts';
+import { enumKeyOf } from '../implied-conditions.ts';
 import { cheapest, type AccessPath, type PathRequest } from './access-path.ts';
 import {
   indexesOf,
@@ -44,7 +46,7 @@ export function uniquePaths(request: PathRequest): IndexPath[] {
 export function persistentPaths(request: PathRequest): IndexPath[] {
   const indexes = usableIndexes(request);
   if (indexes.length === 0) return [];
-  const conditions = conditionsIn(request.filters, request);
+  const conditions = [...conditionsIn(request.filters, request), ...everyLabel(request)];
   const paths: IndexPath[] = [];
   for (const bound of indexes) {
     const match = matchIndex(bound, conditions, request);
@@ -81,6 +83,16 @@ export function persistentPaths(request: PathRequest): IndexPath[] {
     }
   }
   return paths;
+}
+
+/** Conditions that always hold, with which an index delivers the order of an enum type one label at a time. */
+function everyLabel({ scan, order }: PathRequest): Condition[] {
+  return (order?.keys ?? []).flatMap(({ expression }) => {
+    const key = enumKeyOf(expression);
+    if (key === undefined) return [];
+    const list = valueToExpression([null, ...key.labels], expression.span);
+    return conditionsOf(binary('IN', key.column, list), scan.variable);
+  });
 }
 
 function usableIndexes({ scan, context }: PathRequest): readonly BoundIndex[] {
@@ -244,7 +256,12 @@ function keysetPaths(
 ): IndexPath[] {
   const steps = matches.toSorted((a, b) => b.range.equal.length - a.range.equal.length);
   const order = matchOrder(steps.at(-1)!, conditions, request);
-  if (order === undefined || steps.some(({ used }) => used.some(({ exact }) => !exact))) return [];
+  if (
+    order === undefined ||
+    order.order.some(({ labels }) => labels) ||
+    steps.some(({ used }) => used.some(({ exact }) => !exact))
+  )
+    return [];
   const follows = steps.slice(1).every(({ range: { equal, lower, upper } }, i) => {
     const before = steps[i]!.range.equal;
     const field = order.order[equal.length];

@@ -57,10 +57,11 @@ export class Samples {
 
   isCurrent({ collection, count, writes }: SampleStamp): boolean {
     const changedMax = count * changedShareMax;
+    const growth = this.#store.approximateCount(collection) - count;
+    const inserted = Math.max(0, growth) * collection.indexes.length;
     return (
-      Math.abs(this.#store.approximateCount(collection) - count) <=
-        Math.max(changedMax, changedRowsMin) &&
-      Math.abs(this.#store.approximateWrites(collection) - writes) <=
+      Math.abs(growth) <= Math.max(changedMax, changedRowsMin) &&
+      this.#store.approximateWrites(collection) - writes - inserted <=
         Math.max(changedMax, writesMin)
     );
   }

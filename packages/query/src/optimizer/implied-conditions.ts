@@ -43,14 +43,21 @@ export function scanConditions(
   return [...conditions.filter((one) => !isPrefixBound(one)), ...patterns.filter(isPrefixBound)];
 }
 
-/** `WHERE done` is `done = true`. */
+/** `WHERE done` is `done = true`. In AQL, `!done` is `done == false` unless the column can be null. */
 function onBoolean(filter: Expression, { collection, variable }: Scanned): Condition[] {
-  const [name, ...more] = asAccess(filter)?.steps ?? [];
-  const isBoolean =
-    more.length === 0 && collection.columns?.find((each) => each.name === name)?.type === 'bool';
-  return isBoolean
-    ? compare('equal', false, filter, valueToExpression(true, filter.span), filter, variable)
-    : [];
+  const subject = filter.type === 'Unary' && filter.operator === '!' ? filter.operand : filter;
+  const [name, ...more] = asAccess(subject)?.steps ?? [];
+  const column = collection.columns?.find((each) => each.name === name);
+  if (more.length > 0 || column?.type !== 'bool' || (subject !== filter && column.notNull !== true))
+    return [];
+  return compare(
+    'equal',
+    false,
+    subject,
+    valueToExpression(subject === filter, filter.span),
+    filter,
+    variable,
+  );
 }
 
 const labelsMax = 100;

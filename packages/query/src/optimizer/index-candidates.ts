@@ -4,7 +4,7 @@ import { makeObject } from '@themisdb/base';
 import { sqlColumnType, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import type { QueryAdvice } from '@themisdb/protocol';
 import { quoteIdentifier, quoteLiteral } from '@themisdb/sql';
-import type { AttributePath, IndexInfo } from '@themisdb/storage';
+import { fieldOfColumn, type AttributePath, type IndexInfo } from '@themisdb/storage';
 import { rowExpressionText } from '../aql/row-expression.ts';
 import { isTypedCall, operandsOf } from '../expression/typed-call.ts';
 import { asAccess } from '../plan/attribute-access.ts';
@@ -141,7 +141,14 @@ function fieldOf(
   const { collection, variable } = scan;
   const attribute = attributeIn(subject);
   const access = asAccess(attribute);
-  if (access?.variable !== variable || !isPlain(access.steps)) return undefined;
+  if (access?.variable !== variable) return undefined;
+  // SQL can quote any name.
+  const isQuotable =
+    isSql &&
+    collection.sql !== undefined &&
+    access.steps.join().length <= 200 &&
+    collection.columns?.some(({ name }) => name === access.steps[0]) === true;
+  if (!isQuotable && !isPlain(access.steps)) return undefined;
   const { steps } = access;
   const expression = attribute === subject ? undefined : rowExpressionText(subject, variable);
   const path = expression === undefined ? { steps } : { steps: [], expression };
@@ -161,7 +168,8 @@ function fieldOf(
     return undefined;
   const print = (node: Expression): string => new SqlText(false).ofRow(node, variable, collection);
   const text = print(subject);
-  if (expression === undefined && !isInJson) return { path, name: steps[0]!, key: text };
+  if (expression === undefined && !isInJson)
+    return { path, name: fieldOfColumn(steps[0]!), key: text };
   // In a table, an index on `->>` holds the text. Elsewhere it holds the attribute.
   if (expression === undefined)
     return collection.sql === undefined && subject.type === 'Member'

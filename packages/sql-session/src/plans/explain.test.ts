@@ -3,7 +3,7 @@ import { withCountingSql } from '../testing/rows-read.ts';
 
 const shop = [
   'CREATE TABLE users (id int PRIMARY KEY, email text UNIQUE)',
-  'CREATE TABLE orders (id int PRIMARY KEY, user_id int, status text, "Ref" text, total numeric, created date, meta jsonb)',
+  'CREATE TABLE orders (id int PRIMARY KEY, user_id int, status text, "Ref. no" text, total numeric, created date, meta jsonb)',
   "INSERT INTO users SELECT i, 'u' || i FROM generate_series(0, 299) i",
   `INSERT INTO orders SELECT i, i % 300, CASE WHEN i % 200 = 0 THEN 'new' ELSE 'done' END, 'R' || i, i,
     date '2020-01-01' + i, jsonb_build_object('k', i) FROM generate_series(1, 1000) i`,
@@ -103,8 +103,8 @@ test('an advised index can be created as it is printed, and is then used', () =>
       ["orders WHERE coalesce(status, 'secret') = 'new'"],
       ["orders WHERE meta->>'secret' = '7'"],
       ["orders WHERE status = 'new'", 'orders (status)'],
-      [`orders WHERE "Ref" = 'R7'`, 'orders ("Ref")'],
-      [`orders WHERE lower("Ref") = 'r7'`, 'orders (lower("Ref"))'],
+      [`orders WHERE "Ref. no" = 'R7'`, 'orders ("Ref. no")'],
+      [`orders WHERE lower("Ref. no") = 'r7'`, 'orders (lower("Ref. no"))'],
       ["orders WHERE meta->>'k' = '7'", "orders ((meta ->> 'k'))"],
       ["orders WHERE (meta->>'k')::int < 7", "orders ((((meta ->> 'k'))::integer))"],
       ['orders WHERE total > 995', 'orders (total)'],

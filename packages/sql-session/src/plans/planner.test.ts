@@ -57,6 +57,7 @@ test("an index on a document's attribute serves every operator, whatever the typ
         'FOR p IN people COLLECT AGGREGATE a = MIN(p.age), b = MAX(p.age) RETURN [a, b]',
         [[0, '4']],
       ],
+      ['RETURN MIN(FOR p IN people RETURN p.age)', [0]],
       ['FOR p IN people FILTER p.city LIKE "7%" RETURN p.city', [7]],
       [
         'FOR q IN people FOR p IN people FILTER p._key == q._key SORT p.age, q.city LIMIT 1 RETURN q.city',
@@ -195,4 +196,16 @@ test('an aggregate is not computed again for a second reference, or for an equal
       ['SELECT (SELECT sum(i) FROM t u WHERE u.g <> t.g) FROM t', 60],
     ] as const)
       expect(await measure(text), text).toMatchObject({ rowsRead });
+  }));
+
+test("AQL's negation of a boolean column implies the predicate of a partial index", () =>
+  withCountingSql(1, async ({ sql, database }) => {
+    await sql.rows(
+      'CREATE TABLE t (id int, done boolean NOT NULL)',
+      'CREATE INDEX ON t (id) WHERE NOT done',
+      'INSERT INTO t SELECT i, i <> 7 FROM generate_series(1, 20) i',
+    );
+    const run = await database.query('FOR d IN t FILTER !d.done RETURN d.id').run();
+    expect(await run.all()).toEqual([7]);
+    expect(run.stats).toMatchObject({ scannedFull: 0, scannedIndex: 1 });
   }));

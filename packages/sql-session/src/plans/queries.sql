@@ -211,13 +211,13 @@ SELECT id FROM orders WHERE updated IS NULL OR updated < «'2026-01-01 02:00'»;
 SELECT id FROM orders WHERE id < «5» OR id > «4995»;
 --> 9 read, SELECT 9 d1d13f3b
 SELECT * FROM items WHERE order_id = «4000»;
---> 2 read, SELECT 2 f9506c4b
+--> 2 read, SELECT 2 42fbd50a
 SELECT * FROM items WHERE order_id = «4000» AND line = «1»;
---> 1 read, SELECT 1 23eb00e7
+--> 1 read, SELECT 1 35d7674f
 SELECT * FROM items WHERE order_id IN («4000», «4001», «4500»);
---> 6 read, SELECT 6 6213f332
+--> 6 read, SELECT 6 8e8c4f23
 SELECT * FROM items WHERE (order_id, line) IN ((«4000», «0»), («4001», «1»));
---> 2 read, SELECT 2 500e9ec9
+--> 2 read, SELECT 2 3411df71
 
 -- Partial indexes and queues
 SELECT id FROM users WHERE login = «'l7'» AND deleted IS NULL;
@@ -325,12 +325,22 @@ SELECT email FROM users ORDER BY email DESC LIMIT «10»;
 SELECT id FROM users WHERE email IS NULL ORDER BY id DESC;
 --> 2 read, SELECT 2 752d033
 SELECT size, order_id FROM items ORDER BY size, order_id LIMIT «10»;
+--> 10 read, SELECT 10 65cde7ad
 SELECT size, order_id FROM items ORDER BY size DESC, order_id DESC LIMIT «10»;
+--> 10 read, SELECT 10 ecdd72c8
 SELECT size, order_id FROM items WHERE size >= «'large'» ORDER BY size DESC, order_id DESC LIMIT «10»;
+--> 10 read, SELECT 10 3da00501
 SELECT order_id FROM items WHERE size < «'medium'»;
+--> 3 read, SELECT 3 63491e
 SELECT order_id FROM items WHERE size > «'large'»;
+--> 3 read, SELECT 3 d0dff537
 SELECT min(size), max(size) FROM items;
+--> 2 read, SELECT 1 64077374
 SELECT total FROM orders UNION ALL SELECT total FROM orders WHERE billed ORDER BY 1 DESC LIMIT «5»;
+--> 5003 read, SELECT 5 167d3809
+SELECT id FROM orders WHERE CASE WHEN «8»::int IS NULL THEN true ELSE user_id = «8» END ORDER BY id;
+SELECT id, lag(created) OVER (ORDER BY id), sum(total) OVER (ORDER BY id) FROM orders ORDER BY id LIMIT «5»;
+SELECT product, sum(quantity) OVER (ORDER BY product) FROM items ORDER BY product LIMIT «7»;
 SELECT 1 FROM orders LIMIT «10»;
 --> 10 read, SELECT 10 84f4915e
 SELECT 1 FROM orders WHERE note = «'n1'» LIMIT «1»;

@@ -164,12 +164,9 @@ function testsOf(filter: Expression, { scan, context }: PathRequest): Test[] {
     if (list !== undefined && operator === '==' && right.type === 'Boolean' && !right.value)
       return negated('in', subject!, list);
   }
-  return context.estimator.conditions(filter, scan).filter(({ exact, kind, subject, value }) => {
+  return context.estimator.conditions(filter, scan).filter(({ exact, kind }) => {
     // The pattern for an encrypted attribute is no bound.
-    const isComparison =
-      filter.type === 'Binary'
-        ? filter.operator !== 'LIKE'
-        : subject === filter && value.type === 'Boolean';
+    const isComparison = filter.type === 'Binary' ? filter.operator !== 'LIKE' : kind === 'equal';
     return exact && kind !== 'contains' && isComparison;
   });
 }

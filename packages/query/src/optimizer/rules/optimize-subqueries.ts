@@ -1,5 +1,6 @@
 import type { Expression } from '../../plan/expression.ts';
 import { mapOperands } from '../../expression/map-node.ts';
+import { reference } from '../../plan/build.ts';
 import type { Pipeline, PlanNode, ReturnNode, SubqueryNode } from '../../plan/node.ts';
 import { isMovable } from '../../expression/movable.ts';
 import type { Rule } from '../rule.ts';
@@ -19,11 +20,14 @@ export const optimizeSubqueries: Rule = {
       const last = node.body.at(-1);
       if (last?.type !== 'return' || last.distinct) return node;
       uses ??= new Uses(pipeline);
+      const extreme = ['MIN', 'MAX'].find((name) => uses!.isOnlyIn([name], node.variable));
       const rewritten = uses.isOnlyIn(['LENGTH', 'COUNT'], node.variable)
         ? counted(node, last)
         : uses.isOnlyIn(['FIRST'], node.variable)
           ? withLimit(node, last, context.id())
-          : node;
+          : extreme !== undefined && node.body[0]!.type === 'scan'
+            ? aggregated(node, last, extreme, context.id())
+            : node;
       changed ||= rewritten !== node;
       return rewritten;
     });
@@ -43,6 +47,30 @@ function withLimit(node: SubqueryNode, last: ReturnNode, id: number): SubqueryNo
   const count = { type: 'Number', span: last.value.span, value: 1 } as const;
   const limit: PlanNode = { type: 'limit', id, offset: undefined, count, fullCount: false };
   return { ...node, body: [...before, limit, last] };
+}
+
+/** Reduces the results to their minimum or maximum, which an index may then serve. */
+function aggregated(node: SubqueryNode, last: ReturnNode, name: string, id: number): SubqueryNode {
+  const variable = `#extreme${id}`;
+  const aggregates = [{ variable, function: name, argument: last.value }];
+  const collect: PlanNode = {
+    type: 'collect',
+    id,
+    groups: [],
+    aggregates,
+    into: undefined,
+    count: undefined,
+    method: 'hash',
+    ordered: false,
+  };
+  return {
+    ...node,
+    body: [
+      ...node.body.slice(0, -1),
+      collect,
+      { ...last, value: reference(variable, last.value.span) },
+    ],
+  };
 }
 
 function isLoop(node: PlanNode): boolean {

@@ -3,9 +3,10 @@ import { foldConstants, truthy, valueToExpression } from '../../expression/index
 import { isMovable } from '../../expression/movable.ts';
 import { operandsOf } from '../../expression/typed-call.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
-import { attribute, binary } from '../../plan/build.ts';
+import { attribute, binary, form } from '../../plan/build.ts';
 import type { Expression } from '../../plan/expression.ts';
 import { rowVariablesOf } from '../../plan/variables.ts';
+import { asFilter } from '../paths/implication.ts';
 import type { Rule } from '../rule.ts';
 import type { Known, Parameters } from '../statistics/parameters.ts';
 
@@ -40,6 +41,14 @@ function simplified(
       ? condition
       : { ...condition, left, right };
   }
+  const [test, result, ...rest] = operandsOf(condition, 'case');
+  const isTaken = result && parameters.assume('truth', [test!], truthOf);
+  if (isTaken !== undefined)
+    return simplified(
+      asFilter(isTaken ? result! : rest.length === 1 ? rest[0]! : form('case', rest)),
+      parameters,
+      isAlternative,
+    );
   if (rowVariablesOf(condition).length > 0)
     return withContainedValues(withoutDefaults(condition, parameters), parameters);
   const truth = isAlternative ? parameters.assume('truth', [condition], truthOf) : undefined;

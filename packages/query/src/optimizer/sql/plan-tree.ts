@@ -188,7 +188,9 @@ class TreeBuilder {
         return over('Limit');
       case 'window':
       case 'analytic':
-        return over('WindowAgg');
+        return over(
+          node.type === 'analytic' && node.functions.length === 0 ? 'Limit' : 'WindowAgg',
+        );
       case 'modify':
       case 'upsert': {
         const operation = {

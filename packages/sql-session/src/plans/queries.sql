@@ -339,8 +339,11 @@ SELECT min(size), max(size) FROM items;
 SELECT total FROM orders UNION ALL SELECT total FROM orders WHERE billed ORDER BY 1 DESC LIMIT «5»;
 --> 5003 read, SELECT 5 167d3809
 SELECT id FROM orders WHERE CASE WHEN «8»::int IS NULL THEN true ELSE user_id = «8» END ORDER BY id;
+--> 2 read, SELECT 2 d4fdf3f8
 SELECT id, lag(created) OVER (ORDER BY id), sum(total) OVER (ORDER BY id) FROM orders ORDER BY id LIMIT «5»;
+--> 6 read, SELECT 5 d707ef3c
 SELECT product, sum(quantity) OVER (ORDER BY product) FROM items ORDER BY product LIMIT «7»;
+--> 11 read, SELECT 7 2776cece
 SELECT 1 FROM orders LIMIT «10»;
 --> 10 read, SELECT 10 84f4915e
 SELECT 1 FROM orders WHERE note = «'n1'» LIMIT «1»;

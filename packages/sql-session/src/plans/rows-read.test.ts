@@ -1,5 +1,6 @@
 // After changing the corpus, store PostgreSQL's counts with `npm run test:system -- rows-read -t stored --update`.
 import { expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { compareRowsRead, corpus, corpusText } from '../testing/rows-read.ts';
 
 const stored = Array.from(corpusText.matchAll(/^--> (\d+) read, (.*)$/gm), ([, rows, result]) => ({
@@ -7,7 +8,7 @@ const stored = Array.from(corpusText.matchAll(/^--> (\d+) read, (.*)$/gm), ([, r
   result: result!,
 }));
 
-test.each([1, 4])(
+test.each(byEffort([1], [1, 4], [1, 4]))(
   'everyday queries read about as few rows as in PostgreSQL, on %i shards',
   async (shards) => {
     expect(stored).toHaveLength(corpus.queries.length);

@@ -84,19 +84,30 @@ const groupBugs: readonly PlantedBug[] = [
     fixed: powerFailures,
     seeds: 6,
   },
-  bug(
-    'the log does not check payloads',
-    [
-      'wal/src/scan.ts',
-      '|| crc32c(bytes, from, to) !== header.payloadCrc)',
-      '|| (crc32c(bytes, from, to) !== header.payloadCrc && header.type === 255))',
-    ],
-    [
-      'wal/src/replay.ts',
-      '|| crc32c(bytes, from, to) !== header.payloadCrc)',
-      '|| (crc32c(bytes, from, to) !== header.payloadCrc && from < 0))',
-    ],
-  ),
+  {
+    ...bug(
+      'the log does not check payloads',
+      [
+        'wal/src/scan.ts',
+        '|| crc32c(bytes, from, to) !== header.payloadCrc)',
+        '|| (crc32c(bytes, from, to) !== header.payloadCrc && header.type === 255))',
+      ],
+      [
+        'wal/src/replay.ts',
+        '|| crc32c(bytes, from, to) !== header.payloadCrc)',
+        '|| (crc32c(bytes, from, to) !== header.payloadCrc && from < 0))',
+      ],
+    ),
+    fixed: only({
+      registers: 1,
+      flipBit: 60,
+      segmentKb: 16,
+      checkpointKb: 2000,
+      thinkMs: 20,
+      seconds: 10,
+    }),
+    seeds: 2,
+  },
   {
     ...bug('data covered by a failed sync is trusted after a restart', [
       'wal/src/recovery.ts',
@@ -285,7 +296,7 @@ const groupBugs: readonly PlantedBug[] = [
       ],
     ),
     fixed: lateMessages,
-    seeds: 5,
+    test: 'raft/src/snapshots.test.ts',
   },
   {
     ...bug('a snapshot installation is not recorded in the WAL', [
@@ -322,7 +333,7 @@ const groupBugs: readonly PlantedBug[] = [
       ],
     ),
     fixed: crashedInstalls,
-    seeds: 10,
+    test: 'replication/src/snapshots.test.ts',
   },
   bug(
     'the last entries are applied again after a restart',
@@ -509,7 +520,7 @@ const groupBugs: readonly PlantedBug[] = [
       ],
     ),
     fixed: only({ registers: 1, fullStatePercent: 40, crash: 30, transfer: 60, churn: 12 }),
-    seeds: 5,
+    test: 'replication/src/replica-log.test.ts',
   },
   {
     ...bug(

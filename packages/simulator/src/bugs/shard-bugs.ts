@@ -144,7 +144,7 @@ export const shardBugs: readonly PlantedBug[] = [
       'a read does not wait for commits below its read timestamp',
       [participant, 'await pipeline.visibleUpTo(readTimestamp);', ''],
     ),
-    seeds: 3,
+    test: 'storage/src/participant/open-snapshot.test.ts',
   },
   shardBug(distributed, 'a read does not wait for transactions prepared below its read timestamp', [
     inDoubt,

@@ -48,21 +48,27 @@ export const sqlBugs: readonly PlantedBug[] = [
     "await this.#owner.lockTable(other, 'share');",
     'continue;',
   ]),
-  under(
-    { sqlLists: 4, sqlMigrations: 2, slowSlicePercent: 30 },
-    'a plan runs on a table that a migration has replaced',
-    ['query/src/engine.ts', 'this.#planner.isCurrent(prepared, request)', 'true'],
-  ),
-  under(
-    { sqlAdvisoryLocks: 4, shards: 1, transfer: 30 },
-    'an advisory lock has two holders after a change of leader',
-    ['storage/src/participant/lock-table.ts', 'advisoryLeaseMs + 1000', '0'],
-    [
-      'coordinator/src/locks/advisory-locks.ts',
-      'return holder.grants.get(1);',
-      'return undefined;',
-    ],
-  ),
+  {
+    ...under(
+      { sqlLists: 4, sqlMigrations: 2, slowSlicePercent: 30 },
+      'a plan runs on a table that a migration has replaced',
+      ['query/src/engine.ts', 'this.#planner.isCurrent(prepared, request)', 'true'],
+    ),
+    seeds: 2,
+  },
+  {
+    ...under(
+      { sqlAdvisoryLocks: 4, shards: 1, transfer: 30 },
+      'an advisory lock has two holders after a change of leader',
+      ['storage/src/participant/lock-table.ts', 'advisoryLeaseMs + 1000', '0'],
+      [
+        'coordinator/src/locks/advisory-locks.ts',
+        'return holder.grants.get(1);',
+        'return undefined;',
+      ],
+    ),
+    seeds: 6,
+  },
   under(
     { sqlSequences: 4, shards: 1 },
     'nextval waits as another session, and without a limit',

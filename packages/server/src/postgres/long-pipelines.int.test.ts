@@ -6,7 +6,7 @@ import { makeNodeEnv } from '../env/index.ts';
 import { bind, execute, parse, query, RawClient, sync } from '../testing/postgres-client.ts';
 import { startTestServer } from '../testing/test-server.ts';
 
-const length = byEffort(400, 3000, 100_000);
+const length = byEffort(1200, 3000, 100_000);
 const increment = 'UPDATE t SET n = n + 1 WHERE id = 1 RETURNING n';
 const repeated = (...messages: Buffer[]): Buffer[] => Array.from({ length }, () => messages).flat();
 
@@ -26,7 +26,7 @@ test.each([
   let aheadMs = 0;
   const clock = {
     ...real.clock,
-    monotonicMs: () => real.clock.monotonicMs() + (aheadMs = Math.min(2000, aheadMs + 0.1)),
+    monotonicMs: () => real.clock.monotonicMs() + (aheadMs = Math.min(2000, aheadMs + 0.2)),
   };
   const server = await startTestServer({}, { ...real, clock });
   const { port } = server.running;

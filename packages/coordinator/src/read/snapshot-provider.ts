@@ -116,7 +116,8 @@ export class SnapshotProvider {
   async take(request: SnapshotRequest = {}): Promise<ClusterSnapshot> {
     const { atLeast = 0n, sinceMs = Infinity, acceptsUnchanged } = request;
     const last = this.#last;
-    if (last !== undefined && last.startedMs >= sinceMs && last.timestamp >= atLeast)
+    // Equal readings of the clock do not show that the snapshot began after the request.
+    if (last !== undefined && last.startedMs > sinceMs && last.timestamp >= atLeast)
       if (last.outages.size === 0) return last.hold();
     const { clock } = this.#deps.env;
     if (!isFarAhead(atLeast, clock)) return this.#next(atLeast, acceptsUnchanged);

@@ -78,7 +78,7 @@ export class Writer {
 
 /** Waits until all nodes are ready and one is the leader. */
 export async function untilHealthy(nodes: readonly ServerProcess[]): Promise<void> {
-  await Promise.all(nodes.map((node) => node.untilReady({ timeoutMs: 60_000 })));
+  await Promise.all(nodes.map((node) => node.untilReady()));
   await until(async () => (await findLeader(nodes)) !== undefined);
 }
 

@@ -94,6 +94,8 @@ export class RawClient {
     }
     const { type, body } = frame;
     const text = Buffer.from(body).toString('latin1');
+    // The server may probe a connection whose input has backed up, at any time.
+    if (type === 'S' && text.startsWith('server_encoding')) return await this.next();
     if (type === 'K') this.key = body;
     const details: Record<string, string | undefined> = {
       E: /\0C(\w+)/.exec(text)?.[1],

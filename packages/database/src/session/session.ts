@@ -266,14 +266,12 @@ export class Session implements TransactionSource {
       }
       const isLeadershipConfirmed = transaction.writes > 0 || key !== undefined;
       this.caller.checkDeadline();
-      return transaction
-        .commit()
-        .then((version) => ({
-          value: makeResult(formatTimestamp(version)),
-          commit: version,
-          isLeadershipConfirmed,
-          isReplayed: false,
-        }));
+      return transaction.commit().then((version) => ({
+        value: makeResult(formatTimestamp(version)),
+        commit: version,
+        isLeadershipConfirmed,
+        isReplayed: false,
+      }));
     };
     const run = (): Promise<Written<Result>> =>
       retryOnConflict(this, this.retryOptions, (begin, attempt) => {

@@ -151,7 +151,12 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
           const n = serial++;
           let cost = await measure(() => request(n));
           if (cost === undefined || cost.shards < (limits.shards ?? 0)) continue;
-          for (let repeats = 0; isDisturbed(cost) && repeats < 3 && limits.shards !== 1; repeats++)
+          // The shards can raise their limits one after another, each during a different sample.
+          for (
+            let repeats = 0;
+            isDisturbed(cost) && repeats < 3 + shards && limits.shards !== 1;
+            repeats++
+          )
             cost = (await measure(() => request(n)))!;
           expect(excessOf(cost)).toEqual([]);
           samples++;

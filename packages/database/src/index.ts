@@ -1,3 +1,4 @@
+export { copyNamespace } from './collections/copy-namespace.ts';
 export {
   everyCollection,
   denial,

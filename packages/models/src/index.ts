@@ -73,6 +73,10 @@ export { isSeriesFunction, seriesFunctions, type SeriesFunction } from './timese
 export { keyOfPrimaryKey, shardKeyPosition } from './relational/primary-key.ts';
 export {
   collectionNameOf,
+  collectionNamesOf,
+  databaseEntryName,
+  databaseNameOf,
+  namespaceOfDatabase,
   isTemporary,
   sqlKindOf,
   sqlNameOf,
@@ -81,9 +85,9 @@ export {
   temporarySchemaName,
 } from './relational/sql-names.ts';
 export {
-  shownValues,
+  duplicateKey,
+  mustNotBeMaterialized,
   sqlColumnType,
-  sqlViolation,
   storedFromText,
 } from './relational/sql-rules.ts';
 export { columnRules, mustHaveColumn } from './relational/column-rules.ts';

@@ -15,3 +15,4 @@ export type { ErasedObject } from './system-catalog/scope.ts';
 export type { Monitor, SessionSignal } from './system-catalog/monitor.ts';
 export { pidsOf } from './session/activity.ts';
 export { lockRows } from './system-catalog/pg-locks.ts';
+export { mustAcceptConnections } from './system-catalog/databases.ts';

@@ -1,5 +1,6 @@
 export type * from './contract/catalog.ts';
 export type * from './contract/command-log.ts';
+export * from './contract/constraints.ts';
 export type * from './contract/id-source.ts';
 export type * from './contract/index-kind.ts';
 export type * from './contract/locks.ts';
@@ -20,7 +21,7 @@ export {
   type IndexedTokens,
 } from './catalog/encryption.ts';
 export { indexOfSql, vectorSpecOf } from './catalog/definition.ts';
-export { columnPairsOf, fieldOfColumn, isUniqueOn } from './catalog/keys.ts';
+export { columnPairsOf, deferrableOn, fieldOfColumn, isUniqueOn } from './catalog/keys.ts';
 export { parseAttributePath } from './catalog/attribute-path.ts';
 export {
   hasDistinctNulls,

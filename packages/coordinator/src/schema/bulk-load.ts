@@ -111,7 +111,9 @@ export function beginBulkLoad(
           return;
         }
       }
+      const { violations } = state;
       start.rollback();
+      state.constraints.pending = violations;
       await host.refresh();
     },
     async finish(wait, beginStatement) {

@@ -132,7 +132,10 @@ export class SchemaTransaction implements TransactionSchema {
 
   get erasesData(): boolean {
     return [...this.#changes.values()].some(
-      ({ entry, original }) => entry.isDropped && original !== undefined,
+      ({ entry, original }) =>
+        entry.isDropped &&
+        original !== undefined &&
+        original.info.sql?.view?.materialized === undefined,
     );
   }
 

@@ -76,6 +76,7 @@ export class AuthorizedTransaction implements Transaction {
     if (!(write instanceof Promise)) return write;
     const { catalog } = this;
     if (catalog.isPartial !== true) return write;
+    this.constraints.redact = (error, written) => withoutHiddenNames(error, written, catalog);
     return write.catch((error: unknown) => {
       throw withoutHiddenNames(error, collection, catalog);
     }) as Write;
@@ -118,6 +119,10 @@ export class AuthorizedTransaction implements Transaction {
 
   get state(): Transaction['state'] {
     return this.inner.state;
+  }
+
+  get constraints(): Transaction['constraints'] {
+    return this.inner.constraints;
   }
 
   get writes(): number {

@@ -98,7 +98,8 @@ export class Alteration {
       (schema?.level === 'strict' && (!isSameSchema || columns.length > 0)) ||
       foreignKeys.some(
         (key) =>
-          !isKnownToHold(key, old, { keptColumns: kept, changedColumns: changed }) ||
+          (!key.isNotValid &&
+            !isKnownToHold(key, old, { keptColumns: kept, changedColumns: changed })) ||
           (rewrites && key.references.collection === spec.name),
       ) ||
       (!rewrites && columns.some(({ name, notNull }) => notNull === true && !wasNotNull(name)))
@@ -114,9 +115,14 @@ export class Alteration {
     const isChanged = (name: string): boolean =>
       changed.has(name) || conversions?.has(name) === true;
     const proven = (this.#old.sql?.checks ?? [])
-      .filter(({ expression }) => !checkRowExpression(expression, 'default').some(isChanged))
+      .filter(
+        ({ expression, isNotValid }) =>
+          !isNotValid && !checkRowExpression(expression, 'default').some(isChanged),
+      )
       .map(({ expression }) => renameAttributes(expression, (name) => kept.get(name) ?? name));
-    return (spec.sql?.checks ?? []).filter(({ expression }) => !proven.includes(expression));
+    return (spec.sql?.checks ?? []).filter(
+      ({ expression, isNotValid }) => !isNotValid && !proven.includes(expression),
+    );
   }
 
   #columnRules(target: CollectionInfo): CollectionRules | undefined {

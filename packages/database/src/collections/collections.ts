@@ -1,5 +1,5 @@
 import { hasCode, objectFrom, suggest, type ValueObject } from '@themisdb/base';
-import { isTemporary } from '@themisdb/models';
+import { databaseEntryName, isTemporary, mustNotBeMaterialized } from '@themisdb/models';
 import { collectionUuidNamespace, parseUrn, themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
@@ -48,11 +48,11 @@ export class Collections {
     this.#session = session;
   }
 
-  /** All collections except the temporary tables of SQL, sorted by name. */
+  /** All collections except the temporary tables of SQL and the entry of the database, sorted by name. */
   list(): readonly CollectionInfo[] {
     const all = this.#session.catalog
       .collections(this.#session.namespace)
-      .filter(({ name }) => !isTemporary(name));
+      .filter(({ name }) => !isTemporary(name) && name !== databaseEntryName);
     return all.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
@@ -176,6 +176,7 @@ export class Collections {
   /** Removes all entities but keeps the indexes. */
   async truncate(name: string): Promise<void> {
     const collection = await this.#beginErasure(name);
+    if (this.#handlesDependents) mustNotBeMaterialized(collection);
     await this.#session.schema.truncateCollection(collection);
   }
 

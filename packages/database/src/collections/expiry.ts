@@ -2,6 +2,7 @@ import { isThemisError, retentionNowMs, type Env, type TimerHandle } from '@them
 import { ttlIndex, ttlTimeMs } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
 import {
+  immediateConstraints,
   lockInTheWay,
   runTransaction,
   type CollectionInfo,
@@ -163,6 +164,7 @@ export class Expiry {
       this.#deps.store,
       { noWait: true },
       async (transaction) => {
+        transaction.constraints.modes = immediateConstraints;
         // The index may have been dropped, or an entity renewed, since the snapshot was taken.
         const current = transaction.catalog.byId(collection.id);
         const same = current?.indexes.find(({ id }) => id === index.id);

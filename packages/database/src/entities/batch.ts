@@ -9,7 +9,13 @@ import {
   type BatchWriteResult,
   type ErrorBody,
 } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, StoredRecord, Transaction } from '@themisdb/storage';
+import {
+  immediateConstraints,
+  type Catalog,
+  type CollectionInfo,
+  type StoredRecord,
+  type Transaction,
+} from '@themisdb/storage';
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { checkKey, resolveReference, targetOfKey, type Target } from '../lookup/reference.ts';
@@ -229,6 +235,8 @@ function writeBatch<Item>(
 ): Promise<Written<BatchWriteResponse>> {
   return session.write(
     async (transaction) => {
+      if (isAtomic !== true && (session.caller.transactionId ?? session.joined) === undefined)
+        transaction.constraints.modes = immediateConstraints;
       const results: ResultForRev<BatchWriteResult>[] = [];
       let failed = 0;
       let isCatalogChecked = false;

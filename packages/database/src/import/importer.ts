@@ -16,6 +16,7 @@ import {
   type NdjsonSink,
 } from '@themisdb/protocol';
 import {
+  immediateConstraints,
   runTransaction,
   type Catalog,
   type CollectionInfo,
@@ -456,6 +457,7 @@ export class Importer implements NdjsonSink {
   ): Promise<CommittedBatch> {
     const { onDuplicate, ledger, authorize } = this.#options;
     const transaction = authorize(withoutAuthorization);
+    transaction.constraints.modes = immediateConstraints;
     const collection = this.#collectionIn(withoutAuthorization.catalog);
     const results = await this.#insert(transaction, collection, part);
     const outcomes: Outcome[] = [];

@@ -1,5 +1,5 @@
-import { attribute, equalValues, makeObject, type Value } from '@themisdb/base';
-import { themisError, type Uuid } from '@themisdb/protocol';
+import { attribute, equalValues, makeObject, type Value, type ValueObject } from '@themisdb/base';
+import { stringifyJson, themisError, type Uuid } from '@themisdb/protocol';
 import {
   columnPairsOf,
   isPersistent,
@@ -35,6 +35,7 @@ export function foreignKeyRules(
   collection: CollectionInfo,
   catalog: Catalog,
 ): CollectionRules | undefined {
+  if (collection.sql?.skipsForeignKeys === true) return undefined;
   const outgoing = keysOf(collection, catalog);
   const incoming = catalog
     .collections(collection.namespace)
@@ -43,9 +44,11 @@ export function foreignKeyRules(
   if (outgoing.length === 0 && incoming.length === 0) return undefined;
   return {
     async afterWrite(transaction, { before, after, isDeferred = false, postpone }) {
+      if (transaction.constraints.modes.skipsForeignKeys === true) return;
       for (const key of outgoing) {
         if (after === undefined || (await hasTarget(transaction, key, before, after, isDeferred)))
           continue;
+        if (tryDefer(transaction, key, 'from', after)) continue;
         // A later batch of a load can still supply a row of the same table.
         if (postpone === undefined || key.to !== key.from) throw missingTarget(key, after);
         postpone();
@@ -68,7 +71,8 @@ export async function checkReferences(
   row: StoredRecord,
 ): Promise<void> {
   for (const key of keysOf(from, transaction.catalog))
-    if (!(await hasTarget(transaction, key, undefined, row, false))) throw missingTarget(key, row);
+    if (key.spec.isNotValid !== true && !(await hasTarget(transaction, key, undefined, row, false)))
+      throw missingTarget(key, row);
 }
 
 function keysOf(from: CollectionInfo, catalog: Catalog): ForeignKey[] {
@@ -112,8 +116,40 @@ async function hasTarget(
   return now === undefined || !equalValues(valuesAt(key, 'from', now), values);
 }
 
+/**
+ * Defers the violation by a row at one end of a foreign key. It is resolved once the row's values have a target, or no
+ * row refers to them any more.
+ */
+function tryDefer(transaction: Transaction, key: ForeignKey, end: End, row: StoredRecord): boolean {
+  const { name, deferrable } = key.spec;
+  if (deferrable === undefined) return false;
+  const values = valuesAt(key, end, row);
+  const own = new Map(columnsAt(key, end).map((column, i) => [column, values[i]!]));
+  const [referring, target] =
+    end === 'from' ? [own, matchOf(key, end, row)] : [matchOf(key, end, row), own];
+  const recheck = async (): Promise<void> => {
+    // A bulk load can have replaced either table by a copy.
+    const [from, to] = [key.from, key.to].map(
+      (each) => transaction.catalog.find(each.namespace, each.name) ?? each,
+    );
+    if (!values.includes(null) && (await targetExists(transaction, { ...key, to: to! }, target)))
+      return;
+    if ((await findMatching(transaction, from!, referring, 1)).length > 0)
+      throw namedViolation(key, end, Object.fromEntries(own));
+  };
+  return transaction.constraints.tryDefer({
+    table: key.from,
+    name: name!,
+    deferrable,
+    written: key[end],
+    referenced: key.to.name,
+    bytes: 800 + 2 * stringifyJson(values).length,
+    recheck,
+  });
+}
+
 function missingTarget(key: ForeignKey, row: StoredRecord): Error {
-  if (key.spec.name !== undefined) return namedViolation(key, 'from', row);
+  if (key.spec.name !== undefined) return namedViolation(key, 'from', row.document());
   const scope = key.spec.includesShardKey === true ? ` with the same ${key.to.shardKey}` : '';
   return violation(
     key,
@@ -188,6 +224,9 @@ async function releaseTarget(
   const { from, spec } = key;
   const values = valuesAt(key, 'to', before);
   if (values.includes(null)) return;
+  // A column that the key lists twice cannot refer to two different values.
+  const columns = columnsAt(key, 'from');
+  if (columns.some((name, i) => !equalValues(values[columns.indexOf(name)]!, values[i]!))) return;
   if (after !== undefined && equalValues(valuesAt(key, 'to', after), values)) return;
   const declared = after === undefined ? spec.onDelete : spec.onUpdate;
   const action = declared ?? 'restrict';
@@ -210,8 +249,9 @@ async function releaseTarget(
     const own = new Map(columnsAt(key, 'to').map((name, i) => [name, values[i]!]));
     if (isDeferred && declared !== 'restrict' && (await targetExists(transaction, key, own)))
       return;
+    if (declared === undefined && tryDefer(transaction, key, 'to', before)) return;
     transaction.noteObstacle(from, referring[0]!);
-    if (spec.name !== undefined) throw namedViolation(key, 'to', before);
+    if (spec.name !== undefined) throw namedViolation(key, 'to', before.document());
     throw violation(key, `entities of ${from.name} still refer to it by ${spec.column}`);
   }
   for (const uuid of referring) {
@@ -287,15 +327,15 @@ function violation(key: ForeignKey, why: string): Error {
 }
 
 /** The violation of a foreign key that SQL has declared, by the row at one of its ends. */
-function namedViolation(key: ForeignKey, end: End, record: StoredRecord): Error {
+function namedViolation(key: ForeignKey, end: End, row: ValueObject): Error {
   const [from, to, constraint] = [sqlNameOf(key.from), sqlNameOf(key.to), key.spec.name!];
   const columns = columnsAt(key, end);
-  const shown = `Key (${columns.join(', ')})=(${shownValues(key[end], columns, record.document())})`;
+  const shown = `Key (${columns.join(', ')})=(${shownValues(key[end], columns, row)})`;
   const [message, detail] =
     end === 'from'
       ? [
           `insert or update on table "${from}" violates foreign key constraint "${constraint}"`,
-          valuesAt(key, end, record).includes(null)
+          columns.some((column) => attribute(row, column) === null)
             ? 'MATCH FULL does not allow mixing of null and nonnull key values.'
             : `${shown} is not present in table "${to}".`,
         ]

@@ -1,6 +1,6 @@
 // The names of SQL objects, and those of the collections that store them.
 
-import { isName } from '@themisdb/protocol';
+import { defaultNamespace, isName } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/storage';
 
 type Named = Pick<CollectionInfo, 'name' | 'sql'>;
@@ -15,9 +15,34 @@ export function collectionNameOf(sqlName: string, schema: string = 'public'): st
   return `${/^[A-Za-z_]\w*$/.test(schema) ? schema : escaped(schema)}-${/^\w*$/.test(sqlName) ? sqlName : escaped(sqlName)}`;
 }
 
+/** The usual name, and the one for an object whose usual name is taken, as that of `a.b` is by `"a-b"`. */
+export function collectionNamesOf(sqlName: string, schema: string = 'public'): readonly string[] {
+  const usual = collectionNameOf(sqlName, schema);
+  return usual.includes('-') ? [usual, `${usual}-${schema === 'public' ? '' : '-'}`] : [usual];
+}
+
+/** The name of the collection that has the properties of a database, and lets it exist while it is empty. */
+export const databaseEntryName: string = collectionNameOf('', 'pg_catalog');
+
+/** Returns the namespace that stores a database of any name. */
+export function namespaceOfDatabase(name: string): string {
+  if (name === 'postgres') return defaultNamespace;
+  return isName(name) && !name.startsWith('_') ? name : `sql${escaped(name)}`;
+}
+
+/** Reverses `namespaceOfDatabase`. */
+export function databaseNameOf(namespace: string): string {
+  const name = namespace
+    .slice(4)
+    .replace(/-([a-z\d]{1,4})-/g, (_, code: string) =>
+      String.fromCodePoint(Math.min(parseInt(code, 36), 0x10ffff)),
+    );
+  return name !== '' && namespaceOfDatabase(name) === namespace ? name : namespace;
+}
+
 /** A restore under another name makes the declared name obsolete. */
 function hasDeclaredName({ name, sql }: Named): boolean {
-  return sql?.name !== undefined && collectionNameOf(sql.name, sql.schema) === name;
+  return sql?.name !== undefined && collectionNamesOf(sql.name, sql.schema).includes(name);
 }
 
 /** Returns the name of a collection in SQL, without its schema. */
@@ -32,7 +57,9 @@ export function sqlSchemaOf(collection: Named): string {
 /** Returns the kind of SQL object that a collection stands for. */
 export function sqlKindOf({
   sql,
-}: Pick<CollectionInfo, 'sql'>): 'table' | 'view' | 'sequence' | 'type' | 'schema' {
+}: Pick<CollectionInfo, 'sql'>):
+  'table' | 'view' | 'materialized view' | 'sequence' | 'type' | 'schema' {
+  if (sql?.view?.materialized !== undefined) return 'materialized view';
   return sql?.view
     ? 'view'
     : sql?.sequence

@@ -61,6 +61,31 @@ export function shownValues(
 
 const shownLengthMax = 64;
 
+/** The violation of a unique constraint. A column is undefined if that key is an expression. */
+export function duplicateKey(
+  collection: CollectionInfo,
+  constraint: string,
+  columns: readonly (string | undefined)[],
+  row: ValueObject,
+): Error {
+  const detail = columns.every((name): name is string => name !== undefined && name in row)
+    ? `Key (${columns.join(', ')})=(${shownValues(collection, columns, row)}) already exists.`
+    : undefined;
+  const message = `duplicate key value violates unique constraint "${constraint}"`;
+  const facts = { sqlstate: '23505', constraint, ...(detail && { detail }) };
+  return sqlViolation('UNIQUE_VIOLATION', collection, message, facts);
+}
+
+/** @throws 42809 if the collection is a materialized view, which only REFRESH writes. */
+export function mustNotBeMaterialized(collection: CollectionInfo): void {
+  if (collection.sql?.view?.materialized === undefined) return;
+  const message = `cannot change materialized view "${sqlNameOf(collection)}"`;
+  throw sqlViolation('SCHEMA_VIOLATION', collection, message, {
+    sqlstate: '42809',
+    hint: 'Change its tables, and run REFRESH MATERIALIZED VIEW.',
+  });
+}
+
 /** An error with the code that HTTP clients know, and with the SQLSTATE, wording and fields of PostgreSQL. */
 export function sqlViolation(
   code: ErrorCode,
@@ -101,7 +126,7 @@ export function sqlRules(
   };
   return {
     prepare(given, { before, isStatement, origin }) {
-      if (kind !== 'table')
+      if (kind !== 'table' && kind !== 'materialized view')
         throw themisError('SCHEMA_VIOLATION', {
           message: `${collection.name} is a ${kind}, and cannot be written`,
         });

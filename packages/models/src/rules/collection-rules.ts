@@ -7,6 +7,7 @@ import { edgeRules } from '../graph/edge-rules.ts';
 import { columnRules } from '../relational/column-rules.ts';
 import { foreignKeyRules } from '../relational/foreign-keys.ts';
 import { tryStoredTimestamp } from '../relational/timestamps.ts';
+import { duplicateKey, mustNotBeMaterialized } from '../relational/sql-rules.ts';
 
 /** The rules of a collection for its model, which storage runs on every write. */
 export function collectionRules(
@@ -17,6 +18,8 @@ export function collectionRules(
   // A hidden collection receives existing rows, which must not be treated as new ones. Its migration converts and
   // checks them itself.
   if (collection.state === 'hidden') return undefined;
+  if (collection.sql?.view?.materialized !== undefined)
+    return { afterWrite: () => Promise.resolve(collection).then(mustNotBeMaterialized) };
   const parts: CollectionRules[] = [];
   if (collection.columns !== undefined)
     parts.push(columnRules(collection, collection.columns, compile));
@@ -26,7 +29,17 @@ export function collectionRules(
   if (edges !== undefined) parts.push(edges);
   const foreignKeys = foreignKeyRules(collection, catalog);
   if (foreignKeys !== undefined) parts.push(foreignKeys);
-  return parts.length === 0 ? undefined : combine(parts);
+  if (parts.length === 0) return undefined;
+  return {
+    ...combine(parts),
+    duplicate: ({ name, keys }, row) =>
+      duplicateKey(
+        collection,
+        name,
+        keys.map(({ column }) => column),
+        row,
+      ),
+  };
 }
 
 function refuseExpression(text: string): never {

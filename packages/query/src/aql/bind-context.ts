@@ -210,7 +210,7 @@ export class BindContext {
 
   mustCollection(name: string, span: Span): CollectionInfo {
     const found = this.findCollection(name);
-    if (found?.sql?.view !== undefined)
+    if (found?.sql?.view !== undefined && found.sql.view.materialized !== 'populated')
       throw this.notImplemented(span, `Using the SQL view ${name} in AQL`);
     if (found !== undefined) return found;
     const near = suggest(name, this.collectionNames());

@@ -19,7 +19,7 @@ import type { ModifyOptions } from '../plan/node.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import { readFirst } from './spill/spool.ts';
-import { asSqlViolation, asStatement } from './statement-writes.ts';
+import { affectedTwice, asSqlViolation, asStatement } from './statement-writes.ts';
 import {
   changesOf,
   documentOf,
@@ -91,7 +91,9 @@ function finishIfWritten(
 
 async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
   // A join can match a row several times, but an SQL statement writes it once.
-  const written = deps.options.isStatement === true ? new Set<string>() : undefined;
+  const { isStatement, mergeId } = deps.options;
+  const own = isStatement === true ? new Set<string>() : undefined;
+  const written = mergeId === undefined ? own : run.shared(mergeId, () => own);
   for await (const batch of readFirst(input, run, deps.nodeId)) {
     const out = await writeBatch(batch, deps, run, written);
     if (out.length > 0) yield out;
@@ -126,8 +128,10 @@ async function writeBatch(
     if (
       written !== undefined &&
       written.size === written.add(deps.key!(row, run.context) as string).size
-    )
-      continue;
+    ) {
+      if (options.mergeId === undefined) continue;
+      throw affectedTwice(true);
+    }
     const writing = modifyRow(row, deps, run);
     if ((writing instanceof Promise ? await writing : writing) !== undefined) out.push(row);
     if (run.checkpoint()) await run.pause();

@@ -1,5 +1,5 @@
 import { hasCode, makeObject, type ValueObject } from '@themisdb/base';
-import { shownValues, sqlViolation } from '@themisdb/models';
+import { duplicateKey } from '@themisdb/models';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
@@ -44,15 +44,14 @@ export async function asSqlViolation(
       ? undefined
       : await run.transaction.get(collection, uuidOfKey(collection, key));
   const row = Object.assign(makeObject(), before?.document(), written);
-  const detail = columns.every((name): name is string => name !== undefined && name in row)
-    ? `Key (${columns.join(', ')})=(${shownValues(collection, columns, row)}) already exists.`
-    : undefined;
-  const message = `duplicate key value violates unique constraint "${constraint}"`;
-  const facts = { sqlstate: '23505', constraint, ...(detail && { detail }) };
-  return sqlViolation('UNIQUE_VIOLATION', collection, message, facts);
+  return duplicateKey(collection, constraint, columns, row);
 }
 
-export function affectedTwice(): Error {
+export function affectedTwice(isMerge: boolean = false): Error {
+  if (isMerge)
+    return sqlError('21000', 'MERGE command cannot affect row a second time', {
+      hint: 'Ensure that not more than one source row matches any one target row.',
+    });
   return sqlError('21000', 'ON CONFLICT DO UPDATE command cannot affect row a second time', {
     hint: 'Ensure that no rows proposed for insertion within the same command have duplicate constrained values.',
   });

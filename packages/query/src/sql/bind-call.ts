@@ -14,7 +14,7 @@ import { bind, mustNodes, type BindContext, type Scope, type Site } from './cont
 import { inPositionalOrder } from './named-arguments.ts';
 import type { Scope as NameScope } from './scope.ts';
 import { bindSearchCall } from './text-search.ts';
-import { namesOf, nodeAs, unqualified, walk } from './tree.ts';
+import { namesOf, nodeAs, walk } from './tree.ts';
 import { constant, form, heldBy, literal, variable, type Typed } from './typed.ts';
 
 export const windowFunctionNames: readonly string[] =
@@ -149,7 +149,13 @@ export function bindFuncCall(
   onSet?: (call: Typed, columnName: string | undefined) => Typed,
 ): Typed {
   const { location } = call;
-  const name = unqualified(call.funcname, location);
+  const [name, schema] = namesOf(call.funcname).reverse() as [string, string?];
+  if (schema !== undefined && !site.context.schema.hasRoutines(schema)) {
+    const given = bindArguments(call, site).map(({ type }) => type.displayName);
+    throw sqlError('42883', `function ${schema}.${name}(${given.join(', ')}) does not exist`, {
+      location,
+    });
+  }
   if (call.over !== undefined) {
     if (site.window !== undefined) return site.window(call, site);
     throw sqlError('42P20', `window functions are not allowed in ${site.clause}`, { location });

@@ -61,6 +61,7 @@ import { bindItems, bindSlot } from './value-lists.ts';
 /** Binds an expression: resolves its names, determines its type, and chooses the routines that compute it. */
 export function bindExpression(node: pg.Node, site: Site): Typed {
   const value = site.scope.grouped?.expression(node) ?? bindNode(node, site);
+  site.context.schema.onExpression?.(node, value);
   return value.location === undefined ? { ...value, location: locationOf(node) } : value;
 }
 

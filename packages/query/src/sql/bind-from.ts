@@ -1,4 +1,4 @@
-import { sqlNameOf } from '@themisdb/models';
+import { sqlKindOf, sqlNameOf } from '@themisdb/models';
 import { sqlError, types, unsupported, type pg, type RecordField } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import type { Expression } from '../plan/expression.ts';
@@ -244,7 +244,12 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   const collection = mustRelation(range, context.schema);
   if (context.viewDepth === 0) context.named.add(collection);
   context.definitions.add(collection);
-  if (collection.sql?.view !== undefined)
+  // Without values, the query is only described, or is that of a new view.
+  if (collection.sql?.view?.materialized === 'empty' && context.values !== undefined)
+    throw sqlError('55000', `materialized view "${name}" has not been populated`, {
+      hint: 'Use the REFRESH MATERIALIZED VIEW command.',
+    });
+  if (sqlKindOf(collection) === 'view')
     return fromSelect(bindView(collection, context), name, alias, context);
   if (collection.sql?.sequence !== undefined)
     return fromSelect(bindSequence(collection, context), name, alias, context);

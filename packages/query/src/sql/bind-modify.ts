@@ -1,5 +1,6 @@
-import { sqlNameOf } from '@themisdb/models';
+import { mustNotBeMaterialized, sqlNameOf } from '@themisdb/models';
 import {
+  packedRowsOf,
   qualifiedName,
   quoteLiteral,
   sqlError,
@@ -7,7 +8,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/storage';
+import type { CollectionInfo, Deferrable } from '@themisdb/storage';
 import { scanAll } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { ModifyOptions, PlanNode } from '../plan/node.ts';
@@ -45,8 +46,9 @@ import {
 } from './typed.ts';
 import { mustHaveOneLength, ValuesList } from './value-lists.ts';
 import { scanUnwritten } from './write-queries.ts';
+import { SetCalls } from './set-calls.ts';
 
-type Assignments = Map<TableColumn, Typed>;
+export type Assignments = Map<TableColumn, Typed>;
 
 const options: ModifyOptions = {
   ignoreErrors: false,
@@ -60,7 +62,7 @@ const options: ModifyOptions = {
 };
 
 /** The table that a statement writes. */
-class Target {
+export class Target {
   readonly collection: CollectionInfo;
   readonly columns: readonly TableColumn[];
   readonly scope: Scope;
@@ -79,6 +81,7 @@ class Target {
     this.collection = mustRelation(relation!, context.schema);
     const { view, sequence } = this.collection.sql ?? {};
     if (sequence !== undefined) throw sqlError('42809', `cannot change sequence "${relname}"`);
+    mustNotBeMaterialized(this.collection);
     if (view !== undefined)
       throw unsupported(`${verb} on a view`, 'Write to the underlying table.', location);
     this.columns = tableColumns(this.collection);
@@ -268,17 +271,31 @@ export function bindWrite(tree: pg.Node, outer: Scope, context: BindContext): Bo
   if ('InsertStmt' in tree) return bindInsert(tree.InsertStmt, outer, context);
   if ('UpdateStmt' in tree) return bindUpdate(tree.UpdateStmt, outer, context);
   if ('DeleteStmt' in tree) return bindDelete(tree.DeleteStmt, outer, context);
-  throw unsupported('MERGE', 'Use INSERT … ON CONFLICT.');
+  throw unsupported('MERGE in WITH or COPY', 'Run it as a statement of its own.');
 }
 
 function bindInsert(insert: pg.InsertStmt, outer: Scope, context: BindContext): BoundWrite {
   const target = new Target(insert, 'INSERT', outer, context);
+  const { nodes, document } = bindNewRows(insert, target, target.scope);
+  const node = insert.onConflictClause
+    ? bindOnConflict(insert.onConflictClause, document, nodes, target)
+    : target.write('insert', undefined, document);
+  nodes.push(node);
+  return target.returning(insert.returningClause, node.new, nodes);
+}
+
+/** Binds the documents that an INSERT writes, with their defaults. */
+export function bindNewRows(
+  insert: pg.InsertStmt,
+  target: Target,
+  scope: Scope,
+): { nodes: PlanNode[]; document: Expression } {
   const listed =
     insert.cols && nodesAs(insert.cols, 'ResTarget').map((each) => target.mustColumn(each));
   const twice = listed?.find((column, i) => listed.indexOf(column) !== i);
   if (twice !== undefined)
     throw sqlError('42701', `column "${twice.name}" specified more than once`);
-  const { nodes, values } = bindInsertSource(insert, listed, target);
+  const { nodes, values } = bindInsertSource(insert, listed, target, scope);
   for (const column of target.columns) {
     if (insert.override === 'OVERRIDING_USER_VALUE' && column.spec?.sql?.identity !== undefined)
       values.delete(column);
@@ -287,12 +304,7 @@ function bindInsert(insert: pg.InsertStmt, outer: Scope, context: BindContext): 
       : target.defaultOf(column, target.site('DEFAULT', nodes));
     if (value !== undefined) values.set(column, value);
   }
-  const document = target.documentOf(values);
-  const node = insert.onConflictClause
-    ? bindOnConflict(insert.onConflictClause, document, nodes, target)
-    : target.write('insert', undefined, document);
-  nodes.push(node);
-  return target.returning(insert.returningClause, node.new, nodes);
+  return { nodes, document: target.documentOf(values) };
 }
 
 /** Binds the rows to insert, and converts their values to the types of the columns. */
@@ -300,6 +312,7 @@ function bindInsertSource(
   insert: pg.InsertStmt,
   listed: readonly TableColumn[] | undefined,
   target: Target,
+  scope: Scope,
 ): { nodes: PlanNode[]; values: Assignments } {
   const { context } = target;
   const select = nodeAs(insert.selectStmt, 'SelectStmt');
@@ -328,7 +341,7 @@ function bindInsertSource(
     valuesLists === undefined ||
     (sortClause ?? limitCount ?? limitOffset ?? withClause) !== undefined
   ) {
-    const { nodes, outputs }: BoundSelect = context.binders.select(select, target.scope, context);
+    const { nodes, outputs }: BoundSelect = context.binders.select(select, scope, context);
     return {
       nodes,
       values: new Map(
@@ -336,7 +349,17 @@ function bindInsertSource(
       ),
     };
   }
-  const list = new ValuesList(valuesLists, target.site('VALUES', []));
+  // A single row is like a select list, in which functions can return sets.
+  const sets =
+    valuesLists.length === 1 && packedRowsOf(valuesLists) === undefined
+      ? new SetCalls(context)
+      : undefined;
+  const list = new ValuesList(valuesLists, {
+    context,
+    scope: new NameScope(scope),
+    clause: 'VALUES',
+    setCall: sets?.add.bind(sets),
+  });
   const rows = list.rows.map((row, n) =>
     row.flatMap((node, i) =>
       'SetToDefault' in node ? [undefined] : bindList([node], list.siteOf(n, i)),
@@ -357,6 +380,7 @@ function bindInsertSource(
     cells,
     written.map(([i]) => i),
   );
+  nodes.push(...(sets?.nodes ?? []));
   return { nodes, values: new Map(written.map(([, column], i) => [column, outputs[i]!.value])) };
 }
 
@@ -375,6 +399,7 @@ interface Arbiter {
   readonly keys: readonly pg.Node[];
   readonly predicate?: pg.Node | undefined;
   readonly nullsNotDistinct?: boolean | undefined;
+  readonly deferrable?: Deferrable | undefined;
 }
 
 function columnNode(name: string): pg.Node {
@@ -395,8 +420,9 @@ function arbitersOf({ collection, context, columns }: Target): Arbiter[] {
       : []),
     ...declared
       .filter(({ isUnique }) => isUnique)
-      .map(({ name, keys, predicate, nullsNotDistinct }) => ({
+      .map(({ name, keys, predicate, nullsNotDistinct, deferrable }) => ({
         name,
+        deferrable,
         keys: keys.map(({ text }) => parseExpression(text, context)),
         predicate: predicate === undefined ? undefined : parseExpression(predicate, context),
         nullsNotDistinct,
@@ -471,25 +497,32 @@ function bindOnConflict(
   const proposed = context.variable('excluded');
   nodes.push({ type: 'let', id: context.id(), variable: proposed, value: document });
   const excluded = withGenerated(target.table(proposed, 'excluded'), target);
-  const bodies = chooseArbiters(clause, target).map(({ keys, predicate, nullsNotDistinct }) => {
-    const [existing, row] = target.scan();
-    const body = [...existing.nodes];
-    const sites = [existing, relationOf([], excluded, undefined)].map((names) =>
-      target.site('ON CONFLICT', body, names),
-    );
-    for (const key of keys) {
-      const [a, b] = sites.map((site) => bind(key, site)) as [Typed, Typed];
-      body.push(
-        context.filter(
-          nullsNotDistinct
-            ? truthOf(isDistinct(a, b, context), false)
-            : truthOf(compare('=', a, b, context)),
-        ),
+  const bodies = chooseArbiters(clause, target).map(
+    ({ keys, predicate, nullsNotDistinct, deferrable }) => {
+      if (deferrable !== undefined)
+        throw sqlError(
+          '55000',
+          'ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters',
+        );
+      const [existing, row] = target.scan();
+      const body = [...existing.nodes];
+      const sites = [existing, relationOf([], excluded, undefined)].map((names) =>
+        target.site('ON CONFLICT', body, names),
       );
-    }
-    for (const site of sites) bindCondition(predicate, site);
-    return [...body, context.return(variable(row))];
-  });
+      for (const key of keys) {
+        const [a, b] = sites.map((site) => bind(key, site)) as [Typed, Typed];
+        body.push(
+          context.filter(
+            nullsNotDistinct
+              ? truthOf(isDistinct(a, b, context), false)
+              : truthOf(compare('=', a, b, context)),
+          ),
+        );
+      }
+      for (const site of sites) bindCondition(predicate, site);
+      return [...body, context.return(variable(row))];
+    },
+  );
   const [found, old] = [context.variable(), context.variable('old')];
   const search: PlanNode[] = [
     { type: 'derived', id: context.id(), variable: found, bodies },
@@ -533,11 +566,11 @@ function withGenerated(table: Table, { columns, context }: Target): Table {
   return { ...table, columns: computed };
 }
 
-function operationOf(values: Assignments): 'update' | 'replace' {
+export function operationOf(values: Assignments): 'update' | 'replace' {
   return [...values.keys()].some(({ rest }) => rest !== undefined) ? 'replace' : 'update';
 }
 
-function bindAssignments(
+export function bindAssignments(
   list: readonly pg.Node[] | undefined,
   target: Target,
   site: Site,
@@ -581,8 +614,11 @@ function bindAssignments(
     }
     if (value !== undefined && isGenerated(column))
       throw sqlError('428C9', `column "${column.name}" can only be updated to DEFAULT`);
-    if (column.name === '_key' || column.name === target.collection.shardKey)
-      mustBeUnchanged(column, item);
+    if (column.name === '_key')
+      throw sqlError('42P10', '_key cannot be updated', {
+        hint: 'Delete the row, and insert a new one.',
+        location: item.location,
+      });
     if (column.spec?.generated !== undefined) continue;
     values.set(
       column,
@@ -592,20 +628,6 @@ function bindAssignments(
     );
   }
   return values;
-}
-
-/** A key places its row, so only `SET key = excluded.key` is accepted, which ORMs write. The store checks the value. */
-function mustBeUnchanged({ name }: TableColumn, { val, location }: pg.ResTarget): void {
-  const fields = nodeAs(val, 'ColumnRef')?.fields;
-  if (name !== '_key' && nodeAs(fields?.at(-1), 'String')?.sval === name) return;
-  throw sqlError(
-    '42P10',
-    `${name === '_key' ? '_key' : `the shard key "${name}"`} cannot be updated`,
-    {
-      hint: 'Delete the row, and insert a new one.',
-      location,
-    },
-  );
 }
 
 /** Binds the rows that an UPDATE or DELETE affects. */

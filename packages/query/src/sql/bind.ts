@@ -26,6 +26,7 @@ import { Scope as NameScope } from './scope.ts';
 import { namesOf, nodeAs, walk } from './tree.ts';
 import { arrayOf, dependence, form, variable, type Typed } from './typed.ts';
 import { afterWriteQueries } from './write-queries.ts';
+import { bindMerge } from './bind-merge.ts';
 
 const binders = { expression: bindExpression, select: bindSelect, write: bindWrite };
 
@@ -58,7 +59,7 @@ export interface BindOptions {
 }
 
 /**
- * The binder of SQL: translates SELECT, INSERT, UPDATE or DELETE to an unoptimized logical plan.
+ * The binder of SQL: translates SELECT, INSERT, UPDATE, DELETE or MERGE to an unoptimized logical plan.
  *
  * @param declared The types of the parameters, where the client has given them.
  * @throws A ThemisError with PostgreSQL's SQLSTATE.
@@ -77,7 +78,9 @@ export function bindStatement(
   const { nodes, outputs: given } =
     'SelectStmt' in tree
       ? bindSelect(tree.SelectStmt, scope, context)
-      : bindWrite(tree, scope, context);
+      : 'MergeStmt' in tree
+        ? bindMerge(tree.MergeStmt, scope, context)
+        : bindWrite(tree, scope, context);
   const outputs = given?.map(({ name, value }) => ({ name, value: resolved(value, context) }));
   const root = outputs
     ? [...nodes, context.return(arrayOf(outputs.map(({ value }) => value.expression)))]
@@ -144,6 +147,8 @@ export interface CompiledExpression {
   /** The stored value, if it is a constant. */
   readonly constant: Value | undefined;
   readonly isImmutable: boolean;
+  /** The type of the expression as it is written. */
+  readonly type: SqlType;
   /** The columns that it reads. */
   readonly columns: readonly string[];
 }
@@ -270,6 +275,7 @@ export function compileRowExpression(
   return {
     text: needsSession ? undefined : text,
     constant: stored,
+    type: given.type,
     isImmutable: value.dependence === dependence.immutable && !needsSession,
     columns: [...read],
   };

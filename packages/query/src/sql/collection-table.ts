@@ -2,8 +2,10 @@
 
 import { isObject, type Value } from '@themisdb/base';
 import {
-  collectionNameOf,
+  collectionNamesOf,
+  namespaceOfDatabase,
   sqlColumnType,
+  sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
   vectorIndex,
@@ -78,7 +80,7 @@ function findColumns(collection: CollectionInfo): TableColumn[] {
     ];
   }
   const own = columns?.map(declaredColumn) ?? documentColumns(collection);
-  if (sql?.view !== undefined) return own;
+  if (sqlKindOf(collection) === 'view') return own;
   const ends = collection.type === 'edge' ? [system('_from'), system('_to')] : [];
   const derived = ['_rev', '_urn'].map((name) =>
     system(name, { isHidden: true, isReadOnly: true }),
@@ -217,17 +219,18 @@ export function findRelation(
   names: Names,
 ): CollectionInfo | undefined {
   const { catalog, namespace } = names;
-  if (catalogname !== undefined && catalogname !== namespace)
+  if (catalogname !== undefined && namespaceOfDatabase(catalogname) !== namespace)
     throw sqlError(
       '0A000',
       `cross-database references are not implemented: "${catalogname}.${schemaname}.${relname}"`,
     );
-  for (const schema of schemasFor(schemaname, names)) {
-    const found = catalog.find(namespace, collectionNameOf(relname!, schema));
-    if (found === undefined || found.sql?.enum !== undefined || found.sql?.isSchema === true)
-      continue;
-    if (sqlNameOf(found) === relname && sqlSchemaOf(found) === schema) return found;
-  }
+  for (const schema of schemasFor(schemaname, names))
+    for (const stored of collectionNamesOf(relname!, schema)) {
+      const found = catalog.find(namespace, stored);
+      if (found === undefined || found.sql?.enum !== undefined || found.sql?.isSchema === true)
+        continue;
+      if (sqlNameOf(found) === relname && sqlSchemaOf(found) === schema) return found;
+    }
   return undefined;
 }
 

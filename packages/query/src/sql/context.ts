@@ -22,6 +22,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
+import type { ModifiedType } from './tree.ts';
 
 /** The surroundings in which a statement is bound. */
 export interface SqlSchema {
@@ -33,6 +34,10 @@ export interface SqlSchema {
   readonly temporarySchema: string | undefined;
   /** Finds an enum type. @throws 3F000 if the schema does not exist. */
   userType(name: string, schema: string | undefined): SqlType | undefined;
+  /** Whether a schema has built-in functions, possibly those of an extension. @throws 3F000 */
+  hasRoutines(schema: string): boolean;
+  /** Called for each expression with its type. */
+  readonly onExpression?: (node: pg.Node, type: ModifiedType) => void;
   /** Called for each string literal with the type as which it is read, except in the views that are expanded. */
   readonly onLiteral?: (type: SqlType, value: Value, location: number | undefined) => void;
   /** Called for each name of a column in a query, except in the views that are expanded. */

@@ -12,7 +12,7 @@ import { binary, element, isNull, literal, member, variable } from './typed.ts';
 import { rowOf } from './value-lists.ts';
 
 /** The variable is named like a parameter, because it is the same for all rows of the later queries. */
-function subqueryOf(
+export function subqueryOf(
   body: Pipeline,
   modifies: boolean,
   context: BindContext,

@@ -46,7 +46,10 @@ const sliceMs = 5;
 const noTurn = (): void => undefined;
 const knownTypes = 'QPBDECSHXFdcf';
 
-export type Login = Pick<SqlSessionOptions, 'principal' | 'namespace' | 'settings' | 'user'>;
+export type Login = Pick<
+  SqlSessionOptions,
+  'principal' | 'namespace' | 'settings' | 'user' | 'databaseName'
+>;
 
 export interface ConnectionDeps {
   readonly services: Services;

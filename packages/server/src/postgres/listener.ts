@@ -1,3 +1,4 @@
+import { mustAcceptConnections } from '@themisdb/sql-session';
 import type { Duplex } from 'node:stream';
 import { hasCode, isThemisError } from '@themisdb/base';
 import { holderOf, mustBeAllowed, nameOf, type Authorizer } from '@themisdb/database';
@@ -125,7 +126,15 @@ export class PostgresListener {
       wire.out.authentication('ok');
       const namespace = await namespaceOf(services, database || user, user);
       mustBeAllowed({ principal, namespace }, 'query:run', services.isAllowed);
-      return { principal, namespace, settings, user: 'name' in principal ? principal.name : user };
+      await services.sql.trySyncCatalog();
+      mustAcceptConnections(services.database.store.catalog(), namespace);
+      return {
+        principal,
+        namespace,
+        settings,
+        ...(database === 'postgres' && { databaseName: database }),
+        user: 'name' in principal ? principal.name : user,
+      };
     } catch (error) {
       if (hasCode(error, 'UNAUTHENTICATED', 'PERMISSION_DENIED'))
         services.audit.count('ACCESS_DENIED', { who, address: client.address, method: 'SQL' });

@@ -1,3 +1,4 @@
+import { namespaceOfDatabase } from '@themisdb/models';
 import { boundScramMechanism, limitToRouter, scramMechanism } from '@themisdb/auth';
 import { hasCode } from '@themisdb/base';
 import { systemNamespace, type Principal } from '@themisdb/database';
@@ -97,11 +98,12 @@ export async function namespaceOf(
   database: string,
   user: string,
 ): Promise<string> {
-  if (database === 'postgres') return defaultNamespace;
-  if (database === user) {
+  const namespace = namespaceOfDatabase(database);
+  if (!store.catalog().namespaces().includes(namespace)) {
     await store.syncCatalog();
-    if (!store.catalog().namespaces().includes(database)) return defaultNamespace;
+    if (database === user && !store.catalog().namespaces().includes(namespace))
+      return defaultNamespace;
   }
-  if (isName(database) && database !== systemNamespace) return database;
+  if (isName(namespace) && database !== systemNamespace) return namespace;
   throw sqlError('3D000', `database "${database}" does not exist`);
 }

@@ -1,6 +1,6 @@
 import { hasCode, throwIfAborted } from '@themisdb/base';
 import { objectFrom } from '@themisdb/base';
-import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
+import { collectionNameOf, sqlKindOf, sqlSchemaOf } from '@themisdb/models';
 import {
   indexedExpression,
   searchedAttributes,
@@ -9,35 +9,59 @@ import {
   type RelationName,
 } from '@themisdb/query';
 import { sqlError, toSqlError, types, unsupported, type pg } from '@themisdb/sql';
-import { indexOfSql, type CollectionInfo, type IndexSpec } from '@themisdb/storage';
+import { indexOfSql, type CollectionInfo, type IndexSpec, type SqlTuning } from '@themisdb/storage';
 import { metricOfOperatorClass } from '../system-catalog/extensions.ts';
 import type { Index } from '../system-catalog/relations.ts';
 import { textField } from '../system-catalog/text-field.ts';
-import { isOn, objectNameOf, optionsOf, qualifiedNameOf, type Ddl } from './ddl-context.ts';
+import {
+  anyRelation,
+  isOn,
+  objectNameOf,
+  optionsOf,
+  qualifiedNameOf,
+  type Ddl,
+} from './ddl-context.ts';
 import { addIndex } from './draft-indexes.ts';
-import { checkedOptions, type OptionOwner } from './options.ts';
-import { hasNoEffect, TableChange } from './table-change.ts';
+import { checkedOptions, mustBeDefaultStorage, type OptionOwner } from './options.ts';
+import { TableChange } from './table-change.ts';
+import { hasNoEffect, tuningAfter } from './table-properties.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
 export async function alterTable(
-  { relation, cmds, missing_ok }: pg.AlterTableStmt,
+  { relation, cmds, missing_ok, objtype }: pg.AlterTableStmt,
   ddl: Ddl,
 ): Promise<void> {
-  const commands = nodesAs(cmds, 'AlterTableCmd');
-  const hasEffect = !commands.every(hasNoEffect);
-  const table = ddl.target(
-    relation!,
-    hasEffect ? ['table'] : ['table', 'view', 'sequence'],
-    missing_ok,
-  );
-  if (table === undefined) return;
-  for (const { subtype, def } of commands) {
-    if (subtype === 'AT_SetOptions') checkedOptions(sqlTree.itemsOf(def), 'column');
-    if (subtype === 'AT_SetRelOptions')
-      checkedOptions(sqlTree.itemsOf(def), table.sql?.view ? 'view' : 'table');
+  const commands = nodesAs(cmds, 'AlterTableCmd').filter((command) => !hasNoEffect(command));
+  const tuned = (before: SqlTuning | undefined, owner: OptionOwner): SqlTuning | undefined =>
+    commands.reduce((tuning, command) => {
+      const after = tuningAfter(tuning, command, owner);
+      if (after === undefined) throw sqlError('42809', `"${relation!.relname}" is not a table`);
+      return after;
+    }, before);
+  if (objtype === 'OBJECT_INDEX') {
+    const index = targetIndex(relation!, ddl, missing_ok);
+    if (index === undefined || commands.length === 0) return;
+    if (index.stored !== undefined)
+      throw unsupported('ALTER INDEX for this index', 'Drop the index, and create it again.');
+    const { collection } = index.table;
+    const indexes = collection.sql?.indexes?.map((each) =>
+      each.name === index.name
+        ? { ...each, tuning: tuned(each.tuning, index.method as OptionOwner) }
+        : each,
+    );
+    return void (await ddl.redefine(collection, { sql: { indexes } }));
   }
-  if (!hasEffect) return;
+  const table = ddl.target(relation!, anyRelation, missing_ok);
+  if (table === undefined || commands.length === 0) return;
+  const kind = sqlKindOf(table);
+  if (kind !== 'table')
+    return void (await ddl.redefine(table, {
+      sql: { tuning: tuned(table.sql!.tuning, kind === 'view' ? kind : 'table') },
+    }));
+  // Frameworks switch off the foreign keys of all tables, which include the collections that cannot have any.
+  if (table.columns === undefined && commands.every(({ subtype }) => subtype!.endsWith('TrigAll')))
+    return;
   const change = new TableChange(table, ddl);
   // As in PostgreSQL, removals come first and constraints last.
   const pass = ({ subtype }: pg.AlterTableCmd): number =>
@@ -65,8 +89,9 @@ export function targetIndex(
 
 export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void> {
   const { relation, idxname, accessMethod, if_not_exists, concurrent } = create;
-  const table = ddl.target(relation!, ['table'])!;
-  if (!['btree', 'hash', 'hnsw', 'gin'].includes(accessMethod!))
+  const table = ddl.target(relation!, ['table', 'materialized view'])!;
+  mustBeDefaultStorage(create.tableSpace);
+  if (!['btree', 'hash', 'brin', 'hnsw', 'gin'].includes(accessMethod!))
     throw unsupported(
       `the index method "${accessMethod}"`,
       'Use hnsw for vectors, and gin for texts. Create geospatial indexes with themisdb index create, and query them with aql().',

@@ -2,12 +2,14 @@ import { sqlTree } from '@themisdb/query';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo, SqlComment } from '@themisdb/storage';
 import { targetIndex } from './alter.ts';
-import { objectNameOf, relationNameOf, type Ddl } from './ddl-context.ts';
+import { objectNameOf, objectWord, relationNameOf, type Ddl } from './ddl-context.ts';
 import { relationKinds } from './drop-objects.ts';
 import { targetType } from './enum-statements.ts';
 import { schemaCollection } from './schema-statements.ts';
 import { TableChange } from './table-change.ts';
 import { draftOf, type TableDraft } from './table-draft.ts';
+import { changeDatabase } from './database-statements.ts';
+import { changeExtension } from './extension-statements.ts';
 
 function changeTable(
   table: CollectionInfo,
@@ -36,12 +38,16 @@ export async function comment(
   switch (objtype) {
     case 'OBJECT_SCHEMA':
       return onWhole(await schemaCollection(ddl.mustSchema(objectNameOf(object!).relname!), ddl));
+    case 'OBJECT_DATABASE':
+      return changeDatabase(objectNameOf(object!).relname!, ddl, () => ({ comment: text }));
+    case 'OBJECT_EXTENSION':
+      return changeExtension(objectNameOf(object!).relname!, { comment: text }, ddl);
     case 'OBJECT_TYPE':
       return onWhole(targetType(objectNameOf(object!), ddl)!);
     case 'OBJECT_COLUMN': {
       const column = parts.pop()!;
       if (parts.length === 0) throw sqlError('42601', 'column name must be qualified');
-      const old = ddl.target(relationNameOf(parts), ['table', 'view'])!;
+      const old = ddl.target(relationNameOf(parts), ['table', 'view', 'materialized view'])!;
       const draft = draftOf(old, ddl);
       draft.change(column, {}, { comment: text });
       return void (await ddl.redefine(old, { columns: draft.columns }));
@@ -68,7 +74,7 @@ export async function comment(
       const kind = relationKinds[objtype!];
       if (kind !== undefined) return onWhole(ddl.target(relationNameOf(parts), [kind])!);
       throw unsupported(
-        'a comment on this kind of object',
+        `COMMENT ON ${objectWord(objtype)}`,
         'Comment on a schema or on an object in one.',
       );
     }

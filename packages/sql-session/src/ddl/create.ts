@@ -1,11 +1,18 @@
-import { isTemporary, sqlColumnType, sqlNameOf } from '@themisdb/models';
+import { isTemporary, sqlColumnType, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import { bindStatement, sqlTree, type BoundStatement } from '@themisdb/query';
-import { formatType, quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
-import type { CollectionInfo, ColumnSpec, SqlDefinition } from '@themisdb/storage';
+import {
+  formatType,
+  qualifiedName,
+  quoteIdentifier,
+  sqlError,
+  unsupported,
+  type pg,
+} from '@themisdb/sql';
+import type { CollectionInfo, ColumnSpec, SqlDefinition, SqlView } from '@themisdb/storage';
 import { referencesIn } from '../system-catalog/stored-text.ts';
 import type { Ddl } from './ddl-context.ts';
 import { addLike } from './like-clause.ts';
-import { checkedOptions } from './options.ts';
+import { checkedOptions, mustBeDefaultStorage, tuningOf } from './options.ts';
 import { withTimesFixed } from './stored-literals.ts';
 import { createSequencesOf } from './table-change.ts';
 import { columnOfType, TableDraft } from './table-draft.ts';
@@ -20,9 +27,9 @@ const commitActions: Readonly<Partial<Record<pg.OnCommitAction, SqlDefinition['o
 
 async function createFrom(
   draft: TableDraft,
-  options: readonly pg.Node[] | undefined,
-  action: pg.OnCommitAction = 'ONCOMMIT_NOOP',
-): Promise<void> {
+  { rel, options, onCommit: action = 'ONCOMMIT_NOOP', tableSpaceName, accessMethod }: pg.IntoClause,
+): Promise<CollectionInfo> {
+  mustBeDefaultStorage(tableSpaceName, accessMethod);
   if (action !== 'ONCOMMIT_NOOP' && !isTemporary(draft.schema))
     throw sqlError('42P16', 'ON COMMIT can only be used on temporary tables');
   // The other storage parameters of PostgreSQL have no effect.
@@ -37,11 +44,11 @@ async function createFrom(
   }
   await createSequencesOf(draft);
   const { sql, ...rest } = draft.finish();
-  await draft.ddl.create(draft, {
+  return await draft.ddl.create(draft, {
     model: 'relational',
     shardKey,
     ...rest,
-    sql: { ...sql, onCommit: commitActions[action] },
+    sql: { ...sql, onCommit: commitActions[action], tuning: tuningOf(options, rel) },
   });
 }
 
@@ -53,7 +60,7 @@ export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void
     partspec,
     ofTypename,
     if_not_exists,
-    options,
+    tablespacename = 'pg_default',
     oncommit,
   } = create;
   const name = ddl.place(relation!);
@@ -72,7 +79,12 @@ export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void
     return [];
   });
   for (const [constraint, column] of constraints) draft.addConstraint(constraint, column);
-  await createFrom(draft, options, oncommit);
+  await createFrom(draft, {
+    ...create,
+    rel: relation!,
+    onCommit: oncommit!,
+    tableSpaceName: tablespacename,
+  });
 }
 
 /** The columns that hold the results of a query. */
@@ -94,12 +106,10 @@ function columnsOf(
 
 /** CREATE TABLE AS and SELECT INTO. Returns the command tag. */
 export async function createTableAs(
-  { query, into, objtype, if_not_exists }: pg.CreateTableAsStmt,
+  { query, into, if_not_exists }: pg.CreateTableAsStmt,
   ddl: Ddl,
 ): Promise<string> {
-  const { rel, colNames, options, skipData, onCommit } = into!;
-  if (objtype === 'OBJECT_MATVIEW')
-    throw unsupported('a materialized view', 'Use CREATE TABLE … AS, or a plain view.');
+  const { rel, colNames, skipData } = into!;
   if (!('SelectStmt' in query!))
     throw unsupported('CREATE TABLE AS EXECUTE', 'Write the query in the statement.');
   const name = ddl.place(rel!);
@@ -116,7 +126,7 @@ export async function createTableAs(
     const schema = ddl.names.schemaOf(each.kind, each);
     if (schema !== undefined) each.qualify(schema);
   }
-  await createFrom(draft, options, onCommit);
+  await createFrom(draft, into!);
   if (skipData === true) return 'CREATE TABLE AS';
   const { count } = await ddl.run({
     ...ddl.statement,
@@ -155,22 +165,106 @@ export async function createView(
       : given,
   );
   const columns = columnsOf(bound, namesOf(aliases), 'CREATE VIEW');
-  const written = {
-    text: withStarsExpanded(text, ddl),
-    outputs: bound.columns!.map((column) => column.name),
-    sources: bound.named.map((each) => each.name),
-  };
-  const definition = withTimesFixed({ columns, sql: { view: written } }, name.name, ddl).sql!.view;
+  const sql = { view: viewOf(text, bound, columns, ddl), tuning: tuningOf(options) };
   if (old === undefined)
     return void (await ddl.create(name, {
       model: 'relational',
       columns,
-      sql: { view: definition },
+      sql,
     }));
   mustExtend(old, columns);
-  const changed = { columns, sql: { ...old.sql, view: definition } };
+  const changed = { columns, sql: { ...old.sql, ...sql } };
   await protectViews(old, changed, ddl);
   await ddl.redefine(old, changed);
+}
+
+function viewOf(
+  text: string,
+  bound: BoundStatement,
+  columns: readonly ColumnSpec[],
+  ddl: Ddl,
+): SqlView {
+  if (bound.plan.modifies)
+    throw sqlError('0A000', 'views must not contain data-modifying statements in WITH');
+  const view = {
+    text: withStarsExpanded(text, ddl),
+    outputs: bound.columns!.map((column) => column.name),
+    sources: bound.named.map((each) => each.name),
+  };
+  return withTimesFixed({ columns, sql: { view } }, '', ddl).sql!.view!;
+}
+
+/** A materialized view is a table with a stored query. Returns the command tag. */
+export async function createMaterializedView(
+  { query, into, if_not_exists }: pg.CreateTableAsStmt,
+  ddl: Ddl,
+): Promise<string> {
+  const verb = 'CREATE MATERIALIZED VIEW';
+  const name = ddl.place(into!.rel!);
+  if (!ddl.isNew(name, if_not_exists)) return verb;
+  const bound = bindStatement(query!, ddl.schema, []);
+  if (bound.named.some((each) => isTemporary(each.name)))
+    throw sqlError('0A000', 'materialized views must not use temporary tables or views');
+  const draft = new TableDraft(ddl, name);
+  draft.columns = columnsOf(bound, namesOf(into!.colNames), verb);
+  const view = viewOf(
+    ddl.source.viewQuery((text) => text),
+    bound,
+    draft.columns,
+    ddl,
+  );
+  const count = await populate(await createFrom(draft, into!), view, into!.skipData, ddl);
+  return count === undefined ? verb : `SELECT ${count}`;
+}
+
+/** The transaction fills a private copy, so readers see the old rows until it commits, with or without CONCURRENTLY. */
+export async function refreshMaterializedView(
+  { relation, concurrent, skipData }: pg.RefreshMatViewStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const { name, sql } = ddl.target(relation!, ['materialized view'])!;
+  if (concurrent === true) {
+    if (sql!.view!.materialized === 'empty')
+      throw sqlError(
+        '0A000',
+        'CONCURRENTLY cannot be used when the materialized view is not populated',
+      );
+    if (skipData === true)
+      throw sqlError('42601', 'CONCURRENTLY and WITH NO DATA options cannot be used together');
+    if (
+      !sql!.indexes?.some(
+        ({ isUnique, predicate, keys }) =>
+          isUnique && !predicate && keys.every(({ column }) => column),
+      )
+    )
+      throw sqlError(
+        '55000',
+        `cannot refresh materialized view "${relation!.relname}" concurrently`,
+        {
+          hint: 'Create a unique index with no WHERE clause on one or more columns of the materialized view.',
+        },
+      );
+  }
+  await ddl.collections.truncate(name);
+  const table = await ddl.redefine(ddl.collections.get(name), { sql: { view: undefined } });
+  await populate(table, sql!.view!, skipData, ddl);
+}
+
+/** Fills an empty table, and turns it into a materialized view. Returns the number of rows. */
+async function populate(
+  table: CollectionInfo,
+  view: SqlView,
+  skipData: boolean | undefined,
+  ddl: Ddl,
+): Promise<number | undefined> {
+  const columns = table.columns!.map(({ name }) => quoteIdentifier(name)).join(', ');
+  const target = qualifiedName(sqlNameOf(table), sqlSchemaOf(table));
+  const insert = `INSERT INTO ${target} SELECT ${columns} FROM (${view.text}) query ${columns && `(${columns})`}`;
+  const filled = skipData === true ? undefined : await ddl.run(ddl.parseStored(insert));
+  await ddl.redefine(ddl.collections.get(table.name), {
+    sql: { view: { ...view, materialized: filled ? 'populated' : 'empty' } },
+  });
+  return filled?.count;
 }
 
 /** CREATE OR REPLACE VIEW may only add columns. @throws 42P16 */

@@ -1,6 +1,13 @@
-import type { Value } from '@themisdb/base';
+import { utf8Encode, type Value } from '@themisdb/base';
 import { Collections, mustBeAllowed, type Session } from '@themisdb/database';
-import { collectionNameOf, isTemporary, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import {
+  collectionNameOf,
+  collectionNamesOf,
+  isTemporary,
+  sqlKindOf,
+  sqlNameOf,
+  sqlSchemaOf,
+} from '@themisdb/models';
 import {
   findRelation,
   mustRelation,
@@ -27,25 +34,16 @@ import {
 } from '../system-catalog/stored-text.ts';
 import { SourceText } from './source-text.ts';
 
-export type RelationKind = 'table' | 'view' | 'sequence';
+export type RelationKind = 'table' | 'view' | 'materialized view' | 'sequence';
+export const anyRelation: readonly RelationKind[] = [
+  'table',
+  'view',
+  'materialized view',
+  'sequence',
+];
 
 export function qualifiedNameOf(collection: CollectionInfo): QualifiedName {
   return { schema: sqlSchemaOf(collection), name: sqlNameOf(collection) };
-}
-
-/** Returns the name of the collection for an object, and the part of its definition that has the name in SQL. */
-export function storageNames({ schema, name }: QualifiedName): {
-  readonly name: string;
-  readonly sql: Pick<SqlDefinition, 'name' | 'schema'>;
-} {
-  const stored = collectionNameOf(name, schema);
-  return {
-    name: stored,
-    sql: {
-      name: stored === name ? undefined : name,
-      schema: schema === 'public' ? undefined : schema,
-    },
-  };
 }
 
 /** Runs a statement of the same session as part of the schema change. */
@@ -122,10 +120,16 @@ export class Ddl {
     this.#running.scope.notice('NOTICE', sqlstate, message);
   }
 
-  /** @throws 42501 */
+  /** @throws 42501, or 55006 if the transaction has a pending violation of one of the table's constraints. */
   mustManage(collection: string): void {
     const { database, caller } = this.session;
     mustBeAllowed(caller, 'collection:manage', database.isAllowed, collection);
+    if (this.#running.transaction?.constraints.involves(collection) === true)
+      throw sqlError(
+        '55006',
+        `cannot change "${collection}" because it has pending trigger events`,
+        { hint: 'Run SET CONSTRAINTS ALL IMMEDIATE first.' },
+      );
   }
 
   /** Finds a relation that the statement changes. Returns undefined, with a notice, if it may be missing and is. */
@@ -178,7 +182,7 @@ export class Ddl {
       throw sqlError('42P16', 'cannot create temporary relation in non-temporary schema', {
         location,
       });
-    this.mustManage(collectionNameOf(relname!, schema));
+    this.mustManage(this.storageNames({ schema, name: relname! }).name);
     return { schema, name: relname! };
   }
 
@@ -202,13 +206,44 @@ export class Ddl {
   ): string {
     for (let n = 0; ; n++) {
       const suffix = `_${label}${n === 0 ? '' : n}`;
-      const name = [table, ...parts].join('_').slice(0, nameLengthMax - suffix.length) + suffix;
-      if (!isTaken(name) && this.relations.named({ schema, name }) === undefined) return name;
+      // The longer of the two halves is shortened first.
+      const halves = (parts.length === 0 ? [table] : [table, parts.join('_')]).map((each) =>
+        Array.from(each).slice(0, nameLengthMax),
+      );
+      const joined = (): string => halves.map((each) => each.join('')).join('_') + suffix;
+      while (utf8Encode(joined()).length > nameLengthMax)
+        halves.at(halves[0]!.length > halves.at(-1)!.length ? 0 : -1)!.pop();
+      const name = joined();
+      const isUsual = this.storageNames({ schema, name }).name === collectionNameOf(name, schema);
+      if (isUsual && !isTaken(name) && this.relations.named({ schema, name }) === undefined)
+        return name;
     }
   }
 
+  /** Returns the name of the collection for an object, and the part of its definition that has the name in SQL. */
+  storageNames({ schema, name }: QualifiedName): {
+    readonly name: string;
+    readonly sql: Pick<SqlDefinition, 'name' | 'schema'>;
+  } {
+    const candidates = collectionNamesOf(name, schema);
+    const found = candidates.map((each) =>
+      this.session.schema.catalog().find(this.session.namespace, each),
+    );
+    const own = found.find(
+      (each) => each && sqlNameOf(each) === name && sqlSchemaOf(each) === schema,
+    );
+    const stored = own?.name ?? candidates[found.indexOf(undefined)] ?? candidates[0]!;
+    return {
+      name: stored,
+      sql: {
+        name: stored === name ? undefined : name,
+        schema: schema === 'public' ? undefined : schema,
+      },
+    };
+  }
+
   async create(object: QualifiedName, spec: Omit<CollectionSpec, 'name'>): Promise<CollectionInfo> {
-    const { name, sql } = storageNames(object);
+    const { name, sql } = this.storageNames(object);
     return (await this.collections.create({ ...spec, name, sql: { ...spec.sql, ...sql } }))
       .collection;
   }
@@ -219,7 +254,7 @@ export class Ddl {
     { columns, sql }: Definition,
     to?: QualifiedName,
   ): Promise<CollectionInfo> {
-    const names = to && storageNames(to);
+    const names = to && this.storageNames(to);
     return this.collections.alter(old.name, {
       name: names?.name,
       columns,
@@ -272,4 +307,23 @@ export function objectNameOf(object: pg.Node): RelationName {
         ? [object]
         : sqlTree.itemsOf(object);
   return relationNameOf(sqlTree.namesOf(parts));
+}
+
+const objectWords: Readonly<Partial<Record<pg.ObjectType, string>>> = {
+  OBJECT_MATVIEW: 'MATERIALIZED VIEW',
+  OBJECT_FDW: 'FOREIGN DATA WRAPPER',
+  OBJECT_OPCLASS: 'OPERATOR CLASS',
+  OBJECT_OPFAMILY: 'OPERATOR FAMILY',
+  OBJECT_STATISTIC_EXT: 'STATISTICS',
+  OBJECT_LARGEOBJECT: 'LARGE OBJECT',
+  OBJECT_ATTRIBUTE: 'TYPE',
+  OBJECT_DOMCONSTRAINT: 'DOMAIN',
+};
+
+/** The words for a kind of object in SQL. */
+export function objectWord(type: pg.ObjectType | undefined): string {
+  return (
+    objectWords[type!] ??
+    type!.replace('OBJECT_', '').replace(/^TS/, 'TEXT SEARCH ').replaceAll('_', ' ')
+  );
 }

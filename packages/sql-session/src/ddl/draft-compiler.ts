@@ -58,6 +58,12 @@ export function compileIndex(draft: TableDraft, index: DraftIndex): SqlIndex {
       ? fieldOfColumn(column)
       : `(${partial.text})`;
   });
+  if (index.deferrable !== undefined) {
+    const claimFields = keys.map(
+      ({ text }) => `(NOT_NULL(${draft.compile(text, { kind: 'index expression' }).text}))`,
+    );
+    return { ...index, fields, claimFields, isEnforcing: false };
+  }
   // The `_key` makes a primary key unique, unless equal values can be stored in different forms.
   const isEnforcing =
     isUnique &&

@@ -1,11 +1,14 @@
 // Adds keys and indexes to the draft of a table.
 
+import { sqlColumnType } from '@themisdb/models';
 import { mustBePlainCollation, sqlTree } from '@themisdb/query';
 import { quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { SqlIndexKey } from '@themisdb/storage';
 import { isOn, optionsOf } from './ddl-context.ts';
-import { checkedOptions } from './options.ts';
+import { checkedOptions, mustBeDefaultStorage, tuningOf } from './options.ts';
 import type { TableDraft } from './table-draft.ts';
+import { checkedOperatorClass, distinctNames } from '../system-catalog/operator-classes.ts';
+import { deferrableOf } from './constraint-attributes.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -17,6 +20,8 @@ export function addKey(
 ): void {
   const { contype, indexname, nulls_not_distinct, location } = constraint;
   checkedOptions(constraint.options, 'btree');
+  mustBeDefaultStorage(constraint.indexspace);
+  const included = includedColumns(draft, namesOf(constraint.including));
   const isPrimary = contype === 'CONSTR_PRIMARY';
   if (indexname !== undefined) return adoptIndex(draft, indexname, constraint);
   if (isPrimary && draft.primaryKey !== undefined)
@@ -36,7 +41,7 @@ export function addKey(
   }
   const name = draft.constraintName(
     constraint,
-    isPrimary ? [] : columns,
+    isPrimary ? [] : distinctNames([...columns, ...(included ?? [])]),
     isPrimary ? 'pkey' : 'key',
   );
   mustBeFreeIndexName(draft, name);
@@ -47,6 +52,9 @@ export function addKey(
     isUnique: true,
     nullsNotDistinct: nulls_not_distinct,
     constraint: isPrimary ? 'primary' : 'unique',
+    deferrable: deferrableOf(constraint),
+    included,
+    tuning: tuningOf(constraint.options),
   });
 }
 
@@ -76,12 +84,20 @@ function adoptIndex(
     conname: name,
     ...constraint,
     nulls_not_distinct: index.nullsNotDistinct === true,
+    including: (index.included ?? []).map((sval) => ({ String: { sval } })),
   };
   addKey(
     draft,
     adopted,
     index.keys.map(({ column }) => column!),
   );
+}
+
+function includedColumns(
+  draft: TableDraft,
+  names: readonly string[],
+): readonly string[] | undefined {
+  return names.length === 0 ? undefined : names.map((name) => draft.column(name).name);
 }
 
 function mustBeFreeIndexName(draft: TableDraft, name: string): void {
@@ -95,11 +111,34 @@ function mustBeFreeIndexName(draft: TableDraft, name: string): void {
 /** Adds the index of a CREATE INDEX. */
 export function addIndex(
   draft: TableDraft,
-  { idxname, indexParams, unique = false, whereClause, nulls_not_distinct, options }: pg.IndexStmt,
+  {
+    idxname,
+    indexParams,
+    unique = false,
+    whereClause,
+    nulls_not_distinct,
+    options,
+    accessMethod,
+    indexIncludingParams,
+  }: pg.IndexStmt,
 ): void {
+  const included = includedColumns(
+    draft,
+    nodesAs(indexIncludingParams, 'IndexElem').map(({ name }) => {
+      if (name !== undefined) return name;
+      throw sqlError('0A000', 'expressions are not supported in included columns');
+    }),
+  );
+  const lacking = unique
+    ? 'unique indexes'
+    : included
+      ? 'included columns'
+      : accessMethod === 'hash' && indexParams!.length > 1 && 'multicolumn indexes';
+  if (accessMethod !== 'btree' && lacking !== false)
+    throw sqlError('0A000', `access method "${accessMethod}" does not support ${lacking}`);
   const { source } = draft.ddl;
   const keys = nodesAs(indexParams, 'IndexElem').map(
-    ({ name, expr, collation, ordering, nulls_ordering }): SqlIndexKey => {
+    ({ name, expr, collation, ordering, nulls_ordering, opclass }): SqlIndexKey => {
       if (collation !== undefined) mustBePlainCollation({ collname: collation });
       const column = name ?? namesOf(nodeAs(expr, 'ColumnRef')?.fields).at(-1);
       if (column !== undefined && !draft.columns.some((each) => each.name === column))
@@ -111,6 +150,15 @@ export function addIndex(
       return {
         column,
         text: column === undefined ? source.of(expr!) : quoteIdentifier(column),
+        operatorClass:
+          opclass &&
+          checkedOperatorClass(
+            namesOf(opclass).at(-1)!,
+            accessMethod!,
+            column === undefined
+              ? draft.compile(expr!, { kind: 'index expression' }).type
+              : sqlColumnType(draft.column(column)).type,
+          ),
         isDescending: ordering === 'SORTBY_DESC',
         nullsFirst,
       };
@@ -125,7 +173,10 @@ export function addIndex(
     ({ name, expr }) => name ?? sqlTree.columnNameOf(expr!) ?? 'expr',
   );
   const name =
-    idxname ?? draft.ddl.freeName(draft, parts, 'idx', (each) => draft.hasConstraint(each));
+    idxname ??
+    draft.ddl.freeName(draft, distinctNames([...parts, ...(included ?? [])]), 'idx', (each) =>
+      draft.hasConstraint(each),
+    );
   const isGlobal = isOn(optionsOf(options).get('global')) || undefined;
   draft.indexes.push({
     name,
@@ -134,5 +185,8 @@ export function addIndex(
     isUnique: unique,
     nullsNotDistinct: nulls_not_distinct,
     isGlobal,
+    method: accessMethod === 'btree' ? undefined : accessMethod,
+    included,
+    tuning: tuningOf(options),
   });
 }

@@ -20,6 +20,7 @@ import { TableChange } from './table-change.ts';
 export const relationKinds: Readonly<Partial<Record<pg.ObjectType, RelationKind>>> = {
   OBJECT_TABLE: 'table',
   OBJECT_VIEW: 'view',
+  OBJECT_MATVIEW: 'materialized view',
   OBJECT_SEQUENCE: 'sequence',
 };
 
@@ -34,7 +35,7 @@ export async function dropObjects(
   const remains = (other: CollectionInfo): boolean => given.every(({ id }) => id !== other.id);
   const current = ({ name }: CollectionInfo): CollectionInfo[] =>
     ddl.everyCollection.filter((each) => each.name === name);
-  const relations = ofKind('table', 'view');
+  const relations = ofKind('table', 'view', 'materialized view');
   const releases: (readonly [table: CollectionInfo, used: CollectionInfo])[] = [];
   const owned = relations
     .flatMap((table) => ownedSequences(table, ddl))
@@ -55,7 +56,7 @@ export async function dropObjects(
     for (const user of usersOf(used, ddl).filter(remains)) {
       if (!cascades) throw dependedOn(what, user, ddl);
       ddl.mustManage(user.name);
-      if (sqlKindOf(user) === 'view') relations.push(user);
+      if (user.sql?.view !== undefined) relations.push(user);
       else releases.push([user, used]);
     }
   }

@@ -1,4 +1,3 @@
-import { hasCode } from '@themisdb/base';
 import { sqlKindOf, sqlNameOf } from '@themisdb/models';
 import { sqlTree } from '@themisdb/query';
 import { sqlError, type pg } from '@themisdb/sql';
@@ -50,7 +49,7 @@ export async function dropAll(
       const isGiven = given.some(({ id }) => id === other.id);
       if (!isGiven && !cascades) throw dependedOn(what, other, ddl);
       ddl.mustManage(other.name);
-      if (isGiven || sqlKindOf(other) === 'view') visit(other);
+      if (isGiven || other.sql?.view !== undefined) visit(other);
     }
     order.push(collection);
   };
@@ -112,11 +111,4 @@ export async function truncate(
         );
     }
   }
-}
-
-/** Ignores the error for a namespace without collections, which is not stored. */
-export async function ignoringEmpty(drop: Promise<unknown>): Promise<void> {
-  await drop.catch((error: unknown) => {
-    if (!hasCode(error, 'NAMESPACE_NOT_FOUND')) throw error;
-  });
 }

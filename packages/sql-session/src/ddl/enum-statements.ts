@@ -194,6 +194,7 @@ async function changeType(
     }
     const change = new TableChange(ddl.collections.get(user.name), ddl);
     change.draft.columns = columns;
+    change.draft.properties = sql ?? {};
     change.draft.checks = [...(sql?.checks ?? [])];
     change.draft.indexes = [...(sql?.indexes ?? [])];
     for (const { name, generated } of relabel === undefined ? [] : columns.filter(hasType))

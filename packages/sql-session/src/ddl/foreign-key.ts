@@ -1,4 +1,4 @@
-import { collectionNameOf, isTemporary, sqlColumnType } from '@themisdb/models';
+import { isTemporary, sqlColumnType } from '@themisdb/models';
 import { mustRelation, schemasFor, sqlTree, tableColumns } from '@themisdb/query';
 import { columnStorage, formatType, sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import {
@@ -9,6 +9,7 @@ import {
   type ReferentialAction,
 } from '@themisdb/storage';
 import type { TableDraft } from './table-draft.ts';
+import { deferrableOf } from './constraint-attributes.ts';
 
 const { namesOf } = sqlTree;
 
@@ -65,6 +66,20 @@ export function foreignKeyOf(
   const referenced = pk_attrs
     ? namesOf(pk_attrs)
     : (target.sql?.primaryKey?.columns ?? (hasKey ? ['_key'] : undefined));
+  const isDeferrable = target.sql?.indexes?.some(
+    ({ deferrable, constraint: kind, keys }) =>
+      deferrable &&
+      (referenced === undefined
+        ? kind === 'primary'
+        : keys.every(({ column }) => referenced.includes(column!))),
+  );
+  if (isDeferrable === true && !(referenced && isUniqueOn(target, referenced)))
+    throw sqlError(
+      '55000',
+      `cannot use a deferrable unique constraint for referenced table "${targetName}"`,
+    );
+  if (referenced !== undefined && new Set(referenced).size < referenced.length)
+    throw invalid('foreign key referenced-columns list must not contain duplicates');
   if (referenced === undefined)
     throw sqlError('42704', `there is no primary key for referenced table "${targetName}"`);
   if (referenced.length !== columns.length)
@@ -113,12 +128,14 @@ export function foreignKeyOf(
     name,
     column: first!.column,
     references: {
-      collection: other?.name ?? collectionNameOf(draft.name, draft.schema),
+      collection: other?.name ?? draft.ddl.storageNames(draft).name,
       column: first!.references,
     },
     ...(more.length > 0 && { moreColumns: more }),
-    ...(more.length > 0 && fk_matchtype === 'f' && { isMatchFull: true }),
+    ...(fk_matchtype === 'f' && { isMatchFull: true }),
     ...(more.length > 0 && deleteSets && { deleteSets }),
+    deferrable: deferrableOf(constraint),
+    isNotValid: draft.old && constraint.skip_validation,
     onUpdate: actions[fk_upd_action!],
     onDelete: actions[fk_del_action!],
   };

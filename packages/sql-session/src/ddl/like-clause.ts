@@ -38,7 +38,10 @@ export function addLike(draft: TableDraft, { relation, options = 0 }: pg.TableLi
     draft.sequences.set(own, original!.collection.sql!.sequence!);
     draft.change(name, {}, { identity, sequence: own });
   }
-  if (includes('constraints')) draft.checks.push(...(source.sql?.checks ?? []));
+  if (includes('constraints'))
+    draft.checks.push(
+      ...(source.sql?.checks ?? []).map((check) => ({ ...check, isNotValid: undefined })),
+    );
   if (includes('indexes')) addIndexes(draft, source, includes('comments'));
   if (includes('comments'))
     draft.constraintComments = [

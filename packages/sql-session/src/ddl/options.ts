@@ -1,10 +1,12 @@
 // The options that statements accept. Those of PostgreSQL's storage and planner have no effect, but any other name is
 // refused, because it is probably a misspelling of one that has.
 
+import type { SqlTuning } from '@themisdb/storage';
 import { suggest } from '@themisdb/base';
 import { sqlTree } from '@themisdb/query';
 import { sqlError, tryParseBoolean, type pg } from '@themisdb/sql';
 import { optionsOf } from './ddl-context.ts';
+import { optionPair } from '../system-catalog/databases.ts';
 
 /** A question mark follows the name of each boolean. */
 const accepted = {
@@ -19,10 +21,12 @@ const accepted = {
   view: 'check_option security_barrier? security_invoker?',
   btree: 'global? fillfactor deduplicate_items? vacuum_cleanup_index_scale_factor',
   hash: 'global? fillfactor',
+  brin: 'global? pages_per_range autosummarize?',
   gin: 'fastupdate? gin_pending_list_limit',
   hnsw: 'm ef_construction',
   'CREATE DATABASE': `colocation? owner template encoding strategy locale lc_collate lc_ctype builtin_locale icu_locale
     icu_rules locale_provider collation_version tablespace allow_connections connection_limit is_template oid`,
+  'ALTER DATABASE': 'tablespace allow_connections? connection_limit is_template?',
   EXPLAIN:
     'analyze? verbose? costs? settings? generic_plan? buffers? serialize wal? timing? summary? memory? format',
 } as const;
@@ -62,4 +66,45 @@ function hintFor(name: string, names: readonly string[]): string | undefined {
     return 'To let rows expire, create a TTL index with themisdb index create.';
   const near = suggest(name, names);
   return near && `Perhaps you meant "${near}".`;
+}
+
+/** Applies SET (…) or RESET (…) to a list of parameters. Those that have an effect are stored elsewhere. */
+export function optionsAfter(
+  before: readonly string[] = [],
+  nodes: readonly pg.Node[] = [],
+  isReset: boolean = false,
+): string[] | undefined {
+  const given = optionsOf(
+    nodes.filter((node) => sqlTree.nodeAs(node, 'DefElem')!.defnamespace === undefined),
+  );
+  const added = isReset
+    ? []
+    : [...given].filter(([name]) => !/^(shard_key|global|oids)$/.test(name));
+  const all = [
+    ...before.filter((each) => !given.has(optionPair(each)[0])),
+    ...added.map((pair) => pair.join('=')),
+  ];
+  return all.length === 0 ? undefined : all;
+}
+
+/** The tuning of a new object. */
+export function tuningOf(
+  nodes: readonly pg.Node[] | undefined,
+  name?: pg.RangeVar,
+): SqlTuning | undefined {
+  const [options, isUnlogged] = [
+    optionsAfter([], nodes),
+    name?.relpersistence === 'u' || undefined,
+  ];
+  return (options ?? isUnlogged) && { options, isUnlogged };
+}
+
+/** @throws 42704 for any other tablespace or table access method than the default. */
+export function mustBeDefaultStorage(
+  tablespace: string = 'pg_default',
+  method: string = 'heap',
+): void {
+  if (tablespace !== 'pg_default')
+    throw sqlError('42704', `tablespace "${tablespace}" does not exist`);
+  if (method !== 'heap') throw sqlError('42704', `access method "${method}" does not exist`);
 }

@@ -11,7 +11,7 @@ import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { withTexts, type QualifiedName } from '../system-catalog/stored-text.ts';
 import { targetIndex } from './alter.ts';
-import { objectNameOf, qualifiedNameOf, type Ddl } from './ddl-context.ts';
+import { anyRelation, objectNameOf, objectWord, qualifiedNameOf, type Ddl } from './ddl-context.ts';
 import {
   ownedSequences,
   ownersOf,
@@ -26,12 +26,10 @@ import { TableChange } from './table-change.ts';
 import { columnOfType } from './table-draft.ts';
 import { withColumnRenamed } from './view-columns.ts';
 
-const anyRelation = ['table', 'view', 'sequence'] as const;
-
 /** Gives a table, view, sequence or type another name or schema. A table takes its indexes and sequences with it. */
 export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Promise<void> {
   const from = qualifiedNameOf(old);
-  const stored = collectionNameOf(to.name, to.schema);
+  const stored = ddl.storageNames(to).name;
   ddl.mustManage(stored);
   if (sqlKindOf(old) === 'type') return moveType(old, to, ddl);
   const isMoved = from.schema !== to.schema;
@@ -75,7 +73,7 @@ export async function setSchema(
   { objectType, relation, object, newschema, missing_ok }: pg.AlterObjectSchemaStmt,
   ddl: Ddl,
 ): Promise<void> {
-  if (!/^OBJECT_(TABLE|VIEW|SEQUENCE|TYPE)$/.test(objectType!))
+  if (!/^OBJECT_(TABLE|VIEW|MATVIEW|SEQUENCE|TYPE)$/.test(objectType!))
     throw unsupported(
       'SET SCHEMA for this kind of object',
       'Only tables, views, sequences and types belong to a schema.',
@@ -97,17 +95,26 @@ export async function rename(
   ddl: Ddl,
 ): Promise<void> {
   const to = newname!;
-  if (renameType === 'OBJECT_INDEX') {
+  // ALTER TABLE can also rename an index.
+  const found =
+    renameType === 'OBJECT_TABLE'
+      ? ddl.names.findRelation({ schema: relation!.schemaname, name: relation!.relname! })
+      : undefined;
+  if (renameType === 'OBJECT_INDEX' || (found !== undefined && 'table' in found)) {
     const index = targetIndex(relation!, ddl, missing_ok);
     if (index === undefined) return;
     ddl.isNew({ schema: index.schema, name: to });
     return renameConstraint(index.table.collection, index.name, to, ddl);
   }
-  if (!/^OBJECT_(TABLE|VIEW|SEQUENCE|TYPE|COLUMN|TABCONSTRAINT)$/.test(renameType!))
-    throw unsupported('renaming this kind of object', 'Create it under the new name.');
+  if (!/^OBJECT_(TABLE|VIEW|MATVIEW|SEQUENCE|TYPE|COLUMN|TABCONSTRAINT)$/.test(renameType!))
+    throw unsupported(`ALTER ${objectWord(renameType)} … RENAME`, 'Create it under the new name.');
   const isPart = renameType === 'OBJECT_COLUMN' || renameType === 'OBJECT_TABCONSTRAINT';
   const old = relation
-    ? ddl.target(relation, isPart ? ['table'] : anyRelation, missing_ok)
+    ? ddl.target(
+        relation,
+        isPart ? ['table', 'materialized view', 'view'] : anyRelation,
+        missing_ok,
+      )
     : targetType(objectNameOf(object!), ddl);
   if (old === undefined) return;
   if (!isPart) return move(old, { ...qualifiedNameOf(old), name: to }, ddl);

@@ -1,34 +1,34 @@
-import {
-  Collections,
-  embeddedCaller,
-  everyCollection,
-  mustBeAllowed,
-  Session,
-} from '@themisdb/database';
-import { isName } from '@themisdb/protocol';
 import { findRelation, sqlTree } from '@themisdb/query';
-import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, type pg } from '@themisdb/sql';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
-import { alterTable, createIndex, dropIndexes } from './alter.ts';
+import { alterTable, createIndex, dropIndexes, targetIndex } from './alter.ts';
 import { comment } from './comment.ts';
-import { createTable, createTableAs, createView } from './create.ts';
-import { isOn, type Ddl } from './ddl-context.ts';
+import {
+  createMaterializedView,
+  createTable,
+  createTableAs,
+  createView,
+  refreshMaterializedView,
+} from './create.ts';
+import { objectWord, type Ddl } from './ddl-context.ts';
 import { dropRelations, relationKinds } from './drop-objects.ts';
-import { ignoringEmpty, truncate } from './drop.ts';
+import { truncate } from './drop.ts';
 import { alterEnum, createEnum, dropTypes } from './enum-statements.ts';
-import { checkedOptions } from './options.ts';
 import { rename, setSchema } from './rename.ts';
 import { createSchema, dropSchemas, renameSchema } from './schema-statements.ts';
 import { alterSequence, createSequence } from './sequence-statements.ts';
+import {
+  alterDatabase,
+  createDatabase,
+  dropDatabase,
+  setForDatabase,
+} from './database-statements.ts';
+import { changeExtension, createExtension, dropExtensions } from './extension-statements.ts';
 
 /** A schema change. `run` returns the command tag if it differs from `tag`. */
 export interface SchemaChange {
   readonly tag: string;
   run(ddl: Ddl): Promise<string | void>;
-}
-
-export function objectWord(type: pg.ObjectType | undefined): string {
-  return type!.replace('OBJECT_', '').replaceAll('_', ' ');
 }
 
 /**
@@ -60,7 +60,7 @@ export function isImmediate(
   });
   return (
     table !== undefined &&
-    (!/^(btree|hash)$/.test(index.accessMethod!) || table.columns === undefined)
+    (!/^(btree|hash|brin)$/.test(index.accessMethod!) || table.columns === undefined)
   );
 }
 
@@ -68,6 +68,16 @@ export function isImmediate(
 export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
   if ('CreateStmt' in tree)
     return { tag: 'CREATE TABLE', run: (ddl) => createTable(tree.CreateStmt, ddl) };
+  if ('CreateTableAsStmt' in tree && tree.CreateTableAsStmt.objtype === 'OBJECT_MATVIEW')
+    return {
+      tag: 'CREATE MATERIALIZED VIEW',
+      run: (ddl) => createMaterializedView(tree.CreateTableAsStmt, ddl),
+    };
+  if ('RefreshMatViewStmt' in tree)
+    return {
+      tag: 'REFRESH MATERIALIZED VIEW',
+      run: (ddl) => refreshMaterializedView(tree.RefreshMatViewStmt, ddl),
+    };
   if ('CreateTableAsStmt' in tree)
     return { tag: 'CREATE TABLE AS', run: (ddl) => createTableAs(tree.CreateTableAsStmt, ddl) };
   if ('SelectStmt' in tree && tree.SelectStmt.intoClause !== undefined) {
@@ -102,7 +112,11 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
       run: (ddl) => setSchema(tree.AlterObjectSchemaStmt, ddl),
     };
   if ('RenameStmt' in tree) {
-    const word = objectWord(tree.RenameStmt.renameType).replace(/COLUMN|TABCONSTRAINT/, 'TABLE');
+    const { renameType, relationType } = tree.RenameStmt;
+    const word = objectWord(renameType === 'OBJECT_COLUMN' ? relationType : renameType).replace(
+      'TABCONSTRAINT',
+      'TABLE',
+    );
     return {
       tag: `ALTER ${word}`,
       run: (ddl) => (word === 'SCHEMA' ? renameSchema : rename)(tree.RenameStmt, ddl),
@@ -110,14 +124,32 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
   }
   if ('TruncateStmt' in tree)
     return { tag: 'TRUNCATE TABLE', run: (ddl) => truncate(tree.TruncateStmt, ddl) };
-  if ('CommentStmt' in tree && tree.CommentStmt.objtype !== 'OBJECT_EXTENSION')
+  if ('CommentStmt' in tree)
     return { tag: 'COMMENT', run: (ddl) => comment(tree.CommentStmt, ddl) };
   if ('CreatedbStmt' in tree)
     return { tag: 'CREATE DATABASE', run: (ddl) => createDatabase(tree.CreatedbStmt, ddl) };
   if ('DropdbStmt' in tree)
     return { tag: 'DROP DATABASE', run: (ddl) => dropDatabase(tree.DropdbStmt, ddl) };
   if ('CheckPointStmt' in tree) return { tag: 'CHECKPOINT', run: checkpoint };
+  if ('AlterDatabaseStmt' in tree)
+    return { tag: 'ALTER DATABASE', run: (ddl) => alterDatabase(tree.AlterDatabaseStmt, ddl) };
+  if ('AlterDatabaseSetStmt' in tree)
+    return { tag: 'ALTER DATABASE', run: (ddl) => setForDatabase(tree.AlterDatabaseSetStmt, ddl) };
+  if ('CreateExtensionStmt' in tree)
+    return {
+      tag: 'CREATE EXTENSION',
+      run: (ddl) => createExtension(tree.CreateExtensionStmt, ddl),
+    };
+  if ('AlterExtensionStmt' in tree)
+    return {
+      tag: 'ALTER EXTENSION',
+      run: (ddl) => changeExtension(tree.AlterExtensionStmt.extname!, {}, ddl),
+    };
+  if ('ReindexStmt' in tree)
+    return { tag: 'REINDEX', run: (ddl) => reindex(tree.ReindexStmt, ddl) };
   const drop = sqlTree.nodeAs(tree, 'DropStmt');
+  if (drop?.removeType === 'OBJECT_EXTENSION')
+    return { tag: 'DROP EXTENSION', run: (ddl) => dropExtensions(drop, ddl) };
   if (drop?.removeType === 'OBJECT_INDEX')
     return { tag: 'DROP INDEX', run: (ddl) => dropIndexes(drop, ddl) };
   if (drop?.removeType === 'OBJECT_SCHEMA')
@@ -140,34 +172,9 @@ async function checkpoint({ session, everyCollection: all }: Ddl): Promise<void>
   if (all.some(mayManage)) await database.beforeErasure?.();
 }
 
-/** Returns the collections of another namespace, if the caller may manage all of them. */
-function collectionsIn(namespace: string, { session: { database, caller } }: Ddl): Collections {
-  if (!isName(namespace) || namespace.startsWith('_'))
-    throw sqlError('42602', `invalid database name "${namespace}"`, {
-      hint: 'A name begins with a letter, and has letters, digits, _ and -.',
-    });
-  const other = embeddedCaller(namespace, caller.principal, caller.signal);
-  mustBeAllowed(other, 'collection:manage', database.isAllowed, everyCollection);
-  return new Collections(new Session(database, other));
-}
-
-/** A namespace exists as soon as it has a collection, so there is nothing to store unless it is co-located. */
-async function createDatabase({ dbname, options }: pg.CreatedbStmt, ddl: Ddl): Promise<void> {
-  const collections = collectionsIn(dbname!, ddl);
-  const given = checkedOptions(options, 'CREATE DATABASE');
-  if (collections.list().length > 0) throw sqlError('42P04', `database "${dbname}" already exists`);
-  if (!/^(template[01]|true)$/.test(given.get('template') ?? 'true'))
-    throw unsupported('a template database', 'Restore a backup under another name instead.');
-  if (!/^(utf-?8|unicode|6|true)$/i.test(given.get('encoding') ?? 'true'))
-    throw unsupported('an encoding other than UTF8', 'Leave the option out.');
-  if (isOn(given.get('colocation'))) await collections.setColocated(true);
-}
-
-async function dropDatabase({ dbname }: pg.DropdbStmt, ddl: Ddl): Promise<void> {
-  if (dbname === ddl.session.namespace)
-    throw sqlError('55006', 'cannot drop the currently open database');
-  const collections = collectionsIn(dbname!, ddl);
-  const erased =
-    collections.list().length === 0 ? [] : [{ namespace: dbname!, operation: 'drop' } as const];
-  await ddl.scope.audited(erased, () => ignoringEmpty(collections.dropAll()));
+/** Compaction keeps indexes from bloating, so REINDEX only checks its target. */
+function reindex({ kind, relation }: pg.ReindexStmt, ddl: Ddl): Promise<void> {
+  if (kind === 'REINDEX_OBJECT_INDEX') targetIndex(relation!, ddl);
+  else if (relation !== undefined) ddl.target(relation, ['table', 'materialized view']);
+  return Promise.resolve();
 }

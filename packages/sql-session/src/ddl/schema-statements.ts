@@ -8,6 +8,7 @@ import type { Ddl } from './ddl-context.ts';
 import { dependedOn, ownersOf } from './dependencies.ts';
 import { dropObjects } from './drop-objects.ts';
 import { move } from './rename.ts';
+import { moveExtensions } from './extension-statements.ts';
 
 function contentsOf(schema: string, ddl: Ddl): CollectionInfo[] {
   return ddl.everyCollection.filter((each) => sqlSchemaOf(each) === schema);
@@ -65,6 +66,7 @@ export async function dropSchemas(
     return contents;
   });
   await dropObjects([...new Set(given)], cascades, ddl);
+  for (const name of sqlTree.namesOf(objects)) await moveExtensions(name, undefined, ddl);
 }
 
 export async function renameSchema({ subname, newname }: pg.RenameStmt, ddl: Ddl): Promise<void> {
@@ -74,6 +76,7 @@ export async function renameSchema({ subname, newname }: pg.RenameStmt, ddl: Ddl
   const contents = contentsOf(from, ddl);
   for (const { name } of contents) ddl.mustManage(name);
   await ddl.redefine(await schemaCollection(from, ddl), {}, { schema, name: '' });
+  await moveExtensions(from, schema, ddl);
   // A table takes its sequences with it.
   for (const each of contents.filter(
     (other) => sqlKindOf(other) !== 'schema' && ownersOf(other, ddl).length === 0,

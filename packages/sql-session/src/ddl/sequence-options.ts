@@ -35,7 +35,7 @@ export function defineSequence(
   const min = number('minvalue', moved(before?.min), increment > 0n ? 1n : -limit);
   const max = number('maxvalue', moved(before?.max), increment > 0n ? limit - 1n : -1n);
   const start = number('start', before?.start, increment > 0n ? min : max);
-  const cache = number('cache', undefined, 1n);
+  const cache = number('cache', before?.cache, 1n);
   if (cache < 1n) throw invalid(`CACHE (${cache}) must be greater than zero`);
   if (increment === 0n) throw invalid('INCREMENT must not be zero');
   if (min < -limit || max >= limit)
@@ -53,5 +53,6 @@ export function defineSequence(
     min: String(min),
     max: String(max),
     cycles,
+    ...(cache > 1n && { cache: String(cache) }),
   };
 }

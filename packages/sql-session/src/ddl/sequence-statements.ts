@@ -7,6 +7,7 @@ import { optionsOf, qualifiedNameOf, relationNameOf, type Ddl } from './ddl-cont
 import { ownersOf, withSequenceRenamed } from './dependencies.ts';
 import { defineSequence } from './sequence-options.ts';
 import { draftOf } from './table-draft.ts';
+import { tuningOf } from './options.ts';
 
 /** Checks the option OWNED BY, and returns the function that applies it. */
 function ownership(
@@ -50,7 +51,11 @@ export async function createSequence(
   const name = ddl.place(sequence!);
   if (!ddl.isNew(name, if_not_exists)) return;
   const setOwner = ownership(name, options, ddl);
-  await setOwner(await ddl.create(name, { sql: { sequence: defineSequence(options) } }));
+  await setOwner(
+    await ddl.create(name, {
+      sql: { sequence: defineSequence(options), tuning: tuningOf([], sequence) },
+    }),
+  );
 }
 
 export async function alterSequence(

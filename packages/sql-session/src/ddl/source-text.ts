@@ -79,7 +79,12 @@ export class SourceText {
       ({ text }) =>
         (depth += Number(text === '(') - Number(text === ')')) === 0 && /^as$/i.test(text),
     );
-    return this.#stored(complete(this.#between(at + 1, this.#tokens.length - 1)));
+    const tail = this.#tokens
+      .slice(-3)
+      .map(({ text }) => text)
+      .join(' ');
+    const trailing = /(?:^| )(with (?:no )?data)$/i.exec(tail)?.[1]!.split(' ').length ?? 0;
+    return this.#stored(complete(this.#between(at + 1, this.#tokens.length - 1 - trailing)));
   }
 
   /** Includes the opening parentheses that the tokens close. Returns undefined if they leave one open. */

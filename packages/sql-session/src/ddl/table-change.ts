@@ -16,6 +16,7 @@ import { defineSequence } from './sequence-options.ts';
 import { changeSequence } from './sequence-statements.ts';
 import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
 import { changeBreaks, protectViews, survives } from './view-columns.ts';
+import { changeProperty } from './table-properties.ts';
 
 const { itemsOf, nodeAs, nodesAs } = sqlTree;
 
@@ -111,16 +112,8 @@ export class TableChange {
         );
       case 'AT_SetIdentity':
         return this.#setIdentity(name, itemsOf(def));
-      case 'AT_ValidateConstraint':
-        // The rows were checked when the constraint was added, even if it was declared NOT VALID.
-        if (draft.hasConstraint(name)) return;
-        throw sqlError('42704', `constraint "${name}" of relation "${draft.name}" does not exist`);
       default:
-        if (!hasNoEffect(command))
-          throw unsupported(
-            `ALTER TABLE … ${subtype!.slice(3)}`,
-            'Create a new table, and copy the rows with INSERT … SELECT.',
-          );
+        return changeProperty(draft, command);
     }
   }
 
@@ -344,13 +337,4 @@ export class TableChange {
     await dropAll(views, true, ddl);
     for (const table of tables) await dropForeignKeys(table, isBroken, ddl);
   }
-}
-
-/** The commands that concern only PostgreSQL's storage, planner or roles. */
-export function hasNoEffect({ subtype, def }: pg.AlterTableCmd): boolean {
-  if (subtype === 'AT_SetRelOptions' || subtype === 'AT_ResetRelOptions')
-    return !optionsOf(itemsOf(def)).has('shard_key');
-  return /^AT_(ChangeOwner|SetStatistics|SetStorage|SetOptions|ResetOptions|SetCompression|ClusterOn|DropCluster|Set(Un)?Logged|ReplicaIdentity|DisableRowSecurity)$/.test(
-    subtype!,
-  );
 }

@@ -23,6 +23,7 @@ import {
   type CollectionInfo,
   type ColumnSpec,
   type ForeignKeySpec,
+  type SqlCheck,
   type SqlColumn,
   type SqlComment,
   type SqlDefinition,
@@ -31,13 +32,14 @@ import {
 } from '@themisdb/storage';
 import { foreignKeyName } from '../system-catalog/relations.ts';
 import { inExpression, type QualifiedName } from '../system-catalog/stored-text.ts';
-import { qualifiedNameOf, relationNameOf, storageNames, type Ddl } from './ddl-context.ts';
+import { qualifiedNameOf, relationNameOf, type Ddl } from './ddl-context.ts';
 import { compileColumn, compileIndex } from './draft-compiler.ts';
 import { addKey } from './draft-indexes.ts';
 import { foreignKeyOf } from './foreign-key.ts';
 import { defineSequence } from './sequence-options.ts';
 import { withRenamedColumn } from './source-text.ts';
 import { withTimesFixed } from './stored-literals.ts';
+import { withAttributes } from './constraint-attributes.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -74,7 +76,9 @@ export class TableDraft {
   readonly name: string;
   columns: ColumnSpec[];
   foreignKeys: ForeignKeySpec[];
-  checks: { readonly name: string; readonly text: string }[];
+  checks: Omit<SqlCheck, 'expression'>[];
+  /** The parts of the definition that need no compilation. */
+  properties: Pick<SqlDefinition, 'onCommit' | 'view' | 'tuning' | 'skipsForeignKeys'>;
   indexes: DraftIndex[];
   comment: string | undefined;
   indexComments: readonly SqlComment[];
@@ -99,6 +103,7 @@ export class TableDraft {
     this.foreignKeys = [...(old?.foreignKeys ?? [])];
     this.checks = [...(old?.sql?.checks ?? [])];
     this.indexes = [...(old?.sql?.indexes ?? [])];
+    this.properties = old?.sql ?? {};
     this.comment = old?.sql?.comment;
     this.indexComments = old?.sql?.indexComments ?? [];
     this.constraintComments = old?.sql?.constraintComments ?? [];
@@ -166,7 +171,7 @@ export class TableDraft {
         { sequence, expression: nextvalText(sequence, this.schema) },
       );
     }
-    return nodesAs(constraints, 'Constraint').filter(
+    return withAttributes(nodesAs(constraints, 'Constraint')).filter(
       (constraint) => !this.#addColumnConstraint(name, constraint),
     );
   }
@@ -264,17 +269,7 @@ export class TableDraft {
 
   /** @param column The column in whose definition the constraint stands. */
   addConstraint(constraint: pg.Constraint, column?: string): void {
-    const { contype, deferrable, raw_expr, location } = constraint;
-    if (
-      deferrable === true ||
-      contype === 'CONSTR_ATTR_DEFERRABLE' ||
-      contype === 'CONSTR_ATTR_DEFERRED'
-    )
-      throw unsupported(
-        'a deferrable constraint',
-        'Foreign keys are checked at the end of each statement. Order the statements accordingly.',
-        location,
-      );
+    const { contype, raw_expr, location } = constraint;
     const listed = (nodes: readonly pg.Node[] | undefined): string[] =>
       column === undefined ? namesOf(nodes) : [column];
     if (contype === 'CONSTR_FOREIGN')
@@ -286,8 +281,10 @@ export class TableDraft {
       this.checks.push({
         name: this.constraintName(constraint, columns.length === 1 ? columns : [], 'check'),
         text: this.ddl.source.of(raw_expr!),
+        isNotValid: this.old && constraint.skip_validation,
+        isNoInherit: constraint.is_no_inherit,
       });
-    } else if (contype !== 'CONSTR_ATTR_NOT_DEFERRABLE' && contype !== 'CONSTR_ATTR_IMMEDIATE')
+    } else
       throw unsupported(
         contype === 'CONSTR_EXCLUSION' ? 'an exclusion constraint' : 'this kind of constraint',
         'Use UNIQUE, or check the condition in a SERIALIZABLE transaction.',
@@ -320,7 +317,8 @@ export class TableDraft {
     this.columns.splice(this.columns.indexOf(column), 1);
     this.checks = this.checks.filter(({ text }) => !this.#reads(text, name));
     this.indexes = this.indexes.filter(
-      ({ keys, predicate }) =>
+      ({ keys, predicate, included }) =>
+        !included?.includes(name) &&
         ![predicate, ...keys.map(({ text }) => text)].some((text) => this.#reads(text, name)),
     );
     this.foreignKeys = this.foreignKeys.filter(
@@ -348,6 +346,7 @@ export class TableDraft {
         column: key.column && name(key.column),
         text: text(key.text),
       })),
+      included: index.included?.map(name),
       predicate: index.predicate && text(index.predicate),
     }));
     this.foreignKeys = this.foreignKeys.map((key) => {
@@ -386,9 +385,12 @@ export class TableDraft {
       return { ...check, expression: text };
     });
     const sql = {
-      ...storageNames(this).sql,
-      onCommit: this.old?.sql?.onCommit,
-      primaryKey,
+      ...this.properties,
+      ...this.ddl.storageNames(this).sql,
+      // Rows can share the value of a deferrable primary key for a while, so it cannot be their `_key`.
+      primaryKey: indexes.some((each) => each.name === primaryKey?.name && each.deferrable)
+        ? undefined
+        : primaryKey,
       checks,
       indexes,
       comment,

@@ -13,7 +13,14 @@ const { nodeAs } = sqlTree;
 
 /** The surroundings for binding in which a table has the given definition. */
 function schemaWith(table: CollectionInfo, ddl: Ddl): SqlSchema {
-  const all = ddl.everyCollection.map((each) => (each.name === table.name ? table : each));
+  const all = ddl.everyCollection
+    .map((each) => (each.name === table.name ? table : each))
+    // The query of a materialized view is bound like that of any other.
+    .map((each) =>
+      each.sql?.view?.materialized
+        ? { ...each, sql: { ...each.sql, view: { ...each.sql.view, materialized: undefined } } }
+        : each,
+    );
   const catalog = {
     find: (_, name) => all.find((each) => each.name === name),
     collections: (_) => all,
@@ -39,7 +46,9 @@ export function survives(view: CollectionInfo, table: CollectionInfo, ddl: Ddl):
     },
   };
   const bound = unlessInvalid(() => bindStatement(query, schemaWith(table, ddl), []));
-  return tableColumns(view).every(({ type }, i) => bound?.columns![i]!.type === type);
+  return tableColumns(view).every(
+    ({ type, isHidden }, i) => isHidden === true || bound?.columns![i]!.type === type,
+  );
 }
 
 export function changeBreaks(table: CollectionInfo, view: CollectionInfo, ddl: Ddl): Error {

@@ -61,7 +61,7 @@ export function isSchemaChange({ tree }: ParsedStatement): boolean {
 }
 
 const sessionCommands =
-  /^(Transaction|Variable(Set|Show)|Discard|Prepare|Execute|Deallocate|DeclareCursor|Fetch|ClosePortal)Stmt$/;
+  /^(Transaction|ConstraintsSet|Variable(Set|Show)|Discard|Prepare|Execute|Deallocate|DeclareCursor|Fetch|ClosePortal)Stmt$/;
 
 /**
  * Runs a statement in the caller's open transaction, or else in a new one. The response of a write is stored

@@ -3,7 +3,6 @@ import { andFinally, andThen, type Abortable, type Awaitable, type Value } from 
 import {
   arrayTypeOf,
   findCast,
-  quoteIdentifier,
   sqlError,
   typeByName,
   types,
@@ -14,15 +13,18 @@ import {
 } from '@themisdb/sql';
 import { copy, type CopyTarget } from '../copy/copy.ts';
 import { Portal, type SessionStatement, type SqlColumns } from '../statement/portal.ts';
-import { unknownSetting, type SqlSettings } from '../settings/settings.ts';
+import { type SqlSettings } from '../settings/settings.ts';
 import { fixedRows, type PreparedStatement, type StatementResult } from '../statement/statement.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import type { PortalRegistry } from '../statement/portal-registry.ts';
 import type { StatementRegistry } from './statement-registry.ts';
 import type { TransactionBlock } from '../statement/transaction-block.ts';
+import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
+import { assignedText, constantText, unknownSetting } from '../settings/setting-definitions.ts';
 
 /** What the commands need of their session. */
 export interface CommandTarget extends CopyTarget, Pick<SqlScope, 'notice' | 'advisoryLocks'> {
+  readonly catalog: SessionCatalog;
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
@@ -74,13 +76,6 @@ export function endsFailure(parsed: ParsedStatement | undefined): boolean {
   );
 }
 
-function constantText(node: pg.Node): string {
-  if (!('A_Const' in node))
-    throw unsupported('an interval as a time zone', 'Name the zone, or give its offset in hours.');
-  const { sval, fval, ival } = node.A_Const;
-  return ival === undefined ? (fval?.fval ?? sval?.sval ?? '') : String(ival.ival ?? 0);
-}
-
 /** Applies the modes of BEGIN or SET TRANSACTION, which the parser names like their settings. */
 function setModes(target: CommandTarget, modes: readonly pg.Node[] = [], prefix = ''): void {
   for (const mode of modes) {
@@ -105,16 +100,8 @@ function set(
       throw unsupported('SET TRANSACTION SNAPSHOT', 'Read in one transaction.');
     if (name === 'TRANSACTION') warnOutsideBlock(target, 'SET TRANSACTION');
     setModes(target, args, name === 'TRANSACTION' ? '' : 'default_');
-  } else if (kind === 'VAR_SET_VALUE') {
-    const texts = args.map(constantText);
-    if (texts.length > 1 && !/^(search_path|datestyle)$/i.test(name))
-      throw sqlError('22023', `SET ${name} takes only one argument`);
-    target.changeSetting(
-      name,
-      (name === 'search_path' ? texts.map(quoteIdentifier) : texts).join(', '),
-      isLocal,
-    );
-  } else if (kind !== 'VAR_SET_CURRENT') target.changeSetting(name, undefined, isLocal);
+  } else if (kind !== 'VAR_SET_CURRENT')
+    target.changeSetting(name, assignedText({ kind: kind!, name, args }), isLocal);
   return kind!.startsWith('VAR_RESET') ? 'RESET' : 'SET';
 }
 
@@ -124,7 +111,7 @@ function show({ parameters }: CommandTarget, name: string): PreparedStatement {
       () =>
         fixedRows(
           'SHOW',
-          parameters.all().map((pair) => [...pair, '']),
+          parameters.all().map((each) => [each.name, each.value, '']),
         ),
       textColumns('name', 'setting', 'description'),
     );
@@ -371,6 +358,13 @@ export function prepareCommand(
   if ('TransactionStmt' in tree)
     return command(() => controlTransaction(target, tree.TransactionStmt));
   if ('VariableSetStmt' in tree) return command(() => set(target, tree.VariableSetStmt));
+  if ('ConstraintsSetStmt' in tree)
+    return command(async () => {
+      warnOutsideBlock(target, 'SET CONSTRAINTS');
+      if (tree.ConstraintsSetStmt.constraints !== undefined) await target.syncCatalog();
+      await target.block.setConstraints(tree.ConstraintsSetStmt, target.catalog);
+      return 'SET CONSTRAINTS';
+    });
   if ('VariableShowStmt' in tree) return show(target, tree.VariableShowStmt.name!);
   if ('DiscardStmt' in tree)
     return command(() => discard(target, tree.DiscardStmt.target!.replace('DISCARD_', '')));

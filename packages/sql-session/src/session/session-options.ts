@@ -23,6 +23,8 @@ export interface SessionConnection {
 export interface SqlSessionOptions extends Owner {
   /** The name under which the client has logged in. */
   readonly user: string;
+  /** The name under which the client knows the database, if it is an alias. */
+  readonly databaseName?: string;
   /** The settings with which the session starts. */
   readonly settings: Iterable<readonly [string, string]>;
   readonly connection?: SessionConnection;

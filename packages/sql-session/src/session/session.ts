@@ -18,8 +18,14 @@ import {
   type Lease,
   type TimerHandle,
 } from '@themisdb/base';
-import { holderOf, Session, tryConsistencyLevel } from '@themisdb/database';
-import { temporarySchemaName } from '@themisdb/models';
+import {
+  everyCollection,
+  holderOf,
+  mustBeAllowed,
+  Session,
+  tryConsistencyLevel,
+} from '@themisdb/database';
+import { databaseNameOf, temporarySchemaName } from '@themisdb/models';
 import { tryFormatIso, type SessionBody, type SqlResponse } from '@themisdb/protocol';
 import {
   normalizeSql,
@@ -37,7 +43,7 @@ import {
 } from '@themisdb/storage';
 import type { CopyChannel } from '../copy/copy.ts';
 import { SessionMemory } from '../settings/session-memory.ts';
-import { messageLevels, SqlSettings } from '../settings/settings.ts';
+import { SqlSettings, type ListedSetting } from '../settings/settings.ts';
 import { Executor, type ExecutorOwner } from '../statement/executor.ts';
 import { withLiteralParameters } from '../statement/literal-parameters.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
@@ -75,6 +81,8 @@ import {
   type ResultSink,
   type RowSink,
 } from './delivery.ts';
+import { databaseOf, optionPair } from '../system-catalog/databases.ts';
+import { messageLevels } from '../settings/setting-definitions.ts';
 export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget {
   readonly engine: SqlEngine;
   readonly session: Session;
@@ -126,7 +134,13 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     this.monitor = options.monitor ?? unmonitored(this);
     this.memory = new SessionMemory(this.lease());
     try {
-      this.parameters = new SqlSettings(options.user, options.settings, this.memory);
+      const { settings = [] } = databaseOf(database.store.catalog(), namespace);
+      this.parameters = new SqlSettings(
+        options.user,
+        [...settings.map(optionPair), ...options.settings],
+        this.memory,
+        () => mustBeAllowed(this.#caller, 'collection:manage', database.isAllowed, everyCollection),
+      );
     } catch (error) {
       this.memory.close();
       throw error;
@@ -181,6 +195,10 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     };
   }
 
+  get databaseName(): string {
+    return this.#options.databaseName ?? databaseNameOf(this.session.namespace);
+  }
+
   get isConnection(): boolean {
     return this.#options.connection !== undefined;
   }
@@ -199,7 +217,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     return this.parameters.get(name);
   }
 
-  settings(): Iterable<[string, string]> {
+  settings(): readonly ListedSetting[] {
     return this.parameters.all();
   }
 

@@ -240,15 +240,21 @@ export class Executor {
     if (block.isExplicit || kind === 'lock' || needsTransaction === true) return true;
     if (kind === 'read')
       return !this.#isLast && parameters.get('transaction_isolation') === 'serializable';
-    // Only a transaction observes lock_timeout, and presents the advisory locks at its commit.
-    return !this.#isLast || parameters.get('lock_timeout') !== '0' || !advisoryLocks.isEmpty;
+    // Only a transaction observes lock_timeout and session_replication_role, and presents the advisory locks at its commit.
+    return (
+      !this.#isLast ||
+      parameters.get('lock_timeout') !== '0' ||
+      !advisoryLocks.isEmpty ||
+      block.skipsForeignKeys
+    );
   }
 
   #mustBeWritable(tree: pg.Node): void {
     if (this.#owner.parameters.get('transaction_read_only') !== 'on') return;
     const [verb = 'a write'] =
-      /^(Insert|Update|Delete)/.exec(Object.keys(tree)[0]!)?.map((word) => word.toUpperCase()) ??
-      [];
+      /^(Insert|Update|Delete|Merge)/
+        .exec(Object.keys(tree)[0]!)
+        ?.map((word) => word.toUpperCase()) ?? [];
     throw sqlError('25006', `cannot execute ${verb} in a read-only transaction`);
   }
 

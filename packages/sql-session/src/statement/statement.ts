@@ -30,17 +30,17 @@ import {
   contextOf,
   type StatementContext,
 } from '../system-catalog/binding-schema.ts';
-import { builtInExtensions } from '../system-catalog/extensions.ts';
 import { figuresReadBy, type Figures } from '../system-catalog/monitor.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
 import { referencesIn, type Reference } from '../system-catalog/stored-text.ts';
-import { Ddl, type RunStatement } from '../ddl/ddl-context.ts';
+import { Ddl, objectWord, type RunStatement } from '../ddl/ddl-context.ts';
 import { withDependenciesLocked } from '../ddl/dependencies.ts';
-import { objectWord, schemaChangeOf } from '../ddl/run-ddl.ts';
+import { schemaChangeOf } from '../ddl/run-ddl.ts';
 import { explainOptionsOf, explainRows } from './explain.ts';
 import { lockTables, takesTableLock } from './lock-table.ts';
 import type { Description, StatementCache } from './statement-cache.ts';
+import { absentDropOf, refusalOf } from './refusals.ts';
 
 /** The declared types of a statement's parameters. */
 export type Declared = readonly (SqlType | undefined)[];
@@ -85,6 +85,7 @@ const queryTags: Readonly<Partial<Record<sqlTree.NodeType, string>>> = {
   InsertStmt: 'INSERT 0',
   UpdateStmt: 'UPDATE',
   DeleteStmt: 'DELETE',
+  MergeStmt: 'MERGE',
 };
 
 /**
@@ -108,7 +109,7 @@ export function prepareStatement(
     });
   if ('ExplainStmt' in tree)
     return prepareExplain(scope, statement, tree.ExplainStmt, parameterTypes, transaction);
-  if (queryTags[sqlTree.typeOfNode(tree)] === undefined) return prepareUtility(scope, tree);
+  if (queryTags[sqlTree.typeOfNode(tree)] === undefined) return prepareUtility(scope, statement);
   return prepareQuery(
     { scope, parser: scope.engine.cache.parser, transaction },
     statement,
@@ -224,7 +225,8 @@ function prepareQuery(
   const description = describe(bound);
   cache.addDescription(statement.text, variant, description);
   const unused =
-    bound.parameterTypes.length === 0
+    bound.parameterTypes.length === 0 &&
+    bound.plan.reads.every(({ sql }) => sql?.view?.materialized !== 'empty')
       ? { bound, catalog, settings: settingsKey(contextOf(running)) }
       : undefined;
   return new Query(scope, statement, description, unused);
@@ -500,30 +502,8 @@ async function prepareExplain(
   };
 }
 
-/** The statements that are refused, by a pattern for the type of their node, each with its way out. */
-const refusals: readonly (readonly [RegExp, string, string])[] = [
-  [
-    /Function|^DoStmt|^CallStmt|Trig|^RuleStmt|^DefineStmt|Cast|PLang/,
-    'a user-defined function, procedure, trigger or rule',
-    'Put the logic into the application, or follow the change feed.',
-  ],
-  [
-    /Domain|CompositeType|Range/,
-    'a domain, composite or range type',
-    'Use a CHECK constraint, or jsonb.',
-  ],
-  [
-    /Grant|Role|Policy|Privileges|Owned/,
-    'managing roles and privileges in SQL',
-    'Use themisdb user and themisdb role.',
-  ],
-  [/Listen|Unlisten|Notify/, 'LISTEN or NOTIFY', 'Follow the change feed.'],
-  [/^MergeStmt/, 'MERGE', 'Use INSERT … ON CONFLICT.'],
-  [/^CopyStmt/, 'COPY outside a PostgreSQL connection', 'Use themisdb import or themisdb export.'],
-  [/Extension/, 'this extension', `Only these are built in: ${builtInExtensions.join(', ')}.`],
-];
-
-function prepareUtility(scope: StatementScope, tree: pg.Node): PreparedStatement {
+function prepareUtility(scope: StatementScope, statement: ParsedStatement): PreparedStatement {
+  const { tree } = statement;
   const done = (tag: string): PreparedStatement =>
     withoutRows('utility', () => Promise.resolve(tag));
   if ('VacuumStmt' in tree)
@@ -541,24 +521,11 @@ function prepareUtility(scope: StatementScope, tree: pg.Node): PreparedStatement
         return 'LOCK TABLE';
       },
     );
-  if (builtInExtensions.includes(sqlTree.nodeAs(tree, 'CreateExtensionStmt')?.extname ?? ''))
-    return done('CREATE EXTENSION');
-  if (sqlTree.nodeAs(tree, 'DropStmt')?.removeType === 'OBJECT_EXTENSION')
-    return done('DROP EXTENSION');
-  // A comment on any other object than an extension is a schema change.
-  if ('CommentStmt' in tree) return done('COMMENT');
   if ('AlterOwnerStmt' in tree) return done(`ALTER ${objectWord(tree.AlterOwnerStmt.objectType)}`);
-  const type = sqlTree.typeOfNode(tree);
-  const [, feature, wayOut] = refusals.find(([pattern]) => pattern.test(type)) ?? [];
-  const words =
-    'DropStmt' in tree
-      ? `DROP ${tree.DropStmt.removeType!.slice(7)}`
-      : type
-          .replace(/Stmt$/, '')
-          .replace(/\B[A-Z]/g, ' $&')
-          .toUpperCase();
-  throw unsupported(
-    feature ?? words,
-    wayOut ?? 'See the differences from PostgreSQL in the documentation.',
-  );
+  const drop = absentDropOf(statement);
+  if (drop === undefined) throw refusalOf(statement);
+  return withoutRows('utility', () => {
+    scope.notice('NOTICE', '00000', drop.notice);
+    return Promise.resolve(drop.tag);
+  });
 }

@@ -1,10 +1,12 @@
 import { andThen, assert, hasCode, thenReturn, type Awaitable, type Lease } from '@themisdb/base';
 import { mustBeAllowed } from '@themisdb/database';
 import { isTemporary } from '@themisdb/models';
-import { sqlError } from '@themisdb/sql';
+import { sqlError, type pg } from '@themisdb/sql';
 import {
   validatedError,
+  type ConstraintModes,
   type Savepoint,
+  type TableConstraint,
   type Transaction,
   type TransactionOptions,
 } from '@themisdb/storage';
@@ -14,12 +16,20 @@ import { lockBytes } from '../system-catalog/advisory-locks.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import { IdleTimer } from './idle-timer.ts';
 import { stateAfter, type TransactionEvent, type TransactionState } from './transaction-state.ts';
+import {
+  isDeferred,
+  noOverrides,
+  overridesAfter,
+  type ConstraintOverrides,
+} from './constraint-modes.ts';
+import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 
 interface NamedSavepoint {
   readonly name: string;
   /** Undefined until the next statement uses the transaction. */
   writes: Savepoint | undefined;
   readonly settings: SettingValues;
+  readonly overrides: ConstraintOverrides;
   readonly advisoryMark: number;
   readonly restoreSequences: () => void;
   readonly bytes: number;
@@ -54,7 +64,7 @@ export interface BlockOwner extends SqlScope {
  * The transaction of an SQL session. Only this class changes its state, by the table in `transaction-state.ts`.
  * The database's transaction begins when a statement needs it, and has the same limits as one opened over HTTP.
  */
-export class TransactionBlock {
+export class TransactionBlock implements ConstraintModes {
   /** A transaction of the HTTP or embedded API, in which statements run instead. Its owner validates and ends it. */
   joined: Transaction | undefined;
   readonly #owner: BlockOwner;
@@ -62,6 +72,7 @@ export class TransactionBlock {
   readonly #savepoints: NamedSavepoint[] = [];
   #state: TransactionState = 'idle';
   #begun: Begun | undefined;
+  #overrides = noOverrides;
   /** Valid in the aborted states. */
   #abortReason: Error | undefined;
 
@@ -108,6 +119,25 @@ export class TransactionBlock {
       (this.#begun?.transaction.writes ?? 0) === 0 &&
       this.#owner.session.schemaTransaction === undefined;
     return isUnchanged && this.isReadCommitted;
+  }
+
+  get skipsForeignKeys(): boolean {
+    return this.#owner.parameters.get('session_replication_role') === 'replica';
+  }
+
+  isDeferred(constraint: TableConstraint): boolean {
+    return isDeferred(constraint, this.#overrides);
+  }
+
+  /** Carries out SET CONSTRAINTS. */
+  setConstraints(statement: pg.ConstraintsSetStmt, catalog: SessionCatalog): Awaitable<void> {
+    this.#overrides = overridesAfter(this.#overrides, statement, catalog);
+    return this.#checkDeferred('immediate');
+  }
+
+  #checkDeferred(which: 'all' | 'immediate'): Awaitable<void> {
+    if (this.#begun?.transaction.constraints.hasPending !== true) return undefined;
+    return this.run(({ constraints }) => constraints.check(which));
   }
 
   /** @throws The reason for which the server has ended the transaction. */
@@ -191,6 +221,7 @@ export class TransactionBlock {
       const deadlineMs = isReadCommitted
         ? Infinity
         : database.env.clock.monotonicMs() + database.limits.transactionLifeMs;
+      transaction.constraints.modes = this;
       this.#begun = { transaction, isReadCommitted, slot, deadlineMs, lockBytes: 0 };
     } catch (error) {
       transaction.rollback();
@@ -310,7 +341,10 @@ export class TransactionBlock {
     }
     this.mustNotBeAborted();
     this.#on('commit');
-    return andThen(andThen(prepare(), this.#commitBegun), this.#committed);
+    return andThen(
+      andThen(andThen(this.#checkDeferred('all'), prepare), this.#commitBegun),
+      this.#committed,
+    );
   }
 
   readonly #commitBegun = (): Promise<unknown> | undefined => {
@@ -334,6 +368,10 @@ export class TransactionBlock {
     if (backup !== undefined) await owner.session.caller.wait(backup);
     const erased = erasures
       .filter(({ collection }) => !isTemporary(collection.name))
+      // REFRESH empties a materialized view.
+      .filter(
+        ({ collection, operation }) => operation === 'drop' || collection.sql?.view === undefined,
+      )
       .map(({ collection: { namespace, name }, operation }) => ({
         namespace,
         collection: name,
@@ -385,11 +423,13 @@ export class TransactionBlock {
       memory.release(begun.lockBytes);
       sequences.endTransaction();
     }
+    this.#overrides = noOverrides;
     advisoryLocks.releaseTransactionLocks();
     this.stopIdling();
   }
 
-  #undo({ writes, advisoryMark, restoreSequences }: NamedSavepoint): void {
+  #undo({ writes, advisoryMark, restoreSequences, overrides }: NamedSavepoint): void {
+    this.#overrides = overrides;
     if (this.#begun?.transaction.state === 'open') writes?.rollback();
     this.#owner.advisoryLocks.releaseTransactionLocks(advisoryMark);
     restoreSequences();
@@ -405,12 +445,16 @@ export class TransactionBlock {
       memory,
     } = this.#owner;
     const isShared = this.#savepoints.at(-1)?.settings === settings;
-    const bytes = 1024 + 64 * sequences.privateCount + (isShared ? 0 : settings.bytes);
+    const bytes =
+      1024 +
+      64 * (sequences.privateCount + (this.#overrides.named?.size ?? 0)) +
+      (isShared ? 0 : settings.bytes);
     memory.charge(bytes, 'savepoints');
     this.#savepoints.push({
       name,
       writes: undefined,
       settings,
+      overrides: this.#overrides,
       advisoryMark: advisoryLocks.mark,
       restoreSequences: sequences.mark(),
       bytes,

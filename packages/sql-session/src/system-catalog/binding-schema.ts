@@ -37,6 +37,7 @@ export function bindingSchema(
     searchPath,
     temporarySchema,
     userType: (name, schema) => names.userType(name, schema),
+    hasRoutines: (schema) => names.hasRoutines(schema),
     context,
     functions: sessionFunctions,
     awaitedFunctions,

@@ -1,18 +1,91 @@
-// The features that are built in here, but come from extensions in PostgreSQL. An extension is listed while a table uses
-// it, so that a dump creates it.
-
-import { types } from '@themisdb/sql';
-import { oidOfName, oidOfSchema, ownerOid } from './oids.ts';
+import { tableColumns } from '@themisdb/query';
+import { enumOf } from '@themisdb/sql';
+import type { CollectionInfo, SqlDatabase, SqlExtension } from '@themisdb/storage';
 import type { Relations } from './relations.ts';
 
-/** CREATE EXTENSION accepts these names, without effect. */
-export const builtInExtensions: readonly string[] = [
-  'vector',
-  'pgcrypto',
-  'uuid-ossp',
-  'plpgsql',
-  'pg_stat_statements',
-];
+// The features that come from extensions in PostgreSQL. They are built in, and work without CREATE EXTENSION. An
+// extension is listed once it has been created, and while a table uses it, so that a dump creates it.
+
+interface Available {
+  readonly version: string;
+  readonly comment: string;
+  /** Matches the types, and the calls and operator classes, by which a table depends on the extension. */
+  readonly uses?: RegExp;
+}
+
+export const availableExtensions: ReadonlyMap<string, Available> = new Map<string, Available>([
+  ['btree_gin', { version: '1.3', comment: 'support for indexing common datatypes in GIN' }],
+  [
+    'citext',
+    {
+      version: '1.6',
+      comment: 'data type for case-insensitive character strings',
+      uses: /^_?citext$/,
+    },
+  ],
+  [
+    'hstore',
+    {
+      version: '1.8',
+      comment: 'data type for storing sets of (key, value) pairs',
+      uses: /^_?hstore$/,
+    },
+  ],
+  [
+    'pg_stat_statements',
+    {
+      version: '1.10',
+      comment: 'track planning and execution statistics of all SQL statements executed',
+    },
+  ],
+  [
+    'pg_trgm',
+    {
+      version: '1.6',
+      comment: 'text similarity measurement and index searching based on trigrams',
+      uses: /_trgm_ops$/,
+    },
+  ],
+  [
+    'pgcrypto',
+    {
+      version: '1.3',
+      comment: 'cryptographic functions',
+      uses: /\b(gen_random_bytes|gen_salt|crypt|digest|hmac)\(/,
+    },
+  ],
+  ['plpgsql', { version: '1.0', comment: 'PL/pgSQL procedural language' }],
+  [
+    'unaccent',
+    {
+      version: '1.1',
+      comment: 'text search dictionary that removes accents',
+      uses: /\bunaccent\(/,
+    },
+  ],
+  [
+    'uuid-ossp',
+    {
+      version: '1.1',
+      comment: 'generate universally unique identifiers (UUIDs)',
+      uses: /\buuid_generate_v\w+\(/,
+    },
+  ],
+  [
+    'vector',
+    {
+      version: '0.5.0',
+      comment: 'vector data type and ivfflat and hnsw access methods',
+      uses: /^_?vector$/,
+    },
+  ],
+]);
+
+function extensionIn(schema: string, name: string): SqlExtension {
+  return { name, schema, comment: availableExtensions.get(name)!.comment };
+}
+
+export const initialExtensions: readonly SqlExtension[] = [extensionIn('pg_catalog', 'plpgsql')];
 
 export const metricOfOperatorClass: Readonly<Record<string, string>> = {
   vector_cosine_ops: 'cosine',
@@ -20,22 +93,40 @@ export const metricOfOperatorClass: Readonly<Record<string, string>> = {
   vector_ip_ops: 'innerProduct',
 };
 
-export function extensionRows({ all }: Relations): Record<string, string | number | boolean>[] {
-  const columns = all.flatMap((table) => table.columns);
-  const used = [
-    ...(columns.some(({ type }) => (type.element ?? type) === types.vector)
-      ? [['vector', '0.5.0'] as const]
-      : []),
-    ...(columns.some(({ spec }) => spec?.sql?.expression?.includes('uuid_generate_v4'))
-      ? [['uuid-ossp', '1.1'] as const]
-      : []),
+/** Returns the extension that defines a type, an operator class, or a function that the text calls. */
+export function extensionOf(text: string): string | undefined {
+  for (const [name, { uses }] of availableExtensions) if (uses?.test(text) === true) return name;
+  return undefined;
+}
+
+export function extensionsUsedBy(collection: CollectionInfo): string[] {
+  return [
+    ...tableColumns(collection).flatMap(({ type, spec }) => [
+      enumOf(type) ? '' : type.name,
+      spec?.sql?.expression,
+    ]),
+    ...(collection.sql?.indexes ?? []).flatMap(({ keys }) =>
+      keys.map(({ operatorClass }) => operatorClass),
+    ),
+  ].flatMap((text) => extensionOf(text ?? '') ?? []);
+}
+
+export function installedExtensions({
+  database,
+  relations,
+}: {
+  readonly database: SqlDatabase;
+  readonly relations: Relations;
+}): SqlExtension[] {
+  const { extensions = initialExtensions } = database;
+  const used = relations.memo(
+    installedExtensions,
+    () => new Set(relations.all.flatMap(({ collection }) => extensionsUsedBy(collection))),
+  );
+  return [
+    ...extensions,
+    ...[...used]
+      .filter((name) => extensions.every((each) => each.name !== name))
+      .map((name) => extensionIn('public', name)),
   ];
-  return used.map(([extname, extversion]) => ({
-    oid: oidOfName(extname),
-    extname,
-    extversion,
-    extowner: ownerOid,
-    extnamespace: oidOfSchema('public'),
-    extrelocatable: true,
-  }));
 }

@@ -5,8 +5,8 @@ import { isTemporary } from '@themisdb/models';
 import { allTypes, builtInRoutines, typeByName, types, type SqlType } from '@themisdb/sql';
 import { columnPairsOf, type ReferentialAction, type SqlSequence } from '@themisdb/storage';
 import { defaultText, indexDefinition, viewDefinition } from './definitions.ts';
-import { extensionRows } from './extensions.ts';
-import { databaseOid, oidOfSchema, ownerOid, rowTypeAt } from './oids.ts';
+import { availableExtensions, installedExtensions } from './extensions.ts';
+import { databaseOid, oidOfName, oidOfSchema, ownerOid, rowTypeAt } from './oids.ts';
 import { dependencyRows } from './pg-depend.ts';
 import { activityRows, statementRows } from './pg-stat.ts';
 import { collationOf, layoutOf, typeRows } from './pg-type.ts';
@@ -15,15 +15,9 @@ import { asInteger } from './sequences.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import type { RowSource, SystemRow } from './system-row.ts';
 import { systemTables } from './system-tables.ts';
+import { amountOf } from '../settings/setting-definitions.ts';
+import { methodOids } from './operator-classes.ts';
 
-const methodOids: Readonly<Record<string, number>> = {
-  heap: 2,
-  btree: 403,
-  hash: 405,
-  gist: 783,
-  gin: 2742,
-  hnsw: 9100,
-};
 const tablespaceOid = 1663;
 const firstOperatorClassOid = 1_000_000_000;
 const actionCodes: Readonly<Record<ReferentialAction, string>> = {
@@ -169,37 +163,41 @@ function attributeRows({ relations }: SessionCatalog): SystemRow[] {
 
 function constraintRows({ relations }: SessionCatalog): SystemRow[] {
   return relations.all.flatMap((table) =>
-    table.constraints.map(({ oid, name, kind, columns, index, check, foreignKey: key }) => {
-      const target = key && relations.ofCollection(key.references.collection)!;
-      const referenced = key && columnPairsOf(key).map(({ references }) => references);
-      const unique = target?.indexes.find(
-        ({ isUnique, keys }) =>
-          isUnique &&
-          keys.length === columns.length &&
-          keys.every(({ column }) => referenced!.includes(column!)),
-      );
-      const code = (action: ReferentialAction | undefined): string =>
-        key === undefined ? ' ' : action === undefined ? 'a' : actionCodes[action];
-      return {
-        oid,
-        conname: name,
-        connamespace: oidOfSchema(table.schema),
-        contype: kind,
-        convalidated: true,
-        conislocal: true,
-        connoinherit: kind !== 'c',
-        conrelid: table.oid,
-        conindid: (index ?? unique)?.oid,
-        conkey: columns.map((column) => numberOf(table, column)),
-        conbin: check,
-        confrelid: target?.oid,
-        confkey: referenced?.map((column) => numberOf(target!, column)),
-        confupdtype: code(key?.onUpdate),
-        confdeltype: code(key?.onDelete),
-        confmatchtype: key === undefined ? ' ' : key.isMatchFull === true ? 'f' : 's',
-        confdelsetcols: key?.deleteSets?.map((i) => numberOf(table, columns[i]!)),
-      };
-    }),
+    table.constraints.map(
+      ({ oid, name, kind, columns, index, check, foreignKey: key, deferrable, isNotValid }) => {
+        const target = key && relations.ofCollection(key.references.collection)!;
+        const referenced = key && columnPairsOf(key).map(({ references }) => references);
+        const unique = target?.indexes.find(
+          ({ isUnique, keys }) =>
+            isUnique &&
+            keys.length === columns.length &&
+            keys.every(({ column }) => referenced!.includes(column!)),
+        );
+        const code = (action: ReferentialAction | undefined): string =>
+          key === undefined ? ' ' : action === undefined ? 'a' : actionCodes[action];
+        return {
+          oid,
+          conname: name,
+          connamespace: oidOfSchema(table.schema),
+          contype: kind,
+          convalidated: isNotValid !== true,
+          condeferrable: deferrable !== undefined,
+          condeferred: deferrable === 'deferred',
+          conislocal: true,
+          connoinherit: kind !== 'c',
+          conrelid: table.oid,
+          conindid: (index ?? unique)?.oid,
+          conkey: columns.map((column) => numberOf(table, column)),
+          conbin: check,
+          confrelid: target?.oid,
+          confkey: referenced?.map((column) => numberOf(target!, column)),
+          confupdtype: code(key?.onUpdate),
+          confdeltype: code(key?.onDelete),
+          confmatchtype: key === undefined ? ' ' : key.isMatchFull === true ? 'f' : 's',
+          confdelsetcols: key?.deleteSets?.map((i) => numberOf(table, columns[i]!)),
+        };
+      },
+    ),
   );
 }
 
@@ -207,7 +205,15 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
   ...typeRows,
   ...dependencyRows,
   pg_class: classRows,
-  pg_extension: ({ relations }) => extensionRows(relations),
+  pg_extension: (catalog) =>
+    installedExtensions(catalog).map(({ name, schema }) => ({
+      oid: name === 'plpgsql' ? 13_561 : oidOfName(name),
+      extname: name,
+      extversion: availableExtensions.get(name)!.version,
+      extowner: ownerOid,
+      extnamespace: oidOfSchema(schema),
+      extrelocatable: name !== 'plpgsql',
+    })),
   pg_attribute: attributeRows,
   pg_constraint: constraintRows,
   pg_namespace: ({ relations }) =>
@@ -392,14 +398,45 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
         };
       }),
   pg_settings: ({ statement }) =>
-    [...statement!.scope.settings()].map(([name, setting]) => ({
-      name,
-      setting,
-      context: 'user',
-      vartype: 'string',
-      source: 'session',
-      pending_restart: false,
-    })),
+    statement!.scope
+      .settings()
+      .map(
+        ({
+          name,
+          value,
+          resetValue,
+          initial,
+          unit,
+          category,
+          context,
+          type,
+          min,
+          max,
+          choices,
+        }) => {
+          const [setting, reset_val, boot_val] = [value, resetValue, initial].map((text) =>
+            unit === undefined ? text : String(amountOf(text, unit)),
+          );
+          const source =
+            value !== resetValue ? 'session' : value === initial ? 'default' : 'client';
+          return {
+            name,
+            setting,
+            unit,
+            category,
+            short_desc: '',
+            context,
+            vartype: type,
+            source,
+            min_val: min,
+            max_val: max,
+            enumvals: choices,
+            boot_val,
+            reset_val,
+            pending_restart: false,
+          };
+        },
+      ),
   pg_locks: ({ statement, relations }) =>
     (statement!.figures?.locks ?? []).filter(
       ({ relation }) =>

@@ -16,6 +16,7 @@ import {
   isPersistent,
   type Catalog,
   type CollectionInfo,
+  type Deferrable,
   type ForeignKeySpec,
   type IndexInfo,
   type SqlIndex,
@@ -26,7 +27,7 @@ import { pathOfTextField } from './text-field.ts';
 
 export interface Relation extends QualifiedName {
   readonly oid: number;
-  readonly kind: 'r' | 'v' | 'S';
+  readonly kind: 'r' | 'v' | 'm' | 'S';
   readonly collection: CollectionInfo;
   /** Without those that `*` leaves out. */
   readonly columns: readonly TableColumn[];
@@ -50,6 +51,9 @@ export interface Constraint {
   readonly columns: readonly string[];
   readonly index?: Index | undefined;
   readonly check?: string | undefined;
+  readonly deferrable?: Deferrable | undefined;
+  readonly isNotValid?: boolean | undefined;
+  readonly isNoInherit?: boolean | undefined;
   readonly foreignKey?: ForeignKeySpec | undefined;
 }
 
@@ -68,6 +72,7 @@ export class Relations {
   readonly others: readonly CollectionInfo[];
   readonly #byName = new Map<string, Relation | Index>();
   readonly #byOid = new Map<number, Relation | Index | Constraint>();
+  readonly #memos = new Map<unknown, unknown>();
   readonly #typesByName = new Map<string, SqlType>();
 
   /**
@@ -121,6 +126,12 @@ export class Relations {
         ...enums.map(({ schema }) => schema),
       ]),
     ];
+  }
+
+  /** Computes a value once for this version of the catalog. */
+  memo<Result>(key: unknown, compute: () => Result): Result {
+    if (!this.#memos.has(key)) this.#memos.set(key, compute());
+    return this.#memos.get(key) as Result;
   }
 
   named(name: QualifiedName): Relation | Index | undefined {
@@ -177,11 +188,11 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
     name: sqlNameOf(collection),
     collection,
   };
-  const kind = sql?.view ? 'v' : sql?.sequence ? 'S' : 'r';
+  const kind = sql?.view?.materialized ? 'm' : sql?.view ? 'v' : sql?.sequence ? 'S' : 'r';
   const columns =
     kind === 'S' ? [] : tableColumns(collection).filter(({ isHidden }) => isHidden !== true);
   const indexes =
-    kind === 'r'
+    kind === 'r' || kind === 'm'
       ? indexesOf(table, columns).map((each, i) => ({
           ...each,
           table,
@@ -191,8 +202,10 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
       : [];
   const constraints = [
     ...indexes.flatMap(keyConstraint),
-    ...(sql?.checks ?? []).map(({ name, text }) => ({
+    ...(sql?.checks ?? []).map(({ name, text, isNotValid, isNoInherit }) => ({
       name,
+      isNotValid,
+      isNoInherit,
       kind: 'c' as const,
       columns: columns.map((column) => column.name).filter((column) => text.includes(column)),
       check: text,
@@ -240,7 +253,7 @@ function indexesOf(
   };
   return [
     ...(columns.some((column) => column.name === '_key') ? [byKey] : []),
-    ...(sql?.indexes ?? []).map((index) => ({ ...index, method: 'btree' })),
+    ...(sql?.indexes ?? []).map((index) => ({ ...index, method: index.method ?? 'btree' })),
     ...indexes
       .filter(
         (index) =>
@@ -285,6 +298,7 @@ function keyConstraint(index: Index): Omit<Constraint, 'oid'>[] {
       kind: constraint === 'primary' ? 'p' : 'u',
       columns: keys.map(({ column }) => column!),
       index,
+      deferrable: index.deferrable,
     },
   ];
 }
@@ -295,5 +309,12 @@ export function foreignKeyName(table: string, { name, column }: ForeignKeySpec):
 
 function foreignConstraint(table: string, key: ForeignKeySpec): Omit<Constraint, 'oid'> {
   const columns = columnPairsOf(key).map(({ column }) => column);
-  return { name: foreignKeyName(table, key), kind: 'f', columns, foreignKey: key };
+  return {
+    name: foreignKeyName(table, key),
+    kind: 'f',
+    columns,
+    foreignKey: key,
+    deferrable: key.deferrable,
+    isNotValid: key.isNotValid,
+  };
 }

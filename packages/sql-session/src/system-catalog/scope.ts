@@ -3,6 +3,7 @@ import type { Transaction } from '@themisdb/storage';
 import type { SessionAdvisoryLocks } from './advisory-locks.ts';
 import type { Monitor } from './monitor.ts';
 import type { SequenceUser, SessionSequences } from './sequences.ts';
+import type { ListedSetting } from '../settings/settings.ts';
 
 export interface ErasedObject {
   readonly namespace: string;
@@ -24,7 +25,8 @@ export interface SqlScope extends SequenceUser {
   readonly isConnection: boolean;
   setting(name: string): string | undefined;
   setSetting(name: string, value: string, isLocal: boolean): void;
-  settings(): Iterable<[string, string]>;
+  settings(): readonly ListedSetting[];
+  readonly databaseName: string;
   readonly backendPid: number;
   /** The schema for the temporary objects of the session. It exists only while it has any. */
   readonly temporarySchema: string | undefined;

@@ -266,11 +266,12 @@ export class Sequences {
     const state = await read(transaction, sequence);
     const { lease } = this.#entryFor(sequence);
     if (lease?.epoch === state.epoch && lease.left > 0n) return lease;
+    const cache = BigInt(sequence.sql!.sequence!.cache ?? 1);
     const isBusy = lease?.epoch === state.epoch && this.#nowMs() - lease.takenMs! < busyMs;
     const { first, size, after } = draw(
       sequence,
       state,
-      isBusy ? min(2n * lease.size, blockMax) : 1n,
+      isBusy && cache < blockMax ? min(2n * lease.size, blockMax) : cache,
     );
     await write(transaction, sequence, after);
     return {

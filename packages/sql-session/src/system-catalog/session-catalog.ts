@@ -15,7 +15,7 @@ import {
   type SqlParser,
   type SqlType,
 } from '@themisdb/sql';
-import type { Catalog, Transaction } from '@themisdb/storage';
+import type { Catalog, SqlDatabase, Transaction } from '@themisdb/storage';
 import type { Figures } from './monitor.ts';
 import { oidOfSchema, ownerOid } from './oids.ts';
 import { Relations, type Index, type Relation } from './relations.ts';
@@ -30,6 +30,7 @@ import {
   type WrittenName,
 } from './stored-text.ts';
 import { systemTables } from './system-tables.ts';
+import { databaseOf } from './databases.ts';
 
 /** The routines that clients name in system tables, by oid. */
 export const namedRoutines: ReadonlyMap<number, string> = new Map([
@@ -142,6 +143,19 @@ export class SessionCatalog implements SqlCatalog {
         .map((each) => relations.typeNamed({ schema: each, name: wanted }))
         .find(Boolean);
     return find(name) ?? (name.startsWith('_') ? find(name.slice(1))?.array : undefined);
+  }
+
+  /** See `SqlSchema.hasRoutines`. */
+  hasRoutines(schema: string): boolean {
+    if (sqlTree.schemaNames.includes(schema)) return true;
+    if (schema !== 'pg_temp' && !this.relations.schemas.includes(schema))
+      throw sqlError('3F000', `schema "${schema}" does not exist`);
+    return this.database.extensions?.some((each) => each.schema === schema) === true;
+  }
+
+  /** The properties of the session's database. */
+  get database(): SqlDatabase {
+    return databaseOf(this.whole, this.session.namespace);
   }
 
   typeByOid(oid: number): SqlType | undefined {

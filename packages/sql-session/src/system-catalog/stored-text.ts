@@ -109,8 +109,10 @@ export function referencesIn(tree: pg.Node): Reference[] {
     for (const [i, { ctequery }] of queries.entries())
       visit(ctequery, withClause!.recursive === true ? hidden : hidden.slice(0, outer.length + i));
     if (RangeVar !== undefined) found.push(...inRange(RangeVar, hidden));
-    const { InsertStmt, UpdateStmt, DeleteStmt } = value as Partial<Record<string, pg.DeleteStmt>>;
-    const target = (InsertStmt ?? UpdateStmt ?? DeleteStmt)?.relation;
+    const { InsertStmt, UpdateStmt, DeleteStmt, MergeStmt } = value as Partial<
+      Record<string, pg.DeleteStmt>
+    >;
+    const target = (InsertStmt ?? UpdateStmt ?? DeleteStmt ?? MergeStmt)?.relation;
     if (target !== undefined) found.push(...inRange(target, []));
     if (typeName !== undefined) found.push(...inTypeName(typeName, arg));
     if (/^(next|curr|set)val$/.test(namesOf(FuncCall?.funcname).at(-1) ?? ''))

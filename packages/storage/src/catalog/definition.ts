@@ -140,11 +140,21 @@ export function columnIndexes(
       sparse: true,
     }));
   const foreign = (spec.foreignKeys ?? []).map((key): IndexSpec => {
-    const columns = columnPairsOf(key).map(({ column }) => fieldOfColumn(column));
+    const columns = [...new Set(columnPairsOf(key).map(({ column }) => fieldOfColumn(column)))];
     const fields = key.includesShardKey === true ? [spec.shardKey!, ...columns] : columns;
     return { name: indexName('foreign', fields.join('_')), type: 'persistent', fields };
   });
-  const declared = (spec.sql?.indexes ?? []).map(indexOfSql);
+  const declared = (spec.sql?.indexes ?? [])
+    .flatMap((index) => {
+      const { name, claimFields: fields } = index;
+      return fields === undefined
+        ? index
+        : [
+            { ...index, name: `${name}_lookup` },
+            { ...index, fields, isEnforcing: true },
+          ];
+    })
+    .map(indexOfSql);
   const seen = new Set<string>();
   return [...unique, ...declared, ...foreign].filter(
     ({ name, fields, unique, sparse, global, params }) => {

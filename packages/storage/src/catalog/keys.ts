@@ -1,5 +1,6 @@
-import type { CollectionInfo, ForeignKeySpec } from '../contract/catalog.ts';
+import type { CollectionInfo, ForeignKeySpec, IndexInfo } from '../contract/catalog.ts';
 import { isPersistent } from './persistent-index.ts';
+import type { SqlIndex } from '../contract/sql-definition.ts';
 
 /** Returns the columns of a foreign key, each with the column that it refers to. The shard key is not included. */
 export function columnPairsOf({
@@ -37,5 +38,12 @@ export function isUniqueOn(
             fields.join() === index.fields.join() &&
             matches(keys.map(({ column }) => column)),
         ) === true),
+  );
+}
+
+/** Returns the deferrable constraint that a unique index enforces, if any. */
+export function deferrableOn({ sql }: CollectionInfo, { fields }: IndexInfo): SqlIndex | undefined {
+  return sql?.indexes?.find(
+    ({ claimFields }) => claimFields !== undefined && claimFields.join() === fields.join(),
   );
 }

@@ -89,7 +89,7 @@ export function mustKeepShardKey(
     now === null ? 'include it in the document' : 'remove the entity and insert a new one';
   throw themisError('IMMUTABLE_ATTRIBUTE', {
     message: `"${shardKey}" is the shard key of collection "${name}" and cannot change from ${shown(old)} to ${shown(now)}; ${advice}`,
-    details: { collection: name, attribute: shardKey },
+    details: { collection: name, attribute: shardKey, sqlstate: '42P10' },
   });
 }
 

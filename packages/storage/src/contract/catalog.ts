@@ -1,7 +1,7 @@
 import type { columnTypeNames, EncryptionBody, Model, Uuid } from '@themisdb/protocol';
 import type { Value, ValueObject } from '@themisdb/base';
 import type { IndexDefinition } from './index-kind.ts';
-import type { SqlColumn, SqlDefinition } from './sql-definition.ts';
+import type { Deferrable, SqlColumn, SqlDefinition } from './sql-definition.ts';
 
 /** The declaration of a collection. */
 export interface CollectionSpec {
@@ -142,6 +142,9 @@ export interface ForeignKeySpec {
   /** Default `restrict`. */
   readonly onDelete?: ReferentialAction | undefined;
   readonly onUpdate?: ReferentialAction | undefined;
+  readonly deferrable?: Deferrable | undefined;
+  /** NOT VALID: the rows that are older than the constraint may violate it. */
+  readonly isNotValid?: boolean | undefined;
   /** MATCH FULL: the columns of a composite key must be either all null or all set. */
   readonly isMatchFull?: boolean;
   /** The positions of the columns of a composite key that `onDelete` sets. By default, it sets all. */

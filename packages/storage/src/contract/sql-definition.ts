@@ -11,7 +11,7 @@ export interface SqlDefinition {
   readonly primaryKey?: { readonly name: string; readonly columns: readonly string[] } | undefined;
   readonly checks?: readonly SqlCheck[] | undefined;
   readonly indexes?: readonly SqlIndex[] | undefined;
-  /** Set if the collection stands for a view. It then has no entities. */
+  /** Set if the collection stands for a view. It has entities only if the view is materialized. */
   readonly view?: SqlView | undefined;
   /** Set if the collection stands for a sequence. Its only entity holds the last value that was handed out. */
   readonly sequence?: SqlSequence | undefined;
@@ -19,12 +19,49 @@ export interface SqlDefinition {
   readonly enum?: SqlEnum | undefined;
   /** Set if the collection stands for the schema itself. Its name in SQL is then empty, and it has no entities. */
   readonly isSchema?: boolean | undefined;
+  /** Set if the collection stands for the schema `pg_catalog`, which has the properties of its database. */
+  readonly database?: SqlDatabase | undefined;
+  /** Set by DISABLE TRIGGER ALL: writes to this table neither check foreign keys nor run their actions. */
+  readonly skipsForeignKeys?: boolean | undefined;
+  readonly tuning?: SqlTuning | undefined;
   /** For a temporary table: the action at the end of each transaction. */
   readonly onCommit?: 'drop' | 'delete rows' | undefined;
   readonly comment?: string | undefined;
   readonly indexComments?: readonly SqlComment[] | undefined;
   readonly constraintComments?: readonly SqlComment[] | undefined;
 }
+
+export interface SqlDatabase {
+  readonly extensions?: readonly SqlExtension[] | undefined;
+  /** The settings with which sessions start, each as `name=value`. */
+  readonly settings?: readonly string[] | undefined;
+  readonly isTemplate?: boolean | undefined;
+  readonly refusesConnections?: boolean | undefined;
+  readonly comment?: string | undefined;
+}
+
+export interface SqlExtension {
+  readonly name: string;
+  readonly schema: string;
+  readonly comment?: string | undefined;
+}
+
+/** The clauses that tune PostgreSQL's storage and planner. They are kept only for the system tables and for dumps. */
+export interface SqlTuning {
+  /** The parameters of a table, view, index or column, each as `name=value`. */
+  readonly options?: readonly string[] | undefined;
+  readonly isUnlogged?: boolean | undefined;
+  /** `pg_class.relreplident`. An index has `i` if it is the replica identity of its table. */
+  readonly replicaIdentity?: string | undefined;
+  readonly isClustered?: boolean | undefined;
+  /** For a column: `attstattarget`, `attstorage` and `attcompression` of `pg_attribute`. */
+  readonly statistics?: number | undefined;
+  readonly storage?: string | undefined;
+  readonly compression?: string | undefined;
+}
+
+/** The initial mode of a deferrable constraint. */
+export type Deferrable = 'immediate' | 'deferred';
 
 export interface SqlComment {
   readonly name: string;
@@ -51,6 +88,7 @@ export interface SqlColumn {
   readonly identity?: 'always' | 'by default' | undefined;
   /** The SQL name of the sequence that belongs to the column. It is in the schema of the table. */
   readonly sequence?: string | undefined;
+  readonly tuning?: SqlTuning | undefined;
   readonly comment?: string | undefined;
 }
 
@@ -59,6 +97,9 @@ export interface SqlCheck {
   readonly text: string;
   /** A row expression. A row is refused if it evaluates to false. */
   readonly expression: string;
+  /** NOT VALID: the rows that are older than the constraint may violate it. */
+  readonly isNotValid?: boolean | undefined;
+  readonly isNoInherit?: boolean | undefined;
 }
 
 /** An index as SQL declared it. Indexes with equal `fields` and uniqueness share one index of the collection. */
@@ -72,6 +113,17 @@ export interface SqlIndex {
   readonly nullsNotDistinct?: boolean | undefined;
   /** The kind of constraint that the index belongs to. */
   readonly constraint?: 'primary' | 'unique' | undefined;
+  readonly deferrable?: Deferrable | undefined;
+  /** The access method, unless it is `btree`. */
+  readonly method?: string | undefined;
+  /** The columns of INCLUDE. */
+  readonly included?: readonly string[] | undefined;
+  readonly tuning?: SqlTuning | undefined;
+  /**
+   * A transaction can hold duplicates under a deferrable constraint, so queries must not rely on it. They use a plain
+   * index on `fields`, while a unique index on these equivalent expressions enforces the constraint.
+   */
+  readonly claimFields?: readonly string[] | undefined;
   /** The fields and the uniqueness of the collection's index that implements this one. */
   readonly fields: readonly string[];
   readonly isEnforcing: boolean;
@@ -81,6 +133,8 @@ export interface SqlIndexKey {
   /** Undefined if the key is an expression. */
   readonly column?: string | undefined;
   readonly text: string;
+  /** Undefined for the default of the key's type. */
+  readonly operatorClass?: string | undefined;
   readonly isDescending?: boolean | undefined;
   readonly nullsFirst?: boolean | undefined;
 }
@@ -91,6 +145,8 @@ export interface SqlView {
   readonly outputs: readonly string[];
   /** The collections that the query names. */
   readonly sources: readonly string[];
+  /** Set if the rows are stored. An `empty` view cannot be read until it is refreshed. */
+  readonly materialized?: 'populated' | 'empty' | undefined;
 }
 
 /** The numbers are in decimal notation, because they can have 64 bits. */
@@ -101,4 +157,6 @@ export interface SqlSequence {
   readonly min: string;
   readonly max: string;
   readonly cycles: boolean;
+  /** The least number of values that a process leases at a time. Default 1. */
+  readonly cache?: string | undefined;
 }

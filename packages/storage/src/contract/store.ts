@@ -30,6 +30,7 @@ import type {
   TransactionOptions,
   WriteOrigin,
 } from './transaction.ts';
+import type { SqlIndex } from './sql-definition.ts';
 
 /**
  * A transactional store: catalog, entities, indexes and change log. `Coordinator` implements it
@@ -284,6 +285,8 @@ export interface CollectionRules {
   encrypt?(document: ValueObject, uuid: Uuid): ValueObject;
   /** Reverses `encrypt`, so that an update can be applied to the plaintext. */
   decrypt?(stored: ValueObject, uuid: Uuid): ValueObject;
+  /** Returns the error for a row that violates a deferrable unique constraint. */
+  duplicate?(constraint: SqlIndex, row: ValueObject): Error;
   /** Reads related entities (foreign keys) and may write more (cascade). Its reads are serializable. */
   afterWrite?(
     transaction: Transaction,

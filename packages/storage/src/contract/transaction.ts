@@ -21,6 +21,7 @@ import type {
   SeriesWrite,
   SeriesWritten,
 } from './series.ts';
+import type { TransactionConstraints } from './constraints.ts';
 
 /** `read committed` requires `TransactionOptions.lockSession`. */
 export type Isolation = 'serializable' | 'snapshot' | 'read committed';
@@ -258,6 +259,7 @@ export interface Transaction {
   readonly state: 'open' | 'committed' | 'rolled-back';
   /** Writes buffered so far. */
   readonly writes: number;
+  readonly constraints: TransactionConstraints;
   /** Present in a pessimistic transaction. Wrappers of a transaction omit this property and the next. */
   readonly locks?: TransactionLocks | undefined;
   /** The schema changes of a pessimistic transaction, which commit together with its writes. */

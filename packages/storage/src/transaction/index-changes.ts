@@ -1,3 +1,4 @@
+import type { Uuid } from '@themisdb/protocol';
 import { equalBytes, type Value } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { EntryEncoder, RawEntry } from '../index/entries.ts';
@@ -5,6 +6,9 @@ import { keyText, ownerBytes, space, spaceOf, type KeyText } from '../format/key
 import { PendingEntry } from './write-buffer.ts';
 import type { TransactionState } from './state.ts';
 import { holderOf, valueTaken } from './value-taken.ts';
+import { readRecord } from './reader.ts';
+import type { SqlIndex } from '../contract/sql-definition.ts';
+import { deferrableOn } from '../catalog/keys.ts';
 
 /**
  * An index entry that a write puts or removes. It may be a claim, the entry that reserves a value of a unique
@@ -75,7 +79,13 @@ export function entryChanges(
     const old = before === undefined ? none : encoder.entriesOf(before, owner);
     const now = after === undefined ? none : encoder.entriesOf(after, owner);
     if (old.length === 0) for (const entry of now) add(encoder, entry, changes);
-    else difference(encoder, old, now, changes);
+    else {
+      // While duplicates can exist, another entity may have reserved the old value.
+      const mayShare =
+        index.unique &&
+        (index.state === 'building' || deferrableOn(collection, index) !== undefined);
+      difference(encoder, old, now, changes, mayShare);
+    }
   }
   return changes;
 }
@@ -85,6 +95,7 @@ function difference(
   old: readonly RawEntry[],
   now: readonly RawEntry[],
   changes: EntryChange[],
+  mayShare: boolean,
 ): void {
   const { index } = encoder;
   const oldByText = new Map(old.map((entry) => [keyText(entry.key), entry]));
@@ -99,7 +110,7 @@ function difference(
       if (index.global) changes.push({ ...replaced, key: encoder.globalKey(entry.key) });
     }
   }
-  for (const { key } of oldByText.values()) remove(encoder, key, changes);
+  for (const { key } of oldByText.values()) remove(encoder, key, changes, mayShare);
 }
 
 function add(encoder: EntryEncoder, entry: RawEntry, changes: EntryChange[]): void {
@@ -110,15 +121,17 @@ function add(encoder: EntryEncoder, entry: RawEntry, changes: EntryChange[]): vo
     changes.push({ index, ...placed, replaces: false, needsOwner: index.unique });
 }
 
-function remove(encoder: EntryEncoder, key: Uint8Array, changes: EntryChange[]): void {
+function remove(
+  encoder: EntryEncoder,
+  key: Uint8Array,
+  changes: EntryChange[],
+  needsOwner: boolean,
+): void {
   const { index } = encoder;
   const removed = { index, value: undefined, replaces: true };
   changes.push({ ...removed, key, needsOwner: false });
   if (index.global) changes.push({ ...removed, key: encoder.globalKey(key), needsOwner: false });
   if (!encoder.hasClaim(key)) return;
-  // While a unique index is being built, duplicates may still exist, so another entity may have reserved this
-  // value.
-  const needsOwner = index.state === 'building';
   changes.push({ ...removed, key: encoder.claimOf(key).key, needsOwner });
 }
 
@@ -133,6 +146,7 @@ export function checkOwners(
     readonly collection: CollectionInfo;
     readonly changes: readonly EntryChange[];
     readonly key: string;
+    readonly uuid: Uuid;
   },
   recordKey: Uint8Array,
   stored: ReadonlyMap<KeyText, Uint8Array | undefined>,
@@ -153,6 +167,7 @@ export function checkOwners(
       return isOwn;
     }
     if (!isFree && !isOwn) {
+      if (tryDeferClaim(state, draft, change)) return false;
       state.noteRead(text);
       state.noteObstacle(text);
       const holderKey = holderOf(state, draft.collection, holder, stored);
@@ -179,4 +194,53 @@ export function bufferChanges(
     }
     writeBuffer.bytes += key.length + (value?.length ?? 0) + 8;
   }
+}
+
+/** Lets a row have a duplicate under a deferrable constraint. It claims the value at the end of its statement or transaction. */
+function tryDeferClaim(
+  state: TransactionState,
+  { collection: table, uuid }: { readonly collection: CollectionInfo; readonly uuid: Uuid },
+  { index }: EntryChange,
+): boolean {
+  const declared = table.state === 'hidden' ? undefined : deferrableOn(table, index);
+  if (declared === undefined) return false;
+  const { name, deferrable } = declared;
+  // A bulk load can have replaced the table by a copy.
+  const recheck = (): Promise<void> =>
+    claimValue(state, state.view.catalog.find(table.namespace, table.name)!, uuid, declared);
+  const violation = { table, written: table, name, deferrable: deferrable!, bytes: 400, recheck };
+  return state.constraints.tryDefer(violation) || state.deferred?.push(recheck) !== undefined;
+}
+
+/** Claims the value that a row has now. @throws UNIQUE_VIOLATION */
+async function claimValue(
+  state: TransactionState,
+  collection: CollectionInfo,
+  uuid: Uuid,
+  declared: SqlIndex,
+): Promise<void> {
+  const row = (await readRecord(state, collection, uuid))?.document();
+  if (row === undefined) return;
+  const changes = entryChanges(state, collection, state.recordKey(collection, uuid), {
+    before: undefined,
+    after: row,
+  });
+  const claim = changes.find(
+    ({ index, needsOwner }) => needsOwner && index.fields.join() === declared.claimFields!.join(),
+  );
+  if (claim === undefined) return;
+  const text = keyText(claim.key);
+  const pending = state.writeBuffer.entries.get(text);
+  const holder =
+    pending === undefined
+      ? await state.context.engine.get(claim.key, { snapshot: state.snapshot() })
+      : pending.value;
+  if (holder === undefined) return bufferChanges(state, [claim], false);
+  if (equalBytes(holder, claim.value!)) return;
+  state.noteRead(text);
+  (state.obstacles ??= []).push(text);
+  throw (
+    state.context.rulesOf(collection, state.view.catalog)?.duplicate?.(declared, row) ??
+    valueTaken(claim, { collection, key: row['_key'] as string }, undefined)
+  );
 }

@@ -19,6 +19,7 @@ import type { TransactionContext } from './context.ts';
 import { ReadSet } from './read-set.ts';
 import { waitUntil, type PriorityHolder, type WaitFor } from './retry-priority.ts';
 import { WriteBuffer, type WriteBufferMark } from './write-buffer.ts';
+import { DeferredConstraints, type PendingViolations } from './deferred-constraints.ts';
 
 const obstaclesMax = 1000;
 
@@ -68,6 +69,7 @@ export class TransactionState {
   memory: Lease | undefined;
   // These are allocated on first use, because most transactions only read.
   #writeBuffer: WriteBuffer | undefined;
+  #constraints: DeferredConstraints | undefined;
   #cell: VersionCell | undefined;
   #guards: Set<KeyText> | undefined;
   #counts: Map<number, number> | undefined;
@@ -89,6 +91,30 @@ export class TransactionState {
 
   get writeBuffer(): WriteBuffer {
     return (this.#writeBuffer ??= new WriteBuffer());
+  }
+
+  get constraints(): DeferredConstraints {
+    return (this.#constraints ??= new DeferredConstraints(this));
+  }
+
+  get violations(): PendingViolations | undefined {
+    return this.#constraints?.pending;
+  }
+
+  /** Runs and removes checks of constraints, whose reads are validated at any isolation level. */
+  async runChecks(checks: (() => Promise<void>)[]): Promise<void> {
+    const { reads } = this;
+    this.reads ??= this.constraintReads ??= new ReadSet();
+    try {
+      // An action can write, and so add further checks.
+      while (checks.length > 0)
+        for (const check of checks.splice(0)) {
+          await check();
+          if (this.isSliceOver()) await this.pause();
+        }
+    } finally {
+      this.reads = reads;
+    }
   }
 
   get hasWrites(): boolean {
@@ -235,7 +261,7 @@ export class TransactionState {
   #charge(moreBytes: number): void {
     const { memory, writeBuffer, reads } = this;
     if (memory === undefined) return;
-    const readBytes = (reads?.size ?? 0) * readKeyBytes;
+    const readBytes = (reads?.size ?? 0) * readKeyBytes + (this.violations?.bytes ?? 0);
     // Writes of time series points are held as separate objects outside the write buffer, so count them
     // too.
     const items = writeBuffer.items + (this.points === undefined ? 0 : this.writes);
@@ -252,11 +278,17 @@ export class TransactionState {
   /** Marks the writes so far. The caller must call `forgetMark` later. */
   mark(): WritesMark {
     const counts = this.#counts?.size ? new Map(this.#counts) : undefined;
-    return { buffer: this.writeBuffer.mark(), writes: this.writes, counts };
+    return {
+      buffer: this.writeBuffer.mark(),
+      writes: this.writes,
+      counts,
+      violations: this.violations,
+    };
   }
 
   /** Undoes the writes after a mark, which stays valid. */
-  rollbackTo({ buffer, writes, counts }: WritesMark): void {
+  rollbackTo({ buffer, writes, counts, violations }: WritesMark): void {
+    if (this.#constraints !== undefined) this.#constraints.pending = violations;
     this.writeBuffer.rollbackTo(buffer);
     this.writeBuffer.mark();
     this.#counts = new Map(counts);
@@ -310,6 +342,7 @@ function provisionalVersion(context: TransactionContext): Timestamp {
 }
 
 interface WritesMark {
+  readonly violations: PendingViolations | undefined;
   readonly buffer: WriteBufferMark;
   readonly writes: number;
   readonly counts: ReadonlyMap<number, number> | undefined;

@@ -60,6 +60,8 @@ import { TransactionState } from './state.ts';
 import { TransactionWriter } from './writer.ts';
 import * as asOf from './as-of.ts';
 import * as reader from './reader.ts';
+import type { TransactionConstraints } from '../contract/constraints.ts';
+import { validatedError } from './run.ts';
 
 /** Implements `Transaction` by delegating to the read, write and commit paths. */
 export class StoreTransaction implements Transaction {
@@ -95,6 +97,10 @@ export class StoreTransaction implements Transaction {
   get state(): 'open' | 'committed' | 'rolled-back' {
     const { status } = this.#state;
     return status === 'committing' ? 'open' : status;
+  }
+
+  get constraints(): TransactionConstraints {
+    return this.#state.constraints;
   }
 
   get writes(): number {
@@ -362,6 +368,7 @@ export class StoreTransaction implements Transaction {
 
   async commit(): Promise<Timestamp> {
     const state = this.#state;
+    if (state.violations !== undefined) await this.#checkDeferred();
     if (state.obstacles !== undefined) await this.validate();
     state.mustBeOpen();
     if (state.awaitedLock !== undefined) {
@@ -437,6 +444,16 @@ export class StoreTransaction implements Transaction {
   /** Sends the writes to the shards, and returns their version. */
   protected send(): Promise<Timestamp> {
     return this.#state.context.commit(this.#state);
+  }
+
+  async #checkDeferred(): Promise<void> {
+    const check = (): Promise<void> => this.constraints.check('all');
+    this.#state.mustBeOpen();
+    try {
+      await (this.locks === undefined ? check() : this.locks.runStatement(check, {}));
+    } catch (error) {
+      throw await validatedError(this, error).finally(() => this.rollback());
+    }
   }
 
   async #commitReads(validating: Promise<void>): Promise<Timestamp> {

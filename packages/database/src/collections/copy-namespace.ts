@@ -1,0 +1,88 @@
+import { themisError } from '@themisdb/protocol';
+import { objectFrom } from '@themisdb/base';
+import { databaseEntryName, isTemporary } from '@themisdb/models';
+import { runTransaction, type CollectionInfo, type Transaction } from '@themisdb/storage';
+import type { Session } from '../session/session.ts';
+import { everyCollection, mustBeAllowed } from '../access/permission.ts';
+import { inSmallBatches } from '../lookup/small-batches.ts';
+import { indexSpecOf, specOf } from './declarations.ts';
+
+/**
+ * Copies one snapshot of a namespace into a new one, on the leader of the catalog shard. Each collection is filled as the
+ * hidden copy of a migration, to which no rules apply, so its entities arrive as they are.
+ *
+ * @throws PERMISSION_DENIED unless the caller may read everything; NOT_IMPLEMENTED for an encrypted collection.
+ */
+export async function copyNamespace(from: Session, to: Session): Promise<void> {
+  const { store, isAllowed } = from.database;
+  mustBeAllowed(from.caller, 'entity:read', isAllowed, everyCollection);
+  const snapshot = await store.beginSnapshot({ readOnly: true });
+  try {
+    const { catalog } = snapshot;
+    const sources = catalog
+      .collections(from.namespace)
+      .filter(({ name }) => !isTemporary(name) && name !== databaseEntryName);
+    const encrypted = sources.find(({ encryption }) => encryption !== undefined);
+    if (encrypted !== undefined)
+      throw themisError('NOT_IMPLEMENTED', {
+        message: `"${encrypted.name}" is encrypted, so its database cannot be a template; restore a backup under another name instead`,
+      });
+    for (const { name, definition } of catalog.analyzers(from.namespace))
+      await store.createAnalyzer(to.namespace, name, definition);
+    for (const source of sources) {
+      const spec = { ...specOf(source), foreignKeys: undefined };
+      const rewrites = (await snapshot.count(source)) > 0;
+      await store.migrateCollection(await store.createCollection(to.namespace, spec), {
+        spec,
+        indexes: source.indexes.map(indexSpecOf),
+        keptColumns: new Map(),
+        changedColumns: new Set(),
+        rewrites,
+        prepare: rewrites ? (target) => copyEntities(snapshot, source, target, to) : undefined,
+      });
+    }
+    for (const { name, foreignKeys } of sources)
+      if (foreignKeys?.length)
+        await store.alterCollection(store.catalog().find(to.namespace, name)!, { foreignKeys });
+    for (const { name, edgeDefinitions, orphanCollections } of catalog.graphs(from.namespace))
+      await store.createGraph(
+        to.namespace,
+        { name, edgeDefinitions, orphanCollections },
+        { isRestored: true },
+      );
+  } finally {
+    snapshot.rollback();
+  }
+}
+
+async function copyEntities(
+  snapshot: Transaction,
+  source: CollectionInfo,
+  target: CollectionInfo,
+  { database: { store, env }, caller }: Session,
+): Promise<void> {
+  for await (const rows of inSmallBatches(snapshot.scan(source))) {
+    const documents = rows.map((row) => {
+      const { _id, _rev, _urn, ...stored } = row.document();
+      return objectFrom(stored);
+    });
+    if (source.model !== 'timeseries')
+      await runTransaction(store, {}, async (transaction) => {
+        for (const result of await transaction.insertMany(target, documents))
+          if ('error' in result) throw result.error;
+      });
+    else
+      for (const [i, { _key, ...tags }] of documents.entries())
+        for await (const { times, values } of snapshot.readPoints(source, rows[i]!.uuid)) {
+          const points = {
+            tags,
+            times: Array.from(times),
+            values: Array.from(values),
+            isVerbatim: true,
+          };
+          await runTransaction(store, {}, (transaction) => transaction.putPoints(target, [points]));
+        }
+    await env.timers.yield();
+    caller.checkDeadline();
+  }
+}

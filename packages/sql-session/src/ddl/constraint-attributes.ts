@@ -1,0 +1,45 @@
+import { sqlError, type pg } from '@themisdb/sql';
+import type { Deferrable } from '@themisdb/storage';
+
+export function deferrableOf({
+  deferrable,
+  initdeferred,
+}: Pick<pg.Constraint, 'deferrable' | 'initdeferred'>): Deferrable | undefined {
+  return initdeferred === true ? 'deferred' : deferrable === true ? 'immediate' : undefined;
+}
+
+const attributes: Readonly<
+  Partial<Record<pg.ConstrType, readonly [string, 'deferrable' | 'initdeferred', boolean]>>
+> = {
+  CONSTR_ATTR_DEFERRABLE: ['DEFERRABLE', 'deferrable', true],
+  CONSTR_ATTR_NOT_DEFERRABLE: ['NOT DEFERRABLE', 'deferrable', false],
+  CONSTR_ATTR_DEFERRED: ['INITIALLY DEFERRED', 'initdeferred', true],
+  CONSTR_ATTR_IMMEDIATE: ['INITIALLY IMMEDIATE', 'initdeferred', false],
+};
+
+/** In the definition of a column, the parser lists DEFERRABLE and INITIALLY like constraints. This attaches them to theirs. */
+export function withAttributes(listed: readonly pg.Constraint[]): pg.Constraint[] {
+  const constraints: pg.Constraint[] = [];
+  for (const each of listed) {
+    const attribute = attributes[each.contype!];
+    if (attribute === undefined) {
+      constraints.push({ ...each });
+      continue;
+    }
+    const [words, property, value] = attribute;
+    const last = constraints.at(-1);
+    const { location } = each;
+    if (
+      last === undefined ||
+      !/PRIMARY|UNIQUE|FOREIGN/.test(last.contype!) ||
+      last[property] !== undefined
+    )
+      throw sqlError('42601', `misplaced ${words} clause`, { location });
+    last[property] = value;
+    if (last.initdeferred === true && last.deferrable === false)
+      throw sqlError('42601', 'constraint declared INITIALLY DEFERRED must be DEFERRABLE', {
+        location,
+      });
+  }
+  return constraints;
+}

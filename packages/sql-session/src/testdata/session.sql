@@ -1,0 +1,83 @@
+-- Settings, extensions and names.
+SET work_mem = 65536;
+--> SET
+SHOW work_mem;
+--> SHOW (work_mem 25)
+--> ["64MB"]
+SET work_mem = 'much';
+--> ERROR 22023
+SET enable_seqscan = false;
+--> SET
+SET shared_buffers = 1000;
+--> ERROR 55P02
+SET lock_timeout = '0.5min';
+--> SET
+SELECT name, setting, unit, vartype, context, min_val, enumvals FROM pg_settings WHERE name IN ('work_mem', 'enable_seqscan', 'lock_timeout', 'wal_level', 'max_connections');
+--> SELECT 5 (name 25, setting 25, unit 25, vartype 25, context 25, min_val 25, enumvals 1009)
+--> ["enable_seqscan","off",null,"bool","user",null,null]
+--> ["lock_timeout","30000","ms","integer","user","0",null]
+--> ["max_connections","100",null,"integer","postmaster","1",null]
+--> ["wal_level","replica",null,"enum","postmaster",null,"{minimal,replica,logical}"]
+--> ["work_mem","65536","kB","integer","user","64",null]
+SET TIME ZONE INTERVAL '-08:30' HOUR TO MINUTE;
+--> SET
+SHOW timezone;
+--> SHOW (TimeZone 25)
+--> ["<-08:30>+08:30"]
+SET ROLE NONE;
+--> SET
+SET SESSION AUTHORIZATION DEFAULT;
+--> SET
+SELECT set_config('role', current_user, false) = current_user;
+--> SELECT 1 (?column? 16)
+--> ["t"]
+RESET ALL;
+--> RESET
+DROP FUNCTION IF EXISTS f(int);
+--> DROP FUNCTION
+DROP TRIGGER IF EXISTS g ON t;
+--> DROP TRIGGER
+DROP DOMAIN IF EXISTS d;
+--> DROP DOMAIN
+DROP MATERIALIZED VIEW IF EXISTS m;
+--> DROP MATERIALIZED VIEW
+DROP TEXT SEARCH CONFIGURATION IF EXISTS c;
+--> DROP TEXT SEARCH CONFIGURATION
+DROP DATABASE IF EXISTS never;
+--> DROP DATABASE
+DROP DATABASE never;
+--> ERROR 3D000
+CREATE SCHEMA a;
+--> CREATE SCHEMA
+CREATE EXTENSION "uuid-ossp" SCHEMA a;
+--> CREATE EXTENSION
+CREATE EXTENSION "uuid-ossp";
+--> ERROR 42710
+SELECT extname, extnamespace::regnamespace::text FROM pg_extension;
+--> SELECT 2 (extname 19, extnamespace 25)
+--> ["plpgsql","pg_catalog"]
+--> ["uuid-ossp","a"]
+SELECT a.uuid_generate_v4() IS NULL;
+--> SELECT 1 (?column? 16)
+--> ["f"]
+DROP EXTENSION "uuid-ossp";
+--> DROP EXTENSION
+DROP EXTENSION "uuid-ossp";
+--> ERROR 42704
+SELECT a.nope();
+--> ERROR 42883
+CREATE TABLE "a-b" (x serial);
+--> CREATE TABLE
+CREATE TABLE a.b (x serial PRIMARY KEY, y int REFERENCES a.b);
+--> CREATE TABLE
+INSERT INTO a.b (y) VALUES (1);
+--> INSERT 0 1
+SELECT * FROM "a-b";
+--> SELECT 0 (x 23)
+DROP TABLE "a-b";
+--> DROP TABLE
+ALTER TABLE a.b ADD z int;
+--> ALTER TABLE
+SELECT * FROM a.b;
+--> SELECT 1 (x 23, y 23, z 23)
+--> ["1","1",null]

@@ -27,18 +27,6 @@ export {
   type Role,
   type RoleName,
 } from './access/roles.ts';
-export { backUp, BackupSnapshot, documentsAsOf } from './backup/backup.ts';
-export {
-  checkRestore,
-  gapWarning,
-  missingPeriodWarning,
-  olderPointsWarning,
-  restoreOnline,
-  type OnlineRestoreDeps,
-  type RestorePlan,
-} from './backup/restore-online.ts';
-export type { BackupEnd, BackupHead } from './backup/format.ts';
-export { Restore, type RestoreOptions } from './backup/restore.ts';
 export { embeddedCaller, type Caller, type IdempotencyKey } from './access/caller.ts';
 export { readChanges, type ChangesFilter } from './changes/changes.ts';
 export type { CollectionChange } from './collections/collection-change.ts';
@@ -69,12 +57,7 @@ export { hybridSearchQuery } from './search/hybrid-query.ts';
 export { vectorSearchQuery } from './search/vector-query.ts';
 export { shortestPathQuery, traverseQuery, type GraphQuery } from './graphs/graph-queries.ts';
 export { Graphs } from './graphs/graphs.ts';
-export {
-  beginImport,
-  type Importer,
-  type ImportOptions,
-  type OnDuplicate,
-} from './import/importer.ts';
+export { beginImport, Importer, type ImportOptions, type OnDuplicate } from './import/importer.ts';
 export type { ImportCounts } from './import/import-ledger.ts';
 export {
   OpenDatabase,
@@ -101,3 +84,8 @@ export { idempotencyRecordKey } from './idempotency/idempotency.ts';
 export { verifyConstraints } from './collections/verify-constraints.ts';
 export { withoutAuthorization } from './access/authorized-transaction.ts';
 export { sequenceNamesOf } from './collections/dependents.ts';
+export { mustNotBeAheadOfLog } from './changes/changes.ts';
+export { indexSpecOf, specOf } from './collections/declarations.ts';
+export { writeIn } from './entities/write-entity.ts';
+export { targetOfKey } from './lookup/reference.ts';
+export { inSmallBatches } from './lookup/small-batches.ts';

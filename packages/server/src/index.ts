@@ -1,10 +1,15 @@
 export { AuditCheck, type AuditHead } from '@themisdb/auth';
 export { makePassword } from '@themisdb/auth';
-export { gapWarning, missingPeriodWarning, olderPointsWarning } from '@themisdb/database';
-export { peekHead } from './backup/repository/files.ts';
-export type { Manifest } from './backup/repository/manifest.ts';
-export { openRepository } from './backup/repository/open-repository.ts';
-export type { BackupRepository, ChainSummary } from './backup/repository/repository.ts';
+export {
+  gapWarning,
+  missingPeriodWarning,
+  olderPointsWarning,
+  peekHead,
+  type BackupRepository,
+  type ChainSummary,
+  type Manifest,
+} from '@themisdb/backup';
+export { openRepository } from './node/open-repository.ts';
 export { loadConfig, makeConfig, type ConfigInput, type LoadedConfig } from './config/config.ts';
 export {
   configKeys,

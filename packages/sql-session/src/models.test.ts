@@ -1,11 +1,10 @@
 // SQL together with the other models and features. postgres.system.test.ts compares SQL with PostgreSQL.
 
+import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { describe, expect, test } from 'vitest';
 import type { Authorizer } from '@themisdb/database';
 import {
   openTestDatabase,
-  restoreBackup,
-  takeBackup,
   testRootKeys,
   withDatabase,
   type TestDatabase,

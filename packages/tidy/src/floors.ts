@@ -40,6 +40,7 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   database: { floor: 4 },
   'sql-session': { floor: 4, beside: ['database'] },
   auth: { floor: 4, beside: ['cluster', 'database'], node: ['node:crypto', 'node:fs/promises'] },
+  backup: { floor: 4, beside: ['auth', 'cluster', 'database'], node: true },
   server: { floor: 5, node: true },
   client: { floor: 5, only: ['base', 'protocol', 'sharding', 'aql', 'channel'], node: true },
   cli: { floor: 5, beside: ['server', 'client'], node: true },

@@ -7,7 +7,7 @@ const sourcesOf = (...folders: string[]): [path: string, text: string][] =>
     .filter((path) => !isTest(path))
     .map((path) => [path, read(path)]);
 const server = sourcesOf(
-  ...['server', 'auth', 'pki', 'database', 'sql-session', 'metadata'].map(
+  ...['backup', 'server', 'auth', 'pki', 'database', 'sql-session', 'metadata'].map(
     (name) => `packages/${name}`,
   ),
 );

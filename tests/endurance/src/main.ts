@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual, parseArgs } from 'node:util';
 import { ThemisClient } from '@themisdb/client';
 import { freePorts, ServerProcess } from '@themisdb/testing/server-process';
-import { startTestS3 } from '../../../packages/server/src/testing/s3-server.ts';
+import { startTestS3 } from '../../../packages/backup/src/testing/s3-server.ts';
 import { events } from './events.ts';
 import { plot } from './plot.ts';
 import { Recorder } from './recorder.ts';

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { ThemisClient } from '@themisdb/client';
 import { commandPath, freePorts, ServerProcess } from '@themisdb/testing/server-process';
-import type { TestS3 } from '../../../packages/server/src/testing/s3-server.ts';
+import type { TestS3 } from '../../../packages/backup/src/testing/s3-server.ts';
 import { Network } from '@themisdb/testing/proxies';
 
 const firstNodes = [1, 2, 3, 4];

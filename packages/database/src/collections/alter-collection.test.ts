@@ -1,8 +1,8 @@
+import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { describe, expect, test, vi } from 'vitest';
 import { objectFrom } from '@themisdb/base';
 import type { ColumnSpec, ForeignKeySpec } from '@themisdb/storage';
 import type { Collection, Database } from '../embedded/types.ts';
-import { restoreBackup, takeBackup } from '../testing/backups.ts';
 import { openTestDatabase, testRootKeys, withDatabase } from '../testing/test-database.ts';
 
 const text = (name: string): ColumnSpec => ({ name, type: 'string' });

@@ -1,6 +1,6 @@
+import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { tokenOf, tokenOfShardKey } from '@themisdb/sharding';
 import { describe, expect, test } from 'vitest';
-import { restoreBackup, takeBackup } from '../testing/backups.ts';
 import { withDatabase } from '../testing/test-database.ts';
 
 const failure = (code: string, message: string) => ({

@@ -1,8 +1,8 @@
+import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { describe, expect, test } from 'vitest';
 import type { Value } from '@themisdb/base';
 import type { ColumnSpec } from '@themisdb/storage';
 import type { Collection, Database } from '../embedded/types.ts';
-import { restoreBackup, takeBackup } from '../testing/backups.ts';
 import { testRootKeys, withDatabase } from '../testing/test-database.ts';
 
 const short: ColumnSpec = { name: 'v', type: 'decimal', precision: 10, scale: 2 };

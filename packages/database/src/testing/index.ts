@@ -1,2 +1,1 @@
-export * from './backups.ts';
 export * from './test-database.ts';

@@ -1,3 +1,4 @@
+import { BackupService } from '@themisdb/backup';
 import { setMaxListeners } from 'node:events';
 import {
   AuditForwarder,
@@ -34,8 +35,7 @@ import { LargeRequests } from '../requests/large-requests.ts';
 import { serveStatement, type StatementMessage } from '../requests/sql-requests.ts';
 import type { NodeOptions } from './node-options.ts';
 import { openClock } from './open-clock.ts';
-import { BackupService } from '../backup/jobs/backup-service.ts';
-import { openRepository } from '../backup/repository/open-repository.ts';
+import { openRepository } from './open-repository.ts';
 import { checkCluster } from '../config/cluster.ts';
 import { readEncryptionKeys } from '../config/encryption-keys.ts';
 import { isSafeUrl } from '../config/external-urls.ts';
@@ -560,7 +560,10 @@ function makeServices(
   if (given.testing === undefined) growth.resume();
   const backups: BackupService = new BackupService({
     env,
-    config: config.backup,
+    openRepository:
+      config.backup.target === ''
+        ? undefined
+        : (signal) => openRepository(config.backup, { variables: process.env, signal }),
     cluster,
     database,
     users: access.store,

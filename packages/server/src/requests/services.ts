@@ -1,3 +1,4 @@
+import type { BackupService } from '@themisdb/backup';
 import type {
   AuditForwarder,
   AuditHeads,
@@ -12,7 +13,6 @@ import type { Cluster } from '@themisdb/cluster';
 import type { Authorizer, KeyManager, OpenDatabase } from '@themisdb/database';
 import type { JsonLimits } from '@themisdb/protocol';
 import type { SqlEngine } from '@themisdb/sql-session';
-import type { BackupService } from '../backup/jobs/backup-service.ts';
 import type { ClusterGrowth } from '../contract/sharding-status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { CertificateFolder } from '../env/certificate-folder.ts';

@@ -1,8 +1,8 @@
 // The ways to restore a backup, each compared with the model as it was at the target time.
 
+import { restoreBackup, restoreIntoRunning, type Part } from '@themisdb/backup/testing';
 import type { SimEnv } from '@themisdb/testing';
 import { makeDatabase } from '../../embedded/embedded-database.ts';
-import { restoreBackup, restoreIntoRunning, type Part } from '../backups.ts';
 import { openTestDatabase, type TestDatabaseOptions } from '../test-database.ts';
 import { emptyModel, type Model } from './model.ts';
 import { mustBeOneOf, observe } from './observe.ts';

@@ -1,10 +1,10 @@
+import { restoreBackup, takeBackup, type Part } from '@themisdb/backup/testing';
 import { hasCode, isThemisError } from '@themisdb/base';
 import type { Coordinator } from '@themisdb/coordinator';
 import type { CollectionInfo } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { KeyManager } from '../../encryption/key-rotation.ts';
 import type { OpenDatabase } from '../../session/open-database.ts';
-import { restoreBackup, takeBackup, type Part } from '../backups.ts';
 import {
   openTestDatabase,
   testRootKeys,

@@ -1,13 +1,21 @@
 // Compares a database on RocksDB with a model in memory, under a seeded sequence of operations. Unlike the memory engine,
 // it has caches and temporary files, so the path that a read takes depends on the reads, writes and restarts before it.
 // A seed determines the operations, but not the timing of background work.
+import { backUp } from '@themisdb/backup';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { hasCode, Prng, type Log } from '@themisdb/base';
-import { backUp, beginImport, embeddedCaller, makeDatabase } from '@themisdb/database';
-import { Session, unrestricted, type Database, type DatabaseTransaction } from '@themisdb/database';
+import {
+  beginImport,
+  embeddedCaller,
+  makeDatabase,
+  Session,
+  unrestricted,
+  type Database,
+  type DatabaseTransaction,
+} from '@themisdb/database';
 import { NdjsonReader } from '@themisdb/protocol';
 import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
 import { byEffort } from '@themisdb/testing/effort';

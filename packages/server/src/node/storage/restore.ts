@@ -1,7 +1,8 @@
+import type { OpenDatabase } from '@themisdb/database';
+import { Restore, type RestoreOptions } from '@themisdb/backup';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { silentLog, type Env } from '@themisdb/base';
-import { Restore, type OpenDatabase, type RestoreOptions } from '@themisdb/database';
 import { restoreRules } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import { readEncryptionKeys } from '../../config/encryption-keys.ts';

@@ -1,5 +1,6 @@
+import { nameOf } from '@themisdb/database';
+import { backUp } from '@themisdb/backup';
 import { z } from 'zod';
-import { backUp, nameOf } from '@themisdb/database';
 import { dataRead } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';

@@ -1,0 +1,235 @@
+// A backup that the cluster writes to its own target. The leader of shard 1 runs it. A full backup has these
+// steps:
+//
+// 1. Open a snapshot of all shards, and store its header.
+// 2. Ask the leader of each shard to store that shard's documents as of the header's version. The nodes work in
+//    parallel, each on one shard at a time. If a node fails, its piece is written by this node instead.
+// 3. Store the time series points from the snapshot.
+// 4. Store the manifest. This is the commit point.
+//
+// The pieces are defined by ranges of the hash ring that together cover it, so they are complete even if ranges
+// move during the backup. If this node crashes, the next leader starts the backup again. An incremental backup
+// reads the merged change feed on this node, and is a single file.
+
+import type { OpenDatabase } from '@themisdb/database';
+import { Cancellation, hasCode, isThemisError, Serial, type Log } from '@themisdb/base';
+import type { Cluster } from '@themisdb/cluster';
+import type { BackupGap } from '@themisdb/protocol';
+import { shardName, type ShardMap, type TokenRange } from '@themisdb/sharding';
+import { msOfTimestamp } from '@themisdb/storage';
+import type { BackupWriter } from '../repository/backup-writer.ts';
+import type { WrittenFile } from '../repository/files.ts';
+import type { BackupFile, Manifest } from '../repository/manifest.ts';
+import type { BackupRepository } from '../repository/repository.ts';
+import type { PieceProgress, PieceRequest } from './shard-pieces.ts';
+import { BackupSnapshot, documentsAsOf } from '../snapshot/backup.ts';
+
+export interface BackupDeps {
+  readonly database: OpenDatabase;
+  readonly cluster: Pick<Cluster, 'nodes' | 'shards'>;
+  readonly shardMap: () => ShardMap;
+  readonly repository: BackupRepository;
+  readonly source: string;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+  readonly onProgress?: ((done: number, total: number) => void) | undefined;
+}
+
+/** Time series with up to this many points are part of every backup. */
+const pointsAlways = 100_000;
+/** Larger time series are copied less often, so that the average rate stays below this one. */
+const pointsPerSecond = 10_000;
+const callMsMax = 15_000;
+
+export interface Incremental {
+  /** Undefined if a full backup is needed instead. */
+  readonly manifest?: Manifest;
+  /** The periods since the previous backup that cannot be restored. */
+  readonly gaps: readonly BackupGap[];
+}
+
+export async function takeIncremental(deps: BackupDeps): Promise<Incremental> {
+  const previous = await deps.repository.lastOf(deps.source);
+  if (previous === undefined) return { gaps: [] };
+  // A collection that is dropped during the first attempt is a known gap in the second one.
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await continueChain(deps, previous);
+    } catch (error) {
+      if (!hasCode(error, 'CHANGES_TRIMMED')) throw error;
+      if (attempt === 1) continue;
+      const { rewritten } = error.details;
+      const reason =
+        typeof rewritten === 'string'
+          ? `${rewritten} was rewritten`
+          : 'the changes were no longer retained';
+      return { gaps: [{ from_ms: previous.timeMs, reason }] };
+    }
+  }
+}
+
+async function continueChain(deps: BackupDeps, previous: Manifest): Promise<Incremental> {
+  const { database, repository, source, signal } = deps;
+  const snapshot = await BackupSnapshot.open(database, { after: previous.to, acceptsGaps: true });
+  try {
+    const { head } = snapshot;
+    const { points } = previous;
+    const omitsPoints =
+      points !== undefined &&
+      (points.version === head.version ||
+        points.count >
+          Math.max(pointsAlways, (pointsPerSecond * (head.timeMs! - points.timeMs)) / 1000));
+    const writer = await repository.begin(head, previous);
+    const written = await writer.write('changes', snapshot.whole({ omitsPoints }), { signal });
+    const gaps = snapshot.gaps.map(({ collection, from, to }) => ({
+      from_ms: msOfTimestamp(from),
+      to_ms: msOfTimestamp(to),
+      collection,
+      reason: 'it was dropped or truncated before its writes were backed up',
+    }));
+    return { manifest: await writer.commit(head, [written], source), gaps };
+  } finally {
+    snapshot.close();
+  }
+}
+
+/**
+ * Takes a full backup, which begins a new chain.
+ *
+ * @param beforeCommit Called after the snapshot, while the previous chain can still be continued.
+ */
+export async function takeFull(
+  deps: BackupDeps,
+  beforeCommit: () => Promise<void>,
+): Promise<Manifest> {
+  const { database, repository, source } = deps;
+  const snapshot = await BackupSnapshot.open(database, {});
+  const cancellation = new Cancellation().follow(deps.signal);
+  try {
+    const writer = await repository.begin(snapshot.head, undefined);
+    const files = await new FullBackup(deps, { snapshot, writer, cancellation })
+      .write()
+      .catch(async (error: unknown) => {
+        await repository.target.removeFolder(writer.chain).catch(() => undefined);
+        throw error;
+      });
+    await beforeCommit();
+    return await writer.commit(snapshot.head, files, source);
+  } finally {
+    cancellation.end();
+    snapshot.close();
+  }
+}
+
+interface FullBackupParts {
+  readonly snapshot: BackupSnapshot;
+  readonly writer: BackupWriter;
+  readonly cancellation: Cancellation;
+}
+
+class FullBackup {
+  readonly #deps: BackupDeps;
+  readonly #parts: FullBackupParts;
+  readonly #queues = new Map<number, Serial>();
+  readonly #lines = new Map<number, number>();
+  readonly #total: number;
+
+  constructor(deps: BackupDeps, parts: FullBackupParts) {
+    this.#deps = deps;
+    this.#parts = parts;
+    this.#total = parts.snapshot.head.collections.reduce((sum, { count }) => sum + count, 0);
+  }
+
+  async write(): Promise<WrittenFile[]> {
+    const { snapshot, writer, cancellation } = this.#parts;
+    const { signal } = cancellation;
+    const header = await writer.write('catalog', snapshot.header());
+    const map = this.#deps.shardMap();
+    const pieces = [
+      this.#on(this.#ownId, () => writer.write('points', snapshot.points(), { signal })),
+      ...map.shards.map((shard) => this.#writeShard(shard, map.rangesOf(shard), header.file)),
+    ];
+    // Stop all pieces at the first failure, and wait until they have released the snapshot.
+    await Promise.all(
+      pieces.map((piece) => piece.catch((error: unknown) => cancellation.abort(error))),
+    );
+    signal.throwIfAborted();
+    return [header, ...(await Promise.all(pieces))];
+  }
+
+  get #ownId(): number {
+    return this.#deps.cluster.nodes.nodeId;
+  }
+
+  #on(node: number, write: () => Promise<WrittenFile>): Promise<WrittenFile> {
+    if (!this.#queues.has(node)) this.#queues.set(node, new Serial());
+    return this.#queues.get(node)!.run(() => {
+      this.#parts.cancellation.signal.throwIfAborted();
+      return write();
+    });
+  }
+
+  async #writeShard(
+    shard: number,
+    ranges: readonly TokenRange[],
+    header: BackupFile,
+  ): Promise<WrittenFile> {
+    const { cluster, log } = this.#deps;
+    const { snapshot, writer, cancellation } = this.#parts;
+    const node = cluster.shards.get(shard)?.leader ?? this.#ownId;
+    if (node !== this.#ownId) {
+      const request: PieceRequest = {
+        header,
+        encryption: writer.encryption,
+        shard,
+        version: snapshot.head.version,
+        collectionIds: snapshot.collectionIds,
+        ringRanges: ranges.map(({ start, end }) => [String(start), String(end)]),
+      };
+      try {
+        return await this.#on(node, () => this.#writeAt(node, request));
+      } catch (error) {
+        if (!isThemisError(error) || cancellation.aborted) throw error;
+        const facts = { node, shard, reason: error.message };
+        log.write('warn', 'a node could not back up its shard, so this node does', facts);
+      }
+    }
+    return this.#on(this.#ownId, () => this.#writeHere(shard, ranges));
+  }
+
+  async #writeAt(node: number, piece: PieceRequest): Promise<WrittenFile> {
+    const { nodes } = this.#deps.cluster;
+    for (;;) {
+      this.#parts.cancellation.signal.throwIfAborted();
+      const asked = { report: 'backupPiece', piece };
+      const { lines, written } = (await nodes.reportAt(node, asked, callMsMax)) as PieceProgress;
+      this.#report(piece.shard, lines);
+      if (written !== undefined) return written;
+    }
+  }
+
+  async #writeHere(shard: number, ringRanges: readonly TokenRange[]): Promise<WrittenFile> {
+    const { snapshot, writer, cancellation } = this.#parts;
+    const write = (lines: AsyncIterable<string>): Promise<WrittenFile> => {
+      let count = 0;
+      const onLines = (more: number): void => this.#report(shard, (count += more));
+      return writer.write(shardName(shard), lines, { signal: cancellation.signal, onLines });
+    };
+    try {
+      return await write(snapshot.documents(ringRanges));
+    } catch (error) {
+      // A shard loses its part of the snapshot when its leader changes, but its history has the same documents.
+      if (!hasCode(error, 'WRITE_CONFLICT', 'NO_LEADER')) throw error;
+      const { head, collectionIds } = snapshot;
+      return write(
+        documentsAsOf(this.#deps.database, { version: head.version, collectionIds, ringRanges }),
+      );
+    }
+  }
+
+  #report(shard: number, lines: number): void {
+    this.#lines.set(shard, lines);
+    const done = [...this.#lines.values()].reduce((sum, count) => sum + count);
+    this.#deps.onProgress?.(Math.min(done, this.#total), this.#total);
+  }
+}

@@ -1,0 +1,122 @@
+import { createHash } from 'node:crypto';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { formatTimestamp, timestampOfMs } from '@themisdb/storage';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { FolderTarget } from '../targets/folder-target.ts';
+import { manifestName } from './backup-writer.ts';
+import type { Manifest } from './manifest.ts';
+import { BackupRepository } from './repository.ts';
+import type { BackupHead } from '../format/format.ts';
+
+let folder: string;
+beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'themis-repository-'))));
+afterEach(() => rmSync(folder, { recursive: true }));
+
+const open = (passphrase?: string): BackupRepository =>
+  new BackupRepository(new FolderTarget(folder), passphrase);
+
+/** Writes a chain whose backups are as of these times. Each contains its time as its first line. */
+async function writeChain(
+  repository: BackupRepository,
+  times: readonly number[],
+  source = 'own',
+): Promise<Manifest[]> {
+  const manifests: Manifest[] = [];
+  for (const timeMs of times)
+    manifests.push(await writeBackup(repository, timeMs, manifests.at(-1), source));
+  return manifests;
+}
+
+async function writeBackup(
+  repository: BackupRepository,
+  timeMs: number,
+  previous?: Manifest,
+  source?: string,
+): Promise<Manifest> {
+  const version = formatTimestamp(timestampOfMs(timeMs));
+  const head = { from: previous?.to, to: version, version, timeMs } as BackupHead;
+  const writer = await repository.begin(head, previous);
+  return writer.commit(
+    head,
+    [await writer.write('test', [`${timeMs}\n{"$end":{"count":1}}\n`])],
+    source,
+  );
+}
+
+async function partsFor(repository: BackupRepository, toMs?: number): Promise<number[]> {
+  const { parts } = await repository.plan(toMs);
+  return Promise.all(parts.map(async (part) => Number.parseInt(await text(part))));
+}
+
+test('a backup keeps to its rate limit', async () => {
+  const repository = new BackupRepository(new FolderTarget(folder), undefined, 1e6);
+  const version = formatTimestamp(timestampOfMs(1));
+  const writer = await repository.begin({ to: version, version } as BackupHead, undefined);
+  const startMs = performance.now();
+  await writer.write('test', [...Array<string>(30).fill('\n'.repeat(10_000)), '{"$end":{}}\n']);
+  expect(performance.now() - startMs).toBeGreaterThan(250);
+});
+
+test('a restore reads one chain, up to the first backup after the wanted time', async () => {
+  const repository = open();
+  await writeChain(repository, [100, 200, 300, 450]);
+  await writeChain(repository, [400]);
+  expect(await partsFor(repository, 150)).toEqual([100, 200]);
+  expect(await partsFor(repository, 400)).toEqual([400]);
+  // The older chain was continued while the second full backup ran.
+  expect(await partsFor(repository)).toEqual([100, 200, 300, 450]);
+  await expect(repository.plan(99)).rejects.toMatchObject({ code: 'BACKUP_NOT_FOUND' });
+});
+
+test('retention keeps the chain that covers its start, and the chains of other clusters', async () => {
+  const repository = open();
+  await writeChain(repository, [50], 'other');
+  for (const times of [[100, 150], [200, 250], [300]]) await writeChain(repository, times);
+  await repository.prune('own', { keepFromMs: 220, nowMs: 400 });
+  expect((await repository.list()).map(({ from_ms }) => from_ms)).toEqual([50, 200, 300]);
+  await repository.prune('own', { keepFromMs: 1e12, nowMs: 1e12 });
+  expect(readdirSync(folder)).toHaveLength(2);
+  expect(await partsFor(repository)).toEqual([300]);
+});
+
+test('of two writers that continue the same backup, the second fails', async () => {
+  const repository = open();
+  const [full] = await writeChain(repository, [100, 200]);
+  await expect(writeBackup(repository, 210, full)).rejects.toMatchObject({
+    code: 'WRITE_CONFLICT',
+  });
+  expect(await partsFor(repository)).toEqual([100, 200]);
+});
+
+test('a missing or edited manifest is reported, and earlier times stay restorable', async () => {
+  const repository = open();
+  const path = join(folder, manifestName((await writeChain(repository, [100, 200, 300, 400]))[2]!));
+  writeFileSync(path, readFileSync(path, 'utf8').replace('"timeMs": 300', '"timeMs": 301'));
+  await expect(repository.plan(undefined)).rejects.toMatchObject({ code: 'BACKUP_CORRUPT' });
+  rmSync(path);
+  await expect(repository.plan(undefined)).rejects.toThrow('000003.json is missing');
+  await expect(repository.lastOf('own')).rejects.toThrow('000003.json is missing');
+  expect(await partsFor(repository, 150)).toEqual([100, 200]);
+});
+
+test('an encrypted backup needs its passphrase, and its manifest cannot be forged', async () => {
+  const repository = open('the right passphrase');
+  const [full] = await writeChain(repository, [100]);
+  expect(await partsFor(repository)).toEqual([100]);
+  await expect(open().plan(undefined)).rejects.toMatchObject({ code: 'BACKUP_KEY_MISMATCH' });
+  const path = join(folder, manifestName(full!));
+  const forge = (backup: Manifest): void => {
+    const sha256 = createHash('sha256').update(JSON.stringify(backup)).digest('hex');
+    writeFileSync(
+      path,
+      JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), backup, sha256 }),
+    );
+  };
+  forge({ ...full!, files: [] });
+  await expect(repository.plan(undefined)).rejects.toThrow('was altered');
+  forge({ ...full!, encryption: undefined });
+  await expect(repository.plan(undefined)).rejects.toThrow('is not encrypted');
+});

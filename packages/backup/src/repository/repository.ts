@@ -1,0 +1,407 @@
+// The layout of backups in a target. A chain is a folder with one full backup and the incremental backups
+// that continue it:
+//
+//   20261226T074000.123Z-1f3a9c/000001.json                    the manifest of the full backup
+//                               000001-shard-002-….jsonl.gz    one of its files
+//                               000002.json                    the manifest of the first incremental backup
+//
+// A backup first writes its files and then creates its manifest, which is the commit point. A crash leaves
+// only files that no manifest lists. They are removed with their chain.
+//
+// Invariants:
+// 1. No file is ever overwritten, so a deposed leader that is still writing cannot damage a backup.
+// 2. The manifests of a chain are numbered without gaps, and each begins at the token where its predecessor
+//    ends. A chain is therefore removed from its last manifest to its first.
+
+import { randomBytes } from 'node:crypto';
+import { buffer } from 'node:stream/consumers';
+import { themisError } from '@themisdb/protocol';
+import { formatTimestamp, timestampOfMs } from '@themisdb/storage';
+import { damagedFile, type BackupTarget } from '../targets/target.ts';
+import { BackupKeys, unencrypted, type FileProtection } from './backup-keys.ts';
+import { BackupWriter, manifestName, timeOfHead } from './backup-writer.ts';
+import { checkedBytes, readFile } from './files.ts';
+import {
+  decodeFormat1,
+  decodeManifest,
+  type BackupFile,
+  type Manifest,
+  type StoredManifest,
+} from './manifest.ts';
+import type { BackupHead } from '../format/format.ts';
+import type { RestorePlan } from '../restore/restore-online.ts';
+
+/** A full backup with the incremental backups that continue it. */
+interface Chain {
+  readonly name: string;
+  /** The number of its last manifest. */
+  readonly length: number;
+  /** The size of each stored file, by its path within the target. */
+  readonly sizes: ReadonlyMap<string, number>;
+  manifest(number: number): Promise<Manifest | StoredManifest>;
+}
+
+/** The period that one chain can restore. */
+export interface ChainSummary {
+  readonly name: string;
+  readonly from_ms: number;
+  readonly to_ms: number;
+  readonly backups: number;
+  readonly bytes: number;
+  readonly is_encrypted: boolean;
+}
+
+const chainPattern = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-[\da-f]{6}$/;
+const format1Name = 'backup.json';
+const readsAtOnce = 8;
+/** A chain without a manifest is removed only after this time, because its full backup may still be running. */
+const unfinishedMsMax: number = 2 * 24 * 3_600_000;
+
+/**
+ * The backups in one target. Methods reject with BACKUP_TARGET_FAILED, BACKUP_CORRUPT for a missing or altered
+ * file, and BACKUP_KEY_MISMATCH.
+ */
+export class BackupRepository {
+  readonly target: BackupTarget;
+  readonly #passphrase: string | undefined;
+  readonly #bytesPerSecond: number;
+
+  /** @param bytesPerSecond The rate limit for writing each file. */
+  constructor(
+    target: BackupTarget,
+    passphrase: string | undefined,
+    bytesPerSecond: number = Infinity,
+  ) {
+    this.#bytesPerSecond = bytesPerSecond;
+    this.target = target;
+    this.#passphrase = passphrase;
+  }
+
+  /** Lists the chains, oldest first. It needs no passphrase. */
+  async list(): Promise<ChainSummary[]> {
+    const summaries: ChainSummary[] = [];
+    for await (const chain of this.#newestFirst()) {
+      const [first, last] = await Promise.all([chain.manifest(1), chain.manifest(chain.length)]);
+      summaries.unshift({
+        name: chain.name,
+        from_ms: first.timeMs,
+        to_ms: last.timeMs,
+        backups: chain.length,
+        bytes: [...chain.sizes.values()].reduce((sum, bytes) => sum + bytes, 0),
+        is_encrypted: isEncrypted(first),
+      });
+    }
+    return summaries;
+  }
+
+  /**
+   * Returns the backup that an incremental backup of `source` continues, or undefined if a full backup is needed.
+   * It first checks that the chain has all its manifests and the files of its first and last backup.
+   */
+  async lastOf(source: string | undefined): Promise<Manifest | undefined> {
+    for await (const chain of this.#newestFirst()) {
+      const last = await chain.manifest(chain.length);
+      if (last.source !== source) continue;
+      await this.#authenticate(last);
+      const numbers = Array.from({ length: chain.length }, (_, n) => n + 1);
+      const missing = [
+        ...numbers
+          .map((number) => manifestName({ chain: chain.name, number }))
+          .filter((name) => !chain.sizes.has(name)),
+        ...[...(await chain.manifest(1)).files, ...last.files]
+          .filter(({ name, bytes }) => chain.sizes.get(name) !== bytes)
+          .map(({ name }) => name),
+      ];
+      if (missing.length > 0)
+        throw damagedFile(this.target, missing[0]!, 'is missing or truncated');
+      return last;
+    }
+    return undefined;
+  }
+
+  /** Begins a new chain for a full backup, or continues the chain of `previous`. */
+  async begin(head: BackupHead, previous: Manifest | undefined): Promise<BackupWriter> {
+    const { target } = this;
+    if (previous !== undefined)
+      return new BackupWriter({
+        bytesPerSecond: this.#bytesPerSecond,
+        target,
+        chain: previous.chain,
+        keys: await this.#keysOf(previous),
+        previous,
+      });
+    const time = new Date(timeOfHead(head)).toISOString().replaceAll(/[-:]/g, '');
+    const chain = `${time}-${randomBytes(3).toString('hex')}`;
+    const keys =
+      this.#passphrase === undefined
+        ? undefined
+        : await BackupKeys.derive(this.#passphrase, randomBytes(16).toString('hex'));
+    return new BackupWriter({
+      bytesPerSecond: this.#bytesPerSecond,
+      target,
+      chain,
+      keys,
+      previous,
+    });
+  }
+
+  /**
+   * Takes part in a full backup that another node has begun. Reading that node's file `header` proves that
+   * both nodes use the same target and passphrase.
+   */
+  async join(header: BackupFile, encryption: Manifest['encryption']): Promise<BackupWriter> {
+    const chain = header.name.split('/')[0]!;
+    const keys = await this.#keysOf({ chain, encryption });
+    await this.#verifyFile(header, keys?.forFile(header.name) ?? unencrypted);
+    return new BackupWriter({
+      bytesPerSecond: this.#bytesPerSecond,
+      target: this.target,
+      chain,
+      keys,
+      previous: undefined,
+    });
+  }
+
+  /**
+   * Selects and verifies the backups for a restore to a time, by default the latest.
+   * @throws BACKUP_NOT_FOUND
+   */
+  async plan(toMs: number | undefined, signal?: AbortSignal): Promise<RestorePlan> {
+    const manifests = await this.#manifestsOf(await this.#chainFor(toMs ?? Infinity), toMs);
+    await this.#verify(manifests, { signal });
+    const upTo = toMs === undefined ? undefined : formatTimestamp(timestampOfMs(toMs + 1) - 1n);
+    const lastWhole = manifests.findLast(({ version }) => version <= (upTo ?? version));
+    return {
+      parts: manifests.map((manifest) => ({
+        [Symbol.asyncIterator]: () => this.#read(manifest, signal),
+      })),
+      bounds: { upTo, pointsVersion: lastWhole?.points?.version },
+      timeMs: Math.min(toMs ?? Infinity, manifests.at(-1)!.timeMs),
+      count: manifests.reduce((sum, { count }) => sum + count, 0),
+    };
+  }
+
+  /**
+   * Reads every file of every chain, or of the newest one, and compares its checksum. Returns the number of backups.
+   * @throws BACKUP_NOT_FOUND
+   */
+  async verify(options: VerifyOptions & { readonly isLatestOnly: boolean }): Promise<number> {
+    let count = 0;
+    for await (const chain of this.#newestFirst()) {
+      await this.#verify(await this.#manifestsOf(chain, undefined), options);
+      count += chain.length;
+      if (options.isLatestOnly) break;
+    }
+    if (count === 0) throw this.#notFound(undefined);
+    return count;
+  }
+
+  /** Removes the chains of `source` that are not needed to restore any time from `keepFromMs` on. */
+  async prune(
+    source: string,
+    times: { readonly keepFromMs: number; readonly nowMs: number },
+  ): Promise<void> {
+    let isCovered = false;
+    for (const name of await this.#chainNames()) {
+      const isAbandoned = timeOfChain(name) < times.nowMs - unfinishedMsMax;
+      if (!isAbandoned && timeOfChain(name) > times.keepFromMs) continue;
+      const chain = await this.#open(name);
+      if (chain.length === 0) {
+        if (isAbandoned) await this.target.removeFolder(name);
+        continue;
+      }
+      const last = await chain.manifest(chain.length);
+      if (last.source !== source) continue;
+      if (isCovered) {
+        for (let number = chain.length; number > 0; number--)
+          await this.target.remove(manifestName({ chain: name, number }));
+        await this.target.removeFolder(name);
+      }
+      isCovered ||= timeOfChain(name) <= times.keepFromMs;
+    }
+  }
+
+  /** Returns the names of the folders that hold chains, newest first. */
+  async #chainNames(): Promise<string[]> {
+    const { folders } = await this.target.list('');
+    return folders
+      .filter((name) => chainPattern.test(name))
+      .sort()
+      .reverse();
+  }
+
+  async *#newestFirst(): AsyncGenerator<Chain> {
+    for (const name of await this.#chainNames()) {
+      const chain = await this.#open(name);
+      if (chain.length > 0) yield chain;
+    }
+    if (!(await this.target.list('')).files.has(format1Name)) return;
+    const chains = decodeFormat1(await buffer(this.target.read(format1Name)));
+    if (chains === undefined) throw damagedFile(this.target, format1Name, 'is damaged');
+    for (const manifests of chains.reverse()) {
+      yield {
+        name: manifests[0]!.chain,
+        length: manifests.length,
+        sizes: new Map(manifests.map(({ files: [file] }) => [file!.name, file!.bytes])),
+        manifest: (number) => Promise.resolve(manifests[number - 1]!),
+      };
+    }
+  }
+
+  async #open(chain: string): Promise<Chain> {
+    const { files } = await this.target.list(chain);
+    const numbers = [...files.keys()].map((name) =>
+      Number(/^(\d{6,7})\.json$/.exec(name)?.[1] ?? 0),
+    );
+    return {
+      name: chain,
+      length: numbers.reduce((a, b) => Math.max(a, b), 0),
+      sizes: new Map([...files].map(([name, bytes]) => [`${chain}/${name}`, bytes])),
+      manifest: async (number) => {
+        const name = manifestName({ chain, number });
+        const manifest = decodeManifest(await buffer(this.target.read(name)));
+        if (manifest !== undefined && manifestName(manifest) === name) return manifest;
+        throw damagedFile(this.target, name, 'is damaged');
+      },
+    };
+  }
+
+  async #chainFor(toMs: number): Promise<Chain> {
+    let found: { readonly chain: Chain; readonly endMs: number } | undefined;
+    let oldestMs: number | undefined;
+    for await (const chain of this.#newestFirst()) {
+      if (found === undefined) {
+        oldestMs = chainPattern.test(chain.name)
+          ? timeOfChain(chain.name)
+          : (await chain.manifest(1)).timeMs;
+        if (oldestMs > toMs) continue;
+        found = { chain, endMs: (await chain.manifest(chain.length)).timeMs };
+        if (found.endMs >= toMs) break;
+        continue;
+      }
+      // Incremental backups continue the previous chain while a full backup runs, so it may reach further.
+      // Damage to that chain must not prevent the restore of the newer one.
+      const last = await chain.manifest(chain.length).catch(() => undefined);
+      return last !== undefined && last.timeMs > found.endMs ? chain : found.chain;
+    }
+    if (found === undefined) throw this.#notFound(oldestMs);
+    return found.chain;
+  }
+
+  /** Returns the manifests of a chain, up to the first one that ends after `toMs`. */
+  async #manifestsOf(chain: Chain, toMs: number = Infinity): Promise<Manifest[]> {
+    const manifests: Manifest[] = [];
+    while (manifests.length < chain.length && (manifests.at(-1)?.timeMs ?? 0) <= toMs) {
+      const manifest = await chain.manifest(manifests.length + 1);
+      await this.#authenticate(manifest);
+      if (manifest.from !== manifests.at(-1)?.to)
+        throw damagedFile(
+          this.target,
+          manifestName(manifest),
+          'does not continue the previous backup',
+        );
+      manifests.push(manifest);
+    }
+    return manifests;
+  }
+
+  async #authenticate(manifest: Manifest | StoredManifest): Promise<void> {
+    if (!('isSignedBy' in manifest)) return;
+    const keys = await this.#keysOf(manifest);
+    if (keys !== undefined && !manifest.isSignedBy(keys))
+      throw damagedFile(this.target, manifestName(manifest), 'was altered');
+  }
+
+  async #verify(manifests: readonly Manifest[], options: VerifyOptions): Promise<void> {
+    const files = manifests.flatMap((manifest) =>
+      manifest.files.map((file) => ({ manifest, file })),
+    );
+    for (let at = 0; at < files.length; at += readsAtOnce)
+      await Promise.all(
+        files
+          .slice(at, at + readsAtOnce)
+          .map(async ({ manifest, file }) =>
+            this.#verifyFile(file, await this.#protectionOf(manifest, file), options),
+          ),
+      );
+  }
+
+  async #verifyFile(
+    file: BackupFile,
+    protection: FileProtection,
+    { signal, onBytes }: VerifyOptions = {},
+  ): Promise<void> {
+    for await (const { length } of checkedBytes(this.target, file, protection)) {
+      signal?.throwIfAborted();
+      onBytes?.(length);
+    }
+  }
+
+  async *#read(manifest: Manifest, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array> {
+    for (const file of manifest.files) {
+      for await (const chunk of readFile(
+        this.target,
+        file,
+        await this.#protectionOf(manifest, file),
+      )) {
+        signal?.throwIfAborted();
+        yield chunk;
+      }
+    }
+  }
+
+  async #protectionOf(manifest: Manifest, { name, salt }: BackupFile): Promise<FileProtection> {
+    if (salt === undefined) return (await this.#keysOf(manifest))?.forFile(name) ?? unencrypted;
+    return (await BackupKeys.derive(this.#mustHavePassphrase(name), salt)).forFormat1();
+  }
+
+  async #keysOf({
+    chain,
+    encryption,
+  }: Pick<Manifest, 'chain' | 'encryption'>): Promise<BackupKeys | undefined> {
+    if (encryption === undefined) {
+      // Otherwise an attacker could replace an encrypted backup with a forged one.
+      if (this.#passphrase !== undefined)
+        throw this.#mismatch(chain, 'is not encrypted, but a passphrase was given');
+      return undefined;
+    }
+    const keys = await BackupKeys.derive(this.#mustHavePassphrase(chain), encryption.salt);
+    if (keys.check !== encryption.check)
+      throw this.#mismatch(chain, 'cannot be decrypted: the passphrase is wrong');
+    return keys;
+  }
+
+  #mustHavePassphrase(name: string): string {
+    if (this.#passphrase !== undefined) return this.#passphrase;
+    throw this.#mismatch(name, 'is encrypted, but no passphrase was given');
+  }
+
+  #mismatch(name: string, problem: string): Error {
+    return themisError('BACKUP_KEY_MISMATCH', {
+      message: `${this.target.description}/${name} ${problem}; check --passphrase-file or the setting backup.passphraseFile. To change the passphrase of future backups, take one with --full`,
+    });
+  }
+
+  #notFound(oldestMs: number | undefined): Error {
+    return themisError('BACKUP_NOT_FOUND', {
+      message:
+        oldestMs === undefined
+          ? `there is no backup in ${this.target.description}; give the target that themisdb backup wrote to`
+          : `the oldest full backup is from ${new Date(oldestMs).toISOString()}: it cannot be restored to an earlier time`,
+    });
+  }
+}
+
+interface VerifyOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Called with the size of each chunk that was read. */
+  readonly onBytes?: ((bytes: number) => void) | undefined;
+}
+
+function timeOfChain(name: string): number {
+  return Date.parse(name.replace(chainPattern, '$1-$2-$3T$4:$5:$6Z'));
+}
+
+function isEncrypted({ encryption, files }: Manifest): boolean {
+  return encryption !== undefined || files[0]?.salt !== undefined;
+}

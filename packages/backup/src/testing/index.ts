@@ -1,0 +1,2 @@
+export * from './backups.ts';
+export * from './s3-server.ts';

@@ -70,7 +70,6 @@ export {
   type Zone,
 } from '@themisdb/protocol/time-zone';
 export { isSeriesFunction, seriesFunctions, type SeriesFunction } from './timeseries/functions.ts';
-export { keyOfPrimaryKey, shardKeyPosition } from './relational/primary-key.ts';
 export {
   collectionNameOf,
   collectionNamesOf,

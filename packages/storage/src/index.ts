@@ -96,3 +96,5 @@ export { readsGlobalEntries } from './index/range.ts';
 export type { CopyReport, CopyRequest } from './participant/splits.ts';
 export { advisoryGraceMs } from './participant/lock-table.ts';
 export type { CommitKind, DiskAdmission } from './contract/disk-admission.ts';
+
+export { keyOfPrimaryKey, shardKeyPosition } from './format/primary-key.ts';

@@ -26,7 +26,7 @@ export { decodeValue } from './format/codec/decode.ts';
 export { getU64 } from './format/codec/integers.ts';
 export { timestampOfCommand, operationsOf } from './format/command.ts';
 export { encodeCount, decodeCount } from './format/counters.ts';
-export { envelopeBytes, checkEnvelope } from './format/envelope.ts';
+export { envelopeBytes } from './format/envelope.ts';
 export {
   space,
   metaName,
@@ -117,3 +117,5 @@ export { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
 export { defaultSegmentLimits } from './index/segments/limits.ts';
 export { definitionsOf } from './catalog/schema-step.ts';
 export { sampleRecords } from './sample.ts';
+
+export { decodeBody } from './format/codec/row-codec.ts';

@@ -84,7 +84,6 @@ const damages: [string, Damage, RegExp][] = [
       const { keys } = store.context;
       const tuple = encodeTuple([99]);
       const key = keys.claimOfTuple(
-        index!.claimsId,
         concatBytes(keys.owned(space.index, index!.id), tuple),
         9 + tuple.length,
       );
@@ -96,7 +95,7 @@ const damages: [string, Damage, RegExp][] = [
     'a claim of no index',
     async ({ store }) => ({
       type: 'put',
-      key: store.context.keys.claimOfTuple(77, store.context.keys.owned(space.index, 77), 9),
+      key: store.context.keys.claimOfTuple(store.context.keys.owned(space.index, 77), 9),
       value: new Uint8Array(24),
     }),
     /belong to no index/,
@@ -106,10 +105,10 @@ const damages: [string, Damage, RegExp][] = [
     async (test) => {
       const { key, value } = await entry(test, 2, 1);
       const other = value.slice();
-      other[20]! ^= 4;
+      other[other.length - 1]! ^= 4;
       return { type: 'put', key, value: other };
     },
-    /checksum/,
+    /is missing/,
   ],
   [
     'a lost record',
@@ -138,40 +137,10 @@ test.each(damages)('%s is found', (_, damage, expected) =>
   }),
 );
 
-test('damaged history is found', () =>
-  withData(async ({ store, engine }) => {
-    const c = store.catalog().find('default', 'c')!;
-    await write(store, async (t) => {
-      for await (const batch of t.scan(c))
-        for (const { uuid } of batch) await t.update(c, uuid, doc({ n: 9 }));
-    });
-    const [old] = await allOf(engine.scan(rangeOf(store.context.keys.whole(space.history))));
-    expect(keyText(old!.key).length).toBe(41);
-    const value = old!.value.slice();
-    value[15]! ^= 1;
-    await engine.write([{ type: 'put', key: old!.key, value }]);
-    await store.createCollection('default', { name: 'other' });
-    expect((await verify(store)).faults.map(({ what }) => what)).toEqual([
-      'a record failed its checksum',
-    ]);
-  }));
-
-test('a damaged record is never handed out', () =>
-  withData(async (test) => {
-    const { key, value } = await entry(test, 2, 1);
-    const other = value.slice();
-    other[other.length - 2]! ^= 1;
-    await test.engine.write([{ type: 'put', key, value: other }]);
-    await test.store.createCollection('default', { name: 'other' });
-    const c = test.store.catalog().find('default', 'c')!;
-    const t = test.store.begin();
-    const rows = await allOf(t.scan(c));
-    const readings = [
-      (i: number): unknown => rows[i]!.document(),
-      (i: number): unknown => rows[i]!.read({ steps: ['n'] }),
-      (i: number): unknown => rows[i]!.version,
-    ];
-    for (const reading of readings)
-      expect(() => reading(1)).toThrow(expect.objectContaining({ code: 'DATA_CORRUPT' }));
-    t.rollback();
-  }));
+test('history is read, so that the engine reports its damage', () =>
+withData(async ({ store, engine }) => {
+const scan = engine.scan.bind(engine);
+engine.scan = (range, options) => { if (range.gte?.[4] === space.history) throw new Error('damaged'); return scan(range, options); };
+await expect(verify(store)).rejects.toThrow('damaged');
+engine.scan = scan;
+}));

@@ -1,16 +1,16 @@
 import { crc32c, equalBytes } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import type { CollectionInfo, IndexInfo } from './contract/catalog.ts';
-import { decodeValue } from './format/codec/decode.ts';
 import { decodeCount } from './format/counters.ts';
-import { checkEnvelope, envelopeBytes } from './format/envelope.ts';
-import { idAtEnd, metaName, ownerOf, rangeOf, space } from './format/keys.ts';
+import { envelopeBytes } from './format/envelope.ts';
+import { metaName, ownerOf, rangeOf, space } from './format/keys.ts';
 import { onShard } from './format/ring-keys.ts';
 import { ownerOfEntry, type RawEntry } from './index/entries.ts';
 import type { StoreContext } from './log/context.ts';
 import type { ReadView } from './mvcc/read-views.ts';
 import type { ShardStore } from './store.ts';
 import { hasPlacedEntries } from './catalog/persistent-index.ts';
+import { decodeBody } from './format/codec/row-codec.ts';
 
 /** One inconsistency. `what` describes its location and never contains user data. */
 export interface VerifyFault {
@@ -139,8 +139,7 @@ class Verifier {
         );
     const expected = new Map(indexes.map(({ id }) => [id, 0]));
     for (const index of this.#hasClaims ? indexes.filter(hasPlacedEntries) : [])
-      if (!this.#claims.has(index.claimsId))
-        this.#claims.set(index.claimsId, { collection, index, count: 0 });
+      if (!this.#claims.has(index.id)) this.#claims.set(index.id, { collection, index, count: 0 });
     let count = 0;
     for await (const batch of scan(shard, keys.owned(space.record, collection.id))) {
       this.#signal?.throwIfAborted();
@@ -156,12 +155,13 @@ class Verifier {
       const count = expected.get(index.id)!;
       await this.#checkEntries(shard, { collection, index }, count);
     }
-    await this.#checkHistory(shard, collection);
+    // The engine verifies the checksum of each block that is read.
+    for await (const _ of scan(shard, keys.owned(space.history, collection.id)));
   }
 
   /**
    * Counts the claims (the entries that reserve unique values) of all indexes, which share one key space.
-   * Claims of dropped, truncated or unfinished indexes are skipped.
+   * Claims of unfinished indexes are skipped.
    */
   async claims(): Promise<void> {
     const counts = new Map<number, number>();
@@ -175,10 +175,8 @@ class Verifier {
       counts.delete(id);
     }
     for (const shard of this.#shards) {
-      for await (const batch of scan(shard, shard.context.keys.meta(metaName.voidClaims)))
-        for (const { key } of batch) counts.delete(idAtEnd(key));
       for (const { indexes } of shard.view.catalog.all())
-        for (const { claimsId } of indexes) counts.delete(claimsId);
+        for (const { id } of indexes) counts.delete(id);
     }
     for (const [id, count] of counts)
       this.#faults.push({ collection: '', what: `${count} claims belong to no index (${id})` });
@@ -197,9 +195,8 @@ class Verifier {
     const wanted: Wanted[] = [];
     const claims: Wanted[] = [];
     for (const record of batch) {
-      if (!this.#isSound(collection, record)) continue;
       for (const index of indexes) {
-        const document = decodeValue(record.value, envelopeBytes);
+        const document = decodeBody(collection, record.value, envelopeBytes);
         const encoder = context.encoderOf(index);
         for (const _ of encoder.precompute?.(document) ?? []) await context.env.timers.yield();
         const entries = encoder.entriesOf(document, ownerOfEntry(record.key));
@@ -212,7 +209,7 @@ class Verifier {
         }
       }
     }
-    for (const { index } of claims) this.#claims.get(index.claimsId)!.count++;
+    for (const { index } of claims) this.#claims.get(index.id)!.count++;
     const stored = await read(shard, wanted);
     const claimed = await Promise.all(this.#shards.map((each) => read(each, claims)));
     for (const i of claims.keys()) stored.push(claimed.map((all) => all[i]).find(Boolean));
@@ -222,16 +219,6 @@ class Verifier {
       else if (!equalBytes(there, value))
         this.#fault(collection, `${what} has a wrong value`, index);
     });
-  }
-
-  #isSound(collection: CollectionInfo, { value }: KvEntry): boolean {
-    try {
-      checkEnvelope(value);
-      return true;
-    } catch {
-      this.#fault(collection, 'a record failed its checksum');
-      return false;
-    }
   }
 
   /**
@@ -263,15 +250,6 @@ class Verifier {
     const stored = decodeCount(await engine.get(key, { snapshot: view.snapshot() }));
     if (stored !== count)
       this.#fault(collection, `the count says ${stored}, there are ${count} records`);
-  }
-
-  async #checkHistory(shard: Shard, collection: CollectionInfo): Promise<void> {
-    const { keys } = shard.context;
-    for await (const batch of scan(shard, keys.owned(space.history, collection.id))) {
-      for (const entry of batch) {
-        this.#isSound(collection, entry);
-      }
-    }
   }
 
   #fault(collection: CollectionInfo, what: string, index?: IndexInfo): void {

@@ -18,12 +18,11 @@ import {
 } from '@themisdb/storage';
 import {
   CatalogView,
-  checkEnvelope,
   decodeAnalyzers,
+  decodeBody,
   decodeCount,
   decodeEntry,
   decodeGraphs,
-  decodeValue,
   encodeStep,
   encodeTransfer,
   envelopeBytes,
@@ -236,13 +235,12 @@ export class RangeMover {
     { from, to, catalog }: StepScope,
   ): Promise<void> {
     const { key, value } = record;
-    checkEnvelope(value);
     const id = ownerOf(key);
     content.counts.set(id, (content.counts.get(id) ?? 0) + 1);
     content.entities++;
     const indexes = catalog.byId(id)?.indexes ?? [];
     if (indexes.length === 0) return;
-    const document = decodeValue(value, envelopeBytes);
+    const document = decodeBody(catalog.byId(id)!, value, envelopeBytes);
     const { context } = this.#deps;
     for (const index of indexes) {
       const encoder = context.encoderOf(index);

@@ -200,9 +200,8 @@ async function* mapped<From, To>(
 
 function rankedHits(hits: readonly RecordHit[], collection: CollectionInfo): RankedHit[] {
   return hits.map(({ key, value, score, local }) => {
-    const isChecked = local !== undefined;
     const virtual = onShard(key, virtualShard);
-    const record = new CommittedRecord(collection, virtual, value, 0, 0, value.length, isChecked);
+    const record = new CommittedRecord(collection, virtual, value);
     return { uuid: local?.uuid ?? record.uuid, score, record };
   });
 }

@@ -378,7 +378,7 @@ export class SchemaTransaction implements TransactionSchema {
     const id = await this.#takeIds('collection', 1);
     const first = await this.#takeIds('index', collection.indexes.length);
     const indexes = collection.indexes.map((index, n) => {
-      return { ...index, id: first + n, claimsId: first + n, collectionId: id };
+      return { ...index, id: first + n, collectionId: id };
     });
     return { ...collection, id, indexes, publicVersion: publicVersionOf(collection) + 1 };
   }

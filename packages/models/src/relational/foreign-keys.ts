@@ -3,6 +3,8 @@ import { stringifyJson, themisError, type Uuid } from '@themisdb/protocol';
 import {
   columnPairsOf,
   isPersistent,
+  keyOfPrimaryKey,
+  shardKeyPosition,
   type Catalog,
   type CollectionInfo,
   type CollectionRules,
@@ -15,7 +17,6 @@ import {
 import { uuidOfKey } from '@themisdb/sharding';
 import { tryStored } from './column-types.ts';
 import { decimalSortKey } from './decimal.ts';
-import { keyOfPrimaryKey, shardKeyPosition } from './primary-key.ts';
 import { shownValues, sqlViolation } from './sql-rules.ts';
 import { sqlNameOf } from './sql-names.ts';
 

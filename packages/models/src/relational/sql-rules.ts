@@ -13,13 +13,14 @@ import {
 } from '@themisdb/sql';
 import {
   encryptionOf,
+  keyOfPrimaryKey,
+  shardKeyPosition,
   type CollectionInfo,
   type CollectionRules,
   type ColumnSpec,
   type SqlColumn,
 } from '@themisdb/storage';
 import type { CompileRowExpression } from '../contract/row-expressions.ts';
-import { keyOfPrimaryKey, shardKeyPosition } from './primary-key.ts';
 import { sqlKindOf, sqlNameOf, sqlSchemaOf } from './sql-names.ts';
 
 const columnTypes = new WeakMap<ColumnSpec, ColumnType>();

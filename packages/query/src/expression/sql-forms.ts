@@ -10,10 +10,9 @@ import {
   utf8Encode,
   type Value,
 } from '@themisdb/base';
-import { keyOfPrimaryKey } from '@themisdb/models';
 import { parseJson, stringifyJson, tryFormatIso } from '@themisdb/protocol';
 import { isJsonObject, sqlError, unsupported } from '@themisdb/sql';
-import { pointTime } from '@themisdb/storage';
+import { keyOfPrimaryKey, pointTime } from '@themisdb/storage';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { compare, equal } from '../runtime/large-value.ts';
 import { includesValue } from '../runtime/list-search.ts';

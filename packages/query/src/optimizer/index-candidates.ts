@@ -98,7 +98,6 @@ function candidateOf(
     },
     index: {
       id: -1,
-      claimsId: -1,
       collectionId: collection.id,
       name: '',
       type: 'persistent',

@@ -35,6 +35,7 @@ export function encodeEntry({
   if (info.encryption) stored['encryption'] = plain(info.encryption);
   if (info.shardKey !== undefined) stored['shardKey'] = info.shardKey;
   if (info.disjoint === true) stored['disjoint'] = true;
+  if (info.layout) stored['layout'] = plain(info.layout);
   if (info.sql) stored['sql'] = plain(info.sql);
   if (info.colocatedIn !== undefined) stored['colocated'] = true;
   return sealValue(objectFrom(stored));
@@ -63,6 +64,7 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     retention: stored['retention'] as string | undefined,
     encryption: stored['encryption'] as unknown as EncryptionSpec | undefined,
     sql: stored['sql'] as unknown as CollectionInfo['sql'],
+    layout: stored['layout'] as unknown as CollectionInfo['layout'],
     indexes: (stored['indexes'] as readonly ValueObject[]).map((each) =>
       indexFromValue(id, each, { ...placement, columns }),
     ),
@@ -91,7 +93,6 @@ function indexToValue(index: IndexInfo): Value {
   return objectFrom({
     ...stored,
     ...(index.global && { global: true }),
-    ...(index.claimsId !== id && { claimsId: index.claimsId }),
     ...(Object.keys(index.params).length > 0 && { params: index.params }),
   });
 }
@@ -103,7 +104,6 @@ function indexFromValue(
 ): IndexInfo {
   const identity = {
     id: stored['id'] as number,
-    claimsId: (stored['claimsId'] ?? stored['id']) as number,
     collectionId,
     name: stored['name'] as string,
     type: stored['type'] as string,

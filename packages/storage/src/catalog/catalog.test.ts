@@ -87,8 +87,7 @@ describe('relational declarations', () => {
       };
       const altered = await store.migrateCollection(made, {
         spec: next,
-        indexes: columnIndexes(next),
-        keptColumns: new Map(),
+        indexes: columnIndexes(next), keptColumns: new Map(spec.columns!.map(({ name }) => [name, name])),
         changedColumns: new Set(),
         rewrites: false,
         prepare: undefined,

@@ -9,7 +9,6 @@ import type {
 } from '../contract/catalog.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import { hasPlacedEntries } from './persistent-index.ts';
 
 /** The stored record of a collection. It outlives a drop, because the change log may still refer to it. */
 export interface CatalogEntry {
@@ -46,7 +45,7 @@ export class CatalogView implements Catalog {
   readonly #named: NamedEntries;
   /** The collections that are locked or hidden. */
   readonly migrating: readonly CollectionInfo[];
-  #indexMaps: Record<'byId' | 'byClaims', ReadonlyMap<number, IndexInfo>> | undefined;
+  #indexes: ReadonlyMap<number, IndexInfo> | undefined;
   /**
    * The ranges of the hash ring that this shard owns. This is the only part of the catalog that differs
    * between shards.
@@ -121,21 +120,10 @@ export class CatalogView implements Catalog {
   }
 
   indexById(id: number): IndexInfo | undefined {
-    return this.#indexes.byId.get(id);
-  }
-
-  /** Returns the unique or global index with the given `claimsId`. */
-  claimedBy(claimsId: number): IndexInfo | undefined {
-    return this.#indexes.byClaims.get(claimsId);
-  }
-
-  get #indexes(): Record<'byId' | 'byClaims', ReadonlyMap<number, IndexInfo>> {
-    if (this.#indexMaps !== undefined) return this.#indexMaps;
-    const all = this.#sorted.flatMap(({ indexes }) => indexes);
-    return (this.#indexMaps = {
-      byId: new Map(all.map((index) => [index.id, index])),
-      byClaims: new Map(all.filter(hasPlacedEntries).map((index) => [index.claimsId, index])),
-    });
+    this.#indexes ??= new Map(
+      this.#sorted.flatMap(({ indexes }) => indexes.map((index) => [index.id, index])),
+    );
+    return this.#indexes.get(id);
   }
 
   /** Like `byId`, but includes dropped collections. */

@@ -22,6 +22,7 @@ import { parseAttributePath } from './attribute-path.ts';
 import { indexInfo, type IndexedCollection } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
 import { columnPairsOf, fieldOfColumn } from './keys.ts';
+import { firstLayout } from './row-layout.ts';
 
 /** Validates the declaration of a collection and fills in the defaults. */
 export async function defineCollection(
@@ -57,6 +58,7 @@ export async function defineCollection(
     shardKey: spec.shardKey,
     disjoint: spec.disjoint === true ? true : undefined,
     sql: spec.sql,
+    layout: firstLayout(spec),
     colocatedIn,
     indexes: indexes.map((index, i) => ({
       ...defineIndex(
@@ -195,7 +197,7 @@ export function defineIndex(
   const name = spec.name ?? `idx_${id}`;
   mustName(name, 'index');
   if (spec.global === true) mustBeGlobal(definition, spec, collection);
-  const identity = { id, claimsId: id, collectionId, name, type: spec.type };
+  const identity = { id, collectionId, name, type: spec.type };
   return indexInfo({ ...identity, state: 'building' }, definition, collection);
 }
 

@@ -10,7 +10,7 @@ export type IndexedCollection = ShardKeySpec & Pick<CollectionInfo, 'columns' | 
 
 /** Builds the catalog description of an index from its definition, parsing the attribute paths. */
 export function indexInfo(
-  identity: Pick<IndexInfo, 'id' | 'claimsId' | 'collectionId' | 'name' | 'type' | 'state'>,
+  identity: Pick<IndexInfo, 'id' | 'collectionId' | 'name' | 'type' | 'state'>,
   { fields, unique, sparse, global, deduplicate, storedValues, params }: IndexDefinition,
   collection: IndexedCollection,
 ): IndexInfo {

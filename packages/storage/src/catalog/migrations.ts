@@ -35,6 +35,7 @@ import { columnPairsOf } from './keys.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
 import { afterChange, afterInternalStep, publicVersionOf } from './schema-version.ts';
+import { nextLayout } from './row-layout.ts';
 
 export interface MigrationsDeps {
   readonly indexKinds: IndexKinds;
@@ -160,10 +161,8 @@ export class Migrations {
     return { ...copy, indexes: indexes.map(asReady), state: 'hidden', publicVersion };
   }
 
-  async #defineInPlace(
-    collection: CollectionInfo,
-    { spec, indexes }: Migration,
-  ): Promise<CollectionInfo> {
+  async #defineInPlace(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo> {
+    const { spec, indexes } = migration;
     assert(
       spec.name === collection.name,
       'the ids of entities depend on the name of their collection',
@@ -176,6 +175,7 @@ export class Migrations {
       foreignKeys,
       retention,
       sql,
+      layout: nextLayout(collection.layout, columns, migration),
       indexes: await this.#indexesOf({ ...collection, columns }, indexes),
     };
   }

@@ -30,8 +30,8 @@ import type { IndexKinds } from './index-kinds.ts';
 import { Migrations, mustNotBeMigrating } from './migrations.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
-import { hasPlacedEntries } from './persistent-index.ts';
 import { afterChange, afterInternalStep } from './schema-version.ts';
+import { nextLayout } from './row-layout.ts';
 
 /** The pause after a resumed index build has failed. */
 const resumePauseMs = 3000;
@@ -116,7 +116,7 @@ export class SchemaChanges {
       }
       const next = { ...info, ...change };
       checkColumns(next, info.model);
-      return { ...rest, info: next };
+      return { ...rest, info: { ...next, layout: nextLayout(info.layout, next.columns) } };
     });
     return this.#catalog.byId(collection.id)!;
   }
@@ -168,14 +168,10 @@ export class SchemaChanges {
   }
 
   async truncateCollection(collection: CollectionInfo): Promise<void> {
-    await this.#alter(
-      collection.id,
-      (entry) => this.#withFreshClaims(this.#mustBeUnreferenced(entry)),
-      {
-        clear: 'collection',
-        change: 'truncate',
-      },
-    );
+    await this.#alter(collection.id, (entry) => this.#mustBeUnreferenced(entry), {
+      clear: 'collection',
+      change: 'truncate',
+    });
   }
 
   #mustBeUnreferenced(entry: CatalogEntry): CatalogEntry {
@@ -187,20 +183,6 @@ export class SchemaChanges {
       `forbids truncating ${name}`,
       `run FOR row IN ${name} REMOVE row IN ${name} instead, or `,
     );
-  }
-
-  /**
-   * Gives each unique index a new `claimsId`. This invalidates its old uniqueness entries on all shards, so
-   * the values from before the truncation can be used again.
-   */
-  async #withFreshClaims(entry: CatalogEntry): Promise<CatalogEntry> {
-    const count = entry.info.indexes.filter(hasPlacedEntries).length;
-    if (count === 0) return entry;
-    let next = await this.#deps.ids.take('index', count);
-    const indexes = entry.info.indexes.map((index) =>
-      hasPlacedEntries(index) ? { ...index, claimsId: next++ } : index,
-    );
-    return { ...entry, info: { ...entry.info, indexes } };
   }
 
   async createIndex(

@@ -78,6 +78,8 @@ export interface Migration {
   readonly keptColumns: ReadonlyMap<string, string>;
   /** The old names of the columns whose values the migration may change or remove. */
   readonly changedColumns: ReadonlySet<string>;
+  /** For a change in place: the stored value that the existing rows have in each new column. Default: none. */
+  readonly missingValues?: ReadonlyMap<string, Value> | undefined;
   /** Whether the rows move into a new collection, which `prepare` fills. */
   readonly rewrites: boolean;
   /** Copies or checks the rows while writers wait. Throws to refuse the change. */
@@ -176,6 +178,8 @@ export interface CollectionInfo {
    * value never changes.
    */
   readonly colocatedIn?: string | undefined;
+  /** Set if the collection was created with columns. Its records are then packed rows. */
+  readonly layout?: RowLayout | undefined;
   readonly indexes: readonly IndexInfo[];
   /** The UUID namespace in which `uuidOfKey` derives an entity's uuid from its `_key`. */
   readonly uuidNamespace: Uint8Array;
@@ -191,6 +195,18 @@ export interface CollectionInfo {
    * rows, and can be found only by its id.
    */
   readonly state?: 'locked' | 'hidden' | undefined;
+}
+
+/** The positions of a table's values in its packed rows. A later layout of a table can read all its earlier rows. */
+export interface RowLayout {
+  /** A slot is never reused. That of a dropped column has no name. */
+  readonly slots: readonly {
+    readonly name?: string | undefined;
+    /** The value of the rows that were written before the column was added. */
+    readonly missing?: Value | undefined;
+  }[];
+  /** The slots of the original primary key, from which a `_key` that is not stored follows by `keyOfPrimaryKey`. */
+  readonly key?: { readonly slots: readonly number[]; readonly shardKeyAt: number } | undefined;
 }
 
 export interface IndexSpec {
@@ -233,14 +249,6 @@ export interface IndexInfo extends IndexDefinition {
   readonly storedPaths: readonly AttributePath[];
   /** The columns whose types apply to the expressions among `paths`. */
   readonly columns?: readonly ColumnSpec[] | undefined;
-  /**
-   * The id under which a unique or global index stores the entries that are distributed by value. For a
-   * unique index these are its claims, each of which reserves one value.
-   *
-   * The id equals `id` until the collection is truncated. Truncation assigns a new one, which invalidates the
-   * old entries on all shards at once.
-   */
-  readonly claimsId: number;
   /**
    * The position of the first indexed field that determines the shard key value, if any. A lookup by that
    * field needs only one shard.

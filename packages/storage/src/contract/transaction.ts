@@ -2,7 +2,7 @@ import type { Awaitable, ByteWriter, Lease, Value, ValueObject } from '@themisdb
 import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import type { EdgeLists, EdgeRequest } from './adjacency.ts';
-import type { AttributePath, Catalog, CollectionInfo, IndexInfo } from './catalog.ts';
+import type { AttributePath, Catalog, CollectionInfo, IndexInfo, RowLayout } from './catalog.ts';
 import type {
   AdvisoryLocks,
   LockMode,
@@ -575,7 +575,13 @@ export interface AttributeReader {
     readonly position: number;
     readonly name: '_id' | '_rev' | '_urn';
   }[];
-  read(bytes: Uint8Array, start: number, target: Value[], offset?: number): void;
+  read(
+    bytes: Uint8Array,
+    start: number,
+    target: Value[],
+    offset?: number,
+    layout?: RowLayout,
+  ): void;
 }
 
 /** The consistency that a request demands. See `TransactionOptions`. */

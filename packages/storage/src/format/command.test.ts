@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
-import { checkEnvelope, envelopeBytes, timestampOf } from './envelope.ts';
+import { envelopeBytes, timestampOf } from './envelope.ts';
 import { KeySpace } from './keys.ts';
 import { CommandWriter, operationsOf, timestampOfCommand } from './command.ts';
 import { encodeChanges } from './change-codec.ts';
@@ -26,22 +26,14 @@ test('the bytes mean what the writer says they mean', () => {
   expect(read).toEqual(operations);
 });
 
-test('a record gets an envelope with its checksum', () => {
+test('a record gets an envelope with its version', () => {
   const command = new CommandWriter(5n, 0);
   const body = new Uint8Array([0x81, 0xa1, 0x61, 1]);
   command.putRecord(new Uint8Array([1]), body, 5n);
   const [operation] = command.finish().operations;
   const { value } = operation as { value: Uint8Array };
-  expect(() => checkEnvelope(value)).not.toThrow();
   expect(timestampOf(value)).toBe(5n);
   expect([...value.subarray(envelopeBytes)]).toEqual([...body]);
-  for (let i = 0; i < value.length; i++) {
-    const damaged = value.slice();
-    damaged[i]! ^= 1;
-    expect(() => checkEnvelope(damaged), `byte ${i}`).toThrow(
-      expect.objectContaining({ code: 'DATA_CORRUPT' }),
-    );
-  }
 });
 
 test.each([

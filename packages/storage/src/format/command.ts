@@ -3,7 +3,7 @@ import { assert, ByteWriter } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { KvOperation, KvWrite } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
-import { envelopeBytes, sealEnvelope } from './envelope.ts';
+import { envelopeBytes, writeEnvelope } from './envelope.ts';
 import { rangeOf, type KeySpace } from './keys.ts';
 import { versionOfChanges } from './change-codec.ts';
 
@@ -104,7 +104,7 @@ export class CommandWriter {
     out.reserve(envelopeBytes + body.length);
     const at = out.length;
     out.bytes.set(body, at + envelopeBytes);
-    sealEnvelope(out.bytes, at, { timestamp, bodyBytes: body.length });
+    writeEnvelope(out.bytes, at, timestamp);
     out.length = at + envelopeBytes + body.length;
     this.#operations.push({ type: 'put', key, value: out.subarray(at) });
   }

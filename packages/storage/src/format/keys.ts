@@ -6,7 +6,7 @@ import { getU32, getU53, getU64, setU32, setU53, setU64 } from './codec/integers
 import type { Timestamp } from '../contract/transaction.ts';
 
 /**
- * The key layout of data format 5. Every key starts with `[shard u32][space u8]`. Integers are
+ * The key layout of data format 6. Every key starts with `[shard u32][space u8]`. Integers are
  * big-endian, so byte order equals numeric order. "Token" means ring token.
  *
  * | Space | Key after the prefix | Value |
@@ -15,8 +15,8 @@ import type { Timestamp } from '../contract/transaction.ts';
  * | record | `[collection u32][token u64][uuid 16]` | envelope (`envelope.ts`) |
  * | history | as for record, then `[~timestamp u64]`: newest first | old envelope, or tombstone |
  * | index | `[index u32][tuple of values][token u64][uuid 16]` | see `index/entries.ts` |
- * | placed | `[token u64][claims u32][tuple of values]` | claim: `[token u64][uuid 16]` of its entity |
- * | placed | `[token u64][claims u32][tuple of values][token u64][uuid 16]` | global entry: as for index |
+ * | placed | `[index u32][token u64][tuple of values]` | claim: `[token u64][uuid 16]` of its entity |
+ * | placed | `[index u32][token u64][tuple of values][token u64][uuid 16]` | global entry: as for index |
  * | series | `[collection u32][token u64][uuid 16]`, then see `series/keys.ts` | time series points |
  * | change | `[version u64][shard u32][log index u64]` | the changes of one command (`change-codec.ts`) |
  * | dedup | `[2][token u64][idempotency key]` | idempotency record |
@@ -32,7 +32,7 @@ import type { Timestamp } from '../contract/transaction.ts';
  * there is one. A token range that moves between shards therefore maps to a few key ranges.
  *
  * - The token of an entity is the hash of its uuid.
- * - The token of a claim is the hash of the rest of its key.
+ * - The token of a claim is the hash of its values.
  * - The token of an idempotency record is the hash of the idempotency key.
  *
  * If a collection has a shard key, its value determines the upper half of an entity's token. The same holds
@@ -84,9 +84,6 @@ export const metaName = {
   retention: 'r',
   /** Members of the shard's group as of the applied index; encoded by the replicated log. */
   membership: 'm',
-  /** `v` + claims u32: marks the unique or global entries of a dropped or truncated index for deletion. */
-  voidClaims: 'v',
-
   /** The read timestamp limit (`participant/read-timestamp-limit.ts`). */
   readLimit: 'h',
   /** The token ranges that this shard owns, stored once any range has moved (`owned-ranges.ts`). */
@@ -119,9 +116,8 @@ export const ownedPrefixBytes: number = prefixBytes + 4;
 export const ownerBytes: number = tokenBytes + 16;
 export const recordKeyBytes: number = prefixBytes + 4 + 8 + 16;
 const uuidOffset = prefixBytes + 4 + 8;
-const claimIdOffset: number = prefixBytes + tokenBytes;
 /** The offset of the indexed values in the key of a claim, the entry that reserves a unique value. */
-export const claimPrefixBytes: number = claimIdOffset + 4;
+export const claimPrefixBytes: number = ownedPrefixBytes + tokenBytes;
 
 /** The first byte of a key in the dedup space. */
 export const idempotencyTag = { record: 2, expiry: 3, firstSlot: 4 } as const;
@@ -190,19 +186,19 @@ export class KeySpace {
    * Returns the key of the claim that reserves the values of a unique index entry. If `isLocal` is set, the
    * claim is stored on the same shard as the entity.
    */
-  claim(claimsId: number, entryKey: Uint8Array, isLocal: boolean): Uint8Array {
+  claim(entryKey: Uint8Array, isLocal: boolean): Uint8Array {
     const end = entryKey.length - ownerBytes;
-    return this.claimOfTuple(claimsId, entryKey, end, isLocal ? getU64(entryKey, end) : undefined);
+    return this.claimOfTuple(entryKey, end, isLocal ? getU64(entryKey, end) : undefined);
   }
 
   /**
    * Returns the key of the claim that reserves the values in `entryKey`, which end at the offset `end`.
    * @param near If given, the claim is stored with the entities whose shard key value has this ring token.
    */
-  claimOfTuple(claimsId: number, entryKey: Uint8Array, end: number, near?: bigint): Uint8Array {
-    const key = this.#placed(claimsId, entryKey, end);
-    setU64(key, prefixBytes, tokenOfBytes(key.subarray(claimIdOffset)));
-    if (near !== undefined) setU32(key, prefixBytes, Number(near >> 32n));
+  claimOfTuple(entryKey: Uint8Array, end: number, near?: bigint): Uint8Array {
+    const key = this.#placed(entryKey, end);
+    setU64(key, ownedPrefixBytes, tokenOfBytes(key.subarray(claimPrefixBytes)));
+    if (near !== undefined) setU32(key, ownedPrefixBytes, Number(near >> 32n));
     return key;
   }
 
@@ -210,10 +206,10 @@ export class KeySpace {
    * Converts the key of an index entry, or a prefix of it, to the key of its global entry.
    * @param firstValueEnd The offset in `entryKey` at which the first indexed value ends.
    */
-  globalEntry(claimsId: number, entryKey: Uint8Array, firstValueEnd: number): Uint8Array {
-    const key = this.#placed(claimsId, entryKey, entryKey.length);
+  globalEntry(entryKey: Uint8Array, firstValueEnd: number): Uint8Array {
+    const key = this.#placed(entryKey, entryKey.length);
     const hashedEnd = claimPrefixBytes + firstValueEnd - ownedPrefixBytes;
-    setU64(key, prefixBytes, tokenOfBytes(key.subarray(claimIdOffset, hashedEnd)));
+    setU64(key, ownedPrefixBytes, tokenOfBytes(key.subarray(claimPrefixBytes, hashedEnd)));
     return key;
   }
 
@@ -229,10 +225,10 @@ export class KeySpace {
    * Copies an index key up to `end` into the `placed` key space, where entries are distributed by value. The
    * caller fills in the ring token.
    */
-  #placed(claimsId: number, entryKey: Uint8Array, end: number): Uint8Array {
+  #placed(entryKey: Uint8Array, end: number): Uint8Array {
     assert(entryKey[4] === space.index, 'a placed key goes with an index entry');
     const key = this.#start(space.placed, tokenBytes + 4 + end - ownedPrefixBytes);
-    setU32(key, claimIdOffset, claimsId);
+    setU32(key, prefixBytes, ownerOf(entryKey));
     for (let from = ownedPrefixBytes, to = claimPrefixBytes; from < end; from++, to++)
       key[to] = entryKey[from]!;
     return key;
@@ -305,7 +301,11 @@ export function uuidOffsetInRecordKey(): number {
 export function regionBytesOf(key: Uint8Array): number {
   const of = key[4];
   const isOwned =
-    of === space.record || of === space.index || of === space.history || of === space.series;
+    of === space.record ||
+    of === space.index ||
+    of === space.history ||
+    of === space.series ||
+    of === space.placed;
   return isOwned ? ownedPrefixBytes : prefixBytes;
 }
 
@@ -321,10 +321,10 @@ export function spaceOf(key: Uint8Array): number {
 
 /**
  * Returns the id that a key contains: the collection id of a record or an old version, the index id of an
- * index entry, or the `claimsId` of a unique or global entry.
+ * index entry, a claim or a global entry.
  */
 export function ownerOf(key: Uint8Array): number {
-  return getU32(key, key[4] === space.placed ? claimIdOffset : prefixBytes);
+  return getU32(key, prefixBytes);
 }
 
 /** Decodes a key made by `change`. */

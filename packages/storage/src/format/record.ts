@@ -1,18 +1,10 @@
-import {
-  assert,
-  makeObject,
-  type ByteWriter,
-  type MutableObject,
-  type Value,
-  type ValueObject,
-} from '@themisdb/base';
-import { formatUrn, uuidFromBytes, type Uuid } from '@themisdb/protocol';
+import { assert, ByteWriter, crc32c, makeObject, type MutableObject, type Value, type ValueObject } from '@themisdb/base';
+import { formatUrn, stringifyJson, uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import type { AttributePath, CollectionInfo } from '../contract/catalog.ts';
 import type { AttributeReader, StoredRecord, Timestamp } from '../contract/transaction.ts';
-import { decodeMapInto } from './codec/decode.ts';
 import { PathReader, valueOfPath, type DerivedName } from './codec/path-reader.ts';
-import { writeDocumentJson } from './codec/to-json.ts';
-import { checkEnvelope, checksumOf, envelopeBytes, revisionOf, timestampOf } from './envelope.ts';
+import { writeDocumentJson, type DerivedParts } from './codec/to-json.ts';
+import { envelopeBytes, revisionOf, timestampOf } from './envelope.ts';
 import { recordKeyBytes, uuidOffsetInRecordKey } from './keys.ts';
 import {
   cacheDocument,
@@ -22,6 +14,9 @@ import {
   type RecordIdentity,
 } from './shape-cache.ts';
 import { formatTimestamp } from './timestamp.ts';
+import { decodeBody } from './codec/row-codec.ts';
+import { encodeValue } from './codec/encode.ts';
+import { defaultLimits } from './limits.ts';
 
 const keptBytesMax = 1024 * 1024;
 
@@ -54,8 +49,8 @@ abstract class EncodedRecord implements StoredRecord {
    * record, whose version never changes.
    */
   abstract finalVersion(): Timestamp | undefined;
-  /** Returns the buffer that holds the document from `bodyStart` on, after verifying its checksum. */
-  abstract checkedBytes(): Uint8Array;
+  /** The buffer that holds the body from `bodyStart` on. */
+  abstract readonly bytes: Uint8Array;
   abstract readonly bodyStart: number;
 
   document(): ValueObject {
@@ -71,7 +66,7 @@ abstract class EncodedRecord implements StoredRecord {
   }
 
   readPaths(reader: AttributeReader, target: Value[], offset = 0): void {
-    reader.read(this.checkedBytes(), this.bodyStart, target, offset);
+    reader.read(this.bytes, this.bodyStart, target, offset, this.collection.layout);
     for (const { position, name } of reader.derived) {
       const path = reader.paths[position]!;
       target[offset + position] =
@@ -82,12 +77,12 @@ abstract class EncodedRecord implements StoredRecord {
   /** Writes the same JSON as serializing `document()` would give, without decoding the document. */
   writeJson(out: ByteWriter): void {
     const derived = { collection: this.collection.name, rev: this.revision(), urn: this.#urn() };
-    writeDocumentJson(out, this.checkedBytes(), this.bodyStart, derived);
+    writeBodyJson(out, this, derived);
   }
 
   get key(): string {
     const target: Value[] = [null];
-    keyReader.read(this.checkedBytes(), this.bodyStart, target);
+    keyReader.read(this.bytes, this.bodyStart, target, 0, this.collection.layout);
     return target[0] as string;
   }
 
@@ -108,7 +103,7 @@ abstract class EncodedRecord implements StoredRecord {
     out['_id'] = `${this.collection.name}/${key}`;
     out['_rev'] = this.revision();
     out['_urn'] = this.#urn();
-    decodeMapInto(out, this.checkedBytes(), this.bodyStart);
+    decodeBody(this.collection, this.bytes, this.bodyStart, out);
     // Do not cache large documents, or a batch of large records would keep all of them in memory at once.
     if (this.byteLength > keptBytesMax) return out;
     this.#document = out;
@@ -125,13 +120,11 @@ export class CommittedRecord extends EncodedRecord {
   readonly bodyStart: number;
   readonly #keySource: Uint8Array;
   readonly #keyStart: number;
-  readonly #source: Uint8Array;
+  readonly bytes: Uint8Array;
   readonly #end: number;
   #uuid: Uuid | undefined;
   #version: Timestamp | undefined;
-  #checked: boolean;
 
-  /** `isChecked` indicates that the checksum has already been verified. */
   constructor(
     collection: CollectionInfo,
     keySource: Uint8Array,
@@ -139,15 +132,13 @@ export class CommittedRecord extends EncodedRecord {
     keyStart = 0,
     start = 0,
     end: number = source.length,
-    isChecked = false,
   ) {
     super(collection);
     this.#keySource = keySource;
     this.#keyStart = keyStart;
-    this.#source = source;
+    this.bytes = source;
     this.bodyStart = start + envelopeBytes;
     this.#end = end;
-    this.#checked = isChecked;
   }
 
   override document(): ValueObject {
@@ -179,13 +170,15 @@ export class CommittedRecord extends EncodedRecord {
     return cachedDocument(this.#checksum(), () => this.#identity());
   }
 
+  /** A hash of the version and of both ends of the body. */
   #checksum(): number {
-    return checksumOf(this.#source, this.bodyStart - envelopeBytes);
+    const head = crc32c(this.bytes, this.bodyStart - envelopeBytes, this.bodyStart + 128);
+    return crc32c(this.bytes, this.#end - 128, this.#end, head);
   }
 
   #identity(): RecordIdentity {
     const { collection, uuid, bodyStart } = this;
-    const revision = revisionOf(this.#source, bodyStart - envelopeBytes);
+    const revision = revisionOf(this.bytes, bodyStart - envelopeBytes);
     return { collection, uuid, revision, bytes: this.#end - bodyStart };
   }
 
@@ -199,7 +192,7 @@ export class CommittedRecord extends EncodedRecord {
   }
 
   get envelope(): Uint8Array {
-    const bytes = this.checkedBytes();
+    const bytes = this.bytes;
     const start = this.bodyStart - envelopeBytes;
     return start === 0 && this.#end === bytes.length ? bytes : bytes.subarray(start, this.#end);
   }
@@ -210,25 +203,16 @@ export class CommittedRecord extends EncodedRecord {
   }
 
   get version(): Timestamp {
-    const bytes = this.checkedBytes();
+    const bytes = this.bytes;
     return (this.#version ??= timestampOf(bytes, this.bodyStart - envelopeBytes));
   }
 
   revision(): string {
-    return revisionOf(this.checkedBytes(), this.bodyStart - envelopeBytes);
+    return revisionOf(this.bytes, this.bodyStart - envelopeBytes);
   }
 
   finalVersion(): undefined {
     return undefined;
-  }
-
-  checkedBytes(): Uint8Array {
-    if (!this.#checked) {
-      // Records in a page were verified when the page was built.
-      checkEnvelope(this.#source);
-      this.#checked = true;
-    }
-    return this.#source;
   }
 }
 
@@ -243,19 +227,19 @@ export interface VersionCell {
 /** A record written by a transaction, before and after its commit. */
 export class BufferedRecord extends EncodedRecord {
   readonly uuid: Uuid;
-  readonly body: Uint8Array;
+  readonly bytes: Uint8Array;
   readonly bodyStart: number = 0;
   readonly #cell: VersionCell;
 
   constructor(collection: CollectionInfo, uuid: Uuid, body: Uint8Array, cell: VersionCell) {
     super(collection);
     this.uuid = uuid;
-    this.body = body;
+    this.bytes = body;
     this.#cell = cell;
   }
 
   get byteLength(): number {
-    return this.body.length;
+    return this.bytes.length;
   }
 
   get version(): Timestamp {
@@ -269,10 +253,6 @@ export class BufferedRecord extends EncodedRecord {
   finalVersion(): Timestamp {
     return this.#cell.version;
   }
-
-  checkedBytes(): Uint8Array {
-    return this.body;
-  }
 }
 
 /**
@@ -281,7 +261,17 @@ export class BufferedRecord extends EncodedRecord {
  */
 export function writeRecordJson(out: ByteWriter, record: StoredRecord): void {
   assert(record instanceof EncodedRecord, 'the record is stored as a document');
-  writeDocumentJson(out, record.checkedBytes(), record.bodyStart);
+writeBodyJson(out, record);
+}
+
+const unlimited = { ...defaultLimits, documentBytesMax: Infinity, depthMax: Infinity, attributesMax: Infinity };
+const scratch = new Uint8Array(4096);
+
+function writeBodyJson(out: ByteWriter, { collection, bytes, bodyStart }: EncodedRecord, derived?: DerivedParts): void {
+if (collection.layout === undefined) return writeDocumentJson(out, bytes, bodyStart, derived);
+const map = new ByteWriter(scratch);
+encodeValue(map, decodeBody(collection, bytes, bodyStart), unlimited);
+writeDocumentJson(out, map.bytes, 0, derived);
 }
 
 export type AnyRecord = CommittedRecord | BufferedRecord;

@@ -21,11 +21,10 @@ export function tokenOfKey(key: Uint8Array): bigint | undefined {
     case space.record:
     case space.history:
     case space.series:
+    case space.placed:
       return getU64(key, prefixBytes + 4);
     case space.index:
       return getU64(key, key.length - ownerBytes);
-    case space.placed:
-      return getU64(key, prefixBytes);
     case space.dedup:
       return getU64(key, prefixBytes + 1);
     default:
@@ -69,7 +68,7 @@ export function partsOfRange(
   lt: Uint8Array,
 ): ShardRange[] {
   const out: ShardRange[] = [];
-  const owner = gte.subarray(0, tokenOffsetOf(gte));
+  const owner = gte.subarray(0, ownerEnd);
   for (const { start, end, shard } of map.ranges) {
     const first = later(gte, withToken(owner, start));
     const last = earlier(lt, end === tokensEnd ? prefixEnd(owner)! : withToken(owner, end));
@@ -80,10 +79,6 @@ export function partsOfRange(
 }
 
 const ownerEnd: number = prefixBytes + 4;
-
-function tokenOffsetOf(key: Uint8Array): number {
-  return spaceOf(key) === space.placed ? prefixBytes : ownerEnd;
-}
 
 function withToken(owner: Uint8Array, token: bigint): Uint8Array {
   const out = new Uint8Array(owner.length + 8);
@@ -107,15 +102,11 @@ function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
 export function ringRangeOf(gte: Uint8Array, lt: Uint8Array): TokenRange | undefined {
   const where = spaceOf(gte);
   if (!orderedByToken.has(where)) return undefined;
-  const offset = tokenOffsetOf(gte);
-  const tokenEnd = offset + 8;
-  const start = gte.length >= tokenEnd ? getU64(gte, offset) : 0n;
-  const isBounded =
-    lt.length >= tokenEnd &&
-    spaceOf(lt) === where &&
-    (where === space.placed || ownerOf(lt) === ownerOf(gte));
+  const tokenEnd = ownerEnd + 8;
+  const start = gte.length >= tokenEnd ? getU64(gte, ownerEnd) : 0n;
+  const isBounded = lt.length >= tokenEnd && spaceOf(lt) === where && ownerOf(lt) === ownerOf(gte);
   if (!isBounded) return { start, end: tokensEnd };
-  return { start, end: getU64(lt, offset) + (lt.length > tokenEnd ? 1n : 0n) };
+  return { start, end: getU64(lt, ownerEnd) + (lt.length > tokenEnd ? 1n : 0n) };
 }
 
 const orderedByToken: ReadonlySet<number> = new Set([

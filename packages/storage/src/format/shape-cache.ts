@@ -15,7 +15,7 @@ const memoryBytesMax = 128 * 1024 * 1024;
 
 /** One version of an entity. */
 export interface RecordIdentity {
-  readonly collection: Pick<CollectionInfo, 'namespace' | 'name' | 'model'>;
+  readonly collection: Pick<CollectionInfo, 'namespace' | 'name' | 'model' | 'schemaVersion'>;
   readonly uuid: Uuid;
   readonly revision: string;
   readonly bytes: number;
@@ -27,7 +27,8 @@ const documents = new LRUCache<number, { readonly name: string; readonly documen
 });
 
 function nameOf({ collection, uuid, revision, bytes }: RecordIdentity): string {
-  return [collection.model, collection.namespace, collection.name, uuid, revision, bytes].join();
+  const { model, namespace, name, schemaVersion } = collection;
+  return [model, namespace, name, schemaVersion, uuid, revision, bytes].join();
 }
 
 /** Returns the cached document of a record, if any. `identify` is called only if the checksum matches. */

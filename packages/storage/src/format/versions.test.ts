@@ -64,6 +64,29 @@ async function writeFixture(version: number): Promise<void> {
         doc({ _key: 'gone' }),
       ]),
     );
+    const table = await store.createCollection('default', {
+      name: 'table',
+      model: 'relational',
+      columns: [
+        { name: 'id', type: 'int' },
+        { name: 'day', type: 'date' },
+        { name: 'at', type: 'timestamp' },
+        { name: 'price', type: 'decimal', precision: 9, scale: 2 },
+      ],
+      sql: { primaryKey: { name: 'key', columns: ['id'] } },
+    });
+    await write(store, (t) =>
+      t.insert(
+        table,
+        doc({
+          _key: '7',
+          id: 7,
+          day: '2024-02-29',
+          at: '1999-12-31T23:59:58.000001Z',
+          price: -19.9,
+        }),
+      ),
+    );
     const pastMoment = store.lastCommit;
     const past = await contents(store, 'default', 'users');
     const inEngine = await allOf(engine.scan({}));
@@ -84,6 +107,7 @@ async function writeFixture(version: number): Promise<void> {
       expected: {
         collections: {
           users: await contents(store, 'default', 'users'),
+          table: await contents(store, 'default', 'table'),
           knows: await contents(store, 'tenant', 'knows'),
         },
         past,
@@ -140,6 +164,7 @@ test('a store of the current format opens and has its data', async () => {
     const store = await openStore({ env, engine, wal: logOf(records) });
     const { expected } = fixture;
     expect(await contents(store, 'default', 'users')).toEqual(expected.collections['users']);
+    expect(await contents(store, 'default', 'table')).toEqual(expected.collections['table']);
     expect(await contents(store, 'tenant', 'knows')).toEqual(expected.collections['knows']);
     expect(await contents(store, 'default', 'users', BigInt(expected.pastMoment))).toEqual(
       expected.past,

@@ -28,7 +28,7 @@ async function withUnique(body: (test: TestStore) => Promise<void>): Promise<voi
 
 const violation = { code: 'UNIQUE_VIOLATION' };
 
-test('truncating frees every value at once, and the next checkpoint removes the old claims', () =>
+test('truncating frees every value at once', () =>
   withUnique(async (test) => {
     const { store } = test;
     const before = store.catalog().find('default', 'c')!;
@@ -41,9 +41,8 @@ test('truncating frees every value at once, and the next checkpoint removes the 
     const found = await allOf(t.scanIndex(before, before.indexes[0]!, { equal: [3] }));
     expect(found.map(({ uuid }) => uuid)).toEqual([idOf(before, 'again')]);
     t.rollback();
-    expect((await claimsIn(test)).length).toBe(6);
-    await store.checkpoint();
-    expect(await claimsIn(test)).toEqual([store.catalog().byId(before.id)!.indexes[0]!.claimsId]);
+    
+    expect(await claimsIn(test)).toEqual([store.catalog().byId(before.id)!.indexes[0]!.id]);
   }));
 
 test('claims of dropped indexes and collections are removed, others stay', () =>
@@ -52,13 +51,11 @@ test('claims of dropped indexes and collections are removed, others stay', () =>
     const c = store.catalog().find('default', 'c')!;
     const second = await store.createIndex(c, { ...unique, fields: ['x', '_key'] });
     const other = await store.createCollection('default', { name: 'other' });
-    const third = await store.createIndex(other, { ...unique, fields: ['x'] });
+    await store.createIndex(other, { ...unique, fields: ['x'] });
     await write(store, (t) => t.insert(other, doc({ x: 1 })));
     await store.dropIndex(c, c.indexes[0]!);
     await store.dropCollection(other);
     expect((await verify(store)).faults).toEqual([]);
-    expect(new Set(await claimsIn(test))).toEqual(new Set([c.indexes[0]!.id, second.id, third.id]));
-    await store.checkpoint();
     expect(new Set(await claimsIn(test))).toEqual(new Set([second.id]));
     await insert(store, 'twin', 3);
   }));

@@ -93,9 +93,9 @@ export class EntryEncoder {
    */
   claimOf(entryKey: Uint8Array): RawEntry {
     assert(this.index.unique, 'only unique indexes have claims');
-    const { claimsId, routingField, colocatedIn } = this.index;
+    const { routingField, colocatedIn } = this.index;
     const isLocal = routingField !== undefined || colocatedIn !== undefined;
-    const key = this.#keys.claim(claimsId, entryKey, isLocal);
+    const key = this.#keys.claim(entryKey, isLocal);
     return { key, value: ownerOfEntry(entryKey) };
   }
 
@@ -107,7 +107,7 @@ export class EntryEncoder {
     assert(this.index.global === true, 'only global indexes have global entries');
     const reader = new TupleReader(entryKey, ownedPrefixBytes);
     reader.value();
-    return this.#keys.globalEntry(this.index.claimsId, entryKey, reader.position);
+    return this.#keys.globalEntry(entryKey, reader.position);
   }
 
   /**

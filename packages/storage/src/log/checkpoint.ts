@@ -3,7 +3,6 @@ import type { KvOperation } from '@themisdb/kv';
 import { ExpiredIdempotencyRecords } from '../changes/expired-idempotency-records.ts';
 import { metaName } from '../format/keys.ts';
 import { GarbageCollector } from '../mvcc/garbage-collector.ts';
-import { ObsoleteClaimCollector } from '../mvcc/void-claims.ts';
 import { ExpiredPoints } from '../series/expired-points.ts';
 import type { StoreContext } from './context.ts';
 import { sharedFlush } from './shared-flush.ts';
@@ -43,12 +42,7 @@ export class Checkpointer {
     this.#idempotency = new ExpiredIdempotencyRecords(context, () =>
       prepared.all.some(({ changesMetadata }) => changesMetadata),
     );
-    this.#collectors = [
-      this.#garbage,
-      this.#idempotency,
-      new ObsoleteClaimCollector(context),
-      new ExpiredPoints(context),
-    ];
+    this.#collectors = [this.#garbage, this.#idempotency, new ExpiredPoints(context)];
     this.flushedIndex = 0;
   }
 

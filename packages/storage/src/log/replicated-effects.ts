@@ -70,7 +70,7 @@ export class ReplicatedEffects {
     const where = spaceOf(gte);
     if (where === space.record) pages.drop(ownerOf(gte));
     if (where === space.index) this.#after.push(() => statistics.drop(ownerOf(gte)));
-    if (where === space.record || where === space.index)
+    if (where === space.record || where === space.index || where === space.placed)
       ranges.push({ gte: keyText(gte), lt: keyText(lt) });
   }
 

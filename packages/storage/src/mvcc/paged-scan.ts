@@ -1,4 +1,4 @@
-import { compareBytes, concatBytes, hasCode } from '@themisdb/base';
+import { compareBytes, concatBytes } from '@themisdb/base';
 import type { KvEntry, KvSnapshot } from '@themisdb/kv';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import { keyText, rangeOf, space } from '../format/keys.ts';
@@ -98,22 +98,8 @@ function keep(
   const rowBytes = pageBytesOf(entries) / Math.max(1, entries.length);
   if (entries.length > 0) pages.learn(collection.id, rowBytes);
   const isKept = pages.mayKeep(rowBytes * counters.get(collection.id));
-  const packed = isKept ? tryPack(entries) : undefined;
-  if (packed === undefined) return { rows: plain(), reached };
-  const page = new RecordPage(range, index, packed);
+  if (!isKept) return { rows: plain(), reached };
+  const page = new RecordPage(range, index, packRows(entries));
   pages.add(collection.id, page);
   return { rows: page.records(collection, range.gte), reached };
-}
-
-/**
- * A damaged record prevents caching but does not fail the scan. The error is raised when that record is
- * read.
- */
-function tryPack(entries: readonly KvEntry[]): ReturnType<typeof packRows> | undefined {
-  try {
-    return packRows(entries);
-  } catch (error) {
-    if (hasCode(error, 'DATA_CORRUPT', 'FORMAT_UNKNOWN')) return undefined;
-    throw error;
-  }
 }

@@ -1,14 +1,13 @@
 import { assert, compareBytes } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import { checkEnvelope } from '../format/envelope.ts';
 import { recordKeyBytes } from '../format/keys.ts';
 import { CommittedRecord } from '../format/record.ts';
 
 const pageHeaderBytes = 400;
 
 /**
- * All records in [gte, lt) as of log index `index`, in one buffer with checksums verified. Each row
+ * All records in [gte, lt) as of log index `index`, in one buffer. Each row
  * consists of the record key and the envelope.
  */
 export class RecordPage {
@@ -50,7 +49,7 @@ export class RecordPage {
     for (let i = first; i < this.rows; i++) {
       const start = starts[i]!;
       const body = start + recordKeyBytes;
-      out.push(new CommittedRecord(collection, bytes, bytes, start, body, starts[i + 1]!, true));
+      out.push(new CommittedRecord(collection, bytes, bytes, start, body, starts[i + 1]!));
     }
     return out;
   }
@@ -72,7 +71,7 @@ export function pageBytesOf(entries: readonly KvEntry[]): number {
   );
 }
 
-/** Copies entries into the buffer of a page. @throws DATA_CORRUPT */
+/** Copies entries into the buffer of a page. */
 export function packRows(entries: readonly KvEntry[]): {
   readonly bytes: Uint8Array;
   readonly starts: Uint32Array;
@@ -84,7 +83,6 @@ export function packRows(entries: readonly KvEntry[]): {
   let at = 0;
   for (let i = 0; i < entries.length; i++) {
     const { key, value } = entries[i]!;
-    checkEnvelope(value);
     assert(key.length === recordKeyBytes, 'a page holds records');
     starts[i] = at;
     bytes.set(key, at);

@@ -31,8 +31,6 @@ import type { Locks } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
 import { hasPlacedEntries } from '../catalog/persistent-index.ts';
 
-const noValue = new Uint8Array(0);
-
 /** Turns a change of the catalog into a log command of one shard, and names the keys that it locks. */
 export class SchemaWriter {
   readonly #context: ParticipantContext;
@@ -98,7 +96,7 @@ export class SchemaWriter {
       const key = keys.meta(metaName.collection, id);
       command.put(key, encodeEntry(entry));
       ids.noteTaken('collection', id + 1);
-      for (const index of indexes) ids.noteTaken('index', Math.max(index.id, index.claimsId) + 1);
+      for (const index of indexes) ids.noteTaken('index', index.id + 1);
       this.#startKeyFilters(entry);
       this.#endBuilds(command, entry);
       return { text: keyText(key) };
@@ -118,10 +116,8 @@ export class SchemaWriter {
     );
     for (const index of cleared) {
       ranges.push(this.#clear(command, keys.owned(space.index, index.id)));
-      // The entries of a unique or global index are scattered among those of other indexes. They cannot be
-      // deleted as one key range, so they are marked as obsolete now and deleted later.
       if (hasPlacedEntries(index))
-        command.put(keys.meta(metaName.voidClaims, index.claimsId), noValue);
+        ranges.push(this.#clear(command, keys.owned(space.placed, index.id)));
     }
     const undos = clearings
       .filter(({ clear }) => clear === 'collection')
@@ -154,9 +150,8 @@ export class SchemaWriter {
     const known = this.#context.pipeline.catalog.entry(entry.info.id);
     if (known === undefined) keyFilters.start(space.record, entry.info.id);
     for (const index of entry.info.indexes) {
-      const isNew =
-        known?.info.indexes.every(({ claimsId }) => claimsId !== index.claimsId) ?? true;
-      if (index.unique && isNew) keyFilters.start(space.placed, index.claimsId);
+      const isNew = known?.info.indexes.every(({ id }) => id !== index.id) ?? true;
+      if (index.unique && isNew) keyFilters.start(space.placed, index.id);
     }
   }
 

@@ -291,6 +291,6 @@ export interface FragmentRequest {
 /** A record that a search found. */
 export interface RecordHit extends KvEntry {
   readonly score: number;
-  /** The same record, whose checksum has been verified. Only a shard on this node provides it. */
+  /** The same record. Only a shard on this node provides it. */
   readonly local?: SearchHit['record'];
 }

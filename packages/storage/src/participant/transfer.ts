@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, emptyBytes, hasCode } from '@themisdb/base';
+import { ByteReader, ByteWriter, emptyBytes } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { sizeOf, type TokenRange } from '@themisdb/sharding';
@@ -8,7 +8,6 @@ import type { Timestamp } from '../contract/transaction.ts';
 import { setU64 } from '../format/codec/integers.ts';
 import type { CommandWriter } from '../format/command.ts';
 import { encodeCount } from '../format/counters.ts';
-import { checkEnvelope } from '../format/envelope.ts';
 import {
   idempotencyTag,
   keyText,
@@ -34,6 +33,7 @@ import type { Locks } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
 import { emptyWriteSet, sinceWithoutReads, type ShardWriteSet } from './write-set.ts';
 import { slotTags } from '../format/timed-keys.ts';
+import { hasPlacedEntries } from '../catalog/persistent-index.ts';
 
 /**
  * One shard's side of a step in a range move. Both sides commit in one transaction, so each ring token
@@ -165,12 +165,12 @@ export function keyRangesOf(
   catalog: CatalogView,
   range: TokenRange,
 ): readonly Required<Pick<TextKeyRange, 'gte' | 'lt'>>[] {
-  const out = [
-    tokensBehind(keys.whole(space.placed), range),
-    ...[idempotencyTag.record, ...slotTags].map((tag) =>
-      tokensBehind(keys.idempotencyRecord(Uint8Array.of(tag)), range),
-    ),
-  ];
+  const out = [idempotencyTag.record, ...slotTags].map((tag) =>
+    tokensBehind(keys.idempotencyRecord(Uint8Array.of(tag)), range),
+  );
+  for (const { indexes } of catalog.all())
+    for (const { id } of indexes.filter(hasPlacedEntries))
+      out.push(tokensBehind(keys.owned(space.placed, id), range));
   for (const { info } of catalog.content.entries)
     for (const of of [space.record, space.history, space.series])
       out.push(tokensBehind(keys.owned(of, info.id), range));
@@ -305,7 +305,7 @@ export function mustOwnStill({ before }: Transfer, now: OwnedRanges): void {
 }
 
 /**
- * Checks on the target shard that the expected number of records arrived, each with a valid checksum.
+ * Checks on the target shard that the expected number of records arrived.
  * @throws WRITE_CONFLICT, so that the mover reads the step again.
  */
 export function mustHaveArrivedIntact({ operations, counts, split }: Transfer): void {
@@ -318,26 +318,15 @@ export function mustHaveArrivedIntact({ operations, counts, split }: Transfer): 
   if (split !== undefined && operations.length === 0) return;
   let missing = counts.reduce((sum, [, change]) => sum + Math.max(0, change), 0);
   for (const operation of operations)
-    if (operation.type === 'put' && spaceOf(operation.key) === space.record)
-      if (isWhole(operation.value)) missing--;
+    if (operation.type === 'put' && spaceOf(operation.key) === space.record) missing--;
   if (missing === 0) return;
   throw themisError('WRITE_CONFLICT', {
-    message: `${missing} records of the range did not arrive with their checksum`,
+    message: `${missing} records of the range did not arrive`,
   });
 }
 
 function isMetadataKey(key: Uint8Array): boolean {
   return spaceOf(key) === space.meta && String.fromCharCode(key[5]!) === metaName.metadata;
-}
-
-function isWhole(envelope: Uint8Array): boolean {
-  try {
-    checkEnvelope(envelope);
-    return true;
-  } catch (error) {
-    if (hasCode(error, 'DATA_CORRUPT')) return false;
-    throw error;
-  }
 }
 
 /** Writes the part of a split command that replaces the operations of a range move. */

@@ -16,8 +16,6 @@ import {
   keyBytes,
   keyText,
   ownerOf,
-  space,
-  spaceOf,
   uuidOffsetInRecordKey,
   type KeyText,
   type TextRange,
@@ -296,8 +294,7 @@ export function withRows(
  * Returns the index to which a key belongs. The key may be that of an ordinary, unique or global index entry.
  */
 export function indexOfEntry(catalog: CatalogView, key: Uint8Array): IndexInfo | undefined {
-  const id = ownerOf(key);
-  return spaceOf(key) === space.placed ? catalog.claimedBy(id) : catalog.indexById(id);
+  return catalog.indexById(ownerOf(key));
 }
 
 function readSetOf({ keys, ranges }: NonNullable<ShardWriteSet['reads']>): ReadSet {

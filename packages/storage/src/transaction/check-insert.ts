@@ -12,6 +12,6 @@ export function checkInsert(
   const prepared = context.rulesOf(collection)?.prepare?.(given, { operation: 'insert' }) ?? given;
   const { key } = keyOfNew(() => context.keyMaker.next(), collection, prepared);
   const document = toStored(collection, prepared, key);
-  context.arena.encode(document, key);
+  context.arena.encode(collection, document, key);
   for (const index of collection.indexes) context.encoderOf(index).check?.(document);
 }

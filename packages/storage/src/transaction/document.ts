@@ -11,14 +11,16 @@ import {
 import { isName, keyBytesMax, splitEntityId, themisError } from '@themisdb/protocol';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import {
+  beginDocument,
   encodeAttribute,
-  encodeDocumentHeader,
+  encodeMapHeader,
   encodeString,
   refuseSize,
 } from '../format/codec/encode.ts';
 
 import type { StoreLimits } from '../format/limits.ts';
 import { checkEnds, mustHavePrefix, mustPrefix } from '../catalog/shard-key.ts';
+import { rowCodecOf, type RecordFormat } from '../format/codec/row-codec.ts';
 
 /** The derived system attributes. They are never stored, and are ignored in input documents. */
 const derived: ReadonlySet<string> = new Set(['_id', '_rev', '_urn']);
@@ -185,12 +187,12 @@ export class BodyArena {
   }
 
   /** @throws LIMIT_EXCEEDED, BAD_UTF8, NUMBER_OUT_OF_RANGE */
-  encode(document: ValueObject, key: string): Uint8Array {
+  encode(format: RecordFormat, document: ValueObject, key: string): Uint8Array {
     const { length, bytes } = this.#writer;
     if (length > bytes.length / 2) this.#writer = new ByteWriter(arenaBytes);
     const start = this.#writer.length;
     try {
-      this.#write(document, key);
+      this.#write(format, document, key);
       if (this.#writer.length - start > this.#limits.documentBytesMax) refuseSize(this.#limits);
     } catch (error) {
       this.#writer.length = start;
@@ -199,14 +201,17 @@ export class BodyArena {
     return this.#writer.subarray(start);
   }
 
-  #write(document: ValueObject, key: string): void {
+  #write(format: RecordFormat, document: ValueObject, key: string): void {
     const names = Object.keys(document);
     const count = names.length + (Object.hasOwn(document, '_key') ? 0 : 1);
     if (count > this.#limits.attributesMax)
       throw themisError('LIMIT_EXCEEDED', {
         message: `the document has ${count} attributes with its key; ${this.#limits.attributesMax} are allowed`,
       });
-    encodeDocumentHeader(this.#writer, count, this.#limits);
+    const codec = rowCodecOf(format);
+    if (codec !== undefined) return codec.encode(this.#writer, document, names, key, this.#limits);
+    beginDocument(count, this.#limits);
+    encodeMapHeader(this.#writer, count);
     // JavaScript objects list integer-like names first, but the encoding must start with the system
     // attributes.
     encodeString(this.#writer, '_key');

@@ -14,15 +14,15 @@ import { declaredFields, encryptionOf } from '../catalog/encryption.ts';
 import { isPersistent } from '../catalog/persistent-index.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { IndexedBatch } from '../contract/shard.ts';
-import { decodeValue } from '../format/codec/decode.ts';
 import { PathReader, valueAt } from '../format/codec/path-reader.ts';
-import { checkEnvelope, envelopeBytes } from '../format/envelope.ts';
+import { envelopeBytes } from '../format/envelope.ts';
 import { keyText, type KeyText } from '../format/keys.ts';
 import { ownerOfEntry, type EntryEncoder, type RawEntry } from '../index/entries.ts';
 import type { KeyRange } from '../index/range.ts';
 import type { TransactionContext } from './context.ts';
 import { TransactionState } from './state.ts';
 import { PendingEntry } from './write-buffer.ts';
+import { decodeBody } from '../format/codec/row-codec.ts';
 
 const batchRowsFirst = 32;
 const batchRowsMax = 1000;
@@ -118,7 +118,7 @@ export async function backfillBatch(
   }
 }
 
-/** Returns the current definition of the index, because truncation changes its `claimsId`. */
+/** Returns the current definition of the index. */
 export function mustExist(catalog: Catalog, index: IndexInfo): IndexInfo {
   const collection = catalog.byId(index.collectionId);
   const current = collection?.indexes.find(({ id }) => id === index.id);
@@ -136,7 +136,6 @@ async function readBatch(
   const records: KvEntry[] = [];
   const options = { snapshot: state.snapshot(), limit: rows, batchEntries: rows };
   for await (const batch of state.context.engine.scan({ gte, lt }, options)) records.push(...batch);
-  for (const { value } of records) checkEnvelope(value);
   const end = records.length < rows ? lt : new Uint8Array([...records.at(-1)!.key, ...zero]);
   state.reads!.addRange({ gte: keyText(gte), lt: keyText(end) });
   state.view.narrowScan?.({ gte, lt: end });
@@ -150,7 +149,8 @@ export async function bufferEntries(
   records: readonly KvEntry[],
 ): Promise<void> {
   const encoder = state.context.encoderOf(index);
-  const decode = decoderFor(index);
+  const collection = state.view.catalog.byId(index.collectionId)!;
+  const decode = decoderFor(collection, index);
   const entries: (RawEntry & { readonly claimant?: Uint8Array })[] = [];
   for (const { key, value } of records) {
     if (state.isSliceOver()) await state.pause();
@@ -170,11 +170,7 @@ export async function bufferEntries(
   entries.forEach(({ key, value, claimant }, i) => {
     const there = claimant && (stored[i] ?? state.writeBuffer.entries.get(keyText(key))?.value);
     if (claimant !== undefined && there !== undefined && !equalBytes(there, value))
-      throw notUnique(
-        state.view.catalog.byId(index.collectionId)!,
-        index,
-        decodeValue(claimant, envelopeBytes),
-      );
+      throw notUnique(collection, index, decodeBody(collection, claimant, envelopeBytes));
     if (stored[i] !== undefined) return;
     state.writeBuffer.entries.set(new PendingEntry(key, { index, existed: false, value }));
     state.writeBuffer.bytes += key.length + value.length + 8;
@@ -182,15 +178,15 @@ export async function bufferEntries(
 }
 
 /** Returns a function that decodes a record, or only the attributes that an index on plain attributes reads. */
-function decoderFor(index: IndexInfo): (envelope: Uint8Array) => Value {
+function decoderFor(collection: CollectionInfo, index: IndexInfo): (envelope: Uint8Array) => Value {
   const paths = [...index.paths, ...index.storedPaths];
   if (!isPersistent(index) || paths.some(({ expression }) => expression !== undefined))
-    return (envelope) => decodeValue(envelope, envelopeBytes);
+    return (envelope) => decodeBody(collection, envelope, envelopeBytes);
   const names = [...new Set(paths.map(({ steps }) => steps[0]!))];
   const reader = new PathReader(names.map((name) => ({ steps: [name] })));
   const values: Value[] = [];
   return (envelope) => {
-    reader.read(envelope, envelopeBytes, values);
+    reader.read(envelope, envelopeBytes, values, 0, collection.layout);
     const document = makeObject();
     for (const [i, name] of names.entries()) document[name] = values[i]!;
     return document;

@@ -39,7 +39,7 @@ export function readRecord(
   if (state.reads !== undefined || state.hasWrites) {
     const text = keyText(key);
     const pending = state.writeBuffer.records.get(text);
-    if (pending !== undefined) return pending.after;
+    if (pending !== undefined) return pending.afterIn(collection);
     state.noteRead(text);
     if (state.lastRead?.has(text) === true) {
       const known = state.lastRead.get(text);
@@ -80,7 +80,7 @@ export function readRecords(
     if (text !== undefined) {
       const pending = state.writeBuffer.records.get(text);
       if (pending !== undefined) {
-        out[i] = pending.after;
+        out[i] = pending.afterIn(collection);
         return;
       }
       state.noteRead(text);
@@ -152,7 +152,7 @@ async function* scanRecordRange(
     own,
     rowsAtOnce: context.home.pages.rowsAtOnce(collection.id),
     fromEngine: ({ key, value }: KvEntry): AnyRecord => new CommittedRecord(collection, key, value),
-    fromOwn: (pending): AnyRecord | undefined => pending.after,
+    fromOwn: (pending): AnyRecord | undefined => pending.afterIn(collection),
   });
 }
 
@@ -223,7 +223,7 @@ async function readUnique(
   const { keys } = state.context;
   const near = ringRangesOfEntries(index, values);
   if (near?.length === 0) return undefined;
-  const claim = keys.claimOfTuple(index.claimsId, prefix, prefix.length, near?.[0]!.start);
+  const claim = keys.claimOfTuple(prefix, prefix.length, near?.[0]!.start);
   const owner = await readEntry(state, claim);
   if (owner === undefined) return undefined;
   assert(owner.length === ownerBytes, 'a claim holds token and uuid');

@@ -42,7 +42,7 @@ export async function storeRecords(
   await commitStaged(context, async (state) => {
     const records = (rows as readonly AnyRecord[]).map((row) => {
       const { uuid } = row;
-      const body = row.checkedBytes().subarray(row.bodyStart);
+      const body = row.bytes.subarray(row.bodyStart);
       const absent = { committed: undefined, before: undefined };
       const parts = { collection, uuid, name: '', body, cell: state.cell, ...absent };
       state.writeBuffer.bytes += body.length + 150;

@@ -64,6 +64,13 @@ export class PendingRecord extends Pending {
     return (this.#after ??= new BufferedRecord(collection, uuid, body, cell));
   }
 
+  /** Like `after`, for a transaction that may have changed the table's columns since the write. */
+  afterIn(collection: CollectionInfo): BufferedRecord | undefined {
+    const { uuid, body, cell } = this.parts;
+    if (collection.layout === this.parts.collection.layout) return this.after;
+    return body && new BufferedRecord(collection, uuid, body, cell);
+  }
+
   result(): WriteResult {
     return new PendingResult(this);
   }

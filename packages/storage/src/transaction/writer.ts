@@ -24,7 +24,6 @@ import type {
   WriteResult,
   WriteStatement,
 } from '../contract/transaction.ts';
-import { decodeValue } from '../format/codec/decode.ts';
 import { keyText, type KeyText } from '../format/keys.ts';
 import { CommittedRecord, type AnyRecord } from '../format/record.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
@@ -52,6 +51,7 @@ import type { TransactionState } from './state.ts';
 import { recordKeyOf } from './value-taken.ts';
 import { mustKeepShardKey } from '../catalog/shard-key.ts';
 import { nestedStatement, statementOf } from './write-statement.ts';
+import { decodeBody } from '../format/codec/row-codec.ts';
 
 type Operation = 'insert' | 'replace' | 'update' | 'remove';
 
@@ -286,7 +286,7 @@ export class TransactionWriter {
   remove(given: CollectionInfo, uuid: Uuid, options: WriteOptions = {}): Awaitable<WriteResult> {
     const collection = this.#current(given);
     return andThen(this.#mustRead(collection, uuid, options), (before) => {
-      const old = storedDocument(before);
+      const old = storedDocument(collection, before);
       const parts = { uuid, key: old['_key'] as string, before, document: undefined, old };
       return andThen(this.#finish(this.#draft('remove', collection, parts)), (result) => {
         if (collection.model === 'timeseries') removeSeries(this.#state, collection, uuid);
@@ -312,7 +312,7 @@ export class TransactionWriter {
     change?: (before: ValueObject) => ValueObject,
   ): Awaitable<WriteResult> {
     const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
-    const old = storedDocument(before);
+    const old = storedDocument(collection, before);
     const known = rules?.decrypt?.(old, uuid) ?? old;
     const wanted = change?.(known) ?? known;
     const isStatement = this.#state.deferred !== undefined;
@@ -335,7 +335,7 @@ export class TransactionWriter {
     document: ValueObject,
     rules: CollectionRules,
   ): Promise<WriteResult> {
-    const parts = { uuid, key: before.key, before, old: storedDocument(before) };
+    const parts = { uuid, key: before.key, before, old: storedDocument(collection, before) };
     const removal = await this.#draft('remove', collection, { ...parts, document: undefined });
     this.#buffer(removal, await this.#readStored([removal]));
     const insertion = await this.#draftInsert(collection, rules, document, {});
@@ -453,7 +453,7 @@ export class TransactionWriter {
   #encode(operation: Operation, collection: CollectionInfo, parts: DraftParts): Draft {
     const { uuid, key, before, document, old } = parts;
     const recordKey = this.#state.recordKey(collection, uuid);
-    const body = document && this.#state.context.arena.encode(document, key);
+    const body = document && this.#state.context.arena.encode(collection, document, key);
     const changes = entryChanges(this.#state, collection, recordKey, {
       before: old,
       after: document,
@@ -650,8 +650,8 @@ function nameOf(uuid: Uuid, key: string | undefined): string {
 }
 
 /** The document as stored: without derived attributes. */
-function storedDocument(record: AnyRecord): ValueObject {
-  return decodeValue(record.checkedBytes(), record.bodyStart) as ValueObject;
+function storedDocument(collection: CollectionInfo, record: AnyRecord): ValueObject {
+  return decodeBody(collection, record.bytes, record.bodyStart);
 }
 
 function attempt<T>(run: () => T): T | { readonly error: unknown } {

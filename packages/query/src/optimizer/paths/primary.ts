@@ -1,4 +1,4 @@
-import { shardKeyPosition } from '@themisdb/models';
+import { shardKeyPosition } from '@themisdb/storage';
 import { sameSteps } from '../../plan/attribute-access.ts';
 import { form } from '../../plan/build.ts';
 import type { Expression } from '../../plan/expression.ts';

@@ -18,13 +18,17 @@ export function encodeValue(writer: ByteWriter, value: Value, limits: StoreLimit
 /** The number of values that the document being encoded may still have. */
 let valuesLeft = Infinity;
 
-/** Starts a document of `count` attributes; `encodeAttribute` then writes each. */
-export function encodeDocumentHeader(writer: ByteWriter, count: number, limits: StoreLimits): void {
+/** Starts counting the values of a document with `count` attributes. */
+export function beginDocument(count: number, limits: StoreLimits): void {
   valuesLeft = limits.documentValuesMax - count;
-  encodeMapHeader(writer, count);
 }
 
-function encodeMapHeader(writer: ByteWriter, count: number): void {
+/** Writes the value of a top-level attribute. */
+export function encodeField(writer: ByteWriter, value: Value, limits: StoreLimits): void {
+  write(writer, value, limits, 2);
+}
+
+export function encodeMapHeader(writer: ByteWriter, count: number): void {
   writer.reserve(5);
   if (count < 16) writer.bytes[writer.length++] = 0x80 | count;
   else if (count < 0x10000) short(writer, 0xde, count);

@@ -1,10 +1,11 @@
 import { utf8Encode, type Value } from '@themisdb/base';
-import type { AttributePath } from '../../contract/catalog.ts';
+import type { AttributePath, RowLayout } from '../../contract/catalog.ts';
 import type { AttributeReader } from '../../contract/transaction.ts';
-import { decodeValue } from './decode.ts';
 import { getU16, getU32 } from './integers.ts';
 import { fixedSizes, skipValue } from './skip.ts';
-import { decodeText, sameBytes } from './text.ts';
+import { sameBytes } from './text.ts';
+import { decodeField, fieldAt, noField } from './packed-row.ts';
+import { derivedKey } from './row-codec.ts';
 
 /**
  * Reads a fixed set of attribute paths from encoded documents in one pass. Names are compared as bytes,
@@ -16,6 +17,10 @@ export class PathReader implements AttributeReader {
   /** Positions in `paths` that ask for `_id`, `_rev` or `_urn`, which are not stored. */
   readonly derived: readonly { readonly position: number; readonly name: DerivedName }[];
   readonly #root: Node;
+  /** The last layout that was read, and the slot that it gives each of the root's names, or -1. */
+  #layout: RowLayout | undefined;
+  #slots: readonly number[] = [];
+  #wantsOthers = false;
 
   constructor(paths: readonly AttributePath[]) {
     this.paths = paths;
@@ -27,11 +32,48 @@ export class PathReader implements AttributeReader {
   }
 
   /** Sets `target[offset + i]` to the value of `paths[i]`, null where there is none. */
-  read(bytes: Uint8Array, start: number, target: Value[], offset = 0): void {
+  read(bytes: Uint8Array, start: number, target: Value[], offset = 0, layout?: RowLayout): void {
     for (let i = 0; i < this.paths.length; i++) {
       target[offset + i] = this.paths[i]!.expandAfter === undefined ? null : [];
     }
-    readNode(bytes, start, this.#root, target, offset);
+    if (layout === undefined) readNode(bytes, start, this.#root, target, offset);
+    else this.#readRow(bytes, start, target, offset, layout);
+  }
+
+  #readRow(
+    bytes: Uint8Array,
+    start: number,
+    target: Value[],
+    offset: number,
+    layout: RowLayout,
+  ): void {
+    const { wanted } = this.#root;
+    if (layout !== this.#layout) this.#bind(layout);
+    let wantsOthers = this.#wantsOthers;
+    for (let i = 0; i < wanted.length; i++) {
+      const slot = this.#slots[i]!;
+      const at = slot < 0 ? noField.empty : fieldAt(bytes, start, slot + 1);
+      if (at >= 0) take(bytes, at, wanted[i]!, target, offset);
+      else if (at === noField.notYetAdded) {
+        const { missing } = layout.slots[slot]!;
+        if (missing === undefined) wantsOthers = true;
+        else takeValue(missing, wanted[i]!, target, offset);
+      }
+    }
+    if (!wantsOthers) return;
+    const others = fieldAt(bytes, start, 0);
+    if (others >= 0) readNode(bytes, others, this.#root, target, offset);
+    for (const { text, ends } of wanted)
+      if (text === '_key')
+        for (const position of ends) target[offset + position] ??= derivedKey(layout, bytes, start);
+  }
+
+  #bind(layout: RowLayout): void {
+    this.#layout = layout;
+    this.#slots = this.#root.wanted.map(({ text }) =>
+      layout.slots.findIndex(({ name }) => name === text),
+    );
+    this.#wantsOthers = this.#slots.includes(-1);
   }
 }
 
@@ -58,6 +100,7 @@ function slotOf(bytes: Uint8Array, end: number, length: number): number {
 }
 
 interface Wanted {
+  readonly text: string;
   readonly name: Uint8Array;
   /** Paths that end here. */
   readonly ends: readonly number[];
@@ -97,6 +140,7 @@ function buildWanted(name: string, here: readonly Pending[], depth: number): Wan
   const ends = ({ path }: Pending): boolean => path.steps.length === depth + 1 && !path.expandAfter;
   const deeper = here.filter((each) => !expands(each) && !ends(each));
   return {
+    text: name,
     name: utf8Encode(name),
     ends: here.filter(ends).map(({ position }) => position),
     expansions: here.filter(expands).map(({ position, path }) => ({
@@ -173,21 +217,28 @@ function take(
 ): void {
   const { ends } = wanted;
   if (ends.length > 0) {
-    const type = bytes[at]!;
-    const value =
-      type < 0x80
-        ? type
-        : (type & 0xe0) === 0xa0
-          ? decodeText(bytes, at + 1, type & 0x1f)
-          : decodeValue(bytes, at);
+    const value = decodeField(bytes, at);
     for (let i = 0; i < ends.length; i++) target[offset + ends[i]!] = value;
   }
   if (wanted.expansions.length > 0) {
-    const array = decodeValue(bytes, at);
+    const array = decodeField(bytes, at);
     for (const { position, rest } of wanted.expansions)
       target[offset + position] = expand(array, rest);
   }
   if (wanted.below !== undefined) readNode(bytes, at, wanted.below, target, offset);
+}
+
+/** Like `take`, for a decoded value. */
+function takeValue(
+  value: Value,
+  { ends, expansions, below }: Wanted,
+  target: Value[],
+  offset: number,
+): void {
+  for (const position of ends) target[offset + position] = value;
+  for (const { position, rest } of expansions) target[offset + position] = expand(value, rest);
+  for (const inner of below?.wanted ?? [])
+    takeValue(valueAt(value, [inner.text]), inner, target, offset);
 }
 
 function expand(value: Value, rest: AttributePath): Value {

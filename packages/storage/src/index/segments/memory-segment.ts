@@ -43,14 +43,14 @@ export class MemorySegment implements Segment {
   recordBytes = 0;
   /** The number of writes that a restart would have to repeat. */
   writes = 0;
-  readonly #collection: CollectionInfo;
+  readonly #collection: () => CollectionInfo;
   readonly #table = new SlotTable();
   /** The entities that earlier segments may hold, each with its version in them and the log index of the write. */
   readonly #replaced = { owners: new ByteWriter(), versions: [] as number[], at: [] as number[] };
   readonly #cleared: (OwnerRange & { readonly at: number })[] = [];
   readonly #superseded = new WeakMap<Segment, Superseded>();
 
-  constructor(collection: CollectionInfo, index: InMemoryIndex) {
+  constructor(collection: () => CollectionInfo, index: InMemoryIndex) {
     this.#collection = collection;
     this.index = index;
   }
@@ -76,7 +76,7 @@ export class MemorySegment implements Segment {
     }
     if (value === undefined) return;
     const slot = this.#table.add(key, ownedPrefixBytes, at);
-    const record = new CommittedRecord(this.#collection, key, value);
+    const record = new CommittedRecord(this.#collection(), key, value);
     this.index.put(slot, record);
     for (const column of this.columns.values()) column.put(slot, record);
     const version = roundedVersionOf(value);

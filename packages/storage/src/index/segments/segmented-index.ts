@@ -336,8 +336,11 @@ export class SegmentedIndex {
   }
 
   #newSegment(): MemorySegment {
-    const { collection, index, kind } = this.#deps;
-    return new MemorySegment(collection, kind.create(index));
+    const { collection, index, kind, views } = this.#deps;
+    return new MemorySegment(
+      () => views.current.catalog.byId(collection.id) ?? collection,
+      kind.create(index),
+    );
   }
 
   #wake(): void {

@@ -6,7 +6,7 @@ import type { Timestamp } from '../../contract/transaction.ts';
 import { changeBytes, encodeInserts } from '../../format/change-codec.ts';
 import { decodeText } from '../../format/codec/text.ts';
 import { commandHeaderBytes, startPut, type CommandBlock } from '../../format/command.ts';
-import { envelopeBytes, EnvelopeSealer } from '../../format/envelope.ts';
+import { envelopeBytes, writeEnvelope } from '../../format/envelope.ts';
 import {
   keyText,
   ownerBytes,
@@ -88,9 +88,7 @@ export class BulkInsert implements BulkWrites {
     const writes = this.#puts.finish();
     const { places } = writes;
     const { bytes } = writes.out;
-    const sealer = new EnvelopeSealer(timestamp);
-    for (let i = 0; i < accepted.length; i++)
-      sealer.seal(bytes, places[4 * i + 2]!, places[4 * i + 3]!);
+    for (let i = 0; i < accepted.length; i++) writeEnvelope(bytes, places[4 * i + 2]!, timestamp);
     const ofKeys = { keys, accepted };
     return {
       writes,

@@ -26,6 +26,7 @@ export function takesRows(context: ShardContext, collection: CollectionInfo): bo
   return (
     collection.type === 'document' &&
     collection.model !== 'timeseries' &&
+    collection.layout === undefined &&
     collection.shardKey === undefined &&
     context.rulesOf(collection) === undefined &&
     !collection.indexes.some(
@@ -85,7 +86,7 @@ class CollectionRowEncoder implements RowEncoder {
   addDocument(given: ValueObject): void {
     const { key, isMade } = keyOfNew(() => this.#context.keyMaker.next(), this.#collection, given);
     const document = toStored(this.#collection, given, key);
-    const body = this.#context.arena.encode(document, key);
+    const body = this.#context.arena.encode(this.#collection, document, key);
     const out = this.#out;
     const at = out.length;
     out.raw(body);

@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import { stringifyJson, uuidV5 } from '@themisdb/protocol';
 import { prefixOfValue } from '@themisdb/sharding';
-import type { CollectionInfo } from '@themisdb/storage';
+import type { CollectionInfo } from '../contract/catalog.ts';
 
 /** Texts up to this length fit into a `_key`, whatever their characters and the length of a shard key prefix. */
 const plainLengthMax = 40;
@@ -10,7 +10,10 @@ const hashNamespace = new Uint8Array(16);
 const upperCaseUuid = /^(?=.*[A-F])[\da-fA-F]{8}(-[\da-fA-F]{4}){3}-[\da-fA-F]{12}$/;
 
 /** The position of the shard key among the columns of the primary key, or −1. */
-export function shardKeyPosition({ sql, shardKey }: CollectionInfo): number {
+export function shardKeyPosition({
+  sql,
+  shardKey,
+}: Pick<CollectionInfo, 'sql' | 'shardKey'>): number {
   return shardKey === undefined ? -1 : sql!.primaryKey!.columns.indexOf(shardKey);
 }
 

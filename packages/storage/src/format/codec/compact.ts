@@ -1,0 +1,117 @@
+// The short forms of dates, timestamps and decimals in packed rows. They use type bytes that our msgpack does not,
+// and decode to exactly the value that was given, so a column's type can change without a rewrite.
+//
+// | Type byte | Then | Value |
+// |---|---|---|
+// | 0xc4 | `year << 9 | month << 5 | day` in 3 bytes | `YYYY-MM-DD` |
+// | 0xc5 | the same, then the microsecond of the day in 5 bytes | `YYYY-MM-DDThh:mm:ss.ffffffZ` |
+// | 0xc6 | `negative << 7 | length << 4 | scale`, then an integer of that length | that integer / 10^scale |
+import type { ByteWriter } from '@themisdb/base';
+
+export const compactType = { date: 0xc4, timestamp: 0xc5, decimal: 0xc6 } as const;
+
+/** The number of decimal digits that a double always holds exactly. */
+const digitsMax = 15;
+const powers: readonly number[] = Array.from({ length: digitsMax + 1 }, (_, i) => Number(`1e${i}`));
+const datePattern = /^\d{4}-(?:0\d|1[0-2])-(?:[0-2]\d|3[01])(?:T[0-2]\d:[0-5]\d:[0-5]\d\.\d{6}Z)?$/;
+
+function writeInteger(out: ByteWriter, value: number, length: number): void {
+  out.reserve(length);
+  const { bytes } = out;
+  for (let i = length - 1, rest = value; i >= 0; i--, rest = Math.floor(rest / 256))
+    bytes[out.length + i] = rest;
+  out.length += length;
+}
+
+function readInteger(bytes: Uint8Array, at: number, length: number): number {
+  let value = 0;
+  for (let i = 0; i < length; i++) value = value * 256 + bytes[at + i]!;
+  return value;
+}
+
+/** Writes a date, or a timestamp if `microsecond` of the day is given. */
+export function writeDate(
+  out: ByteWriter,
+  year: number,
+  month: number,
+  day: number,
+  microsecond?: number,
+): void {
+  out.reserve(4);
+  const { bytes, length } = out;
+  bytes[length] = microsecond === undefined ? compactType.date : compactType.timestamp;
+  bytes[length + 1] = year >> 7;
+  bytes[length + 2] = (year << 1) | (month >> 3);
+  bytes[length + 3] = (month << 5) | day;
+  out.length += 4;
+  if (microsecond !== undefined) writeInteger(out, microsecond, 5);
+}
+
+/** Writes `units / 10^scale`. `units` has at most 15 digits. */
+export function writeDecimal(out: ByteWriter, units: number, scale: number): void {
+  const size = Math.abs(units);
+  let length = 1;
+  for (let limit = 256; size >= limit; limit *= 256) length++;
+  out.u16((compactType.decimal << 8) | (units < 0 ? 0x80 : 0) | (length << 4) | scale);
+  writeInteger(out, size, length);
+}
+
+function digitsAt(text: string, start: number, end: number): number {
+  let value = 0;
+  for (let i = start; i < end; i++) value = value * 10 + text.charCodeAt(i) - 0x30;
+  return value;
+}
+
+/** Writes a text that has the stored form of a date or a timestamp. Returns false for any other. */
+export function tryWriteDate(out: ByteWriter, text: string): boolean {
+  if (!datePattern.test(text)) return false;
+  const microsecond =
+    text.length === 10
+      ? undefined
+      : ((digitsAt(text, 11, 13) * 60 + digitsAt(text, 14, 16)) * 60 + digitsAt(text, 17, 19)) *
+          1e6 +
+        digitsAt(text, 20, 26);
+  writeDate(out, digitsAt(text, 0, 4), digitsAt(text, 5, 7), digitsAt(text, 8, 10), microsecond);
+  return true;
+}
+
+/** Writes a fraction that is exact at `scale`. Returns false for any other number. */
+export function tryWriteDecimal(out: ByteWriter, value: number, scale: number): boolean {
+  if (scale > digitsMax || Number.isInteger(value)) return false;
+  const units = Math.round(value * powers[scale]!);
+  if (!(Math.abs(units) < powers[digitsMax]!) || units / powers[scale]! !== value) return false;
+  writeDecimal(out, units, scale);
+  return true;
+}
+
+const digit = (value: number, unit: number): number => 0x30 + (((value / unit) | 0) % 10);
+const [hyphen, colon, point, letterT, letterZ] = [0x2d, 0x3a, 0x2e, 0x54, 0x5a];
+
+/** Decodes the short form whose type byte is at `at`. */
+export function readCompact(bytes: Uint8Array, at: number): string | number {
+  const first = bytes[at + 1]!;
+  if (bytes[at] === compactType.decimal) {
+    const size = readInteger(bytes, at + 2, (first >> 4) & 7) / powers[first & 15]!;
+    return first >= 0x80 ? -size : size;
+  }
+  const date = (first << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
+  const year = date >> 9;
+  const month = (date >> 5) & 15;
+  // prettier-ignore
+  const day = String.fromCharCode(
+    digit(year, 1000), digit(year, 100), digit(year, 10), digit(year, 1), hyphen,
+    digit(month, 10), digit(month, 1), hyphen, digit(date & 31, 10), digit(date & 31, 1),
+  );
+  return bytes[at] === compactType.date ? day : day + timeText(readInteger(bytes, at + 4, 5));
+}
+
+function timeText(microsecond: number): string {
+  const seconds = Math.floor(microsecond / 1e6);
+  const rest = microsecond - seconds * 1e6;
+  // prettier-ignore
+  return String.fromCharCode(
+    letterT, digit(seconds, 36_000), digit(seconds, 3600), colon,
+    digit(seconds % 3600, 600), digit(seconds, 60), colon, digit(seconds % 60, 10), digit(seconds, 1), point,
+    digit(rest, 1e5), digit(rest, 1e4), digit(rest, 1000), digit(rest, 100), digit(rest, 10), digit(rest, 1), letterZ,
+  );
+}

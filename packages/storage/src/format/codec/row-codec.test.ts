@@ -1,0 +1,90 @@
+import { expect, test } from 'vitest';
+import { makeObject, Prng, type Value } from '@themisdb/base';
+import { firstLayout, nextLayout } from '../../catalog/row-layout.ts';
+import type { ColumnSpec } from '../../contract/catalog.ts';
+import { randomValue } from '../../testing/random-value.ts';
+import { BodyArena } from '../../transaction/document.ts';
+import { defaultLimits } from '../limits.ts';
+import { PathReader, valueOfPath } from './path-reader.ts';
+import { decodeBody } from './row-codec.ts';
+
+const columns: ColumnSpec[] = [
+  { name: 'id', type: 'int' },
+  { name: 'day', type: 'date' },
+  { name: 'at', type: 'timestamp' },
+  { name: 'price', type: 'decimal', precision: 15, scale: 2 },
+  { name: 'any', type: 'json' },
+];
+const layout = firstLayout({
+  name: 't',
+  columns,
+  sql: { primaryKey: { name: 'k', columns: ['id'] } },
+});
+const table = { layout, columns };
+const arena = new BodyArena(defaultLimits);
+
+test('every document survives the round trip, and paths read the same values', () => {
+  const prng = new Prng(1);
+  const names = [...columns.map(({ name }) => name), 'other'];
+  const paths = ['_key', ...names].flatMap((name) => [
+    { steps: [name] },
+    { steps: [name, 'a'] },
+    { steps: [name], expandAfter: 1 },
+  ]);
+  const reader = new PathReader(paths);
+  for (let n = 0; n < 400; n++) {
+    const instant = new Date(prng.float() * 2.5e14)
+      .toISOString()
+      .replace('Z', `${prng.between(100, 999)}Z`);
+    const usual = [
+      n,
+      instant.slice(0, 10),
+      instant,
+      Math.round((prng.float() - 0.5) * 10 ** prng.below(17)) / 100,
+    ];
+    const document = makeObject();
+    const key = (document['_key'] = prng.pick([`${n}`, 'another']));
+    for (const [i, name] of names.entries())
+      if (prng.chance(0.9))
+        document[name] = (prng.chance(0.8) ? usual[i] : undefined) ?? randomValue(prng, 4);
+    const body = arena.encode(table, document, key);
+    expect(decodeBody(table, body, 0)).toEqual(document);
+    const values: Value[] = [];
+    reader.read(body, 0, values, 0, layout);
+    expect(values).toEqual(paths.map((path) => valueOfPath(document, path)));
+  }
+});
+
+test('a row stores neither names nor its key, and a later layout reads it', () => {
+  const row = {
+    id: 7,
+    day: '2024-02-29',
+    at: '2024-02-29T12:00:00.000000Z',
+    price: 19.99,
+    any: null,
+  };
+  const body = arena.encode(table, row, '7');
+  expect(body.length).toBe(8 + 1 + 4 + 9 + 4 + 1);
+  const changed: ColumnSpec[] = [
+    { name: 'cost', type: 'decimal' },
+    { name: 'day', type: 'json' },
+  ];
+  const next = nextLayout(layout, changed, {
+    keptColumns: new Map([['price', 'cost']]),
+    missingValues: new Map([['day', { a: 1 }]]),
+  });
+  expect(decodeBody({ layout: next, columns: changed }, body, 0)).toEqual({
+    _key: '7',
+    cost: 19.99,
+    day: { a: 1 },
+  });
+  const values: Value[] = [];
+  new PathReader([['day', 'a'], ['price'], ['_key']].map((steps) => ({ steps }))).read(
+    body,
+    0,
+    values,
+    0,
+    next,
+  );
+  expect(values).toEqual([1, null, '7']);
+});

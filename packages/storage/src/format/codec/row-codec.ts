@@ -1,0 +1,149 @@
+import {
+  makeObject,
+  type ByteWriter,
+  type MutableObject,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
+import type { CollectionInfo, ColumnSpec, RowLayout } from '../../contract/catalog.ts';
+import type { StoreLimits } from '../limits.ts';
+import { keyOfPrimaryKey } from '../primary-key.ts';
+import { tryWriteDate, tryWriteDecimal } from './compact.ts';
+import { decodeMapInto } from './decode.ts';
+import { beginDocument, encodeAttribute, encodeField, encodeMapHeader } from './encode.ts';
+import { decodeField, fieldAt, noField, PackedRowWriter } from './packed-row.ts';
+
+/** The part of a definition that determines how records are encoded. */
+export type RecordFormat = Pick<CollectionInfo, 'layout' | 'columns'>;
+
+const codecs = new WeakMap<RowLayout, RowCodec>();
+
+/** Returns the codec of a table, or undefined if the collection's records are documents. */
+export function rowCodecOf({ layout, columns }: RecordFormat): RowCodec | undefined {
+  if (layout === undefined) return undefined;
+  let codec = codecs.get(layout);
+  if (codec === undefined) codecs.set(layout, (codec = new RowCodec(layout, columns)));
+  return codec;
+}
+
+/** Decodes the body of a record into `out`. It has `_key`, but no derived attribute. */
+export function decodeBody(
+  format: RecordFormat,
+  bytes: Uint8Array,
+  start: number,
+  out: MutableObject = makeObject(),
+): ValueObject {
+  const codec = rowCodecOf(format);
+  if (codec === undefined) decodeMapInto(out, bytes, start);
+  else codec.decodeInto(out, bytes, start);
+  return out;
+}
+
+/** Returns the `_key` of a packed row that does not store it. */
+export function derivedKey({ key }: RowLayout, bytes: Uint8Array, start: number): string {
+  const values = key!.slots.map((slot) => decodeField(bytes, fieldAt(bytes, start, slot + 1)));
+  return keyOfPrimaryKey(values, key!.shardKeyAt)!;
+}
+
+/** Converts between documents and the packed rows of one layout. Any document survives the round trip. */
+class RowCodec {
+  readonly #layout: RowLayout;
+  readonly #slots: ReadonlyMap<string, number>;
+  /** By slot. */
+  readonly #columns: readonly (ColumnSpec | undefined)[];
+  /** The named slots, in the order of their columns. */
+  readonly #order: readonly number[];
+  readonly #writer: PackedRowWriter;
+
+  constructor(layout: RowLayout, columns: readonly ColumnSpec[] = []) {
+    const { slots } = layout;
+    const byName = new Map<string | undefined, ColumnSpec>(
+      columns.map((column) => [column.name, column]),
+    );
+    this.#layout = layout;
+    this.#slots = new Map(
+      slots.flatMap(({ name }, slot) => (name === undefined ? [] : [[name, slot] as const])),
+    );
+    this.#columns = slots.map(({ name }) => byName.get(name));
+    this.#order = [
+      ...new Set([
+        ...columns.flatMap(({ name }) => this.#slots.get(name) ?? []),
+        ...this.#slots.values(),
+      ]),
+    ];
+    this.#writer = new PackedRowWriter(slots.length);
+  }
+
+  /** @param names The names of the document's attributes. */
+  encode(
+    out: ByteWriter,
+    document: ValueObject,
+    names: readonly string[],
+    key: string,
+    limits: StoreLimits,
+  ): void {
+    const writer = this.#writer;
+    beginDocument(names.length, limits);
+    writer.begin(out);
+    const others = names.filter(this.#hasNoSlot);
+    const storesKey = this.#keyOf(document) !== key;
+    if (storesKey || others.length > 0) encodeMapHeader(out, others.length + Number(storesKey));
+    if (storesKey) encodeAttribute(out, '_key', key, limits);
+    for (const name of others) encodeAttribute(out, name, document[name]!, limits);
+    writer.endField(out);
+    for (let slot = 0; slot < this.#columns.length; slot++) {
+      const value = this.#valueIn(document, slot);
+      if (value !== undefined) encodeColumn(out, value, this.#columns[slot], limits);
+      writer.endField(out);
+    }
+    writer.finish(out);
+  }
+
+  decodeInto(out: MutableObject, bytes: Uint8Array, start: number): void {
+    const { slots } = this.#layout;
+    out['_key'] ??= null;
+    const others = fieldAt(bytes, start, 0);
+    if (others >= 0) decodeMapInto(out, bytes, others);
+    out['_key'] ??= derivedKey(this.#layout, bytes, start);
+    for (let i = 0; i < this.#order.length; i++) {
+      const slot = this.#order[i]!;
+      const { name, missing } = slots[slot]!;
+      const at = fieldAt(bytes, start, slot + 1);
+      if (at >= 0) out[name!] = decodeField(bytes, at);
+      else if (at === noField.notYetAdded && missing !== undefined) out[name!] = missing;
+    }
+  }
+
+  readonly #hasNoSlot = (name: string): boolean => name !== '_key' && !this.#slots.has(name);
+
+  #valueIn(document: ValueObject, slot: number): Value | undefined {
+    const { name } = this.#layout.slots[slot]!;
+    return name !== undefined && Object.hasOwn(document, name) ? document[name] : undefined;
+  }
+
+  #keyOf(document: ValueObject): string | null {
+    const { key } = this.#layout;
+    if (key === undefined) return null;
+    return keyOfPrimaryKey(
+      key.slots.map((slot) => this.#valueIn(document, slot) ?? null),
+      key.shardKeyAt,
+    );
+  }
+}
+
+/** Writes the field of a packed row that holds a stored value. */
+export function encodeColumn(
+  out: ByteWriter,
+  value: Value,
+  column: ColumnSpec | undefined,
+  limits: StoreLimits,
+): void {
+  const type = column?.type;
+  const isWritten =
+    typeof value === 'string'
+      ? (type === 'date' || type === 'timestamp') && tryWriteDate(out, value)
+      : typeof value === 'number' &&
+        type === 'decimal' &&
+        tryWriteDecimal(out, value, column!.scale ?? 0);
+  if (!isWritten) encodeField(out, value, limits);
+}

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { concatBytes } from '@themisdb/base';
 import { encodeTuple, type KvOperation } from '@themisdb/kv';
-import { keyText, metaName, rangeOf, space, type Space } from './format/keys.ts';
+import { metaName, rangeOf, space, type Space } from './format/keys.ts';
 import { encodeCount } from './format/counters.ts';
 import { allOf, doc, withStore, write, type TestStore } from './testing/test-store.ts';
 import { verify } from './verify.ts';
@@ -138,9 +138,12 @@ test.each(damages)('%s is found', (_, damage, expected) =>
 );
 
 test('history is read, so that the engine reports its damage', () =>
-withData(async ({ store, engine }) => {
-const scan = engine.scan.bind(engine);
-engine.scan = (range, options) => { if (range.gte?.[4] === space.history) throw new Error('damaged'); return scan(range, options); };
-await expect(verify(store)).rejects.toThrow('damaged');
-engine.scan = scan;
-}));
+  withData(async ({ store, engine }) => {
+    const scan = engine.scan.bind(engine);
+    engine.scan = (range, options) => {
+      if (range.gte?.[4] === space.history) throw new Error('damaged');
+      return scan(range, options);
+    };
+    await expect(verify(store)).rejects.toThrow('damaged');
+    engine.scan = scan;
+  }));

@@ -87,7 +87,8 @@ describe('relational declarations', () => {
       };
       const altered = await store.migrateCollection(made, {
         spec: next,
-        indexes: columnIndexes(next), keptColumns: new Map(spec.columns!.map(({ name }) => [name, name])),
+        indexes: columnIndexes(next),
+        keptColumns: new Map(spec.columns!.map(({ name }) => [name, name])),
         changedColumns: new Set(),
         rewrites: false,
         prepare: undefined,

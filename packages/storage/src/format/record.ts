@@ -1,5 +1,13 @@
-import { assert, ByteWriter, crc32c, makeObject, type MutableObject, type Value, type ValueObject } from '@themisdb/base';
-import { formatUrn, stringifyJson, uuidFromBytes, type Uuid } from '@themisdb/protocol';
+import {
+  assert,
+  ByteWriter,
+  crc32c,
+  makeObject,
+  type MutableObject,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
+import { formatUrn, uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import type { AttributePath, CollectionInfo } from '../contract/catalog.ts';
 import type { AttributeReader, StoredRecord, Timestamp } from '../contract/transaction.ts';
 import { PathReader, valueOfPath, type DerivedName } from './codec/path-reader.ts';
@@ -261,17 +269,26 @@ export class BufferedRecord extends EncodedRecord {
  */
 export function writeRecordJson(out: ByteWriter, record: StoredRecord): void {
   assert(record instanceof EncodedRecord, 'the record is stored as a document');
-writeBodyJson(out, record);
+  writeBodyJson(out, record);
 }
 
-const unlimited = { ...defaultLimits, documentBytesMax: Infinity, depthMax: Infinity, attributesMax: Infinity };
+const unlimited = {
+  ...defaultLimits,
+  documentBytesMax: Infinity,
+  depthMax: Infinity,
+  attributesMax: Infinity,
+};
 const scratch = new Uint8Array(4096);
 
-function writeBodyJson(out: ByteWriter, { collection, bytes, bodyStart }: EncodedRecord, derived?: DerivedParts): void {
-if (collection.layout === undefined) return writeDocumentJson(out, bytes, bodyStart, derived);
-const map = new ByteWriter(scratch);
-encodeValue(map, decodeBody(collection, bytes, bodyStart), unlimited);
-writeDocumentJson(out, map.bytes, 0, derived);
+function writeBodyJson(
+  out: ByteWriter,
+  { collection, bytes, bodyStart }: EncodedRecord,
+  derived?: DerivedParts,
+): void {
+  if (collection.layout === undefined) return writeDocumentJson(out, bytes, bodyStart, derived);
+  const map = new ByteWriter(scratch);
+  encodeValue(map, decodeBody(collection, bytes, bodyStart), unlimited);
+  writeDocumentJson(out, map.bytes, 0, derived);
 }
 
 export type AnyRecord = CommittedRecord | BufferedRecord;

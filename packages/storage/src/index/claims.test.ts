@@ -41,7 +41,7 @@ test('truncating frees every value at once', () =>
     const found = await allOf(t.scanIndex(before, before.indexes[0]!, { equal: [3] }));
     expect(found.map(({ uuid }) => uuid)).toEqual([idOf(before, 'again')]);
     t.rollback();
-    
+
     expect(await claimsIn(test)).toEqual([store.catalog().byId(before.id)!.indexes[0]!.id]);
   }));
 

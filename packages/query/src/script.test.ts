@@ -49,7 +49,7 @@ for (const { file, shards } of cases) {
     await TestDatabase.with(
       async (database) => {
         for (const command of parseScript(text, file)) {
-          outputs.set(command.line, comparable(await runCommand(command, database)));
+          outputs.set(command.line, comparable(await runCommand(command, database, shards)));
         }
       },
       {},
@@ -72,7 +72,11 @@ function withoutVersions(text: string): string {
   return text.replaceAll(/\b0[0-9a-f]{15}\b/g, 'version');
 }
 
-async function runCommand(command: ScriptCommand, database: TestDatabase): Promise<string> {
+async function runCommand(
+  command: ScriptCommand,
+  database: TestDatabase,
+  shards: number,
+): Promise<string> {
   switch (command.name) {
     case 'load':
       return load(command, database);
@@ -81,7 +85,7 @@ async function runCommand(command: ScriptCommand, database: TestDatabase): Promi
     case 'index':
       return index(command, database);
     case 'query':
-      return query(command, database);
+      return query(command, database, shards);
     case 'explain': {
       const { text, params } = parts(command);
       return database.plan(text, params);
@@ -150,7 +154,11 @@ function parts({ input }: ScriptCommand): QueryParts {
   }
 }
 
-async function query(command: ScriptCommand, database: TestDatabase): Promise<string> {
+async function query(
+  command: ScriptCommand,
+  database: TestDatabase,
+  shards: number,
+): Promise<string> {
   const { text, params, options } = parts(command);
   const unordered = command.args.some((arg) => arg.key === 'unordered');
   const wanted = command.args.find((arg) => arg.key === 'stats')?.values ?? [];
@@ -165,7 +173,11 @@ async function query(command: ScriptCommand, database: TestDatabase): Promise<st
     const small = await once({ batchSize: 1 });
     expect(small.rows, `${command.file}:${command.line} in small batches`).toEqual(outcome.rows);
   }
-  const stats = wanted.map((name) => `${name}: ${String(outcome.numbers[name])}`);
+  const numbers: typeof outcome.numbers = {
+    ...outcome.numbers,
+    scannedIndexPerShard: Number(outcome.numbers['scannedIndex']) / shards,
+  };
+  const stats = wanted.map((name) => `${name}: ${String(numbers[name])}`);
   return [...outcome.rows, ...outcome.warnings, ...stats].join('\n') || 'nothing';
 }
 

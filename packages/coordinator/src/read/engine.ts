@@ -24,6 +24,7 @@ import { viewOf, type DistributedView } from './distributed-view.ts';
 import { ownersOf, type ShardStates } from './shard-states.ts';
 
 type ShardScanOptions = Omit<ScanOptions, 'snapshot'>;
+type ReadShard = (shard: number, range: KeyRange) => AsyncGenerator<KvEntry[], void>;
 
 /**
  * Reads the engines of all shards as if they were one. A key is read on the shard that owns its ring token,
@@ -44,7 +45,7 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
 
   scan(
     { gte, lt }: KvRange,
-    request: ScanOptions & Pick<ScanRequest, 'ringRanges'>,
+    request: ScanOptions & Pick<ScanRequest, 'ringRanges' | 'onReadAhead'>,
   ): AsyncIterableIterator<KvEntry[]> {
     const { snapshot, ringRanges, reverse, limit, batchEntries, keysOnly } = request;
     const options = { reverse, limit, batchEntries, keysOnly };
@@ -53,7 +54,7 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
     const { sole } = view;
     // The index of a lone shard needs no routing, so a small scan can do without another generator.
     if (sole === undefined || ringRanges !== undefined || spaceOf(gte) !== space.index)
-      return scanShards(view, range, ringRanges, options);
+      return scanShards(view, range, request, options);
     view.useKey(gte);
     return scanShard(sole, virtualShard, range, options);
   }
@@ -62,7 +63,7 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
 async function* scanShards(
   view: DistributedView,
   range: KeyRange,
-  ringRanges: readonly TokenRange[] | undefined,
+  { ringRanges, onReadAhead }: ScanRequest,
   options: ShardScanOptions,
 ): AsyncIterableIterator<KvEntry[]> {
   const { gte, lt } = range;
@@ -74,17 +75,22 @@ async function* scanShards(
   if (wanted.length === 0) return;
   const states = view.sole ?? (await view.cover(wanted, range));
   const { shards } = states.map;
+  const read: ReadShard = (shard, part) => scanShard(states, shard, part, options, onReadAhead);
   const batches =
     shards.length === 1 && spaceOf(gte) !== space.change
-      ? scanShard(states, shards[0]!, range, options)
+      ? read(shards[0]!, range)
       : byToken === undefined
-        ? merged(states, shardsToMerge(states, gte, wanted), range, options)
-        : concatenated(states, wanted, range, options);
+        ? merged(
+            shardsToMerge(states, gte, wanted).map((shard) => read(shard, range)),
+            options,
+          )
+        : concatenated(states, wanted, range, options, read);
   try {
     for await (const batch of batches) {
       if (batch.length === 0) continue;
       const entries = batch.length > left ? batch.slice(0, left) : batch;
       left -= entries.length;
+      onReadAhead?.(-entries.length);
       yield entries;
       if (left <= 0) return;
     }
@@ -198,13 +204,10 @@ function shardsToMerge(
  * value, and for changes, which it orders by version.
  */
 function merged(
-  states: ShardStates,
-  shards: readonly number[],
-  range: KeyRange,
+  sources: readonly ReturnType<ReadShard>[],
   options: ShardScanOptions,
 ): AsyncIterable<KvEntry[]> {
   const sign = options.reverse === true ? -1 : 1;
-  const sources = shards.map((shard) => scanShard(states, shard, range, options));
   return sources.length === 1
     ? sources[0]!
     : mergeSorted(sources, (a, b) => sign * compareBytes(a.key, b.key));
@@ -219,12 +222,13 @@ async function* concatenated(
   ringRanges: readonly TokenRange[],
   { gte, lt }: KeyRange,
   options: ShardScanOptions,
+  read: ReadShard,
 ): AsyncGenerator<KvEntry[]> {
   const owners = new Set(ownersOf(states.map, ringRanges));
   const parts = partsOfRange(states.map, gte, lt).filter(({ shard }) => owners.has(shard));
   if (options.reverse === true) parts.reverse();
   const sources = parts.map(async function* ({ shard, ...range }) {
-    yield* scanShard(states, shard, range, options);
+    yield* read(shard, range);
   });
   // A full scan starts on all shards at once, so that each node gets one RPC. A scan with a limit
   // starts them one by one, because it may need only a few.
@@ -253,16 +257,25 @@ function scanShard(
   shard: number,
   { gte, lt }: KeyRange,
   options: ShardScanOptions,
+  onRead?: ScanRequest['onReadAhead'],
 ): AsyncGenerator<KvEntry[], void> {
   const batches = states
     .at(shard)
     .scan({ gte: onShard(gte, shard), lt: onShard(lt, shard) }, options);
-  return shard === virtualShard ? batches : withVirtualKeys(batches);
+  return shard === virtualShard && onRead === undefined
+    ? batches
+    : withVirtualKeys(batches, shard, onRead);
 }
 
 async function* withVirtualKeys(
   batches: AsyncIterable<KvEntry[]>,
+  shard: number,
+  onRead: ScanRequest['onReadAhead'],
 ): AsyncGenerator<KvEntry[], void> {
-  for await (const batch of batches)
-    yield batch.map(({ key, value }) => ({ key: onShard(key, virtualShard), value }));
+  for await (const batch of batches) {
+    onRead?.(batch.length);
+    yield shard === virtualShard
+      ? batch
+      : batch.map(({ key, value }) => ({ key: onShard(key, virtualShard), value }));
+  }
 }

@@ -34,10 +34,9 @@ export class Statistics {
     return this.#estimate(here);
   }
 
-  writesOf({ indexes }: CollectionInfo): number {
+  writesOf({ id }: CollectionInfo): number {
     let here = 0;
-    for (const { context } of this.#replicas.values())
-      for (const { id } of indexes) here += context.statistics.added(id);
+    for (const { context } of this.#replicas.values()) here += context.statistics.replaced(id);
     return this.#estimate(here);
   }
 

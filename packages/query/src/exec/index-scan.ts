@@ -43,10 +43,11 @@ export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
     async *open(outer, run, limit, ringRanges) {
       const seen = deps.deduplicate ? new Set<Uuid>() : undefined;
       const { collection, order, firstRows } = deps;
+      const onReadAhead = (change: number): void => void (run.counters.scannedIndex += change);
       for (const code of deps.ranges) {
         const scan = (range: IndexRange, reverse: boolean, most: number | undefined): Entries => {
           const batchRows = most === undefined ? firstBatchRows(firstRows ?? limit) : undefined;
-          const request = { ringRanges, reverse, limit: most, batchRows };
+          const request = { ringRanges, reverse, limit: most, batchRows, onReadAhead };
           return run.transaction.scanIndex(collection, code.index, range, request);
         };
         const enough = seen === undefined ? limit : undefined;

@@ -10,6 +10,8 @@ export interface JoinDeps {
   readonly register: number;
   /** A register for the position of a row in its input batch. */
   readonly position: number;
+  /** Whether the inner join needs all outer rows in one stream. See `HashAccess.isReduced`. */
+  readonly opensOnce: boolean;
 }
 
 /**
@@ -20,7 +22,8 @@ export interface JoinDeps {
 export function makeJoin(deps: JoinDeps): Operator {
   return {
     nodeId: deps.nodeId,
-    open: (input, run, origin) => joinRows(input, deps, run, origin),
+    open: (input, run, origin) =>
+      (deps.opensOnce ? joinAtOnce : joinRows)(input, deps, run, origin),
     isOnDisk: (run) => readsDisk(deps.chain, run),
   };
 }
@@ -53,7 +56,7 @@ async function* joinRows(input: Batches, deps: JoinDeps, run: Run, origin: Origi
   }
 }
 
-/** Runs the inner join once on all remaining rows. For each batch, it would read its table from disk again. */
+/** Runs the inner join once on all remaining rows, for a table that is reduced to their keys or is on disk. */
 async function* joinAtOnce(input: Batches, deps: JoinDeps, run: Run, origin: Origin): Batches {
   const { kind, chain, register, position } = deps;
   const outers = new Spool(run, deps.nodeId);

@@ -16,6 +16,8 @@ import { hitReader, matchCount, searchScan, type SearchScanDeps } from './search
 import { fullScan, makeScan, type Reader, type Source } from './scan.ts';
 import { routeOf } from '../plan/route.ts';
 import { routedSource } from './routed-source.ts';
+import { makeAdaptiveJoin } from './adaptive-join.ts';
+import { binary } from '../plan/build.ts';
 
 /** The services shared while lowering plan nodes to operators. */
 export interface LoweringTools {
@@ -173,7 +175,7 @@ function lowerHashJoin(node: ScanNode, lowering: LoweringTools): Operator {
   const open = routedSourceOf(node, access.build, lowering);
   const fields = declareFields(node, lowering);
   const reading = open(fields);
-  return makeHashJoin({
+  const byHash = makeHashJoin({
     nodeId: node.id,
     ...reading,
     registers: fields.map((field) => field.register),
@@ -183,6 +185,31 @@ function lowerHashJoin(node: ScanNode, lowering: LoweringTools): Operator {
     isReduced: access.isReduced === true,
     test: lowering.test(node.filters),
   });
+  if (access.lookup === undefined) return byHash;
+  const { access: path, rowsMax } = access.lookup;
+  const reader = recordReader(fields.map((field) => ({ ...field, early: true })));
+  const test = lowering.test([
+    ...access.keys.map(({ inner, outer }) => binary('==', inner, outer)),
+    ...access.buildFilters,
+    ...node.filters,
+  ]);
+  const byLookup =
+    path.type === 'primary'
+      ? makePrimaryScan(node.id, {
+          ...path,
+          collection: node.collection,
+          value: lowering.compile(path.value),
+          reader,
+          test,
+          lock: undefined,
+        })
+      : makeScan(node.id, {
+          source: recordScan(indexParts(node, path, lowering)),
+          reader,
+          test,
+          limit: undefined,
+        });
+  return makeAdaptiveJoin(byLookup, byHash, rowsMax);
 }
 
 /** The internal variable name for the register that holds a scan's encoded records. */

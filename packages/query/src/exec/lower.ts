@@ -14,6 +14,7 @@ import type {
   Plan,
   PlanNode,
   ReturnNode,
+  SubqueryNode,
 } from '../plan/node.ts';
 import { variablesOf, variablesOfPipeline } from '../plan/variables.ts';
 import { makeAnalysis } from './analysis/analyse.ts';
@@ -49,7 +50,7 @@ import type { Operator, Row } from './operator.ts';
 import { makeDistinct } from './return.ts';
 import { makeSort, makeTopSort } from './sort.ts';
 import { asStatement } from './statement-writes.ts';
-import { makeSubquery } from './subquery.ts';
+import { makeSubquery, type SubqueryDeps } from './subquery.ts';
 import { makeUpsert } from './upsert.ts';
 import { makeWindow } from './window.ts';
 import { makeWordCount } from './word-count.ts';
@@ -221,7 +222,11 @@ class Lowering implements LoweringTools {
       case 'join': {
         const chain = this.chain(node.body);
         const registers = { register: layout.declare(node.variable), position: layout.allocate() };
-        return makeJoin({ nodeId: node.id, kind: node.kind, chain, ...registers });
+        const opensOnce = node.body.some(
+          (each) =>
+            each.type === 'scan' && each.access.type === 'hash' && each.access.isReduced === true,
+        );
+        return makeJoin({ nodeId: node.id, kind: node.kind, chain, opensOnce, ...registers });
       }
       case 'function-scan': {
         const compile = (operand: Expression): Evaluate => this.compile(operand);
@@ -250,6 +255,7 @@ class Lowering implements LoweringTools {
           register,
           chain,
           when,
+          grouping: groupingOf(node, layout),
           determinedBy: node.determinedBy?.map((each) => this.compile(each)),
           once,
           modifies,
@@ -447,4 +453,17 @@ class Lowering implements LoweringTools {
 /** Only parameters and long literals are known to be the same for all rows. */
 function isSameForAllRows(expression: Expression): boolean {
   return [...variablesOf(expression)].every((name) => name.startsWith('@'));
+}
+
+/** A correlated aggregate can run its join once for many outer rows. */
+function groupingOf(
+  { body, determinedBy }: SubqueryNode,
+  layout: Layout,
+): SubqueryDeps['grouping'] {
+  const joined = body.findIndex((node) =>
+    node.type === 'scan' ? node.limit !== undefined : node.type !== 'filter' && node.type !== 'let',
+  );
+  return determinedBy !== undefined && body[joined]?.type === 'collect'
+    ? { joined, position: layout.allocate() }
+    : undefined;
 }

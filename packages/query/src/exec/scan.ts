@@ -128,8 +128,13 @@ export function fullScan(collection: CollectionInfo, firstRows?: number): Source
     async *open(_outer, run, limit, ringRanges) {
       const batchRows = limit === undefined ? firstBatchRows(firstRows) : Math.min(limit, 1000);
       // A scan with any limit starts on one shard, and reads no whole pages.
-      const request = { limit: limit ?? (batchRows && Number.MAX_SAFE_INTEGER), batchRows };
-      for await (const records of run.transaction.scan(collection, { ...request, ringRanges })) {
+      const request = {
+        limit: limit ?? (batchRows && Number.MAX_SAFE_INTEGER),
+        batchRows,
+        ringRanges,
+        onReadAhead: (change: number): void => void (run.counters.scannedFull += change),
+      };
+      for await (const records of run.transaction.scan(collection, request)) {
         run.counters.scannedFull += records.length;
         yield records;
       }

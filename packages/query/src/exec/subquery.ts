@@ -2,7 +2,7 @@ import { valueBytes } from '../runtime/value-bytes.ts';
 import type { Value } from '@themisdb/base';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { Test } from './filter.ts';
-import { openChain, openResults, type Chain } from './chain.ts';
+import { openChain, openChainOn, openChainOver, openResults, type Chain } from './chain.ts';
 import { HeldMemory } from './memory.ts';
 import type { Batches, Operator, Row, Run } from './operator.ts';
 import { readFirst } from './spill/spool.ts';
@@ -21,6 +21,8 @@ export interface SubqueryDeps {
   readonly determinedBy: readonly Evaluate[] | undefined;
   readonly isSpooled: boolean | undefined;
   readonly isJoinable: boolean | undefined;
+  /** For a correlated aggregate: the number of operators before it, and a register for the position of an outer row. */
+  readonly grouping: { readonly joined: number; readonly position: number } | undefined;
 }
 
 /**
@@ -40,10 +42,11 @@ export function makeSubquery(deps: SubqueryDeps): Operator {
 }
 
 async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batches {
-  const { register, nodeId, when } = deps;
+  const { register, nodeId, when, chain } = deps;
   for await (const batch of deps.modifies ? readFirst(input, run, nodeId) : input) {
     const held = new HeldMemory(run.memory);
-    const known = new Map<string | undefined, Value>();
+    /** The rows that share a result. */
+    const groups = new Map<string | Row, Row[]>();
     try {
       for (const row of batch) {
         if (when !== undefined && !(await run.evaluate((context) => when(row, context)))) {
@@ -54,21 +57,78 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batc
           const values = run.shared<Promise<Value>>(nodeId, () =>
             deps.isSpooled === true
               ? spoolValues(deps, row.slice(), run)
-              : collectValues(deps, row.slice(), run, new HeldMemory(run.memory)),
+              : collectValues(
+                  deps,
+                  openChain(chain, row.slice(), run),
+                  run,
+                  new HeldMemory(run.memory),
+                ),
           );
           row[register] = await values;
           continue;
         }
-        const key =
-          deps.determinedBy && keyOf(deps.determinedBy.map((each) => each(row, run.context)));
-        row[register] = known.get(key) ?? (await collectValues(deps, row.slice(), run, held));
-        if (key !== undefined) known.set(key, row[register]);
+        if (deps.determinedBy === undefined)
+          row[register] = await collectValues(deps, openChain(chain, row.slice(), run), run, held);
+        else {
+          const key = keyOf(deps.determinedBy.map((each) => each(row, run.context))) ?? row;
+          if (groups.get(key)?.push(row) === undefined) groups.set(key, [row]);
+        }
         if (run.checkpoint()) await run.pause();
       }
+      if (groups.size > 0) await runForGroups([...groups.values()], deps, run, held);
       yield batch;
     } finally {
       held.release();
     }
+  }
+}
+
+/** Runs the join of an aggregate once for all groups, and the remaining operators on the matches of each. */
+async function runForGroups(
+  groups: readonly Row[][],
+  deps: SubqueryDeps,
+  run: Run,
+  held: HeldMemory,
+): Promise<void> {
+  const {
+    chain,
+    register,
+    grouping: { joined, position } = { joined: 0, position: register },
+  } = deps;
+  const outers = groups.map(([row], i) => row!.with(position, i));
+  const matches = openChainOn(
+    { ...chain, operators: chain.operators.slice(0, joined) },
+    outers,
+    run,
+    { row: outers[0]! },
+  );
+  const rest = { ...chain, operators: chain.operators.slice(joined) };
+  let [batch, end]: [Row[], number] = [[], 0];
+  async function* matchesOf(group: number): Batches {
+    for (;;) {
+      while (end < batch.length && (batch[end]![position] as number) < group) end++;
+      const start = end;
+      while (batch[end]?.[position] === group) end++;
+      if (end > start) yield batch.slice(start, end);
+      if (end < batch.length) return;
+      const next = await matches.next();
+      if (next.done === true) return;
+      [batch, end] = [next.value, 0];
+    }
+  }
+  try {
+    for (const [i, rows] of groups.entries()) {
+      const values = await collectValues(
+        deps,
+        openChainOver(rest, matchesOf(i), run, { row: rows[0]!.slice() }),
+        run,
+        held,
+      );
+      for (const row of rows) row[register] = values;
+      if (run.checkpoint()) await run.pause();
+    }
+  } finally {
+    await matches.return?.();
   }
 }
 
@@ -92,12 +152,12 @@ async function spoolValues({ chain, nodeId }: SubqueryDeps, row: Row, run: Run):
 
 async function collectValues(
   { chain, isJoinable }: SubqueryDeps,
-  row: Row,
+  results: Batches,
   run: Run,
   held: HeldMemory,
 ): Promise<readonly Value[]> {
   const values: Value[] = [];
-  for await (const batch of openChain(chain, row, run)) {
+  for await (const batch of results) {
     if (chain.result === undefined) continue;
     let added = 0;
     for (const inner of batch) {

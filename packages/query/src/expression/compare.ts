@@ -14,7 +14,9 @@ export function compileComparison(operator: OrderOperator, left: Code, right: Co
       ? compareWithNumber(operator, left.run, right.constant)
       : isScalar(right.constant) && (operator === '==' || operator === '!=')
         ? equalsScalar(operator, left.run, right.constant)
-        : compareGeneric(operator, left.run, right.run);
+        : typeof right.constant === 'string' && /^[\0-\ud7ff]{0,256}$/.test(right.constant)
+          ? compareWithString(operator, left.run, right.constant)
+          : compareGeneric(operator, left.run, right.run);
   return foldedCode([left, right], run);
 }
 
@@ -57,6 +59,24 @@ function compareWithNumber(operator: OrderOperator, left: Evaluate, right: numbe
         return typeof value === 'number' ? value >= right : after(value);
       };
   }
+}
+
+/** Against a string of code points below the surrogates, JavaScript's order is that of the code points. */
+function compareWithString(operator: OrderOperator, left: Evaluate, right: string): Evaluate {
+  const [wantsAfter, isEqualAfter] = [
+    operator.startsWith('>'),
+    operator === '>=' || operator === '<',
+  ];
+  return (row, context) => {
+    const value = left(row, context);
+    return (
+      (typeof value !== 'string'
+        ? isContainer(value)
+        : isEqualAfter
+          ? value >= right
+          : value > right) === wantsAfter
+    );
+  };
 }
 
 function compareGeneric(operator: OrderOperator, left: Evaluate, right: Evaluate): Evaluate {

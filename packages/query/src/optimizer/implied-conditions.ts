@@ -1,5 +1,6 @@
 // The conditions that follow from a filter which is not a plain comparison. The filter is still rechecked.
 
+import { resolveFunction, types as sqlTypes } from '@themisdb/sql';
 import type { Value } from '@themisdb/base';
 import { encryptionOf, hasServerKeys } from '@themisdb/storage';
 import { foldConstants, valueToExpression } from '../expression/index.ts';
@@ -28,6 +29,7 @@ export function scanConditions(
     ...plain,
     ...plain.flatMap((condition) => onAttribute(condition, scan.variable)),
     ...plain.flatMap((condition) => onLabels(condition, scan.variable)),
+    ...plain.flatMap((condition) => onLowerCase(condition, scan, parameters)),
     ...onBoolean(filter, scan),
     ...(match === undefined ? [] : prefixRange(match, filter, scan.variable, parameters)),
   ];
@@ -57,6 +59,36 @@ function onBoolean(filter: Expression, { collection, variable }: Scanned): Condi
     valueToExpression(subject === filter, filter.span),
     filter,
     variable,
+  );
+}
+
+/** AQL's LOWER() and SQL's lower() differ only for null, a final sigma and İ, whose lower case has a combining dot. */
+function onLowerCase(
+  condition: Condition,
+  { collection }: Scanned,
+  parameters: Parameters,
+): Condition[] {
+  const { kind, subject, value } = condition;
+  if (subject.type !== 'FunctionCall' || subject.name !== 'LOWER' || collection.sql === undefined)
+    return [];
+  if (
+    (kind !== 'equal' && kind !== 'in') ||
+    !parameters.assume('plain lower case', [value], isPlainLowerCase)
+  )
+    return [];
+  return [
+    {
+      ...condition,
+      subject: form(resolveFunction('lower', [sqlTypes.text]).id, subject.arguments),
+      exact: false,
+    },
+  ];
+}
+
+function isPlainLowerCase(values: readonly unknown[]): boolean {
+  return (
+    values.length > 0 &&
+    values.flat().every((text) => typeof text === 'string' && !/^$|ς|\u0307/.test(text))
   );
 }
 

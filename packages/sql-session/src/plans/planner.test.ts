@@ -209,3 +209,54 @@ test("AQL's negation of a boolean column implies the predicate of a partial inde
     expect(await run.all()).toEqual([7]);
     expect(run.stats).toMatchObject({ scannedFull: 0, scannedIndex: 1 });
   }));
+
+test('the rows read include those that shards read ahead', () =>
+  withCountingSql(4, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE t (id int PRIMARY KEY)',
+      'INSERT INTO t SELECT generate_series(1, 400)',
+    );
+    expect((await measure('SELECT max(id) FROM t')).rowsRead).toBe(4);
+    expect((await measure('SELECT id FROM t')).rowsRead).toBe(400);
+  }));
+
+test('joins adapt to their outer rows, and statistics to updates of any column', () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE t (id int PRIMARY KEY, n int)',
+      'INSERT INTO t SELECT i, i % 7 FROM generate_series(1, 2100) i',
+    );
+    const join = (last: number): string =>
+      `SELECT sum(n) FROM generate_series(1, ${last}) a, generate_series(1, 2) b, t WHERE id = a + b`;
+    expect((await sql.rows(`EXPLAIN ${join(2)}`)).join()).toContain('Hash Join');
+    expect(await sql.rows(join(2))).toEqual(['12']);
+    expect((await measure(join(2))).rowsRead).toBe(4);
+    expect((await measure(join(2000))).rowsRead).toBe(2100);
+    const counts =
+      'SELECT (SELECT count(*) FROM t WHERE n = v) FROM unnest(ARRAY[9, 1, 8, 1, 2, NULL]) v';
+    expect((await sql.rows(counts)).join()).toBe('0,300,0,300,300,0');
+    expect((await sql.rows(`EXPLAIN ANALYZE ${counts}`)).join('\n')).toMatch(
+      /Scan on t .*loops=1\)/,
+    );
+    const estimate = async (): Promise<string> =>
+      (await sql.rows('EXPLAIN SELECT * FROM t WHERE n = 9'))[0]!;
+    expect(await estimate()).toContain('rows=1)');
+    await sql.rows('UPDATE t SET n = 9');
+    expect(await estimate()).toContain('rows=2100)');
+  }));
+
+test("AQL's LOWER uses an index on lower() wherever the two agree", () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE t (s text)',
+      'CREATE INDEX ON t (lower(s))',
+      "INSERT INTO t VALUES ('Ab'), ('ΟΣ'), ('İ'), (NULL)",
+    );
+    for (const text of ['ab', 'ος', 'i\u0307', '']) {
+      const { result, rowsRead } = await measure(
+        `SELECT * FROM aql('FOR r IN t FILTER LOWER(r.s) == "${text}" RETURN 1')`,
+      );
+      expect(result).toMatch(/^SELECT 1 /);
+      expect(rowsRead).toBe(text === 'ab' ? 1 : 4);
+    }
+  }));

@@ -245,11 +245,14 @@ function instantiate(id: string): Implementations[RoutineKind] {
   const result = word === 'cast' ? typeByKey(second as TypeKey) : type;
   // The texts of times, object names and search queries are parsed word by word.
   const isParsed = type.category === 'S' && /^_?(date|time|interval|reg|tsquery)/.test(result.name);
-  return metered(
+  const counted = metered(
     routine,
     { parameters: [type], result },
     isParsed ? 16 : word === 'sortKey' ? 2 : 1,
   );
+  if (word !== 'sortKey' || type.category !== 'S') return counted;
+  // Scans compare short texts too often for a budget per call.
+  return (args, context) => ((args[0] as string).length < 256 ? routine : counted)(args, context);
 }
 
 function conversionOf(

@@ -143,7 +143,7 @@ export interface Store {
 
   /** Returns a cheap, possibly stale count of a collection's entities, for the query planner. */
   approximateCount(collection: CollectionInfo): number;
-  /** Returns a number that grows by about one for each index entry that a write to the collection adds. */
+  /** Returns a number that grows by about one for each entity that is updated or removed. */
   approximateWrites(collection: CollectionInfo): number;
   /** Reads a uniform random sample of about `rows` records from this node's replicas. It asks no other node. */
   sample(collection: CollectionInfo, rows: number): AsyncIterable<readonly StoredRecord[]>;

@@ -145,6 +145,8 @@ export interface ScanRequest {
   readonly ringRanges?: readonly TokenRange[] | undefined;
   /** Rows per batch; a hint. */
   readonly batchRows?: number | undefined;
+  /** Receives each change in the number of rows that shards have read, but that the scan has not returned. */
+  readonly onReadAhead?: ((change: number) => void) | undefined;
 }
 
 /**

@@ -12,6 +12,7 @@ import type { IndexInfo, IndexStatistics } from '../contract/catalog.ts';
  */
 export class IndexStatisticsCache {
   readonly #sketches = new Map<number, Sketch>();
+  readonly #replaced = new Map<number, number>();
 
   /** Records that a commit added (`change` is 1), replaced (0) or removed (-1) an entry. */
   note(indexId: number, key: Uint8Array, isUnique: boolean, change: number): void {
@@ -34,9 +35,14 @@ export class IndexStatisticsCache {
     sketch.add(hashOf(bytes, start + ownedPrefixBytes, end - ownerBytes));
   }
 
-  /** The number of entries that were ever added to an index. */
-  added(indexId: number): number {
-    return this.#sketches.get(indexId)?.added ?? 0;
+  /** Records that a commit updated or removed a record. */
+  noteReplaced(collectionId: number): void {
+    this.#replaced.set(collectionId, this.replaced(collectionId) + 1);
+  }
+
+  /** About the number of a collection's records that were updated or removed since the replica was opened. */
+  replaced(collectionId: number): number {
+    return this.#replaced.get(collectionId) ?? 0;
   }
 
   drop(indexId: number): void {

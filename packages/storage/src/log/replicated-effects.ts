@@ -86,6 +86,7 @@ export class ReplicatedEffects {
     if (where === space.txn) this.#noteTransaction(operation);
     if (where === space.meta && operation.type === 'put')
       return this.#noteMeta(key, operation.value, into, catalog);
+    if (where === space.history && operation.type === 'put') statistics.noteReplaced(ownerOf(key));
     if (where === space.record) {
       pages.invalidate(ownerOf(key), key);
       keyFilters.add(key);

@@ -111,8 +111,9 @@ export class EffectsWriter {
     body: Uint8Array | undefined,
     version: Timestamp,
   ): void {
-    const { keys } = this.#context;
+    const { keys, statistics } = this.#context;
     const { recordKey } = committed;
+    statistics.noteReplaced(committed.collection.id);
     command.put(keys.history(recordKey, committed.version), committed.envelope);
     if (body === undefined) command.put(keys.history(recordKey, version), makeTombstone(version));
   }

@@ -289,6 +289,7 @@ async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
   const options = {
     snapshot: state.snapshot(),
     ringRanges: request.ringRanges,
+    onReadAhead: request.onReadAhead,
     reverse: request.reverse,
     limit: parts.own.length === 0 ? request.limit : undefined,
     batchEntries:

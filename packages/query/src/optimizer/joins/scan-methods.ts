@@ -18,6 +18,8 @@ const routedRowsMax = 1000;
 // A larger table probably spills. The join then reads both sides before its first row, so cheap lookups are preferred.
 const spillingRowsMin = 1_500_000;
 const cheapLookupMax = 100;
+/** A smaller table is always built. */
+const adaptiveRowsMin = 1000;
 
 interface HashTable {
   readonly access: HashAccess;
@@ -123,7 +125,7 @@ export class ScanMethods {
       this.#request.context.isOn('order-joins') &&
       table.access.keys.every(({ outer }) => asAccess(outer) !== undefined) &&
       mayReduce(runs, table.rows, this.#request.context.repeats);
-    const access = isReduced ? { ...table.access, isReduced } : table.access;
+    const access = { ...table.access, isReduced, lookup: this.#lookupFor(table, lookup) };
     const { totalCost, startupCost, uses } = table.build;
     return {
       nodes: this.#nodes({ access, covered: table.covered }, rows),
@@ -136,6 +138,22 @@ export class ScanMethods {
       isSingle: lookup.isUnique === true,
       sorted: 0,
       uses: [...uses, 'hash-join'],
+    };
+  }
+
+  /** The lookup that is cheaper than the table if the outer rows were overestimated. */
+  #lookupFor(
+    { build, covered }: HashTable,
+    { access, totalCost, covered: served }: AccessPath,
+  ): HashAccess['lookup'] {
+    if (access.type !== 'primary' && access.type !== 'index') return undefined;
+    if (build.rows < adaptiveRowsMin || !served.every((each) => covered.includes(each)))
+      return undefined;
+    return {
+      access,
+      rowsMax: Math.floor(
+        build.totalCost / repeatedCost(totalCost, access.type === 'index', Infinity),
+      ),
     };
   }
 

@@ -20,9 +20,11 @@ export const memoizeSubqueries: Rule = {
         return node;
       const names = [...variablesOfPipeline(node.body)].filter((name) => !name.startsWith('@'));
       const usages = names.map((name) => Usage.of(name, node.body));
-      if (usages.some(({ whole }) => whole) || !hasNoEffects(node)) return node;
-      const determinedBy = usages.flatMap(({ paths }, i) =>
-        shortestPaths(paths).map((steps) => attribute(reference(names[i]!, span), steps)),
+      if (!hasNoEffects(node)) return node;
+      const determinedBy = usages.flatMap(({ whole, paths }, i) =>
+        (whole ? [[]] : shortestPaths(paths)).map((steps) =>
+          attribute(reference(names[i]!, span), steps),
+        ),
       );
       return { ...node, determinedBy };
     });

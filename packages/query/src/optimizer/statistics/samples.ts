@@ -58,11 +58,9 @@ export class Samples {
   isCurrent({ collection, count, writes }: SampleStamp): boolean {
     const changedMax = count * changedShareMax;
     const growth = this.#store.approximateCount(collection) - count;
-    const inserted = Math.max(0, growth) * collection.indexes.length;
     return (
       Math.abs(growth) <= Math.max(changedMax, changedRowsMin) &&
-      this.#store.approximateWrites(collection) - writes - inserted <=
-        Math.max(changedMax, writesMin)
+      this.#store.approximateWrites(collection) - writes <= Math.max(changedMax, writesMin)
     );
   }
 

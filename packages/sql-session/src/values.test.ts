@@ -144,7 +144,7 @@ test('a unique index on the text of an attribute compares texts, and serves look
       'by_n',
     );
     expect(await sql.must("SELECT pg_get_indexdef('by_n'::regclass)")).toContain(
-      "doc -> 'a' ->> 'n'",
+      "(doc -> 'a'::text) ->> 'n'::text",
     );
   }));
 

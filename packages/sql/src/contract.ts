@@ -42,7 +42,17 @@ export interface SqlParser {
 }
 
 /** The types whose values are oids and whose text is the name of a catalog object. */
-export type ObjectKind = 'regclass' | 'regtype' | 'regproc' | 'regnamespace' | 'regrole';
+export type ObjectKind =
+  | 'regclass'
+  | 'regtype'
+  | 'regproc'
+  | 'regnamespace'
+  | 'regrole'
+  | 'regprocedure'
+  | 'regoper'
+  | 'regoperator'
+  | 'regcollation'
+  | 'regdictionary';
 
 export interface SqlCatalog {
   /** Looks up a name as written in SQL, which may be quoted or qualified. */

@@ -14,6 +14,7 @@ export {
 export {
   builtInRoutines,
   defineFunction,
+  externalRoutines,
   modifierId,
   resolveFunction,
   resolveOperator,
@@ -22,7 +23,7 @@ export {
   sortKeyId,
 } from './functions/resolve.ts';
 export type { RoutineDefinition } from './routines/definition.ts';
-export { commonType, findCast } from './types/casts.ts';
+export { commonType, findCast, listedCasts } from './types/casts.ts';
 export { decodeText } from './types/define.ts';
 export { enumOf, enumType } from './types/enums.ts';
 export { tryParseBoolean } from './types/integers.ts';
@@ -38,5 +39,5 @@ export {
   types,
 } from './types/registry.ts';
 export { columnStorage, sqlTypeOfColumn } from './types/storage.ts';
-export { offsetText, tryTimeZone } from './types/time-zones.ts';
+export { abbreviations as zoneAbbreviations, offsetText, tryTimeZone } from './types/time-zones.ts';
 export { normalizeSql, sqlTokens, type SqlToken } from './tokens.ts';

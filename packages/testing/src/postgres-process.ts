@@ -27,8 +27,8 @@ export class PostgresProcess {
   static async create(
     folder: string,
     settings: readonly string[] = [],
+    bin: string | undefined = binaries(),
   ): Promise<PostgresProcess | undefined> {
-    const bin = binaries();
     if (bin === undefined) {
       console.error(
         'PostgreSQL is not installed (Debian package postgresql): continuing without it.',

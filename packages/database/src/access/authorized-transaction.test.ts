@@ -53,6 +53,7 @@ const required: Record<
   isDistributed: null,
   refreshCatalog: null,
   useDefinitions: null,
+  constraints: null,
   savepoint: null,
   commit: null,
   rollback: null,

@@ -19,6 +19,7 @@ function importerOn(commits: readonly (Error | undefined)[], laterInserts?: Erro
       return error === undefined ? Promise.resolve() : Promise.reject(error);
     },
     rollback: () => undefined,
+    constraints: {},
     catalog: { find: () => undefined },
   };
   const store = {

@@ -1,5 +1,5 @@
 import { sqlKindOf, sqlNameOf } from '@themisdb/models';
-import { sqlError, types, unsupported, type pg, type RecordField } from '@themisdb/sql';
+import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
@@ -9,7 +9,7 @@ import { bindFunctions } from './bind-functions.ts';
 import { bindCondition } from './bind-subquery.ts';
 import { resolved, unified } from './coerce.ts';
 import { mustRelation, tableOver } from './collection-table.ts';
-import { type BindContext, type BoundSelect, type Relation, type Scope } from './context.ts';
+import type { BindContext, BoundSelect, Relation, Scope, SystemColumn } from './context.ts';
 import { compare } from './operators.ts';
 import { Scope as NameScope, type Column, type Names, type Table } from './scope.ts';
 import { sampled } from './table-sample.ts';
@@ -235,7 +235,7 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   const system = context.schema.systemTable(schemaname ?? 'pg_catalog', name);
   if (system !== undefined)
     return fromSystemTable(`${schemaname ?? 'pg_catalog'}.${name}`, system, range, context);
-  if (schemaname === 'information_schema')
+  if (schemaname === 'information_schema' && /^(sql_|_pg_)/.test(name))
     throw unsupported(
       `the view information_schema.${name}`,
       'Query the tables of pg_catalog.',
@@ -301,7 +301,7 @@ function bindView(view: CollectionInfo, context: BindContext): BoundSelect {
 
 function fromSystemTable(
   name: string,
-  fields: readonly RecordField[],
+  fields: readonly SystemColumn[],
   { relname, alias }: pg.RangeVar,
   context: BindContext,
 ): Relation {
@@ -311,8 +311,10 @@ function fromSystemTable(
     context,
   );
   const [inner, row] = [context.variable(), context.variable(alias?.aliasname ?? relname)];
+  const calls = [call.expression];
+  context.systemScans.set(row, { table: name, columns: fields, calls });
   const body: PlanNode[] = [
-    { type: 'function-scan', id: context.id(), variable: inner, calls: [call.expression] },
+    { type: 'function-scan', id: context.id(), variable: inner, calls },
     context.return(element(variable(inner), 0)),
   ];
   const columns = fields.map(({ name, type }, i) => ({

@@ -27,6 +27,7 @@ import { namesOf, nodeAs, walk } from './tree.ts';
 import { arrayOf, dependence, form, variable, type Typed } from './typed.ts';
 import { afterWriteQueries } from './write-queries.ts';
 import { bindMerge } from './bind-merge.ts';
+import { restrictSystemScans } from './system-lookups.ts';
 
 const binders = { expression: bindExpression, select: bindSelect, write: bindWrite };
 
@@ -85,6 +86,7 @@ export function bindStatement(
   const root = outputs
     ? [...nodes, context.return(arrayOf(outputs.map(({ value }) => value.expression)))]
     : nodes;
+  restrictSystemScans(root, context);
   for (const numbers of context.parametersOfOneType)
     for (const number of numbers)
       context.parameterTypes[number - 1] ??= context.parameterTypes[numbers[0]! - 1];

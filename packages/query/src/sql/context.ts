@@ -48,16 +48,28 @@ export interface SqlSchema {
   readonly onNaturalJoin?: (columns: readonly string[]) => void;
   /** For the conversion of literals. */
   readonly context: SqlContext;
-  /** The functions that need the session. They include `system_rows(text)`, which returns the rows of a system table, and `sequence_state(oid)`. */
+  /** The functions that need the session. They include `system_rows` and `system_values` (see system-lookups.ts), and `sequence_state(oid)`. */
   readonly functions: readonly RoutineDefinition[];
   /** The names of those functions that return a promise. */
   readonly awaitedFunctions: ReadonlySet<string>;
   /** Returns the columns of a system table. */
-  systemTable(schema: string, name: string): readonly RecordField[] | undefined;
+  systemTable(schema: string, name: string): readonly SystemColumn[] | undefined;
   oidOf(collection: CollectionInfo): number;
   collectionOf?(oid: number): CollectionInfo | undefined;
   /** Parses the stored text of a view, or of an expression after SELECT. Its names do not depend on the search path. */
   parse(text: string): pg.Node;
+}
+
+export interface SystemColumn extends RecordField {
+  /** Whether the rows with given values, which are never null, can be computed without the others. */
+  readonly isKey: boolean;
+}
+
+export interface SystemScan {
+  readonly table: string;
+  readonly columns: readonly SystemColumn[];
+  /** The calls of its plan node. */
+  readonly calls: Expression[];
 }
 
 /** The nodes that produce some rows, and the names of their columns. */
@@ -160,6 +172,8 @@ export class BindContext {
   readonly definitions: Set<CollectionInfo> = new Set();
   /** The names of the functions of `SqlSchema.functions` that it calls, and of the system tables that it reads. */
   readonly sessionCalls: Set<string> = new Set();
+  /** By the variable of their rows. */
+  readonly systemScans: Map<string, SystemScan> = new Map();
   readonly writeQueries: WriteQuery[] = [];
   /** The WITH clause of the statement itself, which is the only one that may write. */
   topWithClause: pg.WithClause | undefined;

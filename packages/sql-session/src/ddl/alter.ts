@@ -10,7 +10,6 @@ import {
 } from '@themisdb/query';
 import { sqlError, toSqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { indexOfSql, type CollectionInfo, type IndexSpec, type SqlTuning } from '@themisdb/storage';
-import { metricOfOperatorClass } from '../system-catalog/extensions.ts';
 import type { Index } from '../system-catalog/relations.ts';
 import { textField } from '../system-catalog/text-field.ts';
 import {
@@ -25,6 +24,7 @@ import { addIndex } from './draft-indexes.ts';
 import { checkedOptions, mustBeDefaultStorage, type OptionOwner } from './options.ts';
 import { TableChange } from './table-change.ts';
 import { hasNoEffect, tuningAfter } from './table-properties.ts';
+import { metricOfOperatorClass } from '../system-catalog/operator-classes.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 

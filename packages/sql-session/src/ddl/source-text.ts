@@ -12,6 +12,7 @@ import {
 import {
   edited,
   inExpression,
+  shapeOf,
   tokensByOffset,
   type Edit,
   type Parse,
@@ -19,13 +20,6 @@ import {
 
 /** An expression can end this many tokens after the start of its last node, as in `x IS NOT DISTINCT FROM y::char(2)[]`. */
 const trailingTokensMax = 40;
-
-function shapeOf(tree: unknown, locations: number[] = []): string {
-  return JSON.stringify(tree, (name, value: unknown) => {
-    if (name === 'location' && (value as number) >= 0) locations.push(value as number);
-    return /location$|list_(start|end)$/.test(name) ? undefined : value;
-  });
-}
 
 /** Finds the text of the parts of one statement, in the form that the catalog stores. */
 export class SourceText {

@@ -238,10 +238,8 @@ export class TableDraft {
     const text =
       expression && literal?.isnull !== true ? this.ddl.source.of(expression) : undefined;
     const { type } = sqlColumnType(column);
-    // PostgreSQL shows the type of a string, and that of the sequence in `nextval`.
-    const shown = literal?.sval
-      ? typedLiteral(literal.sval.sval ?? '', text!, type)
-      : text?.replace(/^nextval\(('[^']*')\)$/, 'nextval($1::regclass)');
+    // A string keeps its type when that of the column changes.
+    const shown = literal?.sval ? `${text}::${formatType(type, -1)}` : text;
     if (expression !== undefined) this.compile(expression, { kind: 'DEFAULT expression', column });
     this.change(
       name,
@@ -417,15 +415,6 @@ export class TableDraft {
       ? undefined
       : comments.filter(({ name }) => this.hasConstraint(name));
   }
-}
-
-/** Writes a string literal as PostgreSQL shows it in a default. */
-function typedLiteral(value: string, literal: string, type: SqlType): string {
-  const isPlain =
-    type === types.int4
-      ? /^\d{1,9}$/.test(value)
-      : type === types.bool && /^(true|false)$/.test(value);
-  return isPlain ? value : `${literal}::${formatType(type, -1)}`;
 }
 
 /** Opens the definition of an existing table for a change. */

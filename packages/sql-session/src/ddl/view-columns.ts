@@ -1,6 +1,5 @@
 // Checks and rewrites the views on a table whose columns change. A view is stored as text, and has to keep its meaning.
 
-import { isThemisError } from '@themisdb/base';
 import { sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import { bindStatement, sqlTree, tableColumns, type SqlSchema } from '@themisdb/query';
 import { quoteIdentifier, unsupported, type pg } from '@themisdb/sql';
@@ -8,6 +7,7 @@ import type { Catalog, CollectionInfo } from '@themisdb/storage';
 import { edited, type Definition, type Edit } from '../system-catalog/stored-text.ts';
 import type { Ddl } from './ddl-context.ts';
 import { viewsOn } from './dependencies.ts';
+import { unlessInvalid } from '../system-catalog/bound-text.ts';
 
 const { nodeAs } = sqlTree;
 
@@ -26,15 +26,6 @@ function schemaWith(table: CollectionInfo, ddl: Ddl): SqlSchema {
     collections: (_) => all,
   } satisfies Partial<Catalog> as unknown as Catalog;
   return { ...ddl.schema, catalog };
-}
-
-function unlessInvalid<Result>(bind: () => Result): Result | undefined {
-  try {
-    return bind();
-  } catch (error) {
-    if (isThemisError(error)) return undefined;
-    throw error;
-  }
 }
 
 /** Whether a view has the same columns once a table has its new definition. */

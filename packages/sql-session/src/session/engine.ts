@@ -21,15 +21,27 @@ export class SqlEngine implements SharedState {
   readonly sequences: Sequences;
   readonly sessions: Set<SqlSession> = new Set();
   readonly host: SqlHost;
+  readonly startedMs: number;
+  #lastTransactionId = 0n;
 
   constructor(database: OpenDatabase, host: SqlHost = {}) {
     this.database = database;
     this.cache = new StatementCache(() => database.sqlParser(), host.parse);
     this.sequences = new Sequences(database);
     this.host = host;
+    this.startedMs = Math.floor(database.env.clock.nowMs());
     database.closing.addEventListener('abort', () => {
       for (const session of this.sessions) session.abort(database.closing.reason as Error);
     });
+  }
+
+  /** An id has the milliseconds, a counter of 10 bits, and 10 bits of the node's id. */
+  nextTransactionId(): bigint {
+    const first =
+      (BigInt(Math.floor(this.database.env.clock.nowMs())) << 20n) +
+      BigInt((this.host.node ?? 1) % 1024);
+    return (this.#lastTransactionId =
+      first > this.#lastTransactionId ? first : this.#lastTransactionId + 1024n);
   }
 
   /** Lets this node's catalog catch up, unless the catalog shard is unavailable. */

@@ -113,6 +113,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   #lockWaitMs = 0;
   /** The start of the transaction. */
   #startMs: number | undefined;
+  #transactionId: bigint | undefined;
 
   /** @throws The errors of SET for an invalid setting. */
   constructor(engine: SqlEngine, options: SqlSessionOptions) {
@@ -199,6 +200,10 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     return this.#options.databaseName ?? databaseNameOf(this.session.namespace);
   }
 
+  get transactionId(): bigint {
+    return (this.#transactionId ??= this.engine.nextTransactionId());
+  }
+
   get isConnection(): boolean {
     return this.#options.connection !== undefined;
   }
@@ -219,10 +224,6 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
 
   settings(): readonly ListedSetting[] {
     return this.parameters.all();
-  }
-
-  setSetting(name: string, value: string, isLocal: boolean): void {
-    this.changeSetting(name, value, isLocal);
   }
 
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void {
@@ -635,7 +636,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     this.portals.endTransaction(isCommitted);
     this.parameters.endTransaction(isCommitted);
     this.executor.endTransaction();
-    this.#startMs = undefined;
+    this.#startMs = this.#transactionId = undefined;
   }
 
   /** Runs a statement without results as part of the running one. */

@@ -1,3 +1,4 @@
+import type { Value } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
 import type { SessionMemory } from '../settings/session-memory.ts';
 import { statementBytes, type SessionStatement } from '../statement/portal.ts';
@@ -26,6 +27,18 @@ export class StatementRegistry {
       '26000',
       `${name === '' ? 'unnamed prepared statement' : `prepared statement "${name}"`} does not exist`,
     );
+  }
+
+  /** The rows of `pg_prepared_statements`. */
+  describe(): Record<string, Value>[] {
+    return [...this.#statements]
+      .filter(([name]) => name !== '')
+      .map(([name, { source, parsed, prepared }]) => ({
+        name,
+        statement: source,
+        parameter_types: prepared.parameterTypes.map(({ oid }) => oid),
+        from_sql: /^\s*prepare\b/i.test(parsed?.text ?? ''),
+      }));
   }
 
   /** Without a name, closes all named statements. */

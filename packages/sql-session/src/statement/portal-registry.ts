@@ -66,6 +66,17 @@ export class PortalRegistry {
     return portal;
   }
 
+  /** The rows of `pg_cursors`. */
+  describe(): Record<string, Value>[] {
+    return [...this.#portals].map(([name, { statement, hold }]) => ({
+      name,
+      statement: statement.source,
+      is_holdable: hold !== 'no',
+      is_binary: false,
+      is_scrollable: false,
+    }));
+  }
+
   /** Without a name, closes all. The running portal only loses its name. */
   close(name?: string): void {
     if (name === undefined) return this.closeWhere(() => true);

@@ -3,7 +3,7 @@ import { andThen, type Awaitable } from '@themisdb/base';
 import type { BoundStatement } from '@themisdb/query';
 import type { ParsedStatement, SqlParser } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
-import type { Figures } from '../system-catalog/monitor.ts';
+import type { ClusterFigure } from '../system-catalog/monitor.ts';
 
 /** The facts about a query that hold for one catalog, search path and list of declared types. */
 export interface Description extends Pick<
@@ -14,7 +14,8 @@ export interface Description extends Pick<
   readonly takesAdvisoryLocks: boolean;
   /** Whether the result depends on definitions that the plan does not name, and that no shard therefore checks. */
   readonly readsCatalog: boolean;
-  readonly figures: readonly (keyof Figures)[];
+  readonly figures: readonly ClusterFigure[];
+  readonly readsSequences: boolean;
   /** The tables with encrypted columns that the statement reads. */
   readonly encrypted: readonly CollectionInfo[];
   /** The types of the parameters and the result columns. Only statements that agree in them share a plan. */

@@ -163,7 +163,7 @@ interface UnusedPlan {
 
 /** The functions of the session that read no definitions, or only those that their arguments name. */
 const withoutCatalog =
-  /^(lock_row|is_row_available|(next|set|curr|last)val|sequence_state|set_config|version|(current|session)_(user|setting|database)|pg_(sleep|backend_pid|(cancel|terminate)_backend|(try_)?advisory_.*))$/;
+  /^(lock_row|is_row_available|(next|set|curr|last)val|sequence_state|set_config|version|txid_current|(current|session)_(user|setting|database)|pg_(sleep|backend_pid|(cancel|terminate)_backend|(try_)?advisory_.*))$/;
 
 function columnsKey(columns: readonly ResultColumn[] | undefined): string {
   return JSON.stringify(columns?.map(({ name, type }) => [name, type.oid]) ?? null);
@@ -258,6 +258,7 @@ function describe({
     ),
     signature: `${typesKey(parameterTypes)} ${columnsKey(columns)}`,
     figures: figuresReadBy(sessionCalls),
+    readsSequences: sessionCalls.has('pg_catalog.pg_sequences'),
     kept: undefined,
   };
 }
@@ -407,6 +408,12 @@ class Query implements PreparedStatement {
           '01000',
           `the ${kind} of node ${node} are missing, because it did not respond`,
         );
+    }
+    for (const { kind, oid, collection } of this.#description.readsSequences
+      ? scope.catalog.relations.all
+      : []) {
+      const state = kind === 'S' ? await scope.sequences.state(collection) : undefined;
+      if (state?.isCalled === true) (figures.sequences ??= new Map()).set(oid, state.last);
     }
     return figures;
   }

@@ -1,11 +1,12 @@
 import type { SqlSchema } from '@themisdb/query';
 import type { SqlContext } from '@themisdb/sql';
 import type { Catalog } from '@themisdb/storage';
-import { awaitedFunctions, sessionFunctions } from './functions.ts';
+import { sessionFunctions } from './functions.ts';
 import { oidOfCollection } from './oids.ts';
 import { SessionCatalog, type RunningStatement } from './session-catalog.ts';
 import { referencesIn } from './stored-text.ts';
 import { systemTables } from './system-tables.ts';
+import { awaitedFunctions } from './define-function.ts';
 
 /** The context of a statement's routines, which is fixed when the statement starts. */
 export type StatementContext = SqlContext & { readonly catalog: SessionCatalog };
@@ -20,7 +21,7 @@ export function contextOf(statement: RunningStatement): StatementContext {
     random,
     charge,
     warn,
-    catalog: new SessionCatalog(statement.scope, statement),
+    catalog: new SessionCatalog(statement.scope, statement, schemaOfStatement),
   };
 }
 
@@ -54,4 +55,11 @@ export function bindingSchema(
       return tree;
     },
   };
+}
+
+function schemaOfStatement(statement: RunningStatement): SqlSchema {
+  return bindingSchema(
+    statement,
+    statement.transaction?.catalog ?? statement.scope.session.catalog,
+  );
 }

@@ -2,7 +2,8 @@
 
 import { sqlSchemaOf } from '@themisdb/models';
 import { oidOfSchema } from './oids.ts';
-import type { Relations } from './relations.ts';
+import { columnNumber, type Relations } from './relations.ts';
+import { extensionOid, installedExtensions } from './extensions.ts';
 
 export interface Description {
   /** The system table that lists the object. */
@@ -12,11 +13,12 @@ export interface Description {
   readonly text: string;
 }
 
-const cached = new WeakMap<Relations, Map<number, Description[]>>();
-
 /** Returns all comments, by the oid of their object. */
 export function descriptionsOf(relations: Relations): ReadonlyMap<number, readonly Description[]> {
-  if (cached.has(relations)) return cached.get(relations)!;
+  return relations.memo(findDescriptions, () => findDescriptions(relations));
+}
+
+function findDescriptions(relations: Relations): Map<number, Description[]> {
   const all = new Map<number, Description[]>();
   const add = (
     table: string,
@@ -26,10 +28,12 @@ export function descriptionsOf(relations: Relations): ReadonlyMap<number, readon
   ): void => {
     if (text !== undefined) all.set(oid, [...(all.get(oid) ?? []), { table, position, text }]);
   };
-  for (const { oid, collection, columns, indexes, constraints } of relations.all) {
+  for (const relation of relations.all) {
+    const { oid, collection, columns, indexes, constraints } = relation;
     const { comment, indexComments, constraintComments } = collection.sql ?? {};
     add('pg_class', oid, comment);
-    columns.forEach(({ spec }, i) => add('pg_class', oid, spec?.sql?.comment, i + 1));
+    for (const { name, spec } of columns)
+      add('pg_class', oid, spec?.sql?.comment, columnNumber(relation, name));
     for (const each of indexes)
       add('pg_class', each.oid, indexComments?.find(({ name }) => name === each.name)?.text);
     for (const each of constraints)
@@ -46,6 +50,9 @@ export function descriptionsOf(relations: Relations): ReadonlyMap<number, readon
     add('pg_namespace', oidOfSchema(sqlSchemaOf(each)), each.sql!.comment);
   if (schemas.every((each) => sqlSchemaOf(each) !== 'public'))
     add('pg_namespace', oidOfSchema('public'), 'standard public schema');
-  cached.set(relations, all);
+  add('pg_namespace', oidOfSchema('pg_catalog'), 'system catalog schema');
+  const database = schemas.find(({ sql }) => sql!.database)?.sql!.database ?? {};
+  for (const { name, comment } of installedExtensions({ database, relations }))
+    add('pg_extension', extensionOid(name), comment);
   return all;
 }

@@ -2,6 +2,7 @@ import { tableColumns } from '@themisdb/query';
 import { enumOf } from '@themisdb/sql';
 import type { CollectionInfo, SqlDatabase, SqlExtension } from '@themisdb/storage';
 import type { Relations } from './relations.ts';
+import { oidOfName } from './oids.ts';
 
 // The features that come from extensions in PostgreSQL. They are built in, and work without CREATE EXTENSION. An
 // extension is listed once it has been created, and while a table uses it, so that a dump creates it.
@@ -76,7 +77,7 @@ export const availableExtensions: ReadonlyMap<string, Available> = new Map<strin
     {
       version: '0.5.0',
       comment: 'vector data type and ivfflat and hnsw access methods',
-      uses: /^_?vector$/,
+      uses: /^_?vector$|^vector_\w+_ops$/,
     },
   ],
 ]);
@@ -86,12 +87,6 @@ function extensionIn(schema: string, name: string): SqlExtension {
 }
 
 export const initialExtensions: readonly SqlExtension[] = [extensionIn('pg_catalog', 'plpgsql')];
-
-export const metricOfOperatorClass: Readonly<Record<string, string>> = {
-  vector_cosine_ops: 'cosine',
-  vector_l2_ops: 'l2',
-  vector_ip_ops: 'innerProduct',
-};
 
 /** Returns the extension that defines a type, an operator class, or a function that the text calls. */
 export function extensionOf(text: string): string | undefined {
@@ -129,4 +124,9 @@ export function installedExtensions({
       .filter((name) => extensions.every((each) => each.name !== name))
       .map((name) => extensionIn('public', name)),
   ];
+}
+
+/** pg_dump leaves out an extension with a low oid. */
+export function extensionOid(name: string): number {
+  return name === 'plpgsql' ? 13_561 : oidOfName(name);
 }

@@ -1,107 +1,45 @@
 // The functions that need the session: its catalog, its settings or its sequences.
 
+import { namespaceOfDatabase } from '@themisdb/models';
 import type { Numeric, Value } from '@themisdb/base';
-import { mustBeAllowed, type Permission } from '@themisdb/database';
-import { version } from '@themisdb/protocol';
+import { mustBeAllowed } from '@themisdb/database';
+import { tryFormatIso, version } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
-import {
-  defineFunction,
-  enumOf,
-  parseQualifiedName,
-  qualifiedName,
-  restrictedKeywords,
-  sqlError,
-  types,
-  unsupported,
-  type RoutineDefinition,
-  type RoutineFlags,
-  type SqlType,
-} from '@themisdb/sql';
+import { sqlError, types, unsupported, utcContext, type RoutineDefinition } from '@themisdb/sql';
 import type { CollectionInfo, LockMode, WaitPolicy } from '@themisdb/storage';
-import {
-  constraintDefinition,
-  expressionDefinition,
-  indexDefinition,
-  indexKeyText,
-  viewDefinition,
-} from './definitions.ts';
-import { descriptionsOf } from './descriptions.ts';
 import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
-import { informationSchemaRows } from './information-schema.ts';
-import { oidOfSchema, ownerOid } from './oids.ts';
-import { pgCatalogRows } from './pg-catalog.ts';
+import { oidOfSchema, tablespaceOid } from './oids.ts';
 import { sizeOfCollection, sizeOfRelation, type RelationSize } from './pg-stat.ts';
 import type { Relation } from './relations.ts';
-import type { SqlScope } from './scope.ts';
 import { asInteger, type SessionSequences } from './sequences.ts';
 import type { SessionCatalog } from './session-catalog.ts';
-import { systemTables } from './system-tables.ts';
-
-const definitions: RoutineDefinition[] = [];
-const awaited = new Set<string>();
+import { define, defineAwaited, definitions, scopeOf } from './define-function.ts';
+import { defineCatalogFunctions } from './catalog-functions.ts';
+import { definePrivilegeFunctions } from './privileges.ts';
+import { systemRows } from './system-rows.ts';
+import { visibleDatabases } from './server-rows.ts';
 
 export const sessionFunctions: readonly RoutineDefinition[] = definitions;
-/** The names of the functions that return a promise. */
-export const awaitedFunctions: ReadonlySet<string> = awaited;
 
-type Body<Args> = (args: Args, catalog: SessionCatalog) => Value | Iterable<Value> | undefined;
+defineCatalogFunctions();
+definePrivilegeFunctions();
 
-/** `names` are separated by spaces. A result of undefined is NULL. */
-function define<Args = readonly Value[]>(
-  names: string,
-  signature: string,
-  body: Body<Args>,
-  flags?: RoutineFlags,
-): void {
-  for (const name of names.split(' '))
-    definitions.push(
-      defineFunction<Args>(
-        name + signature,
-        (args, { catalog }) => body(args, catalog as SessionCatalog) ?? null,
-        { volatility: 'stable', passes: 8, ...flags },
-      ),
-    );
-}
-
-function defineAwaited<Args>(
-  name: string,
-  signature: string,
-  body: (args: Args, catalog: SessionCatalog) => Promise<Value>,
-): void {
-  awaited.add(name);
-  define(name, signature, body as unknown as Body<Args>, { volatility: 'volatile' });
-}
-
-function scopeOf({ statement }: SessionCatalog): SqlScope {
-  return statement!.scope;
-}
-
-/** The value of a column of `pg_catalog` that a row leaves out. Those of views are null. */
-function neutral(type: SqlType): Value {
-  return type === types.bool
-    ? false
-    : type.category === 'N' || type === types.xid
-      ? 0
-      : type === types.char
-        ? ''
-        : null;
-}
-
-define<[string]>('system_rows', '(text) → setof record', ([qualified], catalog) => {
-  const table = systemTables().get(qualified);
-  if (table === undefined) return [];
-  const source = (table.schema === 'pg_catalog' ? pgCatalogRows : informationSchemaRows)[
-    table.name
-  ];
-  const absent = table.columns.map(({ type }) => (table.isView ? null : neutral(type)));
-  return (source?.(catalog) ?? []).map((row) =>
-    table.columns.map(({ name }, i) => row[name] ?? absent[i]!),
-  );
-});
+// The binder calls these for the system tables.
+define<[string, number?, Value?]>(
+  'system_rows',
+  '(text, int4?, jsonb?) → setof record',
+  (args, catalog) => systemRows(catalog, ...args),
+);
+define<[string, number, Value, number]>(
+  'system_values',
+  '(text, int4, jsonb, int4) → jsonb',
+  ([table, position, keys, wanted], catalog) =>
+    Array.from(systemRows(catalog, table, position, keys), (row) => row[wanted] ?? null),
+);
 
 // The session.
 define('version', '() → text', () => `PostgreSQL 15.0 (ThemisDB ${version})`);
-define('current_database', '() → name', (_, { session }) => session.namespace);
+define('current_database', '() → name', (_, { databaseName }) => databaseName);
 define('current_schema', '() → name', (_, { path }) => path.listed[0]);
 define(
   'current_schemas',
@@ -114,7 +52,30 @@ define(
 );
 define('current_user session_user', '() → name', (_, { userName }) => userName);
 define('pg_backend_pid', '() → int4', (_, catalog) => scopeOf(catalog).backendPid);
-define('pg_is_in_recovery', '() → bool', () => false);
+define('current_query', '() → text', (_, catalog) => scopeOf(catalog).activity.query);
+define('pg_postmaster_start_time pg_conf_load_time', '() → timestamptz', (_, catalog) =>
+  types.timestamptz.input(tryFormatIso(scopeOf(catalog).engine.startedMs)!, utcContext),
+);
+for (const [name, type] of [
+  ['txid_current', 'int8'],
+  ['pg_current_xact_id', 'xid8'],
+])
+  define(`${name} ${name}_if_assigned`, `() → ${type}`, (_, catalog) =>
+    asInteger(scopeOf(catalog).transactionId),
+  );
+// These report on mechanisms that do not exist here.
+define('pg_is_in_recovery pg_jit_available', '() → bool', () => false);
+define('pg_trigger_depth', '() → int4', () => 0);
+define('pg_notification_queue_usage', '() → float8', () => 0);
+define('pg_listening_channels', '() → setof text', () => []);
+define('pg_current_logfile', '(text?) → text', () => null);
+define('pg_last_xact_replay_timestamp', '() → timestamptz', () => null);
+define('pg_safe_snapshot_blocking_pids', '(int4) → int4[]', () => []);
+define('pg_stat_clear_snapshot', '() → void', () => '');
+define<[string]>('pg_char_to_encoding', '(name) → int4', ([name]) =>
+  /^(utf-?8|unicode)$/i.test(name) ? 6 : -1,
+);
+define('pg_encoding_max_length', '(int4) → int4', ([encoding]) => (encoding === 6 ? 4 : null));
 define('pg_my_temp_schema', '() → oid', (_, { usedTemporarySchema: schema }) =>
   schema === undefined ? 0 : oidOfSchema(schema),
 );
@@ -131,14 +92,15 @@ define<[string, boolean?]>(
     return value;
   },
 );
-define<[string, string, boolean]>(
+define<[string | null, string | null, boolean | null]>(
   'set_config',
   '(text, text, bool) → text',
   ([name, value, isLocal], catalog) => {
-    scopeOf(catalog).setSetting(name, value, isLocal);
+    if (name === null) throw sqlError('22004', 'SET requires parameter name');
+    scopeOf(catalog).changeSetting(name, value ?? undefined, isLocal === true);
     return scopeOf(catalog).setting(name);
   },
-  { volatility: 'volatile' },
+  { volatility: 'volatile', isStrict: false },
 );
 defineAwaited<[number | string]>(
   'pg_sleep',
@@ -229,148 +191,6 @@ define(
   { volatility: 'volatile' },
 );
 
-// Definitions.
-define<[number | null, number | null]>(
-  'format_type',
-  '(oid, int4) → text',
-  ([oid, typmod], catalog) => {
-    const type = oid === null ? undefined : catalog.typeByOid(oid);
-    return oid === null
-      ? null
-      : type === undefined
-        ? oid === 0
-          ? '-'
-          : '???'
-        : catalog.shownType(type, typmod ?? undefined);
-  },
-  { isStrict: false },
-);
-define('pg_get_userbyid', '(oid) → name', ([oid], { userName }) =>
-  oid === ownerOid ? userName : `unknown (OID=${oid as number})`,
-);
-define('pg_table_is_visible', '(oid) → bool', ([oid], catalog) => {
-  const own = catalog.relations.relation(oid as number) ?? catalog.relations.index(oid as number);
-  if (own !== undefined) return catalog.isVisible('relation', own);
-  const name = catalog.nameOf('regclass', oid as number);
-  return name === undefined ? null : !name.startsWith('information_schema.');
-});
-define<[number]>('pg_type_is_visible', '(oid) → bool', ([oid], catalog) => {
-  const type = catalog.typeByOid(oid);
-  return type && (enumOf(type) === undefined || catalog.isVisible('type', enumOf(type)!));
-});
-define(
-  'pg_function_is_visible pg_collation_is_visible pg_opclass_is_visible pg_operator_is_visible',
-  '(oid) → bool',
-  () => true,
-);
-define('pg_get_expr', '(pg_node_tree, oid, bool?) → text', ([text, , isPretty], catalog) =>
-  expressionDefinition(text as string, isPretty === true, catalog),
-);
-define<[number, number?, boolean?]>(
-  'pg_get_indexdef',
-  '(oid, int4?, bool?) → text',
-  ([oid, position = 0, isPretty], catalog) => {
-    const index = catalog.relations.index(oid);
-    const key = index?.keys[position - 1];
-    return (
-      index &&
-      (position === 0
-        ? indexDefinition(index, isPretty !== true, catalog)
-        : key
-          ? indexKeyText(key, catalog)
-          : '')
-    );
-  },
-);
-define<[number, boolean?]>(
-  'pg_get_constraintdef',
-  '(oid, bool?) → text',
-  ([oid, isPretty], catalog) => {
-    const constraint = catalog.relations.constraint(oid);
-    return constraint && constraintDefinition(constraint, isPretty === true, catalog);
-  },
-);
-define<[number]>('pg_get_viewdef', '(oid, bool?) → text', ([oid], catalog) =>
-  viewDefinition(catalog.relations.relation(oid), catalog),
-);
-define<[string]>('pg_get_viewdef', '(text, bool?) → text', ([name], catalog) =>
-  viewDefinition(catalog.relations.relation(mustOid(name, catalog)), catalog),
-);
-define<[string, string]>(
-  'pg_get_serial_sequence',
-  '(text, text) → text',
-  ([name, column], catalog) => {
-    const table = catalog.relations.relation(mustOid(name, catalog));
-    const sequence = table?.columns.find((each) => each.name === column)?.spec?.sql?.sequence;
-    return sequence && qualifiedName(sequence, table!.schema);
-  },
-);
-define<[number, string?]>(
-  'obj_description',
-  '(oid, name?) → text',
-  ([oid, table], { relations }) =>
-    descriptionsOf(relations)
-      .get(oid)
-      ?.find((each) => each.position === 0 && each.table === (table ?? each.table))?.text,
-);
-define<[number, number]>(
-  'col_description',
-  '(oid, int4) → text',
-  ([oid, number], { relations }) =>
-    relations.relation(oid)?.columns[number - 1]?.spec?.sql?.comment,
-);
-define<[string]>('to_regclass', '(text) → regclass', ([name], catalog) =>
-  catalog.oidOf('regclass', name),
-);
-define<[string]>('to_regtype', '(text) → regtype', ([name], catalog) =>
-  catalog.oidOf('regtype', name),
-);
-define<[string]>('to_regnamespace', '(text) → regnamespace', ([name], catalog) =>
-  catalog.oidOf('regnamespace', name),
-);
-define('pg_get_keywords', '() → setof (word text, catcode char, catdesc text)', () =>
-  Object.entries(restrictedKeywords).flatMap(([code, words]) =>
-    words.map((word) => [
-      word,
-      code,
-      code === 'C' ? 'unreserved (cannot be function or type name)' : 'reserved',
-    ]),
-  ),
-);
-for (const [list, item] of [
-  ['int2vector', 'int2'],
-  ['int2[]', 'int2'],
-  ['oidvector', 'oid'],
-  ['oid[]', 'oid'],
-])
-  define<[readonly Value[]]>(
-    '_pg_expandarray',
-    `(${list}) → setof (x ${item}, n int4)`,
-    ([values]) => values.map((value, i) => [value, i + 1]),
-  );
-
-// These describe kinds of objects that do not exist here, or facts that are not known.
-define('shobj_description', '(oid, name) → text', () => null);
-define('pg_get_triggerdef pg_get_ruledef', '(oid, bool?) → text', () => null);
-define(
-  'pg_get_partkeydef pg_get_statisticsobjdef pg_get_statisticsobjdef_columns pg_get_functiondef pg_get_function_result pg_get_function_arguments pg_get_function_identity_arguments',
-  '(oid) → text',
-  () => null,
-);
-// Null stands for the default privileges.
-define('acldefault', '(char, oid) → aclitem[]', () => null);
-define<[readonly string[]]>(
-  'pg_options_to_table',
-  '(text[]) → setof (option_name text, option_value text)',
-  ([options]) =>
-    options
-      .map((option) => /^([^=]*)(?:=(.*))?$/s.exec(option ?? '')!)
-      .map(([, name, value]) => [name!, value ?? null]),
-);
-define('pg_tablespace_location', '(oid) → text', () => '');
-define('pg_relation_is_publishable', '(regclass) → bool', () => false);
-define('pg_partition_ancestors', '(regclass) → setof (relid regclass)', () => []);
-
 // Monitoring.
 define(
   'pg_blocking_pids',
@@ -403,77 +223,52 @@ define<[number]>('pg_total_relation_size', '(regclass) → int8', ([oid], catalo
   const size = sizeOfRelation(oid, catalog);
   return size && totalOf(size);
 });
-define('pg_database_size', '(name) → int8', ([name], { statement }) =>
-  statement!.figures?.sizes
-    ?.filter(({ namespace }) => namespace === name)
-    .reduce((sum, each) => sum + totalOf(sizeOfCollection(each)), 0),
+define<[number, string]>('pg_relation_size', '(regclass, text) → int8', ([oid, fork], catalog) =>
+  fork === 'main' ? sizeOfRelation(oid, catalog)?.table : 0,
 );
-define<[Numeric]>('pg_size_pretty', '(int8) → text', ([bytes]) => {
-  const units = ['bytes', 'kB', 'MB', 'GB', 'TB', 'PB'];
-  let [size, unit] = [Number(bytes), 0];
-  for (; Math.abs(Math.round(size)) >= 10_240 && unit < units.length - 1; unit++) size /= 1024;
-  return `${Math.round(size)} ${units[unit]}`;
-});
 
-function mustOid(name: string, catalog: SessionCatalog): number {
-  const oid = catalog.oidOf('regclass', name);
-  if (oid === undefined)
-    throw sqlError('42P01', `relation "${parseQualifiedName(name).join('.')}" does not exist`);
-  return oid;
+function sizeOfNamespaces(
+  { statement }: SessionCatalog,
+  matches: (namespace: string) => boolean,
+): number | undefined {
+  return statement!.figures?.sizes
+    ?.filter(({ namespace }) => matches(namespace))
+    .reduce((sum, each) => sum + totalOf(sizeOfCollection(each)), 0);
 }
 
-// Privileges. They are known only for the session's own user.
-function hasPrivilege(
-  catalog: SessionCatalog,
-  user: Value,
-  privileges: string,
-  collection?: string,
-): Value {
-  if (user !== catalog.userName) return null;
-  const { database, caller, namespace } = catalog.session;
-  const permissionOf = (name: string): Permission =>
-    /SELECT|USAGE|CONNECT/i.test(name)
-      ? 'entity:read'
-      : /INSERT|UPDATE|DELETE/i.test(name)
-        ? 'entity:write'
-        : 'collection:manage';
-  return privileges.split(',').some((name) =>
-    database.isAllowed(caller.principal, {
-      permission: permissionOf(name),
-      namespace,
-      ...(collection && { collection }),
-    }),
+for (const type of ['name', 'oid']) {
+  define<[string | number]>('pg_database_size', `(${type}) → int8`, ([given], catalog) => {
+    const name =
+      typeof given === 'string'
+        ? given
+        : visibleDatabases(catalog).find(({ oid }) => oid === given)?.name;
+    return name === undefined
+      ? null
+      : sizeOfNamespaces(catalog, (namespace) => namespace === namespaceOfDatabase(name));
+  });
+  define('pg_tablespace_size', `(${type}) → int8`, ([given], catalog) =>
+    sizeOfNamespaces(catalog, () => given === 'pg_default' || given === tablespaceOid),
   );
 }
 
-for (const user of ['', 'name, '])
-  for (const object of ['text', 'oid']) {
-    const withUser = (args: readonly Value[], catalog: SessionCatalog): readonly Value[] =>
-      user === '' ? [catalog.userName, ...args] : args;
-    const ofTable: Body<readonly Value[]> = (args, catalog) => {
-      const [who, table] = withUser(args, catalog);
-      const oid = typeof table === 'string' ? mustOid(table, catalog) : (table as number);
-      return hasPrivilege(
-        catalog,
-        who!,
-        args.at(-1) as string,
-        catalog.relations.relation(oid)?.collection.name,
-      );
-    };
-    define(
-      'has_table_privilege has_any_column_privilege has_sequence_privilege',
-      `(${user}${object}, text) → bool`,
-      ofTable,
-    );
-    for (const column of ['text', 'int2'])
-      define('has_column_privilege', `(${user}${object}, ${column}, text) → bool`, ofTable);
-    define(
-      'has_schema_privilege has_database_privilege',
-      `(${user}${object}, text) → bool`,
-      (args, catalog) => hasPrivilege(catalog, withUser(args, catalog)[0]!, args.at(-1) as string),
-    );
-  }
-define('pg_has_role', '(oid, text) → bool', ([role]) => role === ownerOid);
+const sizeUnits = ['bytes', 'kB', 'MB', 'GB', 'TB', 'PB'];
+for (const type of [types.int8, types.numeric])
+  define<[Value]>('pg_size_pretty', `(${type.name}) → text`, ([bytes]) => {
+    const text = type.output(bytes, utcContext);
+    let [size, unit] = [Math.abs(Number(text)), 0];
+    for (; Math.round(size) >= 10_240 && unit < sizeUnits.length - 1; unit++) size /= 1024;
+    return `${unit === 0 ? text : Math.sign(Number(text)) * Math.round(size)} ${sizeUnits[unit]}`;
+  });
+define<[string]>('pg_size_bytes', '(text) → int8', ([text]) => {
+  const [, count, name = 'bytes'] =
+    /^([+-]?[\d.]+(?:e[+-]?\d+)?)\s*([a-z]+)?$/.exec(text.trim().toLowerCase()) ?? [];
+  const unit = sizeUnits.findIndex((each) => each.toLowerCase() === name);
+  if (unit < 0 || Number.isNaN(Number(count)))
+    throw sqlError('22023', `invalid size: "${text.slice(0, 80)}"`);
+  const bytes = Math.round(Number(count) * 1024 ** unit);
+  if (Math.abs(bytes) >= 2 ** 63) throw sqlError('22003', 'bigint out of range');
+  return asInteger(BigInt(bytes));
+});
 
 // Sequences.
 function drawnIn(catalog: SessionCatalog): SessionSequences['drawn'] {
@@ -525,6 +320,12 @@ defineAwaited<[number, Numeric, boolean?]>(
     return value;
   },
 );
+defineAwaited<[number]>('pg_sequence_last_value', '(regclass) → int8', async ([oid], catalog) => {
+  const { last, isCalled } = await scopeOf(catalog).sequences.state(
+    mustSequence(oid, catalog).collection,
+  );
+  return isCalled ? asInteger(last) : null;
+});
 // The row of a sequence: its last value, and 1 if that value was used.
 defineAwaited<[number]>('sequence_state', '(oid) → int8[]', async ([oid], catalog) => {
   const { last, isCalled } = await scopeOf(catalog).sequences.state(

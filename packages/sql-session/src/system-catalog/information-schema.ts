@@ -2,24 +2,41 @@
 
 import { isTemporary } from '@themisdb/models';
 import type { TableColumn } from '@themisdb/query';
-import { enumOf, typeByName, types, type SqlType } from '@themisdb/sql';
-import { columnPairsOf } from '@themisdb/storage';
-import { defaultText, expressionDefinition, viewDefinition } from './definitions.ts';
-import type { Constraint, Relation } from './relations.ts';
+import { enumOf, formatType, typeByName, types, type SqlType } from '@themisdb/sql';
+import {
+  columnsIn,
+  constrainedColumns,
+  constraintDefinition,
+  defaultText,
+  expressionDefinition,
+  referencedBy,
+  sourcesOf,
+  viewDefinition,
+} from './definitions.ts';
+import { columnNumber, notNullName, type Constraint, type Relation } from './relations.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import type { QualifiedName } from './stored-text.ts';
-import type { RowSource, SystemRow } from './system-row.ts';
+import {
+  perRelation,
+  perSystemTable,
+  unionOf,
+  type RowSource,
+  type SystemRow,
+} from './system-row.ts';
+import { collationOids } from './oids.ts';
+import { extensionOf } from './extensions.ts';
+import { hasPrivilege } from './privileges.ts';
 
 const yesOrNo = (value: boolean): string => (value ? 'YES' : 'NO');
 
 /** The three columns that name an object, such as `table_catalog`, `table_schema` and `table_name`. */
 function named(
   prefix: string,
-  { session }: SessionCatalog,
+  { databaseName }: SessionCatalog,
   { schema, name }: Partial<QualifiedName> = {},
 ): SystemRow {
   return {
-    [`${prefix}_catalog`]: session.namespace,
+    [`${prefix}_catalog`]: name && databaseName,
     [`${prefix}_schema`]: schema,
     [`${prefix}_name`]: name,
   };
@@ -41,159 +58,334 @@ function numericFacts(type: SqlType, typmod: number): SystemRow {
     : {};
 }
 
-function columnFacts(column: TableColumn, schema: string, catalog: SessionCatalog): SystemRow {
-  const { name, type, typmod, isNotNull, spec } = column;
-  const identity = spec?.sql?.identity;
-  const owned = identity && catalog.relations.named({ schema, name: spec.sql!.sequence! });
-  const sequence = owned && 'collection' in owned ? owned.collection.sql?.sequence : undefined;
-  const expression = defaultText(column);
-  const length = type.category === 'S' && typmod >= 0 ? typmod - 4 : undefined;
+function dataTypeOf(type: SqlType): string {
+  return type.category === 'A'
+    ? 'ARRAY'
+    : type.enum || extensionOf(type.name)
+      ? 'USER-DEFINED'
+      : type.displayName;
+}
+
+function udtOf(type: SqlType, catalog: SessionCatalog): SystemRow {
+  return named('udt', catalog, {
+    schema: enumOf(type)?.schema ?? catalog.schemaOfExtension(extensionOf(type.name)),
+    name: type.name,
+  });
+}
+
+/** The columns that describe a type with its modifier. */
+export function typeFacts(type: SqlType, typmod: number): SystemRow {
+  const isText = [types.text, types.varchar, types.bpchar].includes(type);
+  const length =
+    typmod < 0
+      ? undefined
+      : isText
+        ? typmod - 4
+        : /^(var)?bit$/.test(type.name)
+          ? typmod
+          : undefined;
   return {
-    column_name: name,
-    is_nullable: yesOrNo(!isNotNull),
-    data_type: type.category === 'A' ? 'ARRAY' : type.enum ? 'USER-DEFINED' : type.displayName,
-    [spec?.generated === undefined ? 'column_default' : 'generation_expression']:
-      expression && expressionDefinition(expression, false, catalog),
+    data_type: dataTypeOf(type),
     character_maximum_length: length,
-    character_octet_length: type.category === 'S' ? 4 * (length ?? 2 ** 28) : null,
+    character_octet_length: isText ? 4 * (length ?? 2 ** 28) : null,
     ...numericFacts(type, typmod),
     datetime_precision:
       type === types.date ? 0 : 'DT'.includes(type.category) ? Math.min(6, typmod & 0xffff) : null,
-    udt_catalog: catalog.session.namespace,
-    udt_schema: enumOf(type)?.schema ?? 'pg_catalog',
-    udt_name: type.name,
-    is_self_referencing: 'NO',
-    is_identity: yesOrNo(identity !== undefined),
-    identity_generation: identity?.toUpperCase(),
-    identity_start: sequence?.start,
-    identity_increment: sequence?.increment,
-    identity_maximum: sequence?.max,
-    identity_minimum: sequence?.min,
-    identity_cycle: yesOrNo(sequence?.cycles === true),
-    is_generated: spec?.generated === undefined ? 'NEVER' : 'ALWAYS',
+    interval_type:
+      type === types.interval
+        ? /^interval (.*)/.exec(formatType(type, typmod))?.[1]!.toUpperCase()
+        : null,
   };
 }
 
+function columnRow(
+  table: QualifiedName,
+  { name, type, typmod, isNotNull }: TableColumn,
+  number: number,
+  catalog: SessionCatalog,
+): SystemRow {
+  return {
+    ...named('table', catalog, table),
+    ...typeFacts(type, typmod),
+    ...udtOf(type, catalog),
+    column_name: name,
+    ordinal_position: number,
+    dtd_identifier: String(number),
+    is_nullable: yesOrNo(!isNotNull),
+    is_self_referencing: 'NO',
+    is_identity: 'NO',
+    identity_cycle: 'NO',
+    is_generated: 'NEVER',
+    is_updatable: 'NO',
+  };
+}
+
+const columnRows = perRelation('rv', (table, catalog) =>
+  table.columns.map((column) => {
+    const { name, spec, isReadOnly } = column;
+    const identity = spec?.sql?.identity;
+    const owned =
+      identity && catalog.relations.named({ schema: table.schema, name: spec.sql!.sequence! });
+    const sequence = owned && 'collection' in owned ? owned.collection.sql?.sequence : undefined;
+    const expression = defaultText(column);
+    return {
+      ...columnRow(table, column, columnNumber(table, name), catalog),
+      [spec?.generated === undefined ? 'column_default' : 'generation_expression']:
+        expression && expressionDefinition(expression, table, false, catalog),
+      is_identity: yesOrNo(identity !== undefined),
+      identity_generation: identity?.toUpperCase(),
+      identity_start: sequence?.start,
+      identity_increment: sequence?.increment,
+      identity_maximum: sequence?.max,
+      identity_minimum: sequence?.min,
+      identity_cycle: yesOrNo(sequence?.cycles === true),
+      is_generated: spec?.generated === undefined ? 'NEVER' : 'ALWAYS',
+      is_updatable: yesOrNo(table.kind === 'r' && isReadOnly !== true),
+    };
+  }),
+);
+
+/** `kinds` has the letters of `pg_constraint.contype`. */
 function perConstraint(
+  kinds: string,
   rowsOf: (
     constraint: Constraint,
     table: Relation,
     catalog: SessionCatalog,
-  ) => readonly SystemRow[],
+  ) => SystemRow | readonly SystemRow[],
 ): RowSource {
-  return (catalog) =>
-    catalog.relations.all.flatMap((table) =>
-      table.constraints.flatMap((each) =>
-        rowsOf(each, table, catalog).map((row) => ({
+  return perRelation('r', (table, catalog) =>
+    table.constraints
+      .filter(({ kind }) => kinds.includes(kind))
+      .flatMap((each) =>
+        [rowsOf(each, table, catalog)].flat().map((row) => ({
           ...named('constraint', catalog, { schema: table.schema, name: each.name }),
+          ...named('table', catalog, table),
           ...row,
         })),
       ),
-    );
+  );
 }
+
+const notNullRows = perRelation('r', (table, catalog) =>
+  table.columns
+    .filter(({ isNotNull }) => isNotNull)
+    .map(({ name }) => ({
+      ...named('constraint', catalog, { schema: table.schema, name: notNullName(table, name) }),
+      ...named('table', catalog, table),
+      constraint_type: 'CHECK',
+      is_deferrable: 'NO',
+      initially_deferred: 'NO',
+      enforced: 'YES',
+      check_clause: `${name} IS NOT NULL`,
+    })),
+);
+
+function privilegeRows(
+  relation: Relation,
+  privileges: string,
+  catalog: SessionCatalog,
+): SystemRow[] {
+  return privileges
+    .split(' ')
+    .filter((each) => hasPrivilege(catalog, each, relation.collection.name))
+    .map((each) => ({
+      ...named('table', catalog, relation),
+      grantor: catalog.userName,
+      grantee: catalog.userName,
+      privilege_type: each,
+      is_grantable: 'YES',
+      with_hierarchy: yesOrNo(each === 'SELECT'),
+    }));
+}
+
+const tablePrivileges = perRelation('rv', (table, catalog) =>
+  privilegeRows(table, 'INSERT SELECT UPDATE DELETE TRUNCATE REFERENCES TRIGGER', catalog),
+);
+const columnPrivileges = perRelation('rv', (table, catalog) =>
+  privilegeRows(table, 'INSERT SELECT UPDATE REFERENCES', catalog).flatMap((row) =>
+    table.columns.map(({ name }) => ({ ...row, column_name: name })),
+  ),
+);
+function typedObjects(
+  rowOf: (type: SqlType, number: number, catalog: SessionCatalog) => SystemRow | undefined,
+): RowSource {
+  return perRelation('rv', (table, catalog) =>
+    table.columns.flatMap(({ name, type }) => {
+      const row = rowOf(type, columnNumber(table, name), catalog);
+      return row ? { ...named('object', catalog, table), object_type: 'TABLE', ...row } : [];
+    }),
+  );
+}
+
+const collationRows: RowSource = (catalog) =>
+  [...collationOids.keys()].map((name) => ({
+    ...named('collation', catalog, { schema: 'pg_catalog', name }),
+    pad_attribute: 'NO PAD',
+    character_set_name: 'UTF8',
+  }));
 
 const constraintTypes = { p: 'PRIMARY KEY', u: 'UNIQUE', c: 'CHECK', f: 'FOREIGN KEY' } as const;
 
 export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
-  schemata: ({ session, userName, relations }) =>
+  information_schema_catalog_name: ({ databaseName }) => [{ catalog_name: databaseName }],
+  character_sets: ({ databaseName }) => [
+    {
+      character_set_name: 'UTF8',
+      character_repertoire: 'UCS',
+      form_of_use: 'UTF8',
+      default_collate_catalog: databaseName,
+      default_collate_schema: 'pg_catalog',
+      default_collate_name: 'C',
+    },
+  ],
+  collations: collationRows,
+  collation_character_set_applicability: collationRows,
+  enabled_roles: ({ userName }) => [{ role_name: userName }],
+  schemata: ({ databaseName, userName, relations }) =>
     relations.schemas.map((name) => ({
-      catalog_name: session.namespace,
+      catalog_name: databaseName,
       schema_name: name,
       schema_owner: userName,
     })),
-  tables: (catalog) =>
-    catalog.relations.all
-      .filter(({ kind }) => kind !== 'S')
-      .map(({ schema, name, kind }) => ({
-        ...named('table', catalog, { schema, name }),
-        table_type: isTemporary(schema) ? 'LOCAL TEMPORARY' : kind === 'v' ? 'VIEW' : 'BASE TABLE',
-        is_insertable_into: yesOrNo(kind === 'r'),
-        is_typed: 'NO',
-      })),
-  columns: (catalog) =>
-    catalog.relations.all.flatMap(({ schema, name, kind, columns }) =>
-      columns.map((column, i) => ({
-        ...named('table', catalog, { schema, name }),
-        ...columnFacts(column, schema, catalog),
-        ordinal_position: i + 1,
-        dtd_identifier: String(i + 1),
-        is_updatable: yesOrNo(kind === 'r' && column.isReadOnly !== true),
-      })),
-    ),
-  views: (catalog) =>
-    catalog.relations.all
-      .filter(({ kind }) => kind === 'v')
-      .map((view) => ({
-        ...named('table', catalog, view),
-        view_definition: viewDefinition(view, catalog),
-        check_option: 'NONE',
-        is_updatable: 'NO',
-        is_insertable_into: 'NO',
-        is_trigger_updatable: 'NO',
-        is_trigger_deletable: 'NO',
-        is_trigger_insertable_into: 'NO',
-      })),
-  sequences: (catalog) =>
-    catalog.relations.all
-      .filter(({ kind }) => kind === 'S')
-      .map(({ schema, name, collection }) => {
-        const { type, start, min, max, increment, cycles } = collection.sql!.sequence!;
-        return {
-          ...named('sequence', catalog, { schema, name }),
-          ...numericFacts(typeByName(type)!, -1),
-          data_type: typeByName(type)!.displayName,
-          start_value: start,
-          minimum_value: min,
-          maximum_value: max,
-          increment,
-          cycle_option: yesOrNo(cycles),
-        };
-      }),
-  table_constraints: perConstraint(({ kind, index }, table, catalog) => [
-    {
+  tables: unionOf(
+    perRelation('rv', (table, catalog) => ({
       ...named('table', catalog, table),
-      constraint_type: constraintTypes[kind],
-      is_deferrable: 'NO',
-      initially_deferred: 'NO',
-      enforced: 'YES',
-      nulls_distinct: kind === 'u' ? yesOrNo(index!.nullsNotDistinct !== true) : null,
-    },
-  ]),
-  check_constraints: perConstraint(({ check }, _, catalog) =>
-    check === undefined ? [] : [{ check_clause: `((${catalog.shownExpression(check)}))` }],
-  ),
-  key_column_usage: perConstraint(({ kind, columns }, table, catalog) =>
-    (kind === 'c' ? [] : columns).map((column, i) => ({
+      table_type: isTemporary(table.schema)
+        ? 'LOCAL TEMPORARY'
+        : table.kind === 'v'
+          ? 'VIEW'
+          : 'BASE TABLE',
+      is_insertable_into: yesOrNo(table.kind === 'r'),
+      is_typed: 'NO',
+    })),
+    perSystemTable((table, catalog) => ({
       ...named('table', catalog, table),
-      column_name: column,
-      ordinal_position: i + 1,
-      position_in_unique_constraint: kind === 'f' ? i + 1 : null,
+      table_type: table.isView ? 'VIEW' : 'BASE TABLE',
+      is_insertable_into: 'NO',
+      is_typed: 'NO',
     })),
   ),
-  constraint_column_usage: perConstraint(({ columns, foreignKey: key }, table, catalog) => {
-    const owner = key ? catalog.relations.ofCollection(key.references.collection)! : table;
-    const used = key ? columnPairsOf(key).map(({ references }) => references) : columns;
-    return used.map((column) => ({ ...named('table', catalog, owner), column_name: column }));
+  columns: unionOf(
+    columnRows,
+    perSystemTable((table, catalog) =>
+      table.columns.map((column, i) =>
+        columnRow(
+          table,
+          { ...column, typmod: -1, isNotNull: !table.isView && column.type.length > 0 },
+          i + 1,
+          catalog,
+        ),
+      ),
+    ),
+  ),
+  column_udt_usage: columnRows,
+  column_column_usage: perRelation('r', (table, catalog) =>
+    table.columns.flatMap(({ name, spec }) =>
+      (spec?.sql?.expression ? columnsIn(spec.sql.expression, catalog) : []).map((column) => ({
+        ...named('table', catalog, table),
+        column_name: column,
+        dependent_column: name,
+      })),
+    ),
+  ),
+  data_type_privileges: typedObjects((_, number) => ({ dtd_identifier: String(number) })),
+  element_types: typedObjects(
+    ({ element }, number, catalog) =>
+      element && {
+        collection_type_identifier: String(number),
+        data_type: dataTypeOf(element),
+        ...udtOf(element, catalog),
+        dtd_identifier: `a${number}`,
+      },
+  ),
+  views: perRelation('v', (view, catalog) => ({
+    ...named('table', catalog, view),
+    view_definition: viewDefinition(view, false, catalog),
+    check_option: 'NONE',
+    is_updatable: 'NO',
+    is_insertable_into: 'NO',
+    is_trigger_updatable: 'NO',
+    is_trigger_deletable: 'NO',
+    is_trigger_insertable_into: 'NO',
+  })),
+  view_table_usage: perRelation('v', (view, catalog) =>
+    sourcesOf(view, catalog).map(({ table }) => ({
+      ...named('view', catalog, view),
+      ...named('table', catalog, table),
+    })),
+  ),
+  view_column_usage: perRelation('v', (view, catalog) =>
+    sourcesOf(view, catalog).flatMap(({ table, columns }) =>
+      columns.map((name) => ({
+        ...named('view', catalog, view),
+        ...named('table', catalog, table),
+        column_name: name,
+      })),
+    ),
+  ),
+  sequences: perRelation('S', (sequence, catalog) => {
+    if (catalog.relations.ownerOf(sequence)?.column.spec!.sql!.identity !== undefined) return [];
+    const { type, start, min, max, increment, cycles } = sequence.collection.sql!.sequence!;
+    return {
+      ...named('sequence', catalog, sequence),
+      ...typeFacts(typeByName(type)!, -1),
+      start_value: start,
+      minimum_value: min,
+      maximum_value: max,
+      increment,
+      cycle_option: yesOrNo(cycles),
+    };
   }),
-  referential_constraints: perConstraint(({ foreignKey: key }, _, catalog) => {
-    if (key === undefined) return [];
-    const referenced = columnPairsOf(key)
-      .map(({ references }) => references)
-      .sort()
-      .join();
-    const unique = catalog.relations
-      .ofCollection(key.references.collection)!
-      .constraints.find(({ index, columns }) => index && columns.toSorted().join() === referenced);
-    const [update_rule, delete_rule] = [key.onUpdate, key.onDelete].map(
+  table_privileges: tablePrivileges,
+  role_table_grants: tablePrivileges,
+  column_privileges: columnPrivileges,
+  role_column_grants: columnPrivileges,
+  table_constraints: unionOf(
+    perConstraint('pucf', ({ kind, index, deferrable }) => ({
+      constraint_type: constraintTypes[kind],
+      is_deferrable: yesOrNo(deferrable !== undefined),
+      initially_deferred: yesOrNo(deferrable === 'deferred'),
+      enforced: 'YES',
+      nulls_distinct: kind === 'u' ? yesOrNo(index!.nullsNotDistinct !== true) : null,
+    })),
+    notNullRows,
+  ),
+  check_constraints: unionOf(
+    perConstraint('c', (check, _, catalog) => ({
+      check_clause: constraintDefinition(check, false, catalog).slice('CHECK '.length),
+    })),
+    notNullRows,
+  ),
+  key_column_usage: perConstraint('puf', ({ columns, foreignKey }, _, catalog) => {
+    const target = foreignKey && referencedBy(foreignKey, catalog);
+    return columns.map((name, i) => ({
+      column_name: name,
+      ordinal_position: i + 1,
+      position_in_unique_constraint:
+        target &&
+        1 + (target.index?.keys.findIndex(({ column }) => column === target.columns[i]) ?? i),
+    }));
+  }),
+  constraint_table_usage: perConstraint('puf', ({ foreignKey }, table, catalog) =>
+    named('table', catalog, foreignKey ? referencedBy(foreignKey, catalog).table : table),
+  ),
+  constraint_column_usage: perConstraint('pucf', (constraint, own, catalog) => {
+    const { table, columns } = constraint.foreignKey
+      ? referencedBy(constraint.foreignKey, catalog)
+      : { table: own, columns: constrainedColumns(constraint, catalog) };
+    return columns.map((column) => ({ ...named('table', catalog, table), column_name: column }));
+  }),
+  referential_constraints: perConstraint('f', ({ foreignKey: key }, _, catalog) => {
+    const { index } = referencedBy(key!, catalog);
+    const [update_rule, delete_rule] = [key!.onUpdate, key!.onDelete].map(
       (action) => action?.toUpperCase() ?? 'NO ACTION',
     );
-    return [
-      {
-        ...named('unique_constraint', catalog, unique?.index),
-        match_option: key.isMatchFull === true ? 'FULL' : 'NONE',
-        update_rule,
-        delete_rule,
-      },
-    ];
+    return {
+      ...named('unique_constraint', catalog, index?.constraint && index),
+      match_option: key!.isMatchFull === true ? 'FULL' : 'NONE',
+      update_rule,
+      delete_rule,
+    };
   }),
 };

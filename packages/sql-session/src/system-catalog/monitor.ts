@@ -8,13 +8,17 @@ export interface Figures {
   locks?: readonly SystemRow[];
   statements?: readonly StatementBody[];
   sizes?: readonly CollectionSize[];
+  /** The last values of the sequences that have been used, by oid. */
+  sequences?: Map<number, bigint>;
 }
+
+export type ClusterFigure = Exclude<keyof Figures, 'sequences'>;
 
 export type SessionSignal = 'cancel' | 'terminate';
 
 /** The view of the whole cluster, within the permissions of one user. */
 export interface Monitor {
-  collect(kind: keyof Figures): Promise<Figures & { readonly unreachable: readonly number[] }>;
+  collect(kind: ClusterFigure): Promise<Figures & { readonly unreachable: readonly number[] }>;
   /** Returns false if there is no such session. @throws PERMISSION_DENIED */
   signal(pid: number, signal: SessionSignal): Promise<boolean>;
 }
@@ -37,7 +41,7 @@ export function unmonitored(
   };
 }
 
-const readers: Readonly<Record<keyof Figures, readonly string[]>> = {
+const readers: Readonly<Record<ClusterFigure, readonly string[]>> = {
   sessions: ['pg_catalog.pg_stat_activity', 'pg_blocking_pids'],
   locks: ['pg_catalog.pg_locks'],
   statements: ['pg_catalog.pg_stat_statements'],
@@ -47,12 +51,13 @@ const readers: Readonly<Record<keyof Figures, readonly string[]>> = {
     'pg_total_relation_size',
     'pg_indexes_size',
     'pg_database_size',
+    'pg_tablespace_size',
   ],
 };
 
 /** Returns the figures that the given functions and system tables read. */
-export function figuresReadBy(names: ReadonlySet<string>): (keyof Figures)[] {
-  return (Object.keys(readers) as (keyof Figures)[]).filter((kind) =>
+export function figuresReadBy(names: ReadonlySet<string>): ClusterFigure[] {
+  return (Object.keys(readers) as ClusterFigure[]).filter((kind) =>
     readers[kind].some((name) => names.has(name)),
   );
 }

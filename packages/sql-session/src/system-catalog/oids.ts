@@ -13,7 +13,9 @@ const builtInSchemas: ReadonlyMap<string, number> = new Map([
 const firstOid = 16_384;
 const blockOids = 512;
 export const constraintsAt = 200;
-export const rowTypeAt = 511;
+/** Its array type follows the row type. */
+export const rowTypeAt = 510;
+export const tablespaceOid = 1663;
 /** The oids of schemas and types follow from their names. They lie above all blocks, and below 2³¹. */
 const firstHashedOid = 2_050_000_000;
 
@@ -32,4 +34,15 @@ export function oidOfSchema(name: string): number {
 
 export function databaseOid(name: string): number {
   return 2 ** 31 + (crc32c(utf8Encode(name)) >>> 1);
+}
+
+export const collationOids: ReadonlyMap<string, number> = new Map([
+  ['default', 100],
+  ['C', 950],
+  ['POSIX', 951],
+]);
+
+/** The oid of the collection in whose block an oid lies. */
+export function firstOidOfBlock(oid: number): number {
+  return oid - ((oid - firstOid) % blockOids);
 }

@@ -16,6 +16,12 @@ export const methodOids: Readonly<Record<string, number>> = {
   ivfflat: 9101,
 };
 
+export const metricOfOperatorClass: Readonly<Record<string, string>> = {
+  vector_cosine_ops: 'cosine',
+  vector_l2_ops: 'l2',
+  vector_ip_ops: 'innerProduct',
+};
+
 export interface OperatorClass {
   readonly name: string;
   readonly method: string;
@@ -41,21 +47,34 @@ export function operatorClassOid(name: string, method: string): number {
 }
 
 export function operatorClasses(): OperatorClass[] {
-  return ['btree', 'hash', 'brin'].flatMap((method) => [
-    ...allTypes
-      .filter((type) => type.isComparable && !'PX'.includes(type.category))
-      .map((type) => ({ name: defaultOperatorClass(type, method), method, type, isDefault: true }))
-      .filter(({ name, type }) => name.startsWith(type.name)),
-    ...(method === 'brin'
-      ? []
-      : ['varchar_ops', 'text_pattern_ops', 'varchar_pattern_ops', 'bpchar_pattern_ops']
-    ).map((name) => ({
-      name,
-      method,
-      type: name.startsWith('bp') ? types.bpchar : types.text,
-      isDefault: false,
-    })),
-  ]);
+  const ofGin = [types.jsonb, types.tsvector, types._text].map((type) => ({
+    name: defaultOperatorClass(type, 'gin'),
+    method: 'gin',
+    type,
+    isDefault: true,
+  }));
+  return ofGin.concat(
+    ['btree', 'hash', 'brin'].flatMap((method) => [
+      ...allTypes
+        .filter((type) => type.isComparable && !'PX'.includes(type.category))
+        .map((type) => ({
+          name: defaultOperatorClass(type, method),
+          method,
+          type,
+          isDefault: true,
+        }))
+        .filter(({ name, type }) => name.startsWith(type.name)),
+      ...(method === 'brin'
+        ? []
+        : ['varchar_ops', 'text_pattern_ops', 'varchar_pattern_ops', 'bpchar_pattern_ops']
+      ).map((name) => ({
+        name,
+        method,
+        type: name.startsWith('bp') ? types.bpchar : types.text,
+        isDefault: false,
+      })),
+    ]),
+  );
 }
 
 /** Returns the name to store, which is undefined for the default of the type. @throws 42704, 42804 */

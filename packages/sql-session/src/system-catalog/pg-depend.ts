@@ -1,91 +1,220 @@
+import { sequenceNamesOf } from '@themisdb/database';
+import { enumOf } from '@themisdb/sql';
+import type { Value } from '@themisdb/base';
+import { columnNumber, groupedBy, type Relation } from './relations.ts';
+import { indexed, perRelation, type RowSource, type SystemRow } from './system-row.ts';
+import type { SessionCatalog } from './session-catalog.ts';
+import { classOid } from './system-tables.ts';
+import { columnsIn, constrainedColumns, referencedBy, sourcesOf } from './definitions.ts';
+import { constraintsAt, firstOidOfBlock, oidOfSchema, rowTypeAt } from './oids.ts';
+import { descriptionsOf } from './descriptions.ts';
+import { expressionPrefix, referencesIn } from './stored-text.ts';
+import { extensionOid, installedExtensions } from './extensions.ts';
+import { BoundText } from './bound-text.ts';
+
 // The rows of the system tables that describe other objects: their dependencies, their comments, and the rules of views.
 
-import { viewDefinition } from './definitions.ts';
-import { descriptionsOf } from './descriptions.ts';
-import { constraintsAt } from './oids.ts';
-import type { Relation } from './relations.ts';
-import type { SessionCatalog } from './session-catalog.ts';
-import { expressionPrefix, referencesIn } from './stored-text.ts';
-import type { RowSource, SystemRow } from './system-row.ts';
-import { systemTables } from './system-tables.ts';
-
-function classOid(table: string): number {
-  return systemTables().get(`pg_catalog.${table}`)!.oid;
-}
+/** The system table that lists an object, its oid, and the number of a column. */
+type Address = readonly [table: string, oid: number, column?: number];
 
 /** PostgreSQL stores the query of a view as a rule. */
 function ruleOid(view: Relation): number {
   return view.oid + constraintsAt;
 }
 
-/** Returns the relations that a stored statement names. */
-function namedIn(statement: string, { relations, parse }: SessionCatalog): Relation[] {
-  return referencesIn(parse(statement)).flatMap(({ kind, name, schema = 'public' }) => {
-    const found = kind === 'relation' ? relations.named({ schema, name }) : undefined;
-    return found !== undefined && 'collection' in found ? [found] : [];
-  });
+function dependencies(
+  [table, objid, objsubid]: Address,
+  deptype: string,
+  ...others: readonly Address[]
+): SystemRow[] {
+  return [...new Map(others.map((each) => [each.join(), each])).values()].map(
+    ([other, refobjid, refobjsubid]) => ({
+      classid: classOid(table),
+      objid,
+      objsubid,
+      refclassid: classOid(other),
+      refobjid,
+      refobjsubid,
+      deptype,
+    }),
+  );
+}
+
+/** Without any column, the dependency is on the whole relation. */
+function columnsOf(table: Relation, names: readonly string[]): Address[] {
+  return names.length === 0
+    ? [['pg_class', table.oid]]
+    : names.map((name) => ['pg_class', table.oid, columnNumber(table, name)]);
+}
+
+function typeDependencies(oid: number): SystemRow[] {
+  return dependencies(['pg_type', oid + 1], 'i', ['pg_type', oid]);
+}
+
+/** The sequences and types that a stored expression names. */
+function namedIn(text: string, { relations, parse }: SessionCatalog): Address[] {
+  return referencesIn(parse(expressionPrefix + text)).flatMap(
+    ({ kind, name, schema = 'public' }): Address[] => {
+      const found =
+        kind === 'type' ? relations.typeNamed({ schema, name }) : relations.named({ schema, name });
+      return found === undefined ? [] : [[kind === 'type' ? 'pg_type' : 'pg_class', found.oid]];
+    },
+  );
+}
+
+function enumsIn(bound: BoundText | undefined): Address[] {
+  return [...(bound?.literalTypes ?? [])].filter(enumOf).map(({ oid }) => ['pg_type', oid]);
+}
+
+function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generator<SystemRow> {
+  for (const { name, type, spec } of table.columns) {
+    const [column] = columnsOf(table, [name]) as [Address];
+    if (enumOf(type) !== undefined) yield* dependencies(column, 'n', ['pg_type', type.oid]);
+    const text = spec?.sql?.expression;
+    if (text === undefined) continue;
+    const preset: Address = ['pg_attrdef', table.oid + column[2]!];
+    yield* dependencies(preset, spec!.generated === undefined ? 'a' : 'i', column);
+    yield* dependencies(
+      preset,
+      'n',
+      ...namedIn(text, catalog),
+      ...columnsIn(text, catalog).flatMap((each) => columnsOf(table, [each])),
+    );
+  }
+  for (const constraint of table.constraints) {
+    const { oid, index, check, foreignKey } = constraint;
+    const own: Address = ['pg_constraint', oid];
+    const columns = columnsOf(table, [
+      ...constrainedColumns(constraint, catalog),
+      ...(index?.included ?? []),
+    ]);
+    const target = foreignKey && referencedBy(foreignKey, catalog);
+    yield* dependencies(own, 'a', ...columns);
+    if (check !== undefined)
+      yield* dependencies(
+        own,
+        'n',
+        ...columns,
+        ...namedIn(check, catalog),
+        ...enumsIn(BoundText.ofExpressions(check, table, catalog)),
+      );
+    if (index !== undefined) yield* dependencies(['pg_class', index.oid], 'i', own);
+    if (target !== undefined)
+      yield* dependencies(own, 'n', ...columnsOf(target.table, target.columns));
+    if (target?.index !== undefined) yield* dependencies(own, 'n', ['pg_class', target.index.oid]);
+  }
+  for (const { oid, keys, included = [], predicate } of table.indexes.filter(
+    ({ constraint }) => constraint === undefined,
+  )) {
+    const expressions = [...keys.map(({ column, text }) => (column ? undefined : text)), predicate]
+      .filter(Boolean)
+      .join(', ');
+    if (expressions !== '')
+      yield* dependencies(
+        ['pg_class', oid],
+        'n',
+        ...enumsIn(BoundText.ofExpressions(expressions, table, catalog)),
+      );
+    const read = [...keys.map(({ text }) => text), predicate].flatMap((text) =>
+      text ? columnsIn(text, catalog) : [],
+    );
+    yield* dependencies(
+      ['pg_class', oid],
+      'a',
+      ...columnsOf(table, [...keys.flatMap(({ column }) => column ?? []), ...included]),
+      ...columnsOf(table, read),
+    );
+  }
 }
 
 /** pg_dump orders the objects by these rows. */
-function dependenciesOf(relation: Relation, catalog: SessionCatalog): SystemRow[] {
-  const { relations } = catalog;
-  const { oid, kind, collection, columns } = relation;
-  const own = { classid: classOid('pg_class'), objid: oid };
-  const on = (other: Relation): SystemRow => ({
-    refclassid: classOid('pg_class'),
-    refobjid: other.oid,
-  });
-  const owner = kind === 'S' ? relations.ownerOf(relation) : undefined;
-  if (owner !== undefined) {
-    const { table, column } = owner;
-    const deptype = column.spec!.sql!.identity === undefined ? 'a' : 'i';
-    return [{ ...own, ...on(table), refobjsubid: table.columns.indexOf(column) + 1, deptype }];
+function* dependenciesOf(relation: Relation, catalog: SessionCatalog): Generator<SystemRow> {
+  const { oid, kind, schema } = relation;
+  const own: Address = ['pg_class', oid];
+  yield* dependencies(own, 'n', ['pg_namespace', oidOfSchema(schema)]);
+  if (kind === 'S') {
+    const { table, column } = catalog.relations.ownerOf(relation) ?? {};
+    if (column !== undefined)
+      yield* dependencies(
+        own,
+        column.spec!.sql!.identity === undefined ? 'a' : 'i',
+        ...columnsOf(table!, [column.name]),
+      );
+    return;
   }
-  const rule = { classid: classOid('pg_rewrite'), objid: ruleOid(relation) };
-  const sources = kind === 'v' ? namedIn(collection.sql!.view!.text, catalog) : [];
-  return [
-    ...(kind === 'v' ? [{ ...rule, ...on(relation), deptype: 'i' }] : []),
-    ...sources.map((source) => ({ ...rule, ...on(source), deptype: 'n' })),
-    ...columns.flatMap(({ spec }, i) => {
-      const text = spec?.sql?.expression;
-      const preset = { classid: classOid('pg_attrdef'), objid: oid + i, deptype: 'n' };
-      return text === undefined
-        ? []
-        : namedIn(expressionPrefix + text, catalog).map((sequence) => ({
-            ...preset,
-            ...on(sequence),
-          }));
-    }),
-    ...columns.flatMap(({ type, spec }, i) =>
-      spec?.sql?.enum === undefined
-        ? []
-        : {
-            ...own,
-            objsubid: i + 1,
-            refclassid: classOid('pg_type'),
-            refobjid: type.oid,
-            deptype: 'n',
-          },
-    ),
-  ];
+  yield* dependencies(['pg_type', oid + rowTypeAt], 'i', own);
+  yield* typeDependencies(oid + rowTypeAt);
+  yield* dependenciesOfParts(relation, catalog);
+  if (kind === 'r') return;
+  const rule: Address = ['pg_rewrite', ruleOid(relation)];
+  yield* dependencies(rule, 'i', own);
+  yield* dependencies(
+    rule,
+    'n',
+    own,
+    ...enumsIn(BoundText.of(relation.collection.sql!.view!.text, catalog)),
+    ...sourcesOf(relation, catalog).flatMap(({ table, columns }) => columnsOf(table, columns)),
+  );
+}
+
+/** The relations with an object that can depend on one with the given oid. */
+function possibleDependents(oid: Value, { relations }: SessionCatalog): readonly Relation[] {
+  const found = relations.having(oid);
+  if (found.length === 0)
+    return relations.type(oid as number) ||
+      relations.schemas.some((each) => oidOfSchema(each) === oid)
+      ? relations.all
+      : [];
+  // Any expression can name a sequence.
+  if (found[0]!.kind === 'S')
+    return relations.all.filter(({ collection: { columns, sql } }) =>
+      JSON.stringify([columns, sql]).includes(found[0]!.name.split(/\W/)[0]!),
+    );
+  const views = relations.memo(possibleDependents, () =>
+    groupedBy(relations.all, ({ collection }) => collection.sql?.view?.sources ?? []),
+  );
+  return found.flatMap((each) => [
+    each,
+    ...relations.referrersOf(each),
+    ...(views.get(each.collection.name) ?? []),
+    ...sequenceNamesOf(each.collection).flatMap((name) => relations.ofCollection(name) ?? []),
+  ]);
 }
 
 export const dependencyRows: Readonly<Record<string, RowSource>> = {
-  pg_depend: (catalog) => catalog.relations.all.flatMap((each) => dependenciesOf(each, catalog)),
-  pg_rewrite: (catalog) =>
-    catalog.relations.all
-      .filter(({ kind }) => kind === 'v')
-      .map((view) => ({
-        oid: ruleOid(view),
-        rulename: '_RETURN',
-        ev_class: view.oid,
-        ev_type: '1',
-        ev_enabled: 'O',
-        is_instead: true,
-        ev_qual: '<>',
-        ev_action: viewDefinition(view, catalog),
-      })),
-  pg_description: ({ relations }) =>
+  *pg_depend(catalog, { key }) {
+    const { relations } = catalog;
+    const concerned =
+      key &&
+      [...key.values].flatMap((oid) =>
+        key.column === 'refobjid'
+          ? possibleDependents(oid, catalog)
+          : (relations.relation(firstOidOfBlock(oid as number)) ?? []),
+      );
+    for (const each of new Set(concerned ?? relations.all))
+      yield* relations.memo(each, () => [...dependenciesOf(each, catalog)]);
+    for (const { oid, enum: definition } of relations.types) {
+      yield* dependencies(['pg_type', oid], 'n', ['pg_namespace', oidOfSchema(definition!.schema)]);
+      yield* typeDependencies(oid);
+    }
+    for (const { name, schema } of installedExtensions(catalog))
+      if (schema !== 'pg_catalog')
+        yield* dependencies(['pg_extension', extensionOid(name)], 'n', [
+          'pg_namespace',
+          oidOfSchema(schema),
+        ]);
+  },
+  pg_rewrite: perRelation('vm', (view) => ({
+    oid: ruleOid(view),
+    rulename: '_RETURN',
+    ev_class: view.oid,
+    ev_type: '1',
+    ev_enabled: 'O',
+    is_instead: true,
+    ev_qual: '<>',
+    ev_action: view.collection.sql!.view!.text,
+  })),
+  pg_description: indexed(({ relations }) =>
     [...descriptionsOf(relations)].flatMap(([objoid, all]) =>
       all.map(({ table, position, text }) => ({
         objoid,
@@ -94,4 +223,5 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
         description: text,
       })),
     ),
+  ),
 };

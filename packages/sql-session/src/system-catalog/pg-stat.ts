@@ -1,3 +1,4 @@
+import { databaseNameOf } from '@themisdb/models';
 import type { Value } from '@themisdb/base';
 import type { CollectionSize } from '@themisdb/protocol';
 import { types } from '@themisdb/sql';
@@ -24,7 +25,10 @@ export function activityRows({ statement, userName }: SessionCatalog): SystemRow
           : ['Client', 'ClientRead'];
     return {
       datid: databaseOid(each.namespace),
-      datname: each.namespace,
+      datname:
+        each.namespace === statement!.scope.session.namespace
+          ? statement!.scope.databaseName
+          : databaseNameOf(each.namespace),
       pid: each.pid,
       usesysid: each.user === userName ? ownerOid : null,
       usename: each.user,

@@ -1,56 +1,122 @@
-// The rows of `pg_type` and `pg_enum`.
+// The rows of the system tables about types.
 
-import { allTypes, enumOf, types, type SqlType } from '@themisdb/sql';
+import { allTypes, listedCasts, typeByOid, types, type SqlType } from '@themisdb/sql';
 import { oidOfSchema, ownerOid } from './oids.ts';
-import { namedRoutines } from './session-catalog.ts';
-import type { RowSource } from './system-row.ts';
+import { indexed, perRelation, unionOf, type RowSource, type SystemRow } from './system-row.ts';
+import {
+  builtInTypeNamed,
+  builtInTypes,
+  listedTypesOf,
+  rawElements,
+  rowTypesOf,
+  supportFunctionsOf,
+  type ListedType,
+} from './listed-types.ts';
+import { operatorClassOid } from './operator-classes.ts';
+import { routinesNamed } from './listed-routines.ts';
 
 export function collationOf(type: SqlType): number {
   const base = type.element ?? type;
   return base === types.name
     ? 950
-    : [types.text, types.varchar, types.bpchar].includes(base)
+    : [types.text, types.varchar, types.bpchar, types.pg_node_tree].includes(base)
       ? 100
       : 0;
 }
 
-export function layoutOf(type: SqlType): { byValue: boolean; align: string; storage: string } {
-  const { length } = type;
-  const byValue = [1, 2, 4, 8].includes(length);
+export function layoutOf({ length, codes }: ListedType): {
+  byValue: boolean;
+  align: string;
+  storage: string;
+} {
   return {
-    byValue,
-    align: length === 8 ? 'd' : length === 2 ? 's' : length === 1 ? 'c' : 'i',
-    storage: length !== -1 ? 'p' : type === types.numeric ? 'm' : 'x',
+    byValue: [1, 2, 4, 8].includes(length) && (length < 8 || codes[2] === 'd'),
+    align: codes[2]!,
+    storage: codes[3]!,
   };
 }
 
+function typeRow(listed: ListedType): SystemRow {
+  const { oid, name, schema, length, codes, arrayOid, element, relationOid } = listed;
+  const { byValue, align, storage } = layoutOf(listed);
+  const type = typeByOid(oid);
+  return {
+    oid,
+    typname: name,
+    typnamespace: oidOfSchema(schema),
+    typowner: ownerOid,
+    typlen: length,
+    typbyval: byValue,
+    typtype: codes[0],
+    typcategory: codes[1],
+    typispreferred: type?.isPreferred,
+    typisdefined: true,
+    typdelim: (element ?? listed).prefix === 'box_' ? ';' : ',',
+    typrelid: relationOid,
+    typelem: (element ?? type?.element)?.oid ?? rawElements.get(oid),
+    typarray: arrayOid,
+    ...Object.fromEntries(
+      Object.entries(supportFunctionsOf(listed)).map(([column, routine]) => [
+        column,
+        routinesNamed(routine)[0]!.oid,
+      ]),
+    ),
+    typalign: align,
+    typstorage: storage,
+    typtypmod: -1,
+    typcollation: type ? collationOf(type) : codes[1] === 'Z' ? 100 : 0,
+  };
+}
+
+let builtInRows: readonly SystemRow[] | undefined;
+
+const rangeSubtypes = {
+  int4: 'int4',
+  num: 'numeric',
+  ts: 'timestamp',
+  tstz: 'timestamptz',
+  date: 'date',
+  int8: 'int8',
+} as const;
+/** The pairs of types that PostgreSQL converts without a function. */
+const binaryCasts =
+  /^((int4|oid|reg\w+) (int4|oid|reg\w+)|(text|varchar|pg_node_tree) (text|varchar|bpchar)|cidr inet|bit varbit|varbit bit)$/;
+
 export const typeRows: Readonly<Record<string, RowSource>> = {
-  pg_type: ({ relations }) =>
-    [...allTypes, ...relations.types.flatMap((type) => [type, type.array!])].map((type) => {
-      const { byValue, align, storage } = layoutOf(type);
-      const [typinput, typreceive, typsubscript] =
-        type.element?.array === type ? namedRoutines.keys() : [];
+  pg_type: unionOf(
+    indexed(({ relations }) => [
+      ...(builtInRows ??= [...builtInTypes().values()].map(typeRow)),
+      ...relations.types.flatMap(listedTypesOf).map(typeRow),
+    ]),
+    perRelation('rvm', (relation) => rowTypesOf(relation).map(typeRow)),
+  ),
+  pg_range: () =>
+    Object.entries(rangeSubtypes).map(([prefix, subtype]) => ({
+      rngtypid: builtInTypeNamed(`${prefix}range`)!.oid,
+      rngsubtype: types[subtype].oid,
+      rngmultitypid: builtInTypeNamed(`${prefix}multirange`)!.oid,
+      rngsubopc: operatorClassOid(`${subtype}_ops`, 'btree'),
+    })),
+  pg_cast: () =>
+    [
+      ...listedCasts().filter(({ source, target }) => source !== target),
+      // The cast of a type to itself applies its modifier.
+      ...allTypes
+        .filter(({ applyModifier, element }) => applyModifier && !element)
+        .map(({ oid }) => ({ source: oid, target: oid, context: 'implicit' })),
+    ].map(({ source, target, context }, i) => {
+      const pair = `${typeByOid(source)!.name} ${typeByOid(target)!.name}`;
+      const castmethod = /^jsonb? jsonb?$/.test(pair)
+        ? 'i'
+        : source !== target && binaryCasts.test(pair)
+          ? 'b'
+          : 'f';
       return {
-        oid: type.oid,
-        typname: type.name,
-        typnamespace: oidOfSchema(enumOf(type)?.schema ?? 'pg_catalog'),
-        typowner: ownerOid,
-        typlen: type.length,
-        typbyval: byValue,
-        typtype: 'PX'.includes(type.category) ? 'p' : type.enum ? 'e' : 'b',
-        typcategory: type.category,
-        typispreferred: type.isPreferred,
-        typisdefined: true,
-        typdelim: ',',
-        typelem: type.element?.oid,
-        typarray: type.array?.oid,
-        typinput,
-        typreceive,
-        typsubscript,
-        typalign: align,
-        typstorage: storage,
-        typtypmod: -1,
-        typcollation: collationOf(type),
+        oid: 10_000 + i,
+        castsource: source,
+        casttarget: target,
+        castcontext: context[0],
+        castmethod,
       };
     }),
   pg_enum: ({ relations }) =>

@@ -1,5 +1,6 @@
 // The catalog of a namespace in PostgreSQL's terms: relations, indexes and constraints, each with an oid.
 
+import type { Value } from '@themisdb/base';
 import { collectionNameOf, isTemporary, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import {
   sqlTree,
@@ -21,9 +22,10 @@ import {
   type IndexInfo,
   type SqlIndex,
 } from '@themisdb/storage';
-import { constraintsAt, oidOfCollection } from './oids.ts';
+import { constraintsAt, oidOfCollection, oidOfSchema, rowTypeAt } from './oids.ts';
 import type { QualifiedName } from './stored-text.ts';
 import { pathOfTextField } from './text-field.ts';
+import { metricOfOperatorClass } from './operator-classes.ts';
 
 export interface Relation extends QualifiedName {
   readonly oid: number;
@@ -48,6 +50,7 @@ export interface Constraint {
   readonly oid: number;
   readonly name: string;
   readonly kind: 'p' | 'u' | 'c' | 'f';
+  /** Empty for a check constraint; see `constrainedColumns`. */
   readonly columns: readonly string[];
   readonly index?: Index | undefined;
   readonly check?: string | undefined;
@@ -55,6 +58,49 @@ export interface Constraint {
   readonly isNotValid?: boolean | undefined;
   readonly isNoInherit?: boolean | undefined;
   readonly foreignKey?: ForeignKeySpec | undefined;
+}
+
+/** A new version of the catalog shares most definitions with the previous one. */
+const known = new WeakMap<CollectionInfo, Relation>();
+
+export function groupedBy<Item>(
+  items: readonly Item[],
+  keysOf: (item: Item) => readonly Value[],
+): Map<Value, Item[]> {
+  const groups = new Map<Value, Item[]>();
+  for (const item of items)
+    for (const key of keysOf(item))
+      if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
+  return groups;
+}
+
+/** `pg_attribute.attnum`, or 0 if there is no such column. */
+export function columnNumber(relation: Relation, name: string | undefined): number {
+  return name === undefined
+    ? 0
+    : attributesOf(relation).findIndex((column) => column.name === name) + 1;
+}
+
+/** The columns by their numbers. A dropped one keeps its place, without a name. */
+export function attributesOf({
+  columns,
+  collection: { layout },
+}: Relation): readonly { readonly name?: string | undefined }[] {
+  const firstOwn = columns.findIndex(({ spec }) => spec !== undefined);
+  return layout === undefined
+    ? columns
+    : firstOwn <= 0
+      ? layout.slots
+      : [...columns.slice(0, firstOwn), ...layout.slots];
+}
+
+export function columnAt(relation: Relation, number: number): TableColumn | undefined {
+  return relation.columns.find(({ name }) => columnNumber(relation, name) === number);
+}
+
+/** The name under which `information_schema` lists NOT NULL as a check constraint. */
+export function notNullName(table: Relation, column: string): string {
+  return `${oidOfSchema(table.schema)}_${table.oid}_${columnNumber(table, column)}_not_null`;
 }
 
 /** The key of an object in a map. */
@@ -106,7 +152,11 @@ export class Relations {
       );
     this.others = visible.filter(isOther);
     this.all = [...visible.filter((each) => !isOther(each)), ...sequences]
-      .map((each) => relationOf(each, catalog))
+      .map((each) => {
+        if (catalog.isPartial === true) return relationOf(each, catalog);
+        if (!known.has(each)) known.set(each, relationOf(each, catalog));
+        return known.get(each)!;
+      })
       .sort((a, b) => a.oid - b.oid);
     for (const relation of this.all) {
       for (const each of [relation, ...relation.indexes, ...relation.constraints])
@@ -149,7 +199,42 @@ export class Relations {
   }
 
   ofCollection(name: string): Relation | undefined {
-    return this.all.find(({ collection }) => collection.name === name);
+    return this.#grouped('collection', ({ collection }) => [collection.name], name)[0];
+  }
+
+  /** The relations that have an oid or a name, or whose row type, index or constraint has it. */
+  having(key: Value): readonly Relation[] {
+    return this.#grouped(
+      'part',
+      (each) => [
+        ...[each, ...each.indexes, ...each.constraints].flatMap(({ oid, name }) => [oid, name]),
+        ...each.columns
+          .filter(({ isNotNull }) => isNotNull)
+          .map(({ name }) => notNullName(each, name)),
+        each.oid + rowTypeAt,
+        each.oid + rowTypeAt + 1,
+        `_${each.name}`,
+      ],
+      key,
+    );
+  }
+
+  /** The tables with a foreign key to a table. */
+  referrersOf({ collection }: Relation): readonly Relation[] {
+    return this.#grouped(
+      'target',
+      ({ constraints }) =>
+        constraints.flatMap(({ foreignKey }) => foreignKey?.references.collection ?? []),
+      collection.name,
+    );
+  }
+
+  #grouped(
+    name: string,
+    keysOf: (relation: Relation) => readonly Value[],
+    key: Value,
+  ): readonly Relation[] {
+    return this.memo(name, () => groupedBy(this.all, keysOf)).get(key) ?? [];
   }
 
   relation(oid: number): Relation | undefined {
@@ -171,7 +256,11 @@ export class Relations {
   ownerOf(
     sequence: QualifiedName,
   ): { readonly table: Relation; readonly column: TableColumn } | undefined {
-    for (const table of this.all) {
+    for (const table of this.#grouped(
+      'sequence',
+      ({ columns }) => columns.flatMap(({ spec }) => spec?.sql?.sequence ?? []),
+      sequence.name,
+    )) {
       if ((table.collection.sql?.schema ?? 'public') !== sequence.schema) continue;
       const column = table.columns.find(({ spec }) => spec?.sql?.sequence === sequence.name);
       if (column !== undefined) return { table, column };
@@ -207,7 +296,7 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
       isNotValid,
       isNoInherit,
       kind: 'c' as const,
-      columns: columns.map((column) => column.name).filter((column) => text.includes(column)),
+      columns: [],
       check: text,
     })),
     // A foreign key to a hidden table would reveal its name.
@@ -271,7 +360,14 @@ function indexesOf(
         keys:
           stored.type === 'text'
             ? [searchKeyOf(stored)]
-            : stored.fields.map(pathOfTextField).map(indexKeyOf),
+            : stored.fields
+                .map(pathOfTextField)
+                .map((field) => ({
+                  ...indexKeyOf(field),
+                  operatorClass: Object.keys(metricOfOperatorClass).find(
+                    (each) => metricOfOperatorClass[each] === stored.params['metric'],
+                  ),
+                })),
         isUnique: stored.unique,
         isGlobal: stored.global,
         nullsNotDistinct: stored.unique && !stored.sparse && !hasDistinctNulls(stored),

@@ -1,4 +1,5 @@
-import type { SqlContext } from '@themisdb/sql';
+import type { Value } from '@themisdb/base';
+import type { SqlContext, SqlParser } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import type { SessionAdvisoryLocks } from './advisory-locks.ts';
 import type { Monitor } from './monitor.ts';
@@ -12,8 +13,15 @@ export interface ErasedObject {
   readonly operation: 'drop' | 'truncate';
 }
 
+interface Described {
+  /** The rows of a system view. */
+  describe(): Record<string, Value>[];
+}
+
 /** The part of `SqlEngine` that statements can see. */
 export interface SharedState {
+  readonly startedMs: number;
+  readonly cache: { readonly parser: SqlParser };
   /** The open connections of this process. */
   readonly sessions: ReadonlySet<SqlScope>;
 }
@@ -24,7 +32,7 @@ export interface SqlScope extends SequenceUser {
   /** False for a session that runs a single statement, as over HTTP. */
   readonly isConnection: boolean;
   setting(name: string): string | undefined;
-  setSetting(name: string, value: string, isLocal: boolean): void;
+  changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
   settings(): readonly ListedSetting[];
   readonly databaseName: string;
   readonly backendPid: number;
@@ -32,7 +40,14 @@ export interface SqlScope extends SequenceUser {
   readonly temporarySchema: string | undefined;
   readonly advisoryLocks: SessionAdvisoryLocks;
   readonly monitor: Monitor;
-  readonly activity: { readonly setBlockers: (sessions: readonly string[]) => void };
+  /** Unique within the cluster, and increasing with time. */
+  readonly transactionId: bigint;
+  readonly statements: Described;
+  readonly portals: Described;
+  readonly activity: {
+    readonly query: string;
+    readonly setBlockers: (sessions: readonly string[]) => void;
+  };
   readonly sequences: SessionSequences;
   readonly block: { readonly locks: Transaction['locks'] };
   /** Runs `commit` after the audit log has recorded the objects that it is going to drop or empty. */

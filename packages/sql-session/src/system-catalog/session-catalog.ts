@@ -1,6 +1,6 @@
 import { isThemisError, type Abortable } from '@themisdb/base';
 import { withoutAuthorization, type Session } from '@themisdb/database';
-import { parseSqlExpression, schemasFor, sqlTree } from '@themisdb/query';
+import { parseSqlExpression, schemasFor, sqlTree, type SqlSchema } from '@themisdb/query';
 import {
   enumOf,
   formatType,
@@ -8,8 +8,8 @@ import {
   qualifiedName,
   quoteIdentifier,
   sqlError,
+  typeByName,
   typeByOid,
-  types,
   type ObjectKind,
   type SqlCatalog,
   type SqlParser,
@@ -17,12 +17,11 @@ import {
 } from '@themisdb/sql';
 import type { Catalog, SqlDatabase, Transaction } from '@themisdb/storage';
 import type { Figures } from './monitor.ts';
-import { oidOfSchema, ownerOid } from './oids.ts';
+import { collationOids, oidOfSchema, ownerOid } from './oids.ts';
 import { Relations, type Index, type Relation } from './relations.ts';
 import type { SqlScope } from './scope.ts';
 import { defaultSearchPath, searchPathOf, type SearchPath } from './search-path.ts';
 import {
-  inExpression,
   respelled,
   type Parse,
   type QualifiedName,
@@ -31,13 +30,9 @@ import {
 } from './stored-text.ts';
 import { systemTables } from './system-tables.ts';
 import { databaseOf } from './databases.ts';
-
-/** The routines that clients name in system tables, by oid. */
-export const namedRoutines: ReadonlyMap<number, string> = new Map([
-  [750, 'array_in'],
-  [2400, 'array_recv'],
-  [6179, 'array_subscript_handler'],
-]);
+import { builtInTypeNamed, listedType, rowTypesOf } from './listed-types.ts';
+import { extensionOf } from './extensions.ts';
+import { routineByOid, routinesNamed } from './listed-routines.ts';
 
 const cached = new WeakMap<Catalog, Map<string, Relations>>();
 
@@ -51,7 +46,10 @@ export interface RunningStatement {
 }
 
 /** The parts of a session that determine the meaning of names. */
-export type NameScope = Pick<SqlScope, 'session' | 'setting' | 'temporarySchema'>;
+export type NameScope = Pick<
+  SqlScope,
+  'session' | 'setting' | 'databaseName' | 'engine' | 'temporarySchema'
+>;
 
 /** The search path of each session, which all its statements share. */
 const lastPaths = new WeakMap<
@@ -65,12 +63,27 @@ export class SessionCatalog implements SqlCatalog {
   /** Undefined between statements. */
   readonly statement: RunningStatement | undefined;
   readonly #scope: NameScope;
+  readonly #schemaOf: ((statement: RunningStatement) => SqlSchema) | undefined;
   #relations: { readonly whole: Catalog; readonly value: Relations } | undefined;
 
-  constructor(scope: NameScope, statement?: RunningStatement) {
+  constructor(
+    scope: NameScope,
+    statement?: RunningStatement,
+    schemaOf?: (statement: RunningStatement) => SqlSchema,
+  ) {
+    this.#schemaOf = schemaOf;
     this.session = scope.session;
     this.statement = statement;
     this.#scope = scope;
+  }
+
+  /** For the routines that bind stored texts. */
+  get bindingSchema(): SqlSchema {
+    return this.#schemaOf!(this.statement!);
+  }
+
+  get databaseName(): string {
+    return this.#scope.databaseName;
   }
 
   get userName(): string {
@@ -124,7 +137,7 @@ export class SessionCatalog implements SqlCatalog {
     return this.#relations.value;
   }
 
-  readonly parse: Parse = (text) => this.statement!.parser.parse(text)[0]!.tree;
+  readonly parse: Parse = (text) => this.#scope.engine.cache.parser.parse(text)[0]!.tree;
 
   /** Finds a table, view, sequence or index. */
   findRelation({ schema, name }: WrittenName): Relation | Index | undefined {
@@ -138,6 +151,9 @@ export class SessionCatalog implements SqlCatalog {
     const { relations, path } = this;
     if (schema !== undefined && schema !== 'pg_temp' && !relations.schemas.includes(schema))
       throw sqlError('3F000', `schema "${schema}" does not exist`);
+    const extension = extensionOf(name);
+    if (extension !== undefined && schema === this.schemaOfExtension(extension))
+      return typeByName(name);
     const find = (wanted: string): SqlType | undefined =>
       schemasFor(schema, path)
         .map((each) => relations.typeNamed({ schema: each, name: wanted }))
@@ -166,7 +182,7 @@ export class SessionCatalog implements SqlCatalog {
   schemaOf(kind: Reference['kind'], written: WrittenName): string | undefined {
     if (kind === 'relation') return this.findRelation(written)?.schema;
     const type = this.userType(written.name, written.schema);
-    return type && enumOf(type)!.schema;
+    return type && enumOf(type)?.schema;
   }
 
   /** Leaves out the schema of an object that the search path finds. */
@@ -185,18 +201,25 @@ export class SessionCatalog implements SqlCatalog {
     return qualifiedName(object.name, this.#spelling(kind, object).schema);
   }
 
-  /** Precedes the names that an extension would define in `public`. */
-  get extensionPrefix(): string {
-    return this.path.searchPath.includes('public') ? '' : 'public.';
+  schemaOfExtension(name: string | undefined): string {
+    return name === undefined
+      ? 'pg_catalog'
+      : (this.database.extensions?.find((each) => each.name === name)?.schema ?? 'public');
+  }
+
+  /** The schema that has to precede a type, an operator class or a call, if an extension defines it. */
+  extensionPrefix(text: string): string {
+    const schema = this.schemaOfExtension(extensionOf(text));
+    return schema === 'pg_catalog' || this.path.searchPath.includes(schema)
+      ? ''
+      : `${quoteIdentifier(schema)}.`;
   }
 
   /** The name of a type as `format_type` gives it. */
   shownType(type: SqlType, typmod?: number): string {
-    if ((type.element ?? type) === types.vector)
-      return this.extensionPrefix + formatType(type, typmod);
     const definition = enumOf(type);
     return definition === undefined
-      ? formatType(type, typmod)
+      ? this.extensionPrefix(type.name) + formatType(type, typmod)
       : this.shownName('type', definition) + (type.enum ? '' : '[]');
   }
 
@@ -214,18 +237,15 @@ export class SessionCatalog implements SqlCatalog {
     }
   }
 
-  shownExpression(text: string): string {
-    if (text === 'uuid_generate_v4()') return this.extensionPrefix + text;
-    return inExpression(text, (statement) => this.shownStatement(statement));
-  }
-
   oidOf(kind: ObjectKind, text: string): number | undefined {
     if (kind === 'regtype') return this.#typeOid(text);
+    if (/^reg(proc|oper)/.test(kind)) return this.#routineOid(kind, text);
     const [name, schema] = parseQualifiedName(text).reverse() as [string, string?];
     if (kind === 'regnamespace')
       return this.relations.schemas.includes(name) ? oidOfSchema(name) : undefined;
     if (kind === 'regrole') return name === this.userName ? ownerOid : undefined;
-    if (kind === 'regproc') return [...namedRoutines].find(([, each]) => each === name)?.[0];
+    if (kind !== 'regclass')
+      return (schema ?? 'pg_catalog') === 'pg_catalog' ? namedObjects(kind).get(name) : undefined;
     return (
       systemTables().get(`${schema ?? 'pg_catalog'}.${name}`) ?? this.findRelation({ schema, name })
     )?.oid;
@@ -233,27 +253,78 @@ export class SessionCatalog implements SqlCatalog {
 
   #typeOid(text: string): number | undefined {
     try {
-      const cast = sqlTree.nodeAs(
+      const typeName = sqlTree.nodeAs(
         parseSqlExpression(`NULL::${text}`, { schema: this }),
         'TypeCast',
-      );
-      return sqlTree.resolveTypeName(cast!.typeName!, this).type.oid;
+      )!.typeName!;
+      const [name, schema] = sqlTree.namesOf(typeName.names).reverse() as [string, string?];
+      const relation = this.findRelation({ schema, name });
+      const listed =
+        ((schema ?? 'pg_catalog') === 'pg_catalog' ? builtInTypeNamed(name) : undefined) ??
+        (relation && 'kind' in relation ? rowTypesOf(relation)[0] : undefined);
+      if (listed === undefined) return sqlTree.resolveTypeName(typeName, this).type.oid;
+      return typeName.arrayBounds === undefined ? listed.oid : listed.arrayOid || undefined;
     } catch {
       return undefined;
     }
   }
 
-  nameOf(kind: ObjectKind, oid: number): string | undefined {
-    if (kind === 'regtype') {
-      const type = this.typeByOid(oid);
-      return type && this.shownType(type);
+  /** `regprocedure` and `regoperator` have the types of the parameters, and their siblings only a name. */
+  #routineOid(kind: ObjectKind, text: string): number | undefined {
+    const [, name = '', list] =
+      /^(?:pg_catalog\.)?"?([^"(]*)"?(?:\((.*)\))?$/s.exec(text.trim()) ?? [];
+    const found = routinesNamed(name.trim().toLowerCase()).filter(
+      ({ isOperator }) => isOperator === kind.startsWith('regoper'),
+    );
+    if (kind === 'regproc' || kind === 'regoper') {
+      if (found.length > 1)
+        throw sqlError(
+          '42725',
+          `more than one ${kind === 'regproc' ? 'function' : 'operator'} named "${name}"`,
+        );
+      return list === undefined ? found[0]?.oid : undefined;
     }
+    if (list === undefined) throw sqlError('22P02', 'expected a left parenthesis');
+    const wanted = list
+      .split(',', 100)
+      .filter((each) => !/^(none)?$/i.test(each.trim()))
+      .map((each) => this.#typeOid(each) ?? 0)
+      .join();
+    return found.find(({ parameters }) => parameters.join() === wanted)?.oid;
+  }
+
+  /** Like `shownType`, for any type in `pg_type`. */
+  typeName(oid: number, typmod?: number): string | undefined {
+    const type = this.typeByOid(oid);
+    if (type !== undefined) return this.shownType(type, typmod);
+    const listed = listedType(oid, this.relations);
+    if (listed?.element !== undefined) return `${this.typeName(listed.element.oid)}[]`;
+    return (
+      listed &&
+      (listed.relationOid === undefined
+        ? quoteIdentifier(listed.name)
+        : this.shownName('relation', listed))
+    );
+  }
+
+  nameOf(kind: ObjectKind, oid: number): string | undefined {
+    if (kind === 'regtype') return this.typeName(oid);
     if (kind === 'regnamespace') {
       const schema = this.relations.schemas.find((each) => oidOfSchema(each) === oid);
       return schema && quoteIdentifier(schema);
     }
     if (kind === 'regrole') return oid === ownerOid ? quoteIdentifier(this.userName) : undefined;
-    if (kind === 'regproc') return namedRoutines.get(oid);
+    if (/^reg(proc|oper)/.test(kind)) {
+      const { name, parameters = [], isOperator } = routineByOid(oid) ?? {};
+      if (name === undefined) return undefined;
+      if (kind === 'regproc' || kind === 'regoper')
+        return routinesNamed(name).length > 1 ? `pg_catalog.${name}` : name;
+      return `${name}(${isOperator && parameters.length === 1 ? 'NONE,' : ''}${parameters.map((each) => this.typeName(each)).join()})`;
+    }
+    if (kind !== 'regclass')
+      return [...namedObjects(kind)]
+        .filter(([, each]) => each === oid)
+        .map(([name]) => quoteIdentifier(name))[0];
     const own = this.relations.relation(oid) ?? this.relations.index(oid);
     if (own !== undefined) return this.shownName('relation', own);
     const system = [...systemTables().values()].find((table) => table.oid === oid);
@@ -261,4 +332,13 @@ export class SessionCatalog implements SqlCatalog {
       system && (system.schema === 'pg_catalog' ? system.name : `${system.schema}.${system.name}`)
     );
   }
+}
+
+const dictionaryOids: ReadonlyMap<string, number> = new Map([
+  ['simple', 3765],
+  ['english_stem', 13_164],
+]);
+
+function namedObjects(kind: ObjectKind): ReadonlyMap<string, number> {
+  return kind === 'regcollation' ? collationOids : dictionaryOids;
 }

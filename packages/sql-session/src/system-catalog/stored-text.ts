@@ -237,3 +237,11 @@ export function mentions(
     (each) => each.kind === kind && each.name === name && (each.schema ?? 'public') === schema,
   );
 }
+
+/** Identifies a syntax tree regardless of its place in the text, and collects its locations. */
+export function shapeOf(tree: unknown, locations: number[] = []): string {
+  return JSON.stringify(tree, (name, value: unknown) => {
+    if (name === 'location' && (value as number) >= 0) locations.push(value as number);
+    return /location$|list_(start|end)$/.test(name) ? undefined : value;
+  });
+}

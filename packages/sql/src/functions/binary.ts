@@ -75,6 +75,13 @@ const withByte = (hex: string, index: number, byte: number): string =>
   hex.slice(0, 2 * index) + toHex(Uint8Array.of(byte)) + hex.slice(2 * index + 2);
 
 export function defineBinary(library: Library): void {
+  library.generic<[Value]>(
+    'pg_column_size(any) → int4',
+    ({ parameters: [type] }) =>
+      ([value]) =>
+        type!.length > 0 ? type!.length : 4 + type!.send(value).length,
+    slow,
+  );
   library.define<[string, string]>(
     '||(bytea, bytea) → bytea',
     ([a, b], context) => concatenate(a, b, context),

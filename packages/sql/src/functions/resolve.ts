@@ -53,6 +53,11 @@ export function builtInRoutines(): Iterable<RoutineDefinition> {
   return builtIns().all();
 }
 
+/** The results of `defineFunction`. */
+export function externalRoutines(): Iterable<RoutineDefinition> {
+  return external.all();
+}
+
 /** The kind of the built-in routines with a name. */
 export function routineKindOf(name: string): RoutineKind | undefined {
   return builtIns().named(name)[0]?.kind;

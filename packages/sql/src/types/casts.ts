@@ -30,7 +30,7 @@ import { toFloat, toFloat4, type Float } from './floats.ts';
 import { toInt2, toInt4, toInt8 } from './integers.ts';
 import type { Interval } from './interval.ts';
 import { decimalOf, documentText, documentType, fromJsonb } from './json.ts';
-import { recordType, typeKey, types as t } from './registry.ts';
+import { allTypes, recordType, typeByName, typeKey, types as t } from './registry.ts';
 import { toName, trimPadding } from './strings.ts';
 import { timeZoneOf } from './time-zones.ts';
 
@@ -134,7 +134,13 @@ function defineNumberCasts(): void {
 }
 
 function defineOidCasts(): void {
-  for (const type of [t.oid, t.regclass, t.regtype, t.regproc, t.regnamespace, t.regrole]) {
+  for (const pair of [
+    ['regproc', 'regprocedure'],
+    ['regoper', 'regoperator'],
+  ])
+    for (const [from, to] of [pair, pair.toReversed()])
+      define(typeByName(from!)!, typeByName(to!)!, 'implicit');
+  for (const type of allTypes.filter(({ name }) => name === 'oid' || name.startsWith('reg'))) {
     for (const integer of [t.int2, t.int4])
       define<number>(integer, type, 'implicit', (value) => value >>> 0, false);
     define<Numeric>(t.int8, type, 'implicit', (value) => {
@@ -321,6 +327,14 @@ function recordRule(from: SqlType, to: SqlType): Rule | undefined {
     isStable: parts.some((part) => part!.isStable),
     canFail: true,
   };
+}
+
+/** The casts that do not go through the text form, as `pg_cast` lists them. */
+export function listedCasts(): { source: number; target: number; context: CastContext }[] {
+  return [...rules].map(([key, { context }]) => {
+    const [source, target] = key.split(' ').map(Number);
+    return { source: source!, target: target!, context };
+  });
 }
 
 export function castsImplicitly(from: SqlType, to: SqlType): boolean {

@@ -133,3 +133,14 @@ export const regclass: SqlType = objectType(2205, 'regclass', '42P01', 'relation
 export const regtype: SqlType = objectType(2206, 'regtype', '42704', 'type');
 export const regnamespace: SqlType = objectType(4089, 'regnamespace', '3F000', 'schema');
 export const regrole: SqlType = objectType(4096, 'regrole', '42704', 'role');
+
+/** The types that only the system catalog uses, each with the oid of its array type. */
+export const otherSystemTypes: readonly (readonly [SqlType, number])[] = [
+  [objectType(2202, 'regprocedure', '42883', 'function'), 2207],
+  [objectType(2203, 'regoper', '42883', 'operator'), 2208],
+  [objectType(2204, 'regoperator', '42883', 'operator'), 2209],
+  [objectType(3769, 'regdictionary', '42704', 'text search dictionary'), 3770],
+  [objectType(4191, 'regcollation', '42704', 'collation'), 4192],
+  [defineType({ ...unsigned, oid: 29, name: 'cid', category: 'U' }), 1012],
+  [{ ...int8, oid: 5069, name: 'xid8', displayName: 'xid8', category: 'U' }, 271],
+];

@@ -18,6 +18,7 @@ import {
   int4,
   int8,
   oid,
+  otherSystemTypes,
   regclass,
   regnamespace,
   regproc,
@@ -83,6 +84,7 @@ export type TypeName =
   ElementName | `_${ElementName}` | 'unknown' | 'void' | 'pg_node_tree' | 'tsquery' | 'tsvector';
 
 const arrayOids: readonly (readonly [SqlType, number])[] = [
+  ...otherSystemTypes,
   [bool, 1000],
   [bytea, 1001],
   [char, 1002],

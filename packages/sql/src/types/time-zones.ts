@@ -20,7 +20,7 @@ export interface TimeZone {
 }
 
 /** The hours east of UTC for common abbreviations, as in PostgreSQL's default set. */
-const abbreviations = new Map(
+export const abbreviations: ReadonlyMap<string, number> = new Map(
   Object.entries({
     utc: 0,
     ut: 0,

@@ -1,5 +1,5 @@
-/** The views of `pg_catalog` that describe PostgreSQL's own server, and have no rows. See system-tables.ts for the format. */
-export const emptyViews = `
+/** The views of `pg_catalog` that describe PostgreSQL's own server. Most have no rows. See system-tables.ts for the format. */
+export const serverViews = `
 pg_available_extension_versions 12085 name:name version:text installed:bool superuser:bool trusted:bool
   relocatable:bool schema:name requires:_name comment:text;
 pg_backend_memory_contexts 12138 name:text ident:text parent:text level:int4 total_bytes:int8 total_nblocks:int8

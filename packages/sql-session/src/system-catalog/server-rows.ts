@@ -1,0 +1,229 @@
+import { offsetText, tryTimeZone, zoneAbbreviations } from '@themisdb/sql';
+import { everyCollection } from '@themisdb/database';
+import { defaultNamespace } from '@themisdb/protocol';
+import { databaseNameOf, zoneNames } from '@themisdb/models';
+import type { SqlDatabase } from '@themisdb/storage';
+import type { RowSource, SystemRow } from './system-row.ts';
+import type { SessionCatalog } from './session-catalog.ts';
+import { aclItem } from './privileges.ts';
+import { activityRows, statementRows } from './pg-stat.ts';
+import { amountOf } from '../settings/setting-definitions.ts';
+import { availableExtensions, extensionOid, installedExtensions } from './extensions.ts';
+import { builtInTemplates, databaseOf } from './databases.ts';
+import { classOid } from './system-tables.ts';
+import { collationOids, databaseOid, oidOfSchema, ownerOid, tablespaceOid } from './oids.ts';
+
+// The rows of the tables in `pg_catalog` that describe the server, its databases and the session.
+
+/** The databases that the user may see. The default one is listed under both its names. */
+export function visibleDatabases({
+  session,
+  whole,
+}: SessionCatalog): (SqlDatabase & { readonly name: string; readonly oid: number })[] {
+  const { database, caller, namespace: own } = session;
+  const maySee = (namespace: string): boolean =>
+    !namespace.startsWith('_') &&
+    database.isAllowed(caller.principal, { permission: 'collection:read', namespace });
+  const stored = [...new Set([own, ...whole.namespaces().filter(maySee)])].flatMap((namespace) =>
+    [databaseNameOf(namespace), ...(namespace === defaultNamespace ? ['postgres'] : [])].map(
+      (name, i) => ({
+        ...databaseOf(whole, namespace),
+        name,
+        oid: databaseOid(i === 0 ? namespace : name),
+      }),
+    ),
+  );
+  return [
+    ...stored,
+    ...builtInTemplates.map((name) => ({
+      name,
+      oid: databaseOid(name),
+      isTemplate: true,
+      refusesConnections: true,
+    })),
+  ];
+}
+
+function roleRows({ userName, session: { database, caller } }: SessionCatalog): SystemRow[] {
+  const mayCreate = database.isAllowed(caller.principal, {
+    permission: 'collection:manage',
+    namespace: '*',
+    collection: everyCollection,
+  });
+  return [
+    {
+      oid: ownerOid,
+      rolname: userName,
+      rolsuper: false,
+      rolinherit: true,
+      rolcreaterole: false,
+      rolcreatedb: mayCreate,
+      rolcanlogin: true,
+      rolreplication: false,
+      rolconnlimit: -1,
+      rolpassword: '********',
+      rolbypassrls: false,
+      usename: userName,
+      usesysid: ownerOid,
+      usecreatedb: mayCreate,
+      usesuper: false,
+      userepl: false,
+      usebypassrls: false,
+      passwd: '********',
+    },
+  ];
+}
+
+function extensionVersions(catalog: SessionCatalog): SystemRow[] {
+  return [...availableExtensions].map(([name, { version, comment }]) => {
+    const installed = installedExtensions(catalog).some((each) => each.name === name);
+    return {
+      name,
+      version,
+      default_version: version,
+      installed,
+      installed_version: installed ? version : null,
+      superuser: false,
+      trusted: true,
+      relocatable: name !== 'plpgsql',
+      comment,
+    };
+  });
+}
+
+function* timeZoneRows({ statement }: SessionCatalog): Generator<SystemRow> {
+  const { nowMs } = statement!.scope.context;
+  const thirdOfYearMs = 122 * 86_400_000;
+  for (const name of new Set([...zoneNames(), 'UTC', 'Etc/UTC', 'GMT'])) {
+    const offsets = [0, 1, 2].map((n) => tryTimeZone(name)!.offset(nowMs + n * thirdOfYearMs));
+    const abbrev = /(UTC|GMT)$/.exec(name)?.[0] ?? offsetText(offsets[0]!).replace(':', '');
+    yield {
+      name,
+      abbrev,
+      utc_offset: [0, 0, 1000 * offsets[0]!],
+      is_dst: offsets[0]! > Math.min(...offsets),
+    };
+  }
+}
+
+export const serverRows: Readonly<Record<string, RowSource>> = {
+  pg_namespace: ({ relations, userName }) =>
+    relations.schemas.map((nspname) => ({
+      oid: oidOfSchema(nspname),
+      nspname,
+      nspowner: ownerOid,
+      nspacl:
+        nspname === 'public'
+          ? [aclItem(userName, 'UC', userName), aclItem('', 'U', userName)]
+          : null,
+    })),
+  pg_extension: (catalog) =>
+    installedExtensions(catalog).map(({ name, schema }) => ({
+      oid: extensionOid(name),
+      extname: name,
+      extversion: availableExtensions.get(name)!.version,
+      extowner: ownerOid,
+      extnamespace: oidOfSchema(schema),
+      extrelocatable: name !== 'plpgsql',
+    })),
+
+  pg_available_extensions: extensionVersions,
+  pg_available_extension_versions: extensionVersions,
+  pg_collation: () =>
+    [...collationOids].map(([collname, oid]) => ({
+      oid,
+      collname,
+      collnamespace: oidOfSchema('pg_catalog'),
+      collowner: ownerOid,
+      collprovider: oid === 100 ? 'd' : 'c',
+      collisdeterministic: true,
+      collencoding: -1,
+    })),
+  pg_tablespace: () =>
+    ['pg_default', 'pg_global'].map((spcname, i) => ({
+      oid: tablespaceOid + i,
+      spcname,
+      spcowner: ownerOid,
+    })),
+  pg_database: (catalog) =>
+    visibleDatabases(catalog).map(({ oid, name, isTemplate, refusesConnections }) => ({
+      oid,
+      datname: name,
+      datdba: ownerOid,
+      encoding: 6,
+      datlocprovider: 'c',
+      datistemplate: isTemplate,
+      datallowconn: refusesConnections !== true,
+      datconnlimit: -1,
+      dattablespace: tablespaceOid,
+      datcollate: 'C',
+      datctype: 'C',
+    })),
+  pg_db_role_setting: (catalog) =>
+    visibleDatabases(catalog).flatMap(({ oid, settings }) =>
+      settings?.length ? { setdatabase: oid, setconfig: settings } : [],
+    ),
+  pg_shdescription: (catalog) =>
+    visibleDatabases(catalog).flatMap(({ oid, comment }) =>
+      comment ? { objoid: oid, classoid: classOid('pg_database'), description: comment } : [],
+    ),
+  pg_roles: roleRows,
+  pg_user: roleRows,
+  pg_authid: (catalog) => roleRows(catalog).map((row) => ({ ...row, rolpassword: null })),
+  pg_timezone_names: timeZoneRows,
+  pg_timezone_abbrevs: () =>
+    [...zoneAbbreviations].map(([name, hours]) => ({
+      abbrev: name.toUpperCase(),
+      utc_offset: [0, 0, 3.6e9 * hours],
+      is_dst: /dt$|^(bst|[cme]es[tz])$/.test(name),
+    })),
+  pg_prepared_statements: ({ statement }) => statement!.scope.statements.describe(),
+  pg_cursors: ({ statement }) => statement!.scope.portals.describe(),
+  pg_settings: ({ statement }) =>
+    statement!.scope
+      .settings()
+      .map(
+        ({
+          name,
+          value,
+          resetValue,
+          initial,
+          unit,
+          category,
+          context,
+          type,
+          min,
+          max,
+          choices,
+        }) => {
+          const [setting, reset_val, boot_val] = [value, resetValue, initial].map((text) =>
+            unit === undefined ? text : String(amountOf(text, unit)),
+          );
+          const source =
+            value !== resetValue ? 'session' : value === initial ? 'default' : 'client';
+          return {
+            name,
+            setting,
+            unit,
+            category,
+            short_desc: '',
+            context,
+            vartype: type,
+            source,
+            min_val: min,
+            max_val: max,
+            enumvals: choices,
+            boot_val,
+            reset_val,
+            pending_restart: false,
+          };
+        },
+      ),
+  pg_locks: ({ statement, relations }) =>
+    (statement!.figures?.locks ?? []).filter(
+      ({ relation }) =>
+        relation === undefined || relations.relation(relation as number) !== undefined,
+    ),
+  pg_stat_activity: activityRows,
+  pg_stat_statements: statementRows,
+};

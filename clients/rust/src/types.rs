@@ -96,7 +96,7 @@ pub struct FacetCount {
 pub struct Change {
     pub token: String,
     pub timestamp: String,
-    /// `insert`, `update`, `remove`, `truncate`, `drop` or `rewrite`.
+    /// `insert`, `update`, `remove`, `truncate`, `drop`, `rewrite` or `alter`.
     pub operation: String,
     pub namespace: String,
     pub collection: String,

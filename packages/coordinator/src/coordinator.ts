@@ -22,7 +22,6 @@ import {
   type IndexInfo,
   type IndexSpec,
   type IndexStatistics,
-  type Migration,
   type PriorityLock,
   type ResumeToken,
   type RowEncoder,
@@ -409,8 +408,8 @@ export class Coordinator implements Store, ChangeFeed {
     return this.#change((schema) => schema.alterCollection(collection, change));
   }
 
-  migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo> {
-    return this.#change((schema) => schema.migrations.run(collection, migration));
+  recoverSchema(cancelled?: readonly number[]): Promise<void> {
+    return this.#change((schema) => schema.migrations.recover(cancelled));
   }
 
   dropCollection(collection: CollectionInfo): Promise<void> {
@@ -425,7 +424,7 @@ export class Coordinator implements Store, ChangeFeed {
     return this.#change((schema) => schema.dropNamespace(namespace));
   }
 
-  truncateCollection(collection: CollectionInfo): Promise<void> {
+  truncateCollection(collection: CollectionInfo): Promise<CollectionInfo> {
     return this.#change((schema) => schema.truncateCollection(collection));
   }
 

@@ -29,7 +29,7 @@ export {
 } from './access/roles.ts';
 export { embeddedCaller, type Caller, type IdempotencyKey } from './access/caller.ts';
 export { readChanges, type ChangesFilter } from './changes/changes.ts';
-export type { CollectionChange } from './collections/collection-change.ts';
+export { keepsStoredValues, type CollectionChange } from './collections/collection-change.ts';
 export { Collections } from './collections/collections.ts';
 export { Expiry } from './collections/expiry.ts';
 export { DocumentCipher } from './encryption/document-cipher.ts';
@@ -86,6 +86,5 @@ export { withoutAuthorization } from './access/authorized-transaction.ts';
 export { sequenceNamesOf } from './collections/dependents.ts';
 export { mustNotBeAheadOfLog } from './changes/changes.ts';
 export { indexSpecOf, specOf } from './collections/declarations.ts';
-export { writeIn } from './entities/write-entity.ts';
-export { targetOfKey } from './lookup/reference.ts';
+export { inSchemaTransaction } from './lookup/schema-transaction.ts';
 export { inSmallBatches } from './lookup/small-batches.ts';

@@ -5,7 +5,7 @@ export { compileDocumentSchema, type ValidateDocument } from './document/schema-
 export { ttlIndex, ttlTimeMs } from './document/ttl-index.ts';
 export { indexKinds } from './index-kinds.ts';
 export type * from './contract/index-planner.ts';
-export { collectionRules, restoreRules } from './rules/collection-rules.ts';
+export { collectionRules } from './rules/collection-rules.ts';
 export { checkCollectionSpec, checkSchema } from './rules/check-spec.ts';
 export { envelopeOf } from './geo/envelope.ts';
 export {

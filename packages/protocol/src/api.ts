@@ -629,7 +629,7 @@ export interface ChangefeedResponse {
 export interface ChangeBody {
   readonly token: string;
   readonly timestamp: string;
-  readonly operation: 'insert' | 'update' | 'remove' | 'truncate' | 'drop' | 'rewrite';
+  readonly operation: 'insert' | 'update' | 'remove' | 'truncate' | 'drop' | 'rewrite' | 'alter';
   readonly namespace: string;
   readonly collection: string;
   readonly urn?: string;

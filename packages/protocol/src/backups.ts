@@ -14,16 +14,6 @@ export interface BackupFailure {
   readonly time_ms: number;
 }
 
-/** A period to which a restore cannot recover. */
-export interface BackupGap {
-  readonly from_ms: number;
-  /** Absent while the period lasts, which is until the next full backup. */
-  readonly to_ms?: number | undefined;
-  /** As `namespace/name`, if the period concerns only one collection. */
-  readonly collection?: string | undefined;
-  readonly reason: string;
-}
-
 export interface BackupStatus {
   /** Whether the responding node has the setting `backup.target`. */
   readonly has_target: boolean;
@@ -34,8 +24,6 @@ export interface BackupStatus {
   /** With a schedule: the time from which the newest backup counts as too old. */
   readonly due_ms?: number | undefined;
   readonly now_ms: number;
-  /** The latest 100 periods that cannot be restored, oldest first. */
-  readonly gaps: readonly BackupGap[];
   /** The error of the latest attempt, if it failed. */
   readonly failure?: BackupFailure | undefined;
 }

@@ -1,9 +1,6 @@
 export { AuditCheck, type AuditHead } from '@themisdb/auth';
 export { makePassword } from '@themisdb/auth';
 export {
-  gapWarning,
-  missingPeriodWarning,
-  olderPointsWarning,
   peekHead,
   type BackupRepository,
   type ChainSummary,

@@ -98,3 +98,4 @@ export { advisoryGraceMs } from './participant/lock-table.ts';
 export type { CommitKind, DiskAdmission } from './contract/disk-admission.ts';
 
 export { keyOfPrimaryKey, shardKeyPosition } from './format/primary-key.ts';
+export { slotsMax } from './catalog/row-layout.ts';

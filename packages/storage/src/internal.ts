@@ -119,3 +119,7 @@ export { definitionsOf } from './catalog/schema-step.ts';
 export { sampleRecords } from './sample.ts';
 
 export { decodeBody } from './format/codec/row-codec.ts';
+export { defineClone } from './catalog/definition.ts';
+export { definitionAt } from './catalog/layout-history.ts';
+export { builtUnder } from './catalog/index-info.ts';
+export { readsDifferently } from './catalog/row-layout.ts';

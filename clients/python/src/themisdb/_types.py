@@ -98,7 +98,7 @@ class Change(TypedDict):
 
     token: str
     timestamp: str
-    operation: Literal["insert", "update", "remove", "truncate", "drop", "rewrite"]
+    operation: Literal["insert", "update", "remove", "truncate", "drop", "rewrite", "alter"]
     namespace: str
     collection: str
     urn: NotRequired[str]

@@ -1,20 +1,30 @@
-import type { AnalyzerInfo, CollectionSpec, GraphSpec, IndexSpec } from '@themisdb/storage';
+import { themisError } from '@themisdb/protocol';
+import type { ValueObject } from '@themisdb/base';
+import type {
+  AnalyzerInfo,
+  CollectionSpec,
+  GraphSpec,
+  IndexSpec,
+  RowLayout,
+} from '@themisdb/storage';
 
 /**
  * A part of a backup is JSON, one value per line:
  *
  * - full: `{"$backup": BackupHead}`, then for each collection `{"$collection": n}` and its documents, each
  *   beginning with `_key`, then `{"$end": …}`;
- * - changes: `{"$backup": BackupHead}`, `{"$change": BackedUpChange}` in order, then each collection of time series
- *   as in a full backup, `{"$end": …}`.
+ * - changes: `{"$backup": BackupHead}`, `{"$change": BackedUpChange}` in order, `{"$end": …}`.
  *
- * A time series collection has `{"$points": BackedUpPoints}` lines instead of documents. Points are not
- * in the change log, so a part contains either all of them or none.
+ * A time series collection has `{"$points": BackedUpPoints}` lines instead of documents.
+ *
+ * Collections are identified by their ids. A truncation or a rewrite drops one collection and creates another, so a
+ * restore needs only the lines of the collections that exist at its target time. A row has the columns that its table had
+ * at the version of its line.
  *
  * A part may be divided into pieces, each with its own `$end` line. It is restored by concatenating them.
  * A part or a piece without the `$end` line is truncated.
  */
-export const backupFormat = 1;
+export const backupFormat = 2;
 
 export interface BackupHead {
   readonly format: typeof backupFormat;
@@ -29,7 +39,7 @@ export interface BackupHead {
   readonly version: string;
   /** The server's clock when the snapshot was requested. Absent in older backups. */
   readonly timeMs?: number;
-  /** All collections that existed at `version`. */
+  /** All collections that existed at `version`, including hidden ones. */
   readonly collections: readonly BackedUpCollection[];
   readonly graphs: readonly (GraphSpec & { readonly namespace: string })[];
   /** Absent in older backups. */
@@ -38,6 +48,8 @@ export interface BackupHead {
   readonly colocated?: readonly string[];
   /** In an incremental part: the schema changes that lead from the previous part's catalog to this one, in order. */
   readonly schemaChanges?: readonly BackedUpSchemaChange[];
+  /** In an incremental part: the ids of the collections whose data it changes. */
+  readonly written?: readonly number[];
 }
 
 /** The definitions of a database at one time. */
@@ -47,46 +59,55 @@ export type BackedUpCatalog = Pick<
 >;
 
 /**
- * `collections` has only the new and the changed ones, whose keyrings have no keys. The other lists are complete if
+ * `collections` has only the new and the changed ones. The other lists are complete if
  * they are present.
  */
 export interface BackedUpSchemaChange extends Partial<BackedUpCatalog> {
   readonly version: string;
-  /** As `namespace/name`. */
-  readonly dropped: readonly string[];
+  readonly dropped: readonly number[];
 }
 
 export interface BackedUpCollection {
+  readonly id: number;
   readonly namespace: string;
   readonly spec: CollectionSpec;
-  readonly indexes: readonly IndexSpec[];
+  readonly layout?: RowLayout | undefined;
+  readonly indexes: readonly BackedUpIndex[];
   /** The approximate number of documents. */
   readonly count: number;
+  /** Set while a rewrite or a restore fills the collection. */
+  readonly isHidden?: true | undefined;
 }
 
-export interface BackedUpChange {
-  readonly namespace: string;
-  readonly collection: string;
-  readonly version: string;
-  /**
-   * `gap`: this write and the collection's later ones are missing, up to its next `truncate` or `drop`, which
-   * deleted the documents before they were backed up.
-   */
-  readonly operation: 'put' | 'remove' | 'truncate' | 'drop' | 'gap';
-  readonly uuid?: string | undefined;
-  readonly document?: unknown;
+export interface BackedUpIndex extends IndexSpec {
+  /** Absent in format 1. */
+  readonly id?: number | undefined;
 }
+
+/** One write to the collection `id`. */
+export type BackedUpChange = { readonly id: number; readonly version: string } & (
+  | { readonly put: ValueObject }
+  /** The `_key` of a document or a series. */
+  | { readonly remove: string }
+  | { readonly points: BackedUpPoints }
+);
 
 /** A chunk of the points of one series, stored column by column. */
 export interface BackedUpPoints {
-  readonly tags: Readonly<Record<string, string | number | boolean>>;
+  readonly tags: ValueObject;
   readonly times: readonly number[];
-  readonly values: readonly number[];
+  /** Null removes a point. */
+  readonly values: readonly (number | null)[];
 }
 
 export interface BackupEnd {
   /** The number of documents, changes and points in the part. */
   readonly count: number;
-  /** The number of points among them. Absent if the points were left out, and in older backups. */
-  readonly points?: number | undefined;
+}
+
+export function damaged(why: string, cause?: unknown): Error {
+  return themisError('BACKUP_CORRUPT', {
+    message: `this part of the backup is damaged: ${why}`,
+    ...(cause === undefined ? {} : { cause }),
+  });
 }

@@ -5,7 +5,7 @@
 // finds the unfinished jobs and runs them again, which every job tolerates. One job of each type runs at a time.
 // Scheduled incremental backups are not jobs. They are too frequent to list, and continue during a full backup.
 
-import type { AuthStore } from '@themisdb/auth';
+import type { AuthRecord, AuthStore } from '@themisdb/auth';
 import {
   Cancellation,
   hasCode,
@@ -31,18 +31,16 @@ import {
   ageMsMaxOf,
   BackupStateStore,
   withFullBackup,
-  withGaps,
   withJob,
   type BackupState,
   type StoredJob,
 } from './backup-state.ts';
-import { restoreUsers } from './restore-users.ts';
 import { ShardPieces } from './shard-pieces.ts';
 import { takeFull, takeIncremental, type BackupDeps } from './take-backup.ts';
-import { checkRestore, restoreOnline, type OnlineRestoreDeps } from '../restore/restore-online.ts';
+import { restore, type OnlineRestore } from '../restore/restore.ts';
+import { checkRestore } from '../restore/selection.ts';
 
-export interface BackupServiceDeps
-  extends Pick<OnlineRestoreDeps, 'database' | 'withScratch'>, Pick<BackupDeps, 'shardMap'> {
+export interface BackupServiceDeps extends Pick<BackupDeps, 'database' | 'shardMap'> {
   readonly env: Env;
   readonly users: AuthStore;
   /** Opens the target, with the secrets that its files hold now. Undefined if this node has no target. */
@@ -68,8 +66,6 @@ const attemptsMax = 8;
 const jobsKept = 20;
 /** The longest pause before a scheduled backup that has failed is tried again. */
 const retryMsMax = 5 * 60_000;
-/** The longest that a drop waits for the backup that precedes it. */
-const flushMsMax = 10_000;
 
 /** Backups, schedules and restores of the cluster. Methods other than `status` must run on the leader of shard 1. */
 export class BackupService {
@@ -115,7 +111,6 @@ export class BackupService {
       last_full_ms: lastFullMs,
       due_ms: ageMsMax && (lastMs ?? scheduledMs!) + ageMsMax,
       now_ms: this.#nowMs(),
-      gaps: state?.gaps ?? [],
       failure: state?.incrementalFailure ?? state?.fullFailure,
     };
   }
@@ -178,23 +173,9 @@ export class BackupService {
       if (attempt.id === id) attempt.cancellation.abort(interrupted('the job was cancelled'));
   }
 
-  /**
-   * Takes an incremental backup now if backups are scheduled, but waits only a limited time, and ignores a failure.
-   * It precedes a drop, which would otherwise erase the writes since the last backup.
-   */
-  async flush(): Promise<void> {
-    const { openRepository, cluster, env } = this.#deps;
-    if (openRepository === undefined || !cluster.leadership.isLeading) return;
-    if ((await this.#store.read())?.schedule === undefined) return;
-    await new Promise<void>((resolve) => {
-      const timer = env.timers.after(flushMsMax, resolve);
-      this.#spawn(() =>
-        this.#scheduledIncremental().finally(() => {
-          timer.cancel();
-          resolve();
-        }),
-      );
-    });
+  /** Takes an incremental backup now if backups are scheduled, and ignores a failure. */
+  async #flush(): Promise<void> {
+    if ((await this.#store.read())?.schedule !== undefined) await this.#scheduledIncremental();
   }
 
   /** Interrupts the running jobs, which the next leader resumes. */
@@ -270,11 +251,13 @@ export class BackupService {
 
   #incremental(signal: AbortSignal): Promise<Manifest | undefined> {
     return this.#incrementals.run(async () => {
-      const { manifest, gaps } = await takeIncremental(await this.#backupDeps(signal));
-      await this.#store.change((state) => ({
-        ...withGaps(state, gaps),
-        ...(manifest && { lastMs: manifest.timeMs, incrementalFailure: undefined }),
-      }));
+      const manifest = await takeIncremental(await this.#backupDeps(signal));
+      if (manifest !== undefined)
+        await this.#store.change((state) => ({
+          ...state,
+          lastMs: manifest.timeMs,
+          incrementalFailure: undefined,
+        }));
       return manifest;
     });
   }
@@ -377,7 +360,7 @@ export class BackupService {
     const onProgress = (done: number, total: number): void =>
       void (attempt.progress = { phase: 'writing', done, total });
     // The previous chain must reach the start of the new one, or the time between them cannot be restored.
-    const manifest = await takeFull({ ...deps, onProgress }, () => this.flush());
+    const manifest = await takeFull({ ...deps, onProgress }, () => this.#flush());
     // Wait for the incremental backup that may be running, because its verdict concerns the previous chain.
     await this.#incrementals.run(() => Promise.resolve());
     this.#needsFull = false;
@@ -399,31 +382,29 @@ export class BackupService {
     const { signal } = attempt.cancellation;
     const save = (change: Partial<StoredJob>): Promise<unknown> =>
       this.#store.change((state) => withJob(state, job.id, change));
-    if (job.result === undefined) await this.flush();
+    if (job.result === undefined) await this.#flush();
     attempt.progress = { phase: 'verifying', done: 0 };
     // Every attempt must restore the same time, although newer backups may exist by then.
     const plan = await this.repository(signal).plan(job.result?.time_ms ?? request.to_ms, signal);
     await save({ result: { count: 0, time_ms: plan.timeMs } });
-    const copied = new Map(Object.entries(job.copied ?? {}));
-    const ledger: OnlineRestoreDeps['ledger'] = {
-      get: (name) => copied.get(name),
-      set: async (name, id) =>
-        void (await save({ copied: Object.fromEntries(copied.set(name, id)) })),
+    const online: OnlineRestore = {
+      savedIds: job.copied,
+      saveIds: async (copied) => void (await save({ copied })),
+      restoreUsers: (records) =>
+        this.#deps.users.change(async (change) => {
+          if (change.users().length > 0) return false;
+          for (const record of records) await change.put(record as unknown as AuthRecord);
+          return true;
+        }),
     };
-    const onProgress: OnlineRestoreDeps['onProgress'] = (phase, done, total) =>
-      (attempt.progress = { phase, done, total });
-    const { count, warnings } = await restoreOnline(
-      {
-        ...this.#deps,
-        ledger,
-        signal,
-        onProgress,
-        restoreUsers: (scratch) => restoreUsers(scratch, this.#deps.users),
-      },
-      plan,
-      request,
-    );
-    return { result: { count, time_ms: plan.timeMs }, warnings };
+    const { count, warnings } = await restore(this.#deps.database, plan.parts, {
+      upTo: plan.upTo,
+      request: { ...request, to_ms: plan.timeMs },
+      online,
+      signal,
+      onProgress: (done) => (attempt.progress = { phase: 'copying', done, total: plan.count }),
+    });
+    return { result: { count, time_ms: plan.timeMs }, warnings: [...plan.warnings, ...warnings] };
   }
 
   /** Logs a failure, and returns its description for the state. */

@@ -1,12 +1,12 @@
 import { Serial, toHex, type Env } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
-import type { BackupFailure, BackupGap, BackupJob, BackupSchedule } from '@themisdb/protocol';
+import type { BackupFailure, BackupJob, BackupSchedule } from '@themisdb/protocol';
 import { metadataOf } from '@themisdb/storage';
 
 /** A job with the progress that a new leader needs in order to resume it. */
 export interface StoredJob extends BackupJob {
-  /** The entries of a restore's `CopyLedger`. */
-  readonly copied?: Readonly<Record<string, number>> | undefined;
+  /** See `OnlineRestore.savedIds`. */
+  readonly copied?: readonly number[] | undefined;
 }
 
 /** The schedule, the jobs and the latest results. It is stored in shard 1, and is not part of a backup. */
@@ -21,15 +21,12 @@ export interface BackupState {
   /** The times as of which the newest backup and the newest full backup were taken. */
   readonly lastMs?: number | undefined;
   readonly lastFullMs?: number | undefined;
-  /** The latest periods that cannot be restored. Only the last one can be open. */
-  readonly gaps?: readonly BackupGap[] | undefined;
   /** The errors of the latest attempts, until an attempt succeeds. */
   readonly fullFailure?: BackupFailure | undefined;
   readonly incrementalFailure?: BackupFailure | undefined;
 }
 
 const recordName = 'backups';
-const gapsMax = 100;
 const lateMsMax = 5 * 60_000;
 
 /** Returns the age from which the newest backup counts as too old: two intervals, plus time to take one. */
@@ -37,24 +34,10 @@ export function ageMsMaxOf({ every_ms }: BackupSchedule): number {
   return 2 * every_ms + lateMsMax;
 }
 
-/** Adds periods that cannot be restored. They replace an open one, since the chain was continued or has ended again. */
-export function withGaps(state: BackupState, added: readonly BackupGap[]): BackupState {
-  const keptFromMs = (state.lastMs ?? 0) - (state.schedule?.keep_ms ?? Infinity);
-  const closed = (state.gaps ?? []).filter(
-    ({ to_ms }) => to_ms !== undefined && to_ms >= keptFromMs,
-  );
-  return { ...state, gaps: [...closed, ...added].slice(-gapsMax) };
-}
-
-/** Records a full backup, and the period between the end of the previous chain and its start. */
 export function withFullBackup(state: BackupState, timeMs: number): BackupState {
-  const { lastMs = timeMs, gaps = [] } = state;
-  const reason =
-    gaps.find(({ to_ms }) => to_ms === undefined)?.reason ??
-    'no incremental backup covers that period';
   return {
-    ...withGaps(state, lastMs < timeMs ? [{ from_ms: lastMs, to_ms: timeMs, reason }] : []),
-    lastMs: Math.max(lastMs, timeMs),
+    ...state,
+    lastMs: Math.max(state.lastMs ?? 0, timeMs),
     lastFullMs: timeMs,
     fullFailure: undefined,
     incrementalFailure: undefined,

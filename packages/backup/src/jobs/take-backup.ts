@@ -14,9 +14,7 @@
 import type { OpenDatabase } from '@themisdb/database';
 import { Cancellation, hasCode, isThemisError, Serial, type Log } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
-import type { BackupGap } from '@themisdb/protocol';
 import { shardName, type ShardMap, type TokenRange } from '@themisdb/sharding';
-import { msOfTimestamp } from '@themisdb/storage';
 import type { BackupWriter } from '../repository/backup-writer.ts';
 import type { WrittenFile } from '../repository/files.ts';
 import type { BackupFile, Manifest } from '../repository/manifest.ts';
@@ -35,61 +33,28 @@ export interface BackupDeps {
   readonly onProgress?: ((done: number, total: number) => void) | undefined;
 }
 
-/** Time series with up to this many points are part of every backup. */
-const pointsAlways = 100_000;
-/** Larger time series are copied less often, so that the average rate stays below this one. */
-const pointsPerSecond = 10_000;
 const callMsMax = 15_000;
 
-export interface Incremental {
-  /** Undefined if a full backup is needed instead. */
-  readonly manifest?: Manifest;
-  /** The periods since the previous backup that cannot be restored. */
-  readonly gaps: readonly BackupGap[];
-}
-
-export async function takeIncremental(deps: BackupDeps): Promise<Incremental> {
-  const previous = await deps.repository.lastOf(deps.source);
-  if (previous === undefined) return { gaps: [] };
-  // A collection that is dropped during the first attempt is a known gap in the second one.
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await continueChain(deps, previous);
-    } catch (error) {
-      if (!hasCode(error, 'CHANGES_TRIMMED')) throw error;
-      if (attempt === 1) continue;
-      const { rewritten } = error.details;
-      const reason =
-        typeof rewritten === 'string'
-          ? `${rewritten} was rewritten`
-          : 'the changes were no longer retained';
-      return { gaps: [{ from_ms: previous.timeMs, reason }] };
-    }
-  }
-}
-
-async function continueChain(deps: BackupDeps, previous: Manifest): Promise<Incremental> {
-  const { database, repository, source, signal } = deps;
-  const snapshot = await BackupSnapshot.open(database, { after: previous.to, acceptsGaps: true });
+/** Continues the newest chain. Returns undefined if a full backup is needed instead. */
+export async function takeIncremental({
+  database,
+  repository,
+  source,
+  signal,
+}: BackupDeps): Promise<Manifest | undefined> {
+  const previous = await repository.lastOf(source);
+  if (previous === undefined) return undefined;
+  let snapshot: BackupSnapshot | undefined;
   try {
-    const { head } = snapshot;
-    const { points } = previous;
-    const omitsPoints =
-      points !== undefined &&
-      (points.version === head.version ||
-        points.count >
-          Math.max(pointsAlways, (pointsPerSecond * (head.timeMs! - points.timeMs)) / 1000));
-    const writer = await repository.begin(head, previous);
-    const written = await writer.write('changes', snapshot.whole({ omitsPoints }), { signal });
-    const gaps = snapshot.gaps.map(({ collection, from, to }) => ({
-      from_ms: msOfTimestamp(from),
-      to_ms: msOfTimestamp(to),
-      collection,
-      reason: 'it was dropped or truncated before its writes were backed up',
-    }));
-    return { manifest: await writer.commit(head, [written], source), gaps };
+    snapshot = await BackupSnapshot.open(database, { after: previous.to });
+    const writer = await repository.begin(snapshot.head, previous);
+    const written = await writer.write('changes', snapshot.whole(), { signal });
+    return await writer.commit(snapshot.head, [written], source);
+  } catch (error) {
+    if (hasCode(error, 'CHANGES_TRIMMED')) return undefined;
+    throw error;
   } finally {
-    snapshot.close();
+    snapshot?.close();
   }
 }
 

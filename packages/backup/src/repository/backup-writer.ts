@@ -59,10 +59,9 @@ export class BackupWriter {
     written: readonly WrittenFile[],
     source?: string,
   ): Promise<Manifest> {
-    const { target, chain, keys, previous } = this.#deps;
+    const { target, chain, keys } = this.#deps;
     const { from, to, version } = head;
     const timeMs = timeOfHead(head);
-    const points = written.find(({ end }) => end.points !== undefined)?.end.points;
     const manifest: Manifest = {
       chain,
       number: this.#number,
@@ -72,7 +71,6 @@ export class BackupWriter {
       timeMs,
       count: written.reduce((sum, { end }) => sum + end.count, 0),
       files: written.map(({ file }) => file),
-      points: points === undefined ? previous?.points : { version, timeMs, count: points },
       source,
       encryption: this.encryption,
     };

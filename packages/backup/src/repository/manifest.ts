@@ -31,9 +31,6 @@ export interface Manifest {
   readonly count: number;
   /** The files whose contents, in this order, form the backup. */
   readonly files: readonly BackupFile[];
-  /** The latest backup of the chain, up to this one, that contains the time series points. */
-  readonly points?:
-    { readonly version: string; readonly timeMs: number; readonly count: number } | undefined;
   /** The identity of the cluster that wrote the backup. Absent if the command line wrote it. */
   readonly source?: string | undefined;
   readonly encryption?: { readonly salt: string; readonly check: string } | undefined;
@@ -68,7 +65,6 @@ const manifestSchema = z.object({
   timeMs: z.number(),
   count: z.int(),
   files: z.array(fileSchema),
-  points: z.object({ version: z.string(), timeMs: z.number(), count: z.int() }).optional(),
   source: z.string().optional(),
   encryption: z.object({ salt: z.string(), check: z.string() }).optional(),
 });

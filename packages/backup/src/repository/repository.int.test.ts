@@ -48,7 +48,7 @@ async function writeBackup(
 
 async function partsFor(repository: BackupRepository, toMs?: number): Promise<number[]> {
   const { parts } = await repository.plan(toMs);
-  return Promise.all(parts.map(async (part) => Number.parseInt(await text(part))));
+  return Promise.all(parts.map(async (part) => Number.parseInt(await text(part()))));
 }
 
 test('a backup keeps to its rate limit', async () => {

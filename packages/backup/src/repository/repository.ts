@@ -29,7 +29,7 @@ import {
   type StoredManifest,
 } from './manifest.ts';
 import type { BackupHead } from '../format/format.ts';
-import type { RestorePlan } from '../restore/restore-online.ts';
+import type { Part } from '../restore/part-reader.ts';
 
 /** A full backup with the incremental backups that continue it. */
 interface Chain {
@@ -39,6 +39,18 @@ interface Chain {
   /** The size of each stored file, by its path within the target. */
   readonly sizes: ReadonlyMap<string, number>;
   manifest(number: number): Promise<Manifest | StoredManifest>;
+}
+
+/** The verified backups that lead to one point in time. */
+export interface RestorePlan {
+  readonly parts: readonly Part[];
+  /** The last version to restore. */
+  readonly upTo: string | undefined;
+  /** The time that is reached. It is earlier than requested if the backups do not reach that far. */
+  readonly timeMs: number;
+  readonly warnings: readonly string[];
+  /** The number of documents, changes and points in the parts. */
+  readonly count: number;
 }
 
 /** The period that one chain can restore. */
@@ -170,13 +182,13 @@ export class BackupRepository {
     const manifests = await this.#manifestsOf(await this.#chainFor(toMs ?? Infinity), toMs);
     await this.#verify(manifests, { signal });
     const upTo = toMs === undefined ? undefined : formatTimestamp(timestampOfMs(toMs + 1) - 1n);
-    const lastWhole = manifests.findLast(({ version }) => version <= (upTo ?? version));
+    const timeMs = Math.min(toMs ?? Infinity, manifests.at(-1)!.timeMs);
+    const [from, to] = [timeMs, toMs ?? timeMs].map((ms) => new Date(ms).toISOString());
     return {
-      parts: manifests.map((manifest) => ({
-        [Symbol.asyncIterator]: () => this.#read(manifest, signal),
-      })),
-      bounds: { upTo, pointsVersion: lastWhole?.points?.version },
-      timeMs: Math.min(toMs ?? Infinity, manifests.at(-1)!.timeMs),
+      parts: manifests.map((manifest) => () => this.#read(manifest, signal)),
+      upTo,
+      timeMs,
+      warnings: from === to ? [] : [`the backup does not have the changes from ${from} to ${to}`],
       count: manifests.reduce((sum, { count }) => sum + count, 0),
     };
   }

@@ -1,37 +1,14 @@
-import {
-  openTestDatabase,
-  testRootKeys,
-  withDatabase,
-  type TestDatabase,
-} from '@themisdb/database/testing';
-import { utf8Encode } from '@themisdb/base';
-import { restoreRules } from '@themisdb/models';
+import { testRootKeys, withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { tokensEnd } from '@themisdb/sharding';
-import { formatTimestamp } from '@themisdb/storage';
 import { expect, test } from 'vitest';
 import { restoreBackup, restoreIntoRunning, takeBackup } from '../testing/backups.ts';
 import { TestSql } from '@themisdb/sql-session/testing';
 import { BackupSnapshot, documentsAsOf } from '../snapshot/backup.ts';
-import { copyRestored, type CopyRequest } from './copy-restored.ts';
-import { Restore } from './restore.ts';
 
 async function all(lines: AsyncIterable<string> | Iterable<string>): Promise<string[]> {
   const chunks: string[] = [];
   for await (const chunk of lines) chunks.push(chunk);
   return chunks;
-}
-
-async function* bytesOf(part: readonly string[]): AsyncGenerator<Uint8Array> {
-  yield await Promise.resolve(utf8Encode(part.join('')));
-}
-
-/** Backs up a database, and replays one of its collections into a scratch database. */
-async function replayed(live: TestDatabase, collection: string): Promise<TestDatabase> {
-  const scratch = await openTestDatabase(live.env, { rules: restoreRules });
-  const restore = new Restore(scratch.open, { only: { namespace: 'default', collection } });
-  for (const part of await takeBackup(live)) await restore.read(bytesOf(part));
-  await restore.finish();
-  return scratch;
 }
 
 const sumOf = ({ database }: TestDatabase, name: string): Promise<unknown> =>
@@ -63,73 +40,76 @@ test('pieces that are read later, from the history, form the backup of the snaps
     await copy.open.close();
   }));
 
-test('writes that a truncation has erased are reported as a gap of that collection only', () =>
-  withDatabase({}, async (source) => {
-    const { database, open, env } = source;
-    await fill(source, 'erased', 3);
-    await fill(source, 'kept', 3);
-    const after = await open.store.changesEnd();
-    const parts = [...(await takeBackup(source))];
-    for (const name of ['erased', 'kept']) await database.collection(name).put('a', { n: 10 });
-    const before = formatTimestamp(open.store.lastCommit);
-    await database.collection('erased').truncate();
-    await database.collection('erased').put('b', { n: 100 });
-    const snapshot = await BackupSnapshot.open(open, { after, acceptsGaps: true });
-    parts.push(await all(snapshot.whole()));
-    expect(snapshot.gaps).toMatchObject([{ collection: 'default/erased' }]);
-    snapshot.close();
-    for (const [upTo, expected] of [
-      [before, [6, 16, 'default/erased']],
-      [undefined, [100, 16]],
-    ] as const) {
-      const copy = await openTestDatabase(env, { rules: restoreRules });
-      const gaps: string[] = [];
-      const restore = new Restore(copy.open, { upTo, onGap: (name) => gaps.push(name) });
-      for (const part of parts) await restore.read(bytesOf(part));
-      await restore.finish();
-      expect([await sumOf(copy, 'erased'), await sumOf(copy, 'kept'), ...gaps]).toEqual(expected);
-      await copy.open.close();
+test('one chain recovers the state before and after every kind of schema change', () =>
+  withDatabase({ shards: 2 }, async (live) => {
+    const sql = new TestSql(live.open);
+    await sql.rows(
+      'CREATE TABLE t (id serial PRIMARY KEY, a int UNIQUE, b text)',
+      "INSERT INTO t (a, b) VALUES (1, 'x')",
+    );
+    let parts = await takeBackup(live);
+    const states: [string, unknown][] = [];
+    const query = 'SELECT to_jsonb(t) FROM t ORDER BY id';
+    for (const [n, changes] of [
+      ['ALTER TABLE t ADD c int NOT NULL DEFAULT 7'],
+      ['ALTER TABLE t RENAME a TO z', 'ALTER TABLE t RENAME c TO a'],
+      ["ALTER TABLE t DROP b, ADD b text DEFAULT 'new'"],
+      ['ALTER TABLE t ALTER z TYPE text', 'DELETE FROM t WHERE id = 2'],
+      ['ALTER TABLE t RENAME TO u', 'UPDATE u SET a = id', 'ALTER TABLE u RENAME TO t'],
+      ['TRUNCATE t'],
+    ].entries()) {
+      await sql.rows(...changes, 'INSERT INTO t DEFAULT VALUES');
+      states.push([await live.open.store.changesEnd(), await sql.rows(query)]);
+      if (n === 1) parts = await takeBackup(live, parts);
+    }
+    await sql.rows('DROP TABLE t');
+    parts = await takeBackup(live, parts);
+    for (const [n, [upTo, rows]] of states.entries()) {
+      await restoreIntoRunning(live, parts, { namespace: 'default', as: `n${n}`, upTo });
+      expect(await new TestSql(live.open, undefined, `n${n}`).rows(query)).toEqual(rows);
     }
   }));
 
-test('an interrupted copy shows no partial collection, and resumes without overwriting anything', () =>
+test('a chain that begins during a rewrite, and continues across a restore, has all rows', () =>
   withDatabase({ shards: 2 }, async (live) => {
-    const scratch = await openTestDatabase(live.env);
-    await fill(scratch, 'first', 3);
-    await fill(scratch, 'second', 2100);
-    const ids = new Map<string, number>();
-    const copy = (
-      signal: AbortSignal,
-      onCopied: CopyRequest['onCopied'] = () => undefined,
-    ): Promise<void> =>
-      copyRestored(scratch.open, live.open, {
-        from: 'default',
-        to: 'default',
-        ledger: {
-          get: (name) => ids.get(name),
-          set: (name, id) => Promise.resolve(void ids.set(name, id)),
-        },
-        signal,
-        onCopied,
-      });
-    const crash = new AbortController();
-    const crashInSecond = (count: number): void =>
-      void (count > 3 && crash.abort(new Error('crash')));
-    await expect(copy(crash.signal, crashInSecond)).rejects.toThrow('crash');
-    expect([await sumOf(live, 'first'), await sumOf(live, 'second')]).toEqual([6, 0]);
+    await fill(live, 'a', 4);
+    const sql = new TestSql(live.open);
+    await sql.rows('BEGIN', 'ALTER TABLE a RENAME TO b');
+    const full = await takeBackup(live);
+    await sql.rows('COMMIT');
+    await restoreIntoRunning(live, full, { namespace: 'default', collection: 'a' });
+    const copy = await restoreBackup(live.env, await takeBackup(live, full));
+    expect([await sumOf(copy, 'a'), await sumOf(copy, 'b')]).toEqual([10, 10]);
+    await copy.open.close();
+  }));
 
-    const { signal } = new AbortController();
-    await live.database.collection('first').put('a', { n: 10 });
-    await live.database.collection('second').put('a', { n: 10 });
-    await expect(copy(signal)).rejects.toMatchObject({ code: 'COLLECTION_EXISTS' });
-    expect(await sumOf(live, 'second')).toBe(10);
+test('an interrupted restore leaves nothing, and a later attempt overwrites nothing', () =>
+  withDatabase({ shards: 2 }, async (live) => {
+    await fill(live, 'first', 3);
+    await fill(live, 'second', 4);
+    const parts = await takeBackup(live);
+    await live.open.store.dropNamespace('default');
+    const savedIds: number[] = [];
+    const run = (onProgress?: (count: number) => void) =>
+      restoreIntoRunning(live, parts, { namespace: 'default' }, { savedIds, onProgress });
+    await expect(
+      run((count) => {
+        expect(live.database.collections()).toEqual([]);
+        if (count > 3) throw new Error('crash');
+      }),
+    ).rejects.toThrow('crash');
+    await live.env.timers.sleep(2000);
+    expect(live.stores.get(1)!.context.views.current.catalog.all()).toEqual([]);
+
+    await fill(live, 'second', 1);
+    await expect(run()).rejects.toMatchObject({ code: 'COLLECTION_EXISTS' });
+    expect(await sumOf(live, 'second')).toBe(1);
 
     await live.database.collection('second').drop();
-    let count = 0;
-    await copy(signal, (more) => (count += more));
-    expect(count).toBe(2103);
-    expect([await sumOf(live, 'first'), await sumOf(live, 'second')]).toEqual([16, 2_206_050]);
-    await scratch.open.close();
+    expect(await run()).toEqual({ count: 7, warnings: [] });
+    await live.database.collection('first').put('a', { n: 10 });
+    await run();
+    expect([await sumOf(live, 'first'), await sumOf(live, 'second')]).toEqual([16, 10]);
   }));
 
 test.each([
@@ -146,27 +126,16 @@ test.each([
         'CREATE INDEX by_name ON t (lower(name))',
         "INSERT INTO t (name) VALUES ('ada')",
       );
-      const scratch = await replayed(live, 't');
+      const parts = await takeBackup(live);
       await sql.rows("INSERT INTO t (name) VALUES ('later')", change);
-      const ids = new Map<string, number>();
-      // The second round is an attempt that resumes a finished copy.
-      for (let round = 0; round < 2; round++) {
-        let count = 0;
-        await copyRestored(scratch.open, live.open, {
-          from: 'default',
-          to: 'default',
-          collection: { from: 't', to },
-          ledger: {
-            get: (name) => ids.get(name),
-            set: (name, id) => Promise.resolve(void ids.set(name, id)),
-          },
-          signal: new AbortController().signal,
-          onCopied: (more) => (count += more),
-        });
-        expect(count).toBe(1);
-      }
-      await scratch.open.close();
-      expect([...ids.keys()].join(' ').replaceAll('default/', '')).toBe(`${sequences} ${to}`);
+      const savedIds: number[] = [];
+      const request = { namespace: 'default', collection: 't', as: to };
+      // The second round is an attempt that resumes a finished restore.
+      for (let round = 0; round < 2; round++)
+        expect((await restoreIntoRunning(live, parts, request, { savedIds })).count).toBe(1);
+      const names = (): string[] =>
+        savedIds.flatMap((id) => live.open.store.catalog().byId(id)?.name ?? []);
+      expect(names().join(' ')).toBe(`${sequences} ${to}`);
       const listed = await sql.rows(
         `SELECT indexname FROM pg_indexes WHERE tablename = '${to}' ORDER BY 1`,
       );
@@ -176,9 +145,7 @@ test.each([
       ).toEqual(['22']);
       await expect(sql.rows(`INSERT INTO ${to} (name) VALUES ('ada')`)).rejects.toThrow(listed[1]);
       await sql.rows(`DROP INDEX ${listed[0]}`, `DROP TABLE ${to}`);
-      expect(live.database.collections().filter(({ name }) => ids.has(`default/${name}`))).toEqual(
-        [],
-      );
+      expect(names()).toEqual([]);
     }),
 );
 
@@ -194,17 +161,9 @@ test.each([
       'CREATE TABLE s.t (id serial PRIMARY KEY)',
       'INSERT INTO s.t DEFAULT VALUES',
     );
-    const scratch = await replayed(live, 's-t');
+    const parts = await takeBackup(live);
     await sql.rows('DROP TABLE s.t');
-    await copyRestored(scratch.open, live.open, {
-      from: 'default',
-      to: 'default',
-      collection: { from: 's-t', to },
-      ledger: { get: () => undefined, set: () => Promise.resolve() },
-      signal: new AbortController().signal,
-      onCopied() {},
-    });
-    await scratch.open.close();
+    await restoreIntoRunning(live, parts, { namespace: 'default', collection: 's-t', as: to });
     expect(await sql.rows(`INSERT INTO ${table} DEFAULT VALUES RETURNING id`)).toEqual(['2']);
     await sql.rows(`DROP TABLE ${table}`, 'DROP SCHEMA s');
     expect(live.database.collections()).toEqual([]);
@@ -221,16 +180,12 @@ test('a copy gets no default and passes no check that applies to new rows', () =
       'ALTER TABLE t ALTER consent SET DEFAULT true',
     );
     await live.env.timers.sleep(6000);
-    const scratch = await replayed(live, 't');
-    await copyRestored(scratch.open, live.open, {
-      from: 'default',
-      to: 'default',
-      collection: { from: 't', to: 'restored' },
-      ledger: { get: () => undefined, set: () => Promise.resolve() },
-      signal: new AbortController().signal,
-      onCopied() {},
+    const parts = await takeBackup(live);
+    await restoreIntoRunning(live, parts, {
+      namespace: 'default',
+      collection: 't',
+      as: 'restored',
     });
-    await scratch.open.close();
     expect(await sql.rows('SELECT * FROM restored')).toEqual(await sql.rows('SELECT * FROM t'));
   }));
 
@@ -259,7 +214,7 @@ test('a recovery gives the definitions of its time, which neither backup around 
 test('the change log has no data keys', () =>
   withDatabase({ rootKeys: () => testRootKeys(1) }, async ({ database, open }) => {
     await database.createCollection({ name: 'secret', encryption: { fields: { pin: [] } } });
-    const { definitions } = await open.store.readChanges({ limit: 1, includesDefinitions: true });
+    const { definitions } = await open.store.readChanges({ limit: 1, isForBackup: true });
     expect(definitions).toMatchObject([
       { collections: [{ encryption: { keyring: { wrapped: '' } } }] },
     ]);

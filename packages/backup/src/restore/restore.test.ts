@@ -1,8 +1,9 @@
 import { withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { expect, test } from 'vitest';
 import { objectFrom, type Value } from '@themisdb/base';
-import { restoreBackup, takeBackup, type Part } from '../testing/backups.ts';
+import { restoreBackup, restoreIntoRunning, takeBackup, type Part } from '../testing/backups.ts';
 import type { BackupHead } from '../format/format.ts';
+import { BackupSnapshot } from '../snapshot/backup.ts';
 
 const dayMs = 86_400_000;
 
@@ -114,12 +115,14 @@ test('a graph whose collection was dropped, and an analyzer in an empty namespac
   }));
 
 test('an incremental backup that lacks documents is refused before its first line', () =>
-  withDatabase({}, async (source) => {
+  withDatabase({ retention: { historyMs: 0 } }, async (source) => {
     const notes = await source.database.createCollection({ name: 'notes' });
-    const full = await takeBackup(source);
+    const after = await source.open.store.changesEnd();
     await notes.put('a', {});
     await notes.truncate();
-    expect(await takeBackup(source, full)).toHaveLength(1);
+    await expect(BackupSnapshot.open(source.open, { after })).rejects.toMatchObject({
+      code: 'CHANGES_TRIMMED',
+    });
   }));
 
 test('a recovery leaves out a later index that is too expensive for the documents of its time', () =>
@@ -187,4 +190,45 @@ test('a recovery keeps the points that a later, shorter retention would remove',
     const copy = await restoreBackup(env, await takeBackup(source, full), { upTo });
     expect(await rowsOf('FOR p IN meter RETURN p.time')(copy)).toEqual([time]);
     await copy.open.close();
+  }));
+
+test('a time series is recovered to every time between two backups', () =>
+  withDatabase({ shards: 2 }, async (source) => {
+    const { database, open, env } = source;
+    const meter = await database.createCollection({
+      name: 'meter',
+      model: 'timeseries',
+      retention: 'PT1M',
+    });
+    const time = Math.floor(env.clock.nowMs());
+    const put = (host: string, value: number) =>
+      rowsOf(`INSERT { time: ${time}, value: ${value}, host: "${host}" } INTO meter`)(source);
+    const pointsOf = (name: string) => rowsOf(`FOR p IN ${name} SORT p.host RETURN p`)(source);
+    await put('expired', 1);
+    const full = await takeBackup(source);
+    await env.timers.sleep(61_000);
+    const states: [string, unknown][] = [];
+    for (const step of [
+      () => meter.alter({ retention: null }),
+      () => put('a', 2),
+      () => put('a', 3),
+      () => put('b', 4),
+      () => rowsOf('FOR p IN meter FILTER p.host == "a" REMOVE p IN meter')(source),
+      () => meter.truncate(),
+      () => put('c', 5),
+    ]) {
+      await step();
+      states.push([await open.store.changesEnd(), await pointsOf('meter')]);
+    }
+    await meter.drop();
+    const parts = await takeBackup(source, full);
+    for (const [n, [upTo, points]] of states.entries()) {
+      await restoreIntoRunning(source, parts, {
+        namespace: 'default',
+        collection: 'meter',
+        as: `m${n}`,
+        upTo,
+      });
+      expect(await pointsOf(`m${n}`)).toEqual(points);
+    }
   }));

@@ -1,458 +1,327 @@
-// Restore and point-in-time recovery from a logical backup (see `backup.ts`).
+// Restore and point-in-time recovery, into a running database or a new one. The leader of shard 1 runs it.
 //
-// 1. Create the collections of the full part, without constraints and retention, and with only their plain indexes
-// (`early-indexes.ts`). Bulk-import the documents.
-// 2. Replay the changes of each incremental part in log order, skipping those newer than `upTo`.
-// Replace the time series points with those of each part that ends at or before `upTo`.
-// 3. In `finish`, create the analyzers, build the other indexes, apply the collection definitions and create the
-// graphs, all as they were at `upTo` (`catalog-at.ts`).
+// 1. Read the headers of all parts. They give the collections at the target time, and their earlier definitions.
+// 2. Begin a schema transaction, and stage those collections as hidden ones.
+// 3. Fill them from the full part, and replay their changes in the incremental parts up to the target time.
+// 4. Build the indexes that could not be maintained meanwhile, and add the foreign keys.
+// 5. Save the ids of the collections, and commit the transaction, which reveals them. This is the commit point.
+// 6. Create the analyzers, graphs, search indexes and users.
 //
-// A restore has no single commit point. It commits in many transactions, and the database is usable
-// only after `finish` resolves. After a crash or an error, discard the target and start again.
+// After a crash or an error before the commit point, the hidden collections are dropped like those of any abandoned
+// transaction. A later attempt finds by the saved ids whether it has to repeat only step 6, which is idempotent.
 //
 // Invariants:
-// R1. A part is accepted only if it has its `$end` line; otherwise `read` throws BACKUP_CORRUPT.
-// R2. No change newer than `upTo` is applied.
-// R3. When `read` resolves, every document and change of that part has been written.
-// R4. Restored data is never validated against the constraints that apply to new writes. Changes are
-// replayed one by one, so even a unique value may occur twice until the replay has finished.
+// R1. Clients see all restored collections with all their rows, or none.
+// R2. No change after the target time is applied.
+// R3. A restore never changes a collection that it has not created.
+// R4. Rows come back as they were stored. A hidden collection has no rules, so no default or check applies to them.
 
+import { assert, hasCode, type ValueObject } from '@themisdb/base';
+import { inSchemaTransaction, type OpenDatabase } from '@themisdb/database';
+import { systemNamespace, type RestoreRequest } from '@themisdb/protocol';
 import {
-  Importer,
-  sequenceNamesOf,
-  targetOfKey,
-  writeIn,
-  type OpenDatabase,
-} from '@themisdb/database';
-import { assert, concatBytes, retentionNowMs, utf8Decode } from '@themisdb/base';
-import {
-  NdjsonReader,
-  parseJson,
-  themisError,
-  type NdjsonLine,
-  type NdjsonSink,
-  type Uuid,
-} from '@themisdb/protocol';
-import {
-  hasTarget,
+  hasServerKeys,
   runTransaction,
-  type AlterableSpec,
-  type CollectionInfo,
+  type EncryptionSpec,
   type IndexSpec,
-  type Transaction,
+  type StagedCollection,
+  type TransactionSchema,
 } from '@themisdb/storage';
-import { catalogAt } from './catalog-at.ts';
-import { EarlyIndexes } from './early-indexes.ts';
-import { countExpired, RestorePoints } from './restore-points.ts';
-import {
-  backupFormat,
-  type BackedUpCatalog,
-  type BackedUpChange,
-  type BackedUpCollection,
-  type BackedUpPoints,
-  type BackupEnd,
-  type BackupHead,
-} from '../format/format.ts';
-
-const lineBytesMax: number = 512 * 1024 * 1024;
-const changesPerCommit = 1000;
-/**
- * The parser limits for backup lines. They exceed the limits for requests, because a line wraps a
- * document or schema that may itself be at those limits.
- */
-const limits = { depthMax: 1000, attributesMax: Infinity };
-const newline = 10;
-/** The byte `$`. Control lines begin with `{"$`, so their third byte distinguishes them from documents. */
-const dollar = 0x24;
+import { Format1Ids } from '../format/format-1.ts';
+import type { BackedUpIndex } from '../format/format.ts';
+import { PartReader, readHead, type Part, type RowSink } from './part-reader.ts';
+import { mustBeVacant, restoredNamespace, select, type Selected } from './selection.ts';
+import { CollectionSink, UsersSink } from './sinks.ts';
+import { Timeline } from './timeline.ts';
 
 export interface RestoreOptions {
-  /** The last version to restore; later changes are skipped. */
+  /** The last version to restore. */
   readonly upTo?: string | undefined;
-  /** Restores only one namespace, or one collection of it with the sequences of its columns. */
-  readonly only?:
-    { readonly namespace: string; readonly collection?: string | undefined } | undefined;
-  /** The version of the part whose time series points are wanted. Those of earlier parts are skipped. */
-  readonly pointsVersion?: string | undefined;
-  /** Called for each collection whose writes from `version` on are missing; see `BackedUpChange`. */
-  readonly onGap?: ((collection: string, version: string) => void) | undefined;
-  /** Called for each foreign key that is left out, because the collection that it refers to is not restored. */
-  readonly onForeignKeyOmitted?: ((collection: string, column: string) => void) | undefined;
-  /** Decides whether an index is built. Default: all are. `canWait` is false if a foreign key may need the index. */
-  readonly buildsIndex?:
-    ((collection: CollectionInfo, index: IndexSpec, canWait: boolean) => boolean) | undefined;
-  /** Called for each time series if `upTo` lies between two backups, so that its points are those of `version`. */
-  readonly onOlderPoints?: ((collection: string, version: string) => void) | undefined;
-  /** Called for each replayed drop of a collection. */
-  readonly onDrop?: ((collection: string, version: string) => void) | undefined;
-  /** Called with the number of documents and changes written so far. */
+  /** Default: the whole backup. */
+  readonly request?: RestoreRequest | undefined;
+  /** Set for a database that is in use. Otherwise, users and encrypted attributes are copied as they are. */
+  readonly online?: OnlineRestore | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** Called with the number of documents, changes and points that have been read. */
   readonly onProgress?: ((count: number) => void) | undefined;
-  /** Called for each collection with points that have expired since the backup, and are left out. */
-  readonly onExpired?: ((collection: string, count: number) => void) | undefined;
+  /** Called with the name of an index before it is built. */
+  readonly onIndex?: ((name: string) => void) | undefined;
+}
+
+export interface OnlineRestore {
+  /** Adds the users, roles and API keys. Returns false, and changes nothing, if the database has users of its own. */
+  restoreUsers(records: readonly ValueObject[]): Promise<boolean>;
+  /** Durably saves the ids of the new collections. */
+  saveIds(ids: readonly number[]): Promise<void>;
+  /** The ids that an earlier attempt has saved. */
+  readonly savedIds?: readonly number[] | undefined;
+}
+
+export interface Restored {
+  /** The number of documents and points in the restored collections. */
+  readonly count: number;
+  readonly warnings: readonly string[];
 }
 
 /**
- * Restores a backup into an empty database. Open the database without collection rules: a schema may
- * have changed since the documents were written, and encrypted attributes are already encrypted.
- *
- * @example
- * const restore = new Restore(database);
- * for (const part of [full, ...incrementals]) await restore.read(part);
- * const count = await restore.finish();
+ * @param parts A full backup, followed by its incremental backups in order.
+ * @throws BACKUP_CORRUPT, COLLECTION_EXISTS, ENCRYPTION_KEY_MISSING; COLLECTION_NOT_FOUND or NAMESPACE_NOT_FOUND if the
+ * backup lacks the requested one.
  */
-export class Restore implements NdjsonSink {
+export function restore(
+  database: OpenDatabase,
+  parts: readonly Part[],
+  options: RestoreOptions = {},
+): Promise<Restored> {
+  return new Restore(database, parts, options).run();
+}
+
+const warningsMax = 20;
+
+class Restore {
   readonly #database: OpenDatabase;
+  readonly #parts: readonly Part[];
   readonly #options: RestoreOptions;
-  /** The header of the current part. Its definitions are those as of `upTo`, without the objects that `only` excludes. */
-  #head: BackupHead | undefined;
-  /** All collections of the current part, to which its `$collection` lines refer. */
-  #listed: readonly BackedUpCollection[] = [];
-  /** Whether the documents or points that are being read belong to an excluded collection. */
-  #isSkipping = false;
-  /** The version from which the writes to a collection are missing, by `namespace/name`. */
-  readonly #gaps = new Map<string, string>();
-  /** The version of the last part that ends at or before `upTo`. */
-  #wholeVersion = '';
-  /** All definitions after the parts that were read, as of `upTo`. */
-  #catalog: BackedUpCatalog = { collections: [], graphs: [] };
-  #end: BackupEnd | undefined;
-  /** The importer of the collection whose documents are being read. */
-  #importer: Importer | undefined;
-  #finishing: Importer[] = [];
-  #changes: BackedUpChange[] = [];
-  readonly #points: RestorePoints;
-  readonly #early: EarlyIndexes;
-  #count = 0;
+  readonly #timeline: Timeline;
+  readonly #format1Ids = new Format1Ids();
+  readonly #sinks = new Map<number, RowSink>();
+  readonly #warnings: string[] = [];
 
-  constructor(database: OpenDatabase, options: RestoreOptions = {}) {
+  constructor(database: OpenDatabase, parts: readonly Part[], options: RestoreOptions) {
     this.#database = database;
+    this.#parts = parts;
     this.#options = options;
-    this.#early = new EarlyIndexes(database.store);
-    this.#points = new RestorePoints(database.store, (declared) => this.#declare(declared));
+    this.#timeline = new Timeline(options.upTo);
   }
 
-  /**
-   * Reads and applies one part. Pass the full part first, then the incremental parts in order.
-   *
-   * @throws BACKUP_CORRUPT if the part is truncated, malformed or of an unknown format.
-   */
-  async read(part: AsyncIterable<Uint8Array>): Promise<void> {
-    const chunks = part[Symbol.asyncIterator]();
-    const { head: complete, rest } = await readHead(chunks);
-    const { upTo = complete.version, only } = this.#options;
-    const isWhole = complete.kind === 'full' || complete.version <= upTo;
-    if (isWhole) this.#wholeVersion = complete.version;
-    this.#catalog = isWhole ? complete : catalogAt(upTo, this.#catalog, complete);
-    const head = (this.#head = selected({ ...complete, ...this.#catalog }, only));
-    this.#listed = complete.collections;
-    this.#end = undefined;
-    for (const declared of head.kind === 'full' ? head.collections : []) {
-      const collection = await this.#declare(declared);
-      if (this.#options.buildsIndex === undefined)
-        await this.#early.create(collection, declared.indexes);
+  async run(): Promise<Restored> {
+    const { request = {}, online } = this.#options;
+    for (const part of this.#parts) this.#timeline.add(await readHead(part, this.#format1Ids));
+    const all = select(this.#timeline, request, this.#database.store.catalog());
+    const selected = all.filter(
+      ({ namespace }) => online === undefined || namespace !== systemNamespace,
+    );
+    const users = new UsersSink();
+    for (const { id, namespace, spec } of online === undefined ? [] : all)
+      if (namespace === systemNamespace && spec.name === 'access') this.#sinks.set(id, users);
+    await this.#placeNamespaces();
+    let ids = selected.length === 0 ? [] : await this.#publishedIds();
+    if (ids === undefined) ids = await this.#createCollections(selected);
+    else await this.#readParts();
+    await this.#createNamed();
+    let count = 0;
+    for (const [n, each] of selected.entries()) {
+      count += await this.#sizeOf(ids[n]!);
+      await this.#buildSearchIndexes(each, ids[n]!);
+      this.#warnAbout(each);
     }
-    const reader = new NdjsonReader({ lineBytesMax, limits });
-    reader.pushTo(this, rest);
-    for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) {
-      reader.pushTo(this, next.value);
-      await this.#write();
-    }
-    reader.finishTo(this);
-    this.#endCollection();
-    await this.#write();
-    if (this.#end === undefined) throw damaged('the last line is missing: it was cut off');
-    assert(this.#finishing.length + this.#changes.length === 0, 'R3: a part has unwritten records');
-    // A new collection that is still empty does not appear in the changes.
-    for (const declared of head.collections) await this.#declare(declared);
+    const records = [...users.documents.values()].filter((record) => 'type' in record);
+    if (records.length > 0 && !(await online!.restoreUsers(records)))
+      this.#warnings.unshift(
+        'the cluster already has users, so the users, roles and API keys of the backup were not restored',
+      );
+    return { count, warnings: this.#warnings.slice(0, warningsMax) };
   }
 
-  /**
-   * Applies the collection declarations and builds the indexes. Returns the number of documents
-   * and changes written.
-   */
-  async finish(onIndex?: (name: string) => void): Promise<number> {
+  /** Returns the saved ids if the attempt that saved them has committed. */
+  async #publishedIds(): Promise<readonly number[] | undefined> {
+    const ids = this.#options.online?.savedIds;
+    if (ids === undefined) return undefined;
+    const snapshot = await this.#database.store.beginSnapshot({ readOnly: true });
+    const found = ids.flatMap((id) => snapshot.catalog.byId(id) ?? []);
+    snapshot.rollback();
+    return found.some(({ state }) => state !== 'hidden') ? ids : undefined;
+  }
+
+  /** Performs steps 2 to 5. */
+  #createCollections(selected: readonly Selected[]): Promise<number[]> {
     const { store } = this.#database;
-    if (this.#head === undefined) return 0;
-    const { collections, graphs, analyzers = [], colocated = [] } = this.#head;
-    await this.#early.keepOnly(collections);
-    for (const namespace of [...store.catalog().namespaces(), ...colocated])
-      await this.#place(namespace);
-    for (const { namespace, name, definition } of analyzers)
-      await store.createAnalyzer(namespace, name, definition);
-    for (const { namespace, spec, indexes } of collections)
-      for (const index of indexes) {
-        const collection = this.#find(namespace, spec.name)!;
-        const canWait = (spec.foreignKeys ?? []).length === 0;
-        if (this.#options.buildsIndex?.(collection, index, canWait) === false) continue;
-        onIndex?.(`${spec.name}.${index.name}`);
-        await store.createIndex(collection, index);
+    const { signal, online } = this.#options;
+    const checkNames = (): void =>
+      selected.forEach(({ namespace, spec }) =>
+        mustBeVacant(store.catalog(), namespace, spec.name),
+      );
+    checkNames();
+    return inSchemaTransaction(this.#database, { signal }, async (statement) => {
+      const targets = await statement((schema) =>
+        schema.stageCollections(selected.map((each) => this.#staged(each))),
+      );
+      for (const [n, { id, history }] of selected.entries()) {
+        assert(targets[n]!.state === 'hidden', 'R1: a restore fills only hidden collections');
+        this.#sinks.set(id, new CollectionSink(this.#database, history, targets[n]!));
       }
-    // Foreign keys need the unique indexes of their targets.
-    for (const declared of collections) await this.#bringUpToDate(declared);
-    for (const { namespace, ...spec } of graphs)
-      await store.createGraph(namespace, spec, { isRestored: true });
-    for (const [name, version] of this.#gaps) this.#options.onGap?.(name, version);
-    return this.#count;
-  }
-
-  async #bringUpToDate({ namespace, spec }: BackedUpCollection): Promise<void> {
-    const { store, env } = this.#database;
-    const collection = this.#find(namespace, spec.name)!;
-    const { schema, encryption, retention, columns, foreignKeys } = spec;
-    const nowMs = retentionNowMs(env.clock);
-    const { pointsVersion = this.#wholeVersion, onOlderPoints } = this.#options;
-    if (spec.model === 'timeseries' && this.#wholeVersion < this.#head!.version)
-      onOlderPoints?.(nameOf(collection), pointsVersion);
-
-    if (retention !== undefined) {
-      const count = await countExpired(store, collection, { retention, nowMs });
-      this.#count -= count;
-      if (count > 0) this.#options.onExpired?.(nameOf(collection), count);
-    }
-
-    const wanted = {
-      schema,
-      retention,
-      columns,
-      sql: spec.sql,
-      // The target is missing if only one collection is restored.
-      foreignKeys: foreignKeys?.filter((key) => {
-        const isKept = hasTarget(store.catalog(), { from: collection, key });
-        if (!isKept) this.#options.onForeignKeyOmitted?.(nameOf(collection), key.column);
-        return isKept;
-      }),
-      ...(encryption?.keyring && { encryption: withRotationInProgress(encryption) }),
-    };
-    if (Object.values(wanted).some((each) => each !== undefined))
-      await store.alterCollection(collection, wanted);
-  }
-
-  /** Passes documents to the importer as raw bytes. */
-  take(line: number, bytes: Uint8Array, start: number, end: number): boolean {
-    if (bytes[start + 2] === dollar) return false;
-    return this.#isSkipping || (this.#importer?.take(line, bytes, start, end) ?? false);
-  }
-
-  add(entry: NdjsonLine): void {
-    if ('error' in entry) throw damaged(`line ${entry.line} cannot be read`, entry.error);
-    const value = entry.value as Record<string, unknown>;
-    if (this.#isSkipping && ('_key' in value || '$points' in value)) return;
-    if ('_key' in value && this.#importer !== undefined) this.#importer.add(entry);
-    else if ('$change' in value) this.#changes.push(value['$change'] as BackedUpChange);
-    else if ('$end' in value) this.#end = value['$end'] as BackupEnd;
-    else if ('$points' in value) this.#points.add(value['$points'] as BackedUpPoints);
-    else if ('$collection' in value) this.#beginCollection(value['$collection'] as number);
-    else throw damaged(`line ${entry.line} does not belong to a collection`);
-  }
-
-  #beginCollection(n: number): void {
-    this.#endCollection();
-    const { store, env } = this.#database;
-    const declared = this.#listed[n];
-    this.#isSkipping = declared !== undefined && !this.#head!.collections.includes(declared);
-    if (this.#isSkipping) return;
-    if (declared?.spec.model === 'timeseries') {
-      // Each incremental part contains all points as of its end.
-      const replacesAll = this.#head!.kind === 'changes';
-      const isSuperseded = this.#head!.version < (this.#options.pointsVersion ?? '');
-      const isSkipped = isSuperseded || this.#head!.version !== this.#wholeVersion;
-      this.#points.begin(declared, { replacesAll, isSkipped });
-      return;
-    }
-    const collection = declared && this.#find(declared.namespace, declared.spec.name);
-    if (collection === undefined)
-      throw damaged(`it refers to collection ${n}, which does not exist`);
-    this.#importer = new Importer({
-      store,
-      env,
-      collection,
-      authorize: (transaction) => transaction,
-      onDuplicate: 'error',
-      errorsMax: 1,
+      await this.#readParts();
+      checkNames();
+      const ids = targets.map(({ id }) => id);
+      for (const [n, each] of selected.entries())
+        await statement((schema) => this.#buildIndexes(schema, each, ids[n]!));
+      // Foreign keys need the unique indexes of their targets.
+      for (const [n, each] of selected.entries())
+        await statement((schema) => this.#complete(schema, each, ids[n]!));
+      await online?.saveIds(ids);
+      return ids;
     });
   }
 
-  #endCollection(): void {
-    if (this.#importer !== undefined) this.#finishing.push(this.#importer);
-    this.#importer = undefined;
-  }
-
-  async #write(): Promise<void> {
-    for (const importer of this.#finishing.splice(0)) {
-      const { created, failed } = await importer.finish();
-      const [first] = importer.errors;
-      if (failed > 0) throw damaged(`a document cannot be written: ${first?.error.message}`);
-      this.#addProgress(created);
-    }
-    await this.#importer?.ready();
-    const { upTo } = this.#options;
-    const changes = this.#changes.splice(0);
-    const wanted = upTo === undefined ? changes : changes.filter(({ version }) => version <= upTo);
-    for (let i = 0; i < wanted.length; i += changesPerCommit) {
-      await this.#apply(wanted.slice(i, i + changesPerCommit));
-    }
-    this.#addProgress(await this.#points.write());
-  }
-
-  async #apply(changes: readonly BackedUpChange[]): Promise<void> {
-    const { store } = this.#database;
-    let gathered: BackedUpChange[] = [];
-    const flush = async (): Promise<void> => {
-      const batch = gathered;
-      gathered = [];
-      if (batch.length === 0) return;
-      await this.#early.yieldingTo(() =>
-        runTransaction(store, {}, async (transaction) => {
-          for (const change of batch) await applyIn(transaction, change);
-        }),
-      );
-      this.#addProgress(batch.length);
+  #staged(selected: Selected): StagedCollection {
+    const { namespace, spec, layout } = selected;
+    // Data keys and ciphertexts are bound to the name of their collection, so a copy gets new ones.
+    const encryption = this.#getsNewKeys(selected)
+      ? {
+          ...spec.encryption!,
+          keyring: this.#database.cipher.keyrings.make({ namespace, name: spec.name }),
+        }
+      : undefined;
+    return {
+      namespace,
+      layout,
+      spec: { ...spec, encryption, foreignKeys: undefined },
+      indexes: indexesOf(selected, 'maintained'),
     };
-    for (const change of changes) {
-      assert(change.version <= (this.#options.upTo ?? change.version), 'R2: a change is past upTo');
-      const { namespace, collection: name, operation } = change;
-      let collection = this.#find(namespace, name);
-      const id = nameOf({ namespace, name });
-      if (operation === 'drop' || operation === 'truncate') {
-        await flush();
-        this.#gaps.delete(id);
-        if (collection === undefined) continue;
-        if (operation === 'drop') this.#options.onDrop?.(id, change.version);
-        // A transaction may have truncated a table and then replaced it, so the collection is declared again.
-        await store.dropCollection(collection);
-        continue;
-      }
-      const declared = this.#head?.collections.find(
-        (one) => one.namespace === namespace && one.spec.name === name,
-      );
-      // The changes of a collection that does not exist at `upTo` are skipped.
-      if (collection === undefined && declared !== undefined)
-        collection = await this.#declare(declared);
-      if (collection === undefined) continue;
-      if (operation === 'gap') this.#gaps.set(id, change.version);
-      else gathered.push(change);
-    }
-    await flush();
   }
 
-  #find(namespace: string, name: string): CollectionInfo | undefined {
-    return this.#database.store.catalog().find(namespace, name);
-  }
-
-  /**
-   * Finds a collection, or creates it without unique columns, schema, foreign keys and retention, so
-   * that no restored record is rejected or expired (R4).
-   */
-  async #declare({ namespace, spec }: BackedUpCollection): Promise<CollectionInfo> {
-    await this.#place(namespace);
-    const columns = spec.columns?.map((column) => ({ ...column, unique: false }));
-    const bare = {
-      ...spec,
-      columns,
-      schema: undefined,
-      sql: spec.sql && { ...spec.sql, indexes: undefined },
-      foreignKeys: undefined,
-      retention: undefined,
-    };
+  #getsNewKeys({ spec }: Selected): boolean {
     return (
-      this.#find(namespace, spec.name) ?? this.#database.store.createCollection(namespace, bare)
+      this.#options.online !== undefined &&
+      hasServerKeys(spec) &&
+      spec.encryption!.keyring?.state !== 'destroyed'
     );
   }
 
-  /**
-   * Makes a namespace co-located or distributed, as it was. Does nothing once the namespace
-   * has collections.
-   */
-  async #place(namespace: string): Promise<void> {
-    const { store } = this.#database;
-    if (store.catalog().collections(namespace).length === 0)
-      await store.setColocated(namespace, this.#head!.colocated?.includes(namespace) === true);
-  }
-
-  #addProgress(count: number): void {
-    this.#count += count;
-    this.#options.onProgress?.(this.#count + (this.#importer?.counts.created ?? 0));
-  }
-}
-
-function nameOf({
-  namespace,
-  name,
-}: {
-  readonly namespace: string;
-  readonly name: string;
-}): string {
-  return `${namespace}/${name}`;
-}
-
-function selected(head: BackupHead, only: RestoreOptions['only']): BackupHead {
-  if (only === undefined) return head;
-  const { namespace, collection } = only;
-  const isInside = (each: { readonly namespace: string }): boolean => each.namespace === namespace;
-  const inside = head.collections.filter(isInside);
-  const named = inside.filter(({ spec }) => spec.name === (collection ?? spec.name));
-  const wanted = new Set(named.flatMap(({ spec }) => [spec.name, ...sequenceNamesOf(spec)]));
-  return {
-    ...head,
-    collections: inside.filter(({ spec }) => wanted.has(spec.name)),
-    graphs: collection === undefined ? head.graphs.filter(isInside) : [],
-    analyzers: collection === undefined ? (head.analyzers ?? []).filter(isInside) : [],
-    colocated: (head.colocated ?? []).filter((each) => each === namespace),
-  };
-}
-
-async function readHead(
-  chunks: AsyncIterator<Uint8Array>,
-): Promise<{ readonly head: BackupHead; readonly rest: Uint8Array }> {
-  const pieces: Uint8Array[] = [];
-  for (;;) {
-    const next = await chunks.next();
-    if (next.done === true) throw damaged('it has no first line');
-    const end = next.value.indexOf(newline);
-    pieces.push(end === -1 ? next.value : next.value.subarray(0, end));
-    if (end === -1) continue;
-    const value = parseJson(utf8Decode(concatBytes(...pieces)), limits) as unknown as {
-      readonly $backup?: BackupHead;
+  async #readParts(): Promise<void> {
+    const { signal, onProgress } = this.#options;
+    let count = 0;
+    const onRead = (more: number): void => {
+      count += more;
+      onProgress?.(count);
+      signal?.throwIfAborted();
     };
-    const head = value.$backup;
-    if (head?.format !== backupFormat) {
-      throw damaged(
-        `it is not a backup of format ${backupFormat}, the only one this version can read`,
-      );
+    const deps = { timeline: this.#timeline, ids: this.#format1Ids, sinks: this.#sinks, onRead };
+    for (const part of this.#parts) await new PartReader(deps).read(part);
+  }
+
+  async #buildIndexes(schema: TransactionSchema, selected: Selected, id: number): Promise<void> {
+    for (const index of indexesOf(selected, 'built')) {
+      this.#options.onIndex?.(`${selected.spec.name}.${index.name}`);
+      await schema.createIndex(schema.catalog().byId(id)!, index);
     }
-    return { head, rest: next.value.subarray(end + 1) };
+  }
+
+  async #complete(schema: TransactionSchema, selected: Selected, id: number): Promise<void> {
+    const { foreignKeys, encryption } = selected.spec;
+    const change = {
+      ...(foreignKeys && { foreignKeys }),
+      ...(encryption &&
+        !this.#getsNewKeys(selected) && { encryption: withRotationInProgress(encryption) }),
+    };
+    if (Object.keys(change).length > 0)
+      await schema.alterCollection(schema.catalog().byId(id)!, change);
+  }
+
+  /** Makes each empty namespace co-located or distributed, as it was. */
+  async #placeNamespaces(): Promise<void> {
+    const { store } = this.#database;
+    const {
+      collections,
+      named: { colocated = [] },
+    } = this.#timeline;
+    for (const from of new Set([...colocated, ...collections.map(({ last }) => last.namespace)])) {
+      const to = restoredNamespace(this.#options.request ?? {}, from);
+      if (to !== undefined && store.catalog().collections(to).length === 0)
+        await store.setColocated(to, colocated.includes(from));
+    }
+  }
+
+  async #createNamed(): Promise<void> {
+    const { store } = this.#database;
+    const { request = {} } = this.#options;
+    const { graphs, analyzers = [] } = this.#timeline.named;
+    for (const { namespace, name, definition } of analyzers) {
+      const to = restoredNamespace(request, namespace);
+      if (to !== undefined) await store.createAnalyzer(to, name, definition);
+    }
+    for (const { namespace, ...spec } of graphs) {
+      const to = restoredNamespace(request, namespace);
+      if (to !== undefined) await store.createGraph(to, spec, { isRestored: true });
+    }
+  }
+
+  async #buildSearchIndexes(selected: Selected, id: number): Promise<void> {
+    const { store } = this.#database;
+    for (const index of indexesOf(selected, 'online')) {
+      const target = store.catalog().byId(id);
+      if (target === undefined) return;
+      this.#options.onIndex?.(`${target.name}.${index.name}`);
+      try {
+        await store.createIndex(target, index);
+      } catch (error) {
+        if (!hasCode(error, 'INVALID_VECTOR', 'INDEX_MEMORY_EXCEEDED', 'LIMIT_EXCEEDED'))
+          throw error;
+        this.#warnings.push(
+          `${target.namespace}/${target.name}: left out the index ${index.name}: ${error.message}`,
+        );
+      }
+    }
+  }
+
+  /** Counts documents or points. The state of a sequence is not a record of the user. */
+  async #sizeOf(id: number): Promise<number> {
+    const { result } = await runTransaction(
+      this.#database.store,
+      { readOnly: true },
+      async (transaction) => {
+        const collection = transaction.catalog.byId(id);
+        if (collection === undefined || collection.sql?.sequence !== undefined) return 0;
+        if (collection.model !== 'timeseries') return await transaction.count(collection);
+        let points = 0;
+        for await (const rows of transaction.scan(collection))
+          for (const { uuid } of rows)
+            for await (const { times } of transaction.readPoints(collection, uuid))
+              points += times.length;
+        return points;
+      },
+    );
+    return result;
+  }
+
+  #warnAbout({ id, history }: Selected): void {
+    const { namespace, spec } = history.last;
+    const warn = (text: string): void =>
+      void this.#warnings.push(`${namespace}/${spec.name}: ${text}`);
+    const { expired = 0, hasGap = false } =
+      (this.#sinks.get(id) as CollectionSink | undefined) ?? {};
+    if (expired > 0) warn(`left out ${expired} expired ${expired === 1 ? 'point' : 'points'}`);
+    if (hasGap)
+      warn('the backup lacks the last writes before the collection was dropped or truncated');
+    if (this.#options.request?.collection === undefined) return;
+    for (const { column, references } of spec.foreignKeys ?? [])
+      if (references.collection !== spec.name)
+        warn(
+          `left out the foreign key of the column ${column}, because its target was not restored; add it with themisdb alter`,
+        );
   }
 }
 
-async function applyIn(transaction: Transaction, change: BackedUpChange): Promise<void> {
-  const { namespace, collection: name, operation, uuid, document } = change;
-  const collection = transaction.catalog.find(namespace, name)!;
-  if (operation === 'remove') {
-    const found = await transaction.get(collection, uuid as Uuid);
-    if (found !== undefined) await transaction.remove(collection, uuid as Uuid);
-    return;
-  }
-  const value = document as never;
-  const target = targetOfKey(collection, (document as { readonly _key: string })._key);
-  await writeIn(transaction, target, value, { mode: 'put' });
+/** Returns the indexes that are maintained in step 3, built in step 4, or built online in step 6. */
+function indexesOf(
+  { indexes, history, spec }: Selected,
+  step: 'maintained' | 'built' | 'online',
+): IndexSpec[] {
+  const stepOf = (index: BackedUpIndex): typeof step => {
+    if (index.type === 'text' || (index.type === 'vector' && spec.model !== 'vector'))
+      return 'online';
+    return history.holdsThroughout(index) && index.type !== 'vector' ? 'maintained' : 'built';
+  };
+  return indexes.filter((index) => stepOf(index) === step).map(({ id: _id, ...index }) => index);
 }
 
 /**
- * Returns the encryption settings with the keyring marked as being in the middle of a key rotation. The
- * restored documents may date from before a rotation finished, so they may use any of the keys and must
- * be re-encrypted.
+ * Marks a keyring as being in the middle of a key rotation. The restored documents may date from before a rotation
+ * finished, so they may use any of the keys and must be re-encrypted.
  */
-function withRotationInProgress(
-  encryption: AlterableSpec['encryption'],
-): AlterableSpec['encryption'] {
-  const keyring = encryption?.keyring;
+function withRotationInProgress(encryption: EncryptionSpec): EncryptionSpec {
+  const { keyring } = encryption;
   if (keyring?.tokenKeys === undefined || keyring.state === 'destroyed') return encryption;
   const tokenKeys = Array.from({ length: keyring.tokenKeys.at(-1)! }, (_, n) => n + 1);
-  return { ...encryption!, keyring: { ...keyring, tokenKeys, state: 'rewriting' } };
-}
-
-function damaged(why: string, cause?: unknown): Error {
-  return themisError('BACKUP_CORRUPT', {
-    message: `this part of the backup is damaged: ${why}`,
-    ...(cause === undefined ? {} : { cause }),
-  });
+  return { ...encryption, keyring: { ...keyring, tokenKeys, state: 'rewriting' } };
 }

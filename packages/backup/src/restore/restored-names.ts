@@ -14,7 +14,7 @@ import {
  * one namespace. Those of the copy are therefore named after the copy, and get a number if the name is taken.
  */
 export class RestoredNames {
-  readonly #table: CollectionInfo;
+  readonly #table: CollectionSpec;
   readonly #name: string;
   readonly #sqlName: string;
   readonly #schema: string;
@@ -22,7 +22,7 @@ export class RestoredNames {
   readonly #parts = new Map<string, string>();
 
   /** @param others The collections beside which the table is restored. */
-  constructor(table: CollectionInfo, name: string, others: readonly CollectionInfo[]) {
+  constructor(table: CollectionSpec, name: string, others: readonly CollectionInfo[]) {
     this.#table = table;
     this.#name = name;
     // A renamed copy stays in the schema of the original only if its name has that prefix.
@@ -75,7 +75,7 @@ export class RestoredNames {
   }
 
   /** Renames an index of the collection if it implements one that SQL has declared. */
-  index(index: IndexSpec): IndexSpec {
+  index<Index extends IndexSpec>(index: Index): Index {
     const declared = this.#table.sql?.indexes?.find((each) => indexOfSql(each).name === index.name);
     if (declared === undefined) return index;
     return { ...index, name: indexOfSql({ ...declared, name: this.#part(declared.name) }).name };
@@ -102,6 +102,6 @@ export class RestoredNames {
   }
 }
 
-function indexNamesOf({ sql }: CollectionInfo): string[] {
+function indexNamesOf({ sql }: CollectionSpec): string[] {
   return (sql?.indexes ?? []).map(({ name }) => name);
 }

@@ -7,8 +7,7 @@
 // schema changes since the previous one, so that a recovery knows the catalog at any time in between.
 // 3. For a full part, scan every collection in the snapshot. For an incremental part, copy the change
 // log from the previous part's token up to the new one.
-// 4. Write all time series points, which the change log does not contain.
-// 5. Write the `$end` line. This is the commit point: restore rejects a part without it.
+// 4. Write the `$end` line. This is the commit point: restore rejects a part without it.
 //
 // The shards can share step 3 of a full part: each writes its documents as of the header's version, as a
 // piece of its own (see `documentsAsOf`).
@@ -21,7 +20,9 @@
 // B2. Documents are copied as stored, so encrypted attributes stay encrypted.
 // B3. Every document line has a `_key`, which distinguishes it from control lines.
 // B4. A part omits indexes that are still being built, because such a build may yet fail.
+// B5. A part includes hidden collections, so that a rewrite is restored like any other writes.
 
+import { CatalogView, definitionAt } from '@themisdb/storage/internal';
 import {
   indexSpecOf,
   inSmallBatches,
@@ -51,6 +52,7 @@ import {
   type ChangesRequest,
   type CollectionInfo,
   type DefinitionChange,
+  type Points,
   type ResumeToken,
   type Store,
   type Transaction,
@@ -59,6 +61,7 @@ import {
   backupFormat,
   type BackedUpChange,
   type BackedUpCollection,
+  type BackedUpPoints,
   type BackedUpSchemaChange,
   type BackupEnd,
   type BackupHead,
@@ -91,11 +94,6 @@ export async function* backUp(
 export interface BackupOptions {
   /** The `to` token of the previous part. Undefined for a full backup. */
   readonly after?: ResumeToken | undefined;
-  /**
-   * Whether writes that a later drop or truncation has erased are recorded as a gap. By default, they require a
-   * full backup.
-   */
-  readonly acceptsGaps?: boolean | undefined;
 }
 
 /** The share of a full backup that one shard writes. */
@@ -112,34 +110,24 @@ type Lines<Result = void> = AsyncGenerator<string, Result>;
 /** The consistent state from which one part of a backup is written, whole or in pieces. Close it after use. */
 export class BackupSnapshot {
   readonly head: BackupHead;
-  /** The periods in which a collection cannot be restored, because a drop or a truncation has erased its writes. */
-  readonly gaps: readonly Gap[];
   readonly #database: OpenDatabase;
   readonly #transaction: Transaction;
   readonly #collections: readonly CollectionInfo[];
-  readonly #erased: Erasures;
 
   private constructor(
     database: OpenDatabase,
     transaction: Transaction,
-    { erased, gaps, schemaChanges, ...bounds }: HeadBounds & Survey,
+    bounds: HeadBounds,
+    survey: Survey,
   ) {
     this.#database = database;
     this.#transaction = transaction;
     this.#collections = allCollections(transaction);
-    this.#erased = erased;
-    this.gaps = gaps;
-    this.head = {
-      ...headOf(database.store, transaction, bounds),
-      ...(schemaChanges.length > 0 && { schemaChanges }),
-    };
+    this.head = { ...headOf(database.store, transaction, bounds), ...survey };
   }
 
   /** @throws The errors of `backUp`. */
-  static async open(
-    database: OpenDatabase,
-    { after, acceptsGaps = false }: BackupOptions,
-  ): Promise<BackupSnapshot> {
+  static async open(database: OpenDatabase, { after }: BackupOptions): Promise<BackupSnapshot> {
     database.mustBeOpen();
     const { store, env } = database;
     if (after !== undefined) await mustNotBeAheadOfLog(store, after);
@@ -149,8 +137,11 @@ export class BackupSnapshot {
     const transaction = await store.beginSnapshot({ readOnly: true });
     try {
       const to = await store.changesEnd(transaction);
-      const survey = await surveyChanges(store, { after, to, acceptsGaps });
-      return new BackupSnapshot(database, transaction, { after, to, timeMs, ...survey });
+      const survey =
+        after === undefined
+          ? {}
+          : await surveyChanges(store, catalogOf(transaction), { after, upTo: to });
+      return new BackupSnapshot(database, transaction, { after, to, timeMs }, survey);
     } catch (error) {
       transaction.rollback();
       throw error;
@@ -163,8 +154,8 @@ export class BackupSnapshot {
   }
 
   /** Yields the whole part. */
-  whole({ omitsPoints = false }: { readonly omitsPoints?: boolean } = {}): Lines {
-    return asPiece(this.#database, this.#body(omitsPoints));
+  whole(): Lines {
+    return asPiece(this.#database, this.#body());
   }
 
   /** Yields the first piece of a divided part, which has only the header. */
@@ -187,15 +178,14 @@ export class BackupSnapshot {
     this.#transaction.rollback();
   }
 
-  async *#body(omitsPoints: boolean): Lines<BackupEnd> {
+  async *#body(): Lines<BackupEnd> {
     const { from, to } = this.head;
     yield line({ $backup: this.head });
-    const { count } = yield* from === undefined
-      ? documentsOf(this.#transaction, this.#collections)
-      : changesOf(this.#database.store, { after: from, upTo: to }, this.#erased);
-    if (omitsPoints) return { count };
-    const { count: points } = yield* pointsOf(this.#transaction, this.#collections);
-    return { count: count + points, points };
+    if (from !== undefined)
+      return yield* changesOf(this.#database.store, { after: from, upTo: to });
+    const documents = yield* documentsOf(this.#transaction, this.#collections);
+    const points = yield* pointsOf(this.#transaction, this.#collections);
+    return { count: documents.count + points.count };
   }
 }
 
@@ -212,10 +202,11 @@ export async function* documentsAsOf(
   const transaction = await database.store.beginSnapshot({ asOf: tryTimestamp(version)! });
   try {
     const collections = collectionIds.map((id) => {
-      const found = transaction.catalog.byId(id);
-      if (found !== undefined) return found;
+      const entry = catalogOf(transaction).entry(id);
+      if (entry?.isDropped === false && definitionAt(entry, tryTimestamp(version)!) === entry.info)
+        return entry.info;
       throw themisError('SNAPSHOT_TOO_OLD', {
-        message: 'a collection was dropped during the backup',
+        message: 'a collection was dropped or altered during the backup',
       });
     });
     yield* asPiece(database, documentsOf(transaction, collections, ringRanges));
@@ -240,10 +231,14 @@ function line(value: unknown): string {
   return `${stringifyLosslessly(value)}\n`;
 }
 
-function allCollections({ catalog }: Transaction): readonly CollectionInfo[] {
-  return catalog
-    .namespaces()
-    .flatMap((namespace) => catalog.collections(namespace))
+function catalogOf({ catalog }: Transaction): CatalogView {
+  assert(catalog instanceof CatalogView, 'a backup reads the whole catalog');
+  return catalog;
+}
+
+function allCollections(transaction: Transaction): readonly CollectionInfo[] {
+  return catalogOf(transaction)
+    .all()
     .filter(({ name }) => !isTemporary(name));
 }
 
@@ -280,9 +275,14 @@ function headOf(store: Store, transaction: Transaction, bounds: HeadBounds): Bac
 
 function declarationOf(store: Store, collection: CollectionInfo): BackedUpCollection {
   return {
+    id: collection.id,
     namespace: collection.namespace,
     spec: specOf(collection),
-    indexes: collection.indexes.filter(({ state }) => state === 'ready').map(indexSpecOf),
+    indexes: collection.indexes
+      .filter(({ state }) => state === 'ready')
+      .map((index) => ({ id: index.id, ...indexSpecOf(index) })),
+    ...(collection.layout && { layout: collection.layout }),
+    ...(collection.state === 'hidden' && { isHidden: true }),
     count: store.approximateCount(collection),
   };
 }
@@ -338,22 +338,21 @@ async function* pointsOf(
     yield line({ $collection: n });
     for await (const batch of transaction.scan(collection)) {
       for (const series of batch) {
-        const { _key, ...tags } = withoutDerived(series.document());
-        for await (const { times, values } of transaction.readPoints(collection, series.uuid)) {
-          yield line({ $points: { tags, times: Array.from(times), values: Array.from(values) } });
-          count += times.length;
+        for await (const points of transaction.readPoints(collection, series.uuid)) {
+          yield line({ $points: backedUpPoints(series.document(), points) });
+          count += points.times.length;
         }
       }
     }
   }
-  return { count, points: count };
+  return { count };
 }
 
 /**
  * The document without derived attributes. `_key` comes first, which distinguishes documents from other
  * lines.
  */
-export function withoutDerived(document: ValueObject): Record<string, Value> {
+function withoutDerived(document: ValueObject): Record<string, Value> {
   const out = makeObject();
   assert(document['_key'] !== undefined, 'B3: a backed-up document has no _key');
   out['_key'] = document['_key']!;
@@ -363,48 +362,29 @@ export function withoutDerived(document: ValueObject): Record<string, Value> {
   return out;
 }
 
-/**
- * The URN prefix of entities in time series collections. Changes to these entities are left out of a
- * backup, because points are backed up separately.
- */
-const series = 'urn:themis:timeseries:';
+function backedUpPoints(series: ValueObject, { times, values }: Points): BackedUpPoints {
+  const { _key, ...tags } = withoutDerived(series);
+  return {
+    tags,
+    times: Array.from(times),
+    values: Array.from(values, (value) => (Number.isNaN(value) ? null : value)),
+  };
+}
 
-/** The version of the last drop or truncation of each collection, by `namespace/name`. */
-type Erasures = ReadonlyMap<string, bigint>;
+type Period = Pick<ChangesRequest, 'after' | 'upTo'>;
 
-async function* changesOf(
-  store: Store & ChangeFeed,
-  request: Pick<ChangesRequest, 'after' | 'upTo'>,
-  erased: Erasures,
-): Lines<BackupEnd> {
+async function* changesOf(store: ChangeFeed, period: Period): Lines<BackupEnd> {
   let count = 0;
-  const inGap = new Set<string>();
-  for await (const { changes } of pagesOf(store, request)) {
-    let chunk = '';
-    for (const change of changes) {
-      const { namespace, collection, timestamp, uuid } = change;
-      const name = `${namespace}/${collection}`;
-      if (uuid === undefined) inGap.delete(name);
-      else if (inGap.has(name)) continue;
-      const isErased = lacksDocument(change) && timestamp < (erased.get(name) ?? 0n);
-      if (isErased) inGap.add(name);
-      const $change: BackedUpChange = isErased
-        ? { namespace, collection, version: formatTimestamp(timestamp), operation: 'gap' }
-        : changeOf(change);
-      chunk += line({ $change });
-      count++;
-    }
-    if (chunk !== '') yield chunk;
+  for await (const { changes } of pagesOf(store, period)) {
+    for (const { points } of changes) count += points?.times.length ?? 1;
+    if (changes.length > 0)
+      yield changes.map((change) => line({ $change: changeOf(change) })).join('');
   }
   return { count };
 }
 
-function lacksDocument({ operation, document }: Change): boolean {
-  return (operation === 'insert' || operation === 'update') && document === undefined;
-}
-
 async function* pagesOf(
-  store: Store & ChangeFeed,
+  store: ChangeFeed,
   request: Omit<ChangesRequest, 'limit'>,
 ): AsyncGenerator<ChangesPage> {
   for (let { after } = request; ;) {
@@ -412,9 +392,10 @@ async function* pagesOf(
       ...request,
       after,
       limit: changesPerRead,
+      isForBackup: true,
     });
     const changes = page.changes.filter(
-      (change) => change.urn?.startsWith(series) !== true && !isTemporary(change.collection),
+      ({ uuid, collection }) => uuid !== undefined && !isTemporary(collection),
     );
     yield { ...page, changes };
     if (!page.hasMore) return;
@@ -422,86 +403,64 @@ async function* pagesOf(
   }
 }
 
-/** The versions from the first lost write of a collection to the drop or truncation that erased it. */
-export interface Gap {
-  /** As `namespace/name`. */
-  readonly collection: string;
-  readonly from: bigint;
-  readonly to: bigint;
-}
-
-interface Survey {
-  readonly erased: Erasures;
-  readonly gaps: readonly Gap[];
-  readonly schemaChanges: readonly BackedUpSchemaChange[];
-}
+type Survey = Pick<BackupHead, 'schemaChanges' | 'written'>;
 
 /**
- * Finds the schema changes between `after` and `to`, and checks that a restore can replay the other changes.
- * The check runs before the backup's header is written. Once the response has begun, it is too late to tell the
- * client to take a full backup instead.
- *
+ * Finds the schema changes and the written collections of a period, which the header lists.
  * @throws CHANGES_TRIMMED
  */
 async function surveyChanges(
   store: Store & ChangeFeed,
-  { after, to, acceptsGaps }: BackupOptions & { readonly to: ResumeToken },
+  catalog: CatalogView,
+  period: Period,
 ): Promise<Survey> {
-  const written = new Map<string, bigint>();
-  const erased = new Map<string, bigint>();
-  const [gaps, schemaChanges]: [Gap[], BackedUpSchemaChange[]] = [[], []];
-  if (after === undefined) return { erased, gaps, schemaChanges };
-  const request = { after, upTo: to, omitsDocuments: true, includesDefinitions: true };
-  for await (const { changes, definitions = [] } of pagesOf(store, request)) {
-    for (const change of definitions) schemaChanges.push(...schemaChangeOf(store, change));
-    for (const { namespace, collection, operation, uuid, timestamp } of changes) {
-      const name = `${namespace}/${collection}`;
-      if ((operation === 'insert' || operation === 'update') && !written.has(name))
-        written.set(name, timestamp);
-      if (uuid !== undefined) continue;
-      erased.set(name, timestamp);
-      // Truncating or rewriting a collection also deletes the document versions that its earlier
-      // changes refer to.
-      if (operation === 'rewrite' || (written.has(name) && acceptsGaps !== true))
-        throw themisError('CHANGES_TRIMMED', {
-          message: `the changes of ${name} before its ${operation} are no longer kept: make a full backup`,
-          details: operation === 'rewrite' ? { rewritten: name } : {},
-        });
-      if (written.has(name))
-        gaps.push({ collection: name, from: written.get(name)!, to: timestamp });
-      written.delete(name);
-    }
+  const written = new Set<number>();
+  const schemaChanges: BackedUpSchemaChange[] = [];
+  for await (const { changes, definitions = [] } of pagesOf(store, {
+    ...period,
+    omitsDocuments: true,
+  })) {
+    for (const change of definitions) schemaChanges.push(...schemaChangeOf(store, catalog, change));
+    for (const { collectionId } of changes) written.add(collectionId!);
   }
-  return { erased, gaps, schemaChanges };
+  // A shortage of space deletes dropped rows early. After the header, it is too late to ask for a full backup.
+  if ([...written].some((id) => catalog.byId(id) === undefined))
+    for await (const { changes } of pagesOf(store, period)) changes.forEach(mustBeComplete);
+  return { schemaChanges, written: [...written] };
 }
 
-/** Returns nothing for a change that concerns only temporary or hidden collections. */
+/** Returns nothing for a change that concerns only temporary collections. */
 function schemaChangeOf(
   store: Store,
+  catalog: CatalogView,
   { timestamp, dropped: gone, collections: changed, ...named }: DefinitionChange,
 ): BackedUpSchemaChange[] {
   const isKept = ({ name }: CollectionInfo): boolean => !isTemporary(name);
-  const dropped = gone.filter(isKept).map(({ namespace, name }) => `${namespace}/${name}`);
-  const collections = changed.filter(isKept).map((each) => declarationOf(store, each));
+  // The change log has no data keys. The newest keyring has all that the collection has ever used.
+  const withKeys = (info: CollectionInfo): CollectionInfo => {
+    const keyring = catalog.entry(info.id)?.info.encryption?.keyring;
+    return keyring && info.encryption
+      ? { ...info, encryption: { ...info.encryption, keyring } }
+      : info;
+  };
+  const dropped = gone.filter(isKept).map(({ id }) => id);
+  const collections = changed.filter(isKept).map((each) => declarationOf(store, withKeys(each)));
   if (dropped.length + collections.length + Object.keys(named).length === 0) return [];
   return [{ version: formatTimestamp(timestamp), dropped, collections, ...named }];
 }
 
+function mustBeComplete({ operation, key, document, namespace, collection }: Change): void {
+  if ((operation === 'remove' ? key : document) !== undefined) return;
+  throw themisError('CHANGES_TRIMMED', {
+    message: `the changed documents of ${namespace}/${collection} are no longer kept: make a full backup`,
+  });
+}
+
 function changeOf(change: Change): BackedUpChange {
-  const { namespace, collection, timestamp, operation, uuid, document } = change;
-  assert(operation !== 'rewrite', 'a rewrite requires a full backup');
-  const isWrite = operation === 'insert' || operation === 'update';
-  if (lacksDocument(change)) {
-    throw themisError('CHANGES_TRIMMED', {
-      message: 'the changed documents are no longer kept: make a full backup',
-    });
-  }
-  return {
-    namespace,
-    collection,
-    version: formatTimestamp(timestamp),
-    operation: isWrite ? 'put' : operation,
-    ...(uuid === undefined ? {} : { uuid }),
-    ...(document === undefined ? {} : { document: withoutDerived(document) }),
-  };
+  mustBeComplete(change);
+  const { collectionId, timestamp, operation, key, document, points } = change;
+  const [id, version] = [collectionId!, formatTimestamp(timestamp)];
+  if (operation === 'remove') return { id, version, remove: key! };
+  if (points !== undefined) return { id, version, points: backedUpPoints(document!, points) };
+  return { id, version, put: withoutDerived(document!) };
 }

@@ -33,7 +33,6 @@ export function statusText({
   last_full_ms,
   now_ms,
   failure,
-  gaps,
 }: BackupStatus): string {
   const age = (ms: number | undefined): string =>
     ms === undefined ? 'none' : `${timeText(ms)} (${durationText(now_ms - ms)} ago)`;
@@ -42,11 +41,7 @@ export function statusText({
     `every ${durationText(schedule.every_ms)}, a full backup every ${durationText(schedule.full_every_ms)}, kept for ${durationText(schedule.keep_ms)}`;
   const failed =
     failure && `Failed at ${timeText(failure.time_ms)}: ${failure.message} (${failure.code})\n`;
-  const missing = gaps.map(
-    ({ from_ms, to_ms, collection = 'all data', reason }) =>
-      `Cannot be restored: ${collection} from ${timeText(from_ms)} to ${to_ms === undefined ? 'the next full backup' : timeText(to_ms)}, because ${reason}\n`,
-  );
-  return `Schedule: ${plan ?? 'none'}\nNewest backup: ${age(last_ms)}\nNewest full backup: ${age(last_full_ms)}\n${missing.join('')}${failed ?? ''}`;
+  return `Schedule: ${plan ?? 'none'}\nNewest backup: ${age(last_ms)}\nNewest full backup: ${age(last_full_ms)}\n${failed ?? ''}`;
 }
 
 export function jobsText(jobs: readonly BackupJob[]): string {

@@ -84,17 +84,10 @@ function filesIn(path: string): string[] {
   return readdirSync(path, { recursive: true, encoding: 'utf8' }).sort();
 }
 
-const olderPoints: unknown = expect.stringMatching(
-  /^(warning: default\/(cpu|disk): the points are those of the backup of .*\n)+$/,
-);
-
 async function restored(name: string, ...flags: readonly string[]): Promise<Database> {
   const data = join(folder, name);
   const { code, err } = await run('restore', target, '--data', data, ...flags);
-  expect([code, err.replaceAll(/^(building index .*|.*documents.*)\n/gm, '')]).toEqual([
-    0,
-    flags.includes('--to') ? olderPoints : '',
-  ]);
+  expect([code, err.replaceAll(/^(building index .*|.*documents.*)\n/gm, '')]).toEqual([0, '']);
   return open(data, { log: silentLog });
 }
 
@@ -166,8 +159,6 @@ test('full backups are consistent, incremental ones hold the changes, and both r
   expect(await then.query(shop).first()).toEqual({
     ...all,
     stock: 5,
-    // Time series are restored as of the last backup before the target time.
-    load: [load[0], ['a1', 2000, 2], load[1]],
   });
   expect(then.collections().map(({ name }) => name)).not.toContain('later');
   await then.close();
@@ -208,7 +199,7 @@ test('restores time series created after the full backup', async () => {
   await run('backup', target, '--full');
   await client.createCollection({ name: 'disk', model: 'timeseries' });
   await client.tsPut({ collection: 'disk', series: [{ tags: {}, times: [1000], values: [7] }] });
-  expect((await run('backup', target)).out).toContain('changes');
+  expect((await run('backup', target)).out).toContain('incremental backup: 1 change');
   const database = await restored('series');
   expect(await database.query('FOR p IN disk RETURN p.value').all()).toEqual([7]);
   await database.close();

@@ -1,5 +1,5 @@
 import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { BackupJob } from '@themisdb/protocol';
@@ -66,11 +66,10 @@ test('backups and restores are safe against SIGKILL', async () => {
   await send(server, 'POST', '/collections/items/indexes', { json: { fields: ['n'] } });
   await query(server, `FOR n IN 1..${count} INSERT { n, text: REPEAT("x", 200) } INTO items`);
   await submitFatal(server, '', { full: true });
-  const scratch = join(server.dataFolder, 'restore');
-  await start(killedAt(join(scratch, 'log'), halfBytes));
+  await start(killedAt(join(server.dataFolder, 'log'), halfBytes));
   expect(await untilEnded(server, 1)).toMatchObject({ state: 'done' });
 
-  // The online restore is killed while it replays the backup, and again while it copies the result.
+  // The online restore is killed twice while it fills the collection.
   await submitFatal(server, '/restore', { namespace: 'default', collection: 'items', as: 'copy' });
   server.start(killedAt(join(server.dataFolder, 'log'), halfBytes));
   await server.untilEnd();
@@ -78,12 +77,15 @@ test('backups and restores are safe against SIGKILL', async () => {
   // Without a target the job does not continue, which shows what clients see in the meantime.
   server.configure({ 'cluster.shards': 2 });
   await start();
-  expect([await totalsOf('items'), await totalsOf('copy')]).toEqual([totals, [[0, 0]]]);
+  expect([
+    await totalsOf('items'),
+    (await send(server, 'GET', '/collections/copy')).status,
+  ]).toEqual([totals, 404]);
   await server.kill();
   server.configure(config);
   await start();
   expect(await untilEnded(server, 2)).toMatchObject({ state: 'done', result: { count } });
-  expect([await totalsOf('copy'), existsSync(scratch)]).toEqual([totals, false]);
+  expect(await totalsOf('copy')).toEqual(totals);
   await send(server, 'POST', path, { json: { full: true } });
   // A backup also counts the server's own records, such as the head of the audit log.
   const backedUp = (await untilEnded(server, 3)).result!.count;

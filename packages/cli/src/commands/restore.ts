@@ -110,22 +110,21 @@ async function restoreIntoFolder(
   const plan = isFile
     ? undefined
     : await (await repositoryAt(target, flags, terminal)).plan(flags.to);
-  const { gapWarning, missingPeriodWarning, olderPointsWarning, restoreInto } =
-    await import('@themisdb/server');
+  const { restoreInto } = await import('@themisdb/server');
   const progress = new Progress(progressSink(terminal), 'documents');
   const note = (text: string): void => void terminal.stderr.write(`${text}\n`);
-  const count = await restoreInto(flags.data, plan?.parts ?? [readDownload(target, flags)], {
-    ...plan?.bounds,
-    shards: flags.shards,
-    onProgress: (done) => progress.update(done, plan && Math.min(1, done / (plan.count || 1))),
-    onExpired: (name, points) => note(`${name}: left out ${plural(points, 'expired point')}`),
-    onGap: (name, version) => note(`warning: ${gapWarning(name, version)}`),
-    onOlderPoints: (name, version) => note(`warning: ${olderPointsWarning(name, version)}`),
-    onIndex: (name) => note(`building index ${name}`),
-  });
+  const { count, warnings } = await restoreInto(
+    flags.data,
+    plan?.parts ?? [readDownload(target, flags)],
+    {
+      upTo: plan?.upTo,
+      shards: flags.shards,
+      onProgress: (done) => progress.update(done, plan && Math.min(1, done / (plan.count || 1))),
+      onIndex: (name) => note(`building index ${name}`),
+    },
+  );
   progress.end();
-  if (plan !== undefined && plan.timeMs < (flags.to ?? 0))
-    note(`warning: ${missingPeriodWarning(plan.timeMs, flags.to!)}`);
+  for (const warning of [...(plan?.warnings ?? []), ...warnings]) note(`warning: ${warning}`);
   report(terminal, { name: flags.data, count, timeMs: plan?.timeMs });
 }
 
@@ -143,8 +142,8 @@ function report({ stdout }: Terminal, { name, count, timeMs }: Outcome): void {
 }
 
 /** Reads a full backup in the server's stream format, as downloaded from the web console. */
-function readDownload(path: string, { to }: RestoreFlags): AsyncIterable<Uint8Array> {
-  if (to === undefined && path.endsWith('.jsonl')) return createReadStream(path);
+function readDownload(path: string, { to }: RestoreFlags): () => AsyncIterable<Uint8Array> {
+  if (to === undefined && path.endsWith('.jsonl')) return () => createReadStream(path);
   throw themisError('INVALID_FIELD', {
     message: `${path} is a file: give the folder that themisdb backup wrote, or the .jsonl file of the web console without --to`,
   });

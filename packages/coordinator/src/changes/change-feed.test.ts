@@ -57,12 +57,11 @@ test('changes of all shards come in one order, those of a transaction together',
     });
     const upTo = (await store.readChanges({ after: 'now', limit: 1 })).next;
     await runTransaction(store, {}, (t) => t.remove(a, idOf(a, '1-0')));
-    await store.truncateCollection(b);
-    await store.dropCollection(b);
+    await store.dropCollection(await store.truncateCollection(b));
     const later = await followAll(store, { after: next, limit: 100 });
     expect(later.map(brief).sort()).toEqual([
       ['drop', 'b', undefined, false],
-      ['insert', 'b', undefined, false],
+      ['insert', 'b', 3, false],
       ['remove', 'a', undefined, true],
       ['truncate', 'b', undefined, false],
       ['update', 'a', 100, true],

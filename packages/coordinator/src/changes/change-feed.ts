@@ -52,7 +52,7 @@ export async function readDistributedChanges(
     changesPage(context, snapshot, found, {
       next: tokenOfVersion(next),
       hasMore,
-      ...(request.includesDefinitions && { definitions }),
+      ...(request.isForBackup && { definitions }),
     });
   const range = { gte: keys.version(after.version), lt: keys.version(end + 1n) };
   const options = { snapshot, batchEntries: Math.min(256, limit) };
@@ -67,7 +67,7 @@ export async function readDistributedChanges(
         if (record.uuid === undefined && shard !== 1) continue;
         if (record.operation === 'define') {
           const isRead = version === after.version && after.n === Infinity;
-          if (request.includesDefinitions && !isRead)
+          if (request.isForBackup && !isRead)
             definitions.push(definitionsOf(record.detail!, version));
           continue;
         }

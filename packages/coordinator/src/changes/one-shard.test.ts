@@ -19,13 +19,12 @@ test('changes come in order, with their documents, and resume from a token', asy
       await t.insert(b, doc({ _key: 'y', n: 3 }));
     });
     await runTransaction(store, {}, (t) => t.remove(a, idOf(a, 'x')));
-    await store.truncateCollection(b);
-    await store.dropCollection(b);
+    await store.dropCollection(await store.truncateCollection(b));
     const all = await store.readChanges({ after: start, limit: 100 });
     expect(all.changes.map(brief)).toEqual([
       ['insert', 'a', 1, false],
       ['update', 'a', 2, true],
-      ['insert', 'b', undefined, false],
+      ['insert', 'b', 3, false],
       ['remove', 'a', undefined, true],
       ['truncate', 'b', undefined, false],
       ['drop', 'b', undefined, false],

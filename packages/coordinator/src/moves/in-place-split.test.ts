@@ -47,9 +47,9 @@ async function fill(store: Coordinator, name: string, count: number): Promise<Co
 }
 
 /** Returns the number of entities according to the count, a scan, and a scan of the first index. */
-async function countsOf(store: Store, { id }: CollectionInfo): Promise<number[]> {
+async function countsOf(store: Store, { namespace, name }: CollectionInfo): Promise<number[]> {
   const counting = await runTransaction(store, { readOnly: true }, async (t) => {
-    const c = t.catalog.byId(id)!;
+    const c = t.catalog.find(namespace, name)!;
     const entries = await allOf(t.scanIndex(c, c.indexes[0]!, { equal: [] }));
     return [await t.count(c), (await allOf(t.scan(c))).length, entries.length];
   });
@@ -208,7 +208,9 @@ test.each(['a range move', 'nothing'])('an abandoned copy is deleted if %s follo
       const copied = (): Promise<unknown[]> =>
         allOf(engine.scan(rangeOf(keys.whole(space.record))));
       for await (const _ of split(store)) if ((await copied()).length > 0) break;
-      await store.truncateCollection(c);
+      await runTransaction(store, {}, async (t) => {
+        for (const { uuid } of await allOf(t.scan(c))) await t.remove(c, uuid);
+      });
       if (next === 'nothing') await env.timers.sleep(301_000);
       else await finish(store.moveRange(upperHalf));
       expect(await copied()).toEqual([]);

@@ -240,9 +240,10 @@ export class RangeMover {
     content.entities++;
     const indexes = catalog.byId(id)?.indexes ?? [];
     if (indexes.length === 0) return;
-    const document = decodeBody(catalog.byId(id)!, value, envelopeBytes);
+    const stored = decodeBody(catalog.byId(id)!, value, envelopeBytes);
     const { context } = this.#deps;
     for (const index of indexes) {
+      const document = index.rowFormat ? decodeBody(index.rowFormat, value, envelopeBytes) : stored;
       const encoder = context.encoderOf(index);
       for (const _ of encoder.precompute?.(document) ?? []) await context.env.timers.yield();
       for (const entry of encoder.entriesOf(document, ownerOfEntry(key))) {

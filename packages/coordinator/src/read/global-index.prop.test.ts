@@ -60,7 +60,7 @@ test.each(sampleByEffort([1, 2, 3, 4], 1))(
   (seed) =>
     withShards(seed, 3, async ({ store, stores, env }) => {
       const prng = env.prng.fork();
-      const c = await store.createCollection('default', { name: 'c' });
+      let c = await store.createCollection('default', { name: 'c' });
       const writeMuch = async (): Promise<void> => {
         for (let i = 0; i < 20; i++)
           await runTransaction(store, retried, (t) => change(t, c, prng));
@@ -70,7 +70,7 @@ test.each(sampleByEffort([1, 2, 3, 4], 1))(
       await writeMuch();
       await Promise.all([store.createIndex(c, spec), writeMuch()]);
       for (let step = 0; step < 10; step++) {
-        if (step === 6) await store.truncateCollection(c);
+        if (step === 6) c = await store.truncateCollection(c);
         await Promise.all([read(), read(), writeMuch(), writeMuch(), moveSome(store, prng)]);
         await runTransaction(store, retried, async (t) => {
           for (let i = prng.below(5); i >= 0; i--) await change(t, c, prng);

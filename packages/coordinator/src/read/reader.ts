@@ -19,6 +19,7 @@ import {
   hitOrder,
   mergeEdges,
   onShard,
+  readsDifferently,
   virtualShard,
   type EntityChange,
   type IndexKinds,
@@ -60,11 +61,17 @@ export class DistributedReader implements IndexReader {
     changes: readonly EntityChange[],
   ): AsyncGenerator<readonly SearchHit[], void> {
     const distributed = viewOf(view.snapshot());
-    const { query, among, where, ringRanges = distributed.ringOf(index.collectionId) } = given;
+    const { query, among, ringRanges = distributed.ringOf(index.collectionId) } = given;
     const snapshot = await coverCollection(distributed, index.collectionId, ringRanges);
     const collection = view.catalog.byId(index.collectionId)!;
     const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
     const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
+    // The shards cannot filter by columns that this transaction has changed.
+    const isAltered = readsDifferently(
+      distributed.committedCatalog.byId(collection.id)?.layout,
+      collection.layout,
+    );
+    const where = isAltered ? undefined : given.where;
     const request = { query, among, where, wanted: given.wanted && given.wanted + changed.length };
     const bestFirst: (a: RankedHit, b: RankedHit) => number = hitOrder(this.#deps, collection);
     const own = this.#scored(index, request, changed).sort(bestFirst);

@@ -2,6 +2,7 @@ import { assert, hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   publicVersionOf,
+  type AlterableSpec,
   type BulkLoad,
   type CollectionInfo,
   type CollectionSpec,
@@ -11,6 +12,7 @@ import {
   type LockMode,
   type Migration,
   type Shard,
+  type StagedCollection,
   type Transaction,
   type TransactionSchema,
   type WaitPolicy,
@@ -19,9 +21,12 @@ import {
   afterInternalStep,
   beingChanged,
   bufferedRecordsOf,
+  builtUnder,
+  defineClone,
   entriesOfStep,
   indexBufferedRecords,
   KeySpace,
+  readsDifferently,
   schemaChanged,
   SchemaChanges,
   tableKey,
@@ -130,15 +135,6 @@ export class SchemaTransaction implements TransactionSchema {
     return this.#staged.size > 0;
   }
 
-  get erasesData(): boolean {
-    return [...this.#changes.values()].some(
-      ({ entry, original }) =>
-        entry.isDropped &&
-        original !== undefined &&
-        original.info.sql?.view?.materialized === undefined,
-    );
-  }
-
   get erasures(): readonly Erasure[] {
     return [...this.#changes.values()].flatMap(({ entry, end }) =>
       end === 'drop' || end === 'truncate' ? { collection: entry.info, operation: end } : [],
@@ -212,6 +208,16 @@ export class SchemaTransaction implements TransactionSchema {
     return this.#editor.createCollection(namespace, spec);
   }
 
+  async stageCollections(collections: readonly StagedCollection[]): Promise<CollectionInfo[]> {
+    const infos = await this.#editor.createCollections(collections);
+    await this.#stage(infos);
+    return infos.map(({ id }) => this.#deps.catalog().entry(id)!.info);
+  }
+
+  alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo> {
+    return this.#editor.alterCollection(collection, change);
+  }
+
   dropCollection(collection: CollectionInfo): Promise<void> {
     return this.#editor.dropCollection(collection);
   }
@@ -238,8 +244,8 @@ export class SchemaTransaction implements TransactionSchema {
   }
 
   /** Replaces the collection by an empty one. The caller is responsible for the foreign keys to it. */
-  async truncateCollection(collection: CollectionInfo): Promise<void> {
-    await this.#replace(collection, await this.#cloneOf(collection), 'truncate');
+  truncateCollection(collection: CollectionInfo): Promise<CollectionInfo> {
+    return this.#editor.truncateCollection(collection);
   }
 
   async dependOn(collections: readonly CollectionInfo[]): Promise<void> {
@@ -322,7 +328,9 @@ export class SchemaTransaction implements TransactionSchema {
         .map((index) => index.id)
         .filter((index) => !info.indexes.some((kept) => kept.id === index));
       if (original === undefined && this.#staged.has(id)) published.push(id);
-      clearings.push({ entry, clear });
+      const isAltered =
+        original !== undefined && readsDifferently(original.info.layout, info.layout);
+      clearings.push({ entry, clear, change: isAltered ? 'alter' : undefined });
     }
     // The change feed lacks the staged rows, so its readers have to copy the whole collection.
     const step: SchemaStep = {
@@ -375,12 +383,7 @@ export class SchemaTransaction implements TransactionSchema {
       collection.indexes.some(({ state }) => state === 'building')
     )
       throw beingChanged(collection);
-    const id = await this.#takeIds('collection', 1);
-    const first = await this.#takeIds('index', collection.indexes.length);
-    const indexes = collection.indexes.map((index, n) => {
-      return { ...index, id: first + n, collectionId: id };
-    });
-    return { ...collection, id, indexes, publicVersion: publicVersionOf(collection) + 1 };
+    return await defineClone(collection, { take: (of, count) => this.#takeIds(of, count) });
   }
 
   #replace(old: CollectionInfo, copy: CollectionInfo, change: Clearing['change']): Promise<void> {
@@ -462,10 +465,9 @@ export class SchemaTransaction implements TransactionSchema {
         known.info.indexes.some(({ state }) => state === 'building')
       )
         throw beingChanged(info);
-      const added = newIndexes(info, known.info).map((index) => ({
-        ...index,
-        state: 'building' as const,
-      }));
+      const added = newIndexes(info, known.info).map((index) =>
+        builtUnder(known.info, info, index),
+      );
       const indexes = [...known.info.indexes, ...added];
       const state = known.info.state ?? 'locked';
       return {
@@ -501,7 +503,8 @@ export class SchemaTransaction implements TransactionSchema {
     const buffered = bufferedRecordsOf(state, index.collectionId);
     if (this.#staged.has(index.collectionId)) {
       const skipped = new Set(buffered.map(({ text }) => text));
-      await this.#deps.indexBuilder.fill(index, () => this.#host.checkAborted(), skipped);
+      const staged = this.#deps.catalog().indexById(index.id) ?? index;
+      await this.#deps.indexBuilder.fill(staged, () => this.#host.checkAborted(), skipped);
       await this.refresh();
     }
     await indexBufferedRecords(state, index, buffered);

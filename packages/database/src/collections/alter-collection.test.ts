@@ -1,3 +1,4 @@
+import { TestSql } from '@themisdb/sql-session/testing';
 import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { describe, expect, test, vi } from 'vitest';
 import { objectFrom } from '@themisdb/base';
@@ -76,7 +77,9 @@ describe.each([1, 3])('on %i shards', (shards) => {
     withDatabase({ shards }, async ({ database }) => {
       const table = await people(database, 600);
       let isDone = false;
-      const altering = table.alter({ dropColumns: ['fax'] }).finally(() => (isDone = true));
+      const altering = table
+        .alter({ alterColumns: [{ name: 'n', type: 'int' }] })
+        .finally(() => (isDone = true));
       const write = async (
         put: (key: string) => Promise<unknown>,
         prefix: string,
@@ -101,7 +104,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
     withDatabase({ shards }, async ({ database, open }) => {
       const table = await people(database, 2);
       const after = await open.store.changesEnd();
-      await table.alter({ dropColumns: ['fax'] });
+      await table.alter({ alterColumns: [{ name: 'n', type: 'int' }] });
       await table.put('new', {});
       const { changes } = await open.store.readChanges({ after, limit: 10 });
       expect(changes.map(({ operation }) => operation)).toEqual(['rewrite', 'insert']);
@@ -248,19 +251,7 @@ test('a migration that a restart interrupts is undone', () =>
   withDatabase({ shards: 3 }, async ({ env, database, open, files }) => {
     const table = await people(database, 2);
     const info = table.info();
-    await new Promise<void>((prepare) => {
-      const migration = {
-        spec: info,
-        indexes: [],
-        keptColumns: new Map(),
-        changedColumns: new Set<string>(),
-        rewrites: true,
-      };
-      void open.store.migrateCollection(info, {
-        ...migration,
-        prepare: () => new Promise(() => prepare()),
-      });
-    });
+    await new TestSql(open).rows('BEGIN', 'ALTER TABLE people RENAME TO folk');
     await open.close();
     const again = await openTestDatabase(env, { shards: 3, files });
     expect(again.database.collection('people').info().state).toBe('locked');

@@ -26,8 +26,8 @@ import type { Session } from '../session/session.ts';
 import { planChange, type ChangePlan, type CollectionChange } from './collection-change.ts';
 
 /**
- * Converts and validates the existing rows when a collection is altered. The class `Migrations` in
- * `storage` makes the change atomic.
+ * Converts and validates the existing rows when a collection is altered. The session's schema transaction
+ * makes the change atomic.
  */
 export class Alteration {
   readonly #session: Session;
@@ -46,8 +46,16 @@ export class Alteration {
 
   /** Returns the new definition. After an error, nothing has changed. */
   async run(): Promise<CollectionInfo> {
-    const { database, caller, namespace, schema, schemaTransaction } = this.#session;
-    const { spec: declared, indexes, kept, changed, rewrites } = this.#plan;
+    const { database, caller, namespace, schemaTransaction } = this.#session;
+    const {
+      spec: declared,
+      indexes,
+      keptIndexes,
+      missingValues,
+      kept,
+      changed,
+      rewrites,
+    } = this.#plan;
     database.checkSpec(namespace, declared);
     // Data keys are bound to the name of their collection, so the rewritten copy needs a new keyring.
     const keyring =
@@ -69,11 +77,12 @@ export class Alteration {
           this.#copy(transaction, rows, target, rules),
         );
       if (needsCheck) await this.#check(target, rules);
-      if (rewrites && schemaTransaction === undefined) await database.beforeErasure?.();
     };
-    return schema.migrateCollection(this.#old, {
+    return schemaTransaction!.schema!.migrateCollection(this.#old, {
       spec,
       indexes,
+      keptIndexes,
+      missingValues: new Map([...missingValues].filter(([, value]) => value !== null)),
       keptColumns: kept,
       changedColumns: changed,
       rewrites,
@@ -92,7 +101,8 @@ export class Alteration {
     const isSameSchema =
       stringifyJson((schema ?? null) as never) === stringifyJson((old.schema ?? null) as never);
     const wasNotNull = (name: string): boolean =>
-      old.columns?.find((column) => column.name === name)?.notNull === true;
+      (this.#plan.missingValues.get(name) ?? null) !== null ||
+      old.columns?.find((column) => kept.get(column.name) === name)?.notNull === true;
     return (
       (!rewrites && this.#unprovenChecks().length > 0) ||
       (schema?.level === 'strict' && (!isSameSchema || columns.length > 0)) ||
@@ -137,20 +147,15 @@ export class Alteration {
     visit: (transaction: Transaction, rows: readonly StoredRecord[]) => Promise<void>,
   ): Promise<void> {
     const { database, caller, schemaTransaction } = this.#session;
-    await schemaTransaction?.schema!.refresh();
-    const transaction =
-      schemaTransaction ?? (await database.store.beginSnapshot({ readOnly: true }));
+    const transaction = schemaTransaction!;
+    await transaction.schema!.refresh();
     const defaults = this.#plan.spec.columns?.map((column) => column.default ?? null) ?? [];
     const addedBytes = stringifyJson(defaults).length;
-    try {
-      for await (const rows of inSmallBatches(transaction.scan(collection), { addedBytes })) {
-        await visit(transaction, rows);
-        await database.env.timers.yield();
-        database.mustBeOpen();
-        caller.checkDeadline();
-      }
-    } finally {
-      if (transaction !== schemaTransaction) transaction.rollback();
+    for await (const rows of inSmallBatches(transaction.scan(collection), { addedBytes })) {
+      await visit(transaction, rows);
+      await database.env.timers.yield();
+      database.mustBeOpen();
+      caller.checkDeadline();
     }
   }
 
@@ -212,6 +217,7 @@ export class Alteration {
     // The `_key` is recomputed from the primary key.
     for (const name of [...(sql?.primaryKey ? [] : ['_key']), '_from', '_to'])
       if (Object.hasOwn(document, name)) row[name] = document[name]!;
+    for (const [name, value] of this.#plan.missingValues) row[name] = value;
     for (const [from, to] of kept) row[to] = attribute(document, from);
     for (const column of columns) {
       const { name, generated } = column;

@@ -1,16 +1,18 @@
 import type { Awaitable, Value, ValueObject } from '@themisdb/base';
-import { convertValue, mustHaveColumn } from '@themisdb/models';
-import { columnTypeText, otherAttributes, themisError } from '@themisdb/protocol';
+import { convertValue, mustHaveColumn, tryStored } from '@themisdb/models';
+import { columnTypeText, isWideDecimal, otherAttributes, themisError } from '@themisdb/protocol';
 import { checkRowExpression, renameAttributes } from '@themisdb/query';
 import {
   columnIndexes,
   encryptionOf,
   parseAttributePath,
+  slotsMax,
   withRenamedTarget,
   type CollectionInfo,
   type CollectionSpec,
   type ColumnSpec,
   type EncryptionSpec,
+  type IndexInfo,
   type IndexSpec,
   type SchemaSpec,
   type SqlDefinition,
@@ -49,6 +51,8 @@ export interface SqlChange {
   readonly changedColumns?: readonly string[];
   /** For some columns, the function that computes the new value from the old row. */
   readonly conversions?: ReadonlyMap<string, (row: ValueObject) => Awaitable<Value>>;
+  /** The value of the existing rows in new columns, if it is not the column's default. */
+  readonly missingValues?: ReadonlyMap<string, Value>;
   /** The session for which the checks are evaluated. */
   readonly origin?: WriteOrigin;
 }
@@ -63,6 +67,10 @@ export type ColumnChange = Pick<ColumnSpec, 'name'> &
 export interface ChangePlan {
   readonly spec: CollectionSpec;
   readonly indexes: readonly IndexSpec[];
+  /** See `Migration`. */
+  readonly keptIndexes: ReadonlyMap<number, IndexSpec>;
+  /** The value of the existing rows in each new column, unless it has to be computed for each row. */
+  readonly missingValues: ReadonlyMap<string, Value>;
   /** Maps the old name of each remaining column to its new name. */
   readonly kept: ReadonlyMap<string, string>;
   /** The old names of the columns whose values may be different or gone afterwards. */
@@ -103,48 +111,94 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
     encryption: old.encryption && encryptionAfter(old.encryption, isDropped, renamed),
   };
   const { changedColumns: alsoChanged = [], conversions } = sql ?? {};
+  const changed = new Set([...changedColumns(old, spec, kept), ...alsoChanged]);
+  const keptNames = new Set(kept.values());
+  const added = (columns ?? []).filter((column) => !keptNames.has(column.name));
+  const missingValues = missingValuesOf(added, sql?.missingValues);
   const rewrites =
     name !== old.name ||
-    changesRows(old, spec, kept) ||
-    alsoChanged.length + (conversions?.size ?? 0) > 0;
-  if (rewrites) mustBeRewritable(old, spec, kept);
+    alsoChanged.length + (conversions?.size ?? 0) > 0 ||
+    missingValues.size < added.length ||
+    changesRows(old, { kept, changed, missingValues });
+  mustBeChangeable(old, spec, kept);
+  const keptIndexes = new Map(
+    old.indexes
+      .filter(
+        ({ fields, storedValues }) =>
+          ![...fields, ...storedValues].flatMap(attributesOfField).some(isDropped),
+      )
+      .map((index) => [index.id, withRenamedColumns(index, renamed)]),
+  );
   const implied = columnIndexes(old);
-  const indexes = old.indexes
-    .filter(
-      (index) =>
-        !implied.some(
-          (each) =>
-            (each.name === index.name || old.sql !== undefined) &&
-            each.unique === (index.unique || undefined) &&
-            each.fields.join() === index.fields.join(),
-        ),
-    )
-    .filter(
-      ({ fields, storedValues }) =>
-        ![...fields, ...storedValues].flatMap(attributesOfField).some(isDropped),
-    )
-    .map((index) => {
-      const inNewNames = (path: string): string => {
-        const [column] = parseAttributePath(path).steps;
-        if (column !== undefined) return path.replace(column, () => renamed(column));
-        const text = renameAttributes(path, renamed);
-        return text === path || /^\w+\([^()]*\)$/.test(text) ? text : `(${text})`;
-      };
-      return {
-        ...indexSpecOf(index),
-        fields: index.fields.map(inNewNames),
-        storedValues: index.storedValues.map(inNewNames),
-      };
-    });
-  const changed = new Set([...changedColumns(old, spec, kept), ...alsoChanged]);
+  const isImplied = (index: IndexInfo): boolean =>
+    implied.some(
+      (each) =>
+        (each.name === index.name || old.sql !== undefined) &&
+        each.unique === (index.unique || undefined) &&
+        each.fields.join() === index.fields.join(),
+    );
+  const indexes = old.indexes.flatMap((index) =>
+    isImplied(index) ? [] : (keptIndexes.get(index.id) ?? []),
+  );
+  const wanted = columnIndexes(spec);
+  // An implied index is named after its column.
+  for (const index of old.sql === undefined ? old.indexes.filter(isImplied) : []) {
+    const { fields } = keptIndexes.get(index.id) ?? {};
+    const successor = wanted.find(
+      (each) =>
+        each.unique === (index.unique || undefined) && each.fields.join() === fields?.join(),
+    );
+    if (successor !== undefined) keptIndexes.set(index.id, successor);
+  }
   return {
     spec,
-    indexes: [...indexes, ...columnIndexes(spec)],
+    indexes: [...indexes, ...wanted],
+    keptIndexes,
+    missingValues,
     kept,
     changed,
     rewrites,
     conversions,
   };
+}
+
+function withRenamedColumns(index: IndexInfo, renamed: (column: string) => string): IndexSpec {
+  const inNewNames = (path: string): string => {
+    const [column] = parseAttributePath(path).steps;
+    if (column !== undefined) return path.replace(column, () => renamed(column));
+    const text = renameAttributes(path, renamed);
+    return text === path || /^\w+\([^()]*\)$/.test(text) ? text : `(${text})`;
+  };
+  return {
+    ...indexSpecOf(index),
+    fields: index.fields.map(inNewNames),
+    storedValues: index.storedValues.map(inNewNames),
+  };
+}
+
+function missingValuesOf(
+  added: readonly ColumnSpec[],
+  given: SqlChange['missingValues'],
+): Map<string, Value> {
+  const values = new Map<string, Value>();
+  for (const column of added) {
+    const isGiven = given?.has(column.name) === true;
+    if (!isGiven && (column.defaultExpression ?? column.generated) !== undefined) continue;
+    const value = tryStored((isGiven ? given.get(column.name) : column.default) ?? null, column);
+    if (value !== undefined) values.set(column.name, value);
+  }
+  return values;
+}
+
+/** Whether a column's type accepts every value of the type that it had, and stores and indexes it in the same form. */
+export function keepsStoredValues(before: ColumnSpec, after: ColumnSpec): boolean {
+  if (columnTypeText(before) === columnTypeText(after)) return true;
+  return (
+    before.type === after.type &&
+    after.precision! >= before.precision! &&
+    (before.scale ?? 0) === (after.scale ?? 0) &&
+    isWideDecimal(before) === isWideDecimal(after)
+  );
 }
 
 function columnsAfter(
@@ -233,8 +287,7 @@ function changedColumns(
   const changed = new Set<string>();
   for (const before of old.columns) {
     const column = after(before);
-    if (column === undefined || columnTypeText(column) !== columnTypeText(before))
-      changed.add(before.name);
+    if (column === undefined || !keepsStoredValues(before, column)) changed.add(before.name);
   }
   for (const before of old.columns) {
     const generated = after(before)?.generated;
@@ -248,29 +301,22 @@ function changedColumns(
   return changed;
 }
 
-/**
- * Whether the change alters any stored row. Adding a column without a default does not, because an
- * absent attribute reads as null.
- */
+/** Whether a change of columns needs more than a new `RowLayout`. */
 function changesRows(
   old: CollectionInfo,
-  { columns = [] }: CollectionSpec,
-  kept: ChangePlan['kept'],
+  { kept, changed, missingValues }: Pick<ChangePlan, 'kept' | 'changed' | 'missingValues'>,
 ): boolean {
-  const isSame = (before: ColumnSpec): boolean =>
-    kept.get(before.name) === before.name &&
-    columns.some(
-      (column) =>
-        column.name === before.name &&
-        columnTypeText(column) === columnTypeText(before) &&
-        (column.generated ?? before.generated) === before.generated,
-    );
-  const isFilled = (column: ColumnSpec): boolean =>
-    !kept.has(column.name) &&
-    (column.default ?? column.defaultExpression ?? column.generated) !== undefined;
   // Rows that were written without columns have never been checked or normalized.
-  if (old.columns === undefined) return columns.length > 0;
-  return !old.columns.every(isSame) || columns.some(isFilled);
+  if (old.layout === undefined) return changed.size > 0;
+  // A ciphertext is bound to the name of its attribute, and system attributes identify the row.
+  const isBound = (name: string): boolean =>
+    ['_key', '_from', '_to'].includes(name) || encryptionOf(old, name) !== undefined;
+  return (
+    old.layout.slots.length + missingValues.size > slotsMax ||
+    [...changed].some((name) => kept.has(name) || isBound(name)) ||
+    [...kept].some(([from, to]) => from !== to && (isBound(from) || isBound(to))) ||
+    [...missingValues].some(([name, value]) => value !== null && isBound(name))
+  );
 }
 
 function encryptionAfter(
@@ -288,7 +334,7 @@ function encryptionAfter(
   };
 }
 
-function mustBeRewritable(
+function mustBeChangeable(
   old: CollectionInfo,
   spec: CollectionSpec,
   kept: ChangePlan['kept'],

@@ -13,7 +13,7 @@ import { isOfOtherSession, mustBeAllowed } from '../access/permission.ts';
 import { encryptedIndex } from '../encryption/encrypted-index.ts';
 import { tokenKeysOf } from '../encryption/keyrings.ts';
 import { rewriteStale } from '../encryption/rewrite-stale.ts';
-import type { Session } from '../session/session.ts';
+import { Session } from '../session/session.ts';
 import { checkIndexFields } from '../lookup/check-expressions.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { mustIndex } from '../lookup/must-index.ts';
@@ -22,6 +22,7 @@ import { Alteration } from './alter-collection.ts';
 import type { CollectionChange } from './collection-change.ts';
 import { mustHaveNoDependents, sequenceNamesOf } from './dependents.ts';
 import { impliedCollection } from './implied-collection.ts';
+import { inSchemaTransaction } from '../lookup/schema-transaction.ts';
 
 export interface CreateOptions {
   /**
@@ -139,15 +140,16 @@ export class Collections {
    * FOREIGN_KEY_VIOLATION with the key of an offending entity.
    */
   async alter(name: string, change: CollectionChange): Promise<CollectionInfo> {
-    const session = this.#beginChange();
-    if ((change.name ?? name) !== name) this.#mustHaveNoDependents(name);
-    return await new Alteration(session, this.get(name), change).run();
+    const { id } = await this.#inTransaction((own) => {
+      if ((change.name ?? name) !== name) own.#mustHaveNoDependents(name);
+      return new Alteration(own.#session, own.get(name), change).run();
+    });
+    return this.#session.schema.catalog().byId(id) ?? this.get(change.name ?? name);
   }
 
   /** Drops all graphs, collections and analyzers of the namespace, atomically. @throws NAMESPACE_NOT_FOUND */
   async dropAll(): Promise<void> {
     const { database, namespace } = this.#beginChange();
-    await database.beforeErasure?.();
     await database.store.dropNamespace(namespace);
   }
 
@@ -163,7 +165,8 @@ export class Collections {
 
   /** Drops a collection, and then the sequences of its columns. @throws COLLECTION_IN_USE, FOREIGN_KEY_VIOLATION */
   async drop(name: string): Promise<void> {
-    const collection = await this.#beginErasure(name);
+    this.#beginChange();
+    const collection = this.get(name);
     this.#mustHaveNoDependents(name);
     await this.#session.schema.dropCollection(collection);
     for (const owned of this.#handlesDependents ? sequenceNamesOf(collection) : []) {
@@ -175,7 +178,8 @@ export class Collections {
 
   /** Removes all entities but keeps the indexes. */
   async truncate(name: string): Promise<void> {
-    const collection = await this.#beginErasure(name);
+    this.#beginChange();
+    const collection = this.get(name);
     if (this.#handlesDependents) mustNotBeMaterialized(collection);
     await this.#session.schema.truncateCollection(collection);
   }
@@ -232,12 +236,21 @@ export class Collections {
     mustHaveNoDependents(this.get(name), catalogs);
   }
 
-  async #beginErasure(name: string): Promise<CollectionInfo> {
-    const { database, schemaTransaction } = this.#beginChange();
-    const collection = this.get(name);
-    // A transaction erases data only when it commits.
-    if (schemaTransaction === undefined) await database.beforeErasure?.();
-    return collection;
+  /** Runs a change in the caller's SQL transaction, or else in a transaction of its own. */
+  #inTransaction<Result>(change: (collections: Collections) => Promise<Result>): Promise<Result> {
+    const { database, caller, namespace, schemaTransaction } = this.#beginChange();
+    if (schemaTransaction !== undefined) return change(this);
+    return inSchemaTransaction(
+      database,
+      { namespace, signal: caller.signal },
+      (statement, transaction) => {
+        const session = new Session(database, caller);
+        session.schemaTransaction = transaction;
+        return statement(() =>
+          change(new Collections(session, { handlesDependents: this.#handlesDependents })),
+        );
+      },
+    );
   }
 
   #beginChange(): Session {

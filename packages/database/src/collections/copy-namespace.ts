@@ -6,10 +6,11 @@ import type { Session } from '../session/session.ts';
 import { everyCollection, mustBeAllowed } from '../access/permission.ts';
 import { inSmallBatches } from '../lookup/small-batches.ts';
 import { indexSpecOf, specOf } from './declarations.ts';
+import { inSchemaTransaction } from '../lookup/schema-transaction.ts';
 
 /**
- * Copies one snapshot of a namespace into a new one, on the leader of the catalog shard. Each collection is filled as the
- * hidden copy of a migration, to which no rules apply, so its entities arrive as they are.
+ * Copies one snapshot of a namespace into a new one, on the leader of the catalog shard. The collections are hidden until
+ * all are filled. No rules apply to them meanwhile, so their entities arrive as they are.
  *
  * @throws PERMISSION_DENIED unless the caller may read everything; NOT_IMPLEMENTED for an encrypted collection.
  */
@@ -29,21 +30,18 @@ export async function copyNamespace(from: Session, to: Session): Promise<void> {
       });
     for (const { name, definition } of catalog.analyzers(from.namespace))
       await store.createAnalyzer(to.namespace, name, definition);
-    for (const source of sources) {
-      const spec = { ...specOf(source), foreignKeys: undefined };
-      const rewrites = (await snapshot.count(source)) > 0;
-      await store.migrateCollection(await store.createCollection(to.namespace, spec), {
-        spec,
-        indexes: source.indexes.map(indexSpecOf),
-        keptColumns: new Map(),
-        changedColumns: new Set(),
-        rewrites,
-        prepare: rewrites ? (target) => copyEntities(snapshot, source, target, to) : undefined,
+    const staged = sources.map((source) => ({
+      namespace: to.namespace,
+      spec: specOf(source),
+      layout: source.layout,
+      indexes: source.indexes.map(indexSpecOf),
+    }));
+    if (staged.length > 0)
+      await inSchemaTransaction(to.database, { signal: to.caller.signal }, async (statement) => {
+        const targets = await statement((schema) => schema.stageCollections(staged));
+        for (const [n, source] of sources.entries())
+          await copyEntities(snapshot, source, targets[n]!, to);
       });
-    }
-    for (const { name, foreignKeys } of sources)
-      if (foreignKeys?.length)
-        await store.alterCollection(store.catalog().find(to.namespace, name)!, { foreignKeys });
     for (const { name, edgeDefinitions, orphanCollections } of catalog.graphs(from.namespace))
       await store.createGraph(
         to.namespace,

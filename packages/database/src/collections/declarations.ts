@@ -10,6 +10,8 @@ import {
 export function specOf(collection: CollectionInfo): CollectionSpec {
   const {
     id: _id,
+    layout: _layout,
+    originId: _originId,
     namespace: _namespace,
     colocatedIn: _colocatedIn,
     indexes: _indexes,

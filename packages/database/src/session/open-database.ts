@@ -44,8 +44,6 @@ export interface DatabaseOptions {
   readonly onFailure: (error: unknown) => void;
   /** Decides what a principal may do. Default: only the unrestricted principal has access. */
   readonly isAllowed?: Authorizer | undefined;
-  /** Awaited before a drop, a truncation or a rewrite deletes documents together with their history. */
-  readonly beforeErasure?: (() => Promise<void>) | undefined;
 }
 
 export interface DatabaseLimits {
@@ -74,7 +72,6 @@ export class OpenDatabase {
   };
   readonly idempotency: Idempotency;
   readonly isAllowed: Authorizer;
-  readonly beforeErasure: DatabaseOptions['beforeErasure'];
   /** Serialises writes to the same entity, which would otherwise conflict. */
   readonly entityLocks: KeyedLock = new KeyedLock();
   readonly #deps: DatabaseDeps;
@@ -90,7 +87,6 @@ export class OpenDatabase {
     this.queries = queries;
     this.cipher = cipher;
     this.limits = limits;
-    this.beforeErasure = options.beforeErasure;
     this.isAllowed = withPrivateTables(options.isAllowed ?? isAllowed);
     const mayTakeOver = takeOverRule(() => store.catalog(), this.isAllowed);
     this.transactions = new OpenTransactions({

@@ -10,7 +10,7 @@ import {
 } from '@themisdb/query';
 import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards, type LocalShards } from '@themisdb/coordinator/testing';
-import type { RulesFactory, StoreLimits } from '@themisdb/storage';
+import type { Retention, StoreLimits } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
 import type { Authorizer } from '../access/permission.ts';
@@ -32,8 +32,7 @@ export interface TestDatabaseOptions {
   readonly isAllowed?: Authorizer;
   /** The files of a database that was closed, to open it again. */
   readonly files?: TestFiles;
-  /** Replaces the rules of all collections, as a restore does. */
-  readonly rules?: RulesFactory;
+  readonly retention?: Partial<Retention>;
   readonly limits?: Partial<StoreLimits>;
 }
 
@@ -58,13 +57,20 @@ export async function openTestDatabase(
   { shards = 1, rootKeys, isAllowed, ...options }: TestDatabaseOptions = {},
 ): Promise<TestDatabase> {
   const cipher = new DocumentCipher(rootKeys);
-  const {
-    files = { engine: makeMemoryEngine(), directory: `wal-${env.prng.between(0, 1e9)}` },
-    rules = cipher.rules(rulesWithExpressions(env)),
-  } = options;
+  const { files = { engine: makeMemoryEngine(), directory: `wal-${env.prng.between(0, 1e9)}` } } =
+    options;
+  const rules = cipher.rules(rulesWithExpressions(env));
   const wal = await openWal(env, { directory: files.directory });
   const storage = await openLocalShards(
-    { env, wal, engine: files.engine, rules, indexKinds, limits: options.limits },
+    {
+      env,
+      wal,
+      engine: files.engine,
+      rules,
+      indexKinds,
+      limits: options.limits,
+      retention: options.retention,
+    },
     shards,
   );
   const { store } = storage;

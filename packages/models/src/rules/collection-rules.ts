@@ -1,12 +1,11 @@
-import { makeObject, type ValueObject } from '@themisdb/base';
+import type { ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, CollectionRules, RulesFactory } from '@themisdb/storage';
+import type { Catalog, CollectionInfo, CollectionRules } from '@themisdb/storage';
 import type { CompileRowExpression } from '../contract/row-expressions.ts';
 import { schemaRules } from '../document/schema-rules.ts';
 import { edgeRules } from '../graph/edge-rules.ts';
 import { columnRules } from '../relational/column-rules.ts';
 import { foreignKeyRules } from '../relational/foreign-keys.ts';
-import { tryStoredTimestamp } from '../relational/timestamps.ts';
 import { duplicateKey, mustNotBeMaterialized } from '../relational/sql-rules.ts';
 
 /** The rules of a collection for its model, which storage runs on every write. */
@@ -71,22 +70,3 @@ function chainAfterWrite(steps: readonly AfterWrite[]): AfterWrite {
     for (const step of steps) await step(transaction, write);
   };
 }
-
-/**
- * The rules used during a restore. They never reject a document. They only normalize the timestamps in
- * old backups, made before timestamp columns were stored in UTC.
- */
-export const restoreRules: RulesFactory = ({ columns = [] }) => {
-  const names = columns.filter(({ type }) => type === 'timestamp').map(({ name }) => name);
-  if (names.length === 0) return undefined;
-  return {
-    prepare(document) {
-      const row = Object.assign(makeObject(), document);
-      for (const name of names) {
-        const value = row[name];
-        if (typeof value === 'string') row[name] = tryStoredTimestamp(value) ?? value;
-      }
-      return row;
-    },
-  };
-};

@@ -149,6 +149,8 @@ export interface CompiledExpression {
   /** The stored value, if it is a constant. */
   readonly constant: Value | undefined;
   readonly isImmutable: boolean;
+  /** Whether two evaluations within one statement can differ. */
+  readonly isVolatile: boolean;
   /** The type of the expression as it is written. */
   readonly type: SqlType;
   /** The columns that it reads. */
@@ -278,6 +280,7 @@ export function compileRowExpression(
     text: needsSession ? undefined : text,
     constant: stored,
     type: given.type,
+    isVolatile: value.dependence === dependence.volatile,
     isImmutable: value.dependence === dependence.immutable && !needsSession,
     columns: [...read],
   };

@@ -76,7 +76,6 @@ import { prepareRevocation } from './prepare-revocation.ts';
 import { routingTableOf } from './routing-table.ts';
 import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
 import { FolderVersion } from './storage/folder-version.ts';
-import { removeScratchDatabase, withScratchDatabase } from './storage/restore.ts';
 import { envOf, openData, openReserve, type OpenDataOptions } from './storage/open.ts';
 
 interface NodeServices extends Services {
@@ -285,7 +284,6 @@ export class DatabaseNode {
         onFinish: config.query.statementsMax === 0 ? undefined : statements.record,
       };
       const data = await openData(config.data, testing?.dataOptions(dataOptions) ?? dataOptions);
-      if (config.backup.target !== '') await removeScratchDatabase(config);
       const audit =
         config.engine === 'memory'
           ? await AuditLog.on(new MemoryFile().open, data.env)
@@ -531,7 +529,6 @@ function makeServices(
 
     onFailure: (error) => failedInBackground(env, error, onBrokenInvariant),
     isAllowed: (principal, accessRequest) => isAllowed(principal, accessRequest),
-    beforeErasure: config.backup.target === '' ? undefined : () => backups.flush(),
   });
   const access = new AuthState({
     loginIdleMs: limits.loginIdleMs,
@@ -568,7 +565,6 @@ function makeServices(
     database,
     users: access.store,
     shardMap: () => data.shardMap,
-    withScratch: (work) => withScratchDatabase(config, work),
     onBackup: ({ id, result, created_ms }) =>
       audit.count('BACKUP_COMPLETED', {
         who: `job ${id}`,

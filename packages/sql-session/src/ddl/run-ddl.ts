@@ -130,7 +130,8 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
     return { tag: 'CREATE DATABASE', run: (ddl) => createDatabase(tree.CreatedbStmt, ddl) };
   if ('DropdbStmt' in tree)
     return { tag: 'DROP DATABASE', run: (ddl) => dropDatabase(tree.DropdbStmt, ddl) };
-  if ('CheckPointStmt' in tree) return { tag: 'CHECKPOINT', run: checkpoint };
+  // Commits are durable in any case.
+  if ('CheckPointStmt' in tree) return { tag: 'CHECKPOINT', run: () => Promise.resolve() };
   if ('AlterDatabaseStmt' in tree)
     return { tag: 'ALTER DATABASE', run: (ddl) => alterDatabase(tree.AlterDatabaseStmt, ddl) };
   if ('AlterDatabaseSetStmt' in tree)
@@ -158,18 +159,6 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
     return { tag: 'DROP TYPE', run: (ddl) => dropTypes(drop, ddl) };
   if (drop === undefined || relationKinds[drop.removeType!] === undefined) return undefined;
   return { tag: `DROP ${objectWord(drop.removeType)}`, run: (ddl) => dropRelations(drop, ddl) };
-}
-
-/** Commits are durable in any case. CHECKPOINT takes the next scheduled backup now, for those who may erase data. */
-async function checkpoint({ session, everyCollection: all }: Ddl): Promise<void> {
-  const { database, caller, namespace } = session;
-  const mayManage = ({ name }: { readonly name: string }): boolean =>
-    database.isAllowed(caller.principal, {
-      permission: 'collection:manage',
-      namespace,
-      collection: name,
-    });
-  if (all.some(mayManage)) await database.beforeErasure?.();
 }
 
 /** Compaction keeps indexes from bloating, so REINDEX only checks its target. */

@@ -17,6 +17,7 @@ import { changeSequence } from './sequence-statements.ts';
 import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
 import { changeBreaks, protectViews, survives } from './view-columns.ts';
 import { changeProperty } from './table-properties.ts';
+import { isWidening } from './widening.ts';
 
 const { itemsOf, nodeAs, nodesAs } = sqlTree;
 
@@ -37,8 +38,8 @@ export class TableChange {
   /** The old columns whose values may change or go. */
   readonly #changed = new Set<string>();
   readonly #dropped: string[] = [];
-  /** The new columns that are null in the existing rows. */
-  readonly #addedEmpty: string[] = [];
+  /** The new columns that have one value in all existing rows. */
+  readonly #constants = new Map<string, Conversion>();
   /** The options for the sequences of identity columns, by the name of the sequence. */
   readonly #sequenceOptions = new Map<string, readonly pg.Node[]>();
   renamed: Record<string, string> = {};
@@ -170,23 +171,23 @@ export class TableChange {
     const { sequence, expression } = column.sql!;
     if (column.generated !== undefined) return;
     // Existing rows get the default of this command, even if a later one sets another.
-    if ((sequence ?? expression) === undefined) return void this.#addedEmpty.push(name);
-    const { text, constant } =
-      sequence === undefined
-        ? draft.compile(expression!, { kind: 'DEFAULT expression', column })
-        : {};
-    if (constant === null) return void this.#addedEmpty.push(name);
-    if (text !== undefined)
-      return void this.#conversions.set(
-        name,
-        constant === undefined ? this.#evaluator(text) : () => constant,
-      );
+    if ((sequence ?? expression) === undefined) return void this.#constants.set(name, () => null);
+    const {
+      text,
+      constant,
+      isVolatile = true,
+    } = sequence === undefined
+      ? draft.compile(expression!, { kind: 'DEFAULT expression', column })
+      : {};
+    if (constant !== undefined) return void this.#constants.set(name, () => constant);
+    const values = isVolatile ? this.#conversions : this.#constants;
+    if (text !== undefined) return void values.set(name, this.#evaluator(text));
     // Only a session can compute this default.
     const { type, typmod, store } = sqlColumnType(column);
     const query = ddl.parseStored(
       `SELECT (${sequence === undefined ? expression : nextvalText(sequence, draft.schema)})::${formatType(type, typmod)}`,
     );
-    this.#conversions.set(name, async () => {
+    values.set(name, async () => {
       const value = (await ddl.run(query)).rows[0]![0]!;
       return value === null || store === undefined ? value : store(value);
     });
@@ -215,6 +216,8 @@ export class TableChange {
       draft.change(name, { default: undefined });
     if (before.generated !== undefined) return void this.#changed.add(name);
     const old = this.#old.columns!;
+    const isKept = old.some((column) => column.name === name) && !this.#conversions.has(name);
+    if (isKept && isWidening(before, draft.column(name)) && this.#isPlainCast(using, name)) return;
     const value = using ?? { ColumnRef: { fields: [{ String: { sval: name } }] } };
     const { text } = draft.compile(
       value,
@@ -228,6 +231,19 @@ export class TableChange {
       );
     this.#conversions.set(name, this.#evaluator(text));
     if (using !== undefined) this.#changed.add(name);
+  }
+
+  /** Whether USING is absent, or only casts the column to its new type, as migration tools write it. */
+  #isPlainCast(using: pg.Node | undefined, name: string): boolean {
+    if (using === undefined) return true;
+    const cast = nodeAs(using, 'TypeCast');
+    if (sqlTree.namesOf(nodeAs(cast?.arg ?? using, 'ColumnRef')?.fields).join() !== name)
+      return false;
+    const wanted = sqlColumnType(this.draft.column(name));
+    const { type, typmod } = cast
+      ? sqlTree.resolveTypeName(cast.typeName!, this.draft.ddl.names)
+      : wanted;
+    return type === wanted.type && typmod === wanted.typmod;
   }
 
   #evaluator(text: string): Conversion {
@@ -272,9 +288,8 @@ export class TableChange {
     const keyOf = ({ primaryKey }: CollectionInfo['sql'] = {}): string | undefined =>
       primaryKey?.columns.map((name) => this.renamed[name] ?? name).join();
     const isRekeyed = sql.primaryKey !== undefined && keyOf(sql) !== keyOf(old.sql);
-    for (const column of columns)
-      if (this.#addedEmpty.includes(column.name) && column.sql!.expression !== undefined)
-        this.#conversions.set(column.name, () => null);
+    const missingValues = new Map<string, Value>();
+    for (const [name, compute] of this.#constants) missingValues.set(name, await compute({}));
     const conversions = [...this.#conversions].filter(([name]) =>
       columns.some((column) => column.name === name),
     );
@@ -286,6 +301,7 @@ export class TableChange {
       sql: {
         definition: sql,
         changedColumns: [...this.#changed, ...(isRekeyed ? ['_key'] : [])],
+        missingValues,
         conversions: new Map(conversions),
         origin: this.#origin,
       },

@@ -17,21 +17,19 @@ const lines = Array.from({ length: 30 }, (_, i) => `${21 + i}\t0\n`);
 /** With this limit, a COPY of `lines` replaces its table by a copy. */
 const limits = { transactionWritesMax: 40 };
 
-test('a session is not idle while its commit waits for a backup', () =>
+test('a session is not idle while it waits for its commit', () =>
   withAccounts({ limits }, async ({ a, open, env }) => {
-    const beforeErasure = vi.fn(() => env.timers.sleep(5000));
-    Object.assign(open, { beforeErasure });
+    const begin = open.store.begin.bind(open.store);
+    const delay = vi.fn(() => env.timers.sleep(5000));
+    vi.spyOn(open.store, 'begin').mockImplementation((options) => {
+      const transaction = begin(options);
+      const commit = transaction.commit.bind(transaction);
+      if (options?.lockSession !== undefined) transaction.commit = () => delay().then(commit);
+      return transaction;
+    });
     await a.must('SET idle_in_transaction_session_timeout = 200');
     expect(await a.must('COPY t FROM STDIN', lines)).toBe('COPY 30');
-    expect([await a.must('SELECT count(*) FROM t'), beforeErasure.mock.calls.length]).toEqual([
-      '50',
-      1,
-    ]);
-    await a.must('SET statement_timeout = 1000');
-    expect([await a.query('TRUNCATE t'), await a.must('SELECT count(*) FROM t')]).toEqual([
-      'ERROR 57014',
-      '50',
-    ]);
+    expect([await a.must('SELECT count(*) FROM t'), delay.mock.calls.length]).toEqual(['50', 1]);
   }));
 
 test.each(['SELECT FROM t', 'SHOW timezone', 'SELECT pg_sleep(2)'])(

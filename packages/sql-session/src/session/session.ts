@@ -585,11 +585,6 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     );
   }
 
-  beforeErasure(): Promise<unknown> | undefined {
-    const { beforeErasure } = this.engine.database;
-    return beforeErasure && (this.#forward('CHECKPOINT', this.#caller.signal) ?? beforeErasure());
-  }
-
   audited(erased: readonly ErasedObject[], commit: () => Promise<unknown>): Promise<unknown> {
     return (erased.length === 0 ? undefined : this.#options.audited?.(erased, commit)) ?? commit();
   }

@@ -56,8 +56,6 @@ const savepointsMax = 10_000;
 export interface BlockOwner extends SqlScope {
   readonly parameters: SqlSettings;
   readonly memory: SessionMemory;
-  /** Awaited before a commit that deletes a table. See `DatabaseOptions.beforeErasure`. */
-  beforeErasure(): Promise<unknown> | undefined;
 }
 
 /**
@@ -363,9 +361,7 @@ export class TransactionBlock implements ConstraintModes {
   async #commitSchema(transaction: Transaction): Promise<void> {
     const owner = this.#owner;
     await this.run(() => owner.sequences.publish(transaction));
-    const { erasesData, erasures } = transaction.schema!;
-    const backup = erasesData ? owner.beforeErasure() : undefined;
-    if (backup !== undefined) await owner.session.caller.wait(backup);
+    const { erasures } = transaction.schema!;
     const erased = erasures
       .filter(({ collection }) => !isTemporary(collection.name))
       // REFRESH empties a materialized view.

@@ -19,8 +19,8 @@ export const tablespaceOid = 1663;
 /** The oids of schemas and types follow from their names. They lie above all blocks, and below 2³¹. */
 const firstHashedOid = 2_050_000_000;
 
-export function oidOfCollection({ id }: CollectionInfo): number {
-  return firstOid + (id % 4_000_000) * blockOids;
+export function oidOfCollection({ id, originId = id }: CollectionInfo): number {
+  return firstOid + (originId % 4_000_000) * blockOids;
 }
 
 /** Returns an even number, so that a type can give the next one to its array type. */

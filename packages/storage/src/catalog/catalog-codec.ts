@@ -19,12 +19,15 @@ export function encodeEntry({
   historyStart,
   isDropped,
   publishedAt,
+  layoutChanges,
 }: CatalogEntry): Uint8Array {
   const { namespace, name, model, type, schemaVersion, indexes } = info;
   const stored: Record<string, Value> = { namespace, name, model, type, schemaVersion };
   stored['historyStart'] = formatTimestamp(historyStart);
   stored['isDropped'] = isDropped;
   if (publishedAt !== undefined) stored['publishedAt'] = formatTimestamp(publishedAt);
+  if (layoutChanges !== undefined) stored['layoutChanges'] = plain(layoutChanges);
+  if (info.originId !== undefined) stored['originId'] = info.originId;
   if (info.publicVersion !== undefined) stored['publicVersion'] = info.publicVersion;
   if (info.state !== undefined) stored['state'] = info.state;
   stored['indexes'] = indexes.map(indexToValue);
@@ -72,11 +75,19 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     schemaVersion: stored['schemaVersion'] as number,
     publicVersion: stored['publicVersion'] as number | undefined,
     state: stored['state'] as CollectionInfo['state'],
+    originId: stored['originId'] as number | undefined,
   };
   const historyStart = BigInt(`0x${stored['historyStart'] as string}`);
   const published = stored['publishedAt'] as string | undefined;
   const publishedAt = published === undefined ? undefined : BigInt(`0x${published}`);
-  return { info, historyStart, isDropped: stored['isDropped'] === true, publishedAt };
+  const layoutChanges = stored['layoutChanges'] as unknown as CatalogEntry['layoutChanges'];
+  return {
+    info,
+    historyStart,
+    isDropped: stored['isDropped'] === true,
+    publishedAt,
+    layoutChanges,
+  };
 }
 
 export function encodeColocated(namespaces: ReadonlySet<string>): Uint8Array {
@@ -92,6 +103,7 @@ function indexToValue(index: IndexInfo): Value {
   const stored = { id, name, type, fields, unique, sparse, deduplicate, storedValues, state };
   return objectFrom({
     ...stored,
+    ...(index.rowFormat && { rowFormat: plain(index.rowFormat) }),
     ...(index.global && { global: true }),
     ...(Object.keys(index.params).length > 0 && { params: index.params }),
   });
@@ -102,7 +114,9 @@ function indexFromValue(
   stored: ValueObject,
   collection: IndexedCollection,
 ): IndexInfo {
+  const rowFormat = stored['rowFormat'] as unknown as IndexInfo['rowFormat'];
   const identity = {
+    ...(rowFormat && { rowFormat }),
     id: stored['id'] as number,
     collectionId,
     name: stored['name'] as string,
@@ -120,7 +134,7 @@ function indexFromValue(
       storedValues: stored['storedValues'] as readonly string[],
       params: (stored['params'] as ValueObject | undefined) ?? makeObject(),
     },
-    collection,
+    { ...collection, ...rowFormat },
   );
 }
 

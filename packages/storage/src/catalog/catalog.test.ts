@@ -85,14 +85,20 @@ describe('relational declarations', () => {
         ...spec,
         columns: [...spec.columns!, { name: 'code', type: 'int', unique: true }],
       };
-      const altered = await store.migrateCollection(made, {
-        spec: next,
-        indexes: columnIndexes(next),
-        keptColumns: new Map(spec.columns!.map(({ name }) => [name, name])),
-        changedColumns: new Set(),
-        rewrites: false,
-        prepare: undefined,
-      });
+      const transaction = store.begin({ isolation: 'read committed', lockSession: 'a' });
+      const altered = await transaction.locks!.runStatement(
+        () =>
+          transaction.schema!.migrateCollection(made, {
+            spec: next,
+            indexes: columnIndexes(next),
+            keptColumns: new Map(spec.columns!.map(({ name }) => [name, name])),
+            changedColumns: new Set(),
+            rewrites: false,
+            prepare: undefined,
+          }),
+        {},
+      );
+      await transaction.commit();
       expect(altered.schemaVersion).toBeGreaterThan(made.schemaVersion);
       expect(brief()).toEqual([...first, ['unique_code', true, 'ready']]);
       expect((await verify(store)).faults).toEqual([]);
@@ -112,7 +118,7 @@ test('truncation empties a collection for transactions that begin later', () =>
   withStore(5, async ({ store }) => {
     const made = await store.createCollection('default', { name: 'c' });
     await store.createIndex(made, { type: 'persistent', fields: ['n'] });
-    const c = store.catalog().byId(made.id)!;
+    let c = store.catalog().byId(made.id)!;
     await write(store, (t) =>
       t.insertMany(
         c,
@@ -120,8 +126,8 @@ test('truncation empties a collection for transactions that begin later', () =>
       ),
     );
     const before = store.begin();
-    await store.truncateCollection(c);
-    expect([await before.count(c), (await allOf(before.scan(c))).length]).toEqual([3, 3]);
+    c = await store.truncateCollection(c);
+    expect([await before.count(made), (await allOf(before.scan(made))).length]).toEqual([3, 3]);
     before.rollback();
     const after = store.begin();
     const { indexes } = after.catalog.byId(c.id)!;

@@ -6,14 +6,16 @@ import type {
   CollectionInfo,
   GraphInfo,
   IndexInfo,
+  RowLayout,
 } from '../contract/catalog.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
+import type { SqlDefinition } from '../contract/sql-definition.ts';
 
 /** The stored record of a collection. It outlives a drop, because the change log may still refer to it. */
 export interface CatalogEntry {
   readonly info: CollectionInfo;
-  /** The timestamp of the last truncation. The collection cannot be read as of an earlier time. */
+  /** When the collection replaced another, or was dropped. It cannot be read as of an earlier time. */
   readonly historyStart: Timestamp;
   readonly isDropped: boolean;
   /**
@@ -21,6 +23,17 @@ export interface CatalogEntry {
    * replacement. Earlier changes to this collection only copied the rows.
    */
   readonly publishedAt?: Timestamp | undefined;
+  /** The changes of columns that the change log may still span, oldest first. See `definitionAt`. */
+  readonly layoutChanges?: readonly LayoutChange[] | undefined;
+}
+
+/** The difference from a table's layout to the one that it had before a version. */
+export interface LayoutChange {
+  readonly version: string;
+  readonly slotCount: number;
+  /** The slots that were renamed or dropped, with their positions. */
+  readonly slots: readonly (readonly [number, RowLayout['slots'][number]])[];
+  readonly primaryKey?: SqlDefinition['primaryKey'];
 }
 
 /** The named graphs and analyzers of all namespaces, and the names of the co-located namespaces. */

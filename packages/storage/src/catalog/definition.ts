@@ -23,6 +23,7 @@ import { indexInfo, type IndexedCollection } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
 import { columnPairsOf, fieldOfColumn } from './keys.ts';
 import { firstLayout } from './row-layout.ts';
+import { publicVersionOf } from './schema-version.ts';
 
 /** Validates the declaration of a collection and fills in the defaults. */
 export async function defineCollection(
@@ -71,6 +72,23 @@ export async function defineCollection(
     })),
     uuidNamespace: collectionUuidNamespace(namespace, spec.name),
     schemaVersion: 1,
+  };
+}
+
+/** Returns the definition of an empty collection that can take the place of another. */
+export async function defineClone(
+  collection: CollectionInfo,
+  ids: IdSource,
+): Promise<CollectionInfo> {
+  const id = await ids.take('collection', 1);
+  const first = await ids.take('index', collection.indexes.length);
+  return {
+    ...collection,
+    id,
+    originId: collection.originId ?? collection.id,
+    indexes: collection.indexes.map((index, n) => ({ ...index, id: first + n, collectionId: id })),
+    schemaVersion: 1,
+    publicVersion: publicVersionOf(collection) + 1,
   };
 }
 

@@ -1,4 +1,4 @@
-import { isWideDecimal } from '@themisdb/protocol';
+import { isWideDecimal, stringifyJson } from '@themisdb/protocol';
 import type { AttributePath, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { IndexDefinition } from '../contract/index-kind.ts';
 import { parseAttributePath } from './attribute-path.ts';
@@ -10,7 +10,7 @@ export type IndexedCollection = ShardKeySpec & Pick<CollectionInfo, 'columns' | 
 
 /** Builds the catalog description of an index from its definition, parsing the attribute paths. */
 export function indexInfo(
-  identity: Pick<IndexInfo, 'id' | 'collectionId' | 'name' | 'type' | 'state'>,
+  identity: Pick<IndexInfo, 'id' | 'collectionId' | 'name' | 'type' | 'state' | 'rowFormat'>,
   { fields, unique, sparse, global, deduplicate, storedValues, params }: IndexDefinition,
   collection: IndexedCollection,
 ): IndexInfo {
@@ -46,4 +46,28 @@ export function isBuilding(collection: CollectionInfo | undefined, index: IndexI
   return (
     collection?.indexes.some(({ id, state }) => id === index.id && state === 'building') ?? false
   );
+}
+
+/** Returns the definition under which the rows of a collection are decoded for one of its indexes. */
+export function indexedAs(
+  collection: CollectionInfo,
+  index: IndexInfo | undefined,
+): CollectionInfo {
+  return index?.rowFormat === undefined ? collection : { ...collection, ...index.rowFormat };
+}
+
+/** Prepares an index of `wanted` for being built while the catalog still has the definition `stored`. */
+export function builtUnder(
+  stored: CollectionInfo,
+  wanted: CollectionInfo,
+  index: IndexInfo,
+): IndexInfo {
+  const formatOf = ({ layout, columns, shardKey }: CollectionInfo): IndexInfo['rowFormat'] => ({
+    layout,
+    columns,
+    shardKey,
+  });
+  const [before, after] = [stored, indexedAs(wanted, index)].map(formatOf);
+  const isSame = stringifyJson(before as never) === stringifyJson(after as never);
+  return { ...index, state: 'building', ...(!isSame && { rowFormat: after }) };
 }

@@ -1,4 +1,5 @@
-// Atomic changes of a collection that has rows: ALTER TABLE with a table lock and, if needed, a rewrite.
+// Atomic changes of a collection that has rows: ALTER TABLE with a table lock and, if needed, a rewrite. The steps
+// apply to the private catalog of a `SchemaTransaction`, whether the change comes from SQL or not.
 //
 // 1. Lock. One step marks the collection, and the targets of its new foreign keys, as `locked`, and adds its
 //    new indexes as `building`. Their schema versions increase, so open writers conflict and new writers
@@ -6,9 +7,9 @@
 // 2. Prepare. Either the new indexes are built and the rows are checked in place, or the rows are copied into
 //    a new `hidden` collection that has the new definition.
 // 3. Publish. One step installs the new definition, or drops the collection and reveals its copy. It also
-//    updates the foreign keys of other collections and releases the locks. This is the commit point.
+//    updates the foreign keys of other collections and releases the locks. It takes effect with the transaction.
 //
-// After an error, a crash or a change of leader before step 3, `recover` drops the copy and the unfinished
+// After an error, a crash or a change of leader before the commit, `recover` drops the copy and the unfinished
 // indexes and releases the locks, which restores the old definition. A change that needs neither rows nor
 // new indexes consists of step 3 alone.
 //
@@ -35,7 +36,8 @@ import { columnPairsOf } from './keys.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
 import { afterChange, afterInternalStep, publicVersionOf } from './schema-version.ts';
-import { nextLayout } from './row-layout.ts';
+import { firstLayout, nextLayout } from './row-layout.ts';
+import { builtUnder, indexInfo } from './index-info.ts';
 
 export interface MigrationsDeps {
   readonly indexKinds: IndexKinds;
@@ -58,40 +60,35 @@ type Held = Map<number, number>;
 /** Runs the migrations of one catalog. Migrations of unrelated collections may run concurrently. */
 export class Migrations {
   readonly #deps: MigrationsDeps;
-  readonly #running = new Set<Held>();
 
   constructor(deps: MigrationsDeps) {
     this.#deps = deps;
   }
 
-  /** See `Store.migrateCollection`. */
+  /** See `TransactionSchema.migrateCollection`. */
   async run(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo> {
     const held: Held = new Map([[collection.id, collection.schemaVersion]]);
-    this.#running.add(held);
-    try {
-      const target = await this.#deps.exclusive(() => this.#begin(collection, migration, held));
-      for (const index of target.indexes) {
-        if (index.state === 'building') await this.#deps.build(index);
-      }
-      await migration.prepare?.(target);
-      if (migration.rewrites)
-        for (const index of target.indexes) await this.#deps.indexLoaded(index);
-      await this.#deps.exclusive(() =>
-        this.#commit(this.#publication(collection, target, migration, held), held),
-      );
-      return this.#deps.catalog().entry(target.id)!.info;
-    } finally {
-      this.#running.delete(held);
-      // If this fails too, the periodic call of `recover` finishes the work.
-      await this.recover().catch(() => undefined);
+    const target = await this.#deps.exclusive(() => this.#begin(collection, migration, held));
+    for (const index of target.indexes) {
+      if (index.state === 'building') await this.#deps.build(builtUnder(collection, target, index));
     }
+    await migration.prepare?.(target);
+    if (migration.rewrites) for (const index of target.indexes) await this.#deps.indexLoaded(index);
+    await this.#deps.exclusive(() =>
+      this.#commit(this.#publication(collection, target, migration, held), held),
+    );
+    return this.#deps.catalog().entry(target.id)!.info;
   }
 
-  /** Undoes the migrations that are in the catalog but no longer running. Call it on the leader. */
-  async recover(): Promise<void> {
-    if (this.#findAbandoned() === undefined) return;
+  /** See `Store.recoverSchema`. */
+  async recover(cancelled: readonly number[] = []): Promise<void> {
+    if (this.#findAbandoned(cancelled) === undefined) return;
     await this.#deps.exclusive(async () => {
-      for (let info = this.#findAbandoned(); info !== undefined; info = this.#findAbandoned()) {
+      for (
+        let info = this.#findAbandoned(cancelled);
+        info !== undefined;
+        info = this.#findAbandoned(cancelled)
+      ) {
         const clear = info.indexes.filter(({ state }) => state === 'building').map(({ id }) => id);
         const indexes = info.indexes.filter(({ state }) => state === 'ready');
         await this.#deps.commit(
@@ -107,11 +104,10 @@ export class Migrations {
     });
   }
 
-  #findAbandoned(): CollectionInfo | undefined {
-    const isRunning = (id: number): boolean => [...this.#running].some((held) => held.has(id));
+  #findAbandoned(cancelled: readonly number[]): CollectionInfo | undefined {
     return this.#deps
       .catalog()
-      .migrating.find(({ id }) => !isRunning(id) && !this.#deps.isInUse(id));
+      .migrating.find(({ id }) => cancelled.includes(id) || !this.#deps.isInUse(id));
   }
 
   /** Takes the locks, and returns the definition that is to be published. */
@@ -128,7 +124,9 @@ export class Migrations {
       : await this.#defineInPlace(collection, migration);
     const added = rewrites
       ? []
-      : target.indexes.filter((index) => !collection.indexes.includes(index));
+      : target.indexes
+          .filter((index) => !has(collection, index))
+          .map((index) => builtUnder(collection, target, index));
     const locked = this.#targetsOf(
       collection,
       spec.foreignKeys?.filter((key) => !isKnownToHold(key, collection, migration)),
@@ -152,13 +150,22 @@ export class Migrations {
 
   async #defineCopy(
     collection: CollectionInfo,
-    { spec, indexes: wanted }: Migration,
+    { spec, indexes: wanted, keptColumns }: Migration,
   ): Promise<CollectionInfo> {
     const { ids, indexKinds: kinds } = this.#deps;
     const copy = await defineCollection(collection, spec, { ids, kinds });
     const indexes = await this.#indexesOf(copy, wanted);
     const publicVersion = publicVersionOf(collection);
-    return { ...copy, indexes: indexes.map(asReady), state: 'hidden', publicVersion };
+    const layout = firstLayout(spec, nextLayout(collection.layout, spec.columns, { keptColumns }));
+    const { originId = collection.id } = collection;
+    return {
+      ...copy,
+      originId,
+      layout,
+      indexes: indexes.map(asReady),
+      state: 'hidden',
+      publicVersion,
+    };
   }
 
   async #defineInPlace(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo> {
@@ -167,17 +174,25 @@ export class Migrations {
       spec.name === collection.name,
       'the ids of entities depend on the name of their collection',
     );
-    const { schema, columns, foreignKeys, retention, sql } = spec;
-    return {
-      ...collection,
-      schema,
-      columns,
-      foreignKeys,
-      retention,
-      sql,
-      layout: nextLayout(collection.layout, columns, migration),
-      indexes: await this.#indexesOf({ ...collection, columns }, indexes),
-    };
+    const { schema, columns, foreignKeys, retention, sql, shardKey } = spec;
+    const layout = nextLayout(collection.layout, columns, migration);
+    const next = { ...collection, schema, columns, foreignKeys, retention, sql, shardKey, layout };
+    const kept = collection.indexes.flatMap((index) => {
+      const renamed =
+        migration.keptIndexes === undefined ? index : migration.keptIndexes.get(index.id);
+      if (renamed === undefined) return [];
+      // A search index has the names of its attributes in its segments.
+      if (this.#deps.indexKinds.isSearched(index))
+        return renamed.fields.join() === index.fields.join() ? index : [];
+      const { id, collectionId, type, state } = index;
+      const { name = index.name, fields, storedValues = [] } = renamed;
+      return indexInfo(
+        { id, collectionId, name, type, state },
+        { ...index, fields, storedValues },
+        next,
+      );
+    });
+    return { ...next, indexes: await this.#indexesOf({ ...next, indexes: kept }, indexes) };
   }
 
   /** Returns an index for each distinct definition in `wanted`: an existing one, or else a new one. */
@@ -230,7 +245,7 @@ export class Migrations {
     for (const parent of this.#targetsOf(old, keys))
       if (!isSame || held.has(parent.id))
         related.set(parent.id, this.#next(parent, { state: undefined }, afterChange));
-    for (const reference of rewrites ? referencesTo(catalog, old) : []) {
+    for (const reference of referencesTo(catalog, old)) {
       const { from, key } = reference;
       const column = columnPairsOf(key)
         .map(({ references }) => references)
@@ -240,16 +255,15 @@ export class Migrations {
       const foreignKeys = from.foreignKeys!.map((each) =>
         withRenamedTarget(each, old.name, target.name, keptColumns),
       );
-      related.set(from.id, this.#next(from, { foreignKeys, state: undefined }, afterChange));
+      if (rewrites || JSON.stringify(foreignKeys) !== JSON.stringify(from.foreignKeys))
+        related.set(from.id, this.#next(from, { foreignKeys, state: undefined }, afterChange));
     }
     const entry = this.#next(
       target,
       { ...target, indexes: target.indexes.map(asReady), state: undefined },
       afterChange,
     );
-    const clear = old.indexes
-      .filter((index) => !target.indexes.includes(index))
-      .map(({ id }) => id);
+    const clear = old.indexes.filter((index) => !has(target, index)).map(({ id }) => id);
     const step: Step = rewrites
       ? {
           type: 'collection',
@@ -312,12 +326,26 @@ export function isKnownToHold(
   old: CollectionInfo,
   { keptColumns, changedColumns }: Pick<Migration, 'keptColumns' | 'changedColumns'>,
 ): boolean {
-  const isKnown = old.foreignKeys?.some((each) => JSON.stringify(each) === JSON.stringify(key));
+  const textOf = (each: ForeignKeySpec, rename: (column: string) => string | undefined): string => {
+    const isOwn = each.references.collection === old.name;
+    const pairs = columnPairsOf(each).map(({ column, references }) => [
+      rename(column),
+      isOwn && references !== '_key' ? rename(references) : references,
+    ]);
+    return JSON.stringify([
+      each.references.collection,
+      pairs,
+      each.isMatchFull,
+      each.includesShardKey,
+    ]);
+  };
+  const wanted = textOf(key, (column) => column);
+  const renamed = (column: string): string | undefined =>
+    changedColumns.has(column) ? undefined : keptColumns.get(column);
   return (
-    isKnown === true &&
-    columnPairsOf(key).every(
-      ({ column }) => keptColumns.get(column) === column && !changedColumns.has(column),
-    )
+    old.foreignKeys?.some(
+      (each) => (!each.isNotValid || key.isNotValid) && textOf(each, renamed) === wanted,
+    ) === true
   );
 }
 
@@ -343,6 +371,10 @@ export function withRenamedTarget(
       })),
     }),
   };
+}
+
+function has({ indexes }: CollectionInfo, { id }: IndexInfo): boolean {
+  return indexes.some((index) => index.id === id);
 }
 
 function asReady(index: IndexInfo): IndexInfo {

@@ -5,11 +5,20 @@ function slottedNames(columns: readonly ColumnSpec[]): string[] {
   return columns.map(({ name }) => name).filter((name) => name !== '_key');
 }
 
-/** Returns the layout of a new collection, if it is a table. */
-export function firstLayout(spec: CollectionSpec): RowLayout | undefined {
+/** The slots of dropped columns count too. A rewrite frees them if a table would have more. */
+export const slotsMax = 1600;
+
+/**
+ * Returns the layout of a new collection, if it is a table.
+ * @param numbered For a rewritten table, the layout whose positions the columns keep, because SQL shows them.
+ */
+export function firstLayout(spec: CollectionSpec, numbered?: RowLayout): RowLayout | undefined {
   if (spec.columns === undefined) return undefined;
-  const names = slottedNames(spec.columns);
-  const slots = names.map((name) => ({ name }));
+  const names =
+    numbered !== undefined && numbered.slots.length <= slotsMax
+      ? numbered.slots.map(({ name }) => name)
+      : slottedNames(spec.columns);
+  const slots = names.map((name) => (name === undefined ? {} : { name }));
   const keySlots = spec.sql?.primaryKey?.columns.map((name) => names.indexOf(name));
   if (keySlots === undefined || keySlots.includes(-1)) return { slots };
   return { slots, key: { slots: keySlots, shardKeyAt: shardKeyPosition(spec) } };
@@ -33,4 +42,17 @@ export function nextLayout(
     if (!known.has(name)) slots.push(missing === undefined ? { name } : { name, missing });
   }
   return { ...layout, slots };
+}
+
+/** Whether a row that was written under one layout has other attributes under a later one. */
+export function readsDifferently(
+  before: RowLayout | undefined,
+  after: RowLayout | undefined,
+): boolean {
+  const old = before?.slots ?? [];
+  return (
+    after?.slots.some(({ name, missing }, n) =>
+      n < old.length ? name !== old[n]!.name : missing !== undefined,
+    ) === true
+  );
 }

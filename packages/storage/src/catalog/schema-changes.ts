@@ -15,10 +15,11 @@ import type { IdSource } from '../contract/id-source.ts';
 import { defineAnalyzer, isSameAnalyzer } from './analyzers.ts';
 import type { CatalogEntry, CatalogView } from './catalog.ts';
 import {
-  checkIndexCount,
   belongsToCollection,
   checkColumns,
+  checkIndexCount,
   columnIndexes,
+  defineClone,
   defineCollection,
   defineIndex,
   indexOfSql,
@@ -27,11 +28,12 @@ import {
 import { defineGraph, isSameGraph } from './graphs.ts';
 import { isBuilding } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
-import { Migrations, mustNotBeMigrating } from './migrations.ts';
+import { beingChanged, Migrations, mustNotBeMigrating } from './migrations.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
 import { afterChange, afterInternalStep } from './schema-version.ts';
 import { nextLayout } from './row-layout.ts';
+import type { StagedCollection } from '../contract/locks.ts';
 
 /** The pause after a resumed index build has failed. */
 const resumePauseMs = 3000;
@@ -90,17 +92,45 @@ export class SchemaChanges {
     firstDocument?: ValueObject,
   ): Promise<CollectionInfo> {
     return this.#exclusive(async () => {
-      if (this.#catalog.find(namespace, spec.name) !== undefined)
-        throw themisError('COLLECTION_EXISTS', {
-          message: `namespace "${namespace}" has a collection "${spec.name}" already`,
-        });
-      const { ids, indexKinds: kinds } = this.#deps;
-      const colocatedIn = this.#catalog.isColocated(namespace) ? namespace : undefined;
-      const info = await defineCollection({ namespace, colocatedIn }, spec, { ids, kinds });
+      const info = await this.#define(namespace, spec);
       if (firstDocument !== undefined) this.#deps.checkInsert(info, firstDocument);
       await this.#put({ info, historyStart: 0n, isDropped: false });
       return info;
     });
+  }
+
+  /** Creates several collections in one step, with exactly the given indexes. */
+  createCollections(wanted: readonly StagedCollection[]): Promise<CollectionInfo[]> {
+    return this.#exclusive(async () => {
+      const { ids, indexKinds } = this.#deps;
+      const infos: CollectionInfo[] = [];
+      for (const { namespace, spec, layout, indexes: specs } of wanted) {
+        const info = await this.#define(namespace, spec);
+        const first = await ids.take('index', specs.length);
+        const indexes = specs.map((index, n): IndexInfo => ({
+          ...defineIndex(indexKinds, index, { id: first + n, collectionId: info.id }, info),
+          state: 'ready',
+        }));
+        infos.push({ ...info, layout: layout ?? info.layout, indexes });
+      }
+      const [entry, ...related] = infos.map((info) => ({
+        info,
+        historyStart: 0n,
+        isDropped: false,
+      }));
+      await this.#commit({ type: 'collection', entry: entry!, related });
+      return infos;
+    });
+  }
+
+  async #define(namespace: string, spec: CollectionSpec): Promise<CollectionInfo> {
+    if (this.#catalog.find(namespace, spec.name) !== undefined)
+      throw themisError('COLLECTION_EXISTS', {
+        message: `namespace "${namespace}" has a collection "${spec.name}" already`,
+      });
+    const { ids, indexKinds: kinds } = this.#deps;
+    const colocatedIn = this.#catalog.isColocated(namespace) ? namespace : undefined;
+    return await defineCollection({ namespace, colocatedIn }, spec, { ids, kinds });
   }
 
   async alterCollection(
@@ -167,16 +197,29 @@ export class SchemaChanges {
     return names;
   }
 
-  async truncateCollection(collection: CollectionInfo): Promise<void> {
-    await this.#alter(collection.id, (entry) => this.#mustBeUnreferenced(entry), {
-      clear: 'collection',
-      change: 'truncate',
+  /** Replaces the collection by an empty one, so that the change log can still refer to the old rows. */
+  truncateCollection({ id }: CollectionInfo): Promise<CollectionInfo> {
+    return this.#exclusive(async () => {
+      const entry = this.#mustFind(id);
+      // SQL can truncate the referring tables in the same transaction.
+      if (this.#deps.isInTransaction !== true) this.#mustBeUnreferenced(entry);
+      if (entry.info.indexes.some(({ state }) => state === 'building'))
+        throw beingChanged(entry.info);
+      const info = await defineClone(entry.info, this.#deps.ids);
+      await this.#commit({
+        type: 'collection',
+        entry: { ...nextVersion(entry, entry), isDropped: true },
+        related: [{ info, historyStart: 0n, isDropped: false }],
+        clear: 'collection',
+        change: 'truncate',
+      });
+      return this.#catalog.entry(info.id)!.info;
     });
   }
 
-  #mustBeUnreferenced(entry: CatalogEntry): CatalogEntry {
+  #mustBeUnreferenced(entry: CatalogEntry): void {
     const [reference] = referencesTo(this.#catalog, entry.info);
-    if (reference === undefined) return entry;
+    if (reference === undefined) return;
     const { name } = entry.info;
     throw dependency(
       reference,

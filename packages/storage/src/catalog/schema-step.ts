@@ -16,7 +16,7 @@ export type SchemaStep =
       /** The data to delete: the whole collection, or only the indexes with these ids. */
       readonly clear?: 'collection' | readonly number[] | undefined;
       /**
-       * The change to report in the change feed. For `rewrite`, the first collection in `related` replaces
+       * The change to report in the change feed. For `rewrite` and `truncate`, the first collection in `related` replaces
        * this one.
        */
       readonly change?: ChangeOperation | undefined;
@@ -66,7 +66,7 @@ const kind = {
   colocated: 5,
   transaction: 6,
 } as const;
-const changes: readonly ChangeOperation[] = ['truncate', 'drop', 'rewrite'];
+const changes: readonly ChangeOperation[] = ['truncate', 'drop', 'rewrite', 'alter'];
 /**
  * Denotes the whole collection in an encoded list of index ids. No index has this id, because ids start
  * at 1.
@@ -169,19 +169,23 @@ export function changesOfStep(step: SchemaStep): ChangeRecord[] {
   const erasures = clearingsOf(step).flatMap(({ entry, change: operation }) =>
     operation === undefined ? [] : [{ operation, collectionId: entry.info.id }],
   );
-  const logged = {
-    ...step,
-    ...(step.related && { related: step.related.map(withoutKeys) }),
-    ...(step.type === 'collection' && { entry: withoutKeys(step.entry) }),
-  };
-  return [
-    ...erasures,
-    { operation: 'define', collectionId: 0, detail: encodeStep(logged as SchemaStep) },
-  ];
+  const logged = mapEntries(step, withoutKeys);
+  return [...erasures, { operation: 'define', collectionId: 0, detail: encodeStep(logged) }];
 }
 
-/** The change log must not keep a data key that has since been destroyed. */
-function withoutKeys(entry: CatalogEntry): CatalogEntry {
+export function mapEntries(
+  step: SchemaStep,
+  map: (entry: CatalogEntry) => CatalogEntry,
+): SchemaStep {
+  return {
+    ...step,
+    ...(step.related && { related: step.related.map(map) }),
+    ...(step.type === 'collection' && { entry: map(step.entry) }),
+  } as SchemaStep;
+}
+
+/** Neither the change log nor a dropped collection may keep a data key that has since been destroyed. */
+export function withoutKeys(entry: CatalogEntry): CatalogEntry {
   const { encryption } = entry.info;
   if (encryption?.keyring === undefined) return entry;
   const keyring = { ...encryption.keyring, wrapped: '', state: 'destroyed' } as const;
@@ -191,11 +195,11 @@ function withoutKeys(entry: CatalogEntry): CatalogEntry {
 /** Decodes the detail of a `define` entry of the change log. */
 export function definitionsOf(detail: Uint8Array, timestamp: Timestamp): DefinitionChange {
   const step = decodeStep(detail);
-  const visible = entriesOfStep(step).filter(({ info }) => info.state !== 'hidden');
+  const entries = entriesOfStep(step);
   return {
     timestamp,
-    dropped: visible.filter(({ isDropped }) => isDropped).map(({ info }) => info),
-    collections: visible.filter(({ isDropped }) => !isDropped).map(({ info }) => info),
+    dropped: entries.filter(({ isDropped }) => isDropped).map(({ info }) => info),
+    collections: entries.filter(({ isDropped }) => !isDropped).map(({ info }) => info),
     ...('graphs' in step && { graphs: step.graphs }),
     ...('analyzers' in step && { analyzers: step.analyzers }),
     ...('colocated' in step && { colocated: [...step.colocated] }),
@@ -221,15 +225,19 @@ export function stepAt(step: SchemaStep, version: Timestamp): SchemaStep {
     const related = step.related.map((entry) =>
       step.published.includes(entry.info.id)
         ? { ...entry, historyStart: version, publishedAt: version }
-        : { ...entry, ...(entry.isDropped && { historyStart: version }) },
+        : { ...entry, ...((entry.isDropped || isNewClone(entry)) && { historyStart: version }) },
     );
     return { ...step, related };
   }
   if (step.type !== 'collection' || step.clear !== 'collection') return step;
   const related = step.related?.map((entry, n) =>
-    step.change === 'rewrite' && n === 0
+    (step.change === 'rewrite' || step.change === 'truncate') && n === 0
       ? { ...entry, historyStart: version, publishedAt: version }
       : entry,
   );
   return { ...step, entry: { ...step.entry, historyStart: version }, related };
+}
+
+function isNewClone({ info }: CatalogEntry): boolean {
+  return info.originId !== undefined && info.schemaVersion === 1;
 }

@@ -1,7 +1,7 @@
 import type { KvEngine, KvSnapshot } from '@themisdb/kv';
 import { formatUrn } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
-import type { CatalogView } from '../catalog/catalog.ts';
+import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Change, ChangesRequest, ChangesPage } from '../contract/store.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -10,6 +10,9 @@ import { decodeRemovedKey, keyOfRecord } from '../format/entity-key.ts';
 import { isTombstone, timestampOf } from '../format/envelope.ts';
 import { CommittedRecord } from '../format/record.ts';
 import type { ShardState } from '../mvcc/shard-state.ts';
+import { rangeOf } from '../format/keys.ts';
+import { decodeBlock } from '../series/block.ts';
+import { definitionAt } from '../catalog/layout-history.ts';
 
 /** A change that matches a request's filter. */
 export interface FoundChange {
@@ -18,22 +21,36 @@ export interface FoundChange {
   /** The versions to read for `document` and for `previous`. */
   readonly document?: Timestamp | undefined;
   readonly previous?: Timestamp | undefined;
+  /** The detail of a `points` record. */
+  readonly block?: Uint8Array | undefined;
 }
 
 /** Converts a change record to its public form. Returns undefined if the request filters it out. */
 export function findChange(
   catalog: CatalogView,
-  request: Pick<ChangesRequest, 'namespace' | 'collection' | 'omitsDocuments' | 'includesPrevious'>,
+  request: Omit<ChangesRequest, 'limit'>,
   { operation, collectionId, uuid, previousVersion, detail }: ChangeRecord,
   at: Pick<Change, 'token' | 'timestamp'>,
 ): FoundChange | undefined {
-  if (operation === 'define') return undefined;
-  const { info, publishedAt = 0n } = catalog.entry(collectionId) ?? {};
-  if (info === undefined || info.state === 'hidden' || at.timestamp < publishedAt) return undefined;
+  const entry = catalog.entry(collectionId);
+  if (operation === 'define' || entry === undefined) return undefined;
+  const { isForBackup = false } = request;
+  if (!(isForBackup ? isBackedUp(entry, operation) : isInFeed(entry, operation, at.timestamp)))
+    return undefined;
+  const info = definitionAt(entry, at.timestamp);
   const { namespace, name, model } = info;
   if (request.namespace !== undefined && request.namespace !== namespace) return undefined;
   if (request.collection !== undefined && request.collection !== name) return undefined;
-  const shared = { ...at, operation, namespace, collection: name };
+  const place = { ...at, namespace, collection: name, ...(isForBackup && { collectionId }) };
+  if (operation === 'points') {
+    const change: Change = { ...place, operation: detail!.length > 0 ? 'update' : 'remove', uuid };
+    return {
+      change,
+      collection: info,
+      block: request.omitsDocuments === true ? undefined : detail,
+    };
+  }
+  const shared = { ...place, operation };
   if (uuid === undefined) return { change: shared, collection: info };
   const urn = formatUrn({ model, namespace, collection: name, uuid });
   const change = { ...shared, uuid, urn, previousVersion, ...(detail && decodeRemovedKey(detail)) };
@@ -46,7 +63,26 @@ export function findChange(
   };
 }
 
-type DocumentSource = Pick<ShardState, 'keys'> & { readonly engine: Pick<KvEngine, 'multiGet'> };
+function isInFeed(
+  { info, publishedAt = 0n }: CatalogEntry,
+  operation: ChangeRecord['operation'],
+  version: Timestamp,
+): boolean {
+  return operation !== 'points' && info.state !== 'hidden' && version >= publishedAt;
+}
+
+/** A restore needs no abandoned copy, and creates a series with its first point. */
+function isBackedUp(
+  { info, isDropped }: CatalogEntry,
+  operation: ChangeRecord['operation'],
+): boolean {
+  if (isDropped && info.state === 'hidden') return false;
+  return info.model !== 'timeseries' || (operation !== 'insert' && operation !== 'update');
+}
+
+type DocumentSource = Pick<ShardState, 'keys'> & {
+  readonly engine: Pick<KvEngine, 'multiGet' | 'scan'>;
+};
 
 /** A page of changes ends once its encoded documents reach this total size. */
 const pageBytesMax = 2 * 1024 * 1024;
@@ -70,13 +106,23 @@ export async function changesPage(
     const part = found.slice(changes.length, changes.length + count);
     const records = await readVersions(source, snapshot, part, 'document');
     const earlier = await readVersions(source, snapshot, part, 'previous');
-    for (const [i, { change, collection }] of part.entries()) {
+    const keyless = part.filter(
+      (each, i) => (each.document ?? each.block) !== undefined && records[i] === undefined,
+    );
+    const others = await readAnyVersions(source, snapshot, keyless);
+    for (const [i, each] of part.entries()) {
+      const { change, collection, block } = each;
       if (bytes >= pageBytesMax)
         return { ...end, changes, next: changes.at(-1)!.token, hasMore: true };
-      const [record, before] = [records[i], earlier[i]];
+      const [keyed, before] = [records[i] ?? others.get(each), earlier[i]];
+      const record = block === undefined ? records[i] : keyed;
+      const points = block?.length ? decodeBlock(block) : undefined;
+      bytes += 2 * (points?.times.byteLength ?? 0);
       changes.push({
         ...change,
-        ...(record && { ...keyOfRecord(collection, record), document: record.document() }),
+        ...(keyed && keyOfRecord(collection, keyed)),
+        ...(record && { document: record.document() }),
+        ...(points && { points }),
         ...(before && { previous: before.document() }),
       });
       bytes += (record?.byteLength ?? 0) + (before?.byteLength ?? 0);
@@ -122,5 +168,30 @@ async function readVersions(
     const value = old[at];
     if (value !== undefined && !isTombstone(value)) put(each, value);
   });
+  return records;
+}
+
+/** Reads some version of each changed entity. All versions have the same key, and those of a series the same tags. */
+async function readAnyVersions(
+  { engine, keys }: DocumentSource,
+  snapshot: KvSnapshot,
+  found: readonly FoundChange[],
+): Promise<Map<FoundChange, CommittedRecord>> {
+  const records = new Map<FoundChange, CommittedRecord>();
+  if (found.length === 0) return records;
+  const wanted = found.map(({ change: { uuid }, collection }) =>
+    keys.record(collection.id, tokenOf(collection, uuid!), uuid!),
+  );
+  const current = await engine.multiGet(wanted, { snapshot });
+  for (const [i, key] of wanted.entries()) {
+    let value = current[i];
+    if (value === undefined) {
+      const range = rangeOf(keys.history(key, 0n).subarray(0, key.length));
+      for await (const batch of engine.scan(range, { snapshot, limit: 2 }))
+        value ??= batch.find((entry) => !isTombstone(entry.value))?.value;
+    }
+    if (value !== undefined)
+      records.set(found[i]!, new CommittedRecord(found[i]!.collection, key, value));
+  }
   return records;
 }

@@ -80,6 +80,11 @@ export interface Migration {
   readonly changedColumns: ReadonlySet<string>;
   /** For a change in place: the stored value that the existing rows have in each new column. Default: none. */
   readonly missingValues?: ReadonlyMap<string, Value> | undefined;
+  /**
+   * For a change in place: the indexes whose entries stay valid, by id, with the new names of their columns.
+   * Default: all, unchanged.
+   */
+  readonly keptIndexes?: ReadonlyMap<number, IndexSpec> | undefined;
   /** Whether the rows move into a new collection, which `prepare` fills. */
   readonly rewrites: boolean;
   /** Copies or checks the rows while writers wait. Throws to refuse the change. */
@@ -161,6 +166,8 @@ export interface ForeignKeySpec {
 export interface CollectionInfo {
   /** An unsigned 32-bit id that is never reused. */
   readonly id: number;
+  /** A truncation or a rewrite replaces a collection by one with a new id. This is the id of the first. */
+  readonly originId?: number | undefined;
   readonly namespace: string;
   readonly name: string;
   readonly model: Model;
@@ -256,6 +263,8 @@ export interface IndexInfo extends IndexDefinition {
   readonly routingField?: number | undefined;
   /** A copy of the collection's `colocatedIn`. */
   readonly colocatedIn?: string | undefined;
+  /** Set while the index is built for columns that a transaction has changed, but not committed. See `indexedAs`. */
+  readonly rowFormat?: Pick<CollectionInfo, 'layout' | 'columns' | 'shardKey'> | undefined;
   /** Queries use only `ready` indexes. Writes maintain indexes in both states. */
   readonly state: 'building' | 'ready';
 }

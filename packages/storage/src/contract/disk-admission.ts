@@ -6,6 +6,8 @@ export type CommitKind = 'adds' | 'removes' | 'other';
 
 /** Decides whether the disk has room for a commit, before anything is logged. */
 export interface DiskAdmission {
+  /** Whether commits are refused, or soon will be. The rows of dropped collections are then not retained. */
+  readonly isShort: boolean;
   /**
    * Calls `kindOf` only if space is short.
    * @returns DISK_FULL, or undefined if the commit is admitted.

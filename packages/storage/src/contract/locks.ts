@@ -1,11 +1,13 @@
 import type { Abortable, Awaitable } from '@themisdb/base';
 import type {
+  AlterableSpec,
   Catalog,
   CollectionInfo,
   CollectionSpec,
   IndexInfo,
   IndexSpec,
   Migration,
+  RowLayout,
 } from './catalog.ts';
 
 /**
@@ -75,9 +77,9 @@ export interface AdvisoryLocks {
 export interface SchemaEditor {
   catalog(): Catalog;
   createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo>;
-  migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo>;
+  alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo>;
   dropCollection(collection: CollectionInfo): Promise<void>;
-  truncateCollection(collection: CollectionInfo): Promise<void>;
+  truncateCollection(collection: CollectionInfo): Promise<CollectionInfo>;
   /** An error of `onProgress` that is not retryable abandons an online build, and removes its index. */
   createIndex(
     collection: CollectionInfo,
@@ -93,14 +95,23 @@ export interface SchemaEditor {
  */
 export interface TransactionSchema extends SchemaEditor {
   readonly hasChanges: boolean;
-  /** Whether the commit is going to delete a committed collection together with its history. */
-  readonly erasesData: boolean;
   /** The collections that the transaction has dropped or truncated. */
   readonly erasures: readonly Erasure[];
+  /**
+   * Changes a definition together with its rows and indexes.
+   * @throws WRITE_CONFLICT if the definition is no longer `collection`, or another change is running.
+   */
+  migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo>;
   /** Whether the transaction has created or changed the collection. */
   hasChanged(collectionId: number): boolean;
   /** Keeps other transactions from changing or dropping collections to which this one's definitions refer. */
   dependOn(collections: readonly CollectionInfo[]): Promise<void>;
+  /**
+   * Creates collections that other transactions can fill, finding them by their ids. Until the commit they are hidden, and
+   * apply no defaults or checks.
+   * @throws COLLECTION_EXISTS
+   */
+  stageCollections(collections: readonly StagedCollection[]): Promise<CollectionInfo[]>;
   /** Makes the rows visible that `Migration.prepare` has written to its target in other transactions. */
   refresh(): Promise<void>;
   /**
@@ -108,6 +119,15 @@ export interface TransactionSchema extends SchemaEditor {
    * @param mayRewrite Whether the table may be rewritten, so that the load can exceed the write buffer.
    */
   beginBulkLoad(collection: CollectionInfo, mayRewrite: boolean): BulkLoad;
+}
+
+export interface StagedCollection {
+  readonly namespace: string;
+  readonly spec: CollectionSpec;
+  /** Replaces the indexes that `spec` implies. */
+  readonly indexes: readonly IndexSpec[];
+  /** The layout of rows that are already encoded. */
+  readonly layout?: RowLayout | undefined;
 }
 
 export interface Erasure {

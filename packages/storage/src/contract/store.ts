@@ -13,7 +13,6 @@ import type {
   IndexInfo,
   IndexSpec,
   IndexStatistics,
-  Migration,
 } from './catalog.ts';
 import type { AdvisoryLocks } from './locks.ts';
 import type { FragmentRunner } from './shard.ts';
@@ -31,6 +30,7 @@ import type {
   WriteOrigin,
 } from './transaction.ts';
 import type { SqlIndex } from './sql-definition.ts';
+import type { Points } from './series.ts';
 
 /**
  * A transactional store: catalog, entities, indexes and change log. `Coordinator` implements it
@@ -78,13 +78,14 @@ export interface Store {
     spec: CollectionSpec,
     firstDocument?: ValueObject,
   ): Promise<CollectionInfo>;
-  /** Replaces parts of a definition without looking at rows or indexes. See `migrateCollection`. */
+  /** Replaces parts of a definition without looking at rows or indexes. See `TransactionSchema.migrateCollection`. */
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo>;
   /**
-   * Changes a definition together with its rows and indexes, atomically.
-   * @throws WRITE_CONFLICT if the definition is no longer `collection`, or another change is running.
+   * Unlocks the collections, and drops the copies and unfinished indexes, that ended transactions have left behind. The
+   * leader of shard 1 also does this periodically.
+   * @param cancelled The ids of collections that are treated in this way although their transaction is open. It then fails.
    */
-  migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo>;
+  recoverSchema(cancelled?: readonly number[]): Promise<void>;
   /** @throws FOREIGN_KEY_VIOLATION if another collection has a foreign key to this one. */
   dropCollection(collection: CollectionInfo): Promise<void>;
   /**
@@ -97,8 +98,11 @@ export interface Store {
    * @throws INVALID_NAME, or COLLECTION_EXISTS if the namespace has collections.
    */
   setColocated(namespace: string, isColocated: boolean): Promise<void>;
-  /** @throws FOREIGN_KEY_VIOLATION if another collection has a foreign key to this one. */
-  truncateCollection(collection: CollectionInfo): Promise<void>;
+  /**
+   * Replaces a collection by an empty one, which has another id.
+   * @throws FOREIGN_KEY_VIOLATION if another collection has a foreign key to this one.
+   */
+  truncateCollection(collection: CollectionInfo): Promise<CollectionInfo>;
   /**
    * Builds an index online, or returns the existing index with an equal definition.
    * @throws INVALID_INDEX, INDEX_EXISTS, UNIQUE_VIOLATION
@@ -206,8 +210,11 @@ export interface ChangesRequest {
   readonly omitsDocuments?: boolean | undefined;
   /** Whether updates and removals have the document as it was before. */
   readonly includesPrevious?: boolean | undefined;
-  /** Whether the page lists the schema changes of all namespaces. A later page may list one again. */
-  readonly includesDefinitions?: boolean | undefined;
+  /**
+   * Whether to read everything that a restore needs: also the changes of hidden collections, the points of time series,
+   * and the schema changes of all namespaces. A later page may list a schema change again.
+   */
+  readonly isForBackup?: boolean | undefined;
 }
 
 /** One committed change of the catalog. Its keyrings have no keys. */
@@ -225,13 +232,16 @@ export interface DefinitionChange {
 export interface Change {
   readonly token: ResumeToken;
   readonly timestamp: Timestamp;
-  /** `rewrite`: a schema change has replaced all entities, or renamed the collection. */
-  readonly operation: 'insert' | 'update' | 'remove' | 'truncate' | 'drop' | 'rewrite';
+  /**
+   * `rewrite`: a schema change has replaced all entities, or renamed the collection. `alter`: a column was dropped, renamed
+   * or added with a default, which all rows show without having been written.
+   */
+  readonly operation: 'insert' | 'update' | 'remove' | 'truncate' | 'drop' | 'rewrite' | 'alter';
   readonly namespace: string;
   readonly collection: string;
   readonly uuid?: Uuid | undefined;
   readonly urn?: string | undefined;
-  /** The `_key` of the entity. A removal always has it, and any other change together with its document. */
+  /** The `_key` of the entity. It is absent only if the entity has since been removed, and its history deleted. */
   readonly key?: string | undefined;
   /** Beside `key`: the values of the primary key, if SQL has declared one. */
   readonly primaryKey?: ValueObject | undefined;
@@ -240,6 +250,10 @@ export interface Change {
   /** The new value at that version; absent for removals, or when history no longer holds it. */
   readonly document?: ValueObject | undefined;
   readonly previousVersion?: Timestamp | undefined;
+  /** Only for a backup. */
+  readonly collectionId?: number | undefined;
+  /** Only for a backup: the points of an `update`, whose document is their series. NaN marks a removed point. */
+  readonly points?: Points | undefined;
 }
 
 export interface ChangesPage {

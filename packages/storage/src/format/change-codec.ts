@@ -9,13 +9,16 @@ export type ChangeOperation = Change['operation'];
 
 /** A change as stored in the change space. The document is read separately, at the change's version. */
 export interface ChangeRecord {
-  /** `define` is any schema change. Only backups read it. */
-  readonly operation: ChangeOperation | 'define';
+  /** `define` is any schema change, and `points` a write to a time series. Only backups read them. */
+  readonly operation: ChangeOperation | 'define' | 'points';
   readonly collectionId: number;
   /** Absent for truncate and drop. */
   readonly uuid?: Uuid | undefined;
   readonly previousVersion?: Timestamp | undefined;
-  /** For `remove`, the result of `encodeRemovedKey`; for `define`, that of `encodeStep`. */
+  /**
+   * For `remove`, the result of `encodeRemovedKey`; for `define`, that of `encodeStep`. For `points`, a block, or no
+   * bytes if the series was emptied.
+   */
   readonly detail?: Uint8Array | undefined;
 }
 
@@ -40,7 +43,7 @@ export interface DecodedChanges extends ChangeExtras {
  * `[operation u8][collection u32][uuid 16][previous version u64, 0 = none]`.
  *
  * Extras, if any, precede the changes: `[0xff][bytes of the extras u32][version u64]`,
- * then the detail of each `remove` and `define` as `[length u32][bytes]`.
+ * then the detail of each change that has one, as `[length u32][bytes]`.
  */
 const headerBytes = 12;
 export const changeBytes = 29;
@@ -52,7 +55,10 @@ const operations: readonly ChangeRecord['operation'][] = [
   'drop',
   'rewrite',
   'define',
+  'points',
+  'alter',
 ];
+const backupOperations: ReadonlySet<string> = new Set(['define', 'points']);
 const extrasMark = 0xff;
 const extrasHeaderBytes = 13;
 
@@ -81,7 +87,7 @@ export function encodeChanges(
 }
 
 function hasDetail(operation: ChangeRecord['operation']): boolean {
-  return operation === 'remove' || operation === 'define';
+  return operation === 'remove' || operation === 'define' || operation === 'points';
 }
 
 function writeExtras(
@@ -152,7 +158,7 @@ export function changeCount(bytes: Uint8Array): number {
 /** Whether the feed shows any of the changes. */
 export function hasFeedChange(bytes: Uint8Array): boolean {
   for (let at = changesStart(bytes); at < bytes.length; at += changeBytes)
-    if (operations[bytes[at]! - 1] !== 'define') return true;
+    if (!backupOperations.has(operations[bytes[at]! - 1]!)) return true;
   return false;
 }
 
@@ -177,7 +183,7 @@ export function decodeChanges(bytes: Uint8Array): DecodedChanges {
     changes.push({
       operation,
       collectionId: getU32(bytes, at + 1),
-      uuid: ofEntity ? uuidFromBytes(bytes, at + 5) : undefined,
+      uuid: ofEntity || operation === 'points' ? uuidFromBytes(bytes, at + 5) : undefined,
       previousVersion: previous === 0n ? undefined : previous,
       detail:
         hasDetail(operation) && detailAt < start

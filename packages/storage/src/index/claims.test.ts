@@ -32,17 +32,16 @@ test('truncating frees every value at once', () =>
   withUnique(async (test) => {
     const { store } = test;
     const before = store.catalog().find('default', 'c')!;
-    await store.truncateCollection(before);
+    const after = await store.truncateCollection(before);
     expect((await verify(store)).faults).toEqual([]);
     await insert(store, 'again', 3);
     await expect(insert(store, 'twin', 3)).rejects.toMatchObject(violation);
-    // A collection handle from before the truncation still refers to the current data.
     const t = store.begin();
-    const found = await allOf(t.scanIndex(before, before.indexes[0]!, { equal: [3] }));
+    const found = await allOf(t.scanIndex(after, after.indexes[0]!, { equal: [3] }));
     expect(found.map(({ uuid }) => uuid)).toEqual([idOf(before, 'again')]);
     t.rollback();
 
-    expect(await claimsIn(test)).toEqual([store.catalog().byId(before.id)!.indexes[0]!.id]);
+    expect(await claimsIn(test)).toEqual([after.indexes[0]!.id]);
   }));
 
 test('claims of dropped indexes and collections are removed, others stay', () =>

@@ -6,6 +6,7 @@ import { GarbageCollector } from '../mvcc/garbage-collector.ts';
 import { ExpiredPoints } from '../series/expired-points.ts';
 import type { StoreContext } from './context.ts';
 import { sharedFlush } from './shared-flush.ts';
+import { DroppedRows } from '../mvcc/dropped-rows.ts';
 
 export interface CheckpointOptions {
   /** A checkpoint is due after this many bytes were logged. */
@@ -22,6 +23,7 @@ export class Checkpointer {
   readonly #context: StoreContext;
   readonly #options: CheckpointOptions;
   readonly #garbage: GarbageCollector;
+  readonly #dropped: DroppedRows;
   readonly #idempotency: ExpiredIdempotencyRecords;
   readonly #collectors: readonly { run(): Promise<void> }[];
   #inFlight: Promise<void> | undefined;
@@ -39,10 +41,15 @@ export class Checkpointer {
     this.#garbage = new GarbageCollector(context, () =>
       prepared.closedVersion(views.current.timestamp),
     );
-    this.#idempotency = new ExpiredIdempotencyRecords(context, () =>
-      prepared.all.some(({ changesMetadata }) => changesMetadata),
-    );
-    this.#collectors = [this.#garbage, this.#idempotency, new ExpiredPoints(context)];
+    const isMoving = (): boolean => prepared.all.some(({ changesMetadata }) => changesMetadata);
+    this.#idempotency = new ExpiredIdempotencyRecords(context, isMoving);
+    this.#dropped = new DroppedRows(context, isMoving);
+    this.#collectors = [
+      this.#garbage,
+      this.#dropped,
+      this.#idempotency,
+      new ExpiredPoints(context),
+    ];
     this.flushedIndex = 0;
   }
 
@@ -110,7 +117,9 @@ export class Checkpointer {
     // Old versions and idempotency records must expire even if nothing more is written.
     if (
       pipeline.isLeading &&
-      (this.#idempotency.hasTimedRecords || (await this.#garbage.hasHistory())) &&
+      (this.#idempotency.hasTimedRecords ||
+        this.#dropped.retained.length > 0 ||
+        (await this.#garbage.hasHistory())) &&
       !this.#isClosed
     )
       this.#timer ??= this.#context.env.timers.after(this.#options.everyMs, () => this.#start());

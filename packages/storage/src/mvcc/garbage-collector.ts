@@ -161,8 +161,7 @@ export class GarbageCollector {
           return { keys: found, next: next! };
         for (const { operation, collectionId, uuid, previousVersion } of changes) {
           if (uuid === undefined || previousVersion === undefined) continue;
-          // The history of a dropped collection is gone already.
-          const collection = views.current.catalog.byId(collectionId);
+          const collection = views.current.catalog.entry(collectionId)?.info;
           if (collection === undefined) continue;
           const record = keys.record(collectionId, tokenOf(collection, uuid), uuid);
           found.push(keys.history(record, previousVersion));

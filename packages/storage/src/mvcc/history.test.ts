@@ -148,13 +148,13 @@ test('future and truncated states cannot be read', async () => {
     await expect(stateAt(store, collection, before + timestampOfMs(60_000))).rejects.toThrow(
       expect.objectContaining({ code: 'SNAPSHOT_IN_FUTURE' }),
     );
-    await store.truncateCollection(collection);
+    const emptied = await store.truncateCollection(collection);
     const t = store.begin({ asOf: before });
-    await expect(t.get(collection, idOf(collection, 'a'))).rejects.toMatchObject({
+    await expect(t.get(emptied, idOf(collection, 'a'))).rejects.toMatchObject({
       code: 'SNAPSHOT_TOO_OLD',
     });
     t.rollback();
-    expect(await stateAt(store, collection, store.lastCommit)).toEqual({});
+    expect(await stateAt(store, emptied, store.lastCommit)).toEqual({});
   });
 });
 

@@ -63,7 +63,8 @@ test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
               await t.commit();
             } catch (error) {
               t.rollback();
-              if (!hasCode(error, 'WRITE_CONFLICT', 'KEY_EXISTS')) throw error;
+              if (!hasCode(error, 'WRITE_CONFLICT', 'KEY_EXISTS', 'COLLECTION_NOT_FOUND'))
+                throw error;
             }
           }
         };
@@ -82,14 +83,13 @@ test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
         };
         const writers = [writer(), writer()];
         await Promise.all([reader(), reader(), reader()]);
-        await store.truncateCollection(c);
+        c = await store.truncateCollection(c);
         const t = store.begin({ readOnly: true });
         await scanEqualsGets(t, c, keys);
         t.rollback();
         await Promise.all([reader(), reader()]);
         isOver = true;
         await Promise.all(writers);
-        c = store.catalog().byId(c.id)!;
       },
       // The cache is small enough to evict pages occasionally.
       { pageCacheBytes: prngBytes(seed) },

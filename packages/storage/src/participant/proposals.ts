@@ -320,7 +320,8 @@ function sizeOfWriteSet({ records, entries, points, definitions, ...rest }: Shar
   for (const { body, committed } of records)
     bytes += 150 + (body?.length ?? 0) + (committed?.length ?? 0);
   for (const { key, value } of entries) bytes += 8 + key.length + (value?.length ?? 0);
-  for (const { blocks } of points) for (const block of blocks) bytes += 100 + block.bytes.length;
+  for (const { blocks } of points)
+    for (const block of blocks) bytes += 140 + 2 * block.bytes.length;
   if (rest.rows !== undefined) bytes += rest.rows.bytes.length + 150 * rest.rows.accepted.length;
   for (const step of definitions) bytes += 32 + step.length;
   return bytes;

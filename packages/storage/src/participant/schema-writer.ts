@@ -1,3 +1,4 @@
+import { assert } from '@themisdb/base';
 import { encodeAnalyzers } from '../catalog/analyzers.ts';
 import { encodeColocated, encodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
@@ -8,13 +9,14 @@ import {
   catalogAfter,
   clearingsOf,
   entriesOfStep,
+  mapEntries,
   stepAt,
+  withoutKeys,
   type Clearing,
   type SchemaStep,
 } from '../catalog/schema-step.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { CommandWriter } from '../format/command.ts';
-import { encodeCount } from '../format/counters.ts';
 import {
   keyText,
   metaName,
@@ -30,6 +32,8 @@ import type { CommitTimestamps } from '../transaction/effects-writer.ts';
 import type { Locks } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
 import { hasPlacedEntries } from '../catalog/persistent-index.ts';
+import { withLayoutHistory } from '../catalog/layout-history.ts';
+import { deleteRows, droppedRowsKeptMs } from '../mvcc/dropped-rows.ts';
 
 /** Turns a change of the catalog into a log command of one shard, and names the keys that it locks. */
 export class SchemaWriter {
@@ -46,7 +50,10 @@ export class SchemaWriter {
     at: CommitTimestamps,
     base: CatalogView = this.#context.pipeline.catalog,
   ): Omit<BuiltCommand, 'command'> {
-    const step = stepAt(given, at.version);
+    const versions = { ...this.#context.retained.current, version: at.version };
+    const step = mapEntries(withKeysDestroyed(stepAt(given, at.version), base), (entry) =>
+      withLayoutHistory(entry, base.entry(entry.info.id), versions),
+    );
     const written = this.#putDefinitions(command, step);
     const catalog = catalogAfter(base, step);
     return { written, catalog, ...this.#clearData(command, clearingsOf(step)) };
@@ -121,11 +128,11 @@ export class SchemaWriter {
     }
     const undos = clearings
       .filter(({ clear }) => clear === 'collection')
-      .map(({ entry }) => this.#clearRecords(command, entry.info.id, ranges));
+      .map(({ entry }) => this.#clearRecords(command, entry, ranges));
     return {
       ranges,
       applied: () => cleared.forEach((index) => statistics.drop(index.id)),
-      undo: () => undos.forEach((undo) => undo()),
+      undo: () => undos.forEach((undo) => undo?.()),
     };
   }
 
@@ -155,23 +162,39 @@ export class SchemaWriter {
     }
   }
 
-  #clearRecords(command: CommandWriter, id: number, ranges: TextRange[]): () => void {
-    const { keys, counters, pages } = this.#context;
+  #clearRecords(
+    command: CommandWriter,
+    entry: CatalogEntry,
+    ranges: TextRange[],
+  ): (() => void) | undefined {
+    const { keys, pages } = this.#context;
+    const { id, model } = entry.info;
+    assert(entry.isDropped, 'only a dropped collection loses its rows');
     pages.drop(id);
-    ranges.push(this.#clear(command, keys.owned(space.record, id)));
-    this.#clear(command, keys.owned(space.history, id));
-    if (this.#context.views.current.catalog.entry(id)?.info.model === 'timeseries')
-      this.#clear(command, keys.owned(space.series, id));
-    command.put(keys.meta(metaName.count, id), encodeCount(0));
-    const count = counters.get(id);
-    counters.set(id, 0);
-    return () => counters.set(id, count);
+    ranges.push(textRangeOf(keys.owned(space.record, id)));
+    if (model === 'timeseries') this.#clear(command, keys.owned(space.series, id));
+    return droppedRowsKeptMs(this.#context, entry) > 0
+      ? undefined
+      : deleteRows(this.#context, command, id);
   }
 
   #clear(command: CommandWriter, prefix: Uint8Array): TextRange {
     command.deletePrefix(prefix);
     return textRangeOf(prefix);
   }
+}
+
+/** Extends the destruction of data keys to the namespace's dropped collections, whose rows may still be retained. */
+function withKeysDestroyed(step: SchemaStep, base: CatalogView): SchemaStep {
+  if (step.type !== 'collection' || step.entry.info.encryption?.keyring?.state !== 'destroyed')
+    return step;
+  const dropped = [...base.content.entries].filter(
+    ({ isDropped, info }) =>
+      isDropped &&
+      info.namespace === step.entry.info.namespace &&
+      info.encryption?.keyring?.wrapped,
+  );
+  return { ...step, related: [...(step.related ?? []), ...dropped.map(withoutKeys)] };
 }
 
 function textRangeOf(prefix: Uint8Array): TextRange {

@@ -1,13 +1,22 @@
-import { TimeSlice, type Env } from '@themisdb/base';
+import { uuidFromBytes } from '@themisdb/protocol';
+import { emptyBytes, TimeSlice, type Env } from '@themisdb/base';
 import type { Points } from '../contract/series.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { CommandWriter } from '../format/command.ts';
-import { keyText, rangeOf, type KeyText, type TextRange } from '../format/keys.ts';
+import {
+  keyText,
+  ownerOf,
+  rangeOf,
+  uuidOffsetInRecordKey,
+  type KeyText,
+  type TextRange,
+} from '../format/keys.ts';
 import type { Written } from '../mvcc/recent-writes.ts';
 import { encodeBlock, pointsIn } from './block.ts';
 import { dayOf, endOfDay, freshBlockKey, freshKey, seriesPrefix } from './keys.ts';
 import { mergeAll, positionOf, slice } from './points.ts';
 import type { Sealer } from './sealer.ts';
+import type { ChangeRecord } from '../format/change-codec.ts';
 
 const pointsPerBlock = 8192;
 
@@ -99,6 +108,21 @@ export class PendingPoints {
         command.put(key, bytes);
         written.push({ text: keyText(key) });
       });
+    }
+  }
+
+  /** Adds the writes to the changes of their command. Requires a prior call to `encode`. */
+  logTo(changes: ChangeRecord[]): void {
+    for (const { recordKey, isCleared, blocks } of this.#series.values()) {
+      const [collectionId, uuid] = [
+        ownerOf(recordKey),
+        uuidFromBytes(recordKey, uuidOffsetInRecordKey()),
+      ];
+      // A series that is not written again has the removal of its record in the log.
+      if (isCleared && blocks.length > 0)
+        changes.push({ operation: 'points', collectionId, uuid, detail: emptyBytes });
+      for (const { bytes } of blocks)
+        changes.push({ operation: 'points', collectionId, uuid, detail: bytes });
     }
   }
 

@@ -16,7 +16,10 @@ export function isRetention(text: string): boolean {
 }
 
 /** Returns the start of the retention period. Older points are neither read nor written. */
-export function oldestKept({ retention }: CollectionInfo, nowMs: number): number {
+export function oldestKept(
+  { retention }: Pick<CollectionInfo, 'retention'>,
+  nowMs: number,
+): number {
   if (retention === undefined) return -Infinity;
   const duration = tryParseDuration(retention);
   assert(duration !== undefined, 'a retention was checked when it was declared');

@@ -100,6 +100,7 @@ export class EffectsWriter {
       const detail = body === undefined ? encodeRemovedKey(collection, committed!) : undefined;
       changes.push({ operation, collectionId: collection.id, uuid, previousVersion, detail });
     });
+    this.#effects.points?.logTo(changes);
     if (changes.length === 0) return;
     const extras = at.version === at.timestamp ? undefined : { version };
     command.changes(encodeChanges(at.timestamp, changes, extras));

@@ -23,6 +23,7 @@ import type { TransactionContext } from './context.ts';
 import { TransactionState } from './state.ts';
 import { PendingEntry } from './write-buffer.ts';
 import { decodeBody } from '../format/codec/row-codec.ts';
+import { indexedAs } from '../catalog/index-info.ts';
 
 const batchRowsFirst = 32;
 const batchRowsMax = 1000;
@@ -149,7 +150,7 @@ export async function bufferEntries(
   records: readonly KvEntry[],
 ): Promise<void> {
   const encoder = state.context.encoderOf(index);
-  const collection = state.view.catalog.byId(index.collectionId)!;
+  const collection = indexedAs(state.view.catalog.byId(index.collectionId)!, index);
   const decode = decoderFor(collection, index);
   const entries: (RawEntry & { readonly claimant?: Uint8Array })[] = [];
   for (const { key, value } of records) {

@@ -84,7 +84,7 @@ export async function putPoints(
     if (source === undefined) sources.set(target.uuid, { series: [series], mayMerge });
     else {
       source.series.push(series);
-      source.mayMerge = true;
+      source.mayMerge = write.isVerbatim !== true;
     }
     targets.push(target);
     writes.push(pieces);

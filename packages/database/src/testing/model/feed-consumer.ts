@@ -26,15 +26,16 @@ export class FeedConsumer {
       [this.#token, hasMore] = [page.next, page.hasMore];
     }
     const stored = await scan(test);
-    // After a rewrite, a consumer has to read the data again.
-    if (isNew || changes.some(({ operation }) => operation === 'rewrite')) this.#copy = stored;
-    else
-      for (const [n, change] of changes.entries()) {
-        const isErased = changes
-          .slice(n + 1)
-          .some(({ collection, uuid }) => uuid === undefined && collection === change.collection);
-        if (!isErased) this.#apply(change);
-      }
+    for (const { uuid, operation, key, document, collection } of changes)
+      if (
+        uuid !== undefined &&
+        (key === undefined || (operation !== 'remove' && document === undefined))
+      )
+        throw new Error(`the change feed lacks the row of the ${operation} in ${collection}`);
+    // After a rewrite or a change of columns, a consumer has to read the data again.
+    if (isNew || changes.some(({ operation }) => operation === 'rewrite' || operation === 'alter'))
+      this.#copy = stored;
+    else for (const change of changes) this.#apply(change);
     for (const id of new Set([...stored.keys(), ...this.#copy.keys()]))
       if (!equalValues(stored.get(id) ?? null, this.#copy.get(id) ?? null))
         throw new Error(
@@ -48,9 +49,7 @@ export class FeedConsumer {
         if (id.startsWith(`${collection}/`)) this.#copy.delete(id);
       return;
     }
-    if (key === undefined)
-      throw new Error(`the change feed has no key for the ${operation} in ${collection}`);
-    const id = `${collection}/${stringifyJson(primaryKey ?? key)}`;
+    const id = `${collection}/${stringifyJson(primaryKey ?? key!)}`;
     if (!equalValues(previous ?? null, this.#copy.get(id) ?? null))
       throw new Error(`the change feed has a wrong previous version of ${id}`);
     if (operation === 'remove') this.#copy.delete(id);

@@ -38,29 +38,16 @@ export async function checkRecovery(
     ? restoreBackup(env, parts, { ...options, upTo })
     : openTestDatabase(env, options));
   if (way !== 'folder')
-    await restoreIntoRunning(
-      test,
-      parts,
-      { upTo, ...(way !== 'all' && { namespace: 'default', collection, as: 'copy' }) },
-      options,
-    );
+    await restoreIntoRunning(test, parts, {
+      upTo,
+      ...(way !== 'all' && { namespace: 'default', collection, as: 'copy' }),
+    });
   const found = await observe({
     ...test,
     database: makeDatabase(test.open, way === 'namespace' ? 'copy' : 'default'),
   });
-  mustBeOneOf(withoutPoints(found), [
-    withoutPoints(collection === undefined ? model : onlyCopyOf(model, collection)),
-  ]);
+  mustBeOneOf(found, [collection === undefined ? model : onlyCopyOf(model, collection)]);
   await test.open.close();
-}
-
-/** Points are restored only to the times of backups. */
-function withoutPoints(model: Model): Model {
-  const tables = [...model.tables].map(
-    ([name, table]) =>
-      [name, table.kind === 'timeseries' ? { ...table, rows: new Map() } : table] as const,
-  );
-  return { ...model, tables: new Map(tables) };
 }
 
 /** A single collection keeps only the foreign keys that refer to itself. */

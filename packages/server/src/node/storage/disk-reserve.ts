@@ -59,6 +59,10 @@ export class DiskReserve implements DiskAdmission {
     return this.#freeBytes < Math.max(this.bytes, this.#neededBytes);
   }
 
+  get isShort(): boolean {
+    return this.#freeBytes < Math.max(3 * this.bytes, this.#neededBytes);
+  }
+
   get isNear(): boolean {
     return this.#freeBytes < nearBytes;
   }

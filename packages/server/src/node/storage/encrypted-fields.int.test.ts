@@ -122,8 +122,8 @@ test('a key rotation resumes after a restart, after which the old root key is no
   const since = /"to":"([^"]+)"/.exec(full)![1];
   const later = (await server.send('GET', `/api/admin/backup?after=${since}`)).text;
   const data = join(folder, 'rotated');
-  const deps = (): Readable[] => [full, later].map((part) => Readable.from([Buffer.from(part)]));
-  await restoreInto(data, deps());
+  const parts = [full, later].map((part) => () => Readable.from([Buffer.from(part)]));
+  await restoreInto(data, parts);
   const copy = await start({ data, 'encryption-keys': keys });
   const emails = await copy.aql('FOR u IN users RETURN u.email');
   await copy.stop();
@@ -132,7 +132,7 @@ test('a key rotation resumes after a restart, after which the old root key is no
   // Restore to a point before the key rotation. The entities were then indexed with the first key,
   // although the later backup lists only the new key as being in use.
   const upTo: string = JSON.parse(full.split('\n', 1)[0]!).$backup.version;
-  await restoreInto(`${data}-early`, deps(), { upTo });
+  await restoreInto(`${data}-early`, parts, { upTo });
   const early = await start({ data: `${data}-early`, 'encryption-keys': keys });
   const found = await early.aql(count, { email: secrets[8] });
   await early.stop();
@@ -163,7 +163,7 @@ test('destroying the keys of a tenant erases its data, and destroying its root k
 
   writeFileSync(keys, key(2));
   const data = join(folder, 'erased');
-  await restoreInto(data, [Readable.from([backup])]);
+  await restoreInto(data, [() => Readable.from([backup])]);
   const copy = await start({ data, 'encryption-keys': keys });
   const [his, others] = [await read(copy), await copy.aql('FOR u IN users LIMIT 1 RETURN u.email')];
   await copy.stop();
@@ -174,7 +174,7 @@ test('destroying the keys of a tenant erases its data, and destroying its root k
 test('a restored backup is read with the same keys, and an import is encrypted, too', async () => {
   const backup = Buffer.from((await server.send('GET', '/api/admin/backup')).text);
   const restored = join(folder, 'restored');
-  await restoreInto(restored, [Readable.from([backup])]);
+  await restoreInto(restored, [() => Readable.from([backup])]);
   const copy = await start({ data: restored, 'encryption-keys': keys });
   const find = 'FOR u IN users FILTER u.email == @email RETURN u.note';
   const found = await copy.aql(find, { email: secrets[3] });

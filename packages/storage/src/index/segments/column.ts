@@ -1,8 +1,9 @@
 import { isArray, isNumber, type Value } from '@themisdb/base';
-import type { AttributePath } from '../../contract/catalog.ts';
+import type { AttributePath, CollectionInfo } from '../../contract/catalog.ts';
 import type { Comparison } from '../../contract/search-index.ts';
 import type { StoredRecord } from '../../contract/transaction.ts';
 import { grown } from '../memory/slot-table.ts';
+import { CommittedRecord } from '../../format/record.ts';
 
 /**
  * Holds one attribute of every indexed entity version (slot) as a numeric code, so that a search can apply a
@@ -11,6 +12,8 @@ import { grown } from '../memory/slot-table.ts';
  */
 export class Column {
   isLoaded = false;
+  /** The definition in which `#path` names the attribute. A table's column may be renamed later. */
+  readonly #collection: CollectionInfo;
   readonly #path: AttributePath;
   readonly #ofElements: boolean;
   /**
@@ -19,7 +22,13 @@ export class Column {
    */
   #codes: Float64Array;
 
-  constructor(steps: readonly string[], ofElements: boolean, slots: number) {
+  constructor(
+    collection: CollectionInfo,
+    steps: readonly string[],
+    ofElements: boolean,
+    slots: number,
+  ) {
+    this.#collection = collection;
     this.#ofElements = ofElements;
     this.#path = { steps };
     this.#codes = new Float64Array(slots).fill(NaN);
@@ -29,7 +38,11 @@ export class Column {
     return this.#codes.byteLength;
   }
 
-  put(slot: number, record: StoredRecord): void {
+  put(slot: number, given: CommittedRecord): void {
+    const isSame = given.collection.layout === this.#collection.layout;
+    const record = isSame
+      ? given
+      : new CommittedRecord(this.#collection, given.recordKey, given.envelope);
     if (slot >= this.#codes.length)
       this.#codes = grown(this.#codes, new Float64Array(2 * slot + 1));
     const value = record.read(this.#path);

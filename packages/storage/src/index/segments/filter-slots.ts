@@ -1,7 +1,7 @@
 import type { Cached, Comparison, SlotSet } from '../../contract/search-index.ts';
 import { selectionKeyOf } from './column.ts';
 import { DiskSegment } from './disk-segment.ts';
-import { columnOf, type ColumnDeps } from './load-column.ts';
+import { columnOf, fieldOf, type ColumnDeps } from './load-column.ts';
 import type { Segment } from './segment.ts';
 import { narrowed, withCacheKey } from './slot-sets.ts';
 
@@ -26,7 +26,9 @@ export function filterSlots(
 ): SlotSet {
   if (where.length === 0) return among === undefined ? visible : narrowed(visible, among);
   const cache = among === undefined && segment instanceof DiskSegment ? segment.cache : undefined;
-  const key = cache && `filter ${visible.at} ${where.map(selectionKeyOf).join(' ')}`;
+  const key =
+    cache &&
+    `filter ${visible.at} ${where.flatMap((each) => [selectionKeyOf(each), fieldOf(deps.collection, each[0])]).join(' ')}`;
   const known = cache?.get(key!) as CachedFilter | undefined;
   if (known !== undefined) return known.slots;
   let few = among;

@@ -28,11 +28,11 @@ export function columnOf(
   segment: Segment,
   [steps, , , ofElements]: Comparison,
 ): Column | undefined {
-  const name = JSON.stringify([steps, ofElements]);
+  const name = JSON.stringify([steps, ofElements, fieldOf(deps.collection, steps)]);
   const known = segment.columns.get(name);
   if (known !== undefined) return known.isLoaded ? known : undefined;
   if (segment.columns.size >= columnsMax || !deps.canSpare(8 * segment.count)) return undefined;
-  const column = new Column(steps, ofElements, segment.count);
+  const column = new Column(deps.collection, steps, ofElements, segment.count);
   segment.columns.set(name, column);
   deps.index.inBackground(() => load(deps, segment, column));
   return undefined;
@@ -70,4 +70,9 @@ async function load(
     view.release();
     pin.release();
   }
+}
+
+/** Returns the position of a table's column in its packed rows. It tells the column from an earlier one of that name. */
+export function fieldOf({ layout }: CollectionInfo, steps: readonly string[]): number | undefined {
+  return layout?.slots.findIndex(({ name }) => name === steps[0]);
 }

@@ -26,25 +26,34 @@ async function change(t: Transaction, c: CollectionInfo, prng: Prng): Promise<vo
   else await t.put(c, doc({ _key: key, n: prng.below(1000) }));
 }
 
-async function workOn(store: OneShard, c: CollectionInfo, prng: Prng): Promise<void> {
+async function workOn(store: OneShard, prng: Prng): Promise<void> {
+  let c = store.catalog().find('default', 'c')!;
   const open: Transaction[] = [];
   for (let step = 0; step < 80; step++) {
     const what = prng.below(12);
     if (what === 0) open.push(store.begin({ readOnly: true }));
     else if (what === 1 && open.length > 0) {
       const [t] = open.splice(prng.below(open.length), 1);
-      await mustAgree(t!, c, prng.below(1000));
+      await mustAgree(t!, t!.catalog.find('default', 'c')!, prng.below(1000));
       t!.rollback();
-    } else if (what === 2 && prng.below(10) === 0) await store.truncateCollection(c);
-    else {
+    } else if (what === 2 && prng.below(10) === 0) {
+      const old = c;
+      for (const t of open) await mustAgree(t, old, 500);
+      c = await store.truncateCollection(old);
+      // The index goes with the replaced collection, so an older transaction has to run again.
+      for (const t of open.splice(0)) {
+        await expect(mustAgree(t, old, 500)).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
+        t.rollback();
+      }
+    } else {
       const t = store.begin();
       for (let i = prng.below(5); i >= 0; i--) await change(t, c, prng);
-      if (what === 3) await mustAgree(t, c, prng.below(1000));
+      if (what === 3) await mustAgree(t, t.catalog.find('default', 'c')!, prng.below(1000));
       await t.commit();
     }
   }
   for (const t of open) {
-    await mustAgree(t, c, 500);
+    await mustAgree(t, t.catalog.find('default', 'c')!, 500);
     t.rollback();
   }
 }
@@ -64,18 +73,19 @@ test.each(sampleByEffort([1, 2, 3, 4, 6], 1))(
       // Both indexes are loaded under concurrent writes.
       const [index] = await Promise.all([store.createIndex(c, spec), writeMuch(store, c, prng)]);
       expect(index).toMatchObject({ type: 'near', state: 'ready' });
-      await workOn(store, c, prng);
-      expect(store.indexStatistics(index).inMemory?.state).toBe('ready');
+      await workOn(store, prng);
+      const last = store.catalog().find('default', 'c')!;
+      expect(store.indexStatistics(last.indexes[0]!).inMemory?.state).toBe('ready');
       await store.close();
       await wal.close();
 
       const again = await openTestStore(env, engine, options);
       const early = again.store.begin({ readOnly: true });
-      const searched = mustAgree(early, c, 7);
-      await writeMuch(again.store, c, prng);
+      const searched = mustAgree(early, last, 7);
+      await writeMuch(again.store, last, prng);
       await searched;
       early.rollback();
-      await workOn(again.store, c, prng);
+      await workOn(again.store, prng);
       await again.store.close();
       await again.wal.close();
     });
@@ -83,7 +93,7 @@ test.each(sampleByEffort([1, 2, 3, 4, 6], 1))(
 );
 
 async function writeMuch(store: OneShard, c: CollectionInfo, prng: Prng): Promise<void> {
-  for (let i = 0; i < 20; i++) await runTransaction(store, {}, (t) => change(t, c, prng));
+  for (let i = 0; i < 20; i++) await runTransaction(store, {}, (t) => change(t, last, prng));
 }
 
 test('superseded versions are dropped, while older transactions still read them', async () => {
@@ -203,12 +213,12 @@ test('a search of a slowly loading index reports its progress without blocking o
     const { store, wal } = await openTestStore(env, engine, { indexKinds });
     engine.scan = scan;
     const t = store.begin({ readOnly: true });
-    await expect(mustAgree(t, c, 5)).rejects.toMatchObject({
+    await expect(mustAgree(t, t.catalog.find('default', 'c')!, 5)).rejects.toMatchObject({
       code: 'INDEX_LOADING',
       details: { entities: 256, expected: 300 },
     });
     await write(store, (other) => other.insert(c, doc({ n: 5 })));
-    await mustAgree(t, c, 5);
+    await mustAgree(t, t.catalog.find('default', 'c')!, 5);
     t.rollback();
     await store.close();
     await wal.close();

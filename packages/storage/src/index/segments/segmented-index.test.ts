@@ -139,7 +139,7 @@ test('the index is complete after a crash at any write of a build, a sealing or 
         batch.some((each) => each.type === 'deleteRange' && each.gte.length === 9),
       );
       for (let i = 0; i < 25; i++) await change();
-      await store.truncateCollection(c);
+      c = await store.truncateCollection(c);
       for (let i = 0; i < 3; i++) await change();
       await settle(env);
     },
@@ -478,7 +478,7 @@ test('truncating and dropping a collection free its segments', async () => {
   await withIndex(async ({ env, engine, store, c }) => {
     await insert(store, c, 100);
     await settle(env);
-    await store.truncateCollection(c);
+    c = await store.truncateCollection(c);
     await settle(env);
     expect(await blocksIn(engine)).toEqual([]);
     await insert(store, c, 100);

@@ -53,6 +53,7 @@ import {
   type SegmentStoreDeps,
 } from './segment-store.ts';
 import { Deletions } from './slot-sets.ts';
+import { indexedAs } from '../../catalog/index-info.ts';
 
 export interface SegmentedIndexDeps extends SegmentStoreDeps {
   readonly keys: KeySpace;
@@ -337,10 +338,11 @@ export class SegmentedIndex {
 
   #newSegment(): MemorySegment {
     const { collection, index, kind, views } = this.#deps;
-    return new MemorySegment(
-      () => views.current.catalog.byId(collection.id) ?? collection,
-      kind.create(index),
-    );
+    const definition = (): CollectionInfo => {
+      const { catalog } = views.current;
+      return indexedAs(catalog.byId(collection.id) ?? collection, catalog.indexById(index.id));
+    };
+    return new MemorySegment(definition, kind.create(index));
   }
 
   #wake(): void {

@@ -47,19 +47,6 @@ const status = z
       .optional()
       .meta({ description: 'With a schedule: when the newest backup becomes too old.' }),
     now_ms: time,
-    gaps: z
-      .array(
-        z.object({
-          from_ms: time,
-          to_ms: time.optional(),
-          collection: z.string().optional(),
-          reason: z.string(),
-        }),
-      )
-      .meta({
-        description:
-          'The latest 100 periods that cannot be restored, for one collection or for all. One without `to_ms` lasts until the next full backup.',
-      }),
     failure: failure.optional(),
   })
   .meta({ id: 'BackupStatus' });

@@ -40,7 +40,7 @@ const change = z
   .object({
     token: z.string(),
     timestamp: z.string(),
-    operation: z.enum(['insert', 'update', 'remove', 'truncate', 'drop', 'rewrite']),
+    operation: z.enum(['insert', 'update', 'remove', 'truncate', 'drop', 'rewrite', 'alter']),
     namespace: z.string(),
     collection: z.string(),
     urn: z.string().optional(),

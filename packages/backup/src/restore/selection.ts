@@ -1,0 +1,116 @@
+// The collections that a restore creates, and their new names.
+
+import { sequenceNamesOf } from '@themisdb/database';
+import {
+  systemNamespace,
+  themisError,
+  tryFormatIso,
+  type RestoreRequest,
+} from '@themisdb/protocol';
+import type { Catalog } from '@themisdb/storage';
+import type { BackedUpCollection } from '../format/format.ts';
+import { RestoredNames } from './restored-names.ts';
+import type { CollectionHistory, Timeline } from './timeline.ts';
+
+/** A collection of the backup, with the definition under which it is restored. */
+export interface Selected extends BackedUpCollection {
+  readonly history: CollectionHistory;
+}
+
+/**
+ * Checks a request as far as is possible without reading the backup.
+ * @throws COLLECTION_EXISTS
+ */
+export function checkRestore(
+  catalog: Catalog,
+  { namespace, collection, as }: RestoreRequest,
+): void {
+  if (namespace !== undefined && collection !== undefined)
+    return mustBeVacant(catalog, namespace, as ?? collection);
+  const namespaces = namespace === undefined ? catalog.namespaces() : [as ?? namespace];
+  const used = namespaces.find(
+    (name) => name !== systemNamespace && catalog.collections(name).length > 0,
+  );
+  if (used === undefined) return;
+  const way =
+    namespace === undefined
+      ? 'a whole backup can be restored only into an empty cluster'
+      : 'restore it under another name with --as, or restore single collections';
+  throw themisError('COLLECTION_EXISTS', {
+    message: `namespace "${used}" already has collections, and a restore never overwrites one; ${way}`,
+    details: { namespace: used },
+  });
+}
+
+/** @throws COLLECTION_EXISTS */
+export function mustBeVacant(catalog: Catalog, namespace: string, name: string): void {
+  if (catalog.find(namespace, name) === undefined) return;
+  throw themisError('COLLECTION_EXISTS', {
+    message: `namespace "${namespace}" already has a collection "${name}", and a restore never overwrites one; restore under another name with --as, or drop the collection first`,
+    details: { namespace, collection: name },
+  });
+}
+
+/** Returns the new name of a namespace, or undefined unless it is restored as a whole. */
+export function restoredNamespace(
+  { namespace, collection, as }: RestoreRequest,
+  name: string,
+): string | undefined {
+  return collection === undefined && name === (namespace ?? name) ? (as ?? name) : undefined;
+}
+
+/** @throws COLLECTION_NOT_FOUND, NAMESPACE_NOT_FOUND or INVALID_FIELD */
+export function select(timeline: Timeline, request: RestoreRequest, catalog: Catalog): Selected[] {
+  const all = timeline.collections.map((history) => ({ ...history.last, history }));
+  const { namespace, collection, as } = request;
+  if (namespace === undefined) return all;
+  const inside = all.filter((each) => each.namespace === namespace);
+  const selected =
+    collection === undefined
+      ? inside.map((each) => ({ ...each, namespace: as ?? namespace }))
+      : tableWithSequences(inside, { from: collection, to: as ?? collection }, catalog);
+  if (selected.length === 0) throw notInBackup(timeline, request);
+  const bound = selected.find(({ spec }) => spec.encryption?.keys === 'client');
+  if (bound !== undefined && as !== undefined && as !== (collection ?? namespace))
+    throw themisError('INVALID_FIELD', {
+      message: `clients have encrypted attributes of ${bound.history.last.spec.name} under its present name, so it can be restored only under that name`,
+    });
+  return selected;
+}
+
+function tableWithSequences(
+  all: readonly Selected[],
+  { from, to }: Readonly<Record<'from' | 'to', string>>,
+  catalog: Catalog,
+): Selected[] {
+  const table = all.find(({ spec }) => spec.name === from);
+  if (table === undefined) return [];
+  const names = new RestoredNames(table.spec, to, catalog.collections(table.namespace));
+  const sequences = all.filter(({ spec }) => sequenceNamesOf(table.spec).includes(spec.name));
+  const foreignKeys = table.spec.foreignKeys
+    ?.filter(({ references }) => references.collection === from)
+    .map((key) => ({ ...key, references: { ...key.references, collection: to } }));
+  return [
+    ...sequences.map((each) => ({ ...each, spec: names.spec(each.spec) })),
+    {
+      ...table,
+      spec: { ...names.spec(table.spec), foreignKeys },
+      indexes: table.indexes.map((index) => names.index(index)),
+    },
+  ];
+}
+
+function notInBackup({ drops }: Timeline, { namespace, collection, to_ms }: RestoreRequest): Error {
+  const drop = drops.findLast(
+    (each) => each.namespace === namespace && each.name === (collection ?? each.name),
+  );
+  const subject =
+    collection === undefined ? `namespace ${namespace}` : `collection ${namespace}/${collection}`;
+  const way =
+    drop === undefined
+      ? 'check the name, or choose a time at which it existed with --to'
+      : `it was dropped at ${tryFormatIso(drop.timeMs)}, so restore it with --to ${tryFormatIso(drop.timeMs - 1)}`;
+  return themisError(collection === undefined ? 'NAMESPACE_NOT_FOUND' : 'COLLECTION_NOT_FOUND', {
+    message: `the backup has no ${subject}${to_ms === undefined ? '' : ` as of ${tryFormatIso(to_ms)}`}; ${way}`,
+  });
+}

@@ -1,0 +1,231 @@
+import { hasCode, objectFrom, retentionNowMs, type ValueObject } from '@themisdb/base';
+import { Importer, type OpenDatabase } from '@themisdb/database';
+import {
+  collectionUuidNamespace,
+  themisError,
+  type NdjsonSink,
+  type Uuid,
+} from '@themisdb/protocol';
+import { uuidOfKey } from '@themisdb/sharding';
+import {
+  hasServerKeys,
+  oldestKept,
+  runTransaction,
+  type CollectionInfo,
+  type SeriesWrite,
+  type Transaction,
+} from '@themisdb/storage';
+import type { Format1Change } from '../format/format-1.ts';
+import { damaged, type BackedUpChange, type BackedUpPoints } from '../format/format.ts';
+import type { RowSink } from './part-reader.ts';
+import type { CollectionHistory } from './timeline.ts';
+
+/** The new value of a document, its removal, or points. */
+type Write = { readonly uuid: Uuid; readonly document?: ValueObject } | SeriesWrite;
+
+const writesPerCommit = 1000;
+
+/** Writes the data of one collection of a backup into a hidden collection. */
+export class CollectionSink implements RowSink {
+  /** The number of points that were left out, because they have expired since the backup. */
+  expired = 0;
+  /** Whether a backup of format 1 lacks the latest writes. */
+  hasGap = false;
+  readonly #database: OpenDatabase;
+  readonly #history: CollectionHistory;
+  readonly #target: CollectionInfo;
+  /** The collection under its original name and keys. No collection of the database has its id. */
+  readonly #source: CollectionInfo;
+  #importer: Importer | undefined;
+  #writes: Write[] = [];
+  #isCleared = false;
+
+  constructor(database: OpenDatabase, history: CollectionHistory, target: CollectionInfo) {
+    const {
+      namespace,
+      spec: { name, encryption },
+    } = history.last;
+    this.#database = database;
+    this.#history = history;
+    this.#target = target;
+    this.#source = {
+      ...target,
+      id: 0,
+      namespace,
+      name,
+      encryption,
+      uuidNamespace: collectionUuidNamespace(namespace, name),
+    };
+  }
+
+  documentsOf(version: string): NdjsonSink {
+    const { store, env } = this.#database;
+    const importer = (this.#importer ??= new Importer({
+      store,
+      env,
+      collection: this.#target,
+      authorize: (transaction) => transaction,
+      onDuplicate: 'error',
+      errorsMax: 1,
+    }));
+    if (this.#history.hasLastLayoutAt(version) && !hasServerKeys(this.#target)) return importer;
+    return parsing((document, line) =>
+      importer.add({ line, value: this.#converted(document, version) }),
+    );
+  }
+
+  apply(change: BackedUpChange | Format1Change): void {
+    const { version } = change;
+    if ('put' in change) this.#put(change.put, version);
+    else if ('remove' in change)
+      this.#writes.push({ uuid: uuidOfKey(this.#target, change.remove) });
+    else if ('points' in change) this.#putPoints(change.points, version);
+    else this.#applyFormat1(change);
+  }
+
+  async flush(isLast: boolean): Promise<void> {
+    const importer = this.#importer;
+    await (isLast ? importer?.finish() : importer?.ready());
+    const [refused] = importer?.errors ?? [];
+    if (refused !== undefined)
+      throw damaged(`a document cannot be written: ${refused.error.message}`);
+    if (isLast) this.#importer = undefined;
+    if (this.#isCleared) await this.#clear();
+    while (this.#writes.length > 0) await this.#commit(this.#writes.splice(0, writesPerCommit));
+  }
+
+  #put(document: ValueObject, version: string): void {
+    this.#writes.push({
+      uuid: uuidOfKey(this.#target, document['_key'] as string),
+      document: this.#converted(document, version),
+    });
+  }
+
+  /** If the target has keys of its own, it encrypts the attributes again. */
+  #converted(stored: ValueObject, version: string): ValueObject {
+    const document = this.#history.upgraded(stored, version);
+    if (!hasServerKeys(this.#target)) return document;
+    return this.#database.cipher.decrypt(
+      this.#source,
+      uuidOfKey(this.#source, stored['_key'] as string),
+      document,
+    );
+  }
+
+  #putPoints({ tags, times, values }: BackedUpPoints, version: string): void {
+    const countBefore = (ms: number): number => times.findLastIndex((time) => time < ms) + 1;
+    const gone = countBefore(this.#history.expiredBefore(version));
+    const from = Math.max(
+      gone,
+      countBefore(oldestKept(this.#target, retentionNowMs(this.#database.env.clock))),
+    );
+    this.expired += from - gone;
+    if (from === times.length) return;
+    this.#writes.push({
+      tags: objectFrom(tags),
+      times: times.slice(from),
+      values: values.slice(from).map((value) => value ?? NaN),
+      isVerbatim: true,
+    });
+  }
+
+  #applyFormat1({
+    namespace,
+    collection,
+    operation,
+    version,
+    uuid,
+    document,
+  }: Format1Change): void {
+    if (operation === 'put') this.#put(document!, version);
+    else if (operation === 'gap') this.hasGap = true;
+    else if (operation !== 'remove')
+      [this.#writes, this.#isCleared, this.hasGap, this.expired] = [[], true, false, 0];
+    else if (namespace === this.#target.namespace && collection === this.#target.name)
+      this.#writes.push({ uuid: uuid! });
+    else
+      throw themisError('INVALID_FIELD', {
+        message: `the backup has format 1, so ${namespace}/${collection} can be restored only under that name; leave out --as`,
+      });
+  }
+
+  async #clear(): Promise<void> {
+    this.#isCleared = false;
+    const snapshot = await this.#database.store.beginSnapshot({ readOnly: true });
+    try {
+      for await (const rows of snapshot.scan(this.#target))
+        await this.#commit(rows.map(({ uuid }) => ({ uuid })));
+    } finally {
+      snapshot.rollback();
+    }
+  }
+
+  async #commit(writes: readonly Write[]): Promise<void> {
+    try {
+      await runTransaction(this.#database.store, {}, (transaction) =>
+        this.#write(transaction, writes),
+      );
+    } catch (error) {
+      if (!hasCode(error, 'TRANSACTION_TOO_LARGE') || writes.length === 1) throw error;
+      await this.#commit(writes.slice(0, writes.length >> 1));
+      await this.#commit(writes.slice(writes.length >> 1));
+    }
+  }
+
+  async #write(transaction: Transaction, writes: readonly Write[]): Promise<void> {
+    const target = this.#target;
+    const documents = new Map<Uuid, ValueObject | undefined>();
+    const series: SeriesWrite[] = [];
+    const drain = async (): Promise<void> => {
+      for (const old of await transaction.getMany(target, [...documents.keys()]))
+        if (old !== undefined) await transaction.remove(target, old.uuid);
+      const added = [...documents.values()].filter((document) => document !== undefined);
+      for (const result of added.length > 0 ? await transaction.insertMany(target, added) : [])
+        if ('error' in result) throw result.error;
+      documents.clear();
+      if (series.length > 0) await transaction.putPoints(target, series.splice(0));
+    };
+    for (const write of writes) {
+      // The removal of a series must follow its earlier points.
+      if ('uuid' in write && series.length > 0) await drain();
+      if ('uuid' in write) documents.set(write.uuid, write.document);
+      else series.push(write);
+    }
+    await drain();
+  }
+}
+
+/** Collects the users, roles and API keys of a backup in memory. Their keys are uuids. */
+export class UsersSink implements RowSink {
+  readonly documents: Map<string, ValueObject> = new Map();
+
+  documentsOf(): NdjsonSink {
+    return parsing((document) => this.#put(document));
+  }
+
+  apply(change: BackedUpChange | Format1Change): void {
+    const {
+      put,
+      remove,
+      document = put,
+      uuid = remove,
+    } = change as Partial<Format1Change & { put: ValueObject; remove: string }>;
+    if (document === undefined) this.documents.delete(uuid!);
+    else this.#put(document);
+  }
+
+  flush(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  #put({ _key, ...document }: ValueObject): void {
+    this.documents.set(_key as string, document);
+  }
+}
+
+function parsing(add: (document: ValueObject, line: number) => void): NdjsonSink {
+  return {
+    take: () => false,
+    add: (entry) => void ('value' in entry && add(entry.value as ValueObject, entry.line)),
+  };
+}

@@ -153,6 +153,28 @@ describe.each(hands)('by $name', needsChromium, ({ name, press, fill, choose }) 
     await waiter!.end();
   });
 
+  test('cancel a migration', async () => {
+    const port = Number(new URL(it.url).port);
+    const sql = new pg.Client({ host: '127.0.0.1', port, user: 'ada', database: 'postgres' });
+    await sql.connect();
+    for (const text of [
+      'CREATE TABLE slow AS SELECT 1 AS n',
+      'BEGIN',
+      'ALTER TABLE slow ALTER n TYPE text',
+    ])
+      await sql.query(text);
+    const page = await it.open('/activity');
+    const row = page.getByRole('row').filter({ hasText: '/slow' });
+    const name = await row.getByText(/^migration-/).innerText();
+    await press(button(row, 'Cancel'));
+    await fill(field(page, 'Type the name of the job'), name);
+    await press(button(page, `Cancel ${name}`));
+    await row.getByText('cancelled').waitFor();
+    await expect(sql.query('COMMIT')).rejects.toThrow('slow');
+    await sql.query('DROP TABLE slow');
+    await sql.end();
+  });
+
   test('8. download a backup that can be restored', async () => {
     // Leave out the largest collections, because restoring them would take long and test nothing new.
     for (const collection of ['flights', 'words'])

@@ -182,7 +182,7 @@ pub enum ErrorCode {
     /// The token ranges cannot be moved: a shard is unknown, another move is in progress, or a
     /// node is full or unreachable.
     MoveRefused,
-    /// No job has this number. Only the last twenty jobs are kept.
+    /// No job has this name or number. Only the last twenty jobs of each type are kept.
     JobNotFound,
     /// The metadata store was emptied or rolled back, or belongs to another cluster. Data is
     /// still served, but the cluster cannot be changed.

@@ -88,3 +88,11 @@ export { mustNotBeAheadOfLog } from './changes/changes.ts';
 export { indexSpecOf, specOf } from './collections/declarations.ts';
 export { inSchemaTransaction } from './lookup/schema-transaction.ts';
 export { inSmallBatches } from './lookup/small-batches.ts';
+export {
+  JobRegistry,
+  type JobAttempt,
+  type JobOutcome,
+  type JobType,
+} from './jobs/job-registry.ts';
+export { indexBuilds, migrations } from './jobs/schema-jobs.ts';
+export { StoredState, type StateStore } from './jobs/stored-state.ts';

@@ -1,17 +1,13 @@
 // The bodies of the routes under /api/admin/backups. Times are in milliseconds since 1970.
 
+import type { JobFailure, JobRecord } from './jobs.ts';
+
 export interface BackupSchedule {
   /** The interval between incremental backups, and therefore the longest period of writes that can be lost. */
   readonly every_ms: number;
   readonly full_every_ms: number;
   /** Every time within this period before the present stays restorable. */
   readonly keep_ms: number;
-}
-
-export interface BackupFailure {
-  readonly code: string;
-  readonly message: string;
-  readonly time_ms: number;
 }
 
 export interface BackupStatus {
@@ -25,7 +21,7 @@ export interface BackupStatus {
   readonly due_ms?: number | undefined;
   readonly now_ms: number;
   /** The error of the latest attempt, if it failed. */
-  readonly failure?: BackupFailure | undefined;
+  readonly failure?: JobFailure | undefined;
 }
 
 /** Restores a collection, a namespace or, if neither is named, the whole backup. */
@@ -43,34 +39,14 @@ export type BackupJobRequest =
   | { readonly type: 'verify'; readonly latest: boolean }
   | ({ readonly type: 'restore' } & RestoreRequest);
 
-export interface BackupJob {
-  readonly id: number;
-  readonly type: BackupJobRequest['type'];
-  readonly request: BackupJobRequest;
-  readonly state: 'running' | 'done' | 'failed' | 'cancelled';
-  readonly is_scheduled: boolean;
-  readonly created_ms: number;
-  readonly ended_ms?: number | undefined;
-  /** How often the job was started. It is 0 while the job waits for an earlier one. */
-  readonly attempts: number;
-  /** Counts bytes while `verifying`, and otherwise records. `total` is an estimate. */
-  readonly progress?:
-    | {
-        readonly phase: 'writing' | 'verifying' | 'replaying' | 'copying';
-        readonly done: number;
-        readonly total?: number | undefined;
-      }
-    | undefined;
-  readonly result?:
-    | {
-        readonly kind?: 'full' | 'incremental' | undefined;
-        /** The number of records that were written or restored, or of backups that were verified. */
-        readonly count: number;
-        readonly bytes?: number | undefined;
-        /** The time as of which the data was backed up or restored. */
-        readonly time_ms?: number | undefined;
-      }
-    | undefined;
-  readonly warnings?: readonly string[] | undefined;
-  readonly error?: BackupFailure | undefined;
+export interface BackupResult {
+  readonly kind?: 'full' | 'incremental' | undefined;
+  /** The number of records that were written or restored, or of backups that were verified. */
+  readonly count: number;
+  readonly bytes?: number | undefined;
+  /** The time as of which the data was backed up or restored. */
+  readonly time_ms?: number | undefined;
 }
+
+/** Its progress counts bytes while `verifying`, and records while `writing` or `copying`. */
+export type BackupJob = JobRecord<BackupJobRequest, BackupResult>;

@@ -473,7 +473,7 @@ export const errorCatalog = {
   JOB_NOT_FOUND: {
     kind: 'not-found',
     status: 404,
-    meaning: 'No job has this number. Only the last twenty jobs are kept.',
+    meaning: 'No job has this name or number. Only the last twenty jobs of each type are kept.',
   },
   METADATA_MISMATCH: {
     kind: 'conflict',

@@ -28,4 +28,5 @@ export { asBodyTooLarge, asStringTooLong, chargeBody, memoryExhausted } from './
 export * from './columns.ts';
 export { jsonUnitsLeft } from './json-size.ts';
 export type * from './backups.ts';
+export type * from './jobs.ts';
 export type * from './recovery.ts';

@@ -1,3 +1,4 @@
+import type { JobSummary } from '@themisdb/protocol';
 import type { UseQueryResult } from '@tanstack/react-query';
 import type { TokenRange } from '../lib/arcs.ts';
 import { useResponse } from './api.ts';
@@ -54,7 +55,9 @@ export function useBalance(): UseQueryResult<Balance> {
   return useResponse('/api/admin/rebalance', { everyMs: 1_500 });
 }
 
-/** The last jobs, newest first. */
-export function useJobs(): UseQueryResult<{ readonly jobs: readonly Job[] }> {
+/** The last jobs of all types, newest first. */
+export function useJobs(): UseQueryResult<{
+  readonly jobs: readonly (JobSummary | (JobSummary & Job))[];
+}> {
   return useResponse('/api/admin/jobs', { everyMs: 3_000, isQuiet: true });
 }

@@ -510,7 +510,7 @@ class MoveRefused(ConflictError):
 
 
 class JobNotFound(NotFoundError):
-    """No job has this number. Only the last twenty jobs are kept."""
+    """No job has this name or number. Only the last twenty jobs of each type are kept."""
 
     code = "JOB_NOT_FOUND"
 

@@ -9,12 +9,11 @@ export const backupsPath = '/api/admin/backups';
 const pollMs = 200;
 /** The command gives up after this many failed polls in a row. The job continues regardless. */
 const failuresMax = 20;
-const units = {
+const units: Readonly<Record<string, string>> = {
   writing: 'documents written',
   verifying: 'bytes verified',
-  replaying: 'records replayed',
   copying: 'records copied',
-} as const;
+};
 
 /**
  * Submits a job, shows its progress, and returns it when it is done.
@@ -36,7 +35,7 @@ export async function runJob(
     const { phase, done, total } = job.progress;
     if (shown?.phase !== phase) {
       shown?.progress.end();
-      shown = { phase, progress: new Progress(progressSink(terminal), units[phase]) };
+      shown = { phase, progress: new Progress(progressSink(terminal), units[phase] ?? phase) };
     }
     shown.progress.update(done, total ? Math.min(1, done / total) : undefined);
   }

@@ -30,4 +30,11 @@ test('schema changes continue the chain, and a restore to a time that no chain c
   expect((await cli.run(['restore', '-c', 't', '--as', 'u', '--to', to])).err).toContain(
     'does not have the changes',
   );
+  expect((await cli.run(['jobs'])).out).toMatch(
+    /restore-\d+ .* done +100 % +restore default\/t as u\n *backup-\d+ .* take a full backup/,
+  );
+  expect((await cli.run(['jobs', '--cancel', 'backup-1'])).out).toContain('done');
+  expect((await cli.run(['jobs', '--cancel', 'index-1'])).err).toContain(
+    'there is no job "index-1"',
+  );
 });

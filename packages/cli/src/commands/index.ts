@@ -120,6 +120,12 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'Show the slow-query log of the whole cluster, newest first.',
     load: async () => (await import('./statements.ts')).setupSlowQueries,
   },
+  jobs: {
+    usage: 'jobs',
+    description:
+      'List the backups, restores, index builds, migrations, key rotations and range moves of the cluster, or cancel one.',
+    load: async () => (await import('./jobs.ts')).setupJobs,
+  },
   sessions: {
     usage: 'sessions',
     description: 'List the SQL sessions of the cluster with their blockers, or end one.',

@@ -16,11 +16,11 @@ test.each(scriptFiles)('%s returns the same results when every attribute is encr
   withDatabase(options, async ({ env, open, database }) => {
     const { database: plain } = await openTestDatabase(env);
     // Re-encryption is off, so old and new keys stay mixed.
-    const keys = new KeyManager(open, () => false);
+    const keys = new KeyManager(open);
     await expectSameResults(file, targetOf(plain), targetOf(database), async () => {
       if (keys.collections().length > 0) await keys.rotate('default');
     });
-    keys.close();
+
     await plain.close();
   }),
 );

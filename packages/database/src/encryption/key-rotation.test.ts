@@ -2,11 +2,12 @@ import { expect, test } from 'vitest';
 import { makeDatabase } from '../embedded/embedded-database.ts';
 import { testRootKeys, withDatabase } from '../testing/test-database.ts';
 import { KeyManager } from './key-rotation.ts';
+import { runJobs } from '../testing/jobs.ts';
 
 test('a collection without a keyring gets one, and concurrent rotations lose no key', async () => {
   let roots = testRootKeys(1, 2);
   await withDatabase({ rootKeys: () => roots }, async ({ open }) => {
-    const changes = new KeyManager(open, () => false);
+    const changes = new KeyManager(open);
     const old = await open.store.createCollection('default', {
       name: 'old',
       encryption: { fields: { a: ['equality'] } },
@@ -26,7 +27,6 @@ test('a collection without a keyring gets one, and concurrent rotations lose no 
     await expect(
       open.store.alterCollection(old, { encryption: old.encryption }),
     ).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
-    changes.close();
   });
 });
 
@@ -34,8 +34,7 @@ test.each([1, 2])(
   'index tokens change with the key, and lookups, sorting and unique checks work during the rotation; %i shards',
   (shards) =>
     withDatabase({ rootKeys: () => testRootKeys(1), shards }, async ({ open }) => {
-      let rewrites = false;
-      const changes = new KeyManager(open, () => rewrites);
+      const changes = new KeyManager(open);
       const database = makeDatabase(open, 'default');
       const fields = {
         mail: ['equality'],
@@ -98,12 +97,12 @@ test.each([1, 2])(
 
       const before = await tokens();
       await changes.rotate('default');
-      rewrites = true;
+      const jobs = runJobs(open.env, changes);
       while (changes.collections()[0]!.encryption!.keyring!.state !== 'ready')
         await open.env.timers.sleep(50);
+      await jobs.close();
       await expectAll();
       expect(new Set([...before, ...(await tokens())]).size).toBe(120);
-      changes.close();
     }),
 );
 
@@ -111,7 +110,7 @@ test.each([1, 2])(
   'a transaction that predates a key rotation or schema change does not revert it; %i shards',
   (shards) =>
     withDatabase({ rootKeys: () => testRootKeys(1), shards }, async ({ open }) => {
-      const changes = new KeyManager(open, () => false);
+      const changes = new KeyManager(open);
       const people = await makeDatabase(open, 'default').createCollection({
         name: 'people',
         encryption: { fields: { mail: ['equality'] } },
@@ -141,6 +140,5 @@ test.each([1, 2])(
       await expect(people.insert({ mail: 'b' })).rejects.toMatchObject({
         code: 'SCHEMA_VIOLATION',
       });
-      changes.close();
     }),
 );

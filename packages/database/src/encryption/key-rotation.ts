@@ -4,7 +4,7 @@
 // 1. `rotate` appends a data key and sets the keyring's state to `rewriting`, in one catalog change per
 // collection. This is the commit point: later writes use the new key, and a writer that began earlier
 // fails with WRITE_CONFLICT.
-// 2. The leader polls for keyrings in that state, and re-encrypts the entities that still use an older
+// 2. A job for each keyring in that state re-encrypts the entities that still use an older
 // key, in small transactions. Indexes store search tokens, which are hashes of the values computed with
 // a data key. During this step they hold tokens from several keys, and `tokenKeys` lists those keys.
 // Index scans and unique checks look a value up once per listed key (see `mixed-tokens.ts`).
@@ -19,30 +19,29 @@
 // K2. The last entry of `tokenKeys` is the newest key, and writes use only that key.
 // K3. A keyring becomes `ready` only if no rotation happened during the final pass.
 
-import { hasCode, type Value } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { isThemisError } from '@themisdb/base';
+import { themisError, type ErrorCode } from '@themisdb/protocol';
 import { hasServerKeys, type CollectionInfo, type Keyring } from '@themisdb/storage';
 import { tokenKeysOf } from './keyrings.ts';
 import { isUniqueByTokens } from './mixed-tokens.ts';
 import { rewriteStale, type ReencryptionDeps } from './rewrite-stale.ts';
+import type { JobAttempt, JobType } from '../jobs/job-registry.ts';
 
-const pollMs = 500;
-const retryMs = 10_000;
+interface Rotation {
+  readonly id: number;
+  readonly name: string;
+}
 
-/**
- * Rotates and destroys the data keys of a namespace, and runs re-encryption in the background while this
- * node is the leader.
- */
-export class KeyManager {
+/** Rotates and destroys the data keys of a namespace. It is also the type of the jobs that re-encrypt. */
+export class KeyManager implements JobType<Rotation> {
+  readonly name = 'rotation';
+  readonly whyUncancellable =
+    'writes already use the new key, and searches are slower until all entities do';
   readonly #database: ReencryptionDeps;
-  readonly #isLeading: () => boolean;
-  #isClosed = false;
   #pendingChange: Promise<unknown> = Promise.resolve();
 
-  constructor(database: ReencryptionDeps, isLeading: () => boolean) {
+  constructor(database: ReencryptionDeps) {
     this.#database = database;
-    this.#isLeading = isLeading;
-    this.#poll(pollMs);
   }
 
   /** Returns the server-side encrypted collections of all namespaces. */
@@ -77,9 +76,36 @@ export class KeyManager {
     }
   }
 
-  /** Stops re-encryption after the current batch. The store waits for that batch when it closes. */
-  close(): void {
-    this.#isClosed = true;
+  describe({ name }: Rotation): string {
+    return `encrypt ${name} with its new key`;
+  }
+
+  pending(): Rotation[] {
+    return this.collections()
+      .filter(({ encryption }) => encryption?.keyring?.state === 'rewriting')
+      .map(({ id, namespace, name }) => ({ id, name: `${namespace}/${name}` }));
+  }
+
+  async resume({ job: { request }, signal, report }: JobAttempt<Rotation>): Promise<void> {
+    const { store, env } = this.#database;
+    for (let pass = 0; ; pass++) {
+      const collection = store.catalog().byId(request.id);
+      const keyring = collection?.encryption?.keyring;
+      if (keyring?.state !== 'rewriting') return;
+      // A pass skips the entities that a transaction has locked.
+      if (pass > 1) await env.timers.sleep(500, signal);
+      const total = store.approximateCount(collection!);
+      await this.#rewrite(collection!, keyring, (done) => {
+        signal.throwIfAborted();
+        report({ phase: pass === 0 ? 'encrypting' : 'verifying', done, total });
+      }).catch((error: unknown) => {
+        if (!isThemisError(error)) throw error;
+        // The original message might quote a plaintext value.
+        throw themisError(error.code as ErrorCode, {
+          message: `entities of ${request.name} could not be encrypted with the new key`,
+        });
+      });
+    }
   }
 
   #mustFind(namespace: string): readonly CollectionInfo[] {
@@ -106,38 +132,16 @@ export class KeyManager {
     return changed;
   }
 
-  #poll(delayMs: number): void {
-    this.#database.env.timers.after(delayMs, () => {
-      if (this.#isClosed) return;
-      void this.#rewriteAll().then((succeeded) => this.#poll(succeeded ? pollMs : retryMs));
-    });
-  }
-
-  async #rewriteAll(): Promise<boolean> {
-    let succeeded = true;
-    for (const collection of this.#isLeading() ? this.collections() : []) {
-      if (collection.encryption?.keyring?.state !== 'rewriting') continue;
-      try {
-        await this.#rewrite(collection, collection.encryption.keyring);
-      } catch (error) {
-        if (this.#isClosed || hasCode(error, 'NOT_LEADER', 'NO_LEADER')) break;
-        succeeded = false;
-        // The error message might quote a plaintext value, so only the error code is logged.
-        this.#database.env.log.write('warn', 'entities could not be encrypted with the new key', {
-          collection: `${collection.namespace}/${collection.name}`,
-          code: (error as { code?: Value }).code ?? String(error),
-        });
-      }
-    }
-    return succeeded;
-  }
-
   /**
    * Makes one pass over the collection to re-encrypt entities that use an older key. If there were none,
    * the rotation is complete.
    */
-  async #rewrite(collection: CollectionInfo, keyring: Keyring): Promise<void> {
-    if (!(await rewriteStale(this.#database, collection, () => this.#isClosed))) return;
+  async #rewrite(
+    collection: CollectionInfo,
+    keyring: Keyring,
+    onProgress: (done: number) => void,
+  ): Promise<void> {
+    if (!(await rewriteStale(this.#database, collection, onProgress))) return;
     const ready = {
       ...keyring,
       state: 'ready',

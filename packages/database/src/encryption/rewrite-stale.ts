@@ -14,22 +14,23 @@ const batchRows = 100;
 
 /**
  * Re-encrypts the entities that use an older key. Returns true if the pass completed without finding
- * any.
+ * any. `onProgress` may throw to end it.
  */
 export async function rewriteStale(
   { store, cipher, env }: ReencryptionDeps,
   collection: CollectionInfo,
-  isStopped: () => boolean = () => false,
+  onProgress?: (done: number) => void,
 ): Promise<boolean> {
   const snapshot = await store.beginSnapshot({ readOnly: true });
-  let isDone = true;
+  let [isDone, done] = [true, 0];
   try {
     for await (const records of inSmallBatches(snapshot.scan(collection, { batchRows }), {
       rowsMax: batchRows,
     })) {
       const stale = records.filter((record) => cipher.isStale(collection, record.document()));
+      done += records.length;
+      onProgress?.(done);
       do {
-        if (isStopped()) return false;
         isDone &&= stale.length === 0;
         await reencrypt(
           store,

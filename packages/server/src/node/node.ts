@@ -20,13 +20,7 @@ import {
   type ClusterNodesOptions,
   type ShardService,
 } from '@themisdb/cluster';
-import {
-  KeyManager,
-  makeDatabase,
-  OpenDatabase,
-  type Authorizer,
-  type Database,
-} from '@themisdb/database';
+import { makeDatabase, OpenDatabase, type Authorizer, type Database } from '@themisdb/database';
 import { themisError, version } from '@themisdb/protocol';
 import { timingOf } from '@themisdb/replication';
 import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
@@ -77,6 +71,7 @@ import { routingTableOf } from './routing-table.ts';
 import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
 import { FolderVersion } from './storage/folder-version.ts';
 import { envOf, openData, openReserve, type OpenDataOptions } from './storage/open.ts';
+import { closeJobs, openJobs } from './jobs.ts';
 
 interface NodeServices extends Services {
   readonly growth: Growth;
@@ -172,7 +167,7 @@ export class DatabaseNode {
         'this node was declared lost, and its cluster has continued without it; stop it',
       );
       // The backup target and an external metadata store now belong to the recovered cluster.
-      void this.#services.backups.close();
+      void closeJobs(this.#services);
       this.#cluster.manager?.close();
     });
     deps.statements.keepSaving(this.#stopping.signal);
@@ -400,10 +395,9 @@ export class DatabaseNode {
     await this.#finishesWithin(this.#postgres.close(), statementsEndMsMax);
     this.#services.sqlParser.close();
     this.#services.recovery.close();
-    await this.#services.backups.close();
+    await this.#finishesWithin(closeJobs(this.#services), statementsEndMsMax);
     await this.#services.growth.close();
     this.#services.access.close();
-    this.#services.keyChanges.close();
     this.#services.auditHeads.close();
     await this.#services.audit.close();
     await this.#services.auditForwarder?.close();
@@ -555,7 +549,8 @@ function makeServices(
     given.certificates && new SignedRequests(database, given.certificates, env.clock);
   const growth = new Growth({ ...given, config, data, cluster, signedRequests, audit });
   if (given.testing === undefined) growth.resume();
-  const backups: BackupService = new BackupService({
+  const { jobs, stateStore, keyChanges } = openJobs(database, cluster, onBrokenInvariant);
+  const backups = new BackupService({
     env,
     openRepository:
       config.backup.target === ''
@@ -572,10 +567,8 @@ function makeServices(
         bytes: result?.bytes,
         duration_ms: Math.round(env.clock.nowMs() - created_ms),
       }),
-    onBug(error) {
-      const broken = brokenInvariant(error);
-      if (broken !== undefined) onBrokenInvariant(broken);
-    },
+    jobs,
+    stateStore,
   });
   const metrics = new ServerMetrics();
   if (given.certificates !== undefined) {
@@ -648,7 +641,8 @@ function makeServices(
     sql,
     largeRequests: new LargeRequests(env.timers, database.queries.memory.max),
     sqlConnections: new Map(),
-    keyChanges: new KeyManager(database, () => data.replica.status().role === 'leader'),
+    keyChanges,
+    jobs,
     backups,
     recovery: new MajorityRecovery({ ...given, env, data, signedRequests }),
     signedRequests,

@@ -10,7 +10,7 @@ import type {
 } from '@themisdb/auth';
 import type { Env, InvariantError, LogLevel, Quota } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
-import type { Authorizer, KeyManager, OpenDatabase } from '@themisdb/database';
+import type { Authorizer, JobRegistry, KeyManager, OpenDatabase } from '@themisdb/database';
 import type { JsonLimits } from '@themisdb/protocol';
 import type { SqlEngine } from '@themisdb/sql-session';
 import type { ClusterGrowth } from '../contract/sharding-status.ts';
@@ -57,6 +57,7 @@ export interface Services {
   /** Undefined on a server without certificates, which does not require signed requests. */
   readonly signedRequests: SignedRequests | undefined;
   readonly keyChanges: KeyManager;
+  readonly jobs: JobRegistry;
   readonly recovery: MajorityRecovery;
   readonly backups: BackupService;
   readonly audit: AuditLog;

@@ -12,6 +12,7 @@ import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { Sessions } from './sessions.tsx';
+import { Jobs } from './jobs.tsx';
 
 const words = {
   en: {
@@ -119,6 +120,7 @@ export function ActivityPage(): ReactElement {
           </div>
         </section>
       )}
+      <Jobs />
     </Page>
   );
 }

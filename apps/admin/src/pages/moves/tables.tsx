@@ -58,16 +58,15 @@ export function Jobs(): ReactElement {
   const text = useWords(words);
   const format = useFormat();
   const response = useJobs();
+  const jobs = response.data?.jobs.filter((job) => 'ranges' in job) ?? [];
   return (
     <Pane
       isFlush
       title={text.jobs}
-      actions={
-        Boolean(response.data?.jobs.length) && <ConfirmedRequest verb="undo" className="btn sm" />
-      }
+      actions={jobs.length > 0 && <ConfirmedRequest verb="undo" className="btn sm" />}
     >
       <Loaded query={response}>
-        {({ jobs }) => (
+        {() => (
           <Table
             label={text.jobs}
             rows={jobs}

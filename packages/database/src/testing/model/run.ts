@@ -24,6 +24,8 @@ import {
 } from './operations.ts';
 import { checkRecovery, type PastState } from './recovery.ts';
 import { drawSql } from './sql-operations.ts';
+import { runJobs } from '../jobs.ts';
+import type { JobRegistry } from '../../jobs/job-registry.ts';
 
 /** An operation and the error with which it ended, if any. */
 interface Outcome {
@@ -69,6 +71,7 @@ class ModelRun {
   #options: TestDatabaseOptions;
   #test: TestDatabase;
   #keys: KeyManager;
+  #jobs: JobRegistry;
   #model = emptyModel();
   #backup: readonly Part[] = [];
 
@@ -77,7 +80,8 @@ class ModelRun {
     this.#env = env;
     this.#options = options;
     this.#test = test;
-    this.#keys = new KeyManager(test.open, () => true);
+    this.#keys = new KeyManager(test.open);
+    this.#jobs = runJobs(test.env, this.#keys);
   }
 
   /** @param isSqlOnly Whether to draw only SQL and recoveries, so that a table goes through many changes. */
@@ -105,7 +109,7 @@ class ModelRun {
   }
 
   close(): Promise<void> {
-    this.#keys.close();
+    void this.#jobs.close();
     return this.#test.open.close();
   }
 
@@ -278,7 +282,8 @@ class ModelRun {
 
   #use(test: TestDatabase): void {
     this.#test = test;
-    this.#keys = new KeyManager(test.open, () => true);
+    this.#keys = new KeyManager(test.open);
+    this.#jobs = runJobs(test.env, this.#keys);
   }
 
   /** Moves half of a ring range to another shard during a schema change. */

@@ -93,7 +93,7 @@ test.each(sampleByEffort([1, 2, 3, 4, 6], 1))(
 );
 
 async function writeMuch(store: OneShard, c: CollectionInfo, prng: Prng): Promise<void> {
-  for (let i = 0; i < 20; i++) await runTransaction(store, {}, (t) => change(t, last, prng));
+  for (let i = 0; i < 20; i++) await runTransaction(store, {}, (t) => change(t, c, prng));
 }
 
 test('superseded versions are dropped, while older transactions still read them', async () => {

@@ -63,7 +63,7 @@ const job = z
     attempts: z.int(),
     progress: z
       .object({
-        phase: z.enum(['writing', 'verifying', 'replaying', 'copying']),
+        phase: z.enum(['writing', 'verifying', 'copying']),
         done: z.int(),
         total: z.int().optional(),
       })
@@ -233,7 +233,8 @@ export const backupJobRoutes: readonly Route[] = [
     ...place,
     method: 'GET',
     path: `${path}/jobs`,
-    summary: 'List the last twenty jobs that back up, verify or restore, newest first.',
+    summary:
+      'List the jobs that back up, verify or restore with their requests and results, newest first.',
     responses: { 200: { description: 'The jobs.', schema: z.object({ jobs: z.array(job) }) } },
     errors: [],
     handle: async ({ services }) => json(200, { jobs: await services.backups.jobs() }),
@@ -250,7 +251,7 @@ export const backupJobRoutes: readonly Route[] = [
     audit: 'BACKUP_REQUESTED',
     summary: 'Cancel a backup job.',
     async handle({ services }, { params }) {
-      await services.backups.cancel((await jobOf(services, params['id'])).id);
+      await services.jobs.cancel((await jobOf(services, params['id'])).id);
       return json(200, await jobOf(services, params['id']));
     },
   }),

@@ -1,3 +1,4 @@
+import type { JobSummary } from '@themisdb/protocol';
 import {
   moveOf,
   movesOfRange,
@@ -123,10 +124,9 @@ const balance = z
   .meta({ id: 'Balance' });
 
 /** The fields of a job that other routes read. */
-export interface JobBody {
+export interface JobBody extends Pick<JobSummary, 'state' | 'is_automatic' | 'created'> {
   readonly id: number;
   readonly type: Job['type'];
-  readonly state: Job['state'] | 'paused' | 'stuck';
   readonly ranges: readonly { readonly from: string; readonly to: string }[];
   readonly progress: { readonly done: number; readonly entities: number };
 }
@@ -134,7 +134,6 @@ export interface JobBody {
 type Balance = z.infer<typeof balance>;
 
 export const balanceSchema: z.ZodType = balance;
-export const jobSchema: z.ZodType = job;
 
 /**
  * Reports the range and replica moves in progress. Works without the metadata store and without a leader

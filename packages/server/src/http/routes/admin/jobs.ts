@@ -1,10 +1,12 @@
-import { themisError } from '@themisdb/protocol';
+import type { JobType } from '@themisdb/database';
+import { themisError, type JobRecord, type JobSummary } from '@themisdb/protocol';
 import { z } from 'zod';
-import { jobBody, jobSchema, type JobBody } from './balance.ts';
+import { jobBody, type JobBody } from './balance.ts';
 import { managerIfElectable } from '../../routing/manager.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import type { Services } from '../../../requests/services.ts';
 import { json } from '../../transport/response.ts';
+import { leader } from '../../routing/placement.ts';
 
 const place = {
   tag: 'cluster',
@@ -29,42 +31,89 @@ const reshardJob = z
   })
   .meta({ id: 'ReshardJob' });
 
+const summary = z
+  .looseObject({
+    name: z.string().meta({ description: 'The type and the number, such as `backup-7`.' }),
+    type: z.string().meta({
+      description:
+        '`backup`, `verify`, `restore`, `index`, `migration`, `rotation`, or a type that moves ranges.',
+    }),
+    description: z.string(),
+    state: z.enum(['running', 'paused', 'stuck', 'done', 'failed', 'cancelled']),
+    is_automatic: z.boolean(),
+    is_cancellable: z.boolean(),
+    created: z.string(),
+    ended: z.string().optional(),
+    progress: z.looseObject({ done: z.number().meta({ description: 'From 0 to 1.' }) }).optional(),
+    problem: z.string().optional(),
+  })
+  .meta({
+    id: 'JobSummary',
+    description: 'A job that moves ranges also has the attributes of `Job`.',
+  });
+
+const oneJob = {
+  ...place,
+  path: '/api/admin/jobs/{id}',
+  params: { id: 'Name of the job, or the number of a job that moves ranges.' },
+  responses: { 200: { description: 'The job.', schema: summary } },
+  errors: ['JOB_NOT_FOUND', 'NOT_LEADER', 'NO_LEADER'],
+} as const;
+
 export const jobRoutes: readonly Route[] = [
   defineRoute({
     ...place,
     path: '/api/admin/jobs',
-    summary: 'List the last twenty jobs that moved ranges, newest first.',
-    responses: {
-      200: { description: 'The jobs.', schema: z.object({ jobs: z.array(jobSchema) }) },
-    },
+    summary: 'List the running and the latest jobs of all types, newest first.',
+    responses: { 200: { description: 'The jobs.', schema: z.object({ jobs: z.array(summary) }) } },
     errors: ['NOT_LEADER', 'NO_LEADER'],
-    handle: async ({ services }) =>
-      json(200, { jobs: [...(await jobsOf(services)).values()].reverse() }),
+    handle: async ({ services }) => json(200, { jobs: await jobsOf(services) }),
   }),
-  jobRoute('/api/admin/jobs/{id}', 'Show the progress of a job.', jobSchema, (job) => job),
-  jobRoute('/api/v1/reshard/jobs/{id}', 'Show a summary of a job.', reshardJob, reshardJobOf),
+  defineRoute({
+    ...oneJob,
+    summary: 'Show the progress of a job.',
+    handle: async ({ services }, { params }) =>
+      json(200, mustFind(await jobsOf(services), params['id'])),
+  }),
+  defineRoute({
+    ...oneJob,
+    method: 'DELETE',
+    permission: 'server:manage',
+    runs: leader,
+    audit: 'JOB_CANCELLED',
+    summary: 'Cancel a job.',
+    description:
+      'An unfinished index is dropped, and a migration or a restore is undone. A job that has ended is left as it is.',
+    errors: [...oneJob.errors, 'BAD_REQUEST'],
+    async handle({ services }, { params }) {
+      const job = mustFind(await jobsOf(services), params['id']);
+      if ('ranges' in job)
+        throw themisError('BAD_REQUEST', {
+          message: `job ${job.name} moves ranges; cancel it with themisdb rebalance cancel`,
+        });
+      await services.jobs.cancel(job.id);
+      return json(200, mustFind(await jobsOf(services), job.name));
+    },
+  }),
+  defineRoute({
+    ...oneJob,
+    path: '/api/v1/reshard/jobs/{id}',
+    summary: 'Show a summary of a job that moves ranges.',
+    responses: { 200: { description: 'The job.', schema: reshardJob } },
+    handle: async ({ services }, { params }) =>
+      json(200, reshardJobOf(mustFind(await movesOf(services), params['id']))),
+  }),
 ];
 
-function jobRoute(
-  path: string,
-  summary: string,
-  schema: z.ZodType,
-  view: (job: JobBody) => object,
-): Route {
-  return defineRoute({
-    ...place,
-    path,
-    summary,
-    params: { id: 'Number of the job.' },
-    responses: { 200: { description: 'The job.', schema } },
-    errors: ['JOB_NOT_FOUND', 'NOT_LEADER', 'NO_LEADER'],
-    async handle({ services }, { params: { id = '' } }) {
-      const job = (await jobsOf(services)).get(id);
-      if (job !== undefined) return json(200, view(job));
-      throw themisError('JOB_NOT_FOUND', {
-        message: `there is no job ${JSON.stringify(id.slice(0, 100))}; GET /api/admin/jobs lists the last twenty`,
-      });
-    },
+type Listed = JobSummary & { readonly id: number };
+
+function mustFind<Job extends Listed>(jobs: readonly Job[], name = ''): Job {
+  const found = jobs.find(
+    (job) => job.name === name || ('ranges' in job && String(job.id) === name),
+  );
+  if (found !== undefined) return found;
+  throw themisError('JOB_NOT_FOUND', {
+    message: `there is no job ${JSON.stringify(name.slice(0, 100))}; themisdb jobs or GET /api/admin/jobs lists their names`,
   });
 }
 
@@ -83,8 +132,45 @@ function reshardJobOf({ id, type, state, ranges, progress }: JobBody): z.infer<t
   };
 }
 
-async function jobsOf({ cluster }: Services): Promise<ReadonlyMap<string, JobBody>> {
-  await cluster.manager?.checkMetadata();
-  const jobs = cluster.manager?.state?.jobs ?? [];
-  return new Map(jobs.map((job) => [String(job.id), jobBody(cluster.manager!, job)]));
+async function jobsOf(services: Services): Promise<Listed[]> {
+  const { jobs } = services;
+  const registered = (await jobs.list()).map((job) => summaryOf(job, jobs.typeOf(job)));
+  return [...registered, ...(await movesOf(services))].sort(
+    (a, b) => Date.parse(b.created) - Date.parse(a.created),
+  );
+}
+
+/** The message of an error is left out, because it may quote data that an observer must not read. */
+function summaryOf(job: JobRecord, type: JobType | undefined): Listed {
+  const { id, state, progress, ended_ms } = job;
+  const done =
+    state === 'done'
+      ? 1
+      : progress?.total
+        ? Math.min(1, progress.done / progress.total)
+        : undefined;
+  return {
+    id,
+    name: `${job.type}-${id}`,
+    type: job.type,
+    description: type?.describe(job.request) ?? '',
+    state,
+    is_automatic: job.is_scheduled,
+    is_cancellable: state === 'running' && type?.whyUncancellable === undefined,
+    created: new Date(job.created_ms).toISOString(),
+    ended: ended_ms === undefined ? undefined : new Date(ended_ms).toISOString(),
+    progress: done === undefined ? undefined : { done },
+    problem: job.error?.code,
+  };
+}
+
+/** The manager keeps these jobs in the cluster state, with numbers of their own. */
+async function movesOf({ cluster: { manager } }: Services): Promise<(JobBody & Listed)[]> {
+  await manager?.checkMetadata();
+  return (manager?.state?.jobs ?? []).toReversed().map((job) => {
+    const body = jobBody(manager!, job);
+    const { source_shards: from, target_shards: to } = reshardJobOf(body);
+    const description = `move ranges from ${from.join(', ')} to ${to.join(', ')}`;
+    return { ...body, name: `${job.type}-${job.id}`, description, is_cancellable: false };
+  });
 }

@@ -303,7 +303,7 @@ public enum ErrorCode {
    */
   MOVE_REFUSED(ErrorKind.CONFLICT, false),
 
-  /** No job has this number. Only the last twenty jobs are kept. */
+  /** No job has this name or number. Only the last twenty jobs of each type are kept. */
   JOB_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
   /**

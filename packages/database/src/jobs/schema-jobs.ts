@@ -1,0 +1,114 @@
+// The jobs of index builds and migrations. The catalog declares this work, and the store carries it out, or undoes it
+// after a crash. A job follows it to its end, and can cancel it. Work that takes less than half a second may get no job.
+
+import type { Env } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import {
+  publicVersionOf,
+  type CollectionInfo,
+  type IndexInfo,
+  type Store,
+} from '@themisdb/storage';
+import type { CatalogView } from '@themisdb/storage/internal';
+import type { JobType } from './job-registry.ts';
+
+interface SchemaJobDeps {
+  readonly env: Pick<Env, 'timers'>;
+  readonly store: Store;
+}
+
+interface Subject {
+  readonly id: number;
+  readonly name: string;
+}
+
+const pollMs = 250;
+
+function collectionsOf(store: Store): readonly CollectionInfo[] {
+  return (store.catalog() as CatalogView).all();
+}
+
+export function indexBuilds({ env, store }: SchemaJobDeps): JobType<Subject> {
+  const find = ({ id }: Subject): IndexInfo | undefined =>
+    (store.catalog() as CatalogView).indexById(id);
+  return {
+    name: 'index',
+    isConcurrent: true,
+    describe: ({ name }) => `build the index ${name}`,
+    pending: () =>
+      collectionsOf(store).flatMap(({ namespace, name, state, indexes }) =>
+        indexes
+          .filter((index) => index.state === 'building' && state === undefined)
+          .map((index) => ({ id: index.id, name: `${index.name} of ${namespace}/${name}` })),
+      ),
+    async resume({ job: { request }, signal, report }) {
+      for (let index = find(request); index?.state !== 'ready'; index = find(request)) {
+        if (index === undefined)
+          throw themisError('INDEX_NOT_FOUND', {
+            message: `the index ${request.name} was dropped, or has refused a document`,
+          });
+        report({ phase: 'indexing', ...(await store.indexBuildProgress(index)) });
+        await env.timers.sleep(pollMs, signal);
+      }
+    },
+    async cleanUp(request) {
+      const index = find(request);
+      if (index?.state !== 'building') throw hasEnded(request);
+      await store.dropIndex(store.catalog().byId(index.collectionId)!, index);
+    },
+  };
+}
+
+export function migrations({
+  env,
+  store,
+}: SchemaJobDeps): JobType<Subject & { readonly originId: number; readonly version: number }> {
+  /** Returns a table and its copies. */
+  const familyOf = (originId: number): CollectionInfo[] =>
+    collectionsOf(store).filter((each) => (each.originId ?? each.id) === originId);
+  const isRunning = ({ id, version }: Subject & { readonly version: number }): boolean => {
+    const table = store.catalog().byId(id);
+    return table?.state === 'locked' && publicVersionOf(table) === version;
+  };
+  return {
+    name: 'migration',
+    isConcurrent: true,
+    describe: ({ name }) => `validate, index or rewrite ${name}, while its writers wait`,
+    pending: () =>
+      collectionsOf(store)
+        .filter(({ state }) => state === 'locked')
+        .map((table) => ({
+          id: table.id,
+          name: `${table.namespace}/${table.name}`,
+          originId: table.originId ?? table.id,
+          version: publicVersionOf(table),
+        })),
+    async resume({ job: { request }, signal, report }) {
+      while (isRunning(request)) {
+        const copy = familyOf(request.originId).findLast(({ state }) => state === 'hidden');
+        const total = store.approximateCount(store.catalog().byId(request.id)!);
+        report(
+          copy === undefined
+            ? { phase: 'validating', done: 0 }
+            : { phase: 'copying', done: store.approximateCount(copy), total },
+        );
+        await env.timers.sleep(pollMs, signal);
+      }
+      const table = store.catalog().byId(request.id);
+      if (table !== undefined && publicVersionOf(table) === request.version)
+        throw themisError('TRANSACTION_NOT_FOUND', {
+          message: `the transaction that was changing ${request.name} has been rolled back`,
+        });
+    },
+    async cleanUp(request) {
+      if (!isRunning(request)) throw hasEnded(request);
+      await store.recoverSchema(familyOf(request.originId).map(({ id }) => id));
+    },
+  };
+}
+
+function hasEnded({ name }: Subject): Error {
+  return themisError('BAD_REQUEST', {
+    message: `the work on ${name} has just ended, so it cannot be cancelled`,
+  });
+}

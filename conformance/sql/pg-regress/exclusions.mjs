@@ -10,9 +10,9 @@ const byDesign = new RegExp(
     'user-defined function|DROP (FUNCTION|PROCEDURE|ROUTINE|AGGREGATE|OPERATOR|OPCLASS|OPFAMILY|CAST|TRIGGER|RULE|DOMAIN|POLICY|MATVIEW)',
     'domain|composite|range type|user-defined type|inheritance|partition(s|ing|ed)|materialized view|on a view|CHECK OPTION',
     'deferrable|exclusion constraint|CONSTRAINTS|MERGE|LISTEN|prepared transaction|scroll|backward|roles and privileges|file',
-    'type _?(point|line|lseg|box|path|polygon|circle|inet|cidr|macaddr8?|bit|varbit|money|xml|timetz|jsonpath|\\w+range)\\b',
-    'function (point|line|lseg|box|path|polygon|circle|\\w+range|jsonb_path_\\w+)\\(|operator jsonb @[?@]|bit string|Xml|CURRENT_TIME\\b',
-    'several dimensions|column of type tsvector|setting DateStyle',
+    'type _?(point|line|lseg|box|path|polygon|circle|macaddr8|money|xml|\\w+range)\\b',
+    'function (point|line|lseg|box|path|polygon|circle|\\w+range)\\(|Xml',
+    'setting DateStyle',
   ].join('|'),
 );
 

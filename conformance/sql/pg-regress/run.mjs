@@ -15,7 +15,10 @@ const allScripts =
   insert_conflict constraints select errors select_into select_distinct select_distinct_on select_implicit select_having
   subselect union case join aggregates transactions random portals arrays update delete tablesample groupingsets
   identity generated tsrf foreign_key window functional_deps json jsonb json_encoding limit copy2 temp rangefuncs
-  prepare truncate sequence rowtypes returning with`.split(/\s+/);
+  prepare truncate sequence rowtypes returning with
+  bit timetz inet macaddr tstypes tsearch jsonpath jsonpath_encoding jsonb_jsonpath gin
+  hstore/hstore citext/citext pg_trgm/pg_trgm uuid-ossp/uuid_ossp pgcrypto/init pgcrypto/sha2 pgcrypto/hmac-sha1
+  pgcrypto/crypt-md5 pgcrypto/crypt-blowfish`.split(/\s+/);
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -26,7 +29,8 @@ const { values: options, positionals } = parseArgs({
   },
 });
 const targetRate = 0.9;
-const firstUserOid = 16_384;
+/** The types of extensions have no fixed oids either. */
+const firstUserOid = 9_000;
 
 function fetchSuite() {
   mkdirSync(options.source, { recursive: true });

@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import { sqlTokens } from '../../../packages/sql/dist/index.js';
 
 /**
- * Yields each statement as `{text, input}`. COPY from a file of the suite becomes COPY FROM STDIN. Commands of psql are
+ * A script of an extension is named `extension/script`. Yields each statement as `{text, input}`. COPY from a file of the suite becomes COPY FROM STDIN. Commands of psql are
  * skipped, and so are the statements that need its variables.
  */
-export function* statementsOf(folder, name) {
+export function* statementsOf(suite, script) {
+  const [name, extension] = script.split('/').reverse();
+  const folder = extension === undefined ? suite : join(suite, '../../../contrib', extension);
   let rest = readFileSync(join(folder, 'sql', `${name}.sql`), 'utf8');
   let file;
   const variables = new Set(rest.match(/(?<=^\\(?:set|getenv) )\w+/gm));
@@ -28,6 +30,9 @@ export function* statementsOf(folder, name) {
       input = readFileSync(join(folder, file), 'utf8');
       text = text.replace(":'filename'", 'STDIN');
     }
+    const [, table, data] = /^\\copy (\w+) from '(data\/.*)'/.exec(command) ?? [];
+    if (data !== undefined)
+      [text, input] = [`COPY ${table} FROM STDIN`, readFileSync(join(folder, data), 'utf8')];
     const used = [...text.matchAll(/(?<!:):['"]?(\w+)/g)];
     if (text !== '' && !used.some(([, each]) => variables.has(each))) yield { text, input };
   }

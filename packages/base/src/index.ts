@@ -27,3 +27,4 @@ export { InFlightList } from './in-flight-list.ts';
 export { TimeSlice } from './time-slice.ts';
 export * from './lists.ts';
 export * from './retry.ts';
+export { collatorOf, compareCollated, localeAttribute } from './collation.ts';

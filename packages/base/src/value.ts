@@ -1,3 +1,4 @@
+import { compareCollated } from './collation.ts';
 import type { Numeric } from './integer.ts';
 
 /**
@@ -132,6 +133,8 @@ function compareArrays(a: readonly Value[], b: readonly Value[]): number {
 }
 
 function compareObjects(a: ValueObject, b: ValueObject): number {
+  const collated = compareCollated(a, b);
+  if (collated !== 0) return collated;
   const names = [...new Set([...Object.keys(a), ...Object.keys(b)])].sort(compareStrings);
   for (const name of names) {
     const order = compareValues(attribute(a, name), attribute(b, name));

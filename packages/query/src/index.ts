@@ -7,7 +7,7 @@ export { aggregateTable, functionFamilies, functionTable } from './functions/ind
 export { sqlTextOfField } from './optimizer/sql/sql-text.ts';
 export { hasIndexOn, isWorthwhile } from './optimizer/advice.ts';
 export { planBytesPerCharacter } from './planner.ts';
-export { checkRowExpression, renameAttributes } from './aql/row-expression.ts';
+export { checkRowExpression, renameAttributes, wholeDocument } from './aql/row-expression.ts';
 export {
   indexKindsWithExpressions,
   rowExpressionCompiler,
@@ -16,7 +16,7 @@ export {
 export {
   bindStatement,
   indexedExpression,
-  searchedAttributes,
+  compileGinIndex,
   compileRowExpression,
   statementParams,
   type BindOptions,
@@ -25,7 +25,9 @@ export {
   type ExpressionUse,
   type ResultColumn,
 } from './sql/bind.ts';
-export { mustBePlainCollation } from './sql/bind-expression.ts';
+export { collationFor } from './sql/collations.ts';
+export { boundSettings } from './sql/context.ts';
+export { ginKeysOfField } from './optimizer/paths/gin.ts';
 export { nextvalText, parseExpression as parseSqlExpression } from './sql/bind-modify.ts';
 export {
   findRelation,

@@ -22,11 +22,16 @@ const large: Readonly<Record<string, string>> = {
   json: "(repeat('[', 900) || repeat(']', 900))::json",
   jsonb: "(repeat('[', 900) || '1e9999' || repeat(']', 900))::jsonb",
   numeric: '1e9999',
+  citext: `${text}::citext`,
+  hstore: `hstore('a', ${text})`,
+  bit: '1::bit(10000000)',
 };
 const small: Readonly<Record<string, string>> = {
   int4: '2147483647',
   _int4: 'ARRAY[2147483647]',
   bool: 'true',
+  regconfig: "'english'",
+  jsonpath: "'$.**.**.**'",
 };
 
 /** Returns undefined if all arguments of the routine have a small type. */

@@ -372,7 +372,7 @@ test('a statement whose WITH queries expand exponentially is refused', () =>
     ).toBe('54001');
   }));
 
-test('AQL treats a numeric without a precision as a decimal, and cannot nest the elements of an array', () =>
+test('AQL treats a numeric without a precision as a decimal, and cannot write a ragged array', () =>
   withSql(1, async (sql, { database }) => {
     await sql.rows(
       'CREATE TABLE t (n numeric, list int[])',
@@ -387,7 +387,7 @@ test('AQL treats a numeric without a precision as a decimal, and cannot nest the
     expect(
       await database.query('RETURN SUM(FOR r IN t FILTER r.n != 10 RETURN r.n)').all(),
     ).toEqual(['109.5']);
-    await expect(database.query('INSERT {list: [[1]]} INTO t').all()).rejects.toMatchObject({
+    await expect(database.query('INSERT {list: [[1], 2]} INTO t').all()).rejects.toMatchObject({
       code: 'SCHEMA_VIOLATION',
     });
   }));

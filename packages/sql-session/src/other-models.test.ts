@@ -25,7 +25,7 @@ test('text search gives the same rows with and without its index', () =>
         [`${body} @@ websearch_to_tsquery('english'::regconfig, '"fat rat" or dog')`, '2,3'],
         [`${body} @@ websearch_to_tsquery('cat -rat')`, '1'],
         [`${body} @@ to_tsquery('(mat | run) & !(dog | rat)')`, '1'],
-        [`${body} @@ to_tsquery('runn:* | fat <-> rat')`, '2,3'],
+        [`${body} @@ to_tsquery('ru:* | fat <-> rat')`, '2,3'],
         [`id < 10 AND NOT ${body} @@ 'cat'`, '3'],
         [`${both} @@ to_tsquery('rat & dog | empty')`, '3,4'],
         [`to_tsvector(title || ' ' || body) @@ to_tsquery('fat')`, '1'],
@@ -35,18 +35,17 @@ test('text search gives the same rows with and without its index', () =>
           (await sql.rows(`SELECT id FROM posts WHERE ${condition} ORDER BY id`)).join(),
           condition,
         ).toBe(ids);
-      const ranked = `SELECT id FROM posts, to_tsquery('fat') q WHERE ${body} @@ q ORDER BY ts_rank(${body}, q) DESC LIMIT 5`;
+      const ranked = `SELECT id FROM posts, to_tsquery('fat') q WHERE ${body} @@ q ORDER BY bm25(${body}, q) DESC LIMIT 5`;
       expect(await sql.rows(ranked)).toEqual(['2', '1']);
     }
     const [definition] = await sql.rows("SELECT pg_get_indexdef('words'::regclass)");
     await sql.rows('DROP INDEX words', definition!);
-    for (const [text, sqlstate] of [
-      [`SELECT id FROM posts WHERE ${body} @@ to_tsquery('cat | !rat')`, '0A000'],
-      [`SELECT id FROM posts WHERE ${body} @@ to_tsquery('cat rat')`, '42601'],
-      [`SELECT ${body} FROM posts`, '0A000'],
-      ['CREATE TABLE stored (words tsvector)', '0A000'],
-    ])
-      expect((await sql.outcome(text!)).sqlstate, text).toBe(sqlstate);
+    expect(await sql.rows(`SELECT id FROM posts WHERE id < 9 AND ${body} @@ 'dog | !cat'`)).toEqual(
+      ['3'],
+    );
+    expect(
+      (await sql.outcome(`SELECT id FROM posts WHERE ${body} @@ to_tsquery('cat rat')`)).sqlstate,
+    ).toBe('42601');
   }));
 
 test('each form uses its index', () =>
@@ -103,7 +102,7 @@ test('each form uses its index', () =>
       ],
       [`SELECT id FROM posts WHERE ${body} @@ ${search}`, ['dog'], 'using words', '3'],
       [
-        `SELECT id FROM posts WHERE ${body} @@ ${search} ORDER BY ts_rank(${body}, ${search}) DESC LIMIT 1`,
+        `SELECT id FROM posts WHERE ${body} @@ ${search} ORDER BY bm25(${body}, ${search}) DESC LIMIT 1`,
         ['fat'],
         'best first',
         '2',

@@ -1,7 +1,7 @@
 /**
  * Bounds the work of one call of a function, operator, cast, or input or output routine.
  *
- * A call cannot be interrupted, so other sessions wait until it returns. Its work is therefore counted in units of
+ * Most calls cannot be interrupted, so other sessions wait until they return. A call's work is therefore counted in units of
  * about 20 ns, and it fails with 54000 before it exceeds `callUnitsMax`. The executor yields between calls.
  *
  * 1. `metered` wraps every routine, and spends the size of its arguments before it runs. This covers a routine that
@@ -11,8 +11,9 @@
  * `routines/budget.test.ts` checks both rules for all routines.
  */
 import { isArray, type Value } from '@themisdb/base';
-import type { OutputFormats, SqlCatalog, SqlContext, SqlType } from './contract.ts';
+import type { CallSteps, OutputFormats, SqlCatalog, SqlContext, SqlType } from './contract.ts';
 import { sqlError } from './errors.ts';
+import { innerArray } from './dimensions.ts';
 
 export const callUnitsMax: number = 2 ** 25;
 /** The units for one element of an array, a record or a JSON document. A character takes one unit. */
@@ -26,6 +27,7 @@ export const utcContext: SqlContext = {
   nowMs: 0,
   clockMs: () => 0,
   random: () => 0,
+  randomBytes: (length) => new Uint8Array(length),
   charge() {},
   catalog: { oidOf: () => undefined, nameOf: () => undefined },
 };
@@ -80,6 +82,10 @@ export class Budget implements SqlContext {
   clockMs(): number {
     return this.#outer.clockMs();
   }
+  randomBytes(length: number): Uint8Array {
+    return this.#outer.randomBytes(length);
+  }
+
   random(): number {
     return this.#outer.random();
   }
@@ -109,8 +115,16 @@ export function measureOf(type: SqlType): Measure | undefined {
   const measures = parts.map(measureOf);
   const each = parts.reduce((sum, part) => sum + itemUnits(part), 0) / (parts.length || 1);
   const hasLargeParts = measures.some((measure) => measure !== undefined);
-  return (items, room) => {
+  return function measure(items, room): number {
     if (!isArray(items)) return 0;
+    if (element !== undefined && innerArray(element, items[0]))
+      return items.reduce<number>(
+        (sum, item) =>
+          sum > room
+            ? sum
+            : sum + 2 * elementUnits + measure(innerArray(element, item)!, room - sum),
+        0,
+      );
     let units = items.length * each;
     for (let i = 0; hasLargeParts && i < items.length && units <= room; i++)
       units += measures[i % measures.length]?.(items[i]!, room - units) ?? 0;
@@ -121,7 +135,7 @@ export function measureOf(type: SqlType): Measure | undefined {
 /** The units for one element of a type. Converting a time or a real takes much longer than copying it. */
 export function itemUnits({ category, name }: SqlType): number {
   if (name === 'numeric') return 2 * elementUnits;
-  return category === 'D' || category === 'T' || name === 'float4' || name.startsWith('reg')
+  return 'DTI'.includes(category) || name === 'float4' || name.startsWith('reg')
     ? 8 * elementUnits
     : elementUnits;
 }
@@ -156,4 +170,11 @@ export function documentUnits(value: Value, room: number, depth: number = 0): nu
     units += each + name.length + documentUnits(value[name]!, room - units, depth + 1);
   }
   return units;
+}
+
+export function withoutPause<T>(steps: CallSteps<T>): T {
+  for (;;) {
+    const next = steps.next();
+    if (next.done === true) return next.value;
+  }
 }

@@ -6,10 +6,12 @@
  *
  * | Type | Computed value |
  * |---|---|
- * | bool, int2, int4, int8, oid, xid, reg* | the plain value; int8 is a `bigint` outside the safe range |
+ * | bool, int2, int4, int8, oid, xid, tid, reg* | the plain value; int8 is a `bigint` outside the safe range |
  * | float4, float8 | a number, or `'NaN'`, `'Infinity'` or `'-Infinity'` |
  * | numeric | opaque, except that every integer is valid; create others with `input` |
- * | text, varchar, bpchar, name, char, unknown, uuid, json, tid | a string |
+ * | text, varchar, bpchar, name, char, unknown, uuid, json | a string |
+ * | citext, bit, varbit, inet, cidr, macaddr, timetz, jsonpath, tsvector, tsquery, regconfig | the text form |
+ * | hstore | an object |
  * | enums | the label |
  * | bytea | hexadecimal digits in lower case |
  * | date | `2026-01-31`, `infinity` or `-infinity` |
@@ -17,7 +19,7 @@
  * | time | `12:00:00.000000` |
  * | interval | `[months, days, microseconds]` |
  * | jsonb | the value itself; see types/json.ts for a lone JSON null and for exact numbers |
- * | arrays, int2vector, oidvector, vector | an array of the elements |
+ * | arrays, int2vector, oidvector, vector | an array of the elements; see dimensions.ts |
  * | record | an array of the fields |
  */
 import type { Node } from '@pgsql/types';
@@ -73,14 +75,21 @@ export interface SqlContext {
   clockMs(): number;
   /** A number that is at least 0 and less than 1. */
   random(): number;
+  /** Bytes that are fit for keys and salts. */
+  randomBytes(length: number): Uint8Array;
   /** Called before a large result is built. It throws if the memory is not available. */
   charge(bytes: number): void;
   /** Is told the work of each call, so that the caller can yield between calls. See budget.ts. */
   work?(units: number): void;
+  /** Runs the steps of a call in time slices. It may unwind the call, so their result must be that of the whole call. */
+  readonly finish?: (<T>(steps: CallSteps<T>) => T) | undefined;
   /** Sends the client a warning, once in each session. */
   readonly warn?: ((message: string) => void) | undefined;
   readonly catalog: SqlCatalog;
 }
+
+/** A computation that yields wherever it can be interrupted. */
+export type CallSteps<T = Value> = Generator<void, T, void>;
 
 /** The settings `IntervalStyle`, `bytea_output` and `extra_float_digits`. */
 export interface OutputFormats {
@@ -90,7 +99,8 @@ export interface OutputFormats {
 }
 
 /** `pg_type.typcategory`. */
-export type TypeCategory = 'A' | 'B' | 'D' | 'E' | 'N' | 'P' | 'S' | 'T' | 'U' | 'X' | 'Z';
+export type TypeCategory =
+  'A' | 'B' | 'D' | 'E' | 'I' | 'N' | 'P' | 'S' | 'T' | 'U' | 'V' | 'X' | 'Z';
 
 export interface RecordField {
   readonly name: string;
@@ -123,6 +133,8 @@ export interface SqlType {
   readonly element?: SqlType;
   /** The type of an array of this type. */
   readonly array?: SqlType;
+  /** The extension that has the type in PostgreSQL, which installs it in the schema `public`. */
+  readonly extension?: string;
   /** For the results of `enumType`. */
   readonly enum?: EnumDefinition;
   /** For the results of `recordType`. */
@@ -240,10 +252,16 @@ export interface RoutineFlags {
    * default, and 0 for a routine that reads only a bounded part of its arguments or counts all its work itself.
    */
   readonly passes?: number;
+  /** Whether the routine takes arrays of several dimensions as they are. By default it receives their elements in a list. */
+  readonly isShaped?: boolean;
+  /** Whether the routine returns the `CallSteps` that compute its result. */
+  readonly isInterruptible?: boolean;
 }
 
 /** The outcome of overload resolution. */
-export interface ResolvedRoutine extends Required<Omit<RoutineFlags, 'passes'>> {
+export interface ResolvedRoutine extends Required<
+  Omit<RoutineFlags, 'passes' | 'isShaped' | 'isInterruptible'>
+> {
   /** Identifies the implementation in every process; see `routineById`. */
   readonly id: string;
   readonly kind: RoutineKind;

@@ -90,6 +90,16 @@ describe('compared with PostgreSQL', needs('PostgreSQL', postgres !== undefined)
       interval: ['-1 year 2 days -00:00:03.5'],
       json: ['{"a":  1}'],
       jsonb: ['null', '{"b":[1],"a":null}'],
+      inet: ['10.0.0.1/8', '::1'],
+      cidr: ['10/8'],
+      macaddr: ['08002b010203'],
+      varbit: ['', '101010101'],
+      timetz: ['12:00+05:30'],
+      tid: ['(70000,2)'],
+      tsvector: ['a:1,2B b'],
+      tsquery: ['', 'a:*B <2> !b | c'],
+      jsonpath: ['$.a'],
+      _numeric: ['{{1.5},{2}}'],
       _int4: ['{}', '{1,NULL}'],
       _text: ['{"",a}'],
       int2vector: ['1 2'],
@@ -111,7 +121,7 @@ describe('compared with PostgreSQL', needs('PostgreSQL', postgres !== undefined)
   });
 
   test('the rows of pg_type', async () => {
-    const known = allTypes.filter((type) => (type.element ?? type) !== types.vector);
+    const known = allTypes.filter((type) => (type.element ?? type).extension === undefined);
     const rows = await rowsOf(
       `select oid, typname, format_type(oid, null), typcategory, typispreferred, typlen, typarray from pg_type where oid in (${known.map((type) => type.oid).join()}) order by oid`,
     );

@@ -21,6 +21,8 @@ export {
   routineById,
   routineKindOf,
   sortKeyId,
+  stackId,
+  signatureOf,
 } from './functions/resolve.ts';
 export type { RoutineDefinition } from './routines/definition.ts';
 export { commonType, findCast, listedCasts } from './types/casts.ts';
@@ -28,7 +30,7 @@ export { decodeText } from './types/define.ts';
 export { enumOf, enumType } from './types/enums.ts';
 export { tryParseBoolean } from './types/integers.ts';
 export { toDocument, toJsonText } from './types/json-forms.ts';
-export { isJsonObject, plainDocument } from './types/json.ts';
+export { documentText, isJsonObject, plainDocument } from './types/json.ts';
 export { formatType, typeModifier } from './types/modifiers.ts';
 export {
   allTypes,
@@ -41,3 +43,10 @@ export {
 export { columnStorage, sqlTypeOfColumn } from './types/storage.ts';
 export { abbreviations as zoneAbbreviations, offsetText, tryTimeZone } from './types/time-zones.ts';
 export { normalizeSql, sqlTokens, type SqlToken } from './tokens.ts';
+export { omittedBound } from './functions/array-shapes.ts';
+export type { KeyQuery } from './functions/gin.ts';
+export { lexemeOfToken, snowballStemmer } from './text-search/configurations.ts';
+export { clausesOfQuery } from './text-search/match.ts';
+export { textTokens } from './text-search/tokens.ts';
+export { eachLexeme, textSearchConfigs } from './types/tsvector.ts';
+export { collationLocale, collationNames, isCollatable } from './types/collations.ts';

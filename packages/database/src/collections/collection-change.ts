@@ -166,6 +166,7 @@ function withRenamedColumns(index: IndexInfo, renamed: (column: string) => strin
   const inNewNames = (path: string): string => {
     const [column] = parseAttributePath(path).steps;
     if (column !== undefined) return path.replace(column, () => renamed(column));
+    if (path.endsWith('[*]')) return `${inNewNames(path.slice(0, -3))}[*]`;
     const text = renameAttributes(path, renamed);
     return text === path || /^\w+\([^()]*\)$/.test(text) ? text : `(${text})`;
   };

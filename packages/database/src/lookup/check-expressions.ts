@@ -1,6 +1,6 @@
 import { mustHaveColumn, ttlIndex } from '@themisdb/models';
 import { doubleDigits, isWideDecimal, themisError } from '@themisdb/protocol';
-import { checkRowExpression } from '@themisdb/query';
+import { checkRowExpression, wholeDocument } from '@themisdb/query';
 import {
   encryptionOf,
   isPersistent,
@@ -45,6 +45,10 @@ export function checkIndexFields(collection: CollectionInfo, spec: IndexSpec): v
   if (why !== undefined) throw themisError('INVALID_INDEX', { message: why });
   for (const field of [...spec.fields, ...(spec.storedValues ?? [])]) {
     const attributes = attributesOfField(field);
+    if (collection.encryption !== undefined && attributes.includes(wholeDocument))
+      throw themisError('INVALID_INDEX', {
+        message: `${collection.name} has encrypted attributes, so its whole documents cannot be indexed; index single attributes`,
+      });
     for (const name of attributes) mustHaveColumn(collection, name);
     if (parseAttributePath(field).expression === undefined) continue;
     const invalid = (why: string): Error =>

@@ -1,6 +1,9 @@
 import { attribute, equalValues, makeObject, type Value, type ValueObject } from '@themisdb/base';
 import { stringifyJson, themisError, type Uuid } from '@themisdb/protocol';
+import { uuidOfKey } from '@themisdb/sharding';
+import { types } from '@themisdb/sql';
 import {
+  columnOfFoldedField,
   columnPairsOf,
   isPersistent,
   keyOfPrimaryKey,
@@ -14,11 +17,10 @@ import {
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
-import { uuidOfKey } from '@themisdb/sharding';
 import { tryStored } from './column-types.ts';
 import { decimalSortKey } from './decimal.ts';
-import { shownValues, sqlViolation } from './sql-rules.ts';
 import { sqlNameOf } from './sql-names.ts';
+import { shownValues, sqlViolation } from './sql-rules.ts';
 
 interface ForeignKey {
   readonly from: CollectionInfo;
@@ -170,13 +172,14 @@ async function targetExists(
   // A lookup by a key that is a UUID ignores letter case. Require an exact match anyway. Otherwise,
   // removing the referenced entity later would not find this row, because that search compares keys
   // exactly.
-  return target !== undefined && matches(target, match);
+  return target !== undefined && matches(key.to, target, match);
 }
 
 /** Returns the `_key` that follows from a match on all columns of the primary key. */
 function keyFrom(collection: CollectionInfo, match: Match): Value | undefined {
   const values = collection.sql?.primaryKey?.columns.map((column) => match.get(column));
   if (values === undefined || values.includes(undefined)) return undefined;
+  if ([...match.keys()].some((name) => ignoresCase(collection, name))) return undefined;
   return keyOfPrimaryKey(values as Value[], shardKeyPosition(collection));
 }
 
@@ -208,10 +211,29 @@ function decimalColumn({ columns }: CollectionInfo, name: string): ColumnSpec | 
   return columns?.find((column) => column.name === name && column.type === 'decimal');
 }
 
-function matches(record: StoredRecord, match: Match): boolean {
+function ignoresCase({ columns }: CollectionInfo, name: string): boolean {
+  return columns?.some((column) => column.name === name && column.sql?.type === 'citext') === true;
+}
+
+/** Converts the value of a column to the form in which it is compared. */
+function compared(collection: CollectionInfo, column: string, value: Value): Value {
+  return typeof value === 'string' && ignoresCase(collection, column)
+    ? types.citext.sortKey!(value)
+    : value;
+}
+
+function matches(collection: CollectionInfo, record: StoredRecord, match: Match): boolean {
   return [...match].every(([column, value]) =>
-    equalValues(record.read({ steps: [column] }), value),
+    equalValues(
+      compared(collection, column, record.read({ steps: [column] })),
+      compared(collection, column, value),
+    ),
   );
+}
+
+/** The column that a field of an index can look up. */
+function columnOfField(collection: CollectionInfo, field: string): string | undefined {
+  return columnOfFoldedField(field) ?? (ignoresCase(collection, field) ? undefined : field);
 }
 
 /** Handles the removal of a referenced entity, or a change of its referenced columns. */
@@ -281,6 +303,8 @@ async function findMatching(
   const index = indexOn(collection, match);
   if (index !== undefined) {
     const equal = index.fields.slice(0, match.size).map((field, n) => {
+      const folded = columnOfFoldedField(field);
+      if (folded !== undefined) return compared(collection, folded, match.get(folded)!);
       const value = match.get(field)!;
       if (index.paths[n]!.expression === undefined) return value;
       // The index stores large decimals as sort keys, under which "1.5" and "1.50" are equal. A scan
@@ -294,7 +318,7 @@ async function findMatching(
     return found;
   }
   for await (const batch of transaction.scan(collection)) {
-    for (const record of batch) if (matches(record, match)) found.push(record.uuid);
+    for (const record of batch) if (matches(collection, record, match)) found.push(record.uuid);
     if (limit !== undefined && found.length >= limit) break;
   }
   return found;
@@ -309,7 +333,11 @@ function indexOn(collection: CollectionInfo, match: Match): IndexInfo | undefine
     (index) =>
       index.state === 'ready' &&
       isPersistent(index) &&
-      [...match.keys()].every((column) => index.fields.slice(0, match.size).includes(column)) &&
+      [...match.keys()].every((column) =>
+        index.fields
+          .slice(0, match.size)
+          .some((field) => columnOfField(collection, field) === column),
+      ) &&
       (!index.sparse || index.fields.length === match.size),
   );
   // A lookup in a unique index reads one key, which can be locked.

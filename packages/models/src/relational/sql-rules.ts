@@ -200,11 +200,15 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
     if (
       isArray(stored) &&
       type.element !== types.jsonb &&
-      stored.some((item) => typeof item === 'object' && item !== null)
+      (type === types.vector ? stored : stored.flat(5)).some(
+        (item) => typeof item === 'object' && item !== null,
+      )
     )
       throw themisError('SCHEMA_VIOLATION', {
-        message: 'its elements cannot be arrays or objects',
+        message: 'its elements cannot be objects',
       });
+    if (isArray(stored) && type.element !== types.jsonb && isRagged(stored))
+      throw themisError('SCHEMA_VIOLATION', { message: 'it mixes elements and arrays' });
     const text = type.output(load === undefined ? stored : load(stored), utcContext);
     return storedFromText(text, column);
   } catch (error) {
@@ -226,4 +230,10 @@ export function storedFromText(text: string, column: ColumnSpec): Value {
   const value = type.input(text, utcContext);
   const fitted = typmod === -1 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
   return store === undefined ? fitted : store(fitted);
+}
+
+function isRagged(items: readonly Value[]): boolean {
+  return items.some(
+    (item) => isArray(item) !== isArray(items[0]) || (isArray(item) && isRagged(item)),
+  );
 }

@@ -99,7 +99,9 @@ export function* eachWord(
   onScalar?: (scalar: Value) => void,
 ): Generator<Word | number, void> {
   let next = 0;
-  const open = [[value].values()];
+  const open = [
+    [typeof value === 'string' ? value : (analyzer.tokens.textOf?.(value) ?? value)].values(),
+  ];
   while (open.length > 0) {
     const { done, value: part } = open.at(-1)!.next();
     if (done === true) open.pop();

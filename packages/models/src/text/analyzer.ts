@@ -58,6 +58,8 @@ export interface Tokenizer {
    * results.
    */
   readonly spellingOf?: (written: string) => Spelling | undefined;
+  /** If present, a value that is not a string is analyzed as this text. */
+  readonly textOf?: (value: Value) => string;
 }
 
 /** Yields the whole text as one token. */

@@ -9,14 +9,8 @@ import {
 import { jsonUnitsLeft, themisError } from '@themisdb/protocol';
 import type { Analyzer } from './analyzer.ts';
 import { isWanted, type Pattern, type PatternLeaf, type PhrasePart } from './leaf.ts';
-import {
-  checkLength,
-  isFuzziness,
-  searchClauses,
-  searchTokens,
-  searchWords,
-  type ClauseTerm,
-} from './search-words.ts';
+import { patternOfQuery } from './postgres-tokenizers.ts';
+import { checkLength, isFuzziness, searchTokens, searchWords } from './search-words.ts';
 import { exactly, like, sameWord, startingWith, withinEdits, type TermTest } from './term-test.ts';
 
 const leavesMax = 1_000;
@@ -123,8 +117,7 @@ const readers: Readonly<Record<string, Reader>> = {
     return { leaves, needed: Math.max(1, Math.ceil(shareOf(threshold) * leaves.length)) };
   },
   // Only the binder of SQL produces this pattern.
-  CLAUSES: (given, { analyzer }) =>
-    searchClauses(listOf(given) as readonly ClauseTerm[][], analyzer),
+  TSQUERY: (given) => patternOfQuery(textOf(given ?? '')),
   FULLTEXT: (given, { analyzer, min, fuzzy = false }) => {
     if (!isFuzziness(fuzzy)) throw invalidPattern('fuzzy must be true, false, 0, 1 or 2');
     const leaves = searchWords(textOf(given), analyzer, fuzzy);

@@ -2,7 +2,7 @@ import type { Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { unitsOfToken, type Analyzer, type Token } from './analyzer.ts';
 import { CharacterClass, classAt } from './characters.ts';
-import type { LeafMatcher, Pattern, PatternLeaf } from './leaf.ts';
+import type { LeafMatcher, PatternLeaf } from './leaf.ts';
 import { sameWord, startingWith, withinEdits, type TermTest } from './term-test.ts';
 
 /** The number of typos allowed in a word. With `true`, the number depends on the length of the word. */
@@ -76,37 +76,6 @@ export function searchWords(
       if (token.exact !== undefined) add([[{ ...token, test: token.exact }]], { isOptional: true });
   }
   return [...leaves.values()];
-}
-
-/** A word or phrase, whether its last word is a prefix, and whether it is excluded. */
-export type ClauseTerm = readonly [phrase: string, isPrefix: boolean, isExcluded: boolean];
-
-/**
- * Compiles clauses that must all hold. Each is one excluded term, or terms of which one must occur. Terms without
- * tokens are ignored.
- */
-export function searchClauses(
-  clauses: readonly (readonly ClauseTerm[])[],
-  analyzer: Analyzer,
-): Pattern {
-  const found = clauses
-    .map((terms) => ({
-      isExcluded: terms[0]![2],
-      wanted: terms
-        .map(([phrase, isPrefix]) => typedTokens(phrase, analyzer, isPrefix, false))
-        .filter(({ length }) => length > 0),
-    }))
-    .filter(({ wanted }) => wanted.length > 0);
-  const required = found.filter(({ isExcluded }) => !isExcluded).length;
-  // The alternatives of a single clause are scored separately.
-  const leaves = found.flatMap(({ isExcluded, wanted }, item) =>
-    (required === 1 ? wanted.map((each) => [each]) : [wanted]).map((each): PatternLeaf => ({
-      ...matcherOf(each),
-      ...(isExcluded && { isExcluded }),
-      item,
-    })),
-  );
-  return { leaves, needed: Math.max(1, required) };
 }
 
 /**

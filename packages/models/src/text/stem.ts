@@ -1,5 +1,4 @@
-import { stem as stemEnglish } from 'porter2';
-import snowballStemmers from 'snowball-stemmers';
+import { snowballStemmer } from '@themisdb/sql';
 import { languageOf } from './normalise.ts';
 
 const algorithms: ReadonlyMap<string, string> = new Map([
@@ -31,15 +30,10 @@ const algorithms: ReadonlyMap<string, string> = new Map([
 /** Languages that have a stemmer. */
 export const stemmedLanguages: readonly string[] = [...algorithms.keys()];
 
-/** Longer words are not stemmed, because some stemmers take quadratic time. */
-const wordUnitsMax = 255;
-
 export type Stemmer = (word: string) => string;
 
-/** The Snowball stemmer of a locale, or undefined where there is none. A stem takes about 8 µs, and a tenth of that in English. */
+/** The Snowball stemmer of a locale, or undefined where there is none. */
 export function stemmerOf(locale: string): Stemmer | undefined {
   const algorithm = algorithms.get(languageOf(locale));
-  if (algorithm === undefined) return undefined;
-  const stem = algorithm === 'english' ? stemEnglish : snowballStemmers.newStemmer(algorithm).stem;
-  return (word) => (word.length > wordUnitsMax ? word : stem(word));
+  return algorithm === undefined ? undefined : snowballStemmer(algorithm);
 }

@@ -1,4 +1,5 @@
 import { isArray, isObject, type Value } from '@themisdb/base';
+import { textSearchConfigs } from '@themisdb/sql';
 import {
   unitsOfToken,
   wholeText,
@@ -8,11 +9,12 @@ import {
   type TokenStream,
 } from './analyzer.ts';
 import { CharacterClass, classAt } from './characters.ts';
+import { memoize } from './memoize.ts';
 import { MinHash } from './minhash.ts';
 import { edgeNgramsOf, ngramsOf } from './ngrams.ts';
 import { accentRemoverOf, normaliserOf, type LetterCase } from './normalise.ts';
 import { AnalyzerOptions, invalidAnalyzer } from './options.ts';
-import { memoize } from './memoize.ts';
+import { postgresTokenizer } from './postgres-tokenizers.ts';
 import { stemmedLanguages, stemmerOf, type Stemmer } from './stem.ts';
 import { wordTokenizer } from './word-tokenizer.ts';
 import { segmentsOf, wordsOf } from './words.ts';
@@ -73,6 +75,10 @@ const makers: Readonly<Record<string, Maker>> = {
     return (text) => ngramsOf(text, ngrams);
   },
   text: textTokenizer,
+  postgres: (options) =>
+    postgresTokenizer(
+      options.oneOf('config', [...textSearchConfigs.keys(), 'tsvector'], 'english'),
+    ),
   segmentation(options) {
     const kept = options.oneOf('break', ['alpha', 'graphic', 'all'], 'alpha');
     const letterCase = options.oneOf('case', letterCases, 'lower');

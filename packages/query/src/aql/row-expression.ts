@@ -20,7 +20,7 @@ import {
   mustHaveRoutine,
   routineOf,
 } from '../expression/typed-call.ts';
-import { reference } from '../plan/build.ts';
+import { form, reference } from '../plan/build.ts';
 import { rowType, StaticTypes } from './static-types.ts';
 
 const textLengthMax = 1_000;
@@ -36,6 +36,9 @@ const functionsAllowedInDefaults: ReadonlySet<string> = new Set([
   'RANDOM',
   'RANDOM_TOKEN',
 ]);
+
+/** Stands for all attributes of a document except the system attributes, as the column `doc` does in SQL. */
+export const wholeDocument = '*doc*';
 
 type Attribute = Extract<Expression, { type: 'Reference' }>;
 
@@ -128,7 +131,10 @@ export function bindRowExpression(
   types.declare(variable, rowType(columns));
   const value = transform(
     text,
-    ({ name, span }) => ({ type: 'Member', span, object: reference(variable, span), name }),
+    ({ name, span }) =>
+      name === wholeDocument
+        ? form('document', [reference(variable, span)])
+        : { type: 'Member', span, object: reference(variable, span), name },
     (node) => types.apply(node),
   );
   return { value, key: foldConstants(types.sortKey(value), { bind: () => undefined }) };
@@ -149,6 +155,7 @@ export function rowExpressionText(expression: Expression, variable: string): str
   const unbound = (node: Expression): Expression => {
     if (node.type === 'Member' && node.object.type === 'Reference' && node.object.name === variable)
       return reference(node.name, node.span);
+    if (routineOf(node) === 'document') return reference(wholeDocument, node.span);
     isValid &&= node.type !== 'Reference';
     return mapOperands(node, unbound);
   };

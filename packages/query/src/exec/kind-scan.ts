@@ -1,4 +1,5 @@
 import type { IndexPlanner, IndexSource } from '@themisdb/models';
+import type { KeyQuery } from '@themisdb/sql';
 import {
   type CollectionInfo,
   type IndexInfo,
@@ -7,6 +8,7 @@ import {
 } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
 import { settle } from '../runtime/steps.ts';
+import { searchGin } from './gin-scan.ts';
 import type { Row, Run } from './operator.ts';
 import { fullScan, type Source } from './scan.ts';
 import { searchHits } from './search-scan.ts';
@@ -14,7 +16,8 @@ import { searchHits } from './search-scan.ts';
 export interface KindScanDeps {
   readonly collection: CollectionInfo;
   readonly index: IndexInfo;
-  readonly planner: IndexPlanner;
+  /** Undefined for a GIN index, whose only input is a `KeyQuery`. */
+  readonly planner: IndexPlanner | undefined;
   readonly inputs: readonly (readonly [name: string, value: Evaluate])[];
 }
 
@@ -25,9 +28,10 @@ export function kindScan(deps: KindScanDeps): Source<StoredRecord> {
       const inputs = await run.evaluate((context) =>
         deps.inputs.map(([name, value]) => [name, value(outer, context)] as const),
       );
-      yield* deps.planner.read(
-        Object.fromEntries(inputs),
-        sourceOf(deps, outer, run, { limit, ringRanges }),
+      const source = sourceOf(deps, outer, run, { limit, ringRanges });
+      yield* (
+        deps.planner?.read(Object.fromEntries(inputs), source) ??
+        searchGin(inputs[0]![1] as KeyQuery, source, run)
       );
     },
   };
@@ -48,11 +52,13 @@ function sourceOf(
       for await (const entries of transaction.scanIndex(collection, index, range, {
         ...request,
         ringRanges,
+        onReadAhead: (change) => void (counters.scannedIndex += change),
       })) {
         counters.scannedIndex += entries.length;
         yield entries;
         if (run.checkpoint()) await run.pause();
       }
+      if (run.checkpoint()) await run.pause();
     },
     async recordsOf(entries) {
       if (run.checkpoint()) await run.pause();

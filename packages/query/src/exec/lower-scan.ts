@@ -93,7 +93,7 @@ function sourceOf(
     const source = kindScan({
       collection: node.collection,
       index,
-      planner: lowering.indexKinds.find(({ type }) => type === index.type)!.planner!,
+      planner: lowering.indexKinds.find(({ type }) => type === index.type)!.planner,
       inputs: Object.entries(access.inputs).map(([name, value]) => [name, lowering.compile(value)]),
     });
     return (fields) => ({ source, reader: recordReader(fields) });

@@ -5,13 +5,15 @@ import {
   crc32c,
   isArray,
   isObject,
+  localeAttribute,
   makeObject,
+  objectFrom,
   Prng,
   utf8Encode,
   type Value,
 } from '@themisdb/base';
 import { parseJson, stringifyJson, tryFormatIso } from '@themisdb/protocol';
-import { isJsonObject, sqlError, unsupported } from '@themisdb/sql';
+import { isJsonObject, sqlError, type KeyQuery } from '@themisdb/sql';
 import { keyOfPrimaryKey, pointTime } from '@themisdb/storage';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { compare, equal } from '../runtime/large-value.ts';
@@ -108,18 +110,16 @@ function valuesWithText(text: Value): List {
   }
 }
 
-/** The third element of a term tells whether it is negated. An index can exclude words only from other matches. */
-function searchableClauses(clauses: readonly (readonly List[])[]): Value {
-  const negated = clauses.filter((terms) => terms.some((term) => term[2] === true));
-  if (
-    negated.length === 0 ||
-    (negated.length < clauses.length && negated.every(({ length }) => length === 1))
-  )
-    return clauses;
-  throw unsupported(
-    'a text search that can match by a negation alone',
-    'Combine the negation with a word by AND, or write NOT (… @@ …).',
-  );
+function inColumn(query: KeyQuery, position: number): KeyQuery {
+  if (typeof query !== 'object') return query === true || `${position} ${query}`;
+  return query.length === 1
+    ? [`${position} ${query[0]}`]
+    : [query[0], query[1].map((part) => inColumn(part, position))];
+}
+
+function collated(text: Value, locale: Value): Value {
+  if (isArray(text)) return text.map((item) => collated(item, locale));
+  return typeof text === 'string' ? objectFrom({ [localeAttribute]: locale, text }) : text;
 }
 
 /** Compares two lists of sort keys, and returns a number with the sign of their order. */
@@ -253,7 +253,20 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
       return pointTime(`${time.slice(0, 23)}Z`)! + Number(time.slice(23, 26)) / 1000;
     }),
   ],
-  ['clauses', eager(([query]) => searchableClauses((query ?? []) as readonly (readonly List[])[]))],
+  // The operands are a call of `@@`, and the search of a text index that finds at least its matches.
+  ['searched', ([test]) => test!],
+  // The keys of a GIN index. Each starts with the position of its column.
+  [
+    'gin',
+    eager((lists) =>
+      lists.flatMap((keys, i) => ((keys ?? []) as string[]).map((key) => `${i} ${key}`)),
+    ),
+  ],
+  [
+    'gin query',
+    eager(([query, position]) => inColumn((query ?? [1, []]) as KeyQuery, position as number)),
+  ],
+  ['collated', eager(([text, locale]) => collated(text!, locale!))],
   ['compare keys', eager(compareKeys)],
   [
     // A number from 0 to 1 that depends only on a seed and a key.

@@ -8,13 +8,14 @@ import {
   routineById,
   sqlError,
   utcContext,
+  type CallSteps,
   type ScalarRoutine,
   type SetRoutine,
   type SqlCatalog,
   type SqlContext,
 } from '@themisdb/sql';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { once, pauseIfDue, settle } from '../runtime/steps.ts';
+import { once, pauseIfDue, settle, type Steps } from '../runtime/steps.ts';
 import { dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { sqlForms } from './sql-forms.ts';
 
@@ -110,6 +111,14 @@ function afterPause<Result>(call: () => Result, context: EvaluationContext): Res
   return once(context, call);
 }
 
+function* inTimeSlices<T>(steps: CallSteps<T>, context: EvaluationContext): Steps<T> {
+  for (;;) {
+    const next = steps.next();
+    if (next.done === true) return next.value;
+    if (context.work(0)) yield;
+  }
+}
+
 function mustRoutine(id: string): ScalarRoutine | SetRoutine {
   try {
     const routine = routineById(id);
@@ -142,6 +151,14 @@ class CallContext implements SqlContext {
   clockMs(): number {
     return this.#context.session?.clockMs() ?? this.#context.nowMs;
   }
+  randomBytes(length: number): Uint8Array {
+    return this.#context.randomBytes(length);
+  }
+
+  finish<T>(steps: CallSteps<T>): T {
+    return settle(inTimeSlices(steps, this.#context), this.#context);
+  }
+
   random(): number {
     return this.#context.random();
   }
@@ -167,4 +184,13 @@ export function mustHaveRoutine(node: Expression): void {
 export function operandsOf(node: Expression, id: string): readonly Expression[] {
   const isCall = node.type === 'FunctionCall' && node.name === typedCallNames.immutable;
   return isCall && routineOf(node)?.startsWith(id) === true ? node.arguments.slice(1) : [];
+}
+
+/** The attribute of a document whose text an expression of SQL is, as in `doc->>'city'`. */
+export function attributeWithText(expression: Expression): Expression | undefined {
+  const [object] = operandsOf(expression, 'call ["->>(jsonb, text)');
+  const [typed, type] = operandsOf(expression, 'typed');
+  if (type?.type === 'String' && type.value === 'string') return typed;
+  const [property] = object?.type === 'Object' ? object.properties : [];
+  return property?.type === 'NamedProperty' ? property.value : undefined;
 }

@@ -240,7 +240,8 @@ export function listLengthOf(list: Expression, statistics?: Statistics): number 
   }
   const last = list.type === 'FunctionCall' ? list.arguments.at(-1) : undefined;
   if (routineOf(list) === 'sized') return limitOf(last!);
-  if (routineOf(list) === 'keys') return listLengthOf(last!, statistics);
+  if (/^(keys$|call \["array_elements)/.test(routineOf(list) ?? ''))
+    return listLengthOf(last!, statistics);
   if (list.type === 'Array') return list.elements.length;
   if (list.type === 'Range' && list.from.type === 'Number' && list.to.type === 'Number') {
     return Math.abs(Number(list.to.value) - Number(list.from.value)) + 1;

@@ -1,15 +1,16 @@
 // The conditions that follow from a filter which is not a plain comparison. The filter is still rechecked.
 
-import { resolveFunction, types as sqlTypes } from '@themisdb/sql';
 import type { Value } from '@themisdb/base';
+import { resolveFunction, types as sqlTypes } from '@themisdb/sql';
 import { encryptionOf, hasServerKeys } from '@themisdb/storage';
 import { foldConstants, valueToExpression } from '../expression/index.ts';
 import { isMovable } from '../expression/movable.ts';
-import { operandsOf, routineOf } from '../expression/typed-call.ts';
+import { attributeWithText, operandsOf, routineOf } from '../expression/typed-call.ts';
 import { asAccess } from '../plan/attribute-access.ts';
-import { binary, form } from '../plan/build.ts';
+import { attribute, binary, form } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { ScanNode } from '../plan/node.ts';
+import { rowVariablesOf } from '../plan/variables.ts';
 import { prefixOf, type PatternSyntax } from '../runtime/text-prefix.ts';
 import { compare, conditionsOf, type Condition } from './condition.ts';
 import type { Parameters } from './statistics/parameters.ts';
@@ -196,16 +197,7 @@ function folded(expression: Expression): Expression {
   return foldConstants(expression, { bind: () => undefined });
 }
 
-/** The attribute of a document whose text an expression of SQL is, as in `doc->>'city'`. */
-export function attributeWithText(expression: Expression): Expression | undefined {
-  const [object] = operandsOf(expression, 'call ["->>(jsonb, text)');
-  const [typed, type] = operandsOf(expression, 'typed');
-  if (type?.type === 'String' && type.value === 'string') return typed;
-  const [property] = object?.type === 'Object' ? object.properties : [];
-  return property?.type === 'NamedProperty' ? property.value : undefined;
-}
-
-/** The same for `(doc->>'age')::int`. */
+/** Like `attributeWithText`, for `(doc->>'age')::int`. */
 export function attributeWithInteger(subject: Expression): Expression | undefined {
   const [typed, type] = operandsOf(subject, 'typed');
   const isCast = /^cast \[25,2[013]\]$/.test(routineOf(subject) ?? '');
@@ -249,5 +241,19 @@ function onAttribute(condition: Condition, variable: string): Condition[] {
     return [];
   return (['lower', 'upper'] as const).flatMap((side) =>
     on(number, side, value, { onlyFor: 'number', inclusive: true }),
+  );
+}
+
+/** The attribute, or the row, that holds a value of type jsonb. */
+export function storedPathOf(value: Expression): Expression | undefined {
+  const [object, key] = operandsOf(value, 'call ["->(jsonb, text)');
+  if (key?.type === 'String' && !key.value.startsWith('_')) {
+    const path = storedPathOf(object!);
+    return path && attribute(path, [key.value]);
+  }
+  const [row] = [...operandsOf(value, 'document'), ...operandsOf(value, 'tags')];
+  return (
+    row ??
+    (asAccess(value)?.steps.length === 1 && rowVariablesOf(value).length > 0 ? value : undefined)
   );
 }

@@ -6,13 +6,13 @@ import type { QueryAdvice } from '@themisdb/protocol';
 import { quoteIdentifier, quoteLiteral } from '@themisdb/sql';
 import { fieldOfColumn, type AttributePath, type IndexInfo } from '@themisdb/storage';
 import { rowExpressionText } from '../aql/row-expression.ts';
-import { isTypedCall, operandsOf } from '../expression/typed-call.ts';
+import { attributeWithText, isTypedCall, operandsOf } from '../expression/typed-call.ts';
 import { asAccess } from '../plan/attribute-access.ts';
 import { isNotNull } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
 import { conjuncts, disjuncts } from '../plan/rewrite.ts';
 import type { Condition } from './condition.ts';
-import { attributeWithInteger, attributeWithText } from './implied-conditions.ts';
+import { attributeWithInteger } from './implied-conditions.ts';
 import type { PathRequest } from './paths/access-path.ts';
 import { SqlText } from './sql/sql-text.ts';
 

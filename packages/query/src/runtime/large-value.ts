@@ -1,4 +1,11 @@
-import { compareStrings, compareValues, isArray, isObject, type Value } from '@themisdb/base';
+import {
+  compareCollated,
+  compareStrings,
+  compareValues,
+  isArray,
+  isObject,
+  type Value,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from './contract.ts';
 import { settle, type Steps } from './steps.ts';
@@ -98,6 +105,8 @@ export function* compareInSteps(a: Value, b: Value, context: EvaluationContext):
     return 0;
   }
   if (isObject(a) && isObject(b)) {
+    const collated = compareCollated(a, b);
+    if (collated !== 0) return collated;
     const names = [...new Set([...Object.keys(a), ...Object.keys(b)])].sort(compareStrings);
     if (context.work(8 * names.length)) yield;
     for (const name of names) {

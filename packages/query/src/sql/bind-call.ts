@@ -10,6 +10,7 @@ import {
   type ResolvedRoutine,
 } from '@themisdb/sql';
 import { coerce, invoke } from './coerce.ts';
+import { bindCollatedCall } from './collations.ts';
 import { bind, mustNodes, type BindContext, type Scope, type Site } from './context.ts';
 import { inPositionalOrder } from './named-arguments.ts';
 import type { Scope as NameScope } from './scope.ts';
@@ -163,8 +164,6 @@ export function bindFuncCall(
   if (windowFunctionNames.includes(name) && !isHypothetical(call))
     throw sqlError('42809', `window function ${name} requires an OVER clause`, { location });
   if (isAggregateCall(call)) return bindAggregateCall(call, site);
-  const search = bindSearchCall(name, call, site);
-  if (search !== undefined) return search;
   if (call.func_variadic === true && routineKindOf(`${name}_variadic`) !== undefined) {
     const given = call.args!.map((node) => bind(node, site));
     const { type } = given.at(-1)!;
@@ -173,6 +172,9 @@ export function bindFuncCall(
     return callFunction(`${name}_variadic`, given, site, location);
   }
   const operands = bindArguments(call, site);
+  const special =
+    bindSearchCall(name, operands, site) ?? bindCollatedCall(name, operands, site.context);
+  if (special !== undefined) return special;
   if (name === 'pg_typeof' && operands.length === 1)
     return constant(operands[0]!.type.oid, types.regtype, location);
   const resolved = resolveOrCast(name, operands, call, site);

@@ -1,3 +1,4 @@
+import { isThemisError } from '@themisdb/base';
 import {
   arrayTypeOf,
   commonType,
@@ -10,10 +11,19 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import { isThemisError } from '@themisdb/base';
 import { bindFuncCall, bindGroupingCall, callFunction } from './bind-call.ts';
 import { bindRowSubquery, bindSubLink } from './bind-subquery.ts';
-import { cannotCast, coerce, constantOf, mustBe, resolved, tryFit, unified } from './coerce.ts';
+import {
+  cannotCast,
+  coerce,
+  constantOf,
+  mustBe,
+  resolved,
+  stackedArrays,
+  tryFit,
+  unified,
+} from './coerce.ts';
+import { collatedKey, collationFor, localeOf } from './collations.ts';
 import { shared, type BindContext, type Output, type Site } from './context.ts';
 import {
   applyOperator,
@@ -26,7 +36,7 @@ import {
   sortKey,
 } from './operators.ts';
 import { valueOf, type Scope, type Table } from './scope.ts';
-import { bindSubscript } from './subscripts.ts';
+import { bindSubscripts } from './subscripts.ts';
 import {
   itemsOf,
   locationOf,
@@ -56,7 +66,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
-import { bindItems, bindSlot } from './value-lists.ts';
+import { bindItems, bindSlot, type Items } from './value-lists.ts';
 
 /** Binds an expression: resolves its names, determines its type, and chooses the routines that compute it. */
 export function bindExpression(node: pg.Node, site: Site): Typed {
@@ -92,8 +102,14 @@ function bindNode(node: pg.Node, site: Site): Typed {
     );
   if ('SQLValueFunction' in node) return bindValueFunction(node.SQLValueFunction, site);
   if ('CollateClause' in node) {
-    mustBePlainCollation(node.CollateClause);
-    return bindExpression(node.CollateClause.arg!, site);
+    const value = bindExpression(node.CollateClause.arg!, site);
+    return {
+      ...value,
+      collation: {
+        name: collationFor(node.CollateClause, value.type) ?? 'default',
+        isExplicit: true,
+      },
+    };
   }
   const slot = slotOf(node);
   if (slot !== undefined) return bindSlot(slot, site);
@@ -109,25 +125,16 @@ function bindNode(node: pg.Node, site: Site): Typed {
   );
 }
 
-export function mustBePlainCollation({ collname, location }: pg.CollateClause): void {
-  const name = namesOf(collname).at(-1)!;
-  if (!['default', 'C', 'POSIX', 'ucs_basic', 'C.utf8'].includes(name))
-    throw unsupported(
-      `collation "${name}"`,
-      'Text is ordered by code points, as with the collation "C". Sort by lower(…) to ignore case.',
-      location,
-    );
-}
-
 function bindConstant(
-  { ival, fval, boolval, sval, isnull, location }: pg.A_Const,
+  { ival, fval, boolval, sval, bsval, isnull, location }: pg.A_Const,
   context: BindContext,
 ): Typed {
   if (isnull === true) return constant(null, types.unknown, location);
   if (ival !== undefined) return constant(ival.ival ?? 0, types.int4, location);
   if (boolval !== undefined) return constant(boolval.boolval ?? false, types.bool, location);
   if (sval !== undefined) return constant(sval.sval ?? '', types.unknown, location);
-  if (fval === undefined) throw unsupported('a bit string', 'Use bytea or an integer.', location);
+  if (fval === undefined)
+    return coerce(constant(bsval!.bsval!, types.unknown, location), types.bit, context);
   const text = fval.fval!;
   return coerce(constant(text, types.unknown, location), types[typeOfNumber(text)], context);
 }
@@ -446,7 +453,7 @@ function bindExtreme({ op, args, location }: pg.MinMaxExpr, site: Site): Typed {
     );
   const operands = values
     .map((each) => shared(each, site))
-    .flatMap((each) => [each, sortKey(each, site.context)]);
+    .flatMap((each) => [each, collatedKey(sortKey(each, site.context), localeOf(values))]);
   return typedForm(name, type, operands, { typmod });
 }
 
@@ -456,14 +463,27 @@ function bindArray(
   site: Site,
 ): Typed {
   const { context } = site;
-  const { values: given, collect } = bindItems(elements, site);
+  const { values: given, collect }: Items = elements.every((node) => 'A_ArrayExpr' in node)
+    ? { values: elements.map((node) => bindArray(node.A_ArrayExpr, target, site)) }
+    : bindItems(elements, site);
   if (given.length === 0 && target === undefined)
     throw sqlError('42P18', 'cannot determine type of empty array', {
       location,
       hint: 'Explicitly cast to the desired type, for example ARRAY[]::integer[].',
     });
-  if (given.some(({ type }) => type.element?.array === type))
-    throw unsupported('an array of several dimensions', 'Use jsonb for nested lists.', location);
+  if (given.some(({ type }) => type.element?.array === type)) {
+    const arrays = target
+      ? given.map((each) => cast(each, target, context, location))
+      : unified(given, 'ARRAY', context).values;
+    return stackedArrays(
+      typed(
+        collect?.(arrays) ?? arrayOf(arrays.map(({ expression }) => expression)),
+        arrays[0]!.type,
+        arrays,
+      ),
+      context,
+    );
+  }
   const elementType = target && { type: target.type.element!, typmod: target.typmod };
   const { type, values } = elementType
     ? { ...elementType, values: given.map((each) => cast(each, elementType, context, location)) }
@@ -483,10 +503,17 @@ function bindArray(
 }
 
 function bindIndirection({ arg, indirection = [] }: pg.A_Indirection, site: Site): Typed {
-  return indirection.reduce(
+  // Adjacent subscripts belong together.
+  const steps: (pg.Node | pg.A_Indices[])[] = [];
+  for (const step of indirection) {
+    const last = steps.at(-1);
+    if (!('A_Indices' in step)) steps.push(step);
+    else if (Array.isArray(last)) last.push(step.A_Indices);
+    else steps.push([step.A_Indices]);
+  }
+  return steps.reduce<Typed>(
     (value, step) => {
-      const indices = nodeAs(step, 'A_Indices');
-      if (indices !== undefined) return bindSubscript(value, indices, site);
+      if (Array.isArray(step)) return bindSubscripts(value, step, site);
       const [name] = namesOf([step]);
       const { fields, displayName } = value.type;
       if (fields === undefined)
@@ -508,12 +535,11 @@ function bindValueFunction({ op, typmod = 0, location }: pg.SQLValueFunction, si
   const clockTypes: Record<string, SqlType> = {
     CURRENT_DATE: types.date,
     CURRENT_TIMESTAMP: types.timestamptz,
+    CURRENT_TIME: types.timetz,
     LOCALTIME: types.time,
     LOCALTIMESTAMP: types.timestamp,
   };
   const type = clockTypes[name];
-  if (name === 'CURRENT_TIME')
-    throw unsupported('CURRENT_TIME', 'Use LOCALTIME or CURRENT_TIMESTAMP.', location);
   if (site.context.isRowExpression && /USER|ROLE/.test(name)) {
     const user = form('coalesce', [aqlCall('CURRENT_USER'), literal('postgres')]);
     return typed(user, types.name, [], { dependence: dependence.stable, isNullable: false });

@@ -73,7 +73,9 @@ export function bindFunctions(
         ? invokeCall(resolveCall('single_row', [value], context), context)
         : undefined;
     const held = call
-      ? typed(element(variable(row), calls.push(call.expression) - 1), value.type)
+      ? typed(element(variable(row), calls.push(call.expression) - 1), value.type, [], {
+          collation: value.collation,
+        })
       : context.let(value, nodes);
     const scalarName =
       columnName ??

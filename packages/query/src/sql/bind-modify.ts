@@ -554,7 +554,7 @@ function bindOnConflict(
 function withGenerated(table: Table, { columns, context }: Target): Table {
   const scope: Scope = new NameScope(undefined, { tables: [], columns: table.columns });
   const computed = table.columns.map((column, i) => {
-    const { generated, sql } = columns[i]!.spec ?? {};
+    const { generated, sql } = columns[i]?.spec ?? {};
     if (generated === undefined || sql?.expression === undefined) return column;
     const site = { context, scope, nodes: undefined, clause: 'a generated column' };
     return {

@@ -2,7 +2,7 @@ import { arrayTypeOf, sqlError, types, type pg } from '@themisdb/sql';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
 import { variablesOfPipeline } from '../plan/variables.ts';
-import { mustBe, resolved } from './coerce.ts';
+import { mustBe, resolved, stackedArrays } from './coerce.ts';
 import { bind, mustNodes, shared, type BoundSelect, type Site } from './context.ts';
 import { applyOperator, compareRows, isIn, mapElements, membershipKeys } from './operators.ts';
 import { namesOf, nodeAs } from './tree.ts';
@@ -104,11 +104,14 @@ export function bindSubLink(link: pg.SubLink, site: Site): Typed {
     return bindQuantified(link, select, site);
   if (select.outputs.length !== 1)
     throw sqlError('42601', 'subquery must return only one column', { location });
-  const { type, typmod, expression } = select.outputs[0]!.value;
+  const { type, typmod, expression, collation } = select.outputs[0]!.value;
+  if (subLinkType === 'ARRAY_SUBLINK' && type.element?.array === type)
+    return stackedArrays({ ...emitSubquery(select.nodes, expression, site), type }, site.context);
   if (subLinkType === 'ARRAY_SUBLINK')
     return { ...emitSubquery(select.nodes, expression, site), type: arrayTypeOf(type), typmod };
   return typedForm('single', type, [emitSubquery(select.nodes, expression, site, { rowsMax: 2 })], {
     typmod,
+    collation,
   });
 }
 

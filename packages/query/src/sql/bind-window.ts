@@ -5,7 +5,7 @@ import type { AnalyticFunction, Frame, FrameBound } from '../plan/relational.ts'
 import { bindArguments, windowFunctionNames } from './bind-call.ts';
 import { coerce, mustBe, resolved, tryCoerce, unified } from './coerce.ts';
 import { bind, shared, type BindContext, type Site } from './context.ts';
-import { bindAggregate, fingerprint, sortKeysOf } from './grouping.ts';
+import { bindAggregate, fingerprint, sortKeysOf, type BoundAggregate } from './grouping.ts';
 import { applyOperator, compare, ownKey, sortKey } from './operators.ts';
 import { namesOf, nodeAs, nodesAs, unqualified } from './tree.ts';
 import {
@@ -163,7 +163,7 @@ export function windowBinder({
     );
     if (items[0]?.nearest !== undefined)
       nodes.push(context.filter(isNull(items[0].nearest.expression, false)));
-    const { name, argument, type } = bindWindowFunction(call, site);
+    const { name, argument, type, collation } = bindWindowFunction(call, site);
     const print = fingerprint([over.partitionClause, over.orderClause], scope);
     // The previous node can take this function too, unless its inputs needed nodes of their own.
     const isShared = last?.print === print && nodes.at(-1) === last.analytic.nodes.at(-1);
@@ -175,7 +175,7 @@ export function windowBinder({
     const frame = bindFrame(over, sortedBy, analytic, { ...site, nodes: undefined });
     if (!isShared) nodes.push(...analytic.nodes);
     last = { print, analytic };
-    return typed(analytic.add(name, argument, context, frame), type);
+    return typed(analytic.add(name, argument, context, frame), type, [], { collation });
   };
 }
 
@@ -210,7 +210,7 @@ function inherited(own: pg.WindowDef, named: ReadonlyMap<string, pg.WindowDef>):
 function bindWindowFunction(
   call: pg.FuncCall,
   site: Site,
-): { name: string; argument: Expression; type: SqlType } {
+): Pick<BoundAggregate, 'name' | 'argument' | 'type' | 'collation'> {
   const { context } = site;
   const { location } = call;
   const name = unqualified(call.funcname, location);
@@ -250,6 +250,7 @@ function bindWindowFunction(
     name,
     argument: arrayOf(operands.map(({ expression }) => expression)),
     type: takesValue ? type : rankType,
+    collation: values[0]?.collation,
   };
 }
 

@@ -1,13 +1,15 @@
 import { printExpression } from '@themisdb/aql';
 import { makeObject, type Value } from '@themisdb/base';
 import { sqlNameOf } from '@themisdb/models';
-import { sqlError, types, type pg, type SqlType } from '@themisdb/sql';
-import type { CollectionInfo, ColumnSpec } from '@themisdb/storage';
+import { sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
+import type { CollectionInfo, ColumnSpec, SqlIndex } from '@themisdb/storage';
 import { rowExpressionText } from '../aql/row-expression.ts';
 import type { BoundPlan } from '../contract/query-engine.ts';
 import { engineValue } from '../params.ts';
 import { asAccess } from '../plan/attribute-access.ts';
+import { callFunction } from './bind-call.ts';
 import { bindExpression } from './bind-expression.ts';
+import { bindMerge } from './bind-merge.ts';
 import { assigned, bindWrite } from './bind-modify.ts';
 import { bindSelect } from './bind-select.ts';
 import { mustBe, resolved } from './coerce.ts';
@@ -23,10 +25,10 @@ import {
 } from './context.ts';
 import { ownKey } from './operators.ts';
 import { Scope as NameScope } from './scope.ts';
+import { searchedTexts } from './text-search.ts';
 import { namesOf, nodeAs, walk } from './tree.ts';
-import { arrayOf, dependence, form, variable, type Typed } from './typed.ts';
+import { arrayOf, dependence, form, typedForm, variable, type Typed } from './typed.ts';
 import { afterWriteQueries } from './write-queries.ts';
-import { bindMerge } from './bind-merge.ts';
 import { restrictSystemScans } from './system-lookups.ts';
 
 const binders = { expression: bindExpression, select: bindSelect, write: bindWrite };
@@ -35,6 +37,7 @@ export interface ResultColumn {
   readonly name: string;
   readonly type: SqlType;
   readonly typmod: number;
+  readonly collation?: string | undefined;
   /** 0 unless the value is a column of a table. */
   readonly tableOid: number;
   readonly columnNumber: number;
@@ -117,10 +120,11 @@ export function bindStatement(
     runtimeParams,
     structuralParams: new Set(),
     parameterTypes,
-    columns: outputs?.map(({ name, value: { type, typmod, origin } }) => ({
+    columns: outputs?.map(({ name, value: { type, typmod, origin, collation } }) => ({
       name,
       type,
       typmod,
+      ...(collation?.name && collation.name !== 'default' ? { collation: collation.name } : {}),
       tableOid: 0,
       columnNumber: 0,
       ...origin,
@@ -168,19 +172,61 @@ export type ExpressionUse =
   /** A key of an index, which is null for the rows that do not satisfy `predicate`. */
   | { readonly kind: 'index expression'; readonly predicate?: pg.Node | undefined };
 
-/** The attributes and the analyzer of an index on `to_tsvector(…)`, or undefined for any other expression. */
-export function searchedAttributes(
-  node: pg.Node,
+/** A key of a GIN index, with the choice of its operator class. See functions/gin.ts in the package `sql`. */
+export interface GinKey {
+  readonly node: pg.Node;
+  readonly classFor: (type: SqlType) => string;
+}
+
+/** Compiles a GIN index to a text index, if it has only the lexemes of some attributes, and otherwise to an array index. */
+export function compileGinIndex(
+  keys: readonly GinKey[],
+  predicate: pg.Node | undefined,
   collection: CollectionInfo,
   schema: SqlSchema,
-): { readonly fields: readonly string[]; readonly analyzer: Value } | undefined {
-  const { searched = [] } = bindExpression(node, indexSite(collection, schema));
-  const paths = searched.map(({ text }) => asAccess(text)?.steps ?? []);
-  const analyzer = searched[0]?.analyzer;
-  const isPlain = paths.every((steps) => steps.length > 0 && !/[.[\]()]/.test(steps.join()));
-  if (analyzer === undefined || !isPlain || searched.some((each) => each.analyzer !== analyzer))
-    return undefined;
-  return { fields: [...new Set(paths.map((steps) => steps.join('.')))], analyzer };
+): Pick<SqlIndex, 'fields' | 'textConfig'> {
+  const site = indexSite(collection, { ...schema, oidOf: () => 0 });
+  const { context } = site;
+  context.isRowExpression = true;
+  const values = keys.map(({ node }) => resolved(bindExpression(node, site), context));
+  const lists = values.map((value, i) => {
+    const name = keys[i]!.classFor(value.type);
+    return callFunction(
+      `${name}:keys`,
+      [
+        name === 'scalar_ops'
+          ? { ...(value.type.enum ? value : ownKey(value, 'equality', context)), type: types.jsonb }
+          : value,
+      ],
+      site,
+    );
+  });
+  const all = typedForm('gin', types._text, lists);
+  const whole = predicate
+    ? typedForm('where', types._text, [
+        mustBe(types.bool, bindExpression(predicate, site), 'WHERE', context),
+        all,
+      ])
+    : all;
+  if (whole.dependence !== dependence.immutable)
+    throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
+  const searched =
+    keys.length === 1 && !predicate && values[0]!.type === types.tsvector
+      ? searchedTexts(values[0]!.expression)
+      : [];
+  const paths = searched.map(({ text }) => asAccess(text)!.steps);
+  if (new Set(searched.map(({ config }) => config)).size === 1 && !/[.[\]()]/.test(paths.join()))
+    return {
+      fields: [...new Set(paths.map((steps) => steps.join('.')))],
+      textConfig: searched[0]!.config,
+    };
+  const text = rowExpressionText(whole.expression, 'row');
+  if (text === undefined)
+    throw unsupported(
+      'a GIN index on all tags of a time series',
+      "Index single tags, as in (tags->>'host').",
+    );
+  return { fields: [`(${text})[*]`] };
 }
 
 function indexSite(collection: CollectionInfo, schema: SqlSchema): Site {
@@ -201,7 +247,7 @@ export function indexedExpression(
   schema: SqlSchema,
 ): string | undefined {
   const site = indexSite(collection, schema);
-  const key = ownKey(resolved(bindExpression(node, site), site.context), 'ordering', site.context);
+  const key = ownKey(resolved(bindExpression(node, site), site.context), 'equality', site.context);
   if (key.dependence !== dependence.immutable)
     throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
   const text = rowExpressionText(key.expression, 'row');
@@ -266,7 +312,7 @@ export function compileRowExpression(
   else {
     // Equality compares the labels of an enum type.
     const isLabel = use.predicate !== undefined && given.type.enum !== undefined;
-    value = isLabel ? given : ownKey(resolved(given, context), 'ordering', context);
+    value = isLabel ? given : ownKey(resolved(given, context), 'equality', context);
     const test =
       use.predicate && mustBe(types.bool, bindExpression(use.predicate, site), 'WHERE', context);
     if (test !== undefined) {

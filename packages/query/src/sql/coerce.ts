@@ -4,10 +4,13 @@ import {
   columnStorage,
   commonType,
   findCast,
+  isCollatable,
   modifierId,
+  resolveFunction,
   routineById,
   sqlError,
   sqlstateOf,
+  stackId,
   types,
   utcContext,
   type CastContext,
@@ -21,7 +24,15 @@ import type { Expression } from '../plan/expression.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import type { BindContext } from './context.ts';
 import type { ModifiedType } from './tree.ts';
-import { constant, dependence, literal, span, typed, type Typed } from './typed.ts';
+import {
+  commonCollation,
+  constant,
+  dependence,
+  literal,
+  span,
+  typed,
+  type Typed,
+} from './typed.ts';
 
 export interface Routine {
   readonly id: string;
@@ -59,7 +70,11 @@ export function invoke(
       operands.map((each) => each.constant!),
       context,
     );
-    if (value !== undefined) return constantOf(value, resultType, context, operands[0]?.location);
+    if (value !== undefined)
+      return {
+        ...constantOf(value, resultType, context, operands[0]?.location),
+        collation: isCollatable(resultType) ? commonCollation(operands) : undefined,
+      };
   }
   if (volatility === 'volatile') context.volatileCalls++;
   const expression: Expression = {
@@ -82,7 +97,10 @@ export function invoke(
 /** Whether the text form of a type contains the names of catalog objects. */
 function namesObjects(type: SqlType): boolean {
   const { name, fields = [] } = type.element ?? type;
-  return name.startsWith('reg') || fields.some((field) => namesObjects(field.type));
+  return (
+    (name.startsWith('reg') && name !== 'regconfig') ||
+    fields.some((field) => namesObjects(field.type))
+  );
 }
 
 /** Returns undefined after an error, which must be raised only if the expression is evaluated. */
@@ -166,11 +184,14 @@ export function tryCoerce(
     value.constant !== undefined &&
     !isRelativeTime(value.constant, type)
   )
-    return literalAs(value, type, context);
+    return {
+      ...literalAs(value, type, context),
+      collation: isCollatable(type) ? value.collation : undefined,
+    };
   const cast = findCast(value.type, type, kind);
   if (cast === undefined) return undefined;
   if (cast.id !== undefined) {
-    const keepsValues = type !== types.time;
+    const keepsValues = type !== types.time && type !== types.timetz;
     return invoke(
       { ...cast, id: cast.id, resultType: type, isStrict: true, keepsValues },
       [value],
@@ -249,6 +270,19 @@ export function tryFit(
   kind: CastContext,
   context: BindContext,
 ): Typed | undefined {
+  if (
+    type === types.bit &&
+    kind === 'explicit' &&
+    (value.type === types.int4 || value.type === types.int8)
+  )
+    return {
+      ...invoke(
+        resolveFunction('bit', [types.int8, types.int4]),
+        [value, constant(typmod, types.int4)],
+        context,
+      ),
+      typmod,
+    };
   // The fields of an interval type decide what a bare number in its literal means.
   const isInterval = type === types.interval && typmod >= 0 && value.type === types.unknown;
   const given =
@@ -294,5 +328,15 @@ export function unified(
   const typmod = results.every((each) => each.typmod === results[0]!.typmod)
     ? (results[0]?.typmod ?? -1)
     : -1;
-  return { type, typmod, values: results };
+  const collation = commonCollation(results);
+  return {
+    type,
+    typmod,
+    values: collation ? results.map((each) => ({ ...each, collation })) : results,
+  };
+}
+
+/** Converts a list of arrays, which has their type, to one array with a further dimension. */
+export function stackedArrays(list: Typed, context: BindContext): Typed {
+  return converted(stackId(list.type), list, list.type, context);
 }

@@ -12,6 +12,7 @@ import {
 } from '@themisdb/models';
 import {
   columnStorage,
+  resolveFunction,
   sqlError,
   types,
   type ColumnStorage,
@@ -19,11 +20,12 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import { vectorSpecOf, type CollectionInfo, type ColumnSpec } from '@themisdb/storage';
+import { typedCallNames } from '../expression/typed-call.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { SqlSchema } from './context.ts';
 import type { Table } from './scope.ts';
 import type { ModifiedType } from './tree.ts';
-import { form, literal, member, typed, type Typed } from './typed.ts';
+import { aqlCall, dependence, form, literal, member, typed, type Typed } from './typed.ts';
 
 export interface TableColumn extends ModifiedType {
   readonly name: string;
@@ -148,11 +150,13 @@ export function readAttribute(column: TableColumn, attribute: Expression): Typed
     isOrdered === true && comparableId !== undefined
       ? { expression: attribute, comparableId }
       : undefined;
+  const collation = column.spec?.sql?.collation;
   const path = type === types.jsonb ? attribute : undefined;
   return typed(expression, type, [], {
     typmod,
     isNullable: !isNotNull,
     stored,
+    collation: collation === undefined ? undefined : { name: collation, isExplicit: false },
     path,
     textOf: jsonType === 'string' ? attribute : undefined,
   });
@@ -184,6 +188,23 @@ export function tableOver(
       });
     },
   }));
+  if (collection.model !== 'timeseries' && described.every((column) => column.name !== 'ctid'))
+    columns.push({
+      name: 'ctid',
+      isHidden: true,
+      get() {
+        const own = { tableOid: schema.oidOf(collection), key: member(row, '_key') };
+        return {
+          ...rowIdCall(
+            'row_ctid',
+            own.tableOid,
+            typed(own.key, types.text, [], { isNullable: false }),
+            schema,
+          ),
+          row: own,
+        };
+      },
+    });
   const key = collection.sql?.primaryKey?.columns ?? ['_key'];
   const primaryKey = key.map((each) => described.findIndex((column) => column.name === each));
   return {
@@ -192,6 +213,28 @@ export function tableOver(
     collection,
     primaryKey: primaryKey.includes(-1) ? undefined : primaryKey,
   };
+}
+
+function rowIdCall(name: string, tableOid: number, value: Typed, { functions }: SqlSchema): Typed {
+  const { id, resultType } = resolveFunction(name, [types.oid, value.type], functions);
+  const call = aqlCall(
+    typedCallNames.session,
+    literal(id),
+    literal(null),
+    literal(tableOid),
+    value.expression,
+  );
+  return typed(call, resultType, [value], {
+    dependence: dependence.session,
+    isNullable: value.isNullable,
+  });
+}
+
+/** The `_key` of the row of a table that has a `ctid`. */
+export function keyOfRow(ctid: Typed, tableOid: number, schema: SqlSchema): Typed {
+  return ctid.row?.tableOid === tableOid
+    ? typed(ctid.row.key, types.text, [], { isNullable: ctid.isNullable })
+    : rowIdCall('row_key', tableOid, ctid, schema);
 }
 
 function metricsOf({ indexes }: CollectionInfo, field: string): string[] {

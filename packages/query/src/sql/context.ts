@@ -46,6 +46,8 @@ export interface SqlSchema {
   readonly onStar?: (columns: readonly (readonly string[])[], location: number | undefined) => void;
   /** Called for each natural join with the names of the columns that it compares. */
   readonly onNaturalJoin?: (columns: readonly string[]) => void;
+  /** Reads one of `boundSettings`. */
+  setting(name: string): string | undefined;
   /** For the conversion of literals. */
   readonly context: SqlContext;
   /** The functions that need the session. They include `system_rows` and `system_values` (see system-lookups.ts), and `sequence_state(oid)`. */
@@ -138,6 +140,14 @@ export interface Binders {
   select(select: pg.SelectStmt, outer: Scope, context: BindContext): BoundSelect;
   write(tree: pg.Node, outer: Scope, context: BindContext): BoundWrite;
 }
+
+/** The settings whose values become part of a plan. */
+export const boundSettings: readonly string[] = [
+  'default_text_search_config',
+  'pg_trgm.similarity_threshold',
+  'pg_trgm.word_similarity_threshold',
+  'pg_trgm.strict_word_similarity_threshold',
+];
 
 /** The name of the parameter that holds the time zone and the start of the transaction. */
 export const clockParameter = 'clock';

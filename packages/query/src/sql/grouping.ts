@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import { sortKeyId, sqlError, types, type pg } from '@themisdb/sql';
+import { isCollatable, resolveFunction, sortKeyId, sqlError, types, type pg } from '@themisdb/sql';
 import { sqlAggregateName } from '../functions/sql-aggregates.ts';
 import type { Expression } from '../plan/expression.ts';
 import type {
@@ -11,6 +11,7 @@ import type {
 } from '../plan/node.ts';
 import { bindArguments, isHypothetical, resolveCall } from './bind-call.ts';
 import { mustBe, resolved, unified } from './coerce.ts';
+import { localeOf } from './collations.ts';
 import { bind, shared, type BindContext, type Scope, type Site } from './context.ts';
 import { ownKey } from './operators.ts';
 import type { Column, Grouped, Table } from './scope.ts';
@@ -19,6 +20,7 @@ import {
   aqlCall,
   arrayOf,
   binary,
+  commonCollation,
   form,
   heldBy,
   isNull,
@@ -130,6 +132,7 @@ export interface BoundAggregate {
   readonly name: string;
   readonly argument: Expression;
   readonly type: Typed['type'];
+  readonly collation?: Typed['collation'];
   readonly isNullable: boolean;
   /** For `count(DISTINCT …)` of one value, its key. */
   readonly countedKey?: Typed | undefined;
@@ -161,7 +164,7 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
     throw sqlError('0A000', `OVER is not supported for ordered-set aggregate ${name}`, {
       location,
     });
-  const { routine, operands: given } = resolveCall(
+  const { routine: named, operands: given } = resolveCall(
     name,
     [
       ...bindArguments(call, inner),
@@ -170,6 +173,10 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
     context,
     location,
   );
+  const isCollated = (name === 'min' || name === 'max') && localeOf(given) !== undefined;
+  const routine = isCollated
+    ? resolveFunction(`${name}:by`, [named.resultType, types.jsonb])
+    : named;
   if (routine.kind !== 'aggregate')
     throw sqlError(
       '42809',
@@ -180,7 +187,11 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
     throw sqlError('42809', `${name}(*) must be used to call a parameterless aggregate function`, {
       location,
     });
-  const result = { type: routine.resultType, isNullable: name !== 'count' };
+  const result = {
+    type: routine.resultType,
+    isNullable: name !== 'count',
+    collation: isCollatable(routine.resultType) ? commonCollation(given) : undefined,
+  };
   if (name === 'count' && given.length === 0 && filter === undefined)
     return { ...result, name: 'COUNT', argument: literal(1) };
   const operands = given.map((each) =>
@@ -201,7 +212,11 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
     // PostgreSQL finds distinct values by sorting, which applications rely on.
     ...(isDistinct ? operands.flatMap((each) => sortKeysOf(each, {}, context)) : []),
   ];
-  const values = arrayOf(operands.map(({ expression }) => expression));
+  const values = arrayOf(
+    [...operands, ...(isCollated ? [ownKey(operands[0]!, 'ordering', context)] : [])].map(
+      ({ expression }) => expression,
+    ),
+  );
   const isPlain = order.length === 0 && operands.length === 1 && /^(sum|avg|count)$/.test(name);
   const input = isPlain
     ? operands[0]!.expression
@@ -352,16 +367,19 @@ export class Grouping implements Grouped {
     if (known !== undefined) return known;
     if (isHypothetical(call)) return this.#hypothetical(call);
     scope.grouped = undefined;
-    const { name, argument, type, isNullable, countedKey, extreme } = bindAggregate(call, {
-      ...this.#site,
-      clause: 'aggregate arguments',
-    });
+    const { name, argument, type, isNullable, countedKey, extreme, collation } = bindAggregate(
+      call,
+      {
+        ...this.#site,
+        clause: 'aggregate arguments',
+      },
+    );
     scope.grouped = this;
     const expression =
       countedKey === undefined
         ? this.collector.aggregate(name, argument, extreme)
         : this.#countDistinct(countedKey);
-    const value = typed(expression, type, [], { isNullable });
+    const value = typed(expression, type, [], { isNullable, collation });
     this.#values.set(print, value);
     return value;
   }
@@ -394,7 +412,7 @@ export class Grouping implements Grouped {
     const pairs = sorted.map((value, i) => unified([value, direct[i]!], 'WITHIN GROUP', context));
     const [keys, own] = [0, 1].map((side) =>
       pairs.flatMap(({ type, values }, i) =>
-        sortKeysOf(typed(values[side]!.expression, type), items[i]!, context),
+        sortKeysOf(typed(values[side]!.expression, type, [values[side]!]), items[i]!, context),
       ),
     ) as [PlanSortKey[], PlanSortKey[]];
     const tuple = (list: readonly PlanSortKey[]): Expression =>

@@ -13,6 +13,11 @@ const parametersByFunction = new Map(
     jsonb_set: 'jsonb_in path replacement create_if_missing',
     jsonb_set_lax: 'jsonb_in path replacement create_if_missing=true null_value_treatment',
     jsonb_insert: 'jsonb_in path replacement insert_after',
+    ...Object.fromEntries(
+      ['exists', 'match', 'query', 'query_array', 'query_first'].flatMap((name) =>
+        ['', '_tz'].map((suffix) => [`jsonb_path_${name}${suffix}`, 'target path vars={} silent']),
+      ),
+    ),
     parse_ident: 'str strict',
   }),
 );

@@ -1,11 +1,21 @@
 // Operators. A comparison is not a routine: it compares sort keys, or the stored values of a column, with the engine's
 // own operators, so that indexes and hash joins serve it.
 
-import { arrayTypeOf, resolveOperator, sortKeyId, sqlError, types } from '@themisdb/sql';
+import { isArray } from '@themisdb/base';
+import {
+  arrayTypeOf,
+  resolveFunction,
+  resolveOperator,
+  sortKeyId,
+  sqlError,
+  types,
+} from '@themisdb/sql';
 import type { Binary, Expression } from '../plan/expression.ts';
 import { coerce, constantOf, converted, invoke, tryCoerce } from './coerce.ts';
+import { collatedKey, localeOf } from './collations.ts';
+import { keyOfRow } from './collection-table.ts';
 import { shared, type BindContext, type Site } from './context.ts';
-import { bindSearchOperator } from './text-search.ts';
+import { bindMatch, bindSimilarity } from './text-search.ts';
 import {
   arrayOf,
   aqlCall,
@@ -49,6 +59,8 @@ export function sortKey(value: Typed, context: BindContext): Typed {
 
 /** Like `sortKey`, for comparing a value only with its own values in other rows. @throws 42883 */
 export function ownKey(value: Typed, need: 'ordering' | 'equality', context: BindContext): Typed {
+  if (need === 'ordering' && value.collation !== undefined)
+    return collatedKey(ownKey(value, 'equality', context), localeOf([value]));
   if (value.stored !== undefined)
     return typed(value.stored.expression, value.type, [], { isNullable: value.isNullable });
   if (value.type.isComparable) return sortKey(value, context);
@@ -65,7 +77,12 @@ function keysFor(
   context: BindContext,
   isEquality: boolean = true,
 ): readonly [Typed, (other: Typed) => Typed] {
-  const { stored, type } = value;
+  const { stored, type, row } = value;
+  if (isEquality && row !== undefined)
+    return [
+      keyOfRow(value, row.tableOid, context.schema),
+      (other) => keyOfRow(other, row.tableOid, context.schema),
+    ];
   // Equal labels are equal values, so an index on the column serves the comparison.
   if (isEquality && type.enum !== undefined) return [value, (other) => other];
   if (stored === undefined) return [sortKey(value, context), (other) => sortKey(other, context)];
@@ -91,7 +108,10 @@ function comparedKeys(
     location,
   ).parameterTypes;
   const [a, b] = [coerce(left, leftType!, context), coerce(right, rightType!, context)];
-  const isSwapped = a.stored === undefined && b.stored !== undefined;
+  const locale = name === '=' || name === '<>' ? undefined : localeOf([a, b]);
+  if (locale !== undefined)
+    return [collatedKey(sortKey(a, context), locale), collatedKey(sortKey(b, context), locale)];
+  const isSwapped = (a.stored ?? a.row) === undefined && (b.stored ?? b.row) !== undefined;
   const [key, keyOfOther] = keysFor(isSwapped ? b : a, context, name === '=' || name === '<>');
   return isSwapped ? [keyOfOther(a), key] : [key, keyOfOther(b)];
 }
@@ -201,7 +221,9 @@ export function applyOperator(
 ): Typed {
   if (left !== undefined && isComparison(name))
     return compare(name, left, right, context, location);
-  const search = left && bindSearchOperator(name, left, right, context);
+  const search =
+    left &&
+    (name === '@@' ? bindMatch(left, right, context) : bindSimilarity(name, left, right, context));
   if (search !== undefined) return search;
   const routine = resolveOperator(name, left?.type, right.type, location);
   const given = left === undefined ? [right] : [left, right];
@@ -347,6 +369,17 @@ export function mapElements(list: Typed, compute: (item: Expression) => Typed): 
   return typed(expression, types.record, [list, list, body]);
 }
 
+/** The elements of an array of any number of dimensions. */
+function flattened(array: Typed, context: BindContext): Typed {
+  const isFlat =
+    array.constant === undefined
+      ? array.expression.type === 'Array'
+      : !isArray(array.constant) || typeof array.constant[0] !== 'object';
+  return isFlat
+    ? array
+    : converted(resolveFunction('array_elements', [array.type]).id, array, array.type, context);
+}
+
 /** `left operator ANY (array)`, or the same with ALL. */
 export function quantified(
   name: string,
@@ -364,7 +397,10 @@ export function quantified(
   if (resultType !== types.bool)
     throw sqlError('42809', 'op ANY/ALL (array) requires operator to yield boolean', { location });
   const value = shared(coerce(left, parameterTypes[0]!, context), site);
-  const list = shared(coerce(array, arrayTypeOf(parameterTypes[1]!), context), site);
+  const list = shared(
+    flattened(coerce(array, arrayTypeOf(parameterTypes[1]!), context), context),
+    site,
+  );
   const itemOf = (item: Expression): Typed => typed(item, parameterTypes[1]!);
   if (name === (isAll ? '<>' : '=')) {
     const [key, keyOf] = keysFor(value, context);

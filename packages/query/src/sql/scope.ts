@@ -106,7 +106,7 @@ export class Scope<Cte = unknown> {
 
   unknownColumn(parts: readonly string[], location: number | undefined): Error {
     const [name, qualifier] = parts.toReversed();
-    if (/^(ctid|[cx]min|[cx]max|tableoid)$/.test(name!))
+    if (/^([cx]min|[cx]max|tableoid)$/.test(name!))
       return unsupported(
         `the system column ${name}`,
         'The column _key identifies a row, and _rev its version.',

@@ -13,7 +13,7 @@ export class SetCalls {
     this.#context = context;
   }
 
-  add({ expression, type }: Typed): Typed {
+  add({ expression, type, collation }: Typed): Typed {
     const context = this.#context;
     const level =
       this.nodes.findLastIndex((node) => variablesOf(expression).has(node.variable)) + 1;
@@ -23,6 +23,8 @@ export class SetCalls {
       variable: context.variable(),
       calls: [],
     });
-    return typed(element(variable(node.variable), node.calls.push(expression) - 1), type);
+    return typed(element(variable(node.variable), node.calls.push(expression) - 1), type, [], {
+      collation,
+    });
   }
 }

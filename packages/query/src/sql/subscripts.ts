@@ -1,15 +1,14 @@
 /** Reads and assigns the parts of arrays and jsonb values: `a[1]`, `a[2:3]` and `j['key']`. */
-import { arrayTypeOf, sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
+import { arrayTypeOf, omittedBound, sqlError, types, type pg, type SqlType } from '@themisdb/sql';
 import { callFunction } from './bind-call.ts';
 import { mustBe, tryCoerce } from './coerce.ts';
 import { bind, type Site } from './context.ts';
 import { applyOperator } from './operators.ts';
 import { nodesAs } from './tree.ts';
-import { constant, typedForm, type Typed } from './typed.ts';
+import { constant, type Typed } from './typed.ts';
 
-function elementTypeOf({ type, location }: Typed): SqlType {
-  if (type.element !== undefined) return type.element;
-  throw sqlError(
+function notSubscriptable({ type, location }: Typed): Error {
+  return sqlError(
     '42804',
     `cannot subscript type ${type.displayName} because it does not support subscripting`,
     { location },
@@ -38,8 +37,8 @@ function bindStep(
   throw sqlError('42804', `subscript type ${type.displayName} is not supported`, { location });
 }
 
-export function bindSubscript(value: Typed, indices: pg.A_Indices, site: Site): Typed {
-  const { type, typmod } = value;
+function bindSubscript(value: Typed, indices: pg.A_Indices, site: Site): Typed {
+  const { type } = value;
   if (type === types.jsonb) {
     const { text } = bindStep(indices, site);
     // A key that cannot be a position reads an attribute, for which there can be an index.
@@ -47,7 +46,14 @@ export function bindSubscript(value: Typed, indices: pg.A_Indices, site: Site): 
       ? applyOperator('->', value, text, site.context)
       : callFunction('jsonb_extract_path', [value, text], site);
   }
-  const { is_slice, lidx, uidx } = indices;
+  const { is_slice, uidx } = indices;
+  if (type === types.hstore && is_slice !== true)
+    return applyOperator(
+      '->',
+      value,
+      mustBe(types.text, bind(uidx!, site), 'hstore subscript', site.context),
+      site.context,
+    );
   // A name is an array of characters that counts from 0.
   if (type === types.name && is_slice !== true) {
     const one = constant(1, types.int4);
@@ -55,19 +61,48 @@ export function bindSubscript(value: Typed, indices: pg.A_Indices, site: Site): 
     const text = callFunction('substr', [value, position, one], site);
     return tryCoerce(text, types.char, 'explicit', site.context)!;
   }
-  const element = elementTypeOf(value);
+  throw notSubscriptable(value);
+}
+
+/** If any subscript is a slice, each becomes a pair of bounds, and a single number is the upper one. */
+function bindBounds(
+  subscripts: readonly pg.A_Indices[],
+  site: Site,
+): { isSlice: boolean; bounds: Typed[] } {
+  const isSlice = subscripts.some(({ is_slice }) => is_slice === true);
   const bound = (node: pg.Node | undefined, otherwise: number): Typed =>
     node === undefined ? constant(otherwise, types.int4) : bindIndex(node, site);
-  // The vectors of the system tables count from 0.
-  const first = constant(element.array === type ? 1 : 0, types.int4);
-  if (is_slice !== true)
-    return typedForm('subscript', element, [value, first, bound(uidx, 0)], { typmod });
-  return typedForm('slice', arrayTypeOf(element), [
-    value,
-    first,
-    bound(lidx, 0),
-    bound(uidx, 2 ** 31 - 1),
-  ]);
+  if (subscripts.length > 6)
+    throw sqlError(
+      '54000',
+      `number of array dimensions (${subscripts.length}) exceeds the maximum allowed (6)`,
+    );
+  return {
+    isSlice,
+    bounds: subscripts.flatMap(({ lidx, uidx }) => [
+      ...(isSlice ? [bound(lidx, -omittedBound)] : []),
+      bound(uidx, omittedBound),
+    ]),
+  };
+}
+
+export function bindSubscripts(
+  value: Typed,
+  subscripts: readonly pg.A_Indices[],
+  site: Site,
+): Typed {
+  const {
+    type: { element },
+    typmod,
+  } = value;
+  if (element === undefined)
+    return subscripts.reduce((whole, each) => bindSubscript(whole, each, site), value);
+  const { isSlice, bounds } = bindBounds(subscripts, site);
+  return {
+    ...callFunction(isSlice ? 'array_slice' : 'array_subscript', [value, ...bounds], site),
+    type: isSlice ? arrayTypeOf(element) : element,
+    typmod,
+  };
 }
 
 /** Returns `whole` with one part replaced, for `SET a[i] = part`. `fit` converts the part to a type. */
@@ -89,10 +124,18 @@ export function withPart(
       site,
     );
   }
-  const element = elementTypeOf(whole);
-  if (subscripts.length > 1) throw unsupported('an array of several dimensions', 'Use jsonb.');
-  const { is_slice, uidx } = subscripts[0]!;
-  if (is_slice === true)
-    throw unsupported('assigning to a slice of an array', 'Concatenate the parts with ||.');
-  return callFunction('array_set_element', [whole, bindIndex(uidx!, site), fit(element)], site);
+  const { type } = whole;
+  if (type === types.hstore && subscripts.length === 1 && subscripts[0]!.is_slice !== true)
+    return callFunction(
+      'hstore_set_element',
+      [whole, bind(subscripts[0]!.uidx!, site), fit(types.text)],
+      site,
+    );
+  if (type.element === undefined) throw notSubscriptable(whole);
+  const { isSlice, bounds } = bindBounds(subscripts, site);
+  return callFunction(
+    isSlice ? 'array_set_slice' : 'array_set_element',
+    [whole, fit(isSlice ? type : type.element), ...bounds],
+    site,
+  );
 }

@@ -70,14 +70,14 @@ export interface ModifiedType {
 }
 
 const refusedTypes =
-  /^_?(point|line|lseg|box|path|polygon|circle|inet|cidr|macaddr8?|bit|varbit|money|xml|timetz|jsonpath|\w+range|pg_lsn|regoper\w*|regprocedure|regconfig|regdictionary|regcollation|refcursor|cid|xid8|txid_snapshot|pg_snapshot|cstring|gtsvector|any(array|element|nonarray|enum|compatible\w*)?|(event_)?trigger|internal|\w+_handler|pg_\w+|cardinal_number|character_data|sql_identifier|time_stamp|yes_or_no)$/;
+  /^_?(point|line|lseg|box|path|polygon|circle|macaddr8|money|xml|\w+range|pg_lsn|regoper\w*|regprocedure|regdictionary|regcollation|refcursor|cid|xid8|txid_snapshot|pg_snapshot|cstring|gtsvector|any(array|element|nonarray|enum|compatible\w*)?|(event_)?trigger|internal|\w+_handler|pg_\w+|cardinal_number|character_data|sql_identifier|time_stamp|yes_or_no)$/;
 
-/** The type `vector` comes from an extension in PostgreSQL, so it is also found in `public`. */
+/** The types that come from extensions in PostgreSQL are also found in `public`. */
 export function builtInType(name: string, schema: string | undefined): SqlType | undefined {
   const isBuiltIn =
     schema === undefined ||
     schema === 'pg_catalog' ||
-    (schema === 'public' && /^_?vector$/.test(name));
+    (schema === 'public' && /^_?(vector|hstore|citext)$/.test(name));
   return isBuiltIn ? typeByName(name) : undefined;
 }
 

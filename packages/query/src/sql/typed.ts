@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import { sqlError, types, type SqlType } from '@themisdb/sql';
+import { isCollatable, sqlError, types, type SqlType } from '@themisdb/sql';
 import { valueToExpression } from '../expression/index.ts';
 import { binary, form } from '../plan/build.ts';
 import type { Expression, Span } from '../plan/expression.ts';
@@ -38,18 +38,39 @@ export interface Typed {
     { readonly attribute: Expression; readonly metrics: readonly string[] } | undefined;
   /** For a distance that a vector index can serve: the equivalent sort key of AQL. */
   readonly nearest?: { readonly expression: Expression; readonly descending: boolean } | undefined;
-  /** For a tsvector: the texts that it consists of. */
-  readonly searched?: readonly SearchedText[] | undefined;
+  /** For a text whose collation is not the default. */
+  readonly collation?: Collation | undefined;
+  /** For `ctid`: the oid of the table, and the `_key` of the row. */
+  readonly row?: { readonly tableOid: number; readonly key: Expression } | undefined;
   /** For a rank: the unrounded score, by which a text index can order its hits. */
   readonly sortedBy?: Expression | undefined;
   /** For a column of a table. */
   readonly origin?: { readonly tableOid: number; readonly columnNumber: number } | undefined;
 }
 
-export interface SearchedText {
-  readonly text: Expression;
-  readonly analyzer: Value;
-  readonly boost: number;
+export interface Collation {
+  /** Empty if the collations of two columns conflict. */
+  readonly name: string;
+  readonly isExplicit: boolean;
+}
+
+/** The collation of a value that is computed from these. @throws 42P21 */
+export function commonCollation(
+  values: readonly Pick<Typed, 'collation'>[],
+): Collation | undefined {
+  let common: Collation | undefined;
+  for (const { collation } of values) {
+    if (collation === undefined || (common?.isExplicit === true && !collation.isExplicit)) continue;
+    if (common?.isExplicit !== collation.isExplicit || common.name === collation.name)
+      common = collation;
+    else if (!common.isExplicit) common = { name: '', isExplicit: false };
+    else
+      throw sqlError(
+        '42P21',
+        `collation mismatch between explicit collations "${common.name}" and "${collation.name}"`,
+      );
+  }
+  return common;
 }
 
 export interface StoredForm {
@@ -85,6 +106,7 @@ export function typed(
     isNullable: true,
     size,
     location,
+    collation: isCollatable(type) ? commonCollation(operands) : undefined,
     ...more,
     dependence: level,
   };
@@ -101,8 +123,11 @@ export function constant(value: Value, type: SqlType, location?: number): Typed 
 }
 
 /** The same value, now held by another expression, such as a variable. */
-export function heldBy(expression: Expression, { type, typmod, isNullable, origin }: Typed): Typed {
-  return typed(expression, type, [], { typmod, isNullable, origin });
+export function heldBy(
+  expression: Expression,
+  { type, typmod, isNullable, origin, collation }: Typed,
+): Typed {
+  return typed(expression, type, [], { typmod, isNullable, origin, collation });
 }
 
 export function literal(value: Value): Expression {

@@ -26,9 +26,9 @@ import { arrayOf, binary, element, form, literal, typed, variable, type Typed } 
 
 /** The outputs that read the elements of an array. */
 export function outputsOf(row: string, like: readonly Output[]): Output[] {
-  return like.map(({ name, value: { type, typmod } }, i) => ({
+  return like.map(({ name, value: { type, typmod, collation } }, i) => ({
     name,
-    value: typed(element(variable(row), i), type, [], { typmod }),
+    value: typed(element(variable(row), i), type, [], { typmod, collation }),
   }));
 }
 

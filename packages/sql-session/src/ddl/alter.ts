@@ -2,8 +2,8 @@ import { hasCode, throwIfAborted } from '@themisdb/base';
 import { objectFrom } from '@themisdb/base';
 import { collectionNameOf, sqlKindOf, sqlSchemaOf } from '@themisdb/models';
 import {
+  compileGinIndex,
   indexedExpression,
-  searchedAttributes,
   sqlTree,
   tableColumns,
   type RelationName,
@@ -24,7 +24,11 @@ import { addIndex } from './draft-indexes.ts';
 import { checkedOptions, mustBeDefaultStorage, type OptionOwner } from './options.ts';
 import { TableChange } from './table-change.ts';
 import { hasNoEffect, tuningAfter } from './table-properties.ts';
-import { metricOfOperatorClass } from '../system-catalog/operator-classes.ts';
+import {
+  invertedClassOf,
+  isInverted,
+  metricOfOperatorClass,
+} from '../system-catalog/operator-classes.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -91,7 +95,7 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   const { relation, idxname, accessMethod, if_not_exists, concurrent } = create;
   const table = ddl.target(relation!, ['table', 'materialized view'])!;
   mustBeDefaultStorage(create.tableSpace);
-  if (!['btree', 'hash', 'brin', 'hnsw', 'gin'].includes(accessMethod!))
+  if (!['btree', 'hash', 'brin', 'hnsw', 'ivfflat', 'gin', 'gist'].includes(accessMethod!))
     throw unsupported(
       `the index method "${accessMethod}"`,
       'Use hnsw for vectors, and gin for texts. Create geospatial indexes with themisdb index create, and query them with aql().',
@@ -102,8 +106,10 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
     !ddl.isNew({ schema: sqlSchemaOf(table), name: idxname }, if_not_exists)
   )
     return;
-  if (accessMethod === 'hnsw') return buildIndex(table, hnswIndex(create, table, ddl), ddl);
-  if (accessMethod === 'gin') return buildIndex(table, ginIndex(create, table, ddl), ddl);
+  if (accessMethod === 'hnsw' || accessMethod === 'ivfflat')
+    return buildIndex(table, hnswIndex(create, table, ddl), ddl);
+  if (isInverted(accessMethod) && table.sql === undefined)
+    return buildIndex(table, ginIndex(create, table, ddl), ddl);
   // A collection that was declared over HTTP stays that way if it can.
   const plain = table.sql === undefined ? plainIndex(create, table, ddl) : undefined;
   if (plain !== undefined) return buildIndex(table, plain, ddl);
@@ -143,21 +149,22 @@ async function buildIndex(
 
 /** Translates pgvector's `USING hnsw (embedding vector_cosine_ops)`. Like other storage parameters, `m` has no effect. */
 function hnswIndex(
-  { idxname, indexParams, unique, whereClause }: pg.IndexStmt,
+  { idxname, indexParams, unique, whereClause, accessMethod }: pg.IndexStmt,
   table: CollectionInfo,
   ddl: Ddl,
 ): IndexSpec {
   const [key, ...others] = nodesAs(indexParams, 'IndexElem');
-  if (key!.name === undefined || others.length > 0 || unique === true || whereClause !== undefined)
+  if (key!.name === undefined || others.length > 0 || unique === true)
     throw unsupported(
-      'a unique, partial, multicolumn or expression index of the method hnsw',
+      'a unique, multicolumn or expression index of the method hnsw',
       'Index one column of type vector(n).',
     );
   const column = tableColumns(table).find(({ name }) => name === key!.name);
   if (column === undefined) throw sqlError('42703', `column "${key!.name}" does not exist`);
   if (column.type !== types.vector || column.typmod < 0)
     throw sqlError('42804', `column "${column.name}" does not have the type vector(n)`);
-  const operatorClass = namesOf(key!.opclass).at(-1) ?? '';
+  const operatorClass =
+    namesOf(key!.opclass).at(-1) ?? (accessMethod === 'ivfflat' ? 'vector_l2_ops' : '');
   if (!Object.hasOwn(metricOfOperatorClass, operatorClass))
     throw sqlError(
       '42704',
@@ -165,6 +172,10 @@ function hnswIndex(
       {
         hint: `Write one of ${Object.keys(metricOfOperatorClass).join(', ')} after the column.`,
       },
+    );
+  if (whereClause !== undefined)
+    ddl.notice(
+      'the vector index covers all rows, and applies the conditions of each query while it searches',
     );
   return {
     name: collectionNameOf(idxname ?? ddl.freeName(qualifiedNameOf(table), [column.name], 'idx')),
@@ -174,39 +185,42 @@ function hnswIndex(
   };
 }
 
-/** Translates `USING gin` to a text index, or to an index on the elements of a JSON array. */
-function ginIndex(create: pg.IndexStmt, table: CollectionInfo, ddl: Ddl): IndexSpec {
-  const [key, ...others] = nodesAs(create.indexParams, 'IndexElem');
-  if (key!.expr !== undefined && others.length === 0 && create.unique !== true) {
-    const text = searchedAttributes(key!.expr, table, ddl.schema);
-    const name = create.idxname ?? ddl.freeName(qualifiedNameOf(table), ['to_tsvector'], 'idx');
-    if (text !== undefined)
-      return {
-        name: collectionNameOf(name),
-        type: 'text',
-        fields: text.fields,
-        params: objectFrom({ analyzer: text.analyzer }),
-      };
-    const plain = plainIndex(create, table, ddl);
-    if (plain !== undefined) return { ...plain, fields: [`${plain.fields[0]}[*]`] };
-  }
-  throw unsupported(
-    'this index of the method gin',
-    "Index to_tsvector(…) of columns, or a JSON array such as (doc->'tags'). For other attributes, use a plain index on (doc->>'name').",
-  );
+/** The inverted index of a collection that has no definition in SQL. */
+function ginIndex(
+  { idxname, indexParams, unique, whereClause, accessMethod }: pg.IndexStmt,
+  table: CollectionInfo,
+  ddl: Ddl,
+): IndexSpec {
+  if (unique === true)
+    throw sqlError('0A000', `access method "${accessMethod}" does not support unique indexes`);
+  if (whereClause !== undefined)
+    throw unsupported(
+      `a partial ${accessMethod} index on a collection`,
+      'Leave out the WHERE clause.',
+    );
+  const keys = nodesAs(indexParams, 'IndexElem').map(({ name, expr, opclass }) => ({
+    node: expr ?? { ColumnRef: { fields: [{ String: { sval: name! } }] } },
+    classFor: invertedClassOf.bind(undefined, accessMethod!, namesOf(opclass).at(-1)),
+  }));
+  const name =
+    idxname ??
+    ddl.freeName(
+      qualifiedNameOf(table),
+      keys.map(({ node }) => sqlTree.columnNameOf(node) ?? 'expr'),
+      'idx',
+    );
+  return indexOfSql({
+    name: collectionNameOf(name),
+    keys: [],
+    isUnique: false,
+    isEnforcing: false,
+    ...compileGinIndex(keys, undefined, table, ddl.schema),
+  });
 }
 
 /** Returns the index on attributes that a statement asks for, if its keys are columns, paths such as `doc->>'city'`, or functions of paths. */
 function plainIndex(
-  {
-    idxname,
-    indexParams,
-    unique,
-    whereClause,
-    nulls_not_distinct,
-    options,
-    accessMethod,
-  }: pg.IndexStmt,
+  { idxname, indexParams, unique, whereClause, nulls_not_distinct, options }: pg.IndexStmt,
   table: CollectionInfo,
   ddl: Ddl,
 ): IndexSpec | undefined {
@@ -232,7 +246,7 @@ function plainIndex(
   const fields = paths.map((path, i) => {
     const { expr } = keys[i]!;
     if (!path?.length)
-      return expr && table.columns === undefined && accessMethod !== 'gin'
+      return expr && table.columns === undefined
         ? indexedExpression(expr, table, ddl.schema)
         : undefined;
     // Different values can have the same text, such as 7 and "7".

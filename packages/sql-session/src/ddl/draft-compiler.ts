@@ -1,9 +1,15 @@
 // Turns the SQL text in a table's draft into the expressions and fields that storage evaluates.
 
 import { sqlColumnType } from '@themisdb/models';
-import { parseSqlExpression } from '@themisdb/query';
+import { compileGinIndex, parseSqlExpression } from '@themisdb/query';
 import { sqlError } from '@themisdb/sql';
-import { fieldOfColumn, type ColumnSpec, type SqlIndex } from '@themisdb/storage';
+import {
+  fieldOfColumn,
+  type CollectionInfo,
+  type ColumnSpec,
+  type SqlIndex,
+} from '@themisdb/storage';
+import { invertedClassOf, isInverted } from '../system-catalog/operator-classes.ts';
 import type { DraftIndex, TableDraft } from './table-draft.ts';
 
 /** Compiles the default or the generation expression of a column. */
@@ -43,6 +49,25 @@ export function compileIndex(draft: TableDraft, index: DraftIndex): SqlIndex {
   const { schema } = draft.ddl;
   const predicate =
     index.predicate === undefined ? undefined : parseSqlExpression(index.predicate, { schema });
+  const { method } = index;
+  if (isInverted(method)) {
+    const table = {
+      name: draft.name,
+      model: 'relational',
+      columns: [...draft.columns],
+      indexes: [],
+    } as unknown as CollectionInfo;
+    const parsed = keys.map(({ text, operatorClass }) => ({
+      node: parseSqlExpression(text, { schema }),
+      classFor: invertedClassOf.bind(undefined, method, operatorClass),
+    }));
+    return {
+      ...index,
+      textConfig: undefined,
+      ...compileGinIndex(parsed, predicate, table, schema),
+      isEnforcing: false,
+    };
+  }
   const fields = keys.map(({ column, text }) => {
     const type = column === undefined ? undefined : sqlColumnType(draft.column(column));
     if (type?.type.isComparable === false)

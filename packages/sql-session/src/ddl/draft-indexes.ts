@@ -1,14 +1,14 @@
 // Adds keys and indexes to the draft of a table.
 
 import { sqlColumnType } from '@themisdb/models';
-import { mustBePlainCollation, sqlTree } from '@themisdb/query';
-import { quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
+import { collationFor, sqlTree } from '@themisdb/query';
+import { quoteIdentifier, sqlError, unsupported, type pg, type SqlType } from '@themisdb/sql';
 import type { SqlIndexKey } from '@themisdb/storage';
+import { checkedOperatorClass, distinctNames } from '../system-catalog/operator-classes.ts';
+import { deferrableOf } from './constraint-attributes.ts';
 import { isOn, optionsOf } from './ddl-context.ts';
 import { checkedOptions, mustBeDefaultStorage, tuningOf } from './options.ts';
 import type { TableDraft } from './table-draft.ts';
-import { checkedOperatorClass, distinctNames } from '../system-catalog/operator-classes.ts';
-import { deferrableOf } from './constraint-attributes.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -139,10 +139,13 @@ export function addIndex(
   const { source } = draft.ddl;
   const keys = nodesAs(indexParams, 'IndexElem').map(
     ({ name, expr, collation, ordering, nulls_ordering, opclass }): SqlIndexKey => {
-      if (collation !== undefined) mustBePlainCollation({ collname: collation });
       const column = name ?? namesOf(nodeAs(expr, 'ColumnRef')?.fields).at(-1);
       if (column !== undefined && !draft.columns.some((each) => each.name === column))
         throw sqlError('42703', `column "${column}" does not exist`);
+      const typeOf = (): SqlType =>
+        column === undefined
+          ? draft.compile(expr!, { kind: 'index expression' }).type
+          : sqlColumnType(draft.column(column)).type;
       const nullsFirst =
         nulls_ordering === 'SORTBY_NULLS_DEFAULT'
           ? undefined
@@ -151,14 +154,8 @@ export function addIndex(
         column,
         text: column === undefined ? source.of(expr!) : quoteIdentifier(column),
         operatorClass:
-          opclass &&
-          checkedOperatorClass(
-            namesOf(opclass).at(-1)!,
-            accessMethod!,
-            column === undefined
-              ? draft.compile(expr!, { kind: 'index expression' }).type
-              : sqlColumnType(draft.column(column)).type,
-          ),
+          opclass && checkedOperatorClass(namesOf(opclass).at(-1)!, accessMethod!, typeOf()),
+        collation: collation && collationFor({ collname: collation }, typeOf()),
         isDescending: ordering === 'SORTBY_DESC',
         nullsFirst,
       };

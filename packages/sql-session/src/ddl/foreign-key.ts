@@ -123,6 +123,9 @@ export function foreignKeyOf(
     );
   if (other?.encryption !== undefined && referenced.join() !== '_key')
     throw unsupported('a foreign key to a column of an encrypted collection', 'Refer to its _key.');
+  const ignoresCase = columns.flatMap((column, i) =>
+    draft.column(column).sql?.type === 'citext' ? i : [],
+  );
   const [first, ...more] = columns.map((column, i) => ({ column, references: referenced[i]! }));
   return {
     name,
@@ -134,6 +137,7 @@ export function foreignKeyOf(
     ...(more.length > 0 && { moreColumns: more }),
     ...(fk_matchtype === 'f' && { isMatchFull: true }),
     ...(more.length > 0 && deleteSets && { deleteSets }),
+    ...(ignoresCase.length > 0 && { ignoresCase }),
     deferrable: deferrableOf(constraint),
     isNotValid: draft.old && constraint.skip_validation,
     onUpdate: actions[fk_upd_action!],

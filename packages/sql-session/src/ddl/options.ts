@@ -23,6 +23,8 @@ const accepted = {
   hash: 'global? fillfactor',
   brin: 'global? pages_per_range autosummarize?',
   gin: 'fastupdate? gin_pending_list_limit',
+  gist: 'fillfactor buffering',
+  ivfflat: 'lists',
   hnsw: 'm ef_construction',
   'CREATE DATABASE': `colocation? owner template encoding strategy locale lc_collate lc_ctype builtin_locale icu_locale
     icu_rules locale_provider collation_version tablespace allow_connections connection_limit is_template oid`,

@@ -1,6 +1,6 @@
 import type { Value, ValueObject } from '@themisdb/base';
 import { sqlColumnType, sqlNameOf } from '@themisdb/models';
-import { mustBePlainCollation, nextvalText, rowExpressionCompiler, sqlTree } from '@themisdb/query';
+import { nextvalText, rowExpressionCompiler, sqlTree } from '@themisdb/query';
 import { formatType, sqlError, unsupported, type pg } from '@themisdb/sql';
 import {
   columnPairsOf,
@@ -194,12 +194,12 @@ export class TableChange {
   }
 
   #setType(name: string, { typeName, collClause, raw_default: using }: pg.ColumnDef): void {
-    if (collClause !== undefined) mustBePlainCollation(collClause);
     const { draft } = this;
     const before = draft.column(name);
     const { precision, scale, type, sql } = columnOfType(
       name,
       sqlTree.resolveTypeName(typeName!, draft.ddl.names),
+      collClause,
     );
     draft.change(name, { type, precision, scale }, sql);
     if (

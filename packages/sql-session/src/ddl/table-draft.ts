@@ -1,7 +1,7 @@
 import { sqlColumnType } from '@themisdb/models';
 import {
+  collationFor,
   compileRowExpression,
-  mustBePlainCollation,
   nextvalText,
   parseSqlExpression,
   sqlTree,
@@ -32,6 +32,7 @@ import {
 } from '@themisdb/storage';
 import { foreignKeyName } from '../system-catalog/relations.ts';
 import { inExpression, type QualifiedName } from '../system-catalog/stored-text.ts';
+import { withAttributes } from './constraint-attributes.ts';
 import { qualifiedNameOf, relationNameOf, type Ddl } from './ddl-context.ts';
 import { compileColumn, compileIndex } from './draft-compiler.ts';
 import { addKey } from './draft-indexes.ts';
@@ -39,7 +40,6 @@ import { foreignKeyOf } from './foreign-key.ts';
 import { defineSequence } from './sequence-options.ts';
 import { withRenamedColumn } from './source-text.ts';
 import { withTimesFixed } from './stored-literals.ts';
-import { withAttributes } from './constraint-attributes.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -57,13 +57,22 @@ const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
 const columnsMax = 1600;
 
 /** The declaration of a column that holds a type. */
-export function columnOfType(name: string, { type, typmod }: sqlTree.ModifiedType): ColumnSpec {
+export function columnOfType(
+  name: string,
+  { type, typmod, collation }: sqlTree.ModifiedType & Pick<SqlColumn, 'collation'>,
+  clause?: pg.CollateClause,
+): ColumnSpec {
   if (systemAttributes.includes(name))
     throw sqlError('42701', `column name "${name}" conflicts with a system column name`);
   return {
     name,
     ...columnStorage(type, typmod).column,
-    sql: { type: type.name, typmod: typmod < 0 ? undefined : typmod, enum: enumOf(type) },
+    sql: {
+      type: type.name,
+      typmod: typmod < 0 ? undefined : typmod,
+      enum: enumOf(type),
+      collation: clause ? collationFor(clause, type) : collation,
+    },
   };
 }
 
@@ -154,13 +163,13 @@ export class TableDraft {
       );
     if (this.columns.length >= columnsMax)
       throw sqlError('54011', `tables can have at most ${columnsMax} columns`);
-    if (collClause !== undefined) mustBePlainCollation(collClause);
     const typeText = namesOf(typeName!.names).join('.');
     const serial = Object.hasOwn(serialTypes, typeText) ? serialTypes[typeText] : undefined;
     this.columns.push(
       columnOfType(
         name,
         serial ? { type: serial, typmod: -1 } : sqlTree.resolveTypeName(typeName!, this.ddl.names),
+        collClause,
       ),
     );
     if (serial !== undefined) {

@@ -87,7 +87,7 @@ test('vector and text indexes deliver their order through joins and windows', ()
       `SELECT id, rank() OVER (${nearest}) FROM chunks ${nearest} LIMIT 5`,
       `SELECT id, row_number() OVER (${nearest}) AS n FROM chunks ORDER BY n LIMIT 5`,
       "SELECT id FROM (SELECT id, e <-> '[70.2,1]' AS d FROM chunks) s ORDER BY d LIMIT 5",
-      `SELECT c.id, title FROM docs d JOIN chunks c ON d.id = doc WHERE ${words} @@ 'cat' ORDER BY ts_rank(${words}, 'cat') DESC LIMIT 5`,
+      `SELECT c.id, title FROM docs d JOIN chunks c ON d.id = doc WHERE ${words} @@ 'cat' ORDER BY bm25(${words}, 'cat') DESC LIMIT 5`,
     ];
     const expected: string[] = [];
     for (const text of queries) expected.push((await measure(text)).result);

@@ -186,6 +186,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
       },
       clockMs: () => clock.nowMs(),
       random: () => random.float(),
+      randomBytes: (length) => random.bytes(length),
       charge: (bytes) => {
         if (bytes > queries.memory.leaseMax)
           throw sqlError('53200', 'out of memory', {

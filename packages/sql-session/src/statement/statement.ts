@@ -5,14 +5,15 @@ import { andThen, isThemisError, type Abortable, type Awaitable, type Value } fr
 import { holderOf, mustBeAllowed } from '@themisdb/database';
 import {
   bindStatement,
+  boundSettings,
   catalogKey,
   sqlTree,
   statementParams,
+  type BindOptions,
   type BoundStatement,
   type QueryRequest,
   type QueryRun,
   type ResultColumn,
-  type BindOptions,
 } from '@themisdb/query';
 import {
   enumOf,
@@ -24,7 +25,10 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import { hasServerKeys, type Catalog, type Transaction } from '@themisdb/storage';
+import { Ddl, objectWord, type RunStatement } from '../ddl/ddl-context.ts';
+import { withDependenciesLocked } from '../ddl/dependencies.ts';
 import { checkedOptions } from '../ddl/options.ts';
+import { schemaChangeOf } from '../ddl/run-ddl.ts';
 import {
   bindingSchema,
   contextOf,
@@ -34,13 +38,10 @@ import { figuresReadBy, type Figures } from '../system-catalog/monitor.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
 import { referencesIn, type Reference } from '../system-catalog/stored-text.ts';
-import { Ddl, objectWord, type RunStatement } from '../ddl/ddl-context.ts';
-import { withDependenciesLocked } from '../ddl/dependencies.ts';
-import { schemaChangeOf } from '../ddl/run-ddl.ts';
 import { explainOptionsOf, explainRows } from './explain.ts';
 import { lockTables, takesTableLock } from './lock-table.ts';
-import type { Description, StatementCache } from './statement-cache.ts';
 import { absentDropOf, refusalOf } from './refusals.ts';
+import type { Description, StatementCache } from './statement-cache.ts';
 
 /** The declared types of a statement's parameters. */
 export type Declared = readonly (SqlType | undefined)[];
@@ -186,7 +187,13 @@ function pathKey(catalog: SessionCatalog): string {
 
 /** The settings on which a plan depends. */
 function settingsKey({ timeZone, catalog }: StatementContext): string {
-  return timeZone + pathKey(catalog);
+  let key = timeZone + pathKey(catalog);
+  for (let i = 0; i < boundSettings.length; i++) {
+    const value = catalog.statement!.scope.setting(boundSettings[i]!);
+    // The usual key needs no new string.
+    if (value !== undefined && value !== 'pg_catalog.english') key += `\0${i}${value}`;
+  }
+  return key;
 }
 
 /** Replaces the enum types among those of parameters by their current definitions. */

@@ -13,16 +13,17 @@ import {
 import type { SessionMemory } from '../settings/session-memory.ts';
 import type { SettingValues, SqlSettings } from '../settings/settings.ts';
 import { lockBytes } from '../system-catalog/advisory-locks.ts';
+import { RowIds } from '../system-catalog/row-ids.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
-import { IdleTimer } from './idle-timer.ts';
-import { stateAfter, type TransactionEvent, type TransactionState } from './transaction-state.ts';
+import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import {
   isDeferred,
   noOverrides,
   overridesAfter,
   type ConstraintOverrides,
 } from './constraint-modes.ts';
-import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
+import { IdleTimer } from './idle-timer.ts';
+import { stateAfter, type TransactionEvent, type TransactionState } from './transaction-state.ts';
 
 interface NamedSavepoint {
   readonly name: string;
@@ -73,10 +74,15 @@ export class TransactionBlock implements ConstraintModes {
   #overrides = noOverrides;
   /** Valid in the aborted states. */
   #abortReason: Error | undefined;
+  #rowIds: RowIds | undefined;
 
   constructor(owner: BlockOwner) {
     this.#owner = owner;
     this.#idle = new IdleTimer(owner.session.database.env, () => this.abort(expired()));
+  }
+
+  get rowIds(): RowIds {
+    return (this.#rowIds ??= new RowIds(this.#owner.memory));
   }
 
   get state(): TransactionState {
@@ -420,6 +426,8 @@ export class TransactionBlock implements ConstraintModes {
       sequences.endTransaction();
     }
     this.#overrides = noOverrides;
+    this.#rowIds?.release();
+    this.#rowIds = undefined;
     advisoryLocks.releaseTransactionLocks();
     this.stopIdling();
   }

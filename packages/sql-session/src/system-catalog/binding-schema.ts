@@ -13,12 +13,13 @@ export type StatementContext = SqlContext & { readonly catalog: SessionCatalog }
 
 export function contextOf(statement: RunningStatement): StatementContext {
   const { context } = statement.scope;
-  const { timeZone, nowMs, clockMs, random, charge, warn } = context;
+  const { timeZone, nowMs, clockMs, random, randomBytes, charge, warn } = context;
   return {
     timeZone,
     nowMs,
     clockMs,
     random,
+    randomBytes,
     charge,
     warn,
     catalog: new SessionCatalog(statement.scope, statement, schemaOfStatement),
@@ -40,6 +41,7 @@ export function bindingSchema(
     userType: (name, schema) => names.userType(name, schema),
     hasRoutines: (schema) => names.hasRoutines(schema),
     context,
+    setting: (name) => statement.scope.setting(name),
     functions: sessionFunctions,
     awaitedFunctions,
     systemTable: (schema, name) =>

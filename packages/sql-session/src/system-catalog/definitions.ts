@@ -168,6 +168,7 @@ export function indexDefinition(index: Index, isPretty: boolean, catalog: Sessio
     const { operatorClass, isDescending = false, nullsFirst = isDescending } = key;
     return clauses(
       indexKeyText(key, index, isPretty, catalog),
+      key.collation && `COLLATE ${quoteIdentifier(key.collation)}`,
       operatorClass && catalog.extensionPrefix(operatorClass) + operatorClass,
       isDescending && 'DESC',
       nullsFirst !== isDescending && (nullsFirst ? 'NULLS FIRST' : 'NULLS LAST'),

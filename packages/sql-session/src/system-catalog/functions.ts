@@ -37,6 +37,29 @@ define<[string, number, Value, number]>(
     Array.from(systemRows(catalog, table, position, keys), (row) => row[wanted] ?? null),
 );
 
+// pg_trgm.
+const threshold = 'pg_trgm.similarity_threshold';
+define('show_limit', '() → float4', (_, catalog) =>
+  types.float4.input(scopeOf(catalog).setting(threshold) || '0.3', utcContext),
+);
+define<[Value]>(
+  'set_limit',
+  '(float4) → float4',
+  ([limit], catalog) => {
+    scopeOf(catalog).changeSetting(threshold, types.float4.output(limit, utcContext), false);
+    return limit;
+  },
+  { volatility: 'volatile' },
+);
+
+// The system column ctid.
+define<[number, string]>('row_ctid', '(oid, text) → tid', (args, catalog) =>
+  scopeOf(catalog).block.rowIds.ctidOf(...args),
+);
+define<[number, number]>('row_key', '(oid, tid) → text', (args, catalog) =>
+  scopeOf(catalog).block.rowIds.keyOf(...args),
+);
+
 // The session.
 define('version', '() → text', () => `PostgreSQL 15.0 (ThemisDB ${version})`);
 define('current_database', '() → name', (_, { databaseName }) => databaseName);

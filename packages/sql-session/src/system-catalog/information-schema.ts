@@ -100,7 +100,7 @@ export function typeFacts(type: SqlType, typmod: number): SystemRow {
 
 function columnRow(
   table: QualifiedName,
-  { name, type, typmod, isNotNull }: TableColumn,
+  { name, type, typmod, isNotNull, spec }: TableColumn,
   number: number,
   catalog: SessionCatalog,
 ): SystemRow {
@@ -111,6 +111,8 @@ function columnRow(
     column_name: name,
     ordinal_position: number,
     dtd_identifier: String(number),
+    ...(spec?.sql?.collation !== undefined &&
+      named('collation', catalog, { schema: 'pg_catalog', name: spec.sql.collation })),
     is_nullable: yesOrNo(!isNotNull),
     is_self_referencing: 'NO',
     is_identity: 'NO',
@@ -219,7 +221,7 @@ function typedObjects(
 }
 
 const collationRows: RowSource = (catalog) =>
-  [...collationOids.keys()].map((name) => ({
+  [...collationOids(catalog.relations.all).keys()].map((name) => ({
     ...named('collation', catalog, { schema: 'pg_catalog', name }),
     pad_attribute: 'NO PAD',
     character_set_name: 'UTF8',

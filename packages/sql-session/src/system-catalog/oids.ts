@@ -1,4 +1,5 @@
 import { crc32c, utf8Encode } from '@themisdb/base';
+import { collationNames } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 
 export const ownerOid = 10;
@@ -36,11 +37,28 @@ export function databaseOid(name: string): number {
   return 2 ** 31 + (crc32c(utf8Encode(name)) >>> 1);
 }
 
-export const collationOids: ReadonlyMap<string, number> = new Map([
+const fixedCollations: ReadonlyMap<string, number> = new Map([
   ['default', 100],
   ['C', 950],
   ['POSIX', 951],
 ]);
+
+export function collationOid(name: string): number {
+  return fixedCollations.get(name) ?? oidOfName(`collation ${name}`);
+}
+
+/** The collations that are always listed, and those that the tables use. */
+export function collationOids(
+  tables: readonly { readonly collection: CollectionInfo }[] = [],
+): ReadonlyMap<string, number> {
+  const used = tables.flatMap(({ collection: { columns = [], sql } }) =>
+    [
+      ...columns.map((column) => column.sql),
+      ...(sql?.indexes ?? []).flatMap(({ keys }) => keys),
+    ].flatMap((each) => each?.collation ?? []),
+  );
+  return new Map([...collationNames(), ...used].map((name) => [name, collationOid(name)]));
+}
 
 /** The oid of the collection in whose block an oid lies. */
 export function firstOidOfBlock(oid: number): number {

@@ -30,6 +30,7 @@ export interface OperatorClass {
 }
 
 export function defaultOperatorClass(type: SqlType, method: string): string {
+  if (type === types.hstore) return `${method}_hstore_ops`;
   const alias =
     type === types.varchar
       ? 'text'
@@ -47,33 +48,57 @@ export function operatorClassOid(name: string, method: string): number {
 }
 
 export function operatorClasses(): OperatorClass[] {
-  const ofGin = [types.jsonb, types.tsvector, types._text].map((type) => ({
-    name: defaultOperatorClass(type, 'gin'),
-    method: 'gin',
-    type,
-    isDefault: true,
-  }));
-  return ofGin.concat(
-    ['btree', 'hash', 'brin'].flatMap((method) => [
-      ...allTypes
-        .filter((type) => type.isComparable && !'PX'.includes(type.category))
-        .map((type) => ({
-          name: defaultOperatorClass(type, method),
-          method,
-          type,
-          isDefault: true,
-        }))
-        .filter(({ name, type }) => name.startsWith(type.name)),
-      ...(method === 'brin'
-        ? []
-        : ['varchar_ops', 'text_pattern_ops', 'varchar_pattern_ops', 'bpchar_pattern_ops']
-      ).map((name) => ({
-        name,
-        method,
-        type: name.startsWith('bp') ? types.bpchar : types.text,
-        isDefault: false,
-      })),
-    ]),
+  const ordered = ['btree', 'hash', 'brin'].flatMap((method) => [
+    ...allTypes
+      .filter((type) => type.isComparable && !'PX'.includes(type.category))
+      .map((type) => ({ name: defaultOperatorClass(type, method), method, type, isDefault: true }))
+      .filter(({ name, type }) => name.startsWith(type.name)),
+    ...(method === 'brin'
+      ? []
+      : ['varchar_ops', 'text_pattern_ops', 'varchar_pattern_ops', 'bpchar_pattern_ops']
+    ).map((name) => ({
+      name,
+      method,
+      type: name.startsWith('bp') ? types.bpchar : types.text,
+      isDefault: false,
+    })),
+  ]);
+  const inverted = Object.entries(invertedClasses).map(([key, [type]]) => {
+    const [method, name] = key.split(' ') as [string, string];
+    return { name, method, type, isDefault: name === defaultOperatorClass(type, method) };
+  });
+  return [...ordered, ...inverted];
+}
+
+/** The methods gin and gist are both served by an inverted index. Each class has its type and its implementation. */
+const invertedClasses: Readonly<Record<string, readonly [SqlType, string]>> = {
+  'gin array_ops': [types._text, 'array_ops'],
+  'gin jsonb_ops': [types.jsonb, 'jsonb_ops'],
+  'gin jsonb_path_ops': [types.jsonb, 'jsonb_path_ops'],
+  'gin tsvector_ops': [types.tsvector, 'tsvector_ops'],
+  'gist tsvector_ops': [types.tsvector, 'tsvector_ops'],
+  'gin gin_hstore_ops': [types.hstore, 'gin_hstore_ops'],
+  'gist gist_hstore_ops': [types.hstore, 'gin_hstore_ops'],
+  'gin gin_trgm_ops': [types.text, 'gin_trgm_ops'],
+  'gist gist_trgm_ops': [types.text, 'gin_trgm_ops'],
+};
+
+export function isInverted(method: string | undefined): method is 'gin' | 'gist' {
+  return method === 'gin' || method === 'gist';
+}
+
+/** Returns the implementation of an operator class of gin or gist. @throws 42704, 42804 */
+export function invertedClassOf(method: string, name: string | undefined, type: SqlType): string {
+  const found =
+    invertedClasses[
+      `${method} ${(name && checkedOperatorClass(name, method, type)) ?? defaultOperatorClass(type, method)}`
+    ];
+  if (found !== undefined) return found[1];
+  if (method === 'gin' && type.isComparable) return 'scalar_ops';
+  throw sqlError(
+    '42704',
+    `data type ${type.displayName} has no default operator class for access method "${method}"`,
+    { hint: 'Name an operator class, or use an index of the method btree.' },
   );
 }
 

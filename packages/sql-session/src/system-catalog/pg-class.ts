@@ -103,6 +103,7 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       attoptions: options,
       attndims: Number(kind === 'r' && type.category === 'A'),
       atttypmod: typmod,
+      attcollation: collationOf(type, spec?.sql?.collation),
       attnotnull: isNotNull,
       atthasdef: defaultText(column) !== undefined,
       attidentity: { always: 'a', 'by default': 'd', none: '' }[spec?.sql?.identity ?? 'none'],
@@ -117,7 +118,7 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
         ...attribute(index.oid, i + 1, name, index.method === 'hash' ? types.int4 : type, catalog),
         attndims: Number(kind === 'r' && type.category === 'A'),
         atttypmod: index.method === 'hash' ? -1 : typmod,
-        attcollation: i < index.keys.length ? collationOf(type) : 0,
+        attcollation: i < index.keys.length ? collationOf(type, keyCollation(index, i)) : 0,
       })),
     ),
   ];
@@ -266,7 +267,7 @@ function indexRow(index: Index, table: Relation, catalog: SessionCatalog): Syste
     indkey: [...keys.map(({ column }) => column), ...included].map((column) =>
       columnNumber(table, column),
     ),
-    indcollation: keys.map((_, i) => collationOf(columns[i]!.type)),
+    indcollation: keys.map((_, i) => collationOf(columns[i]!.type, keyCollation(index, i))),
     indclass: keys.map(({ operatorClass }, i) =>
       operatorClassOid(operatorClass ?? defaultOperatorClass(columns[i]!.type, method), method),
     ),
@@ -409,3 +410,8 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
     })),
   ),
 };
+
+function keyCollation({ keys, table }: Index, position: number): string | undefined {
+  const { collation, column } = keys[position]!;
+  return collation ?? table.collection.columns?.find(({ name }) => name === column)?.sql?.collation;
+}

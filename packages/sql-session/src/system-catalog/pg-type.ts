@@ -1,8 +1,7 @@
 // The rows of the system tables about types.
 
 import { allTypes, listedCasts, typeByOid, types, type SqlType } from '@themisdb/sql';
-import { oidOfSchema, ownerOid } from './oids.ts';
-import { indexed, perRelation, unionOf, type RowSource, type SystemRow } from './system-row.ts';
+import { routinesNamed } from './listed-routines.ts';
 import {
   builtInTypeNamed,
   builtInTypes,
@@ -12,14 +11,16 @@ import {
   supportFunctionsOf,
   type ListedType,
 } from './listed-types.ts';
+import { collationOid, oidOfSchema, ownerOid } from './oids.ts';
 import { operatorClassOid } from './operator-classes.ts';
-import { routinesNamed } from './listed-routines.ts';
+import { indexed, perRelation, unionOf, type RowSource, type SystemRow } from './system-row.ts';
 
-export function collationOf(type: SqlType): number {
+export function collationOf(type: SqlType, name?: string): number {
+  if (name !== undefined) return collationOid(name);
   const base = type.element ?? type;
   return base === types.name
     ? 950
-    : [types.text, types.varchar, types.bpchar, types.pg_node_tree].includes(base)
+    : [types.text, types.varchar, types.bpchar, types.citext, types.pg_node_tree].includes(base)
       ? 100
       : 0;
 }

@@ -3,8 +3,9 @@
 import type { Value } from '@themisdb/base';
 import { collectionNameOf, isTemporary, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import {
-  sqlTree,
+  ginKeysOfField,
   sqlTextOfField,
+  sqlTree,
   tableColumns,
   textSearchConfigOf,
   type TableColumn,
@@ -360,9 +361,9 @@ function indexesOf(
         keys:
           stored.type === 'text'
             ? [searchKeyOf(stored)]
-            : stored.fields
-                .map(pathOfTextField)
-                .map((field) => ({
+            : stored.paths[0]?.expandAfter === 0
+              ? ginKeysOfField(stored.fields[0]!, collection)
+              : stored.fields.map(pathOfTextField).map((field) => ({
                   ...indexKeyOf(field),
                   operatorClass: Object.keys(metricOfOperatorClass).find(
                     (each) => metricOfOperatorClass[each] === stored.params['metric'],
@@ -371,15 +372,16 @@ function indexesOf(
         isUnique: stored.unique,
         isGlobal: stored.global,
         nullsNotDistinct: stored.unique && !stored.sparse && !hasDistinctNulls(stored),
-        method: isPersistent(stored)
-          ? 'btree'
-          : stored.type === 'vector'
-            ? 'hnsw'
-            : stored.type === 'geo'
-              ? 'gist'
-              : stored.type === 'ttl'
-                ? 'btree'
-                : 'gin',
+        method:
+          isPersistent(stored) && stored.paths[0]!.expandAfter !== 0
+            ? 'btree'
+            : stored.type === 'vector'
+              ? 'hnsw'
+              : stored.type === 'geo'
+                ? 'gist'
+                : stored.type === 'ttl'
+                  ? 'btree'
+                  : 'gin',
         stored,
       })),
   ];

@@ -1,10 +1,11 @@
 import type { Value } from '@themisdb/base';
 import type { SqlContext, SqlParser } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
+import type { ListedSetting } from '../settings/settings.ts';
 import type { SessionAdvisoryLocks } from './advisory-locks.ts';
 import type { Monitor } from './monitor.ts';
+import type { RowIds } from './row-ids.ts';
 import type { SequenceUser, SessionSequences } from './sequences.ts';
-import type { ListedSetting } from '../settings/settings.ts';
 
 export interface ErasedObject {
   readonly namespace: string;
@@ -49,7 +50,7 @@ export interface SqlScope extends SequenceUser {
     readonly setBlockers: (sessions: readonly string[]) => void;
   };
   readonly sequences: SessionSequences;
-  readonly block: { readonly locks: Transaction['locks'] };
+  readonly block: { readonly locks: Transaction['locks']; readonly rowIds: RowIds };
   /** Runs `commit` after the audit log has recorded the objects that it is going to drop or empty. */
   audited(erased: readonly ErasedObject[], commit: () => Promise<unknown>): Promise<unknown>;
   notice(severity: 'NOTICE' | 'WARNING', sqlstate: string, message: string): void;

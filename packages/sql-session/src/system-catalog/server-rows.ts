@@ -1,17 +1,17 @@
-import { offsetText, tryTimeZone, zoneAbbreviations } from '@themisdb/sql';
 import { everyCollection } from '@themisdb/database';
-import { defaultNamespace } from '@themisdb/protocol';
 import { databaseNameOf, zoneNames } from '@themisdb/models';
+import { defaultNamespace } from '@themisdb/protocol';
+import { offsetText, textSearchConfigs, tryTimeZone, zoneAbbreviations } from '@themisdb/sql';
 import type { SqlDatabase } from '@themisdb/storage';
-import type { RowSource, SystemRow } from './system-row.ts';
-import type { SessionCatalog } from './session-catalog.ts';
-import { aclItem } from './privileges.ts';
-import { activityRows, statementRows } from './pg-stat.ts';
 import { amountOf } from '../settings/setting-definitions.ts';
-import { availableExtensions, extensionOid, installedExtensions } from './extensions.ts';
 import { builtInTemplates, databaseOf } from './databases.ts';
-import { classOid } from './system-tables.ts';
+import { availableExtensions, extensionOid, installedExtensions } from './extensions.ts';
 import { collationOids, databaseOid, oidOfSchema, ownerOid, tablespaceOid } from './oids.ts';
+import { activityRows, statementRows } from './pg-stat.ts';
+import { aclItem } from './privileges.ts';
+import type { SessionCatalog } from './session-catalog.ts';
+import type { RowSource, SystemRow } from './system-row.ts';
+import { classOid } from './system-tables.ts';
 
 // The rows of the tables in `pg_catalog` that describe the server, its databases and the session.
 
@@ -129,15 +129,26 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
 
   pg_available_extensions: extensionVersions,
   pg_available_extension_versions: extensionVersions,
-  pg_collation: () =>
-    [...collationOids].map(([collname, oid]) => ({
+  pg_collation: ({ relations }) =>
+    [...relations.memo(collationOids, () => collationOids(relations.all))].map(
+      ([collname, oid]) => ({
+        oid,
+        collname,
+        collnamespace: oidOfSchema('pg_catalog'),
+        collowner: ownerOid,
+        collprovider: oid === 100 ? 'd' : collname.endsWith('-x-icu') ? 'i' : 'c',
+        colliculocale: /(.*)-x-icu$/.exec(collname)?.[1],
+        collisdeterministic: true,
+        collencoding: -1,
+      }),
+    ),
+  pg_ts_config: () =>
+    [...textSearchConfigs].map(([cfgname, oid]) => ({
       oid,
-      collname,
-      collnamespace: oidOfSchema('pg_catalog'),
-      collowner: ownerOid,
-      collprovider: oid === 100 ? 'd' : 'c',
-      collisdeterministic: true,
-      collencoding: -1,
+      cfgname,
+      cfgnamespace: oidOfSchema('pg_catalog'),
+      cfgowner: ownerOid,
+      cfgparser: 3722,
     })),
   pg_tablespace: () =>
     ['pg_default', 'pg_global'].map((spcname, i) => ({

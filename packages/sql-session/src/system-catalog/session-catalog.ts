@@ -340,5 +340,5 @@ const dictionaryOids: ReadonlyMap<string, number> = new Map([
 ]);
 
 function namedObjects(kind: ObjectKind): ReadonlyMap<string, number> {
-  return kind === 'regcollation' ? collationOids : dictionaryOids;
+  return kind === 'regcollation' ? collationOids() : dictionaryOids;
 }

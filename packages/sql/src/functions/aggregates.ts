@@ -1,6 +1,7 @@
 /** The aggregate functions (manual, section 9.21), except those of JSON. */
-import type { Numeric, Value } from '@themisdb/base';
+import { compareValues, type Numeric, type Value } from '@themisdb/base';
 import { total, type Library } from '../routines/definition.ts';
+import type { List } from '../types/containers.ts';
 import {
   add,
   divide,
@@ -169,7 +170,7 @@ export function defineAggregates(library: Library): void {
   defineExactSpreads(library);
   defineFloatStatistics(library);
   defineOrderedSets(library);
-  for (const type of 'int2 int4 int8 float4 float8 numeric oid text bpchar date time timestamp timestamptz interval anyarray anyenum'.split(
+  for (const type of 'int2 int4 int8 float4 float8 numeric oid text bpchar date time timestamp timestamptz interval timetz inet citext tid anyarray anyenum'.split(
     ' ',
   )) {
     for (const [name, direction] of [
@@ -186,6 +187,13 @@ export function defineAggregates(library: Library): void {
       );
     }
   }
+  // The extremes under a collation, whose sort key is the second argument.
+  for (const [name, direction] of Object.entries({ min: -1, max: 1 }))
+    reduce<List>(library, `${name}:by(anyelement, jsonb) → anyelement`, {
+      lift: (args: List) => [...args],
+      combine: (a, b) => (direction * compareValues(a[1]!, b[1]!) > 0 ? a : b),
+      finish: ([value]) => value!,
+    });
   reduce<boolean>(library, 'bool_and every(bool) → bool', { combine: (a, b) => a && b });
   reduce<boolean>(library, 'bool_or(bool) → bool', { combine: (a, b) => a || b });
   for (const type of ['int2', 'int4', 'int8']) {
@@ -200,7 +208,7 @@ export function defineAggregates(library: Library): void {
     });
   }
   library.aggregate(
-    'array_agg(anyelement) → anyarray',
+    'array_agg(anynonarray) → anyarray',
     () =>
       new Collect(
         (args) => args[0]!,

@@ -2,27 +2,19 @@
 import { compareValues, type Value } from '@themisdb/base';
 import { callUnitsMax, documentUnits, spend } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
-import { sqlError } from '../errors.ts';
+import { sqlError, unsupported } from '../errors.ts';
 import {
-  shallow,
+  shaped,
   stable,
   takesNulls,
   total,
   type CallTypes,
   type Library,
 } from '../routines/definition.ts';
-import { lowerBoundOf, severalDimensions, type List } from '../types/containers.ts';
+import type { List } from '../types/containers.ts';
+import { elementsOf, shapeOf, withShape } from '../dimensions.ts';
 import { toFloat, toFloat4 } from '../types/floats.ts';
 import { joined } from './strings.ts';
-
-const lengthMax = 2 ** 27 - 1;
-
-function reserve(length: number, context: SqlContext): void {
-  if (length > lengthMax)
-    throw sqlError('54000', `array size exceeds the maximum allowed (${lengthMax})`);
-  spend(context, 4 * length);
-  if (length > 256) context.charge(8 * length);
-}
 
 /** Prepares the comparison of elements with one value. Nulls equal each other and sort first. */
 function comparisonWith({ sortKey }: SqlType, wanted: Value): (item: Value) => number {
@@ -55,81 +47,6 @@ function membership(
     }
     return false;
   };
-}
-
-function defineShape(library: Library): void {
-  const bound = (name: string, compute: (lower: number, length: number) => number): void =>
-    library.generic<[List, number]>(
-      `${name}(anyarray, int4) → int4`,
-      ({ parameters }) =>
-        ([items, dimension]) =>
-          dimension === 1 && items.length > 0
-            ? compute(lowerBoundOf(parameters[0]!), items.length)
-            : null,
-      shallow,
-    );
-  bound('array_length', (_, length) => length);
-  bound('array_lower', (lower) => lower);
-  bound('array_upper', (lower, length) => lower + length - 1);
-  library.define<[List]>('cardinality(anyarray) → int4', ([items]) => items.length, shallow);
-  library.define<[List]>(
-    'array_ndims(anyarray) → int4',
-    ([items]) => (items.length > 0 ? 1 : null),
-    shallow,
-  );
-  library.generic<[List]>(
-    'array_dims(anyarray) → text',
-    ({ parameters }) => {
-      const lower = lowerBoundOf(parameters[0]!);
-      return ([items]) => (items.length > 0 ? `[${lower}:${lower + items.length - 1}]` : null);
-    },
-    shallow,
-  );
-  library.define<[List]>('unnest(anyarray) → setof anyelement', ([items]) => items, shallow);
-  library.generic<[List, number, boolean?]>(
-    'generate_subscripts(anyarray, int4, bool?) → setof int4',
-    ({ parameters }) =>
-      ([items, dimension, isReversed]) => {
-        const subscripts =
-          dimension === 1 ? items.map((_, i) => i + lowerBoundOf(parameters[0]!)) : [];
-        return isReversed === true ? subscripts.reverse() : subscripts;
-      },
-    total,
-  );
-}
-
-/** The syntax `a[i]`, `a[i:j]` and `SET a[i] = v`. An omitted bound of a slice is the extreme of int4. */
-function defineSubscripts(library: Library): void {
-  library.generic<[List, number]>(
-    'array_subscript(anyarray, int4) → anyelement',
-    ({ parameters }) => {
-      const lower = lowerBoundOf(parameters[0]!);
-      return (args) => args[0][args[1] - lower] ?? null;
-    },
-    shallow,
-  );
-  library.generic<[List, number, number]>(
-    'array_slice(anyarray, int4, int4) → anyarray',
-    ({ parameters }) => {
-      const lower = lowerBoundOf(parameters[0]!);
-      return ([items, from, to]) =>
-        items.slice(Math.max(0, from - lower), Math.max(0, to - lower + 1));
-    },
-    total,
-  );
-  library.define<[List | null, number | null, Value]>(
-    'array_set_element(anycompatiblearray, int4, anycompatible) → anycompatiblearray',
-    ([items, index, value], context) => {
-      if (index === null) throw sqlError('22004', 'array subscript in assignment must not be null');
-      if (index < 1 || (index > 1 && (items ?? []).length === 0))
-        throw sqlError('0A000', 'an array that does not start at index 1 is not supported');
-      reserve(index, context);
-      return Array.from({ length: Math.max(index, items?.length ?? 0) }, (_, i) =>
-        i === index - 1 ? value : (items![i] ?? null),
-      );
-    },
-    takesNulls,
-  );
 }
 
 function defineVectors(library: Library): void {
@@ -182,30 +99,9 @@ function defineVectors(library: Library): void {
 }
 
 export function defineArrays(library: Library): void {
-  defineShape(library);
-  defineSubscripts(library);
   defineVectors(library);
   const array = 'anycompatiblearray';
   const item = 'anycompatible';
-  library.define<[List | null, Value]>(
-    `|| array_append(${array}, ${item}) → ${array}`,
-    ([items, last]) => [...(items ?? []), last],
-    takesNulls,
-  );
-  library.define<[Value, List | null]>(
-    `|| array_prepend(${item}, ${array}) → ${array}`,
-    ([first, items]) => [first, ...(items ?? [])],
-    takesNulls,
-  );
-  library.define<[List | null, List | null]>(
-    `|| array_cat(${array}, ${array}) → ${array}`,
-    ([a, b], context) => {
-      if (a === null || b === null) return a ?? b;
-      reserve(a.length + b.length, context);
-      return [...a, ...b];
-    },
-    takesNulls,
-  );
   library.generic<[List, List]>(
     '@>(anyarray, anyarray) → bool',
     (call) =>
@@ -236,10 +132,19 @@ export function defineArrays(library: Library): void {
       signature,
       ({ parameters }) =>
         ([items, wanted, ...rest]) => {
-          const compare = comparisonWith(parameters[0]!.element!, wanted);
-          return items === null ? null : compute(items, (found) => compare(found) === 0, ...rest);
+          if (items === null) return null;
+          const element = parameters[0]!.element!;
+          const [compare, shape] = [comparisonWith(element, wanted), shapeOf(element, items)];
+          if (shape.length > 1 && !signature.startsWith('array_replace'))
+            throw unsupported('searching for elements in multidimensional arrays', 'Use unnest().');
+          const result = compute(
+            elementsOf(element, items),
+            (found) => compare(found) === 0,
+            ...rest,
+          );
+          return shape.length > 1 ? withShape(element, result as List, shape) : result;
         },
-      takesNulls,
+      { ...takesNulls, ...shaped },
     );
   search(`array_position(${array}, ${item}, int4?) → int4`, (items, isWanted, start = 1) => {
     if (start === null) throw sqlError('22004', 'initial position must not be null');
@@ -271,23 +176,15 @@ export function defineArrays(library: Library): void {
       },
     { ...stable, ...takesNulls },
   );
-  library.define<[Value, List | null]>(
-    'array_fill(anyelement, int4[]) → anyarray',
-    ([value, sizes], context) => {
-      if (sizes === null || sizes.includes(null))
-        throw sqlError('22004', 'dimension values cannot be null');
-      if (sizes.length > 1) throw severalDimensions();
-      const length = (sizes[0] ?? 0) as number;
-      reserve(length < 0 ? Infinity : length, context);
-      return Array.from({ length }, () => value);
+  library.define<[List, number]>(
+    'trim_array(anyarray, int4) → anyarray',
+    ([items, count]) => {
+      if (count < 0 || count > items.length)
+        throw sqlError('2202E', `number of elements to trim must be between 0 and ${items.length}`);
+      return items.slice(0, items.length - count);
     },
-    takesNulls,
+    shaped,
   );
-  library.define<[List, number]>('trim_array(anyarray, int4) → anyarray', ([items, count]) => {
-    if (count < 0 || count > items.length)
-      throw sqlError('2202E', `number of elements to trim must be between 0 and ${items.length}`);
-    return items.slice(0, items.length - count);
-  });
   library.generic<[Value, List]>(
     `width_bucket(${item}, ${array}) → int4`,
     ({ parameters }) =>

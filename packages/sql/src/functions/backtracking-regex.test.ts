@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { budgetOf, utcContext } from '../budget.ts';
+import { budgetOf, utcContext, withoutPause } from '../budget.ts';
 import { backtrackingRegex } from './backtracking-regex.ts';
 
 const compile = (pattern: string) =>
@@ -10,9 +10,9 @@ const compile = (pattern: string) =>
   });
 
 test('a search that would take exponential time fails', () => {
-  expect(() => compile('^(a*)*\\1b').test('a'.repeat(40), budgetOf(utcContext))).toThrow(
-    'too much work',
-  );
+  expect(() =>
+    withoutPause(compile('^(a*)*\\1b').test('a'.repeat(40), budgetOf(utcContext))),
+  ).toThrow('too much work');
 });
 
 test.each([`${'('.repeat(1_000)}a${')'.repeat(1_000)}\\1`, '((a{255}){255}){255}\\1'])(

@@ -5,21 +5,16 @@
  * are tried, so that the longest match wins, as in POSIX. Each step counts against the budget of the call.
  */
 import type { Budget } from '../budget.ts';
+import type { CallSteps } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 
-/** The matches of a pattern in one text. Positions count UTF-16 units. */
-export interface Matcher {
-  /** Finds the next match, or the first one from `start`. */
-  find(start?: number): boolean;
-  start(group?: number): number;
-  end(group?: number): number;
-  group(group: number): string | null;
-  groupCount(): number;
-}
+/** The start and the end of a match and of each group, in UTF-16 units. Both are −1 for a group that did not match. */
+export type Spans = readonly number[];
 
 export interface Regex {
-  test(text: string, budget: Budget): boolean;
-  matcher(text: string, budget: Budget): Matcher;
+  test(text: string, budget: Budget): CallSteps<boolean>;
+  /** Finds the first match from `start` on. */
+  find(text: string, start: number, budget: Budget): CallSteps<Spans | undefined>;
 }
 
 export interface RegexOptions {
@@ -223,14 +218,13 @@ interface Compiled {
   readonly ignoresCase: boolean;
 }
 
-class Search implements Matcher {
+class Search {
   readonly #regex: Compiled;
   readonly #text: string;
   /** Whether any match will do. */
   readonly #isTest: boolean;
   readonly #budget: Budget;
-  /** The start and the end of each group of the last match. */
-  #found: readonly number[] | undefined;
+  #steps = 0;
 
   constructor(regex: Compiled, text: string, isTest: boolean, budget: Budget) {
     this.#budget = budget;
@@ -239,41 +233,20 @@ class Search implements Matcher {
     this.#isTest = isTest;
   }
 
-  find(start: number = this.#nextStart()): boolean {
+  *find(start: number): CallSteps<Spans | undefined> {
     const { program, prefersLongest } = this.#regex;
     const text = this.#text;
-    this.#found = undefined;
-    for (let at = start; at <= text.length && this.#found === undefined; at = this.#after(at))
-      this.#run(program, at, (end, slots) => {
-        const best = this.#found?.[1];
+    let found: Spans | undefined;
+    for (let at = start; at <= text.length && found === undefined; at = this.#after(at))
+      yield* this.#run(program, at, (end, slots) => {
+        const best = found?.[1];
         if (best === undefined || (prefersLongest ? end > best : end < best)) {
           this.#spend(slots.length);
-          this.#found = [at, end, ...slots.slice(this.#regex.loopCount + 2)];
+          found = [at, end, ...slots.slice(this.#regex.loopCount + 2)];
         }
         return this.#isTest || end === (prefersLongest ? text.length : at);
       });
-    return this.#found !== undefined;
-  }
-
-  start(group: number = 0): number {
-    return this.#found![2 * group]!;
-  }
-
-  end(group: number = 0): number {
-    return this.#found![2 * group + 1]!;
-  }
-
-  group(group: number): string | null {
-    return this.start(group) < 0 ? null : this.#text.slice(this.start(group), this.end(group));
-  }
-
-  groupCount(): number {
-    return this.#regex.groupCount;
-  }
-
-  #nextStart(): number {
-    if (this.#found === undefined) return 0;
-    return this.start() === this.end() ? this.#after(this.end()) : this.end();
+    return found;
   }
 
   #after(at: number): number {
@@ -285,11 +258,11 @@ class Search implements Matcher {
   }
 
   /** Reports each match that starts at `at`, until `onMatch` returns true. Returns whether it did. */
-  #run(
+  *#run(
     program: Program,
     at: number,
     onMatch: (end: number, slots: readonly number[]) => boolean,
-  ): boolean {
+  ): CallSteps<boolean> {
     const { loopCount, groupCount } = this.#regex;
     const slots = new Array<number>(loopCount + 2 * groupCount + 2).fill(-1);
     this.#spend(slots.length);
@@ -299,7 +272,7 @@ class Search implements Matcher {
       const [position, next] = [choices.pop()!, choices.pop()!];
       if (next < 0) slots[~next] = position;
       else {
-        const end = this.#follow(program, next, position, slots, choices);
+        const end = yield* this.#follow(program, next, position, slots, choices);
         if (end >= 0 && onMatch(end, slots)) return true;
       }
     }
@@ -307,11 +280,18 @@ class Search implements Matcher {
   }
 
   /** Follows one path, and returns the end of its match, or −1. */
-  #follow(program: Program, next: number, at: number, slots: number[], choices: number[]): number {
+  *#follow(
+    program: Program,
+    next: number,
+    at: number,
+    slots: number[],
+    choices: number[],
+  ): CallSteps<number> {
     const text = this.#text;
     const base = this.#regex.loopCount;
     while (next < program.length && at >= 0) {
       this.#spend(1);
+      if ((++this.#steps & 255) === 0) yield;
       const step = program[next]!;
       let by = 1;
       switch (step.op) {
@@ -339,7 +319,7 @@ class Search implements Matcher {
           at = this.#again(slots[base + 2 * step.group]!, slots[base + 2 * step.group + 1]!, at);
           break;
         case 'look':
-          if (this.#looks(step, at) === step.isNegated) at = -1;
+          if ((yield* this.#looks(step, at)) === step.isNegated) at = -1;
       }
       next += by;
     }
@@ -355,11 +335,11 @@ class Search implements Matcher {
     return a === b || (this.#regex.ignoresCase && a.toLowerCase() === b.toLowerCase()) ? after : -1;
   }
 
-  #looks({ body, reach }: Lookaround, at: number): boolean {
-    if (reach === undefined) return this.#run(body, at, () => true);
+  *#looks({ body, reach }: Lookaround, at: number): CallSteps<boolean> {
+    if (reach === undefined) return yield* this.#run(body, at, () => true);
     for (let start = at; start >= Math.max(0, at - reach); start--) {
       const splitsPair = this.#after(start - 1) > start;
-      if (!splitsPair && this.#run(body, start, (end) => end === at)) return true;
+      if (!splitsPair && (yield* this.#run(body, start, (end) => end === at))) return true;
     }
     return false;
   }
@@ -373,7 +353,9 @@ export function backtrackingRegex(pattern: string, options: RegexOptions): Regex
   const { ignoresCase } = options;
   const compiled = { program, groupCount, loopCount, prefersLongest, ignoresCase };
   return {
-    test: (text, budget) => new Search(compiled, text, true, budget).find(),
-    matcher: (text, budget) => new Search(compiled, text, false, budget),
+    *test(text, budget) {
+      return (yield* new Search(compiled, text, true, budget).find(0)) !== undefined;
+    },
+    find: (text, start, budget) => new Search(compiled, text, false, budget).find(start),
   };
 }

@@ -1,4 +1,4 @@
-/** The functions of bytea (manual, section 9.5), hashes and UUIDs. A byte is two characters of a value. */
+/** The functions of bytea (manual, section 9.5) and hashes. A byte is two characters of a value. */
 import { md5 } from '@noble/hashes/legacy.js';
 import { sha224, sha256, sha384, sha512 } from '@noble/hashes/sha2.js';
 import {
@@ -9,11 +9,10 @@ import {
   type Numeric,
   type Value,
 } from '@themisdb/base';
-import { uuidFromBytes } from '@themisdb/protocol';
 import { spend } from '../budget.ts';
 import type { SqlContext } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
-import { shallow, slow, total, volatile, type Library } from '../routines/definition.ts';
+import { shallow, slow, total, type Library } from '../routines/definition.ts';
 import { decodeText, invalidParameter, quoted } from '../types/define.ts';
 import { types } from '../types/registry.ts';
 import { bytesOf, escapeBytes, parseEscapedBytes, parseHex } from '../types/strings.ts';
@@ -175,16 +174,4 @@ export function defineBinary(library: Library): void {
   library.define<[string]>('md5(bytea) → text', ([hex]) => toHex(md5(bytesOf(hex))), total);
   for (const [name, hash] of Object.entries({ sha224, sha256, sha384, sha512 }))
     library.define<[string]>(`${name}(bytea) → bytea`, ([hex]) => toHex(hash(bytesOf(hex))), total);
-  library.define(
-    'gen_random_uuid uuid_generate_v4() → uuid',
-    (_, context) => {
-      const bytes = new Uint8Array(
-        Uint32Array.from({ length: 4 }, () => context.random() * 2 ** 32).buffer,
-      );
-      bytes[6] = (bytes[6]! & 0x0f) | 0x40;
-      bytes[8] = (bytes[8]! & 0x3f) | 0x80;
-      return uuidFromBytes(bytes);
-    },
-    { ...volatile, ...total },
-  );
 }

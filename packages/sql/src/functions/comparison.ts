@@ -1,6 +1,7 @@
 import { compareValues, type Value } from '@themisdb/base';
 import type { SqlType } from '../contract.ts';
-import { takesNulls, total, type Library } from '../routines/definition.ts';
+import { shaped, takesNulls, total, type Library } from '../routines/definition.ts';
+import { types } from '../types/registry.ts';
 
 const tests: Readonly<Record<string, (order: number) => boolean>> = {
   '=': (order) => order === 0,
@@ -15,7 +16,7 @@ export const comparisonOperators: readonly string[] = Object.keys(tests);
 
 /** The other comparable types, such as varchar and regclass, convert implicitly to one of these. */
 const compared =
-  'bool int2 int4 int8 float4 float8 numeric oid xid tid aclitem text bpchar name char bytea uuid date time timestamp timestamptz interval jsonb vector anyarray anyenum anyrecord'.split(
+  'bool int2 int4 int8 float4 float8 numeric oid xid tid aclitem text bpchar name char bytea uuid date time timestamp timestamptz interval jsonb vector timetz inet macaddr bit varbit citext hstore tsvector tsquery regconfig anyarray anyenum anyrecord'.split(
     ' ',
   );
 
@@ -33,17 +34,20 @@ export function defineComparisons(library: Library): void {
           const compare = comparatorOf(parameters[0]!);
           return (args) => test(compare(args[0]!, args[1]!));
         },
-        total,
+        { ...total, ...shaped },
       );
     }
   }
   // Text is always compared by its bytes, so the operators of `text_pattern_ops` are the usual ones.
   for (const symbol of ['<', '<=', '>', '>='])
-    library.define(
-      `~${symbol}~(text, text) → bool`,
-      (args) => tests[symbol]!(compareValues(args[0]!, args[1]!)),
-      total,
-    );
+    for (const type of [types.text, types.citext]) {
+      const compare = comparatorOf(type);
+      library.define(
+        `~${symbol}~(${type.name}, ${type.name}) → bool`,
+        (args) => tests[symbol]!(compare(args[0]!, args[1]!)),
+        total,
+      );
+    }
   library.define(
     'num_nulls(variadic any) → int4',
     (args) => args.filter((arg) => arg === null).length,

@@ -51,6 +51,7 @@ import {
 } from '../types/interval.ts';
 import { types } from '../types/registry.ts';
 import { fixedZone, timeZoneOf, utc, type TimeZone } from '../types/time-zones.ts';
+import { timetzValue, utcMicros, zonedTimeOf } from '../types/timetz.ts';
 import { comparatorOf } from './comparison.ts';
 import { badUnit } from './extract.ts';
 
@@ -323,6 +324,37 @@ function defineDatesAndTimes(library: Library): void {
   library.define('isfinite(interval) → bool', () => true, total);
 }
 
+function defineZonedTimes(library: Library): void {
+  const at = (micros: number, offsetMs: number): string =>
+    timetzValue({ micros: dayTime(0, micros).micros, offsetMs });
+  const inZone = (value: string, offsetMs: number): string =>
+    at(utcMicros(zonedTimeOf(value)) + 1_000 * offsetMs, offsetMs);
+  const combine = (date: string, time: string): string =>
+    isInfinite(date) ? date : timestampValue(dayTime(daysOf(date), utcMicros(zonedTimeOf(time))));
+  defineShifts(library, 'timetz', 'timetz', (value, by) => {
+    const { micros, offsetMs } = zonedTimeOf(value);
+    return at(micros + (by[2] % microsPerDay), offsetMs);
+  });
+  library.define<Pair>('+ timestamptz(date, timetz) → timestamptz', ([date, time]) =>
+    combine(date, time),
+  );
+  library.define<Pair>('+(timetz, date) → timestamptz', ([time, date]) => combine(date, time));
+  library.define<Pair>(
+    'timezone(text, timetz) → timetz',
+    ([zone, value], { nowMs }) => inZone(value, timeZoneOf(zone, true).offset(nowMs)),
+    stable,
+  );
+  library.define<[Interval, string]>('timezone(interval, timetz) → timetz', ([offset, value]) =>
+    inZone(value, offsetOfInterval(offset)),
+  );
+}
+
+function offsetOfInterval([months, days, micros]: Interval): number {
+  if (months !== 0 || days !== 0)
+    throw invalidParameter('an interval time zone must not include months or days');
+  return Math.trunc(micros / microsPerSecond) * 1_000;
+}
+
 function overlaps(args: readonly (string | null)[]): Value {
   const period = (a: string | null, b: string | null) =>
     (a === null || (b !== null && b < a) ? [b, a] : [a, b]) as [string | null, string | null];
@@ -412,13 +444,8 @@ function defineTimestamps(library: Library, type: 'timestamp' | 'timestamptz'): 
   library.define<Pair>(`timezone(text, ${type}) → ${result}`, ([zone, value]) =>
     convert(value, timeZoneOf(zone, true)),
   );
-  library.define<[Interval, string]>(
-    `timezone(interval, ${type}) → ${result}`,
-    ([[months, days, micros], value]) => {
-      if (months !== 0 || days !== 0)
-        throw invalidParameter('an interval time zone must not include months or days');
-      return convert(value, fixedZone('', Math.trunc(micros / microsPerSecond) * 1_000));
-    },
+  library.define<[Interval, string]>(`timezone(interval, ${type}) → ${result}`, ([offset, value]) =>
+    convert(value, fixedZone('', offsetOfInterval(offset))),
   );
   type Fields = readonly [number, number, number, number, number, Float, string?];
   library.define<Fields>(
@@ -442,6 +469,7 @@ function localNow(context: SqlContext): string {
 export function defineDateTime(library: Library): void {
   defineIntervals(library);
   defineDatesAndTimes(library);
+  defineZonedTimes(library);
   defineTimestamps(library, 'timestamp');
   defineTimestamps(library, 'timestamptz');
   library.define<[string, string, string]>(

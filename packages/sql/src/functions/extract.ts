@@ -22,7 +22,8 @@ import { invalidParameter, quoted } from '../types/define.ts';
 import { toFloat } from '../types/floats.ts';
 import { unitLengths, unitName, type Interval } from '../types/interval.ts';
 import { types } from '../types/registry.ts';
-import { timeZoneOf, utc, type TimeZone } from '../types/time-zones.ts';
+import { fixedZone, timeZoneOf, utc, type TimeZone } from '../types/time-zones.ts';
+import { utcMicros, zonedTimeOf } from '../types/timetz.ts';
 
 const growingUnits = ['year', 'decade', 'century', 'millennium', 'julian', 'isoyear', 'epoch'];
 const otherUnits = ['dow', 'isodow', 'doy', 'timezone', 'timezone_hour', 'timezone_minute'];
@@ -155,13 +156,19 @@ const fields = {
       : unit === 'epoch'
         ? daysOf(value) * 86_400
         : dateField(unit, daysOf(value)),
+  timetz(unit, value: string) {
+    const zoned = zonedTimeOf(value);
+    if (unit.startsWith('timezone'))
+      return timestampField(unit, midnightOf('2000-01-01'), fixedZone('', zoned.offsetMs));
+    return unit === 'epoch' ? [utcMicros(zoned), 6] : timeField(unit, zoned.micros);
+  },
   time: (unit, value: string) =>
     unit === 'epoch' ? [microsOf(value), 6] : timeField(unit, microsOf(value)),
   interval: intervalField,
 } satisfies Record<string, Field>;
 
 export function defineExtract(library: Library): void {
-  for (const type of ['timestamp', 'timestamptz', 'date', 'time', 'interval'] as const) {
+  for (const type of ['timestamp', 'timestamptz', 'date', 'time', 'timetz', 'interval'] as const) {
     const flags = type === 'timestamptz' ? stable : {};
     const extract = (
       field: Field,

@@ -1,18 +1,26 @@
 import { Library } from '../routines/definition.ts';
 import { defineAggregates } from './aggregates.ts';
+import { defineArrayShapes } from './array-shapes.ts';
 import { defineArrays } from './arrays.ts';
 import { defineBinary } from './binary.ts';
+import { defineBits } from './bits.ts';
 import { defineComparisons } from './comparison.ts';
+import { defineCrypto } from './crypto.ts';
 import { defineDateTime } from './datetime.ts';
 import { defineEnums } from './enums.ts';
 import { defineExtract } from './extract.ts';
 import { defineDateTimeFormats } from './format-datetime.ts';
 import { defineNumberFormats } from './format-number.ts';
-import { defineJson } from './json.ts';
+import { defineOperatorClasses } from './gin.ts';
+import { defineHstore } from './hstore.ts';
 import { defineJsonRecords } from './json-records.ts';
+import { defineJson } from './json.ts';
+import { defineJsonPath } from './jsonpath.ts';
 import { defineMath } from './math.ts';
+import { defineNetwork } from './network.ts';
 import { defineDateTimeParsing } from './parse-datetime.ts';
 import { definePatterns } from './patterns.ts';
+import { defineSimilarity } from './similarity.ts';
 import { defineStrings } from './strings.ts';
 import { defineTextSearch } from './text-search.ts';
 import { defineVariadicCalls } from './variadic.ts';
@@ -40,6 +48,14 @@ export function builtIns(): Library {
     defineJson,
     defineTextSearch,
     defineJsonRecords,
+    defineArrayShapes,
+    defineJsonPath,
+    defineNetwork,
+    defineBits,
+    defineHstore,
+    defineCrypto,
+    defineSimilarity,
+    defineOperatorClasses,
     defineVariadicCalls,
   ];
   for (const define of parts) define(library);

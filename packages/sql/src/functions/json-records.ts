@@ -4,8 +4,9 @@ import { elementUnits, spend } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { stable, takesNulls, type Library } from '../routines/definition.ts';
-import { severalDimensions, type List } from '../types/containers.ts';
+import type { List } from '../types/containers.ts';
 import { invalidParameter } from '../types/define.ts';
+import { stacked } from '../dimensions.ts';
 import { types } from '../types/registry.ts';
 import { jsonAccess, jsonbAccess } from './json-access.ts';
 
@@ -35,7 +36,11 @@ function converter(
     }
     if (kind !== 'array') throw sqlError('22P02', 'expected JSON array');
     const items = access.elements(json, context);
-    if (items.some((item) => access.typeOf(item) === 'array')) throw severalDimensions();
+    if (items.length > 0 && access.typeOf(items[0]!) === 'array')
+      return stacked(
+        element!,
+        items.map((item) => convert(type, null, item) as List | null),
+      );
     return items.map((item) => convert(element!, null, item));
   };
   return convert;

@@ -12,7 +12,14 @@ import {
 } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import { shallow, stable, takesNulls, total, type Library } from '../routines/definition.ts';
+import {
+  shallow,
+  shaped,
+  stable,
+  takesNulls,
+  total,
+  type Library,
+} from '../routines/definition.ts';
 import type { List } from '../types/containers.ts';
 import { compareDecimals } from '../types/decimal.ts';
 import { invalidParameter, quoted } from '../types/define.ts';
@@ -503,6 +510,6 @@ export function defineJson(library: Library): void {
       ({ parameters }) =>
         ([value, isPretty], context) =>
           toJsonText(parameters[0]!, value, context, isPretty === true ? ',\n ' : ','),
-      stable,
+      { ...stable, ...shaped },
     );
 }

@@ -1,5 +1,8 @@
 /** `to_date` and `to_timestamp` with a template (manual, section 9.8). */
+import type { Value } from '@themisdb/base';
 import { civilFromDays, daysFromCivil, daysInMonth, isLeapYear } from '@themisdb/protocol';
+import { utcContext } from '../budget.ts';
+import type { SqlType } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import { stable, verySlow, type Library } from '../routines/definition.ts';
 import {
@@ -11,10 +14,14 @@ import {
   monthNames,
   roundMicros,
   timestampValue,
+  timeValue,
   toInstant,
 } from '../types/calendar.ts';
+import { parseDateTime } from '../types/datetime-input.ts';
 import { quoted } from '../types/define.ts';
-import { fixedZone, timeZoneOf, type TimeZone } from '../types/time-zones.ts';
+import { types } from '../types/registry.ts';
+import { fixedZone, offsetText, timeZoneOf, utc, type TimeZone } from '../types/time-zones.ts';
+import { timetzValue } from '../types/timetz.ts';
 import { dateField } from './extract.ts';
 import { parseTemplate, type Pattern } from './format-datetime.ts';
 import { romanNumeral } from './format-number.ts';
@@ -96,11 +103,17 @@ class FieldReader {
   /** The spaces and separators that were skipped beyond those of the template. */
   #surplus = 0;
 
-  constructor(text: string, template: string) {
+  /** @param isStandard Whether the text must follow the template exactly, as the SQL standard demands. */
+  constructor(text: string, template: string, isStandard: boolean) {
     this.#text = text;
     const parts = parseTemplate(template);
-    let isExact = false;
+    let isExact = isStandard;
     for (const [i, part] of parts.entries()) {
+      if (
+        isStandard &&
+        (this.#at >= text.length || (typeof part === 'string' && !text.startsWith(part, this.#at)))
+      )
+        throw malformed('input string does not match the datetime format');
       if (this.#at >= text.length) break;
       if (typeof part !== 'string' && part.keyword === 'FX') isExact = true;
       else if (typeof part === 'string') {
@@ -113,6 +126,8 @@ class FieldReader {
         if (!isExact) this.#skipSpaces();
       }
     }
+    if (isStandard && text.slice(this.#at).trim() !== '')
+      throw malformed('trailing characters remain in input string after datetime format');
   }
 
   #skipSpaces(): void {
@@ -259,8 +274,12 @@ function tryMicros({ fields, hasTwelveHours, precision }: FieldReader): number |
   return (hour * 3_600 + minute * 60 + second) * microsPerSecond + roundMicros(fraction, precision);
 }
 
-function parse(text: string, template: string): { days: number; micros: number; zone?: TimeZone } {
-  const reader = new FieldReader(text, template);
+function parse(
+  text: string,
+  template: string,
+  isStandard = false,
+): { days: number; micros: number; zone?: TimeZone } {
+  const reader = new FieldReader(text, template, isStandard);
   const [micros, days] = [tryMicros(reader), tryDays(reader)];
   if (days === undefined || micros === undefined)
     throw sqlError('22008', `date/time field value out of range: ${quoted(text)}`);
@@ -270,6 +289,48 @@ function parse(text: string, template: string): { days: number; micros: number; 
     throw sqlError('22009', `time zone displacement out of range: ${quoted(text)}`);
   const offsetMs = reader.zoneSign * (zoneHours * 60 + zoneMinutes) * 60_000;
   return { days, micros, zone: fixedZone('', offsetMs) };
+}
+
+const isoDateTime =
+  /^(?:(\d+-\d\d?-\d\d?)(?:$|[ T](?=\d)))?(?:(\d\d?:\d\d?:\d\d?(?:\.\d+)?)\s*([-+]\d\d?(?::\d\d)?)?)?$/;
+
+/** For `datetime()` of jsonpath. The fields of the template, or else those of the text, decide the type. */
+export function parseJsonDateTime(
+  text: string,
+  template: string | undefined,
+): { type: SqlType; value: Value; timeZone: string } {
+  const [, day, clock, offset] = isoDateTime.exec(text) ?? [];
+  if (template === undefined && !(day ?? clock))
+    throw sqlError('22031', `datetime format is not recognized: ${quoted(text)}`, {
+      hint: 'Use a datetime template argument to specify the input data format.',
+    });
+  const parts = parseTemplate(template ?? '');
+  const has = (pattern: RegExp): boolean =>
+    parts.some((part) => typeof part !== 'string' && pattern.test(part.keyword));
+  const [isDated, isTimed, isZoned] =
+    template === undefined
+      ? [day, clock, offset]
+      : [has(/^([YIDWJCQR]|MM|MON)/), has(/^(HH|MI|SS|[MU]S|FF)/), has(/^TZ/)];
+  if (!isTimed && (isZoned || !isDated)) throw malformed('datetime format has no time of day');
+  const {
+    days = 0,
+    micros = 0,
+    zone = utc,
+  } = template === undefined
+    ? parseDateTime(text, 'timestamp', utcContext)
+    : parse(text, template, true);
+  const offsetMs = zone.offset(0);
+  const [type, value] = !isTimed
+    ? [types.date, dateValue(days)]
+    : isDated
+      ? [
+          isZoned ? types.timestamptz : types.timestamp,
+          timestampValue(toInstant(dayTime(days, micros), zone)),
+        ]
+      : isZoned
+        ? [types.timetz, timetzValue({ micros, offsetMs })]
+        : [types.time, timeValue(micros)];
+  return { type, value, timeZone: `UTC${offsetText(-offsetMs)}` };
 }
 
 export function defineDateTimeParsing(library: Library): void {

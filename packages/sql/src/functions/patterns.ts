@@ -1,8 +1,8 @@
 /** LIKE, SIMILAR TO and POSIX regular expressions (manual, section 9.7). Each search has a bounded cost. */
 import { latin1Decode, toHex, type Value } from '@themisdb/base';
 import { LRUCache } from 'lru-cache';
-import { budgetOf, elementUnits, spend, utcContext } from '../budget.ts';
-import type { SqlContext } from '../contract.ts';
+import { budgetOf, elementUnits, spend, utcContext, withoutPause } from '../budget.ts';
+import type { CallSteps, SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { slow, type Library } from '../routines/definition.ts';
 import { invalidParameter } from '../types/define.ts';
@@ -10,8 +10,8 @@ import { bytesOf, characterCount, sliceCharacters } from '../types/strings.ts';
 import {
   backtrackingRegex,
   needsBacktracking,
-  type Matcher,
   type Regex,
+  type Spans,
 } from './backtracking-regex.ts';
 import { linearRegex } from './linear-regex.ts';
 import { findText, joined, lower } from './strings.ts';
@@ -41,7 +41,7 @@ const escapes: Readonly<Record<string, string>> = {
 };
 
 /** Compiles a regular expression of PostgreSQL's syntax, for RE2 if that supports it. */
-function regexOf(pattern: string, flags: string, context: SqlContext): Regex {
+export function regexOf(pattern: string, flags: string, context: SqlContext): Regex {
   if (pattern.length + flags.length > patternLengthMax) throw tooComplex();
   const key = `${flags.length} ${flags}${pattern}`;
   let regex = regexes.get(key);
@@ -71,7 +71,7 @@ function compileRegex(pattern: string, flags: string): Regex {
       isMultiline,
       compileAtom(atom) {
         const regex = compileRegex(atom, flags.replaceAll('x', ''));
-        return { test: (character) => regex.test(character, budgetOf(utcContext)) };
+        return { test: (character) => withoutPause(regex.test(character, budgetOf(utcContext))) };
       },
     });
   const source = flags.includes('q')
@@ -204,101 +204,102 @@ function similarToRegex(pattern: string, escape = '\\'): string {
   return `^(?:${result})$`;
 }
 
-/** Visits the matches from a position, which counts characters from 1. The matcher is reused. */
-function* matches(
-  context: SqlContext,
+type Search = readonly [
   text: string,
   pattern: string,
-  flags: string,
-  start = 1,
-): Iterable<Matcher> {
+  flags?: string | undefined,
+  start?: number | undefined,
+];
+
+/** Visits the matches from a position, which counts characters from 1, until `visit` returns true. Returns that match. */
+function* eachMatch(
+  [text, pattern, flags = '', start = 1]: Search,
+  context: SqlContext,
+  visit: (match: Spans) => boolean | void,
+): CallSteps<Spans | undefined> {
   if (start < 1) throw invalidParameter(`invalid value for parameter "start": ${start}`);
-  if (start > characterCount(text) + 1) return;
-  const matcher = regexOf(pattern, flags, context).matcher(text, budgetOf(context));
-  for (
-    let isFound = matcher.find(sliceCharacters(text, 0, start - 1).length);
-    isFound;
-    isFound = matcher.find()
-  ) {
-    // Starting a search takes about two microseconds.
-    spend(context, 8 * elementUnits);
-    yield matcher;
+  if (start > 1 && start > characterCount(text) + 1) return undefined;
+  const regex = regexOf(pattern, flags, context);
+  for (let at = sliceCharacters(text, 0, start - 1).length; ;) {
+    const match = yield* regex.find(text, at, budgetOf(context));
+    if (match === undefined || visit(match) === true) return match;
+    // Starting a search takes about a microsecond.
+    spend(context, 4 * elementUnits);
+    at = match[1]!;
+    if (match[0] === at) at += (text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1;
+    yield;
   }
 }
 
-function nthMatch(
-  context: SqlContext,
-  text: string,
-  pattern: string,
-  flags: string,
-  start = 1,
-  count = 1,
-): Matcher | undefined {
+function nthMatch(search: Search, context: SqlContext, count = 1): CallSteps<Spans | undefined> {
   if (count < 1) throw invalidParameter(`invalid value for parameter "n": ${count}`);
-  for (const matcher of matches(context, text, pattern, withoutGlobal(flags), start))
-    if (--count === 0) return matcher;
-  return undefined;
+  return eachMatch(withoutGlobal(search), context, () => --count === 0);
 }
 
-function withoutGlobal(flags: string): string {
-  if (flags.includes('g'))
+function withoutGlobal(search: Search): Search {
+  if (search[2]?.includes('g') === true)
     throw invalidParameter('this function does not support the "global" option');
-  return flags;
+  return search;
 }
 
 function checkGroup(group: number): void {
   if (group < 0) throw invalidParameter(`invalid value for parameter "subexpr": ${group}`);
 }
 
-function groupsOf(matcher: Matcher): Value[] {
-  const length = matcher.groupCount();
-  return length === 0 ? [matcher.group(0)] : Array.from({ length }, (_, i) => matcher.group(i + 1));
+function groupOf(text: string, match: Spans | undefined, group: number): string | null {
+  return (match?.[2 * group] ?? -1) < 0
+    ? null
+    : text.slice(match![2 * group], match![2 * group + 1]);
+}
+
+function groupsOf(text: string, match: Spans): Value[] {
+  return match.length === 2
+    ? [groupOf(text, match, 0)]
+    : Array.from({ length: match.length / 2 - 1 }, (_, i) => groupOf(text, match, i + 1));
 }
 
 /** @param only The number of the match to replace, or 0 for all. */
-function replace(
-  text: string,
-  found: Iterable<Matcher>,
+function* replace(
+  search: Search,
   replacement: string,
   only: number,
   context: SqlContext,
-): string {
+): CallSteps {
+  if (only < 0) throw invalidParameter(`invalid value for parameter "n": ${only}`);
+  const [text] = search;
   const parts: string[] = [];
   let [end, count] = [0, 0];
-  for (const matcher of found) {
-    if (++count < only) continue;
+  yield* eachMatch(search, context, (match) => {
+    if (++count < only) return false;
     spend(context, replacement.length >> 2);
     const expanded = replacement.replace(/\\([1-9&\\])/g, (_, mark: string) => {
-      const group = mark === '&' ? 0 : Number(mark);
       const part =
-        mark === '\\' ? mark : group > matcher.groupCount() ? '' : (matcher.group(group) ?? '');
+        mark === '\\' ? mark : (groupOf(text, match, mark === '&' ? 0 : Number(mark)) ?? '');
       spend(context, elementUnits + (part.length >> 2));
       return part;
     });
-    parts.push(text.slice(end, matcher.start()), expanded);
-    end = matcher.end();
-    if (only > 0) break;
-  }
+    parts.push(text.slice(end, match[0]), expanded);
+    end = match[1]!;
+    return only > 0;
+  });
   return joined([...parts, text.slice(end)], '', context);
 }
 
-function split(
-  [text, pattern, flags = '']: readonly [string, string, string?],
-  context: SqlContext,
-): string[] {
+function* split(search: Search, context: SqlContext): CallSteps {
+  const [text] = search;
   const parts: string[] = [];
   let end = 0;
-  for (const matcher of matches(context, text, pattern, withoutGlobal(flags))) {
-    if (matcher.start() >= text.length || matcher.end() <= end) continue;
-    parts.push(text.slice(end, matcher.start()));
-    end = matcher.end();
-  }
+  yield* eachMatch(withoutGlobal(search), context, ([from, to]) => {
+    if (from! >= text.length || to! <= end) return;
+    parts.push(text.slice(end, from));
+    end = to!;
+  });
   return [...parts, text.slice(end)];
 }
 
-function substring(text: string, pattern: string, context: SqlContext): Value {
-  const matcher = nthMatch(context, text, pattern, '');
-  return matcher === undefined ? null : groupsOf(matcher)[0]!;
+function* substring(search: Search, context: SqlContext): CallSteps {
+  const match = yield* nthMatch(search, context);
+  return match === undefined ? null : groupsOf(search[0], match)[0]!;
 }
 
 export function definePatterns(library: Library): void {
@@ -307,8 +308,6 @@ export function definePatterns(library: Library): void {
   > = {
     '~~': like,
     '~~*': (text, pattern, context) => like(lower(text, context), lower(pattern, context), context),
-    '~': (text, pattern, context) => regexOf(pattern, '', context).test(text, budgetOf(context)),
-    '~*': (text, pattern, context) => regexOf(pattern, 'i', context).test(text, budgetOf(context)),
   };
   for (const [symbol, test] of Object.entries(tests)) {
     for (const type of ['text', 'bpchar', 'name']) {
@@ -346,85 +345,90 @@ export function definePatterns(library: Library): void {
     (args) => similarToRegex(...args),
     slow,
   );
-  library.define<[string, string]>('substring(text, text) → text', (args, context) =>
-    substring(...args, context),
-  );
-  library.define<[string, string, string]>(
+  defineRegexes(library);
+}
+
+function defineRegexes(library: Library): void {
+  for (const symbol of ['~', '~*', '!~', '!~*'])
+    for (const type of ['text', 'bpchar', 'name'])
+      library.interruptible<Search>(
+        `${symbol}(${type}, text) → bool`,
+        function* ([text, pattern], context) {
+          return (
+            (yield* regexOf(pattern, symbol.endsWith('*') ? 'i' : '', context).test(
+              text,
+              budgetOf(context),
+            )) !== symbol.startsWith('!')
+          );
+        },
+      );
+  library.interruptible('substring(text, text) → text', substring);
+  library.interruptible<Search>(
     'substring(text, text, text) → text',
-    ([text, pattern, escape], context) => substring(text, similarToRegex(pattern, escape), context),
+    ([text, pattern, escape], context) =>
+      substring([text, similarToRegex(pattern, escape)], context),
   );
-  type Search = readonly [string, string, string?];
-  library.define<Search>(
+  library.interruptible<Search>(
     'regexp_like(text, text, text?) → bool',
-    ([text, pattern, flags = ''], context) => nthMatch(context, text, pattern, flags) !== undefined,
+    function* (search, context) {
+      return (yield* nthMatch(search, context)) !== undefined;
+    },
   );
-  library.define<Search>(
+  library.interruptible<Search>(
     'regexp_match(text, text, text?) → text[]',
-    ([text, pattern, flags = ''], context) => {
-      const matcher = nthMatch(context, text, pattern, flags);
-      return matcher === undefined ? null : groupsOf(matcher);
+    function* (search, context) {
+      const match = yield* nthMatch(search, context);
+      return match === undefined ? null : groupsOf(search[0], match);
     },
   );
-  library.define<Search>(
+  library.interruptible<Search>(
     'regexp_matches(text, text, text?) → setof text[]',
-    function* ([text, pattern, flags = ''], context) {
-      for (const matcher of matches(context, text, pattern, flags)) {
-        yield groupsOf(matcher);
-        if (!flags.includes('g')) return;
-      }
+    function* (search, context) {
+      const rows: Value[] = [];
+      yield* eachMatch(search, context, (match) => {
+        spend(context, elementUnits * match.length);
+        rows.push(groupsOf(search[0], match));
+        return search[2]?.includes('g') !== true;
+      });
+      return rows;
     },
   );
-  library.define('regexp_split_to_array(text, text, text?) → text[]', split);
-  library.define('regexp_split_to_table(text, text, text?) → setof text', split);
-  library.define<[string, string, string, string?]>(
+  library.interruptible('regexp_split_to_array(text, text, text?) → text[]', split);
+  library.interruptible('regexp_split_to_table(text, text, text?) → setof text', split);
+  library.interruptible<[string, string, string, string?]>(
     'regexp_replace(text, text, text, text?) → text',
     ([text, pattern, replacement, flags = ''], context) =>
-      replace(
-        text,
-        matches(context, text, pattern, flags),
-        replacement,
-        flags.includes('g') ? 0 : 1,
-        context,
-      ),
+      replace([text, pattern, flags], replacement, flags.includes('g') ? 0 : 1, context),
   );
-  library.define<[string, string, string, number, number?, string?]>(
+  library.interruptible<[string, string, string, number, number?, string?]>(
     'regexp_replace(text, text, text, int4, int4?, text?) → text',
-    ([text, pattern, replacement, start, only = 1, flags = ''], context) => {
-      if (only < 0) throw invalidParameter(`invalid value for parameter "n": ${only}`);
-      return replace(
-        text,
-        matches(context, text, pattern, flags, start),
-        replacement,
-        only,
-        context,
-      );
-    },
+    ([text, pattern, replacement, start, only = 1, flags], context) =>
+      replace([text, pattern, flags, start], replacement, only, context),
   );
-  library.define<[string, string, number?, string?]>(
+  library.interruptible<[string, string, number?, string?]>(
     'regexp_count(text, text, int4?, text?) → int4',
-    ([text, pattern, start, flags = ''], context) =>
-      [...matches(context, text, pattern, withoutGlobal(flags), start)].length,
-  );
-  library.define<[string, string, number?, number?, string?, number?]>(
-    'regexp_substr(text, text, int4?, int4?, text?, int4?) → text',
-    ([text, pattern, start, count, flags = '', group = 0], context) => {
-      checkGroup(group);
-      const matcher = nthMatch(context, text, pattern, flags, start, count);
-      return matcher === undefined || group > matcher.groupCount() ? null : matcher.group(group);
+    function* ([text, pattern, start, flags], context) {
+      let count = 0;
+      yield* eachMatch(withoutGlobal([text, pattern, flags, start]), context, () => void count++);
+      return count;
     },
   );
-  library.define<[string, string, number?, number?, number?, string?, number?]>(
+  library.interruptible<[string, string, number?, number?, string?, number?]>(
+    'regexp_substr(text, text, int4?, int4?, text?, int4?) → text',
+    function* ([text, pattern, start, count, flags, group = 0], context) {
+      checkGroup(group);
+      return groupOf(text, yield* nthMatch([text, pattern, flags, start], context, count), group);
+    },
+  );
+  library.interruptible<[string, string, number?, number?, number?, string?, number?]>(
     'regexp_instr(text, text, int4?, int4?, int4?, text?, int4?) → int4',
-    ([text, pattern, start, count, isEnd = 0, flags = '', group = 0], context) => {
+    function* ([text, pattern, start, count, isEnd = 0, flags, group = 0], context) {
       checkGroup(group);
       if (isEnd !== 0 && isEnd !== 1)
         throw invalidParameter(`invalid value for parameter "endoption": ${isEnd}`);
-      const matcher = nthMatch(context, text, pattern, flags, start, count);
-      if (matcher === undefined || group > matcher.groupCount() || matcher.start(group) < 0)
-        return 0;
-      return (
-        1 + characterCount(text.slice(0, isEnd === 1 ? matcher.end(group) : matcher.start(group)))
-      );
+      const at =
+        (yield* nthMatch([text, pattern, flags, start], context, count))?.[2 * group + isEnd] ?? -1;
+      return at < 0 ? 0 : 1 + characterCount(text.slice(0, at));
     },
   );
 }

@@ -177,11 +177,13 @@ varbitcmp varbiteq varbitge varbitgt varbitle varbitlt varbitne varbittypmodin v
 varcharout varcharsend varchartypmodin varchartypmodout websearch_to_tsquery width xid xid8_larger xid8_smaller
 xid8cmp xid8eq xid8ge xid8gt xid8in xid8le xid8lt xid8ne xid8out xid8send xideq xideqint4 xidin xidneq xidneqint4
 xidout xidsend xml xmlagg xmlcomment xmlconcat2 xmlexists xmlvalidate xpath xpath_exists
+pgp_(sym_encrypt sym_decrypt sym_encrypt_bytea sym_decrypt_bytea pub_encrypt pub_decrypt pub_encrypt_bytea pub_decrypt_bytea key_id)
+armor dearmor encrypt decrypt encrypt_iv decrypt_iv 
 *= *<> *< *<= *> *>= ~<~ ~<=~ ~>~ ~>=~ <<| |>> @@ @@@ <<= >>= ~= |&> &<| ?|| ?-| ?- ?# <^ >^ -|- ## &> &< !! @-@ @?`;
 
 /** The missing overloads of functions and operators that exist for other types. */
 const overloads =
-  /^(age\(xid|array_agg\(_|array_fill\(\w+,_int4,|length\(bytea,|m(ax|in)\(tid|(=|<>)\(xid,int|([-+]|@>)\(_aclitem|has_\w+_privilege\((oid|int4),)/;
+  /^(age\(xid|length\(bytea,|(=|<>)\(xid,int|([-+]|@>)\(_aclitem|has_\w+_privilege\((oid|int4),)/;
 
 let names: ReadonlySet<string> | undefined;
 

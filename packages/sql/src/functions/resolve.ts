@@ -1,7 +1,7 @@
 /** Resolves calls to routines, and finds the implementation that an id names. */
-import { assert, type Value } from '@themisdb/base';
+import { assert, isArray, type Value } from '@themisdb/base';
 import { LRUCache } from 'lru-cache';
-import { spend } from '../budget.ts';
+import { callUnitsMax, documentUnits, measureOf, spend } from '../budget.ts';
 import type {
   Implementations,
   ResolvedRoutine,
@@ -12,13 +12,13 @@ import type {
   SqlType,
 } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
+import {
+  Library,
+  type Body,
+  type CallTypes,
+  type RoutineDefinition,
+} from '../routines/definition.ts';
 import { metered, meteredAggregate } from '../routines/metered.ts';
-import type { List } from '../types/containers.ts';
-import { numericLimits } from '../types/numeric.ts';
-import { comparisonOperators } from './comparison.ts';
-import { builtIns } from './index.ts';
-import { isOnlyInPostgres } from './postgres-names.ts';
-import { Library, type Body, type RoutineDefinition } from '../routines/definition.ts';
 import {
   bestCandidates,
   callTypes,
@@ -27,9 +27,15 @@ import {
   type Candidate,
 } from '../routines/overloads.ts';
 import { findCast } from '../types/casts.ts';
+import type { List } from '../types/containers.ts';
+import { elementsOf, innerArray, stacked } from '../dimensions.ts';
 import { enumOf } from '../types/enums.ts';
+import { numericLimits } from '../types/numeric.ts';
 import { typeByKey, typeKey, types, type TypeKey } from '../types/registry.ts';
 import { columnStorage } from '../types/storage.ts';
+import { comparisonOperators } from './comparison.ts';
+import { builtIns } from './index.ts';
+import { isOnlyInPostgres } from './postgres-names.ts';
 
 const external = new Library();
 const operators = new LRUCache<string, ResolvedRoutine>({ max: 2_048 });
@@ -215,6 +221,11 @@ export function modifierId(type: SqlType, typmod: number, isExplicit: boolean): 
     : type.applyModifier && `modifier [${type.oid},${typmod},${isExplicit}]`;
 }
 
+/** The id of the conversion from a list of arrays of this type to one with a further dimension. */
+export function stackId(type: SqlType): string {
+  return `stack ${JSON.stringify([typeKey(type)])}`;
+}
+
 const implementations = new LRUCache<string, Implementations[RoutineKind]>({ max: 4_096 });
 
 /** The implementation of a routine, cast, sort key, modifier or storage conversion. */
@@ -238,18 +249,23 @@ function instantiate(id: string): Implementations[RoutineKind] {
     };
     const implementation = definition.instantiate(call);
     if (typeof implementation === 'function')
-      return metered(implementation as ScalarRoutine, call, definition.passes);
+      return metered(
+        flattening(implementation as ScalarRoutine, definition, call),
+        call,
+        definition.passes,
+        definition.isInterruptible,
+      );
     return meteredAggregate(implementation, call);
   }
   const type = typeByKey(first as TypeKey);
   const convert = conversionOf(word, type, second, third === true);
   assert(convert !== undefined, `no conversion has the id ${id}`);
   const routine: ScalarRoutine = (args, context) => convert(args[0]!, context);
-  // The size of a stored value is limited already.
-  if (word === 'load') return routine;
+  // The size of a stored value is limited already, and stacking counts its own work.
+  if (word === 'load' || word === 'stack') return routine;
   const result = word === 'cast' ? typeByKey(second as TypeKey) : type;
-  // The texts of times, object names and search queries are parsed word by word.
-  const isParsed = type.category === 'S' && /^_?(date|time|interval|reg|tsquery)/.test(result.name);
+  // The texts of times and object names are parsed word by word.
+  const isParsed = type.category === 'S' && /^_?(date|time|interval|reg)/.test(result.name);
   const counted = metered(
     routine,
     { parameters: [type], result },
@@ -258,6 +274,28 @@ function instantiate(id: string): Implementations[RoutineKind] {
   if (word !== 'sortKey' || type.category !== 'S') return counted;
   // Scans compare short texts too often for a budget per call.
   return (args, context) => ((args[0] as string).length < 256 ? routine : counted)(args, context);
+}
+
+/** See `RoutineFlags.isShaped`. */
+function flattening(
+  routine: ScalarRoutine,
+  { isShaped, parameters: declared }: RoutineDefinition,
+  { parameters }: CallTypes,
+): ScalarRoutine {
+  const elements = declared.map((type, i) =>
+    typeof type !== 'string' || type.endsWith('array') ? parameters[i]?.element : undefined,
+  );
+  if (isShaped || elements.every((element) => element === undefined)) return routine;
+  return (args, context) =>
+    routine(
+      args.map((value, i) => {
+        if (elements[i] === undefined || !isArray(value) || !innerArray(elements[i], value[0]))
+          return value;
+        spend(context, measureOf(parameters[i]!)!(value, callUnitsMax));
+        return elementsOf(elements[i], value);
+      }),
+      context,
+    );
 }
 
 function conversionOf(
@@ -269,12 +307,21 @@ function conversionOf(
   switch (word) {
     case 'cast':
       return findCast(type, typeByKey(detail as TypeKey), 'explicit')?.convert;
+    case 'stack':
+      return (arrays, context) => {
+        spend(context, documentUnits(arrays, callUnitsMax));
+        return stacked(type.element!, arrays as (List | null)[]);
+      };
     case 'sortKey':
       return type.sortKey;
     case 'modifier':
       return (value, context) => {
         if (type.element !== undefined)
-          spend(context, (value as List).length * paddingUnits(type.element, detail as number));
+          spend(
+            context,
+            elementsOf(type.element, value as List).length *
+              paddingUnits(type.element, detail as number),
+          );
         return type.applyModifier!(value, detail as number, isExplicit);
       };
     default:
@@ -284,9 +331,15 @@ function conversionOf(
 
 /** The work of padding one value to a type modifier. */
 function paddingUnits(type: SqlType, typmod: number): number {
-  return type === types.bpchar
+  return type === types.bpchar || type === types.bit
     ? typmod
     : type === types.numeric
       ? Math.abs(numericLimits(typmod).scale)
       : 0;
+}
+
+/** The name and the parameter types of the routine with an id that `resolved` has made. */
+export function signatureOf(id: string): { name: string; parameters: SqlType[] } {
+  const [key, parameters] = JSON.parse(id.slice(id.indexOf(' '))) as [string, TypeKey[]];
+  return { name: key.slice(0, key.indexOf('(')), parameters: parameters.map(typeByKey) };
 }

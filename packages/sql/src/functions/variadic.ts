@@ -8,7 +8,9 @@ const nameOf = (type: DeclaredType): string => (typeof type === 'string' ? type 
 
 /** Gives each variadic function a counterpart with the suffix `_variadic`, whose last parameter is an array. */
 export function defineVariadicCalls(library: Library): void {
-  for (const definition of [...library.all()].filter(({ isVariadic }) => isVariadic)) {
+  for (const definition of [...library.all()].filter(
+    ({ isVariadic, isShaped }) => isVariadic && !isShaped,
+  )) {
     const { name, parameters, result, isStrict, volatility } = definition;
     const list = [
       ...parameters.slice(0, -1).map(nameOf),

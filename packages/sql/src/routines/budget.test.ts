@@ -5,7 +5,7 @@ import { isThemisError, type Value } from '@themisdb/base';
 import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { callUnitsMax } from '../budget.ts';
-import { resolveFunction, sqlError, sqlstateOf, types } from '../index.ts';
+import { resolveFunction, routineById, sqlError, sqlstateOf, types } from '../index.ts';
 import { Adversary, allTargets, callOnce, type Target } from '../testing/adversary.ts';
 import { testContext } from '../testing/evaluate.ts';
 
@@ -76,4 +76,26 @@ test.each([
   // The first call compiles the pattern.
   costOf(target, args);
   expect(costOf(target, args).units).toBeGreaterThan(40_000);
+});
+
+test.each([
+  ['~', '[ab]*a[ab]{20}[cd]'],
+  ['regexp_count', ''],
+  ['regexp_match', '(a{9})\\1b'],
+])('%s with %j can be interrupted throughout', (name, pattern) => {
+  let [units, longest, total] = [0, 0, 0];
+  routineById(resolveFunction(name, [types.text, types.text]).id)(['a'.repeat(20_000), pattern], {
+    ...testContext(),
+    work(more) {
+      longest = Math.max(longest, (units += more));
+      total += more;
+    },
+    finish(steps) {
+      for (; ; units = 0) {
+        const next = steps.next();
+        if (next.done === true) return next.value;
+      }
+    },
+  });
+  expect(longest).toBeLessThan(total / 8);
 });

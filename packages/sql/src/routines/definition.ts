@@ -8,6 +8,7 @@
 import { assert, type Value } from '@themisdb/base';
 import type {
   Accumulator,
+  CallSteps,
   Implementations,
   RecordField,
   RoutineFlags,
@@ -92,6 +93,8 @@ function parseDefinition(
     volatility: flags.volatility ?? 'immutable',
     canFail: flags.canFail ?? true,
     passes: flags.passes ?? 1,
+    isInterruptible: flags.isInterruptible ?? false,
+    isShaped: flags.isShaped ?? false,
   };
 }
 
@@ -116,6 +119,14 @@ export class Library {
     flags: RoutineFlags = {},
   ): void {
     this.#add(signature, create, flags, false);
+  }
+
+  /** Defines a routine that lets other work run during a long call. */
+  interruptible<A = readonly Value[]>(
+    signature: string,
+    body: (args: A, context: SqlContext) => CallSteps,
+  ): void {
+    this.#add(signature, () => body, { isInterruptible: true }, false);
   }
 
   aggregate(
@@ -175,3 +186,6 @@ export const takesNulls: RoutineFlags = { isStrict: false };
 /** For routines that depend on the session, for example on its time zone. */
 export const stable: RoutineFlags = { volatility: 'stable' };
 export const volatile: RoutineFlags = { volatility: 'volatile' };
+
+/** For routines that regard the dimensions of arrays. */
+export const shaped: RoutineFlags = { isShaped: true };

@@ -7,11 +7,13 @@ import {
   measureOf,
   mustFitBudget,
   spend,
+  withoutPause,
   type Measure,
 } from '../budget.ts';
 import type {
   Accumulator,
   AggregateRoutine,
+  CallSteps,
   ScalarRoutine,
   SqlContext,
   WorkCounter,
@@ -32,6 +34,7 @@ export function metered(
   routine: ScalarRoutine,
   { parameters, result }: CallTypes,
   passes: number,
+  isInterruptible: boolean = false,
 ): ScalarRoutine {
   const measures = parameters.map(measureOf);
   const all = [...measures, measureOf(result)].filter((measure) => measure !== undefined);
@@ -56,14 +59,21 @@ export function metered(
       }
       return value;
     };
+  function* steps(args: readonly Value[], budget: Budget): CallSteps {
+    return charged(yield* routine(args, budget) as unknown as CallSteps, budget);
+  }
   return (args, context) => {
     const budget = new Budget(context);
     budget.spend(unitsOf(args));
-    const value = routine(args, budget);
-    const bytes = Math.min(documentUnits(value, callUnitsMax), callUnitsMax) - budget.chargedBytes;
-    if (bytes >= chargedBytesMin) context.charge(bytes);
-    return value;
+    if (!isInterruptible) return charged(routine(args, budget), budget);
+    return context.finish ? context.finish(steps(args, budget)) : withoutPause(steps(args, budget));
   };
+}
+
+function charged(result: Value, budget: Budget): Value {
+  const bytes = Math.min(documentUnits(result, callUnitsMax), callUnitsMax) - budget.chargedBytes;
+  if (bytes >= chargedBytesMin) budget.charge(bytes);
+  return result;
 }
 
 /** Like `metered`, for each row of an aggregate. */

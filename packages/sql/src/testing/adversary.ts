@@ -21,6 +21,7 @@ import {
 import { candidatesOf } from '../routines/overloads.ts';
 import { objectOf } from '../types/json.ts';
 import { testContext } from './evaluate.ts';
+import { stacked } from '../dimensions.ts';
 
 /** A routine with concrete types. */
 export interface Target {
@@ -61,9 +62,11 @@ function* overloadsOf(definition: RoutineDefinition): Generator<Target> {
 
 function* conversionsOf(from: SqlType): Generator<Target> {
   const ids = new Map([['sort key', sortKeyId(from)]]);
-  const isStorable = !/record|unknown|void|tsvector|tsquery/.test(from.name);
+  const isStorable = !/record|unknown|void/.test(from.name);
   if (isStorable) ids.set('store', columnStorage(from, -1).storeId);
-  const modifier = { bpchar: [10_000_000], numeric: [1000, 999] }[(from.element ?? from).name];
+  const modifier = { bpchar: [10_000_000], bit: [10_000_000], numeric: [1000, 999] }[
+    (from.element ?? from).name
+  ];
   if (modifier !== undefined)
     ids.set('modifier', modifierId(from, typeModifier(from, modifier), true));
   // The other character types share the casts of text.
@@ -77,11 +80,7 @@ function* conversionsOf(from: SqlType): Generator<Target> {
 
 /** All built-in functions, operators, aggregates, casts, sort keys and storage conversions. */
 export function allTargets(): Target[] {
-  const sources = [
-    ...allTypes.filter(({ name }) => !/record|_ts|tsvector/.test(name)),
-    row,
-    nestedRow,
-  ];
+  const sources = [...allTypes.filter(({ name }) => !/record/.test(name)), row, nestedRow];
   const targets = [
     ...[...builtInRoutines()].flatMap((definition) => [...overloadsOf(definition)]),
     ...sources.flatMap((type) => [...conversionsOf(type)]),
@@ -154,6 +153,17 @@ export class Adversary {
         ...items.slice(0, 1).map(([name, item]) => [`[${name}]`, [item]] as const),
         ...shared.map(([name, item]) => [`[${name}, …]`, this.#many(() => item)] as const),
         ...items.slice(1, 3).map(([name, item]) => [`[${name}]`, [item]] as const),
+        ...(element.array === type
+          ? [
+              [
+                'matrix',
+                stacked(
+                  element,
+                  this.#many(() => [items[0]![1]]),
+                ),
+              ] as const,
+            ]
+          : []),
         ...(element === types.text
           ? [['distinct texts', this.#many((i) => `k${(i * 7919) % 1_000_003}`)] as const]
           : []),
@@ -165,6 +175,7 @@ export class Adversary {
     const deep = (leaf: string): string => `${'{"a":'.repeat(900)}${leaf}${',"b":0}'.repeat(900)}`;
     switch (type) {
       case types.text:
+      case types.citext:
         return this.#texts(
           'a',
           '⟨a⟩',
@@ -196,6 +207,18 @@ export class Adversary {
           '⟨DD⟩',
           '⟨1 day ⟩',
           '⟨a or ⟩',
+          '⟨a_⟩',
+          '⟨a-⟩',
+          '⟨/.⟩',
+          '⟨<a "⟩',
+          '⟨<!--⟩',
+          '⟨!⟩a',
+          '⟨a=>b,⟩',
+          '$⟨.a⟩',
+          '$⟨+1e99999⟩',
+          '{⟨{1},⟩{1}}',
+          '$1$a',
+          `$2a$31$${'a'.repeat(22)}`,
           '{⟨1,⟩1}',
           '[⟨1,⟩1]',
           '{⟨1e99999,⟩1}',
@@ -247,6 +270,7 @@ export class Adversary {
       case types.timestamptz:
         return parsed('2026-01-01', '200000-01-01', 'infinity');
       case types.time:
+      case types.timetz:
         return parsed('12:00');
       case types.interval:
         return parsed('1 microsecond', '100000000 years');
@@ -260,7 +284,50 @@ export class Adversary {
             .join()}]`,
         );
       case types.tsquery:
-        return parsed('a', `${'a&'.repeat(999)}a`, `${'a|'.repeat(999)}a`);
+        return parsed(
+          'a',
+          `${'a&'.repeat(999)}a`,
+          `${'a|'.repeat(999)}a`,
+          `${'!a:*<->'.repeat(600)}a`,
+          'a:* & a1:*',
+          '',
+        );
+      case types.tsvector:
+        return parsed(
+          'a:1',
+          this.#many((i) => `a${i}:${i + 1}`).join(' '),
+          `a:${this.#many((i) => i + 1).join()}`,
+          'a b',
+          '',
+        );
+      case types.jsonpath:
+        return parsed(
+          '$',
+          '$.**.**.**',
+          '$[*] ? (@ > $[*] || @ / 0 > 1)',
+          `$${'[0,0]'.repeat(60)}`,
+          '$.**.keyvalue()',
+          '$.** ? (@ like_regex "(a*)*b" || exists(@.datetime()))',
+          '1e9999 * 1e9999',
+        );
+      case types.hstore:
+        return parsed(
+          'a=>1',
+          this.#many((i) => `k${i}=>1e99999`).join(),
+          `a=>${'a'.repeat(size)},b=>NULL`,
+        );
+      case types.bit:
+      case types.varbit:
+        return this.#texts('1', '⟨10⟩', '');
+      case types.inet:
+      case types.cidr:
+        return parsed('10.0.0.0/8', 'ffff::1', '::/0');
+      case types.macaddr:
+        return parsed('08002b010203');
+      case types.tid:
+        return parsed('(0,1)');
+      case types.regconfig:
+        return parsed('english', 'german', 'simple');
       default:
         return type.length > 0 ? parsed('1') : this.#texts('a', '⟨a⟩', '⟨ ⟩');
     }

@@ -17,6 +17,7 @@ import {
   type SqlContext,
   type SqlType,
 } from '../index.ts';
+import { utcContext } from '../budget.ts';
 
 /** A column of values. An expression without a set-returning function has one. */
 export interface Column {
@@ -154,6 +155,5 @@ export class Evaluator {
 }
 
 export function testContext(timeZone = 'UTC'): SqlContext {
-  const catalog = { oidOf: () => undefined, nameOf: () => undefined };
-  return { timeZone, nowMs: 0, clockMs: () => 0, random: () => 0.5, charge() {}, catalog };
+  return { ...utcContext, timeZone, random: () => 0.5 };
 }

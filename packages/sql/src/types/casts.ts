@@ -26,13 +26,18 @@ import {
   type Decimal,
 } from './decimal.ts';
 import { invalidParameter, quoted, roundHalfEven } from './define.ts';
+import { elementsOf, innerArray, mapArray, wrapsInnerArrays } from '../dimensions.ts';
 import { toFloat, toFloat4, type Float } from './floats.ts';
+import { hstoreJson, hstoreOfArray, type Hstore } from './hstore.ts';
 import { toInt2, toInt4, toInt8 } from './integers.ts';
 import type { Interval } from './interval.ts';
 import { decimalOf, documentText, documentType, fromJsonb } from './json.ts';
+import { cidrText, inetText, networkOf, parseAddress } from './network.ts';
 import { allTypes, recordType, typeByName, typeKey, types as t } from './registry.ts';
 import { toName, trimPadding } from './strings.ts';
 import { timeZoneOf } from './time-zones.ts';
+import { zonedTimeOf } from './timetz.ts';
+import { configNamed, textSearchConfigs } from './tsvector.ts';
 
 type Convert = (value: Value, context: SqlContext) => Value;
 
@@ -56,7 +61,10 @@ function define<T extends Value>(
 ): void {
   const isStable =
     convert !== undefined &&
-    [from, to].some((type) => type === t.timestamptz || type === t.regclass);
+    [from, to].some(
+      (type) =>
+        type === t.timestamptz || type === t.regclass || (type === t.timetz && from === t.time),
+    );
   rules.set(`${from.oid} ${to.oid}`, {
     context,
     convert: convert as Convert | undefined,
@@ -217,6 +225,11 @@ function defineTimeCasts(): void {
   define<string>(t.timestamptz, t.time, 'assignment', (value, context) =>
     timeOf(local(value, context)),
   );
+  define<string>(t.timetz, t.time, 'assignment', (value) => timeValue(zonedTimeOf(value).micros));
+  define<string>(t.time, t.timetz, 'implicit', (value, context) => t.timetz.input(value, context));
+  define<string>(t.timestamptz, t.timetz, 'assignment', (value, context) =>
+    isInfinite(value) ? null : t.timetz.input(t.timestamptz.output(value, context), context),
+  );
   define<string>(t.time, t.interval, 'implicit', (value) => [0, 0, microsOf(value)], false);
   define<Interval>(
     t.interval,
@@ -246,13 +259,44 @@ function defineJsonCasts(): void {
 
 function defineVectorCasts(): void {
   for (const array of [t._int4, t._float4, t._float8, t._numeric]) {
-    define<readonly (Decimal | null)[]>(array, t.vector, 'assignment', (items) =>
-      checkVector(items.map((item) => (item === null ? null : toFloat4(decimalToNumber(item))))),
-    );
+    define<readonly (Decimal | null)[]>(array, t.vector, 'assignment', (items) => {
+      if (innerArray(array.element!, items[0])) throw sqlError('22000', 'array must be 1-D');
+      return checkVector(
+        items.map((item) => (item === null ? null : toFloat4(decimalToNumber(item)))),
+      );
+    });
   }
   define(t.vector, t._float4, 'implicit');
 }
 
+function defineOtherCasts(): void {
+  for (const type of [t.text, t.varchar, t.bpchar]) {
+    define(t.citext, type, type === t.bpchar ? 'assignment' : 'implicit');
+    define(type, t.citext, 'assignment', type === t.bpchar ? trimPadding : undefined, false);
+    define<string>(t.inet, type, 'assignment', (value) => cidrText(parseAddress(value)));
+  }
+  define<string>(t.inet, t.citext, 'assignment', (value) => cidrText(parseAddress(value)));
+  define<boolean>(t.bool, t.citext, 'assignment', (value) => String(value));
+  define<string>(t.cidr, t.inet, 'implicit', (value) => inetText(parseAddress(value)));
+  define<string>(t.inet, t.cidr, 'assignment', (value) => cidrText(networkOf(parseAddress(value))));
+  define(t.bit, t.varbit, 'implicit');
+  define(t.varbit, t.bit, 'implicit');
+  for (const type of [t.int4, t.int8]) {
+    define<Numeric>(type, t.bit, 'explicit', (value) => String(BigInt(value) & 1n));
+    define<string>(t.bit, type, 'explicit', (bits) => {
+      if (bits.length > 8 * type.length)
+        throw sqlError('22003', `${type.displayName} out of range`);
+      return toInt8(BigInt.asIntN(8 * type.length, BigInt(`0b0${bits}`)));
+    });
+  }
+  define(t._text, t.hstore, 'explicit', hstoreOfArray);
+  define<Hstore>(t.hstore, t.json, 'explicit', (value) => hstoreJson(value));
+  define(t.hstore, t.jsonb, 'explicit');
+  define<number>(t.oid, t.regconfig, 'implicit', (value) => configNamed(String(value)));
+  define<string>(t.regconfig, t.oid, 'implicit', (value) => textSearchConfigs.get(value)!);
+}
+
+defineOtherCasts();
 defineNumberCasts();
 defineOidCasts();
 defineStringCasts();
@@ -301,13 +345,15 @@ function ruleOf(from: SqlType, to: SqlType): Rule | undefined {
 
 function arrayRule(from: SqlType, to: SqlType): Rule | undefined {
   const rule = ruleOf(from, to);
-  const convert = rule?.convert;
+  const convert: Convert | undefined =
+    rule?.convert ??
+    (wrapsInnerArrays(from) === wrapsInnerArrays(to) ? undefined : (value) => value);
   if (rule === undefined || convert === undefined) return rule;
   return {
     ...rule,
     convert: (items, context) => {
-      spend(context, (items as List).length * itemUnits(to));
-      return (items as List).map((item) => (item === null ? null : convert(item, context)));
+      spend(context, elementsOf(from, items as List).length * itemUnits(to));
+      return mapArray(items as List, from, to, (item) => convert(item, context));
     },
   };
 }

@@ -1,5 +1,5 @@
-/** Arrays of one dimension, records, and pgvector's vectors. */
-import { ByteWriter, type ThemisError, type Value } from '@themisdb/base';
+/** Arrays, records, and pgvector's vectors. */
+import { ByteWriter, equalValues, type ThemisError, type Value } from '@themisdb/base';
 import {
   budgetOf,
   callUnitsMax,
@@ -21,38 +21,73 @@ import {
   written,
   type TypeSpec,
 } from './define.ts';
+import {
+  checkDimensions,
+  elementsOf,
+  innerArray,
+  mapArray,
+  shapeOf,
+  withShape,
+} from '../dimensions.ts';
 import { float4, float4Text, toFloat, type Float } from './floats.ts';
 
 export type List = readonly Value[];
 
-export function severalDimensions(): ThemisError {
-  return unsupported('an array of several dimensions', 'Use jsonb for nested lists.');
+export function otherLowerBound(): ThemisError {
+  return unsupported('an array that does not start at index 1', 'Number its elements from 1.');
 }
 
-/** Splits the text of an array into the texts of its elements. */
-function splitArray(text: string, budget: Budget): (string | null)[] {
+function parseArray(text: string, element: SqlType, budget: Budget): List {
   const malformed = (): Error => sqlError('22P02', `malformed array literal: ${quoted(text)}`);
-  const body = text.trim().replace(/^\[1:\d+\]=/, '');
-  if (/^\[-?\d+:/.test(body))
-    throw unsupported('an array with explicit bounds', 'Arrays start at index 1.');
-  if (!body.startsWith('{') || !body.endsWith('}')) throw malformed();
-  if (/^\{\s*\{/.test(body)) throw severalDimensions();
-  const items: (string | null)[] = [];
-  const end = body.length - 1;
-  if (body.slice(1, end).trim() === '') return items;
-  for (let at = 1; at <= end; at++) {
-    while (body[at]! <= ' ') at++;
-    budget.spend(elementUnits);
-    const isQuoted = body[at] === '"';
-    const start = isQuoted ? ++at : at;
-    for (const stops = isQuoted ? '"' : '",{}'; at < end && !stops.includes(body[at]!); at++)
-      if (body[at] === '\\') at++;
-    const raw = isQuoted ? body.slice(start, at++) : body.slice(start, at).trimEnd();
-    while (body[at]! <= ' ') at++;
-    if ((at !== end && body[at] !== ',') || (!isQuoted && raw === '')) throw malformed();
-    items.push(!isQuoted && raw.toUpperCase() === 'NULL' ? null : unescaped(raw, budget));
-  }
-  return items;
+  const [prefix, bounds] = /^\s*(?:((?:\[[-\d:]+\]){1,7})\s*=\s*)?/.exec(text)!;
+  if (/\[(?!1:)-?\d+:/.test(prefix)) throw otherLowerBound();
+  let at = prefix.length;
+  const accept = (token: string): boolean => {
+    while (text[at]! <= ' ') at++;
+    return text[at] === token && ++at > 0;
+  };
+  const item = (): string | null => {
+    const isQuoted = accept('"');
+    const start = at;
+    let end = at;
+    for (
+      const stops = isQuoted ? '"' : '",{}';
+      at < text.length && !stops.includes(text[at]!);
+      at++
+    )
+      if (isQuoted || text[at]! > ' ') end = (text[at] === '\\' ? ++at : at) + 1;
+    if (isQuoted ? !accept('"') : start === end) throw malformed();
+    const raw = text.slice(start, end);
+    return !isQuoted && raw.toUpperCase() === 'NULL' ? null : unescaped(raw, budget);
+  };
+  const texts: (string | null)[] = [];
+  /** Reads the items after an opening brace, and returns their shape. */
+  const list = (depth: number): number[] => {
+    checkDimensions(depth);
+    if (depth === 1 && accept('}')) return [];
+    let [length, shape]: [number, number[] | undefined] = [0, undefined];
+    do {
+      budget.spend(elementUnits);
+      const inner = accept('{') ? list(depth + 1) : [];
+      if (inner.length === 0) texts.push(item());
+      if (!equalValues((shape ??= inner), inner)) throw malformed();
+      length++;
+    } while (accept(','));
+    if (!accept('}')) throw malformed();
+    return [length, ...shape];
+  };
+  const shape = accept('{') ? list(1) : undefined;
+  if (
+    shape === undefined ||
+    text.slice(at).trim() !== '' ||
+    (bounds !== undefined && bounds.replaceAll('[1:', '[') !== `[${shape.join('][')}]`)
+  )
+    throw malformed();
+  return withShape(
+    element,
+    texts.map((each) => (each === null ? null : itemInput(element, each, budget))),
+    shape,
+  );
 }
 
 function unescaped(text: string, budget: Budget): string {
@@ -96,10 +131,15 @@ function binaryArrayForms(
     send(items) {
       spend(utcContext, measureOf(element.array!)!(items, callUnitsMax));
       const writer = new ByteWriter();
-      const header = [items.length === 0 ? 0 : 1, items.includes(null) ? 1 : 0, element.oid];
-      if (items.length > 0) header.push(items.length, lowerBound);
+      const [shape, elements] = [shapeOf(element, items), elementsOf(element, items)];
+      const header = [
+        shape.length,
+        Number(elements.includes(null)),
+        element.oid,
+        ...shape.flatMap((length) => [length, lowerBound]),
+      ];
       for (const field of header) writer.raw(int32(field));
-      for (const item of items) writeItem(writer, element, item);
+      for (const item of elements) writeItem(writer, element, item);
       return writer.slice();
     },
     receive(bytes) {
@@ -110,13 +150,14 @@ function binaryArrayForms(
         return view.getInt32((at += 4) - 4);
       };
       const [dimensions, , elementOid] = [next(), next(), next()];
-      if (dimensions > 1) throw severalDimensions();
+      checkDimensions(dimensions);
       if (elementOid !== element.oid)
         throw sqlError(
           '42804',
           `binary data has array element type ${elementOid} instead of expected ${element.oid} (${element.displayName})`,
         );
-      const [count] = dimensions === 1 ? [next(), next()] : [0];
+      const shape = Array.from({ length: dimensions }, () => [next(), next()][0]! >>> 0);
+      const count = shape.reduce((size, length) => size * length, Number(dimensions > 0));
       const budget = budgetOf(utcContext);
       const items: Value[] = [];
       while (items.length < count) {
@@ -126,13 +167,13 @@ function binaryArrayForms(
         budget.spend(elementUnits + (measure?.(items.at(-1)!, callUnitsMax) ?? 0));
       }
       if (at !== bytes.length) throw invalidBinary();
-      return items;
+      return withShape(element, items, shape);
     },
   };
 }
 
 /** Marks each item, so that nulls sort last and a shorter list sorts first. */
-function listKey(items: List, typeAt: (index: number) => SqlType): Value {
+function listKey(items: List, typeAt: (index: number) => SqlType): List {
   const key: Value[] = [];
   items.forEach((item, i) => {
     if (item === null) key.push(1, 0);
@@ -144,7 +185,7 @@ function listKey(items: List, typeAt: (index: number) => SqlType): Value {
 /** Creates the array type of `element`, and links the two. */
 export function addArrayType(element: SqlType, oid: number): SqlType {
   const { applyModifier } = element;
-  const array = defineType<List>({
+  const array: SqlType = defineType<List>({
     ...binaryArrayForms(element, 1),
     oid,
     name: `_${element.name}`,
@@ -152,21 +193,27 @@ export function addArrayType(element: SqlType, oid: number): SqlType {
     category: element.category === 'P' ? 'P' : 'A',
     isComparable: element.isComparable,
     element,
-    input(text, context) {
-      const budget = budgetOf(context);
-      return splitArray(text, budget).map((item) =>
-        item === null ? null : itemInput(element, item, budget),
-      );
-    },
+    input: (text, context) => parseArray(text, element, budgetOf(context)),
     output(items, context) {
       const budget = budgetOf(context);
-      if (budget !== context) budget.spend(items.length * itemUnits(element));
+      if (budget !== context)
+        budget.spend(
+          shapeOf(element, items).reduce((units, length) => units * length, itemUnits(element)),
+        );
+      if (innerArray(element, items[0]))
+        return `{${items.map((item) => array.output(innerArray(element, item)!, budget)).join(',')}}`;
       return `{${items.map((item) => (item === null ? 'NULL' : elementText(itemOutput(element, item, budget)))).join(',')}}`;
     },
-    sortKey: (items) => listKey(items, () => element),
+    sortKey(items) {
+      const [key, shape] = [
+        listKey(elementsOf(element, items), () => element),
+        shapeOf(element, items),
+      ];
+      return shape.length > 1 ? [...key, -1, [shape.length, ...shape]] : key;
+    },
     ...(applyModifier && {
       applyModifier: (items: List, typmod: number, isExplicit: boolean) =>
-        items.map((item) => (item === null ? null : applyModifier(item, typmod, isExplicit))),
+        mapArray(items, element, element, (item) => applyModifier(item, typmod, isExplicit)),
     }),
   });
   Object.assign(element, { array });
@@ -246,6 +293,7 @@ export function checkVector(items: List): readonly Float[] {
 export const vector: SqlType = defineType<readonly Float[]>({
   oid: 9_000,
   name: 'vector',
+  extension: 'vector',
   category: 'U',
   input(text, context) {
     const body = text.trim();

@@ -13,6 +13,7 @@ export interface TypeSpec<T extends Value> {
   readonly isComparable?: boolean;
   readonly length?: number;
   readonly element?: SqlType;
+  readonly extension?: string;
   readonly input: (text: string, context: SqlContext, typmod?: number) => T;
   readonly output: (value: T, context: SqlContext) => string;
   readonly receive: (bytes: Uint8Array) => T;

@@ -3,6 +3,8 @@ import type { Value } from '@themisdb/base';
 import type { SqlContext, SqlType } from '../contract.ts';
 import type { List } from './containers.ts';
 import { isSpecial, parseDecimal, type Decimal } from './decimal.ts';
+import { innerArray } from '../dimensions.ts';
+import { hstoreJson, type Hstore } from './hstore.ts';
 import { exactNumber, fromJsonb, objectOf, parseDocument } from './json.ts';
 import { types } from './registry.ts';
 
@@ -19,7 +21,7 @@ function stringOf(type: SqlType, value: Value, context: SqlContext): string {
 /** The JSON document of a value. NULL becomes null. */
 export function toDocument(type: SqlType, value: Value, context: SqlContext): Value {
   if (value === null || type === types.bool || integers.has(type)) return value;
-  if (type === types.jsonb) return fromJsonb(value);
+  if (type === types.jsonb || type === types.hstore) return fromJsonb(value);
   if (type === types.json) return parseDocument(value as string, context);
   if (fractions.has(type)) {
     if (isSpecial(value as Decimal) || (type === types.float8 && typeof value === 'number'))
@@ -30,7 +32,7 @@ export function toDocument(type: SqlType, value: Value, context: SqlContext): Va
   }
   const { element, fields } = type;
   if (element !== undefined)
-    return (value as List).map((item) => toDocument(element, item, context));
+    return (value as List).map((item) => toDocument(...typedItem(type, item), context));
   if (fields === undefined) return stringOf(type, value, context);
   return objectOf(
     fields.map((field, i) => [field.name, toDocument(field.type, (value as List)[i]!, context)]),
@@ -45,6 +47,7 @@ export function toJsonText(
   separator: string = ',',
 ): string {
   if (value === null || type === types.bool || integers.has(type)) return String(value as number);
+  if (type === types.hstore) return hstoreJson(value as Hstore);
   if (
     type === types.json ||
     type === types.jsonb ||
@@ -53,11 +56,16 @@ export function toJsonText(
     return type.output(value, context);
   const { element, fields } = type;
   if (element !== undefined)
-    return `[${(value as List).map((item) => toJsonText(element, item, context)).join(separator)}]`;
+    return `[${(value as List).map((item) => toJsonText(...typedItem(type, item), context)).join(separator)}]`;
   if (fields === undefined) return JSON.stringify(stringOf(type, value, context));
   const members = fields.map(
     (field, i) =>
       `${JSON.stringify(field.name)}:${toJsonText(field.type, (value as List)[i]!, context)}`,
   );
   return `{${members.join(separator)}}`;
+}
+
+function typedItem(array: SqlType, item: Value): [SqlType, Value] {
+  const inner = innerArray(array.element!, item);
+  return inner ? [array, inner] : [array.element!, item];
 }

@@ -35,6 +35,7 @@ import {
 } from './decimal.ts';
 import { decodeText, defineType, invalidBinary, quoted, textForms } from './define.ts';
 import { numeric } from './numeric.ts';
+import { byteLength } from './scanner.ts';
 
 const verbatim = '\0';
 const jsonbNull = Object.freeze(objectFrom({ [verbatim]: 'null' }));
@@ -152,10 +153,8 @@ export function parseDocument(
 
 /** The names of an object in the order of jsonb: by their length in bytes, then bytewise. */
 export function jsonbKeys(object: ValueObject): string[] {
-  const size = (key: string): number =>
-    /[^\0-\x7f]/.test(key) ? utf8Encode(key).length : key.length;
   return Object.keys(object)
-    .map((key) => [size(key), key] as const)
+    .map((key) => [byteLength(key), key] as const)
     .sort((a, b) => a[0] - b[0] || compareStrings(a[1], b[1]))
     .map(([, key]) => key);
 }

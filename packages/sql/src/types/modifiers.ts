@@ -21,6 +21,9 @@ export function typeModifier(type: SqlType, args: readonly number[]): number {
     case 'varchar':
     case 'bpchar':
       return 4 + checked(first, 10_485_760, `length for type ${name.replace('bp', '')}`);
+    case 'bit':
+    case 'varbit':
+      return checked(first, 10_485_760, `length for type ${name}`);
     case 'vector':
       return checked(first, vectorDimensionsMax, 'dimensions for type vector');
     case 'numeric':
@@ -54,11 +57,14 @@ function checked(value: number, max: number, subject: string): number {
 export function formatType(type: SqlType, typmod?: number): string {
   if (type.element?.array === type) return `${formatType(type.element, typmod)}[]`;
   if (typmod === undefined || type.applyModifier === undefined) return type.displayName;
-  if (typmod < 0) return type.name === 'bpchar' ? 'bpchar' : type.displayName;
+  if (typmod < 0)
+    return type.name === 'bpchar' ? 'bpchar' : type.name === 'bit' ? '"bit"' : type.displayName;
   switch (type.name) {
     case 'varchar':
     case 'bpchar':
       return `${type.displayName}(${typmod - 4})`;
+    case 'varbit':
+      return `bit varying(${typmod})`;
     case 'numeric': {
       const { precision, scale } = numericLimits(typmod);
       return `numeric(${precision},${scale})`;

@@ -2,16 +2,12 @@
 import { LRUCache } from 'lru-cache';
 import type { EnumDefinition, RecordField, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import {
-  addArrayType,
-  catalogVectorType,
-  makeRecordType,
-  severalDimensions,
-  vector,
-} from './containers.ts';
+import { bit, varbit } from './bits.ts';
+import { addArrayType, catalogVectorType, makeRecordType, vector } from './containers.ts';
 import { date, time, timestamp, timestamptz } from './datetime.ts';
 import { enumOf, enumType } from './enums.ts';
 import { float4, float8 } from './floats.ts';
+import { hstore } from './hstore.ts';
 import {
   bool,
   int2,
@@ -28,12 +24,15 @@ import {
 } from './integers.ts';
 import { interval } from './interval.ts';
 import { json, jsonb } from './json.ts';
+import { jsonpath } from './jsonpath.ts';
+import { cidr, inet, macaddr } from './network.ts';
 import { numeric } from './numeric.ts';
 import {
   aclitem,
   bpchar,
   bytea,
   char,
+  citext,
   name,
   pgNodeTree,
   text,
@@ -43,7 +42,9 @@ import {
   varchar,
   voidType,
 } from './strings.ts';
-import { tsquery, tsvector } from './text-search.ts';
+import { timetz } from './timetz.ts';
+import { tsquery } from './tsquery.ts';
+import { regconfig, tsvector } from './tsvector.ts';
 
 type ElementName =
   | 'bool'
@@ -79,6 +80,16 @@ type ElementName =
   | 'regnamespace'
   | 'regrole'
   | 'vector'
+  | 'inet'
+  | 'cidr'
+  | 'macaddr'
+  | 'bit'
+  | 'varbit'
+  | 'timetz'
+  | 'jsonpath'
+  | 'regconfig'
+  | 'hstore'
+  | 'citext'
   | 'record';
 export type TypeName =
   ElementName | `_${ElementName}` | 'unknown' | 'void' | 'pg_node_tree' | 'tsquery' | 'tsvector';
@@ -120,6 +131,16 @@ const arrayOids: readonly (readonly [SqlType, number])[] = [
   [regnamespace, 4090],
   [regrole, 4097],
   [vector, 9001],
+  [inet, 1041],
+  [cidr, 651],
+  [macaddr, 1040],
+  [bit, 1561],
+  [varbit, 1563],
+  [timetz, 1270],
+  [jsonpath, 4073],
+  [regconfig, 3735],
+  [hstore, 9003],
+  [citext, 9005],
 ];
 const record = makeRecordType(undefined);
 
@@ -154,7 +175,6 @@ export function typeByName(typeName: string): SqlType | undefined {
 /** The array type of `element`. @throws If no such type exists. */
 export function arrayTypeOf(element: SqlType): SqlType {
   if (element.array !== undefined) return element.array;
-  if (element.element !== undefined) throw severalDimensions();
   throw sqlError('42704', `could not find array type for data type ${element.displayName}`);
 }
 

@@ -2,7 +2,7 @@
 import { fromDouble, isArray, type Value } from '@themisdb/base';
 import { doubleDigits } from '@themisdb/protocol';
 import type { ColumnStorage, ColumnType, SqlContext, SqlType, StoredColumn } from '../contract.ts';
-import { sqlError, unsupported } from '../errors.ts';
+import { sqlError } from '../errors.ts';
 import {
   comparableWithDoubles,
   decimalFromExact,
@@ -11,6 +11,7 @@ import {
   parseDecimal,
   type Decimal,
 } from './decimal.ts';
+import { mapArray } from '../dimensions.ts';
 import { shortestFloat4 } from './floats.ts';
 import { isoIntervalText, parseInterval, type Interval } from './interval.ts';
 import { storedDocument } from './json.ts';
@@ -30,6 +31,9 @@ const plainColumns: Readonly<Record<string, StoredColumn['type']>> = {
   bytea: 'bytes',
   vector: 'array',
   xid: 'int',
+  tid: 'int',
+  hstore: 'object',
+  regconfig: 'string',
 };
 
 /** NaN and Infinity are strings, which sort after all numbers. Only a boolean sorts before them. */
@@ -60,26 +64,23 @@ function numericConversions(typmod: number): Conversions {
   };
 }
 
-function each(convert: Conversion): Conversion {
+function each(convert: Conversion, from: SqlType = types.text, to: SqlType = from): Conversion {
   return (items, context) =>
-    isArray(items) ? items.map((item) => (item === null ? null : convert(item, context))) : items;
+    isArray(items) ? mapArray(items, from, to, (item) => convert(item, context)) : items;
 }
 
 function conversionsOf(type: SqlType, typmod: number): Conversions {
   if (type.category === 'P' || type === types.unknown)
     throw sqlError('42P16', `a column cannot have the pseudo-type ${type.displayName}`);
-  if (type === types.tsvector || type === types.tsquery)
-    throw unsupported(
-      `a column of type ${type.name}`,
-      'Store the text, and index it with USING gin (to_tsvector(…)).',
-    );
   if (type.element !== undefined) {
-    const { store, load } = conversionsOf(type.element, typmod);
+    const { store, load, column } = conversionsOf(type.element, typmod);
+    // Inner arrays are wrapped only if a stored element can be a list.
+    const stored = column.type === 'json' || column.type === 'array' ? type.element : types.text;
     return {
       column: { type: 'array' },
       isOrdered: false,
-      ...(store && { store: each(store) }),
-      ...(load && { load: each(load) }),
+      ...(store && { store: each(store, type.element, stored) }),
+      ...(load && { load: each(load, stored, type.element) }),
     };
   }
   switch (type) {

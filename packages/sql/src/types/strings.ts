@@ -60,6 +60,20 @@ export const text: SqlType = defineType({
   isPreferred: true,
 });
 
+/** Converts each character to lower case on its own. */
+export function foldCase(value: string): string {
+  return value.replaceAll('Σ', 'σ').replaceAll('İ', 'i').toLowerCase();
+}
+
+export const citext: SqlType = defineType<string>({
+  ...textForms(),
+  oid: 9_004,
+  name: 'citext',
+  category: 'S',
+  extension: 'citext',
+  sortKey: foldCase,
+});
+
 export const varchar: SqlType = defineType<string>({
   ...textForms(),
   oid: 1043,
@@ -121,8 +135,17 @@ export const voidType: SqlType = defineType({
   length: 4,
   isComparable: false,
 });
-export const tid: SqlType = defineType({
-  ...textForms(),
+/** The value is the block number times 65,536, plus the offset. */
+export const tid: SqlType = defineType<number>({
+  input(value) {
+    const [, block = NaN, offset = NaN] =
+      /^\s*\(\s*(-1|\d+),\s*(\d+)\)/.exec(value)?.map(Number) ?? [];
+    if (block < 2 ** 32 && offset < 2 ** 16) return (block >>> 0) * 2 ** 16 + offset;
+    throw invalidInput('tid', value);
+  },
+  output: (value) => `(${Math.floor(value / 2 ** 16)},${value % 2 ** 16})`,
+  receive: (bytes) => viewOf(bytes, 6).getUint32(0) * 2 ** 16 + viewOf(bytes).getUint16(4),
+  send: (value) => bytesOf(value.toString(16).padStart(12, '0')),
   oid: 27,
   name: 'tid',
   category: 'U',

@@ -4,6 +4,8 @@ import type { AttributePath } from '../contract/catalog.ts';
 /** Parses a path such as `a.b`, `tags[*]` or `items[*].sku`, or recognizes an expression. @throws INVALID_INDEX */
 export function parseAttributePath(text: string): AttributePath {
   if (/^\w*\(.*\)$/s.test(text)) return { steps: [], expression: text };
+  if (/^\(PG\(.*\)\[\*\]$/s.test(text))
+    return { steps: [], expression: text.slice(0, -3), expandAfter: 0 };
   const parts = text.split('.');
   const steps: string[] = [];
   let expandAfter: number | undefined;

@@ -160,7 +160,15 @@ export function columnIndexes(
       sparse: true,
     }));
   const foreign = (spec.foreignKeys ?? []).map((key): IndexSpec => {
-    const columns = [...new Set(columnPairsOf(key).map(({ column }) => fieldOfColumn(column)))];
+    const columns = [
+      ...new Set(
+        columnPairsOf(key).map(({ column }, i) =>
+          key.ignoresCase?.includes(i)
+            ? `${foldedFieldStart}\`${column.replace(/[\\`]/g, '\\$&')}\`))`
+            : fieldOfColumn(column),
+        ),
+      ),
+    ];
     const fields = key.includesShardKey === true ? [spec.shardKey!, ...columns] : columns;
     return { name: indexName('foreign', fields.join('_')), type: 'persistent', fields };
   });
@@ -181,7 +189,7 @@ export function columnIndexes(
       const definition = JSON.stringify([
         fields,
         unique,
-        sparse ?? params?.['nullsDistinct'],
+        sparse ?? params?.['nullsDistinct'] ?? params?.['analyzer'],
         global,
       ]);
       return !seen.has(name!) && !seen.has(definition) && seen.add(name!).add(definition);
@@ -191,11 +199,17 @@ export function columnIndexes(
 
 /** Returns the index that implements one declared in SQL. */
 export function indexOfSql(index: SqlIndex): IndexSpec {
-  const { name, fields, isEnforcing, isGlobal, nullsNotDistinct } = index;
+  const { name, fields, isEnforcing, isGlobal, nullsNotDistinct, textConfig: config } = index;
   return {
     name: isName(name) ? name : indexName('sql', uuidV5(new Uint8Array(16), name)),
     type: 'persistent',
     fields,
+    ...(config !== undefined && {
+      type: 'text',
+      params: objectFrom({
+        analyzer: objectFrom({ type: 'postgres', properties: objectFrom({ config }) }),
+      }),
+    }),
     ...(isEnforcing && {
       unique: true,
       ...(nullsNotDistinct !== true && { params: { nullsDistinct: true } }),
@@ -280,4 +294,13 @@ function indexName(kind: string, column: string): string {
 
 function invalid(why: string): never {
   throw themisError('INVALID_FIELD', { message: `the collection cannot be made: ${why}` });
+}
+
+/** An index holds the sort keys of a citext column. */
+const foldedFieldStart = '(PG("sortKey [9004]", ';
+
+export function columnOfFoldedField(field: string): string | undefined {
+  return field.startsWith(foldedFieldStart)
+    ? field.slice(foldedFieldStart.length, -2).replace(/\\(.)|`/g, '$1')
+    : undefined;
 }

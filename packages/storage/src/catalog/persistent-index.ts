@@ -105,7 +105,10 @@ function expandedTuples(
   document: Value,
 ): readonly Tuple[] {
   const path = paths[expanded]!;
-  const array = valueAt(document, path.steps.slice(0, path.expandAfter));
+  const array =
+    path.expression !== undefined
+      ? reads[expanded]!(document)
+      : valueAt(document, path.steps.slice(0, path.expandAfter));
   if (!Array.isArray(array)) return none;
   const outer = reads.map((read, i) => (i === expanded ? null : (read(document) ?? null)));
   const inner = path.steps.slice(path.expandAfter);

@@ -156,6 +156,8 @@ export interface ForeignKeySpec {
   readonly isMatchFull?: boolean;
   /** The positions of the columns of a composite key that `onDelete` sets. By default, it sets all. */
   readonly deleteSets?: readonly number[];
+  /** The positions of the columns of type citext. */
+  readonly ignoresCase?: readonly number[] | undefined;
   /**
    * Whether the foreign key also requires both rows to have the same shard key value, so that it can be
    * checked on a single shard.

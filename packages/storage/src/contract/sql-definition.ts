@@ -79,6 +79,7 @@ export interface SqlColumn {
   /** `pg_type.typname`. */
   readonly type: string;
   readonly typmod?: number | undefined;
+  readonly collation?: string | undefined;
   /** For an enum or an array of one: a copy of the type's definition, so that every writer can check values. */
   readonly enum?: SqlEnum | undefined;
   /** The SQL text of the default, or of the generation expression. */
@@ -127,6 +128,8 @@ export interface SqlIndex {
   /** The fields and the uniqueness of the collection's index that implements this one. */
   readonly fields: readonly string[];
   readonly isEnforcing: boolean;
+  /** Set if it is a text index: the configuration of its analyzer. */
+  readonly textConfig?: string | undefined;
 }
 
 export interface SqlIndexKey {
@@ -135,6 +138,7 @@ export interface SqlIndexKey {
   readonly text: string;
   /** Undefined for the default of the key's type. */
   readonly operatorClass?: string | undefined;
+  readonly collation?: string | undefined;
   readonly isDescending?: boolean | undefined;
   readonly nullsFirst?: boolean | undefined;
 }

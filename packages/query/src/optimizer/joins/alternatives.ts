@@ -3,7 +3,7 @@
 import type { Value } from '@themisdb/base';
 import { valueToExpression } from '../../expression/index.ts';
 import { isMovable } from '../../expression/movable.ts';
-import { routineOf } from '../../expression/typed-call.ts';
+import { attributeWithText, routineOf } from '../../expression/typed-call.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
 import { binary, isNotNull, reference } from '../../plan/build.ts';
 import type { Binary, Expression } from '../../plan/expression.ts';
@@ -22,7 +22,7 @@ import {
   rowVariablesOf,
   variablesOfNode,
 } from '../../plan/variables.ts';
-import { attributeWithInteger, attributeWithText } from '../implied-conditions.ts';
+import { attributeWithInteger } from '../implied-conditions.ts';
 import type { RuleContext } from '../rule.ts';
 import { moveFiltersUp } from '../rules/move-filters-up.ts';
 import { acceptsFilters } from '../rules/push-into-derived.ts';

@@ -2,7 +2,7 @@
 
 import { compareValues, equalValues, isArray, type Value } from '@themisdb/base';
 import { valueToExpression } from '../../expression/index.ts';
-import { operandsOf, routineOf } from '../../expression/typed-call.ts';
+import { attributeWithText, operandsOf, routineOf } from '../../expression/typed-call.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
 import { binary, isNotNull } from '../../plan/build.ts';
 import type { Binary, Expression, FunctionCall } from '../../plan/expression.ts';
@@ -17,7 +17,6 @@ import {
   someExcludesNull,
   type Condition,
 } from '../condition.ts';
-import { attributeWithText } from '../implied-conditions.ts';
 import type { Known, Parameters } from '../statistics/parameters.ts';
 import type { PathRequest } from './access-path.ts';
 

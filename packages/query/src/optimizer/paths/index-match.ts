@@ -67,7 +67,7 @@ function bindIndex(index: IndexInfo, { collection, variable }: ScanNode): BoundI
         bindRowExpression(path.expression, variable, collection.columns).key,
       );
       if (predicate !== undefined) predicates.set(printOf(predicate), asFilter(predicate));
-      return { steps: [], subject: value };
+      return { steps: [], expandAfter: path.expandAfter, subject: value };
     }
     const tokens = collection.encryption && tokensAt(collection, path);
     const plain =

@@ -4,6 +4,7 @@ import { conditionsOf } from '../condition.ts';
 import { costs } from '../cost-factors.ts';
 import { estimateAccess } from '../cost.ts';
 import type { AccessPath, PathRequest, PathSource } from './access-path.ts';
+import { ginPaths } from './gin.ts';
 import { kindPaths } from './kind.ts';
 import { persistentPaths, uniquePaths } from './persistent.ts';
 import { pointsPaths } from './points.ts';
@@ -16,6 +17,7 @@ const sources: readonly PathSource[] = [
   uniquePaths,
   persistentPaths,
   kindPaths,
+  ginPaths,
   textPaths,
   vectorPaths,
 ];
@@ -78,7 +80,7 @@ const routedCostFactor = 3;
 
 function isNamed({ access }: AccessPath, name: string): boolean {
   if (access.type === 'primary') return name === 'primary';
-  if (access.type === 'search') return access.index.name === name;
+  if (access.type === 'search' || access.type === 'kind') return access.index.name === name;
   return (
     access.type === 'index' &&
     access.ranges.every(({ index }) => index.name === name || String(index.id) === name)

@@ -1,12 +1,11 @@
 import type { Value } from '@themisdb/base';
 import { constantValue, valueToExpression } from '../../expression/index.ts';
 import { mapOperands } from '../../expression/map-node.ts';
-import { operandsOf } from '../../expression/typed-call.ts';
+import { attributeWithText, operandsOf } from '../../expression/typed-call.ts';
 import type { Expression } from '../../plan/expression.ts';
 import { mapExpressions } from '../../plan/rewrite.ts';
 import { printOf, sameExpression } from '../../plan/show.ts';
 import { rowVariablesOf, variablesOf } from '../../plan/variables.ts';
-import { attributeWithText } from '../implied-conditions.ts';
 import { indexesOf } from '../paths/index-match.ts';
 import type { Rule } from '../rule.ts';
 import type { Known, Parameters } from '../statistics/parameters.ts';

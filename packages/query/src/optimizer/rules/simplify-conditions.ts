@@ -2,10 +2,10 @@ import { isArray, isObject, type Value } from '@themisdb/base';
 import { foldConstants, truthy, valueToExpression } from '../../expression/index.ts';
 import { isMovable } from '../../expression/movable.ts';
 import { operandsOf } from '../../expression/typed-call.ts';
-import { asAccess } from '../../plan/attribute-access.ts';
 import { attribute, binary, form } from '../../plan/build.ts';
 import type { Expression } from '../../plan/expression.ts';
 import { rowVariablesOf } from '../../plan/variables.ts';
+import { storedPathOf } from '../implied-conditions.ts';
 import { asFilter } from '../paths/implication.ts';
 import type { Rule } from '../rule.ts';
 import type { Known, Parameters } from '../statistics/parameters.ts';
@@ -91,20 +91,6 @@ function withContainedValues(condition: Expression, parameters: Parameters): Exp
           );
     return binary('&&', foldConstants(test, { bind: () => undefined }), rest);
   }, condition);
-}
-
-/** The attribute that holds a jsonb value. */
-function storedPathOf(value: Expression): Expression | undefined {
-  const [object, key] = operandsOf(value, 'call ["->(jsonb, text)');
-  if (key?.type === 'String' && !key.value.startsWith('_')) {
-    const path = storedPathOf(object!);
-    return path && attribute(path, [key.value]);
-  }
-  const [row] = [...operandsOf(value, 'document'), ...operandsOf(value, 'tags')];
-  return (
-    row ??
-    (asAccess(value)?.steps.length === 1 && rowVariablesOf(value).length > 0 ? value : undefined)
-  );
 }
 
 /** The place of a scalar in a document: an attribute, or a position in the array there. */

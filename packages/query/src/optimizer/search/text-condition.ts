@@ -2,14 +2,16 @@ import { printExpression } from '@themisdb/aql';
 import { isArray, type Value } from '@themisdb/base';
 import { textIndex } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
+import { clausesOfQuery } from '@themisdb/sql';
 import type { IndexInfo } from '@themisdb/storage';
-import type { Expression, FunctionCall } from '../../plan/expression.ts';
 import { literalValue } from '../../expression/literal-value.ts';
+import { operandsOf } from '../../expression/typed-call.ts';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
+import type { Expression, FunctionCall } from '../../plan/expression.ts';
 import type { ScanNode } from '../../plan/node.ts';
-import type { RuleContext } from '../rule.ts';
-import { variablesOf } from '../../plan/variables.ts';
 import { list, literal, patternExpression } from '../../plan/search/search-term.ts';
+import { variablesOf } from '../../plan/variables.ts';
+import type { RuleContext } from '../rule.ts';
 
 /** A condition that a text index can evaluate. */
 export interface TextCondition {
@@ -53,6 +55,17 @@ export function textConditionOf(
       text: `(${left!.text} ${isAll ? 'and' : 'or'} ${right.text})`,
     };
   }
+  const [, search, query] = operandsOf(node, 'searched');
+  if (search !== undefined) {
+    const found = textConditionOf(search, scan, index, context);
+    return (
+      found && {
+        ...found,
+        isExact:
+          query !== undefined && context.parameters.assume('plain search', [query], isPlainSearch),
+      }
+    );
+  }
   if (node.type !== 'FunctionCall' || node.name !== 'matches') return undefined;
   const attributes: SearchedAttribute[] = [];
   for (let i = 0; i < node.arguments.length; i += 3) {
@@ -62,6 +75,10 @@ export function textConditionOf(
     attributes.push({ steps, pattern: pattern! });
   }
   return { ...conditionAcross(attributes), isExact: isTextual(attributes[0]!.pattern, context) };
+}
+
+function isPlainSearch([query]: readonly unknown[]): boolean {
+  return typeof query === 'string' && clausesOfQuery(query).isExact;
 }
 
 export interface SearchedAttribute {

@@ -3,14 +3,13 @@ import { quoteIdentifier, quoteLiteral, sortKeyId, typeByOid, types } from '@the
 import type { CollectionInfo } from '@themisdb/storage';
 import { bindRowExpression } from '../../aql/row-expression.ts';
 import { literalValue } from '../../expression/literal-value.ts';
-import { routineOf, typedCallNames } from '../../expression/typed-call.ts';
+import { attributeWithText, routineOf, typedCallNames } from '../../expression/typed-call.ts';
 import { parseSqlAggregate } from '../../functions/sql-aggregates.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
 import type { Binary, Expression, FunctionCall } from '../../plan/expression.ts';
 import type { Pipeline, PlanNode } from '../../plan/node.ts';
 import { conjuncts } from '../../plan/rewrite.ts';
 import { routineName, sameExpression, show } from '../../plan/show.ts';
-import { attributeWithText } from '../implied-conditions.ts';
 
 const lengthMax = 1000;
 const operators: Readonly<Record<string, string>> = {
@@ -26,7 +25,7 @@ const infixForms: ReadonlyMap<string, string> = new Map([
 ]);
 /** The routines that only change the representation of their first operand. */
 const conversions =
-  /^((sortKey|load|store|comparable|modifier) |(single|sized|limit|offset|typed|point time|time of point|values with text)$)/;
+  /^((sortKey|load|store|comparable|modifier) |call \["array_elements|(searched|collated|single|sized|limit|offset|typed|point time|time of point|values with text)$)/;
 
 /** Replaces the sort keys of numeric constants by the numbers with which they start. */
 function withoutKeys(node: Expression): Expression {

@@ -30,6 +30,8 @@ const evaluationsMax = 300;
 const filtersMax = 16;
 const printLengthMax = 4000;
 const listedValuesMax = 16;
+const sampledKeysMax = 10_000;
+const commonKeysMax = 500;
 
 /**
  * Estimates selectivities and numbers of distinct values. The filters on one collection are evaluated together on its
@@ -114,6 +116,29 @@ export class Estimator {
     return this.#distribution(expression)?.distinct;
   }
 
+  /** For an array of a GIN index's keys: the share of the rows that has each of the most common keys. */
+  keyShares(keys: Expression): ReadonlyMap<Value, number> | undefined {
+    const sample = this.#sampleFor(keys);
+    if (sample === undefined) return undefined;
+    const { variable } = this.#scanOf(keys)!;
+    const name = printOf(substitute(keys, variable, reference('row', keys.span)));
+    if (!sample.keyShares.has(name)) {
+      const [evaluate, counts] = [compileForPlanning(keys, [variable]), new Map<Value, number>()];
+      let rows = 0;
+      for (let seen = 0; rows < sample.entities.length && seen < sampledKeysMax; rows++)
+        for (const key of new Set(evaluate([[sample.entities[rows]!]], 0)?.flat())) {
+          counts.set(key, (counts.get(key) ?? 0) + 1);
+          seen++;
+        }
+      const common = [...counts]
+        .filter(([, count]) => count > 1)
+        .sort((a, b) => b[1] - a[1])
+        .slice(0, commonKeysMax);
+      sample.keyShares.set(name, new Map(common.map(([key, count]) => [key, count / rows])));
+    }
+    return sample.keyShares.get(name);
+  }
+
   /** The number of groups that `rows` rows form. */
   groups(keys: readonly Expression[], rows: number): number {
     const counts = keys
@@ -124,7 +149,9 @@ export class Estimator {
 
   listLength(list: Expression): number {
     const inner =
-      operandsOf(list, 'keys')[1] ?? (list.type === 'Expansion' ? list.source : undefined);
+      operandsOf(list, 'keys')[1] ??
+      operandsOf(list, 'call ["array_elements(')[0] ??
+      (list.type === 'Expansion' ? list.source : undefined);
     if (inner !== undefined) return this.listLength(inner);
     const [texts] = operandsOf(list, 'values with text');
     if (texts !== undefined)

@@ -30,6 +30,8 @@ export interface Sample {
   readonly bytes: number;
   /** The statistics that plans have needed so far, by expression. */
   readonly distributions: LRUCache<string, Distribution>;
+  /** See `Estimator.keyShares`. */
+  readonly keyShares: Map<string, ReadonlyMap<Value, number>>;
 }
 
 /** Random samples of collections, from which the optimizer derives its statistics. They exist only in memory. */
@@ -116,6 +118,7 @@ export class Samples {
       omitted,
       bytes,
       distributions: new LRUCache<string, Distribution>({ max: 64 }),
+      keyShares: new Map(),
     };
     this.#cache.set(collection.id, sample);
     return sample;

@@ -1,7 +1,7 @@
 import { Prng } from '@themisdb/base';
 import snowballStemmers from 'snowball-stemmers';
 import { expect, test } from 'vitest';
-import { stemmerOf } from './stem.ts';
+import { snowballStemmer } from './configurations.ts';
 
 /** Prefixes, suffixes and exceptions of the English algorithm, and characters that it does not expect. */
 const parts =
@@ -12,7 +12,7 @@ const parts =
 
 // Indexes store stems, so a stemmer with other results would no longer find the texts that are already indexed.
 test('English words have the same stems as in the Snowball library', () => {
-  const [stem, snowball] = [stemmerOf('en')!, snowballStemmers.newStemmer('english')];
+  const [stem, snowball] = [snowballStemmer('english'), snowballStemmers.newStemmer('english')];
   const prng = new Prng(1);
   const words = Array.from({ length: 20_000 }, () =>
     Array.from({ length: 1 + prng.below(5) }, () => prng.pick(parts)).join(''),

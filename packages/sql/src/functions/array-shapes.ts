@@ -1,0 +1,257 @@
+/** The functions that concern the dimensions of arrays, and the routines for subscripts. */
+import { equalValues, isArray, type Value } from '@themisdb/base';
+import { spend } from '../budget.ts';
+import type { SqlContext, SqlType } from '../contract.ts';
+import { sqlError } from '../errors.ts';
+import type { Library } from '../routines/definition.ts';
+import { shallow, shaped, takesNulls, total } from '../routines/definition.ts';
+import { lowerBoundOf, otherLowerBound, type List } from '../types/containers.ts';
+import {
+  asItem,
+  checkDimensions,
+  elementsOf,
+  innerArray,
+  shapeOf,
+  stacked,
+  withShape,
+} from '../dimensions.ts';
+import { Collect } from './accumulators.ts';
+
+const lengthMax = 2 ** 27 - 1;
+
+function reserveElements(length: number, context: SqlContext): void {
+  if (length > lengthMax)
+    throw sqlError('54000', `array size exceeds the maximum allowed (${lengthMax})`);
+  spend(context, 4 * length);
+  if (length > 256) context.charge(8 * length);
+}
+
+const sizeOf = (shape: readonly number[]): number =>
+  shape.reduce((size, length) => size * length, Math.min(1, shape.length));
+const badSubscripts = (): Error => sqlError('2202E', 'wrong number of array subscripts');
+
+function defineBounds(library: Library): void {
+  const define = (
+    signature: string,
+    compute: (shape: number[], lower: number, dimension: number) => Value,
+  ): void =>
+    library.generic<[List, number]>(
+      signature,
+      ({ parameters: [type] }) =>
+        ([items, dimension]) =>
+          compute(shapeOf(type!.element!, items), lowerBoundOf(type!), dimension - 1),
+      { ...shallow, ...shaped },
+    );
+  define('array_length(anyarray, int4) → int4', (shape, _, i) => shape[i] ?? null);
+  define('array_lower(anyarray, int4) → int4', (shape, lower, i) => (i in shape ? lower : null));
+  define('array_upper(anyarray, int4) → int4', (shape, lower, i) =>
+    i in shape ? lower + shape[i]! - 1 : null,
+  );
+  define('cardinality(anyarray) → int4', sizeOf);
+  define('array_ndims(anyarray) → int4', (shape) => shape.length || null);
+  define(
+    'array_dims(anyarray) → text',
+    (shape, lower) => shape.map((length) => `[${lower}:${lower + length - 1}]`).join('') || null,
+  );
+  library.generic<[List, number, boolean?]>(
+    'generate_subscripts(anyarray, int4, bool?) → setof int4',
+    ({ parameters: [type] }) =>
+      ([items, dimension, isReversed]) => {
+        const subscripts = Array.from(
+          { length: shapeOf(type!.element!, items)[dimension - 1] ?? 0 },
+          (_, i) => i + lowerBoundOf(type!),
+        );
+        return isReversed === true ? subscripts.reverse() : subscripts;
+      },
+    { ...total, ...shaped },
+  );
+}
+
+/** `bounds` has the first and the last subscript for each dimension. */
+function slice(type: SqlType, items: List, [from, to, ...rest]: readonly number[]): List {
+  const [element, lower] = [type.element!, lowerBoundOf(type)];
+  const part = items.slice(Math.max(0, from! - lower), Math.max(0, to! - lower + 1));
+  return rest.length === 0
+    ? part
+    : stacked(
+        element,
+        part.map((item) => slice(type, innerArray(element, item) ?? [], rest)),
+      );
+}
+
+/** Replaces the elements within `bounds`. Only an array of one dimension can grow. */
+function assign(
+  element: SqlType,
+  items: List,
+  source: List,
+  bounds: readonly (number | null)[],
+  context: SqlContext,
+): List {
+  if (bounds.includes(null))
+    throw sqlError('22004', 'array subscript in assignment must not be null');
+  const old = shapeOf(element, items);
+  if (old.length > 0 && bounds.length > 2 * old.length) throw badSubscripts();
+  const ranges = Array.from({ length: old.length || bounds.length >> 1 }, (_, i) => {
+    const [from = -omittedBound, to = omittedBound] = bounds.slice(2 * i) as number[];
+    return [from === -omittedBound ? 1 : from, to === omittedBound ? (old[i] ?? 0) : to] as const;
+  });
+  if (ranges.some(([from, to], i) => from > to || (old.length > 1 && (from < 1 || to > old[i]!))))
+    throw sqlError('2202E', 'array subscript out of range');
+  if (ranges.some(([from]) => from < 1 || (from > 1 && old.length === 0))) throw otherLowerBound();
+  const shape = ranges.map(([, to], i) => Math.max(to, old[i] ?? 0));
+  reserveElements(sizeOf(shape), context);
+  if (source.length < sizeOf(ranges.map(([from, to]) => to - from + 1)))
+    throw sqlError('2202E', 'source array too small');
+  const offsets = ranges.reduce(
+    (outer, [from, to], i) =>
+      outer.flatMap((at) =>
+        Array.from({ length: to - from + 1 }, (_, n) => at * shape[i]! + from - 1 + n),
+      ),
+    [0],
+  );
+  const before = elementsOf(element, items);
+  const elements = Array.from({ length: sizeOf(shape) }, (_, i) => before[i] ?? null);
+  for (const [i, at] of offsets.entries()) elements[at] = source[i]!;
+  return withShape(element, elements, shape);
+}
+
+/** Stands for an omitted upper bound of a slice, and its negation for an omitted lower one. */
+export const omittedBound: number = 2 ** 31 - 1;
+
+/** The syntax `a[i]` and `a[i:j]`, also in assignments. */
+function defineSubscripts(library: Library): void {
+  library.generic<[List, ...number[]]>(
+    'array_subscript(anyarray, variadic int4) → anyelement',
+    ({ parameters: [type], result: element }) =>
+      ([items, ...subscripts]) => {
+        const item = subscripts.reduce<Value | undefined>(
+          (outer, at) => innerArray(element, outer)?.[at - lowerBoundOf(type!)],
+          asItem(element, items),
+        );
+        return innerArray(element, item) ? null : (item ?? null);
+      },
+    { ...shallow, ...shaped },
+  );
+  library.generic<[List, ...number[]]>(
+    'array_slice(anyarray, int4, variadic int4) → anyarray',
+    ({ result }) =>
+      ([items, ...bounds]) =>
+        slice(result, items, bounds),
+    shaped,
+  );
+  type Assignment<Part> = readonly [List | null, Part, ...(number | null)[]];
+  library.generic<Assignment<Value>>(
+    'array_set_element(anyarray, anyelement, variadic int4) → anyarray',
+    ({ result: { element } }) =>
+      ([items, value, ...subscripts], context) => {
+        if (subscripts.length < shapeOf(element!, items ?? []).length) throw badSubscripts();
+        return assign(
+          element!,
+          items ?? [],
+          [value],
+          subscripts.flatMap((at) => [at, at]),
+          context,
+        );
+      },
+    { ...takesNulls, ...shaped },
+  );
+  library.generic<Assignment<List | null>>(
+    'array_set_slice(anyarray, anyarray, int4, variadic int4) → anyarray',
+    ({ result: { element } }) =>
+      ([items, source, ...bounds], context) =>
+        source === null
+          ? items
+          : assign(element!, items ?? [], elementsOf(element!, source), bounds, context),
+    { ...takesNulls, ...shaped },
+  );
+}
+
+function concatenated(
+  element: SqlType,
+  a: List | null,
+  b: List | null,
+  context: SqlContext,
+): List | null {
+  if (!a?.length || !b?.length) return a?.length ? a : (b ?? a);
+  reserveElements(a.length + b.length, context);
+  const depth = Math.max(shapeOf(element, a).length, shapeOf(element, b).length);
+  const [first, second] = [a, b].map((each) =>
+    shapeOf(element, each).length < depth ? [asItem(element, each)] : each,
+  ) as [List, List];
+  if (!equalValues(shapeOf(element, first).slice(1), shapeOf(element, second).slice(1)))
+    throw sqlError('2202E', 'cannot concatenate incompatible arrays');
+  return [...first, ...second];
+}
+
+function accumulated(element: SqlType, arrays: readonly (List | null)[]): List {
+  if (arrays.includes(null)) throw sqlError('22004', 'cannot accumulate null arrays');
+  if (arrays[0]?.length === 0) throw sqlError('2202E', 'cannot accumulate empty arrays');
+  return stacked(element, arrays);
+}
+
+export function defineArrayShapes(library: Library): void {
+  defineBounds(library);
+  defineSubscripts(library);
+  const [array, item, flags] = [
+    'anycompatiblearray',
+    'anycompatible',
+    { ...takesNulls, ...shaped },
+  ];
+  const plain = ({ element }: SqlType, items: List | null): List => {
+    if (innerArray(element!, items?.[0]))
+      throw sqlError('22000', 'argument must be empty or one-dimensional array');
+    return items ?? [];
+  };
+  library.generic<[List | null, Value]>(
+    `|| array_append(${array}, ${item}) → ${array}`,
+    ({ result }) =>
+      ([items, last]) => [...plain(result, items), last],
+    flags,
+  );
+  library.generic<[Value, List | null]>(
+    `|| array_prepend(${item}, ${array}) → ${array}`,
+    ({ result }) =>
+      ([first, items]) => [first, ...plain(result, items)],
+    flags,
+  );
+  library.generic<[List | null, List | null]>(
+    `|| array_cat(${array}, ${array}) → ${array}`,
+    ({ result }) =>
+      (args, context) =>
+        concatenated(result.element!, ...args, context),
+    flags,
+  );
+  library.define<[List]>('unnest(anyarray) → setof anyelement', ([items]) => items, shallow);
+  // The operand of ANY and ALL.
+  library.define<[List]>('array_elements(anyarray) → anyarray', ([items]) => items, shallow);
+  library.aggregate(
+    'array_agg(anyarray) → anyarray',
+    ({ result }) =>
+      new Collect(
+        (args) => args[0] as List | null,
+        (arrays) => accumulated(result.element!, arrays),
+      ),
+  );
+  library.generic<[Value, List | null, (List | null)?]>(
+    'array_fill(anyelement, int4[], int4[]?) → anyarray',
+    ({ result }) =>
+      ([value, sizes, lower = sizes?.map(() => 1) ?? null], context) => {
+        if (sizes === null || lower === null || sizes.includes(null) || lower.includes(null))
+          throw sqlError('22004', 'dimension values cannot be null');
+        if (isArray(sizes[0]) || lower.length !== sizes.length) throw badSubscripts();
+        if (lower.some((bound) => bound !== 1)) throw otherLowerBound();
+        const shape = sizes as readonly number[];
+        checkDimensions(shape.length);
+        reserveElements(
+          shape.some((length) => length < 0) ? Infinity : sizeOf(shape) * shape.length ** 2,
+          context,
+        );
+        return withShape(
+          result.element!,
+          Array.from({ length: sizeOf(shape) }, () => value),
+          shape,
+        );
+      },
+    flags,
+  );
+}

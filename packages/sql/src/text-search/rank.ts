@@ -1,0 +1,184 @@
+/** `ts_rank` and `ts_rank_cd`. Applications compare ranks with thresholds, so each step rounds as in PostgreSQL. */
+import { compareStrings, isArray } from '@themisdb/base';
+import { spend } from '../budget.ts';
+import type { SqlContext } from '../contract.ts';
+import { sqlError } from '../errors.ts';
+import type { List } from '../types/containers.ts';
+import { invalidParameter } from '../types/define.ts';
+import { treeOfQuery, type QueryNode, type QueryTerm } from '../types/tsquery.ts';
+import {
+  lexemesOf,
+  positionMax,
+  positionOf,
+  weightOf,
+  type Lexemes,
+  type Occurrence,
+} from '../types/tsvector.ts';
+import { acceptsWeight, holds, lexemesFor, occurrencesOf, termsOf } from './match.ts';
+
+const { fround } = Math;
+
+interface Ranking {
+  readonly query: QueryNode;
+  readonly lexemes: Lexemes;
+  readonly weigh: (occurrence: Occurrence) => number;
+  readonly context: SqlContext;
+}
+
+/** The sum of the reciprocal squares. */
+const seriesLimit = 1.64493406685;
+
+function byFrequency(terms: readonly QueryTerm[], { lexemes, weigh, context }: Ranking): number {
+  let rank = 0;
+  for (const found of terms.flatMap((term) => occurrencesOf(term, lexemes, context))) {
+    const weights = (found.length === 0 ? [0] : found).map(weigh);
+    const shares = weights.map((weight, i) => fround(weight / (i + 1) ** 2));
+    const best = Math.max(...weights);
+    rank = fround(
+      rank +
+        fround(
+          fround(best + shares.reduce((a, b) => fround(a + b))) - shares[weights.indexOf(best)]!,
+        ) /
+          seriesLimit,
+    );
+  }
+  return fround(rank / terms.length);
+}
+
+function byProximity(terms: readonly QueryTerm[], { lexemes, weigh, context }: Ranking): number {
+  const unplaced = [positionMax];
+  const earlier: Occurrence[][] = [];
+  let rank: number | undefined;
+  const addPairs = (own: Occurrence[], other: Occurrence[]): void => {
+    spend(context, 4 * own.length * other.length);
+    for (const a of own)
+      for (const b of other) {
+        const distance = Math.abs(positionOf(a) - positionOf(b));
+        if (distance === 0 && own !== unplaced && other !== unplaced) continue;
+        const nearness = fround(
+          distance === 0 || distance > 100
+            ? 1e-30
+            : 1 / (1.005 + 0.05 * Math.exp(distance / 1.5 - 2)),
+        );
+        const gain = fround(Math.sqrt(fround(fround(weigh(a) * weigh(b)) * nearness)));
+        rank = rank === undefined ? gain : fround(1 - (1 - rank) * (1 - gain));
+      }
+  };
+  for (const term of terms) {
+    const found = occurrencesOf(term, lexemes, context).map((each) =>
+      each.length === 0 ? unplaced : each,
+    );
+    for (const own of found) for (const other of earlier) addPairs(own, other);
+    earlier.push(...found.slice(-1));
+  }
+  return rank ?? fround(1e-20);
+}
+
+interface Hit {
+  readonly occurrence: Occurrence;
+  readonly terms: QueryTerm[];
+}
+
+function hitsOf({ query, lexemes, context }: Ranking): Hit[] {
+  const byLexeme = new Map<Occurrence[], Hit[]>();
+  for (const term of termsOf(query))
+    for (const found of occurrencesOf(term, lexemes, context)) {
+      if (!byLexeme.has(found))
+        byLexeme.set(
+          found,
+          found.map((occurrence) => ({ occurrence, terms: [] })),
+        );
+      for (const hit of byLexeme.get(found)!)
+        if (acceptsWeight(term, hit.occurrence)) hit.terms.push(term);
+    }
+  return [...lexemes.values()]
+    .flatMap((found) => byLexeme.get(found) ?? [])
+    .filter(({ terms }) => terms.length > 0)
+    .sort(({ occurrence: a }, { occurrence: b }) => positionOf(a) - positionOf(b) || a - b);
+}
+
+/** Cover density (Clarke, Cormack and Tudhope, 1999). A cover is a shortest passage that satisfies the query. */
+function byCovers(ranking: Ranking, dividesBySpread: boolean): number {
+  const { query, weigh, context } = ranking;
+  const hits = hitsOf(ranking);
+  const extend = (from: number, step: number, least: number): number | undefined => {
+    const seen = new Map<QueryTerm, number[]>();
+    for (let i = from; i >= least && i < hits.length; i += step) {
+      const { terms, occurrence } = hits[i]!;
+      spend(context, 4 * terms.length);
+      for (const term of terms)
+        if (seen.get(term)?.push(positionOf(occurrence)) === undefined)
+          seen.set(term, [positionOf(occurrence)]);
+      if (holds(query, (term) => seen.get(term) ?? [], context)) return i;
+    }
+    return undefined;
+  };
+  let [rank, covers, closeness, previous] = [0, 0, 0, Infinity];
+  for (let next = 0, last = extend(0, 1, 0); last !== undefined; last = extend(++next, 1, 0)) {
+    next = extend(last, -1, next)!;
+    const cover = hits.slice(next, last + 1).map(({ occurrence }) => occurrence);
+    const [start, end] = [positionOf(cover[0]!), positionOf(cover.at(-1)!)];
+    const noise = end - start - (last - next);
+    rank +=
+      cover.length /
+      cover.reduce((sum, each) => sum + 1 / weigh(each), 0) /
+      (1 + (noise < 0 ? (last - next) >> 1 : noise));
+    const middle = (start + end) / 2;
+    if (middle > previous) closeness += 1 / (middle - previous);
+    [previous, covers] = [middle, covers + 1];
+  }
+  return dividesBySpread && closeness > 0 ? rank / (covers / closeness) : rank;
+}
+
+export type RankArguments = readonly [
+  weights: List | undefined,
+  vector: string,
+  query: string,
+  normalization?: number,
+];
+
+function checkedWeights(given: List = [-1, -1, -1, -1]): number[] {
+  if (given.length < 4 || isArray(given[0]))
+    throw sqlError('2202E', 'array of weight must have one dimension and four elements');
+  if (given.includes(null)) throw sqlError('22004', 'array of weight must not contain nulls');
+  const weights = [0.1, 0.2, 0.4, 1].map((standard, i) =>
+    fround(Number(given[i]) >= 0 ? Number(given[i]) : standard),
+  );
+  if (weights.some((weight) => weight > 1)) throw invalidParameter('weight out of range');
+  return weights;
+}
+
+export function rankOf(
+  usesCovers: boolean,
+  [given, vector, text, flags = 0]: RankArguments,
+  context: SqlContext,
+): number {
+  const [weights, query] = [checkedWeights(given), treeOfQuery(text)];
+  if (query === undefined || vector === '') return 0;
+  const lexemes = flags === 0 ? lexemesFor(query, vector) : lexemesOf(vector);
+  const ranking = {
+    query,
+    lexemes,
+    context,
+    weigh: (each: Occurrence) => weights[weightOf(each)]!,
+  };
+  const terms = termsOf(query)
+    .sort((a, b) => compareStrings(a.lexeme, b.lexeme))
+    .filter(({ lexeme }, i, all) => lexeme !== all[i - 1]?.lexeme);
+  const needsAll = terms.length > 1 && (query.op === '&' || query.op === '<->');
+  let rank = usesCovers
+    ? byCovers(ranking, (flags & 4) !== 0)
+    : (needsAll ? byProximity : byFrequency)(terms, ranking);
+  const length = [...lexemes.values()].reduce((sum, each) => sum + Math.max(1, each.length), 0);
+  const rounded = usesCovers ? Number : fround;
+  const divisors = [
+    (usesCovers ? Math.log : Math.log2)(length + 1),
+    length,
+    1,
+    lexemes.size,
+    Math.log2(lexemes.size + 1),
+  ];
+  for (const [bit, divisor] of divisors.entries())
+    if ((flags >> bit) & 1) rank = rounded(rank / divisor);
+  return fround(flags & 32 ? rank / rounded(rank + 1) : rank);
+}

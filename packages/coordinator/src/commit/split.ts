@@ -124,15 +124,15 @@ export function splitByShard(
     for (const shard of publication.isEverywhere ? map.shards : [])
       Object.assign(at(shard), { schemaStep, ringRanges: map.rangesOf(shard) });
   }
-  const writers = new Set(drafts.keys());
   const writesRows = [...drafts.values()].some(
     ({ records, points }) => records.length + points.length > 0,
   );
   addReads(view, state, at);
   for (const shard of extras?.grants.keys() ?? []) at(shard);
   if (extras?.advisoryGrant !== undefined) at(1);
+  // A shard that gets no row, at most index entries, cannot tell otherwise that the reads are those of a writer.
   for (const [shard, draft] of drafts)
-    if (extras !== undefined || (writesRows && !writers.has(shard)))
+    if (extras !== undefined || (writesRows && draft.records.length === 0))
       draft.locking = {
         isPessimistic: extras?.isPessimistic ?? false,
         grant: extras?.grants.get(shard),

@@ -100,7 +100,10 @@ export const typeRows: Readonly<Record<string, RowSource>> = {
     })),
   pg_cast: () =>
     [
-      ...listedCasts().filter(({ source, target }) => source !== target),
+      ...listedCasts().filter(
+        ({ source, target }) =>
+          source !== target && [source, target].every((oid) => !typeByOid(oid)!.extension),
+      ),
       // The cast of a type to itself applies its modifier.
       ...allTypes
         .filter(({ applyModifier, element }) => applyModifier && !element)

@@ -62,7 +62,8 @@ function routines(): Map<Value, ListedRoutine[]> {
     };
     for (const [column, name] of Object.entries(supportFunctionsOf(type))) {
       const [parameter, result] = signatures[column] ?? [state, state];
-      support.set(name, { name, parameters: [parameter], result });
+      const takesModifier = result === own && (/^(array|record|(multi)?range)_$/.test(type.prefix) || typeByOid(own)?.applyModifier);
+support.set(name, { name, parameters: [parameter, ...(takesModifier ? [types.oid.oid, types.int4.oid] : [])], result });
     }
   }
   for (const { name } of callable) support.delete(name);

@@ -7,9 +7,10 @@ const parser = await loadSqlParser();
 /** The messages with which these features are refused. Any other refusal counts as a failure. */
 const byDesign = new RegExp(
   [
-    'user-defined function|DROP (FUNCTION|PROCEDURE|ROUTINE|AGGREGATE|OPERATOR|OPCLASS|OPFAMILY|CAST|TRIGGER|RULE|DOMAIN|POLICY|MATVIEW)',
-    'domain|composite|range type|user-defined type|inheritance|partition(s|ing|ed)|materialized view|on a view|CHECK OPTION',
-    'deferrable|exclusion constraint|CONSTRAINTS|MERGE|LISTEN|prepared transaction|scroll|backward|roles and privileges|file',
+    '^((CREATE|ALTER|DROP|COMMENT ON) (FUNCTION|PROCEDURE|ROUTINE|AGGREGATE|OPERATOR|CAST|(EVENT )?TRIGGER|RULE|DOMAIN|POLICY|LANGUAGE|COLLATION|TEXT SEARCH)|DO |CALL )',
+    '^((CREATE|ALTER|DROP) (ROLE|USER|GROUP|OWNED|DEFAULT PRIVILEGES)|GRANT|REVOKE|NOTIFY)|to another user|PARTITION|INHERIT|ROW LEVEL',
+    'domain|composite|range type|user-defined type|inheritance|partition(s|ing|ed)|on a view|CHECK OPTION',
+    'exclusion constraint|LISTEN|prepared transaction|scroll|backward|file',
     'type _?(point|line|lseg|box|path|polygon|circle|macaddr8|money|xml|\\w+range)\\b',
     'function (point|line|lseg|box|path|polygon|circle|\\w+range)\\(|Xml',
     'setting DateStyle',

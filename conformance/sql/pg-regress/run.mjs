@@ -15,7 +15,7 @@ const allScripts =
   insert_conflict constraints select errors select_into select_distinct select_distinct_on select_implicit select_having
   subselect union case join aggregates transactions random portals arrays update delete tablesample groupingsets
   identity generated tsrf foreign_key window functional_deps json jsonb json_encoding limit copy2 temp rangefuncs
-  prepare truncate sequence rowtypes returning with
+  prepare truncate sequence rowtypes returning with merge matview regproc dbsize guc drop_if_exists index_including
   bit timetz inet macaddr tstypes tsearch jsonpath jsonpath_encoding jsonb_jsonpath gin
   hstore/hstore citext/citext pg_trgm/pg_trgm uuid-ossp/uuid_ossp pgcrypto/init pgcrypto/sha2 pgcrypto/hmac-sha1
   pgcrypto/crypt-md5 pgcrypto/crypt-blowfish`.split(/\s+/);

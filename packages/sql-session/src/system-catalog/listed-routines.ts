@@ -1,5 +1,11 @@
 import type { Value } from '@themisdb/base';
-import { builtInRoutines, externalRoutines, types, type RoutineDefinition } from '@themisdb/sql';
+import {
+  builtInRoutines,
+  externalRoutines,
+  typeByOid,
+  types,
+  type RoutineDefinition,
+} from '@themisdb/sql';
 import { builtInTypeNamed, builtInTypes, supportFunctionsOf } from './listed-types.ts';
 import { groupedBy } from './relations.ts';
 
@@ -62,8 +68,14 @@ function routines(): Map<Value, ListedRoutine[]> {
     };
     for (const [column, name] of Object.entries(supportFunctionsOf(type))) {
       const [parameter, result] = signatures[column] ?? [state, state];
-      const takesModifier = result === own && (/^(array|record|(multi)?range)_$/.test(type.prefix) || typeByOid(own)?.applyModifier);
-support.set(name, { name, parameters: [parameter, ...(takesModifier ? [types.oid.oid, types.int4.oid] : [])], result });
+      const takesModifier =
+        result === own &&
+        (/^(array|record|(multi)?range)_$/.test(type.prefix) || typeByOid(own)?.applyModifier);
+      support.set(name, {
+        name,
+        parameters: [parameter, ...(takesModifier ? [types.oid.oid, types.int4.oid] : [])],
+        result,
+      });
     }
   }
   for (const { name } of callable) support.delete(name);

@@ -21,12 +21,22 @@ export interface Table {
   rows: Map<string, Row>;
 }
 
+/** A deferred constraint on a column: a unique one, or a foreign key to the `id` of its own table. */
+export type DeferredKind = 'unique' | 'reference';
+
 /** A table that SQL has declared, with the primary key `id`. */
 export interface SqlTable {
   /** The other columns. A default is a stored value, and the check is that an integer is not negative. */
   columns: Map<
     string,
-    { type: string; default: Value; notNull: boolean; unique: boolean; isChecked: boolean }
+    {
+      type: string;
+      default: Value;
+      notNull: boolean;
+      unique: boolean;
+      isChecked: boolean;
+      deferred: DeferredKind | null;
+    }
   >;
   /** The stored values by `id`, without nulls. */
   rows: Map<string, Row>;
@@ -57,11 +67,15 @@ export function tableOf(model: Model, name: string): Table {
 }
 
 /** Returns the model after a change, or the reason why the change is refused. */
-export function applied(model: Model, change: (copy: Model) => void): Model | string {
+export function applied(
+  model: Model,
+  change: (copy: Model) => void,
+  isCommit: boolean = true,
+): Model | string {
   const copy = structuredClone(model);
   try {
     change(copy);
-    mustHold(copy);
+    mustHold(copy, isCommit);
     return copy;
   } catch (error) {
     if (error instanceof Refused) return error.message;
@@ -69,8 +83,23 @@ export function applied(model: Model, change: (copy: Model) => void): Model | st
   }
 }
 
-/** @throws Refused if any declared constraint is broken. */
-export function mustHold(model: Model): void {
+export function violatesDeferred({ columns, rows }: SqlTable): boolean {
+  return [...columns].some(([name, { deferred }]) => {
+    const values = [...rows.values()].flatMap((row) =>
+      name in row ? JSON.stringify(row[name]) : [],
+    );
+    return deferred === 'unique'
+      ? new Set(values).size < values.length
+      : deferred === 'reference' && !values.every((id) => rows.has(id));
+  });
+}
+
+/** @throws Refused if any declared constraint is broken. Deferred ones count only at a commit. */
+export function mustHold(model: Model, isCommit: boolean = true): void {
+  refuseUnless(
+    !isCommit || ![...model.sqlTables.values()].some(violatesDeferred),
+    'a deferred constraint is violated',
+  );
   for (const { columns, rows } of model.sqlTables.values())
     for (const [name, { notNull, unique, isChecked }] of columns) {
       const values = [...rows.values()].flatMap((row) =>

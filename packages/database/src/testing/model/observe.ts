@@ -56,11 +56,14 @@ export async function observe({
 }
 
 function sqlTableOf(
-  { name: table, columns, indexes, sql }: CollectionInfo,
+  { name: table, columns, indexes, sql, foreignKeys }: CollectionInfo,
   rows: readonly Row[],
 ): SqlTable {
-  const unique = sql!.indexes!.filter(({ constraint }) => constraint === 'unique');
-  if (unique.length !== indexes.filter((index) => index.unique).length)
+  const unique = sql!.indexes!.filter(
+    ({ constraint, deferrable }) => constraint === 'unique' && !deferrable,
+  );
+  const deferred = sql!.indexes!.filter(({ deferrable }) => deferrable);
+  if (unique.length + deferred.length !== indexes.filter((index) => index.unique).length)
     throw new Error(`the unique indexes of ${table} differ from its constraints`);
   const described = columns!.slice(1).map(
     ({ name, ...column }) =>
@@ -71,6 +74,11 @@ function sqlTableOf(
           default: column.default ?? null,
           notNull: column.notNull === true,
           unique: unique.some(({ keys }) => keys[0]!.column === name),
+          deferred: foreignKeys?.some((key) => key.column === name)
+            ? 'reference'
+            : deferred.some(({ keys }) => keys[0]!.column === name)
+              ? 'unique'
+              : null,
           isChecked: sql!.checks!.some(({ text }) => text.startsWith(name)),
         },
       ] as const,

@@ -2,7 +2,16 @@
 // UTC on all dates that occur here.
 
 import type { Value } from '@themisdb/base';
-import { applied, mustHold, refuseUnless, type Model, type Row, type SqlTable } from './model.ts';
+import {
+  applied,
+  mustHold,
+  refuseUnless,
+  violatesDeferred,
+  type DeferredKind,
+  type Model,
+  type Row,
+  type SqlTable,
+} from './model.ts';
 import type { Draw, Operation } from './operations.ts';
 
 export type Statement = Omit<Operation, 'run'>;
@@ -44,11 +53,22 @@ function drawValue(
   return prng.chance(0.1) ? ['NULL', null] : [`'${text}'`, stored];
 }
 
+function deferredFor(type: string): DeferredKind {
+  return type === 'int4' ? 'reference' : 'unique';
+}
+
+function deferredText(table: string, column: string, kind: DeferredKind): string {
+  const definition =
+    kind === 'unique' ? `UNIQUE (${column})` : `FOREIGN KEY (${column}) REFERENCES ${table}`;
+  return `CONSTRAINT ${table}_${column}_later ${definition} INITIALLY DEFERRED`;
+}
+
 function create({ prng }: Draw, name: string): Statement {
   const type = prng.pick(Object.keys(samples));
-  const plain = { default: null, notNull: false, unique: false, isChecked: false };
+  const deferred = prng.pick([null, deferredFor(type)]);
+  const plain = { default: null, notNull: false, unique: false, isChecked: false, deferred };
   return {
-    text: `CREATE TABLE ${name} (id int PRIMARY KEY, a ${type})${prng.chance(0.3) ? ' WITH (shard_key = id)' : ''}`,
+    text: `CREATE TABLE ${name} (id int PRIMARY KEY, a ${type}${deferred ? `, ${deferredText(name, 'a', deferred)}` : ''})${prng.chance(0.3) ? ' WITH (shard_key = id)' : ''}`,
     apply: ({ sqlTables }) =>
       void sqlTables.set(name, { columns: new Map([['a', { ...plain, type }]]), rows: new Map() }),
   };
@@ -102,6 +122,7 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
           notNull: false,
           unique: false,
           isChecked: false,
+          deferred: null,
           ...old,
           ...patch,
         });
@@ -127,6 +148,10 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
     setDefault,
     change(`ALTER ${column} ${old.notNull ? 'DROP' : 'SET'} NOT NULL`, { notNull: !old.notNull }),
     change(constraint('key', old.unique, `UNIQUE (${column})`), { unique: !old.unique }),
+    change(
+      constraint('later', old.deferred !== null, deferredText(name, column, deferredFor(type))),
+      { deferred: old.deferred === null ? deferredFor(type) : null },
+    ),
   ];
   if (prng.chance(0.6)) choices.push(change(`DROP ${column}`, 'drop', () => null));
   if (type === 'int4')
@@ -169,14 +194,18 @@ export function drawSql(draw: Draw): Statement {
   for (let left = draw.prng.between(1, 3); left > 0 && typeof model !== 'string'; left--) {
     const statement = drawStatement({ ...draw, model });
     statements.push(statement);
-    model = applied(model, (copy) => statement.apply(copy));
+    model = applied(model, (copy) => statement.apply(copy), false);
   }
   return {
     text: statements.map(({ text }) => text).join('; '),
     apply(copy) {
+      const pending = new Set<string>();
       for (const statement of statements) {
         statement.apply(copy);
-        mustHold(copy);
+        mustHold(copy, false);
+        for (const [name, table] of copy.sqlTables) if (violatesDeferred(table)) pending.add(name);
+        const changed = /^(?:ALTER TABLE|DROP TABLE|TRUNCATE) (\w+)/.exec(statement.text)?.[1];
+        refuseUnless(!pending.has(changed!), `${changed} has a pending check`);
       }
     },
   };

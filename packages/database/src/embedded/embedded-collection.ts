@@ -1,5 +1,5 @@
 import type { Entity } from '@themisdb/protocol';
-import type { StoredRecord, WriteOptions } from '@themisdb/storage';
+import { immediateConstraints, type StoredRecord, type WriteOptions } from '@themisdb/storage';
 import { Collections } from '../collections/collections.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { findEntity, insertEntity, removeEntity, writeEntity } from '../entities/entities.ts';
@@ -64,6 +64,7 @@ export function makeCollection<T extends object>(session: Session, name: string)
       const values = documents.map(toDocument);
       const { value: results } = await session.write(async (transaction) => {
         const collection = mustCollection(transaction.catalog, session.namespace, name);
+        if (session.joined === undefined) transaction.constraints.modes = immediateConstraints;
         const inserted = await transaction.insertMany(collection, values);
         return () => inserted;
       });

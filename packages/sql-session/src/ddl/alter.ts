@@ -23,7 +23,7 @@ import {
 import { addIndex } from './draft-indexes.ts';
 import { checkedOptions, mustBeDefaultStorage, type OptionOwner } from './options.ts';
 import { TableChange } from './table-change.ts';
-import { hasNoEffect, tuningAfter } from './table-properties.ts';
+import { hasNoEffect } from './table-properties.ts';
 import {
   invertedClassOf,
   isInverted,

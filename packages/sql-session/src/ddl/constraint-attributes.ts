@@ -1,4 +1,4 @@
-import { sqlError, type pg } from '@themisdb/sql';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { Deferrable } from '@themisdb/storage';
 
 export function deferrableOf({
@@ -42,4 +42,27 @@ export function withAttributes(listed: readonly pg.Constraint[]): pg.Constraint[
       });
   }
   return constraints;
+}
+
+/** The parser also knows the clauses of later versions of PostgreSQL. */
+export function mustBeSupported({
+  contype,
+  is_enforced,
+  without_overlaps,
+  fk_with_period,
+  pk_with_period,
+  location,
+}: pg.Constraint): void {
+  if ((without_overlaps ?? fk_with_period ?? pk_with_period) === true)
+    throw unsupported(
+      'WITHOUT OVERLAPS or PERIOD',
+      'Check the condition in a SERIALIZABLE transaction.',
+      location,
+    );
+  if (/CHECK|FOREIGN|NOT_ENFORCED/.test(contype!) && is_enforced !== true)
+    throw unsupported(
+      'NOT ENFORCED',
+      'Leave the constraint out, or add it as NOT VALID.',
+      location,
+    );
 }

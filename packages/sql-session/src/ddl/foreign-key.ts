@@ -86,7 +86,7 @@ export function foreignKeyOf(
     throw invalid('number of referencing and referenced columns for foreign key disagree');
   const deleteSets =
     fk_del_set_cols &&
-    namesOf(fk_del_set_cols).map((column) => {
+    [...new Set(namesOf(fk_del_set_cols))].map((column) => {
       draft.column(column);
       if (columns.includes(column)) return columns.indexOf(column);
       throw sqlError(

@@ -2,7 +2,7 @@
 
 import { collectionNameOf, isTemporary, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import { sqlTree } from '@themisdb/query';
-import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import { quoteIdentifier, sqlError, sqlTokens, type ParsedStatement, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import type { Ddl } from './ddl-context.ts';
 import { dependedOn, ownersOf } from './dependencies.ts';
@@ -40,13 +40,46 @@ export async function createSchema(
   { schemaname, authrole, schemaElts, if_not_exists }: pg.CreateSchemaStmt,
   ddl: Ddl,
 ): Promise<void> {
-  if (schemaElts !== undefined)
-    throw unsupported(
-      'a list of objects in CREATE SCHEMA',
-      'Create the objects in statements of their own.',
-    );
   const name = schemaname ?? authrole!.rolename ?? ddl.names.userName;
   if (isNewSchema(name, ddl, if_not_exists) && name !== 'public') await schemaCollection(name, ddl);
+  if (schemaElts !== undefined) await createElements(name, ddl);
+}
+
+const elementOrder = ['CreateSeqStmt', 'CreateStmt', 'ViewStmt', 'IndexStmt'];
+
+/** Runs the statements inside CREATE SCHEMA, with the new schema at the front of the search path. */
+async function createElements(schema: string, ddl: Ddl): Promise<void> {
+  const {
+    scope,
+    statement: { text },
+  } = ddl;
+  const starts = [...sqlTokens(text)]
+    .filter((token) => /^(create|grant)$/i.test(token.text))
+    .slice(1)
+    .map(({ start }) => start);
+  const rank = ({ tree }: ParsedStatement): number =>
+    elementOrder.indexOf(sqlTree.typeOfNode(tree));
+  const elements = starts
+    .map((start, i) => ddl.parse(text.slice(start, starts[i + 1])))
+    .sort((a, b) => rank(a) - rank(b));
+  const path = scope.setting('search_path');
+  scope.changeSetting('search_path', `${quoteIdentifier(schema)}, ${path}`, true);
+  try {
+    for (const element of elements) {
+      const { relation, view, sequence } = Object.values(element.tree)[0] as Partial<
+        Record<string, pg.RangeVar>
+      >;
+      const { schemaname = schema } = relation ?? view ?? sequence ?? {};
+      if (schemaname !== schema)
+        throw sqlError(
+          '42P15',
+          `CREATE specifies a schema (${schemaname}) different from the one being created (${schema})`,
+        );
+      await ddl.run(element);
+    }
+  } finally {
+    scope.changeSetting('search_path', path, true);
+  }
 }
 
 export async function dropSchemas(

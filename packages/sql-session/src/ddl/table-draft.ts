@@ -152,7 +152,14 @@ export class TableDraft {
   }
 
   /** Adds a column, and returns the constraints of its definition that may name other columns. */
-  addColumn({ colname, typeName, collClause, constraints }: pg.ColumnDef): pg.Constraint[] {
+  addColumn({
+    colname,
+    typeName,
+    collClause,
+    constraints,
+    compression,
+    storage_name,
+  }: pg.ColumnDef): pg.Constraint[] {
     const name = colname!;
     if (this.columns.some((column) => column.name === name))
       throw sqlError(
@@ -172,6 +179,16 @@ export class TableDraft {
         collClause,
       ),
     );
+    for (const [subtype, sval] of [
+      ['AT_SetCompression', compression],
+      ['AT_SetStorage', storage_name],
+    ] as const)
+      if (sval !== undefined)
+        this.change(
+          name,
+          {},
+          { tuning: columnTuningAfter(this.column(name), { subtype, def: { String: { sval } } }) },
+        );
     if (serial !== undefined) {
       const sequence = this.#addSequence(name, undefined);
       this.change(
@@ -277,6 +294,7 @@ export class TableDraft {
   /** @param column The column in whose definition the constraint stands. */
   addConstraint(constraint: pg.Constraint, column?: string): void {
     const { contype, raw_expr, location } = constraint;
+    mustBeSupported(constraint);
     const listed = (nodes: readonly pg.Node[] | undefined): string[] =>
       column === undefined ? namesOf(nodes) : [column];
     if (contype === 'CONSTR_FOREIGN')

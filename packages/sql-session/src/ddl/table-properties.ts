@@ -1,16 +1,15 @@
 import { sqlTree } from '@themisdb/query';
-import { sqlColumnType } from '@themisdb/models';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
-import type { ColumnSpec, ForeignKeySpec, SqlTuning } from '@themisdb/storage';
-import { checkedOptions, mustBeDefaultStorage, optionsAfter, type OptionOwner } from './options.ts';
+import type { ForeignKeySpec, SqlTuning } from '@themisdb/storage';
+import { mustBeDefaultStorage } from './options.ts';
 import type { TableDraft } from './table-draft.ts';
 import { deferrableOf } from './constraint-attributes.ts';
 import { foreignKeyName } from '../system-catalog/relations.ts';
-import { optionsOf } from './ddl-context.ts';
+import { columnTuningAfter, tuningAfter } from './tuning.ts';
 
 // The commands of ALTER TABLE that change neither the columns nor the set of constraints.
 
-const { itemsOf, nodeAs } = sqlTree;
+const { nodeAs } = sqlTree;
 
 /** Whether a command changes nothing that is stored. The connected user owns every object. */
 export function hasNoEffect({ subtype, name }: pg.AlterTableCmd): boolean {
@@ -19,54 +18,6 @@ export function hasNoEffect({ subtype, name }: pg.AlterTableCmd): boolean {
   return /^AT_(ChangeOwner|(Disable|NoForce)RowSecurity|(En|Dis)ableTrigUser|DropOids|SetTableSpace|SetAccessMethod)$/.test(
     subtype!,
   );
-}
-
-/** Returns the change that a command makes to the tuning of a whole relation, if it is such a command. */
-export function tuningAfter(
-  before: SqlTuning | undefined,
-  { subtype, def }: pg.AlterTableCmd,
-  owner: OptionOwner,
-): SqlTuning | undefined {
-  if (/^AT_Set(Un)?Logged$/.test(subtype!))
-    return { ...before, isUnlogged: subtype === 'AT_SetUnLogged' };
-  if (
-    !(owner === 'column' ? /^AT_(Set|Reset)Options$/ : /^AT_(Set|Reset)RelOptions$/).test(subtype!)
-  )
-    return undefined;
-  const isReset = subtype!.includes('Reset');
-  const given = isReset ? optionsOf(itemsOf(def)) : checkedOptions(itemsOf(def), owner);
-  const fixed = ['shard_key', 'global', 'check_option'].find((name) => given.has(name));
-  if (fixed !== undefined)
-    throw unsupported(
-      `changing the parameter ${fixed}`,
-      'Create a new object, and copy the rows with INSERT … SELECT.',
-    );
-  return { ...before, options: optionsAfter(before?.options, itemsOf(def), isReset) };
-}
-
-function columnTuningAfter(column: ColumnSpec, command: pg.AlterTableCmd): SqlTuning {
-  const { subtype, def } = command;
-  const before = column.sql?.tuning;
-  if (subtype === 'AT_SetStatistics') {
-    const target = def === undefined ? -1 : (nodeAs(def, 'Integer')!.ival ?? 0);
-    if (target < -1) throw sqlError('22023', `statistics target ${target} is too low`);
-    return { ...before, statistics: Math.min(target, 10_000) };
-  }
-  if (subtype!.endsWith('Options')) return tuningAfter(before, command, 'column')!;
-  const word = nodeAs(def, 'String')!.sval!;
-  const [property, codes] =
-    subtype === 'AT_SetStorage'
-      ? ['storage', { plain: 'p', external: 'e', extended: 'x', main: 'm' }]
-      : ['compression', { pglz: 'p', lz4: 'l', default: '' }];
-  const code = new Map(Object.entries(codes)).get(word);
-  if (code === undefined) throw sqlError('22023', `invalid ${property} type "${word}"`);
-  const { length, displayName } = sqlColumnType(column).type;
-  if (length !== -1 && word !== 'plain' && word !== 'default')
-    throw sqlError(
-      '0A000',
-      `column data type ${displayName} does not support the ${property} ${word}`,
-    );
-  return { ...before, [property]: code };
 }
 
 /** Gives one index of a table a mark, and takes it from the others. */
@@ -125,6 +76,11 @@ export function changeProperty(draft: TableDraft, command: pg.AlterTableCmd): vo
       return changeConstraint(draft, name!, { isNotValid: undefined });
     case 'AT_AlterConstraint': {
       const given = nodeAs(def, 'ATAlterConstraint')!;
+      if (given.alterEnforceability === true || given.alterInheritability === true)
+        throw unsupported(
+          'ALTER CONSTRAINT with ENFORCED or INHERIT',
+          'Drop the constraint instead.',
+        );
       return changeConstraint(draft, given.conname!, { deferrable: deferrableOf(given) });
     }
     case 'AT_EnableTrigAll':

@@ -480,7 +480,10 @@ async function prepareExplain(
   const isRun = given.analyze;
   const query = await prepareStatement(
     scope,
-    { ...statement, tree: tree! },
+    {
+      ...statement,
+      tree: (isRun ? undefined : sqlTree.nodeAs(tree, 'CreateTableAsStmt')?.query) ?? tree!,
+    },
     parameterTypes,
     transaction,
   );

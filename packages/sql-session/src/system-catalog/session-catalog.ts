@@ -149,8 +149,7 @@ export class SessionCatalog implements SqlCatalog {
   /** Finds an enum type, or by a name such as `_mood` its array type. @throws 3F000 */
   userType(name: string, schema: string | undefined): SqlType | undefined {
     const { relations, path } = this;
-    if (schema !== undefined && schema !== 'pg_temp' && !relations.schemas.includes(schema))
-      throw sqlError('3F000', `schema "${schema}" does not exist`);
+    if (schema !== undefined) this.#mustSchema(schema);
     const extension = extensionOf(name);
     if (extension !== undefined && schema === this.schemaOfExtension(extension))
       return typeByName(name);
@@ -161,11 +160,15 @@ export class SessionCatalog implements SqlCatalog {
     return find(name) ?? (name.startsWith('_') ? find(name.slice(1))?.array : undefined);
   }
 
+  #mustSchema(schema: string): void {
+    if (schema !== 'pg_temp' && !this.relations.schemas.includes(schema))
+      throw sqlError('3F000', `schema "${schema}" does not exist`);
+  }
+
   /** See `SqlSchema.hasRoutines`. */
   hasRoutines(schema: string): boolean {
     if (sqlTree.schemaNames.includes(schema)) return true;
-    if (schema !== 'pg_temp' && !this.relations.schemas.includes(schema))
-      throw sqlError('3F000', `schema "${schema}" does not exist`);
+    this.#mustSchema(schema);
     return this.database.extensions?.some((each) => each.schema === schema) === true;
   }
 
@@ -238,6 +241,10 @@ export class SessionCatalog implements SqlCatalog {
   }
 
   oidOf(kind: ObjectKind, text: string): number | undefined {
+    const [qualifier] = /^\s*(\w+|"[^"]+")(?=\.[^.]*$)/.exec(text) ?? [];
+    if (qualifier !== undefined && (kind === 'regrole' || kind === 'regnamespace'))
+      throw sqlError('42602', 'invalid name syntax');
+    if (qualifier !== undefined) this.#mustSchema(parseQualifiedName(qualifier)[0]!);
     if (kind === 'regtype') return this.#typeOid(text);
     if (/^reg(proc|oper)/.test(kind)) return this.#routineOid(kind, text);
     const [name, schema] = parseQualifiedName(text).reverse() as [string, string?];

@@ -81,3 +81,23 @@ ALTER TABLE a.b ADD z int;
 SELECT * FROM a.b;
 --> SELECT 1 (x 23, y 23, z 23)
 --> ["1","1",null]
+CREATE SCHEMA listed CREATE VIEW v AS SELECT x FROM t CREATE TABLE t (x serial);
+--> CREATE SCHEMA
+SELECT * FROM listed.v;
+--> SELECT 0 (x 23)
+SELECT 'nope.t'::regclass;
+--> ERROR 3F000
+SELECT to_regclass('nope.t'), 'event_trigger'::regtype, 'listed.t[]'::regtype, 'array_in(cstring,oid,int)'::regprocedure, '+(int4,int4)'::regoperator, pg_has_role(current_user, 'usage'), oidvectortypes('23 25'), pg_size_bytes('1.5 kB');
+--> SELECT 1 (to_regclass 2205, regtype 2206, regtype 2206, regprocedure 2202, regoperator 2204, pg_has_role 16, oidvectortypes 25, pg_size_bytes 20)
+--> [null,"event_trigger","listed.t[]","array_in(cstring,oid,integer)","+(integer,integer)","t","integer, text","1536"]
+SELECT count(*) FROM information_schema.columns WHERE table_name = 'pg_class';
+--> SELECT 1 (count 20)
+--> ["33"]
+INSERT INTO listed.t DEFAULT VALUES;
+--> INSERT 0 1
+SELECT last_value FROM pg_sequences WHERE schemaname = 'listed';
+--> SELECT 1 (last_value 20)
+--> ["1"]
+SELECT utc_offset FROM pg_timezone_names WHERE name = 'Asia/Tokyo';
+--> SELECT 1 (utc_offset 1186)
+--> ["09:00:00"]

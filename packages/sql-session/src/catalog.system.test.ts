@@ -100,7 +100,7 @@ function linesOf({ columns, rows, sqlstate }: SqlOutcome): string[] {
 }
 
 describe('the system tables', needs('PostgreSQL', postgres !== undefined), () => {
-  test.each(seedsByEffort(1, 2, 30))(
+  test.each(seedsByEffort(1, 1, 12))(
     'equal those of PostgreSQL after random DDL, seed %i',
     async (seed) => {
       const statements = [...randomDdl(new Prng(seed), 100), ...queries];

@@ -24,6 +24,9 @@ wanted=(
   'javac default-jdk-headless the Java client'
   'mvn maven the Java client'
   '/usr/share/java/postgresql.jar libpostgresql-jdbc-java the JDBC driver as a client of SQL'
+  '/usr/share/doc/ruby-activerecord ruby-activerecord Rails as a client of SQL'
+  '/usr/share/doc/ruby-pg ruby-pg its driver'
+  'pgbouncer pgbouncer a connection pool'
 )
 
 is_installed() {
@@ -50,6 +53,7 @@ from_conda /opt/themisdb-seaweedfs weed seaweedfs
 from_conda /opt/themisdb-helm helm kubernetes-helm
 # The Python clients of SQL.
 from_conda /opt/themisdb-sql-clients alembic 'psycopg=3' 'sqlalchemy=2.0' 'pandas=2' asyncpg alembic
+from_conda /opt/themisdb-django django-admin 'django=5.2' 'psycopg=3'
 if [ "${1:-}" = --deploy ]; then
   from_conda /opt/themisdb-deploy kube-apiserver kubernetes-server kubernetes-client docker-compose
   wanted+=('buildah buildah building the image' 'debootstrap debootstrap its base image')

@@ -47,3 +47,18 @@ INSERT INTO everything VALUES
    '\N', '', '', '', NULL, 'infinity', '00:00', '-infinity', 'epoch', '0',
    'null', 'null', '{}', '{}', '{}', NULL);
 INSERT INTO everything DEFAULT VALUES;
+CREATE EXTENSION "uuid-ossp";
+CREATE UNLOGGED TABLE shop.shelves (
+  id int PRIMARY KEY,
+  token uuid DEFAULT uuid_generate_v4(),
+  label varchar(9) DEFAULT 'none',
+  place int UNIQUE INITIALLY DEFERRED,
+  parent int REFERENCES shop.shelves DEFERRABLE
+) WITH (fillfactor = 70);
+INSERT INTO shop.shelves VALUES (1, NULL, 'a', 0, 2), (2, NULL, 'b', 1, 1);
+ALTER TABLE shop.shelves ADD CHECK (place > 0) NOT VALID, REPLICA IDENTITY FULL;
+CREATE INDEX ON shop.shelves (label varchar_pattern_ops) INCLUDE (place);
+CREATE INDEX ON shop.shelves USING hash (token);
+CREATE MATERIALIZED VIEW shop.labels AS SELECT label, count(*) FROM shop.shelves GROUP BY label;
+CREATE UNIQUE INDEX ON shop.labels (label);
+CREATE MATERIALIZED VIEW shop.first_label AS SELECT min(label) FROM shop.labels;

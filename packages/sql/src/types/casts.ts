@@ -324,6 +324,8 @@ function ruleOf(from: SqlType, to: SqlType): Rule | undefined {
   if (from.fields !== undefined && to.oid === t.record.oid) return recordRule(from, to);
   if (from.element !== undefined && to.element?.array === to)
     return arrayRule(from.element, to.element);
+  if (from.element !== undefined && (to === t.oidvector || to === t.int2vector))
+    return vectorRule(from.element, to);
   if (from === t.unknown || from.category === 'S') {
     const context = from === t.unknown ? 'implicit' : 'explicit';
     if (to.category === 'S' && to !== t.name) return unchanged;
@@ -356,6 +358,17 @@ function arrayRule(from: SqlType, to: SqlType): Rule | undefined {
       return mapArray(items as List, from, to, (item) => convert(item, context));
     },
   };
+}
+
+function vectorRule(element: SqlType, to: SqlType): Rule | undefined {
+  const rule = arrayRule(element, to.element!);
+  const convert: Convert = (value, context) => {
+    const items = rule!.convert?.(value, context) ?? value;
+    if (Array.isArray(items) && items.every((item) => typeof item === 'number'))
+      return items as List;
+    throw sqlError('42804', `array is not a valid ${to.name}`);
+  };
+  return rule && { ...rule, context: 'explicit', convert, canFail: true };
 }
 
 function recordRule(from: SqlType, to: SqlType): Rule | undefined {

@@ -185,12 +185,13 @@ export function columnIndexes(
     .map(indexOfSql);
   const seen = new Set<string>();
   return [...unique, ...declared, ...foreign].filter(
-    ({ name, fields, unique, sparse, global, params }) => {
+    ({ name, fields, unique, sparse, global, params, storedValues }) => {
       const definition = JSON.stringify([
         fields,
         unique,
         sparse ?? params?.['nullsDistinct'] ?? params?.['analyzer'],
         global,
+        storedValues,
       ]);
       return !seen.has(name!) && !seen.has(definition) && seen.add(name!).add(definition);
     },
@@ -214,6 +215,7 @@ export function indexOfSql(index: SqlIndex): IndexSpec {
       unique: true,
       ...(nullsNotDistinct !== true && { params: { nullsDistinct: true } }),
     }),
+    ...(index.included && { storedValues: [...new Set(index.included.map(fieldOfColumn))] }),
     ...(isGlobal === true && !isEnforcing && { global: true }),
   };
 }

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# Installs the programs that CI does not run, or only the named groups. It needs root, and about 2 GB.
+set -euo pipefail
+tasks=$(realpath "$(dirname "$0")/tasks")
+mkdir -p /opt/themisdb-programs && cd /opt/themisdb-programs
+
+from_pypi() { python3 -m venv "$1" && "$1/bin/pip" install --quiet --no-compile "${@:2}"; }
+from_conda() { micromamba create --yes --quiet --prefix "$PWD/$1" --channel conda-forge "$1"; }
+
+install_debian() { apt-get install -y --no-install-recommends sysbench; }
+install_python() {
+  from_pypi python 'psycopg[binary,pool]' 'dbt-core==1.11.*' 'dbt-postgres==1.11.*' 'langchain-postgres==0.0.19' \
+    'llama-index-vector-stores-postgres==0.9.*' langgraph langgraph-checkpoint-postgres peewee
+}
+install_node() {
+  npm install --silent --ignore-scripts --prefix node pg knex@3 typeorm@1 sequelize@6 @mikro-orm/core@6 \
+    @mikro-orm/postgresql@6 prisma@7 @prisma/client@7 @prisma/adapter-pg@7
+}
+install_java() {
+  cp "$tasks/pom.xml" . && mvn --quiet dependency:copy-dependencies -DoutputDirectory=java
+}
+install_go() {
+  mkdir -p go && cd go && cp "$tasks/gorm.go" . && echo 'module task' >go.mod
+  go get gorm.io/gorm@v1.31 gorm.io/driver/postgres && go build -o gorm
+}
+install_airflow() { from_pypi airflow 'apache-airflow[postgres]==3.3.*'; }
+install_gitea() { from_conda gitea; }
+# The reference for the vector stores, with a PostgreSQL of its own.
+install_pgvector() { from_conda pgvector; }
+
+for group in ${*:-debian python node java go airflow gitea pgvector}; do ("install_$group"); done

@@ -13,34 +13,102 @@ export const installed = '/opt/themisdb-programs';
 
 type Launch = Pick<Program, 'command' | 'needs'>;
 
-const python = (file: string, home = `${installed}/python`): Launch => ({ command: `${home}/bin/python -W ignore $TASKS/${file}`, needs: home });
-const node = (file: string): Launch => ({ command: `node --no-warnings $TASKS/${file}`, needs: `${installed}/node` });
-const shell = (file: string, needs = '/bin/bash'): Launch => ({ command: `. $TASKS/${file}`, needs });
+const python = (file: string, home = `${installed}/python`): Launch => ({
+  command: `${home}/bin/python -W ignore $TASKS/${file}`,
+  needs: home,
+});
+const node = (file: string): Launch => ({
+  command: `node --no-warnings $TASKS/${file}`,
+  needs: `${installed}/node`,
+});
+const shell = (file: string, needs = '/bin/bash'): Launch => ({
+  command: `. $TASKS/${file}`,
+  needs,
+});
 const java = (name: string): Launch => ({
   command: `export CLASSPATH=".:$PROGRAMS/java/*"; javac -proc:none -d . $TASKS/${name}.java; java -XX:TieredStopAtLevel=1 ${name}`,
   needs: `${installed}/java`,
 });
 
 export const programs: readonly Program[] = [
-  { name: 'Django', task: '`migrate`, the admin, `loaddata`, `inspectdb`, `flush`', ...python('django_task.py', '/opt/themisdb-django'), isInCi: true },
-  { name: 'Active Record (Rails)', task: 'Migrations, validations, fixtures; dumping and loading the schema', command: 'ruby -W0 $TASKS/active_record.rb', needs: '/usr/share/doc/ruby-activerecord', isInCi: true },
-  { name: 'Flyway', task: '`migrate`, `validate` and `clean` in two schemas', ...java('FlywayTask') },
-  { name: 'Liquibase', task: '`update`, `generate-changelog`, a rollback, `drop-all`', ...java('LiquibaseTask') },
-  { name: 'dbt', task: '`build` twice, with five materializations, a snapshot and tests; `docs generate`', ...shell('dbt.sh', `${installed}/python`) },
-  { name: 'LangChain', task: 'Both vector stores, with filters', ...python('langchain_task.py'), usesVectors: true },
+  {
+    name: 'Django',
+    task: '`migrate`, the admin, `loaddata`, `inspectdb`, `flush`',
+    ...python('django_task.py', '/opt/themisdb-django'),
+    isInCi: true,
+  },
+  {
+    name: 'Active Record (Rails)',
+    task: 'Migrations, validations, fixtures; dumping and loading the schema',
+    command: 'ruby -W0 $TASKS/active_record.rb',
+    needs: '/usr/share/doc/ruby-activerecord',
+    isInCi: true,
+  },
+  {
+    name: 'Flyway',
+    task: '`migrate`, `validate` and `clean` in two schemas',
+    ...java('FlywayTask'),
+  },
+  {
+    name: 'Liquibase',
+    task: '`update`, `generate-changelog`, a rollback, `drop-all`',
+    ...java('LiquibaseTask'),
+  },
+  {
+    name: 'dbt',
+    task: '`build` twice, with five materializations, a snapshot and tests; `docs generate`',
+    ...shell('dbt.sh', `${installed}/python`),
+  },
+  {
+    name: 'LangChain',
+    task: 'Both vector stores, with filters',
+    ...python('langchain_task.py'),
+    usesVectors: true,
+  },
   { name: 'LangGraph', task: 'Checkpoints and the store', ...python('langgraph_task.py') },
-  { name: 'LlamaIndex', task: 'Vector and hybrid search', ...python('llama_index_task.py'), usesVectors: true },
-  { name: 'Peewee', task: 'Relations, upserts, migrations, reflection', ...python('peewee_task.py') },
+  {
+    name: 'LlamaIndex',
+    task: 'Vector and hybrid search',
+    ...python('llama_index_task.py'),
+    usesVectors: true,
+  },
+  {
+    name: 'Peewee',
+    task: 'Relations, upserts, migrations, reflection',
+    ...python('peewee_task.py'),
+  },
   { name: 'Prisma Client', task: 'Relations, upserts, transactions', ...node('prisma.mjs') },
   { name: 'TypeORM', task: 'The same, and synchronizing the schema', ...node('typeorm.mjs') },
   { name: 'MikroORM', task: 'The same', ...node('mikro-orm.mjs') },
   { name: 'Sequelize', task: 'The same', ...node('sequelize.mjs') },
   { name: 'Hibernate', task: 'The same', ...java('HibernateTask') },
-  { name: 'GORM', task: 'The same', command: `sed -n 's|.*gorm.io/gorm v\\(\\S*\\).*|\\1|p' $PROGRAMS/go/go.mod; $PROGRAMS/go/gorm`, needs: `${installed}/go/gorm` },
+  {
+    name: 'GORM',
+    task: 'The same',
+    command: `sed -n 's|.*gorm.io/gorm v\\(\\S*\\).*|\\1|p' $PROGRAMS/go/go.mod; $PROGRAMS/go/gorm`,
+    needs: `${installed}/go/gorm`,
+  },
   { name: 'Knex', task: 'Migrations, upserts, `whereJsonPath`', ...node('knex.mjs') },
-  { name: 'Gitea', task: '`migrate`; a repository with an issue', ...shell('gitea.sh', `${installed}/gitea`) },
-  { name: 'Airflow', task: '`db migrate`; a DAG run', ...shell('airflow.sh', `${installed}/airflow`) },
-  { name: 'PgBouncer', task: 'Transaction pooling', ...shell('pgbouncer.sh', '/usr/sbin/pgbouncer'), isInCi: true },
+  {
+    name: 'Gitea',
+    task: '`migrate`; a repository with an issue',
+    ...shell('gitea.sh', `${installed}/gitea`),
+  },
+  {
+    name: 'Airflow',
+    task: '`db migrate`; a DAG run',
+    ...shell('airflow.sh', `${installed}/airflow`),
+  },
+  {
+    name: 'PgBouncer',
+    task: 'Transaction pooling',
+    ...shell('pgbouncer.sh', '/usr/sbin/pgbouncer'),
+    isInCi: true,
+  },
   { name: 'sysbench', task: '`oltp_read_write`', ...shell('sysbench.sh', '/usr/bin/sysbench') },
-  { name: 'postgres_fdw', task: 'Importing a schema; reads and writes', ...shell('postgres-fdw.sh') },
+  {
+    name: 'postgres_fdw',
+    task: 'Importing a schema; reads and writes',
+    ...shell('postgres-fdw.sh'),
+  },
 ];

@@ -3,8 +3,22 @@ import { program, url } from './installed.mjs';
 const { MikroORM, EntitySchema } = program('@mikro-orm/postgresql');
 const id = { type: 'number', primary: true };
 const entities = [
-  new EntitySchema({ name: 'Author', properties: { id, name: { type: 'string', unique: true }, role: { enum: true, items: ['new', 'known'], default: 'new' } } }),
-  new EntitySchema({ name: 'Book', properties: { id, price: { type: 'decimal', default: 1, check: 'price > 0' }, author: { kind: 'm:1', entity: 'Author', deferMode: 'deferred' } } }),
+  new EntitySchema({
+    name: 'Author',
+    properties: {
+      id,
+      name: { type: 'string', unique: true },
+      role: { enum: true, items: ['new', 'known'], default: 'new' },
+    },
+  }),
+  new EntitySchema({
+    name: 'Book',
+    properties: {
+      id,
+      price: { type: 'decimal', default: 1, check: 'price > 0' },
+      author: { kind: 'm:1', entity: 'Author', deferMode: 'deferred' },
+    },
+  }),
 ];
 const orm = await MikroORM.init({ clientUrl: url, entities });
 await orm.schema.updateSchema();

@@ -29,7 +29,9 @@ export function checkRestore(
     return mustBeVacant(catalog, namespace, as ?? collection);
   const namespaces = namespace === undefined ? catalog.namespaces() : [as ?? namespace];
   const used = namespaces.find(
-    (name) => name !== systemNamespace && catalog.collections(name).length > 0,
+    (name) =>
+      name !== systemNamespace &&
+      catalog.collections(name).some(({ sql }) => sql?.database === undefined),
   );
   if (used === undefined) return;
   const way =
@@ -63,7 +65,7 @@ export function restoredNamespace(
 export function select(timeline: Timeline, request: RestoreRequest, catalog: Catalog): Selected[] {
   const all = timeline.collections.map((history) => ({ ...history.last, history }));
   const { namespace, collection, as } = request;
-  if (namespace === undefined) return all;
+  if (namespace === undefined) return withoutKnownDatabases(all, catalog);
   const inside = all.filter((each) => each.namespace === namespace);
   const selected =
     collection === undefined
@@ -75,7 +77,17 @@ export function select(timeline: Timeline, request: RestoreRequest, catalog: Cat
     throw themisError('INVALID_FIELD', {
       message: `clients have encrypted attributes of ${bound.history.last.spec.name} under its present name, so it can be restored only under that name`,
     });
-  return selected;
+  return withoutKnownDatabases(selected, catalog);
+}
+
+/** A database that exists keeps its own properties. Their entries come last, so that a resumed restore has the same order. */
+function withoutKnownDatabases(selected: readonly Selected[], catalog: Catalog): Selected[] {
+  return [
+    ...selected.filter(({ spec }) => spec.sql?.database === undefined),
+    ...selected.filter(
+      ({ namespace, spec }) => spec.sql?.database && !catalog.find(namespace, spec.name),
+    ),
+  ];
 }
 
 function tableWithSequences(

@@ -25,7 +25,16 @@ import type { Expression } from '../plan/expression.ts';
 import type { SqlSchema } from './context.ts';
 import type { Table } from './scope.ts';
 import type { ModifiedType } from './tree.ts';
-import { aqlCall, dependence, form, literal, member, typed, type Typed } from './typed.ts';
+import {
+  aqlCall,
+  constant,
+  dependence,
+  form,
+  literal,
+  member,
+  typed,
+  type Typed,
+} from './typed.ts';
 
 export interface TableColumn extends ModifiedType {
   readonly name: string;
@@ -204,6 +213,12 @@ export function tableOver(
           row: own,
         };
       },
+    });
+  if (described.every((column) => column.name !== 'tableoid'))
+    columns.push({
+      name: 'tableoid',
+      isHidden: true,
+      get: () => constant(schema.oidOf(collection), types.oid),
     });
   const key = collection.sql?.primaryKey?.columns ?? ['_key'];
   const primaryKey = key.map((each) => described.findIndex((column) => column.name === each));

@@ -36,7 +36,8 @@ export async function measureReplicas(
     const catalog = store.catalog();
     for (const namespace of catalog.namespaces().filter((name) => name !== systemNamespace))
       for (const collection of catalog.collections(namespace))
-        collections.push(await sizeOfCollection(store, collection));
+        if (collection.sql?.database === undefined)
+          collections.push(await sizeOfCollection(store, collection));
     collections = addSizes(collections);
   }
   return { shards, itemized, collections };

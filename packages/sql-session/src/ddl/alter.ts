@@ -29,6 +29,7 @@ import {
   isInverted,
   metricOfOperatorClass,
 } from '../system-catalog/operator-classes.ts';
+import { tuningAfter } from './tuning.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 

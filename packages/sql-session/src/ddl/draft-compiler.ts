@@ -75,7 +75,9 @@ export function compileIndex(draft: TableDraft, index: DraftIndex): SqlIndex {
         '42704',
         `data type ${type.type.displayName} has no default operator class for access method "btree"`,
       );
-    const partial = draft.compile(text, { kind: 'index expression', predicate });
+    // A row with a null field is not null itself.
+    const key = predicate !== undefined && index.nullsNotDistinct === true ? `ROW(${text})` : text;
+    const partial = draft.compile(key, { kind: 'index expression', predicate });
     if (!partial.isImmutable)
       throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
     if (predicate !== undefined) return `(${partial.text})`;

@@ -2,7 +2,7 @@
 
 import { sqlColumnType } from '@themisdb/models';
 import { collationFor, sqlTree } from '@themisdb/query';
-import { quoteIdentifier, sqlError, unsupported, type pg, type SqlType } from '@themisdb/sql';
+import { quoteIdentifier, sqlError, type pg, type SqlType } from '@themisdb/sql';
 import type { SqlIndexKey } from '@themisdb/storage';
 import { checkedOperatorClass, distinctNames } from '../system-catalog/operator-classes.ts';
 import { deferrableOf } from './constraint-attributes.ts';
@@ -161,11 +161,6 @@ export function addIndex(
       };
     },
   );
-  if (whereClause !== undefined && nulls_not_distinct === true)
-    throw unsupported(
-      'NULLS NOT DISTINCT in a partial index',
-      'Index coalesce(column, …) instead.',
-    );
   const parts = nodesAs(indexParams, 'IndexElem').map(
     ({ name, expr }) => name ?? sqlTree.columnNameOf(expr!) ?? 'expr',
   );

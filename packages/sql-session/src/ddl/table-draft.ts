@@ -32,7 +32,7 @@ import {
 } from '@themisdb/storage';
 import { foreignKeyName } from '../system-catalog/relations.ts';
 import { inExpression, type QualifiedName } from '../system-catalog/stored-text.ts';
-import { withAttributes } from './constraint-attributes.ts';
+import { mustBeSupported, withAttributes } from './constraint-attributes.ts';
 import { qualifiedNameOf, relationNameOf, type Ddl } from './ddl-context.ts';
 import { compileColumn, compileIndex } from './draft-compiler.ts';
 import { addKey } from './draft-indexes.ts';
@@ -40,6 +40,7 @@ import { foreignKeyOf } from './foreign-key.ts';
 import { defineSequence } from './sequence-options.ts';
 import { withRenamedColumn } from './source-text.ts';
 import { withTimesFixed } from './stored-literals.ts';
+import { columnTuningAfter } from './tuning.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 

@@ -205,6 +205,10 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     return (this.#transactionId ??= this.engine.nextTransactionId());
   }
 
+  get clientAddress(): string | undefined {
+    return this.#options.connection?.address;
+  }
+
   get isConnection(): boolean {
     return this.#options.connection !== undefined;
   }

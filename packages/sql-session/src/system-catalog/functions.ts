@@ -18,6 +18,7 @@ import { defineCatalogFunctions } from './catalog-functions.ts';
 import { definePrivilegeFunctions } from './privileges.ts';
 import { systemRows } from './system-rows.ts';
 import { visibleDatabases } from './server-rows.ts';
+import { unlessInvalid } from './bound-text.ts';
 
 export const sessionFunctions: readonly RoutineDefinition[] = definitions;
 
@@ -86,6 +87,14 @@ for (const [name, type] of [
   define(`${name} ${name}_if_assigned`, `() → ${type}`, (_, catalog) =>
     asInteger(scopeOf(catalog).transactionId),
   );
+define('inet_client_addr', '() → inet', (_, catalog) =>
+  unlessInvalid(() =>
+    types.inet.input((scopeOf(catalog).clientAddress ?? '').replace(/^::ffff:/, ''), utcContext),
+  ),
+);
+// A connection can come through a router, so these are unknown, as they are for a Unix socket.
+define('inet_server_addr', '() → inet', () => null);
+define('inet_server_port inet_client_port', '() → int4', () => null);
 // These report on mechanisms that do not exist here.
 define('pg_is_in_recovery pg_jit_available', '() → bool', () => false);
 define('pg_trigger_depth', '() → int4', () => 0);

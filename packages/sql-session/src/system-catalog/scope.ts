@@ -37,6 +37,7 @@ export interface SqlScope extends SequenceUser {
   settings(): readonly ListedSetting[];
   readonly databaseName: string;
   readonly backendPid: number;
+  readonly clientAddress: string | undefined;
   /** The schema for the temporary objects of the session. It exists only while it has any. */
   readonly temporarySchema: string | undefined;
   readonly advisoryLocks: SessionAdvisoryLocks;

@@ -207,3 +207,16 @@ SELECT conname, convalidated FROM pg_constraint WHERE conrelid = 'v'::regclass;
 --> SELECT 2 (conname 19, convalidated 16)
 --> ["twice","t"]
 --> ["v_x_check","t"]
+CREATE TABLE n (a numeric, b bool);
+--> CREATE TABLE
+CREATE UNIQUE INDEX ON n (a) NULLS NOT DISTINCT WHERE b;
+--> CREATE INDEX
+INSERT INTO n VALUES (NULL, false), (NULL, false), (NULL, true), (1, true);
+--> INSERT 0 4
+INSERT INTO n VALUES (NULL, true);
+--> ERROR 23505: duplicate key value violates unique constraint "n_a_idx"
+INSERT INTO n VALUES (1.0, true);
+--> ERROR 23505: duplicate key value violates unique constraint "n_a_idx"
+SELECT tableoid::regclass, a FROM n WHERE b AND a = 1;
+--> SELECT 1 (tableoid 2205, a 1700)
+--> ["n","1"]

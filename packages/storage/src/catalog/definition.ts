@@ -213,7 +213,10 @@ export function indexOfSql(index: SqlIndex): IndexSpec {
     }),
     ...(isEnforcing && {
       unique: true,
-      ...(nullsNotDistinct !== true && { params: { nullsDistinct: true } }),
+      // The keys of a partial index are null outside its predicate.
+      ...((nullsNotDistinct !== true || index.predicate !== undefined) && {
+        params: { nullsDistinct: true },
+      }),
     }),
     ...(index.included && { storedValues: [...new Set(index.included.map(fieldOfColumn))] }),
     ...(isGlobal === true && !isEnforcing && { global: true }),

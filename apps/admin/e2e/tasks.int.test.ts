@@ -249,7 +249,7 @@ describe.each(hands)('by $name', needsChromium, ({ name, press, fill, choose }) 
     expect(await status()).toBe(401);
     await press(link(page, 'Audit'));
     await see(page, 'is intact');
-    await fill(page.getByRole('searchbox'), 'delete /api/admin');
+    await fill(page.getByRole('searchbox'), 'delete /api/admin/api-keys');
     await press(button(page, 'Search'));
     await expect
       .poll(() => page.locator('tbody tr').allTextContents())

@@ -142,3 +142,23 @@ test.each([1, 2])(
       });
     }),
 );
+
+test('destroying the keys of a namespace includes those of its dropped and truncated collections', () =>
+  withDatabase(
+    { shards: 2, rootKeys: () => testRootKeys(1) },
+    async ({ database, open, stores }) => {
+      for (const name of ['drop', 'truncate'] as const)
+        await (
+          await database.createCollection({ name, encryption: { fields: { pin: [] } } })
+        )[name]();
+      await new KeyManager(open).destroy('default');
+      await open.env.timers.sleep(100);
+      for (const { context } of stores.values())
+        expect(
+          Array.from(
+            context.views.current.catalog.content.entries,
+            ({ info }) => info.encryption!.keyring!.wrapped,
+          ),
+        ).toEqual(['', '', '']);
+    },
+  ));

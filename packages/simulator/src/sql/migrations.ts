@@ -12,6 +12,12 @@ const neutralChanges: readonly ((table: string, name: string) => readonly string
     `DROP INDEX IF EXISTS ${table}_extra`,
     `CREATE INDEX IF NOT EXISTS ${table}_extra ON ${table} (id)`,
   ],
+  (table, name) => [
+    `ALTER TABLE ${table} RENAME n TO ${name}`,
+    `DROP INDEX IF EXISTS ${table}_renamed`,
+    `CREATE INDEX ${table}_renamed ON ${table} (${name})`,
+    `ALTER TABLE ${table} RENAME ${name} TO n`,
+  ],
   (table) => ['SAVEPOINT s', `TRUNCATE ${table} CASCADE`, 'ROLLBACK TO s'],
 ];
 

@@ -86,6 +86,19 @@ test.each([
   }),
 );
 
+test('the oid of a table and the numbers of its columns outlast every change', () =>
+  withTable(async (sql) => {
+    const [oid] = await sql.rows("SELECT 't'::regclass::oid");
+    const query = `SELECT attname, attnum FROM pg_attribute WHERE attrelid = ${oid} AND attnum > 0 AND NOT attisdropped ORDER BY 2`;
+    for (const change of [
+      'ALTER TABLE t DROP s, ADD z int DEFAULT 1',
+      'ALTER TABLE t ALTER d TYPE text',
+      'TRUNCATE t CASCADE',
+      'ALTER TABLE t RENAME TO u',
+    ])
+      expect(await sql.rows(change, query)).toEqual(['id|1', 'n|2', 'd|4', 'z|5']);
+  }));
+
 test('a change over HTTP writes no row either', () =>
   withDatabase({}, async (source) => {
     const columns = [

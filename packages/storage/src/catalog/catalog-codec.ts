@@ -19,6 +19,7 @@ export function encodeEntry({
   historyStart,
   isDropped,
   publishedAt,
+  alteredAt,
   layoutChanges,
 }: CatalogEntry): Uint8Array {
   const { namespace, name, model, type, schemaVersion, indexes } = info;
@@ -26,6 +27,7 @@ export function encodeEntry({
   stored['historyStart'] = formatTimestamp(historyStart);
   stored['isDropped'] = isDropped;
   if (publishedAt !== undefined) stored['publishedAt'] = formatTimestamp(publishedAt);
+  if (alteredAt !== undefined) stored['alteredAt'] = formatTimestamp(alteredAt);
   if (layoutChanges !== undefined) stored['layoutChanges'] = plain(layoutChanges);
   if (info.originId !== undefined) stored['originId'] = info.originId;
   if (info.publicVersion !== undefined) stored['publicVersion'] = info.publicVersion;
@@ -78,14 +80,16 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     originId: stored['originId'] as number | undefined,
   };
   const historyStart = BigInt(`0x${stored['historyStart'] as string}`);
-  const published = stored['publishedAt'] as string | undefined;
-  const publishedAt = published === undefined ? undefined : BigInt(`0x${published}`);
+  const [publishedAt, alteredAt] = [stored['publishedAt'], stored['alteredAt']].map((text) =>
+    text === undefined ? undefined : BigInt(`0x${text as string}`),
+  );
   const layoutChanges = stored['layoutChanges'] as unknown as CatalogEntry['layoutChanges'];
   return {
     info,
     historyStart,
     isDropped: stored['isDropped'] === true,
     publishedAt,
+    alteredAt,
     layoutChanges,
   };
 }

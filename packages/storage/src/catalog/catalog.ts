@@ -23,6 +23,8 @@ export interface CatalogEntry {
    * replacement. Earlier changes to this collection only copied the rows.
    */
   readonly publishedAt?: Timestamp | undefined;
+  /** The last change of columns after which rows read differently, although their versions stayed. */
+  readonly alteredAt?: Timestamp | undefined;
   /** The changes of columns that the change log may still span, oldest first. See `definitionAt`. */
   readonly layoutChanges?: readonly LayoutChange[] | undefined;
 }

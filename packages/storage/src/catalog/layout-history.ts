@@ -5,6 +5,7 @@ import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import type { CatalogEntry, LayoutChange } from './catalog.ts';
+import { readsDifferently } from './row-layout.ts';
 
 /** Adds the layout that `entry` replaces at `version` to its history, and forgets those that no retained change has. */
 export function withLayoutHistory(
@@ -21,7 +22,10 @@ export function withLayoutHistory(
   const losesKey = primaryKey !== undefined && entry.info.sql?.primaryKey === undefined;
   if (slots.length > 0 || next.length !== old.length || losesKey)
     changes.push({ version: formatTimestamp(version), slotCount: old.length, slots, primaryKey });
-  return { ...entry, layoutChanges: changes.length > 0 ? changes : undefined };
+  const alteredAt = readsDifferently(before!.info.layout, entry.info.layout)
+    ? version
+    : before!.alteredAt;
+  return { ...entry, alteredAt, layoutChanges: changes.length > 0 ? changes : undefined };
 }
 
 const definitionsBefore = new WeakMap<LayoutChange, CollectionInfo>();

@@ -137,7 +137,7 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
       { default: stored! },
     );
   if (old === undefined)
-    return prng.chance(0.8)
+    return prng.chance(0.5)
       ? change(`ADD ${column} ${type}`, {})
       : change(`ADD ${column} ${type} DEFAULT ${literal}`, { default: stored! }, () => stored!);
   const constraint = (label: string, exists: boolean, definition: string): string =>
@@ -154,6 +154,8 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
     ),
   ];
   if (prng.chance(0.6)) choices.push(change(`DROP ${column}`, 'drop', () => null));
+  const free = columnNames.find((other) => !columns.has(other));
+  if (free !== undefined) choices.push(renameColumn(name, [column, free], old));
   if (type === 'int4')
     choices.push(
       change(constraint('check', old.isChecked, `CHECK (${column} >= 0)`), {
@@ -171,6 +173,32 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
       );
   }
   return prng.pick(choices);
+}
+
+/** The constraints are renamed too, because later statements derive their names from the column. */
+function renameColumn(
+  name: string,
+  [from, to]: readonly [string, string],
+  { unique, isChecked }: Readonly<Record<'unique' | 'isChecked', boolean>>,
+): Statement {
+  const constraints = [...(unique ? ['key'] : []), ...(isChecked ? ['check'] : [])].map(
+    (label) => `CONSTRAINT ${name}_${from}_${label} TO ${name}_${to}_${label}`,
+  );
+  return {
+    text: [`${from} TO ${to}`, ...constraints]
+      .map((text) => `ALTER TABLE ${name} RENAME ${text}`)
+      .join('; '),
+    apply(model) {
+      const { columns, rows } = tableOf(model, name);
+      const before = [...columns];
+      columns.clear();
+      for (const [column, declared] of before) columns.set(column === from ? to : column, declared);
+      for (const row of rows.values()) {
+        setValue(row, to, row[from] ?? null);
+        delete row[from];
+      }
+    },
+  };
 }
 
 function clear({ prng }: Draw, name: string): Statement {

@@ -170,6 +170,23 @@ describe('conditions', () => {
     expect(other.status).toBe(200);
   });
 
+  test('a copy from before a change of columns is not current', async () => {
+    await server.send('POST', '/collections', {
+      json: { name: 'altered', model: 'relational', columns: [{ name: 'n', type: 'int' }] },
+    });
+    const write = async (json: object) => ({
+      'if-none-match': (await server.send('PUT', '/entity/altered/a', { json })).headers.etag!,
+    });
+    const headers = await write({ n: 1 });
+    await server.send('PATCH', '/collections/altered', { json: { renameColumns: { n: 'm' } } });
+    expect((await server.send('GET', '/entity/altered/a', { headers })).json).toMatchObject({
+      m: 1,
+    });
+    expect(
+      (await server.send('GET', '/entity/altered/a', { headers: await write({ m: 2 }) })).status,
+    ).toBe(304);
+  });
+
   test.each(['abc', '"abc', '"a" "b"', '"a",', ''])(
     'a malformed If-Match %j is refused',
     async (tag) => {

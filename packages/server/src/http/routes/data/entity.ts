@@ -1,3 +1,4 @@
+import type { CatalogView } from '@themisdb/storage/internal';
 import { z } from 'zod';
 import { hasCode, isObject, type ValueObject } from '@themisdb/base';
 import {
@@ -5,6 +6,7 @@ import {
   getEntity,
   insertEntity,
   removeEntity,
+  resolveReference,
   writeEntity,
   type EntityReference,
   type WriteMode,
@@ -122,7 +124,11 @@ function getRoute(path: string): Route {
       const record = await getEntity(ctx.session, params['urn']!);
       const rev = formatTimestamp(record.version);
       const headers = { etag: `"${rev}"` };
-      if (isNotModified(ctx.header('if-none-match'), rev)) return empty(304, headers);
+      if (
+        isNotModified(ctx.header('if-none-match'), rev) &&
+        record.version >= alteredAt(ctx, params['urn']!)
+      )
+        return empty(304, headers);
       return withPlacementRule(ctx, params['urn'], json(200, record.document(), headers));
     },
   });
@@ -292,4 +298,12 @@ function mustDocument(body: unknown): ValueObject {
 export function keyedReference(collection: string, document: unknown): EntityReference | undefined {
   const key = (document as { readonly _key?: unknown } | null)?._key;
   return typeof key === 'string' ? { collection, key } : undefined;
+}
+
+/** A change of columns leaves the `_rev` of older rows as it is, so their ETag cannot tell whether a copy is current. */
+function alteredAt({ services: { data }, namespace }: RequestContext, reference: string): bigint {
+  const catalog = data.store.catalog() as CatalogView;
+  return (
+    catalog.entry(resolveReference(catalog, namespace, reference).collection.id)!.alteredAt ?? 0n
+  );
 }

@@ -96,7 +96,7 @@ test('nothing remains of a migration whose client disconnects, and its locks are
   await run('insert into § values (1)');
   const other = await connectSql(server.running.port);
   await other.query(
-    `begin; alter table ${name} add more int default 7; create table ${name}_new ()`,
+    `begin; alter table ${name} add more int default 7 + 0 * random(); create table ${name}_new ()`,
   );
   await other.end();
   expect(await run('insert into § values (2); select more from §')).toBe(

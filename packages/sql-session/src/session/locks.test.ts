@@ -253,7 +253,7 @@ describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
     withAccounts({ shards }, async (fixture) => {
       const { a, env, store } = fixture;
       const start = await store.changesEnd();
-      await a.must('BEGIN; CREATE INDEX ON t (n); ALTER TABLE t ADD m int DEFAULT 1');
+      await a.must('BEGIN; CREATE INDEX ON t (n); ALTER TABLE t ADD m int DEFAULT random()');
       await env.timers.sleep(20_000);
       expect(
         store

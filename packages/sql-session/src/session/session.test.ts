@@ -223,6 +223,7 @@ test.each([
   ['SELECT FROM a WHERE id = 2 FOR UPDATE', '2'],
   ['LOCK a', '1, 2, 3'],
   ['ALTER TABLE a ADD n int DEFAULT 1', '1, 2, 3'],
+  ['ALTER TABLE a ADD n int DEFAULT random()', '1, 2, 3'],
 ])('expiry skips what %s has locked, and returns to it', (lock, left) =>
   withAccounts({}, async ({ a, b, env, store, database }) => {
     for (const name of ['a', 'z']) {

@@ -46,7 +46,13 @@ describe.each(['', `BEGIN; INSERT INTO other VALUES (1);`])(
   (before) => {
     test.each([
       ['ALTER TABLE t ADD k int DEFAULT 7', 'SELECT * FROM t WHERE id = 1', '1|0|7'],
+      ['ALTER TABLE t ADD k int DEFAULT 7 + 0 * random()', 'SELECT * FROM t WHERE id = 1', '1|0|7'],
       ['ALTER TABLE t ADD k int DEFAULT 7', 'DELETE FROM t WHERE id = 1 RETURNING *', '1|0|7'],
+      [
+        'ALTER TABLE t ADD k int DEFAULT 7 + 0 * random()',
+        'DELETE FROM t WHERE id = 1 RETURNING *',
+        '1|0|7',
+      ],
       ['ALTER TABLE t ALTER n TYPE bigint USING 5', `${bump(1)} RETURNING n`, '6'],
       ['ALTER TABLE t DROP CONSTRAINT small', 'INSERT INTO t VALUES (99, 99)', 'INSERT 0 1'],
       ['ALTER TABLE u ALTER must DROP NOT NULL', 'INSERT INTO u DEFAULT VALUES', 'INSERT 0 1'],

@@ -161,18 +161,22 @@ test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
 );
 
 test('dropping the collection ends a build', () =>
-  withStore(9, async ({ store }) => {
-    const made = await store.createCollection('default', { name: 'c' });
-    const rows = Array.from({ length: 3000 }, (_, n) => doc({ n }));
-    await write(store, (t) => t.insertMany(made, rows));
-    const build = store.createIndex(made, byN);
-    const drop = store.dropCollection(made);
-    const [built] = await Promise.allSettled([build, drop]);
-    expect(built.status).toBe('rejected');
-    expect(store.catalog().collections('default')).toEqual([]);
-    const range = { gte: store.context.keys.whole(2), lt: store.context.keys.whole(5) };
-    expect(await allOf(store.context.engine.scan(range))).toEqual([]);
-  }));
+  withStore(
+    9,
+    async ({ store }) => {
+      const made = await store.createCollection('default', { name: 'c' });
+      const rows = Array.from({ length: 3000 }, (_, n) => doc({ n }));
+      await write(store, (t) => t.insertMany(made, rows));
+      const build = store.createIndex(made, byN);
+      const drop = store.dropCollection(made);
+      const [built] = await Promise.allSettled([build, drop]);
+      expect(built.status).toBe('rejected');
+      expect(store.catalog().collections('default')).toEqual([]);
+      const range = { gte: store.context.keys.whole(2), lt: store.context.keys.whole(5) };
+      expect(await allOf(store.context.engine.scan(range))).toEqual([]);
+    },
+    { retention: { historyMs: 0 } },
+  ));
 
 test('a build that conflicts repeatedly lets time pass, so that a lock can be released', async () => {
   const env = makeSimEnv(1);

@@ -18,6 +18,7 @@ export * from './prng.ts';
 export * from './quota.ts';
 export * from './suggest.ts';
 export * from './value.ts';
+export * from './digits.ts';
 export * from './serial.ts';
 export * from './short-lived-map.ts';
 export * from './text-file.ts';

@@ -83,7 +83,7 @@ test(
   'a jsonb value is stored with its value, or refused',
   script(
     `CREATE TABLE t (j jsonb, a jsonb[], n numeric); INSERT INTO t (j) VALUES ('{"$null": true}'), ('null'), ('{"p": 1.50}')`,
-    ['SELECT j FROM t', 'null, {"$null": true}, {"p": 1.5}'],
+    ['SELECT j FROM t', 'null, {"$null": true}, {"p": 1.50}'],
     [`SELECT count(*) FROM t WHERE j @> '{"p": 1.500}'`, '1'],
     ["INSERT INTO t (j) VALUES ('[0.1234567890123456789]')", 'ERROR 22003'],
     ['UPDATE t SET a = ARRAY[to_jsonb(123456789012345678901234)]', 'ERROR 22003'],

@@ -40,7 +40,7 @@ export {
   typeByOid,
   types,
 } from './types/registry.ts';
-export { columnStorage, sqlTypeOfColumn } from './types/storage.ts';
+export { columnStorage, documentStorage, sqlTypeOfColumn } from './types/storage.ts';
 export { abbreviations as zoneAbbreviations, offsetText, tryTimeZone } from './types/time-zones.ts';
 export { normalizeSql, sqlTokens, type SqlToken } from './tokens.ts';
 export { omittedBound } from './functions/array-shapes.ts';

@@ -62,3 +62,23 @@ CREATE INDEX ON shop.shelves USING hash (token);
 CREATE MATERIALIZED VIEW shop.labels AS SELECT label, count(*) FROM shop.shelves GROUP BY label;
 CREATE UNIQUE INDEX ON shop.labels (label);
 CREATE MATERIALIZED VIEW shop.first_label AS SELECT min(label) FROM shop.labels;
+
+CREATE EXTENSION hstore;
+CREATE EXTENSION citext WITH SCHEMA shop;
+CREATE EXTENSION pg_trgm WITH SCHEMA shop;
+CREATE EXTENSION pgcrypto;
+CREATE TABLE articles (
+  title text COLLATE "de-x-icu", author shop.citext UNIQUE DEFAULT 'Anon', labels hstore DEFAULT '', facts jsonb CHECK (facts @? '$.price'),
+  words tsvector GENERATED ALWAYS AS (setweight(to_tsvector('english', title), 'A')) STORED, hash bytea DEFAULT digest('', 'sha1'),
+  grid integer[][], host inet, net cidr, card macaddr, flags bit(3) DEFAULT B'101', mask varbit, due timetz, query tsquery, path jsonpath,
+  language regconfig DEFAULT 'german'
+);
+CREATE INDEX ON articles USING gin (words);
+CREATE INDEX ON articles USING gin (to_tsvector('german', title));
+CREATE INDEX ON articles USING gin (facts jsonb_path_ops, grid) WHERE host IS NOT NULL;
+CREATE INDEX ON articles USING gin (title shop.gin_trgm_ops);
+CREATE INDEX ON articles USING gist (labels);
+CREATE INDEX ON articles (title COLLATE "C", (facts ->> 'price'));
+INSERT INTO articles VALUES ('Äpfel and pears', 'Ada', 'a=>1, "b c"=>NULL', '{"price": 19.90}', DEFAULT, DEFAULT,
+  '{{1,2},{3,NULL}}', '::1', '10/8', '08002b010203', DEFAULT, '1', '10:00+02', 'a <-> b:*', '$.a ? (@ > 1.0)');
+

@@ -1,4 +1,4 @@
-import { hasCode, objectFrom, retentionNowMs, type ValueObject } from '@themisdb/base';
+import { hasCode, objectFrom, retentionNowMs, withDigits, type ValueObject } from '@themisdb/base';
 import { Importer, type OpenDatabase } from '@themisdb/database';
 import {
   collectionUuidNamespace,
@@ -36,6 +36,8 @@ export class CollectionSink implements RowSink {
   readonly #target: CollectionInfo;
   /** The collection under its original name and keys. No collection of the database has its id. */
   readonly #source: CollectionInfo;
+  /** Whether a column can hold objects, whose hidden digits the backup shows. */
+  readonly #hasObjects: boolean;
   #importer: Importer | undefined;
   #writes: Write[] = [];
   #isCleared = false;
@@ -48,6 +50,8 @@ export class CollectionSink implements RowSink {
     this.#database = database;
     this.#history = history;
     this.#target = target;
+    this.#hasObjects =
+      target.columns?.some(({ type }) => /^(json|array|object)$/.test(type)) === true;
     this.#source = {
       ...target,
       id: 0,
@@ -68,7 +72,8 @@ export class CollectionSink implements RowSink {
       onDuplicate: 'error',
       errorsMax: 1,
     }));
-    if (this.#history.hasLastLayoutAt(version) && !hasServerKeys(this.#target)) return importer;
+    if (this.#history.hasLastLayoutAt(version) && !hasServerKeys(this.#target) && !this.#hasObjects)
+      return importer;
     return parsing((document, line) =>
       importer.add({ line, value: this.#converted(document, version) }),
     );
@@ -103,7 +108,8 @@ export class CollectionSink implements RowSink {
 
   /** If the target has keys of its own, it encrypts the attributes again. */
   #converted(stored: ValueObject, version: string): ValueObject {
-    const document = this.#history.upgraded(stored, version);
+    const row = this.#hasObjects ? (withDigits(stored, 'hidden') as ValueObject) : stored;
+    const document = this.#history.upgraded(row, version);
     if (!hasServerKeys(this.#target)) return document;
     return this.#database.cipher.decrypt(
       this.#source,

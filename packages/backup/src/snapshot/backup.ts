@@ -36,6 +36,7 @@ import {
   ByteWriter,
   makeObject,
   utf8Decode,
+  withDigits,
   type Value,
   type ValueObject,
 } from '@themisdb/base';
@@ -182,7 +183,10 @@ export class BackupSnapshot {
     const { from, to } = this.head;
     yield line({ $backup: this.head });
     if (from !== undefined)
-      return yield* changesOf(this.#database.store, { after: from, upTo: to });
+      return yield* changesOf(this.#database.store, catalogOf(this.#transaction), {
+        after: from,
+        upTo: to,
+      });
     const documents = yield* documentsOf(this.#transaction, this.#collections);
     const points = yield* pointsOf(this.#transaction, this.#collections);
     return { count: documents.count + points.count };
@@ -373,12 +377,16 @@ function backedUpPoints(series: ValueObject, { times, values }: Points): BackedU
 
 type Period = Pick<ChangesRequest, 'after' | 'upTo'>;
 
-async function* changesOf(store: ChangeFeed, period: Period): Lines<BackupEnd> {
+async function* changesOf(
+  store: ChangeFeed,
+  catalog: CatalogView,
+  period: Period,
+): Lines<BackupEnd> {
   let count = 0;
   for await (const { changes } of pagesOf(store, period)) {
     for (const { points } of changes) count += points?.times.length ?? 1;
     if (changes.length > 0)
-      yield changes.map((change) => line({ $change: changeOf(change) })).join('');
+      yield changes.map((change) => line({ $change: changeOf(change, catalog) })).join('');
   }
   return { count };
 }
@@ -456,11 +464,17 @@ function mustBeComplete({ operation, key, document, namespace, collection }: Cha
   });
 }
 
-function changeOf(change: Change): BackedUpChange {
+function changeOf(change: Change, catalog: CatalogView): BackedUpChange {
   mustBeComplete(change);
   const { collectionId, timestamp, operation, key, document, points } = change;
   const [id, version] = [collectionId!, formatTimestamp(timestamp)];
   if (operation === 'remove') return { id, version, remove: key! };
   if (points !== undefined) return { id, version, points: backedUpPoints(document!, points) };
-  return { id, version, put: withoutDerived(document!) };
+  // A restore hides the digits again only in columns.
+  const isRow = catalog.entry(id)?.info.columns !== undefined;
+  return {
+    id,
+    version,
+    put: withoutDerived(isRow ? (withDigits(document!, 'shown') as ValueObject) : document!),
+  };
 }

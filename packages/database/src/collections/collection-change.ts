@@ -1,4 +1,4 @@
-import type { Awaitable, Value, ValueObject } from '@themisdb/base';
+import { withDigits, type Awaitable, type Value, type ValueObject } from '@themisdb/base';
 import { convertValue, mustHaveColumn, tryStored } from '@themisdb/models';
 import { columnTypeText, isWideDecimal, otherAttributes, themisError } from '@themisdb/protocol';
 import { checkRowExpression, renameAttributes } from '@themisdb/query';
@@ -316,6 +316,8 @@ function changesRows(
     old.layout.slots.length + missingValues.size > slotsMax ||
     [...changed].some((name) => kept.has(name) || isBound(name)) ||
     [...kept].some(([from, to]) => from !== to && (isBound(from) || isBound(to))) ||
+    // The catalog is JSON, and would lose hidden digits.
+    [...missingValues.values()].some((value) => withDigits(value, 'shown') !== value) ||
     [...missingValues].some(([name, value]) => value !== null && isBound(name))
   );
 }

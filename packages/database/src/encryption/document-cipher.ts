@@ -3,6 +3,7 @@ import {
   makeObject,
   utf8Decode,
   utf8Encode,
+  withDigits,
   type Value,
   type ValueObject,
 } from '@themisdb/base';
@@ -75,7 +76,9 @@ export class DocumentCipher {
       const searches = encryptionOf(collection, name);
       if (searches === undefined || value === null) return value;
       const out = makeObject();
-      const text = utf8Encode(stringifyLosslessly(value));
+      const text = utf8Encode(
+        stringifyLosslessly(collection.columns ? withDigits(value, 'shown') : value),
+      );
       out[ciphertextName] = this.keyrings
         .cipherOf(collection)
         .encrypt(placeOf(collection, uuid, name), text);
@@ -100,7 +103,10 @@ export class DocumentCipher {
       typeof encrypted === 'string'
         ? this.keyrings.cipherOf(collection).decrypt(placeOf(collection, uuid, name), encrypted)
         : undefined;
-    if (text !== undefined) return parseJson(utf8Decode(text));
+    if (text !== undefined) {
+      const plain = parseJson(utf8Decode(text));
+      return collection.columns ? withDigits(plain, 'hidden') : plain;
+    }
     throw themisError('ENCRYPTION_KEY_MISSING', {
       message: `no key of this server decrypts ${name} of an entity in ${collection.name}`,
       details: { collection: collection.name, uuid },

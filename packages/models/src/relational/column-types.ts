@@ -1,4 +1,4 @@
-import { isArray, isNumber, isObject, type Value } from '@themisdb/base';
+import { isArray, isNumber, isObject, withDigits, type Value } from '@themisdb/base';
 import { doubleDigits, isWideDecimal } from '@themisdb/protocol';
 import type { ColumnSpec, ColumnType } from '@themisdb/storage';
 import { formatChecks } from '../document/formats.ts';
@@ -16,7 +16,10 @@ interface ColumnTypeRule {
 }
 
 function plain(requirement: string, holds: (value: Value) => boolean): ColumnTypeRule {
-  return { store: (value) => (holds(value) ? value : undefined), requirement: () => requirement };
+  return {
+    store: (value) => (holds(value) ? withDigits(value, 'hidden') : undefined),
+    requirement: () => requirement,
+  };
 }
 
 function text(requirement: string, store: (text: string) => string | undefined): ColumnTypeRule {

@@ -1,4 +1,11 @@
-import { attribute, isArray, isThemisError, type Value, type ValueObject } from '@themisdb/base';
+import {
+  attribute,
+  isArray,
+  isThemisError,
+  withDigits,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import {
   columnStorage,
@@ -210,7 +217,7 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
     if (isArray(stored) && type.element !== types.jsonb && isRagged(stored))
       throw themisError('SCHEMA_VIOLATION', { message: 'it mixes elements and arrays' });
     const text = type.output(load === undefined ? stored : load(stored), utcContext);
-    return storedFromText(text, column);
+    return withDigits(storedFromText(text, column), 'hidden');
   } catch (error) {
     const isShown = isThemisError(error) && encryptionOf(collection, column.name) === undefined;
     throw themisError('SCHEMA_VIOLATION', {

@@ -3,7 +3,7 @@
 // stored in the catalog, as the text of row expressions, so the ids of routines must stay valid.
 
 import type { Expression, FunctionCall } from '@themisdb/aql';
-import { isArray, type Value } from '@themisdb/base';
+import { digitsAttribute, isArray, type Value } from '@themisdb/base';
 import {
   routineById,
   sqlError,
@@ -193,4 +193,31 @@ export function attributeWithText(expression: Expression): Expression | undefine
   if (type?.type === 'String' && type.value === 'string') return typed;
   const [property] = object?.type === 'Object' ? object.properties : [];
   return property?.type === 'NamedProperty' ? property.value : undefined;
+}
+
+/** The operand of `->>` that stands for `whole` and decodes only one attribute. `whole` is a chain of `->` on a column. */
+export function objectWithOnly(
+  value: Extract<Expression, { type: 'Member' }>,
+  whole: Expression,
+): Expression {
+  const { span } = value;
+  const names = hasDigits(whole) ? [value.name, digitsAttribute] : [value.name];
+  return {
+    type: 'Object',
+    span,
+    properties: names.map((name) => ({
+      type: 'NamedProperty',
+      span,
+      name,
+      value: { ...value, name },
+      shorthand: false,
+    })),
+  };
+}
+
+/** Whether a jsonb value can come from a column that keeps the digits of its numbers. */
+function hasDigits(value: Expression): boolean {
+  const [parent] = operandsOf(value, 'call ["->(jsonb, text)');
+  if (parent !== undefined) return hasDigits(parent);
+  return value.type !== 'Member' && !/^(document|tags)$/.test(routineOf(value) ?? '');
 }

@@ -251,6 +251,8 @@ export function storedPathOf(value: Expression): Expression | undefined {
     const path = storedPathOf(object!);
     return path && attribute(path, [key.value]);
   }
+  const [column] = operandsOf(value, `load [${sqlTypes.jsonb.oid},`);
+  if (column !== undefined) return storedPathOf(column);
   const [row] = [...operandsOf(value, 'document'), ...operandsOf(value, 'tags')];
   return (
     row ??

@@ -1,8 +1,8 @@
 import { isArray, isThemisError, type Value } from '@themisdb/base';
 import {
   callUnitsMax,
-  columnStorage,
   commonType,
+  documentStorage,
   findCast,
   isCollatable,
   modifierId,
@@ -165,9 +165,7 @@ export function converted(
 /** Converts a jsonb value to the form that storage and AQL have. Values of other types stay as they are. */
 export function asDocument(value: Typed, context: BindContext): Typed {
   const { type } = value;
-  return type === types.jsonb
-    ? converted(columnStorage(type, -1).storeId, value, type, context)
-    : value;
+  return type === types.jsonb ? converted(documentStorage.storeId, value, type, context) : value;
 }
 
 /** Converts a value to a type, or returns undefined if no cast is allowed in this context. */

@@ -10,6 +10,7 @@ import {
   sqlError,
   types,
 } from '@themisdb/sql';
+import { objectWithOnly } from '../expression/typed-call.ts';
 import type { Binary, Expression } from '../plan/expression.ts';
 import { coerce, constantOf, converted, invoke, tryCoerce } from './coerce.ts';
 import { collatedKey, localeOf } from './collations.ts';
@@ -17,19 +18,18 @@ import { keyOfRow } from './collection-table.ts';
 import { shared, type BindContext, type Site } from './context.ts';
 import { bindMatch, bindSimilarity } from './text-search.ts';
 import {
-  arrayOf,
   aqlCall,
+  arrayOf,
   binary,
-  dependence,
   connective,
   constant,
+  dependence,
   form,
   isNull,
   joined,
   literal,
   member,
   not,
-  objectOf,
   span,
   twoValued,
   typed,
@@ -239,7 +239,10 @@ export function applyOperator(
     const path = member(first.path, key);
     if (name === '->') return { ...invoke(routine, operands, context), path };
     // Only the one attribute has to be decoded.
-    const part = typed(objectOf([[key, path]]), first.type);
+    const part = typed(
+      objectWithOnly({ type: 'Member', span, object: first.path, name: key }, first.expression),
+      first.type,
+    );
     return { ...invoke(routine, [part, second!], context), textOf: path };
   }
   // Concatenation depends on settings only through the text forms of its operands.

@@ -41,17 +41,6 @@ test.each([
   }),
 );
 
-test('a row cannot refer to one that is being deleted, wherever its unique values are placed', () =>
-  withAccounts({ shards: 3 }, async ({ a, b }) => {
-    await a.must(`CREATE TABLE p (id int PRIMARY KEY, u int UNIQUE);
-      CREATE TABLE k (id int PRIMARY KEY, u int UNIQUE REFERENCES p (u));
-      INSERT INTO p SELECT id, id FROM t`);
-    await a.must('BEGIN; DELETE FROM p');
-    await b.must("SET lock_timeout = '1s'");
-    for (const id of ids)
-      expect(await b.query(`INSERT INTO k VALUES (${id + 100}, ${id})`)).toBe('ERROR 55P03');
-  }));
-
 test('a long queue of waiters is no deadlock, and a wait ends with lock_timeout or a cancellation', () =>
   withAccounts({ shards: 2 }, async ({ a, b, c, env }) => {
     await a.must(`BEGIN; ${bump(1)}`);

@@ -224,3 +224,57 @@ SELECT jsonb_path_query('{}', 'strict $.a');
 --> ERROR 2203A
 SELECT '$ ? (1)'::jsonpath;
 --> ERROR 42601
+
+CREATE TABLE prices (id int PRIMARY KEY, j jsonb DEFAULT '{"p": 0.0}', js jsonb[], p text GENERATED ALWAYS AS (j->>'p') STORED, n int);
+--> CREATE TABLE
+CREATE UNIQUE INDEX ON prices ((j->>'p'));
+--> CREATE INDEX
+CREATE INDEX ON prices ((j->'o'->>'q'));
+--> CREATE INDEX
+CREATE INDEX ON prices USING gin (j);
+--> CREATE INDEX
+INSERT INTO prices (id, j) VALUES (1, '{"p": 19.90, "o": {"q": 1.0}, "a": [1, [2.50], {"b": 3.00}]}'), (2, '{"p": 19.9}'), (3, '[{"p": 1.10}]') RETURNING j;
+--> INSERT 0 3 (j 3802)
+--> ["[{\"p\": 1.10}]"]
+--> ["{\"a\": [1, [2.50], {\"b\": 3.00}], \"o\": {\"q\": 1.0}, \"p\": 19.90}"]
+--> ["{\"p\": 19.9}"]
+INSERT INTO prices (id) VALUES (4);
+--> INSERT 0 1
+INSERT INTO prices (id, j) VALUES (5, '{"p": 19.90}');
+--> ERROR 23505: duplicate key value violates unique constraint "prices_expr_idx"
+UPDATE prices SET n = 1, js = ARRAY[j];
+--> UPDATE 4
+UPDATE prices SET j = '{"p": 19.900}' WHERE id = 2;
+--> UPDATE 1
+UPDATE prices SET j = jsonb_set(j, '{a,0}', '7.70') WHERE id = 1;
+--> UPDATE 1
+ALTER TABLE prices ADD k jsonb DEFAULT '{"x": 1.50}';
+--> ALTER TABLE
+ALTER TABLE prices RENAME j TO d;
+--> ALTER TABLE
+SELECT *, d->>'a', d->'o'->>'q', d #>> '{a,2,b}', d['p'], to_jsonb(prices)->'k' FROM prices ORDER BY id;
+--> SELECT 4 (id 23, d 3802, js 3807, p 25, n 23, k 3802, ?column? 25, ?column? 25, ?column? 25, d 3802, ?column? 3802)
+--> ["1","{\"a\": [7.70, [2.50], {\"b\": 3.00}], \"o\": {\"q\": 1.0}, \"p\": 19.90}","{\"{\\\"a\\\": [1, [2.50], {\\\"b\\\": 3.00}], \\\"o\\\": {\\\"q\\\": 1.0}, \\\"p\\\": 19.90}\"}","19.90","1","{\"x\": 1.50}","[7.70, [2.50], {\"b\": 3.00}]","1.0","3.00","19.90","{\"x\": 1.50}"]
+--> ["2","{\"p\": 19.900}","{\"{\\\"p\\\": 19.9}\"}","19.900","1","{\"x\": 1.50}",null,null,null,"19.900","{\"x\": 1.50}"]
+--> ["3","[{\"p\": 1.10}]","{\"[{\\\"p\\\": 1.10}]\"}",null,"1","{\"x\": 1.50}",null,null,null,null,"{\"x\": 1.50}"]
+--> ["4","{\"p\": 0.0}","{\"{\\\"p\\\": 0.0}\"}","0.0","1","{\"x\": 1.50}",null,null,null,"0.0","{\"x\": 1.50}"]
+SELECT id FROM prices WHERE d->>'p' = '19.90' OR d->>'p' = '0';
+--> SELECT 1 (id 23)
+--> ["1"]
+SELECT id FROM prices WHERE d->'o'->>'q' = '1.0';
+--> SELECT 1 (id 23)
+--> ["1"]
+SELECT id FROM prices WHERE d @> '{"p": 19.9}' ORDER BY id;
+--> SELECT 2 (id 23)
+--> ["1"]
+--> ["2"]
+SELECT x->>'p', count(*) FROM (SELECT a.d AS x FROM prices a JOIN prices b USING (n) OFFSET 0) s GROUP BY 1 ORDER BY 1;
+--> SELECT 4 (?column? 25, count 20)
+--> ["0.0","4"]
+--> ["19.90","4"]
+--> ["19.900","4"]
+--> [null,"4"]
+DELETE FROM prices WHERE id = 1;
+--> DELETE 1
+INSERT INTO prices (id, d) VALUES (5, '{"p": 19.90}');
+--> INSERT 0 1

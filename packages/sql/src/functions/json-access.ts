@@ -1,5 +1,5 @@
 /** Reads the parts of json and jsonb values, so that both types share their accessors. */
-import type { Value } from '@themisdb/base';
+import { attribute, digitsAttribute, type Value } from '@themisdb/base';
 import { callUnitsMax, documentUnits, elementUnits, spend } from '../budget.ts';
 import type { SqlContext } from '../contract.ts';
 import type { List } from '../types/containers.ts';
@@ -9,6 +9,7 @@ import {
   fromJsonb,
   isJsonObject,
   jsonbKeys,
+  loadedWithDigits,
   toJsonb,
 } from '../types/json.ts';
 
@@ -31,7 +32,14 @@ export const jsonbAccess: JsonAccess = {
   typeOf: (value) => documentType(fromJsonb(value)),
   member(value, key) {
     const document = fromJsonb(value);
-    return isJsonObject(document) && Object.hasOwn(document, key) ? toJsonb(document[key]!) : null;
+    if (!isJsonObject(document) || !Object.hasOwn(document, key)) return null;
+    // To avoid loading a whole column, `->>` is given one stored attribute and the digits of its object.
+    const digits = document[digitsAttribute];
+    return toJsonb(
+      digits === undefined
+        ? document[key]!
+        : loadedWithDigits(document[key]!, attribute(digits, key)),
+    );
   },
   element(value, index) {
     const found = (value as List).at(index);

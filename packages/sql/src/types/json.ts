@@ -3,20 +3,25 @@
  *
  * Two scalars of jsonb have no counterpart among the engine's values: a lone JSON null, which differs from SQL's NULL,
  * and a number whose digits a double would not reproduce, such as 19.90. Each is a *verbatim scalar*: an object whose
- * attribute "\0" holds its text. No key of jsonb can have that name. Only the null is ever stored in this form.
+ * attribute "\0" holds its text. No key of jsonb can have that name. Only the null is ever stored in this form;
+ * for the numbers, see `digitsAttribute`.
  */
 import {
+  attribute,
   compareStrings,
   concatBytes,
+  digitsAttribute,
   fromDouble,
   isArray,
   isNumber,
   isObject,
   isThemisError,
   makeObject,
+  mapChanged,
   objectFrom,
   tryParseInteger,
   utf8Encode,
+  type MutableObject,
   type Numeric,
   type Value,
   type ValueObject,
@@ -113,9 +118,55 @@ export function storedDocument(value: Value, context?: SqlContext): Value {
   });
   if (stored !== value)
     context?.warn?.(
-      'jsonb does not store the zeros at the end of a fraction; to keep them, use a string, or the type json or numeric',
+      'the zeros at the end of a fraction were dropped; jsonb stores them only within an object in a jsonb column',
     );
   return stored;
+}
+
+/** Like `storedDocument`, for a jsonb column, whose objects keep the texts of their numbers. */
+export function storedWithDigits(value: Value, context?: SqlContext): Value {
+  if (isArray(value)) return mapChanged(value, (item) => storedWithDigits(item, context));
+  if (!isJsonObject(value)) return storedDocument(value, context);
+  let copy: MutableObject | undefined;
+  for (const key in value) {
+    const part = storedWithDigits(value[key]!);
+    if (part === value[key]) continue;
+    (copy ??= objectFrom(value))[key] = part;
+    const digits = digitsOf(value[key]!);
+    if (digits !== null) ((copy[digitsAttribute] ??= makeObject()) as MutableObject)[key] = digits;
+  }
+  return copy ?? value;
+}
+
+/** The text of a verbatim number, or the texts of those in an array, at their positions. */
+function digitsOf(part: Value): Value {
+  if (!isArray(part)) return verbatimText(part) ?? null;
+  const texts = part.map(digitsOf);
+  return texts.some((text) => text !== null) ? texts : null;
+}
+
+/** Reverses `storedWithDigits`. It ignores a text that is not that of the stored number. */
+export function loadedWithDigits(stored: Value, digits?: Value): Value {
+  if (typeof digits === 'string' && isNumber(stored)) {
+    const text = numberText(stored);
+    const zeros = text.includes('.') ? /^0+$/ : /^\.0+$/;
+    const matches = digits.startsWith(text) && zeros.test(digits.slice(text.length));
+    return matches ? objectFrom({ [verbatim]: digits }) : stored;
+  }
+  if (typeof stored !== 'object' || stored === null) return stored;
+  if (isArray(stored))
+    return mapChanged(stored, (item, i) =>
+      loadedWithDigits(item, isArray(digits) ? digits[i] : null),
+    );
+  const own = stored[digitsAttribute];
+  const copied = (): MutableObject =>
+    objectOf(Object.entries(stored).filter(([key]) => key !== digitsAttribute));
+  let copy = own === undefined ? undefined : copied();
+  for (const key in copy ?? stored) {
+    const part = loadedWithDigits(stored[key]!, attribute(own, key));
+    if (part !== stored[key]) (copy ??= copied())[key] = part;
+  }
+  return copy ?? stored;
 }
 
 /** Converts a document, or a part of one, to a jsonb value. */

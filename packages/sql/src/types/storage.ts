@@ -2,6 +2,7 @@
 import { fromDouble, isArray, type Value } from '@themisdb/base';
 import { doubleDigits } from '@themisdb/protocol';
 import type { ColumnStorage, ColumnType, SqlContext, SqlType, StoredColumn } from '../contract.ts';
+import { mapArray } from '../dimensions.ts';
 import { sqlError } from '../errors.ts';
 import {
   comparableWithDoubles,
@@ -11,16 +12,18 @@ import {
   parseDecimal,
   type Decimal,
 } from './decimal.ts';
-import { mapArray } from '../dimensions.ts';
 import { shortestFloat4 } from './floats.ts';
 import { isoIntervalText, parseInterval, type Interval } from './interval.ts';
-import { storedDocument } from './json.ts';
+import { loadedWithDigits, storedDocument, storedWithDigits } from './json.ts';
 import { typeModifier } from './modifiers.ts';
 import { numericLimits } from './numeric.ts';
 import { types } from './registry.ts';
 
 type Conversion = (value: Value, context?: SqlContext) => Value;
 type Conversions = Omit<ColumnStorage, `${string}Id`>;
+
+/** In the place of a type modifier, selects the conversion of jsonb for documents and for AQL. */
+const withoutDigits = 0;
 
 const plainColumns: Readonly<Record<string, StoredColumn['type']>> = {
   bool: 'bool',
@@ -103,7 +106,13 @@ function conversionsOf(type: SqlType, typmod: number): Conversions {
         comparable: (value) => type.sortKey!(widenReal(value)),
       };
     case types.jsonb:
-      return { column: { type: 'json' }, isOrdered: false, store: storedDocument };
+      return {
+        column: { type: 'json' },
+        isOrdered: false,
+        ...(typmod === withoutDigits
+          ? { store: storedDocument }
+          : { store: storedWithDigits, load: (stored) => loadedWithDigits(stored) }),
+      };
     case types.interval:
       return {
         column: { type: 'string' },
@@ -142,6 +151,8 @@ export function columnStorage(type: SqlType, typmod: number): ColumnStorage {
   };
 }
 
+export const documentStorage: ColumnStorage = columnStorage(types.jsonb, withoutDigits);
+
 const columnTypes: Readonly<Record<StoredColumn['type'], SqlType>> = {
   string: types.text,
   int: types.int8,
@@ -162,5 +173,10 @@ export function sqlTypeOfColumn(column: StoredColumn): ColumnType {
   const type = columnTypes[column.type];
   const { precision, scale = 0 } = column;
   const typmod = precision === undefined ? -1 : typeModifier(type, [precision, scale]);
-  return { ...columnStorage(type, typmod), column, type, typmod };
+  return {
+    ...(type === types.jsonb ? documentStorage : columnStorage(type, typmod)),
+    column,
+    type,
+    typmod,
+  };
 }

@@ -3,6 +3,7 @@ import {
   ByteWriter,
   crc32c,
   makeObject,
+  withDigits,
   type MutableObject,
   type Value,
   type ValueObject,
@@ -265,7 +266,8 @@ export class BufferedRecord extends EncodedRecord {
 
 /**
  * Writes a record that a store's own transaction has returned as JSON, with `_key` first and without the derived
- * attributes. This is several times faster than decoding and serializing it.
+ * attributes. A row shows its `digitsAttribute`.
+ * This is several times faster than decoding and serializing it.
  */
 export function writeRecordJson(out: ByteWriter, record: StoredRecord): void {
   assert(record instanceof EncodedRecord, 'the record is stored as a document');
@@ -287,7 +289,8 @@ function writeBodyJson(
 ): void {
   if (collection.layout === undefined) return writeDocumentJson(out, bytes, bodyStart, derived);
   const map = new ByteWriter(scratch);
-  encodeValue(map, decodeBody(collection, bytes, bodyStart), unlimited);
+  const body = decodeBody(collection, bytes, bodyStart);
+  encodeValue(map, derived === undefined ? withDigits(body, 'shown') : body, unlimited);
   writeDocumentJson(out, map.bytes, 0, derived);
 }
 

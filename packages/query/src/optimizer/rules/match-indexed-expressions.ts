@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import { constantValue, valueToExpression } from '../../expression/index.ts';
 import { mapOperands } from '../../expression/map-node.ts';
-import { attributeWithText, operandsOf } from '../../expression/typed-call.ts';
+import { attributeWithText, objectWithOnly, operandsOf } from '../../expression/typed-call.ts';
 import type { Expression } from '../../plan/expression.ts';
 import { mapExpressions } from '../../plan/rewrite.ts';
 import { printOf, sameExpression } from '../../plan/show.ts';
@@ -63,11 +63,7 @@ function textOf(
 ): Expression | undefined {
   if (call.type !== 'FunctionCall' || operandsOf(call, textOperator).length === 0) return undefined;
   const { span, name } = value;
-  const object: Expression = {
-    type: 'Object',
-    span,
-    properties: [{ type: 'NamedProperty', span, name, value, shorthand: false }],
-  };
+  const object = objectWithOnly(value, call.arguments[1]!);
   return { ...call, arguments: [call.arguments[0]!, object, valueToExpression(name, span)] };
 }
 
@@ -113,7 +109,7 @@ function unifyPath(
 ): boolean {
   if (key === undefined || path.type !== 'Member' || path.name.startsWith('_')) return false;
   if (!unify(key, valueToExpression(path.name, key.span), bindings)) return false;
-  const [row = object!] = operandsOf(object!, 'document');
+  const [row = object!] = [...operandsOf(object!, 'document'), ...operandsOf(object!, 'load ')];
   return (
     sameExpression(row, path.object) ||
     unifyPath(operandsOf(object!, 'call ["->(jsonb, text)'), path.object, bindings)

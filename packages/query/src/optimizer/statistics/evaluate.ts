@@ -7,7 +7,7 @@ import type { Expression } from '../../plan/expression.ts';
 export type TryEvaluate = (rows: readonly Value[][], nowMs: number) => Value[] | undefined;
 
 /** All rows of a call share this budget of a few milliseconds. */
-const unitsMax = 200_000;
+const unitsMax = 300_000;
 
 /** Compiles an expression for use during planning. A row has the values of the variables in `names`. */
 export function compileForPlanning(expression: Expression, names: readonly string[]): TryEvaluate {

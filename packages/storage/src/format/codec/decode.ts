@@ -1,7 +1,8 @@
 import {
   fromDouble,
-  makeObject,
   indexBytes,
+  makeObject,
+  setDigits,
   type MutableObject,
   type Numeric,
   type Value,
@@ -9,6 +10,7 @@ import {
 import { themisError } from '@themisdb/protocol';
 import { getU16, getU32, getU64 } from './integers.ts';
 import { cachedName, decodeText } from './text.ts';
+import { isHiddenName } from './encode.ts';
 
 // The decoder works on module state rather than on an object: decoding is synchronous and never
 // re-entered, and V8 reads module variables fastest. It avoids DataView, because creating one per record would cost
@@ -163,9 +165,11 @@ function readMap(count: number): Value {
 
 function readInto(out: MutableObject, count: number): MutableObject {
   for (let i = 0; i < count; i++) {
+    const isHidden = isHiddenName(source, at);
     const name = readName();
     if (name.charCodeAt(0) <= 0x39 && indexBytes(name) > denseBytesMax) makeSparse(out);
-    out[name] = read();
+    if (isHidden) setDigits(out, read());
+    else out[name] = read();
   }
   return out;
 }

@@ -1,5 +1,12 @@
 import { themisError } from '@themisdb/protocol';
-import { assert, isInt64, type Value, type ValueObject, type ByteWriter } from '@themisdb/base';
+import {
+  assert,
+  digitsAttribute,
+  isInt64,
+  type ByteWriter,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import type { StoreLimits } from '../limits.ts';
 
 const lone = /\p{Cs}/u;
@@ -106,11 +113,23 @@ function writeNested(
   if (names.length > limits.attributesMax)
     refuse(`has an object of ${names.length} attributes; ${limits.attributesMax} are allowed`);
   if ((valuesLeft -= names.length) < 0) refuseValues(limits);
-  encodeMapHeader(writer, names.length);
+  const digits = (value as ValueObject)[digitsAttribute];
+  const hasHidden = digits !== undefined && !names.includes(digitsAttribute);
+  encodeMapHeader(writer, names.length + (hasHidden ? 1 : 0));
   for (const name of names) {
     encodeName(writer, name);
     write(writer, (value as ValueObject)[name]!, limits, depth + 1);
   }
+  if (!hasHidden) return;
+  writer.u8(0xd9);
+  writer.u8(digitsAttribute.length);
+  writer.text(digitsAttribute);
+  write(writer, digits, limits, depth + 1);
+}
+
+/** Whether the name at `at` is the hidden `digitsAttribute`. It comes last, and is the only short name with a long header. */
+export function isHiddenName(bytes: Uint8Array, at: number): boolean {
+  return bytes[at] === 0xd9 && bytes[at + 1] === digitsAttribute.length && bytes[at + 2] === 0;
 }
 
 function refuse(what: string): never {

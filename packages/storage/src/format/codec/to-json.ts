@@ -3,6 +3,7 @@ import { assert, latin1Slice, type ByteWriter } from '@themisdb/base';
 import { decodeValueAt } from './decode.ts';
 import { getU16, getU32 } from './integers.ts';
 import { skipValue } from './skip.ts';
+import { isHiddenName } from './encode.ts';
 
 const [quote, comma, colon, backslash, underscore] = [0x22, 0x2c, 0x3a, 0x5c, 0x5f];
 const systemNames = new Set(['_key', '_id', '_rev', '_urn']);
@@ -80,6 +81,10 @@ function writeValue(out: ByteWriter): void {
     const isMap = type < 0x90 || type >= 0xde;
     out.u8(isMap ? 0x7b : 0x5b);
     for (let i = 0, count = readCount(); i < count; i++) {
+      if (isMap && isHiddenName(source, at)) {
+        at = skipValue(source, skipValue(source, at));
+        break;
+      }
       if (i > 0) out.u8(comma);
       if (isMap) writeAttribute(out);
       else writeValue(out);

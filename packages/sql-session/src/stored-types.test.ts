@@ -1,0 +1,80 @@
+// The types that have a stored form of their own, on the paths that PostgreSQL cannot be asked about.
+import { byEffort } from '@themisdb/testing/effort';
+import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
+import { withDatabase } from '@themisdb/database/testing';
+import { expect, test } from 'vitest';
+import { TestConnection } from './testing/sql-connection.ts';
+import { TestSql } from './testing/sql.ts';
+
+const price = '{"a": [1.0, {"b": 2.50}], "p": 19.90}';
+
+/** A type, a value, and an index with a condition that it serves. */
+const columns: readonly (readonly [string, string, string?, string?])[] = [
+  ['jsonb', price, 'gin (#)', `# @> '{"p": 19.9}'`],
+  ['jsonb', price, "btree ((#->>'p'))", "#->>'p' = '19.90'"],
+  ['int[]', '{{1,2},{3,NULL}}', 'gin (#)', "# && '{3}'"],
+  ['tsvector', "'cat':1A 'dog':2", 'gin (#)', "# @@ 'cat <-> dog'"],
+  ['hstore', '"a"=>"1", "b"=>NULL', 'gin (#)', "# ? 'b'"],
+  ['text COLLATE "de-x-icu"', 'Äpfel', 'gin (# gin_trgm_ops)', "# LIKE '%pfe%'"],
+  ['citext', 'Ada', 'btree (#)', "# = 'ADA'"],
+  ['inet', '10.0.0.1/8', 'btree (#)', "# = '10.0.0.1/8'"],
+  ['macaddr', '08:00:2b:01:02:03'],
+  ['varbit', '0101'],
+  ['timetz', '10:00:00+02'],
+  ['jsonpath', '$."a"[*]'],
+  ['tsquery', "'a' & !'b'"],
+];
+
+test.each(byEffort([3], [1, 3]))(
+  'values and indexes survive COPY, renaming and a chain of backups, on %i shards',
+  (shards) =>
+    withDatabase({ shards }, async (source) => {
+      const own = new TestConnection(source.open);
+      const values = columns.map(([, value]) => value);
+      await own.must(`CREATE EXTENSION hstore; CREATE EXTENSION citext; CREATE EXTENSION pg_trgm;
+      CREATE TABLE t (id int PRIMARY KEY, ${columns.map(([type], i) => `old${i} ${type}`).join()})`);
+      const copy = async (id: number): Promise<void> =>
+        expect(await own.query('COPY t FROM STDIN', [`${[id, ...values].join('\t')}\n`])).toBe(
+          'COPY 1',
+        );
+      await copy(1);
+      await own.must('INSERT INTO t SELECT generate_series(10, 700)');
+      for (const [i, [, , index]] of columns.entries()) {
+        if (index)
+          await own.must(
+            `CREATE INDEX CONCURRENTLY i${i} ON t USING ${index.replace('#', `old${i}`)}`,
+          );
+        await own.must(`ALTER TABLE t RENAME old${i} TO c${i}`);
+      }
+      const full = await takeBackup(source);
+      await copy(2);
+      const restored = await restoreBackup(source.env, await takeBackup(source, full), { shards });
+      for (const { open, database } of [source, restored]) {
+        const sql = new TestSql(open);
+        expect(await sql.rows('SELECT * FROM t WHERE id < 3 ORDER BY id')).toEqual(
+          [1, 2].map((id) => [id, ...values].join('|')),
+        );
+        for (const [i, [, , , condition]] of columns.entries()) {
+          if (condition === undefined) continue;
+          const query = `SELECT sum(id) FROM t WHERE ${condition.replace('#', `c${i}`)}`;
+          expect(await sql.rows(query), query).toEqual(['3']);
+          expect((await sql.rows(`EXPLAIN ${query}`)).join('\n')).toContain(` i${i}`);
+        }
+        const plain =
+          'FOR r IN t FILTER r.c1 == { a: [1, { b: 2.5 }], p: 19.9 } RETURN LENGTH(r.c0)';
+        expect(await database.query(plain).all()).toEqual([2, 2]);
+      }
+      own.session.close();
+      await restored.open.close();
+    }),
+);
+
+test('the digits of a jsonb number last until AQL changes the number', () =>
+  withDatabase({}, async ({ open, database }) => {
+    const sql = new TestSql(open);
+    await sql.rows('CREATE TABLE t (j jsonb, n int)', `INSERT INTO t VALUES ('${price}')`);
+    await database.query('FOR r IN t UPDATE r WITH { n: 1 } IN t').all();
+    expect(await sql.rows('SELECT j FROM t')).toEqual([price]);
+    await database.query('FOR r IN t UPDATE r WITH { j: { p: 5 } } IN t').all();
+    expect(await sql.rows("SELECT j->>'p', j->'p' FROM t")).toEqual(['5|5']);
+  }));

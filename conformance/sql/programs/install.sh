@@ -23,9 +23,13 @@ install_go() {
   mkdir -p go && cd go && cp "$tasks/gorm.go" . && echo 'module task' >go.mod
   go get gorm.io/gorm@v1.31 gorm.io/driver/postgres && go build -o gorm
 }
+install_miniflux() {
+  mkdir -p miniflux && cd miniflux && echo 'module task' >go.mod
+  go get -tool miniflux.app/v2@v2.3.5 && go build -o miniflux miniflux.app/v2
+}
 install_airflow() { from_pypi airflow 'apache-airflow[postgres]==3.3.*'; }
 install_gitea() { from_conda gitea; }
 # The reference for the vector stores, with a PostgreSQL of its own.
 install_pgvector() { from_conda pgvector; }
 
-for group in ${*:-debian python node java go airflow gitea pgvector}; do ("install_$group"); done
+for group in ${*:-debian python node java go miniflux airflow gitea pgvector}; do ("install_$group"); done

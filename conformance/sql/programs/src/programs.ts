@@ -95,6 +95,11 @@ export const programs: readonly Program[] = [
     ...shell('gitea.sh', `${installed}/gitea`),
   },
   {
+    name: 'Miniflux',
+    task: 'Migrations; refreshing a feed; full-text search',
+    ...shell('miniflux.sh', `${installed}/miniflux`),
+  },
+  {
     name: 'Airflow',
     task: '`db migrate`; a DAG run',
     ...shell('airflow.sh', `${installed}/airflow`),

@@ -62,7 +62,10 @@ const foldedBytesMax = 65_536;
 const foldedUnitsMax = 10_000;
 
 /** A context for evaluation during planning, which refuses side effects and more work than `unitsMax`. */
-export function makeFoldingContext(unitsMax: number = foldedUnitsMax): EvaluationContext {
+export function makeFoldingContext(
+  unitsMax: number = foldedUnitsMax,
+  bytesMax: number = foldedBytesMax,
+): EvaluationContext {
   let bytes = 0;
   let units = 0;
   const refuse = (): never => {
@@ -76,7 +79,7 @@ export function makeFoldingContext(unitsMax: number = foldedUnitsMax): Evaluatio
     warn: refuse,
     charge: (amount) => {
       bytes += amount;
-      if (bytes > foldedBytesMax) refuse();
+      if (bytes > bytesMax) refuse();
     },
     get session() {
       return refuse();

@@ -7,7 +7,8 @@ import type { Expression } from '../../plan/expression.ts';
 export type TryEvaluate = (rows: readonly Value[][], nowMs: number) => Value[] | undefined;
 
 /** All rows of a call share this budget of a few milliseconds. */
-const unitsMax = 300_000;
+const unitsMax = 200_000;
+const bytesMax = 1024 * 1024;
 
 /** Compiles an expression for use during planning. A row has the values of the variables in `names`. */
 export function compileForPlanning(expression: Expression, names: readonly string[]): TryEvaluate {
@@ -23,7 +24,7 @@ export function compileForPlanning(expression: Expression, names: readonly strin
     }),
   );
   return (rows, nowMs) => {
-    const context = Object.assign(makeFoldingContext(unitsMax), { nowMs });
+    const context = Object.assign(makeFoldingContext(unitsMax, bytesMax), { nowMs });
     return evaluate && attempt(() => rows.map((row) => evaluate(row, context)));
   };
 }

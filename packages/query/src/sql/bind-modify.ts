@@ -4,6 +4,7 @@ import {
   qualifiedName,
   quoteLiteral,
   sqlError,
+  types,
   unsupported,
   type pg,
   type SqlType,
@@ -37,10 +38,12 @@ import {
   aqlCall,
   constant,
   form,
+  isNull,
   literal,
   member,
   objectOf,
   truthOf,
+  typed,
   variable,
   type Typed,
 } from './typed.ts';
@@ -281,7 +284,13 @@ function bindInsert(insert: pg.InsertStmt, outer: Scope, context: BindContext): 
     ? bindOnConflict(insert.onConflictClause, document, nodes, target)
     : target.write('insert', undefined, document);
   nodes.push(node);
-  return target.returning(insert.returningClause, node.new, nodes);
+  // `RETURNING xmax = 0` is the usual way to tell an inserted row from an updated one.
+  const get = (): Typed =>
+    typed(form('case', [isNull(variable(node.old)), literal(0), literal(1)]), types.oid);
+  const columns = target.columns.some(({ name }) => name === 'xmax')
+    ? []
+    : [{ name: 'xmax', isHidden: true, get }];
+  return target.returning(insert.returningClause, node.new, nodes, { tables: [], columns });
 }
 
 /** Binds the documents that an INSERT writes, with their defaults. */

@@ -5,11 +5,11 @@ import { types } from '@themisdb/sql';
 import { printExpression, type Expression } from '@themisdb/aql';
 import type { BindContext, SystemScan } from './context.ts';
 import type { Pipeline } from '../plan/node.ts';
-import { arrayOf, constant, typed, type Typed } from './typed.ts';
+import { arrayOf, binary, constant, typed, type Typed } from './typed.ts';
 import { conjuncts } from '../plan/rewrite.ts';
 import { invokeCall, resolveCall } from './bind-call.ts';
 import { nestedOf, variablesOf } from '../plan/variables.ts';
-import { typedCallNames } from '../expression/typed-call.ts';
+import { operandsOf, typedCallNames } from '../expression/typed-call.ts';
 
 /** The nodes that handle each row on its own, so that a later condition also holds for the scans before them. */
 const rowByRow = /^(derived|filter|join|let|subquery|scan|enumerate|function-scan)$/;
@@ -70,7 +70,8 @@ class Reduction {
         this.#results.set(node.variable, last.value);
       if (!rowByRow.test(node.type)) open.clear();
       if (node.type === 'derived') open.add(node.variable);
-      for (const test of node.type === 'filter' ? conjuncts(node.condition) : []) {
+      for (const condition of node.type === 'filter' ? conjuncts(node.condition) : []) {
+        const test = this.#asMembership(condition);
         if (test.type !== 'Binary' || (test.operator !== '==' && test.operator !== 'IN')) continue;
         const isList = test.operator === 'IN';
         for (const [own, other] of [
@@ -83,6 +84,26 @@ class Reduction {
         }
       }
     }
+  }
+
+  /** JDBC looks a table up with LIKE, and psql with a regular expression. */
+  #asMembership(condition: Expression): Expression {
+    for (const operator of ['~~', '~']) {
+      const [name, pattern] = operandsOf(condition, `call ["${operator}(`);
+      const [row, column] = (name && elementOf(name)) ?? ['', 0];
+      if (
+        /^(rel|table_?)name$/.test(this.#context.systemScans.get(row)?.columns[column]!.name ?? '')
+      )
+        return binary(
+          'IN',
+          name!,
+          this.#call('system_names', [
+            typed(pattern!, types.text),
+            constant(operator === '~~', types.bool),
+          ]),
+        );
+    }
+    return condition;
   }
 
   #valuesOf(value: Expression, isList: boolean): Values | undefined {

@@ -69,11 +69,23 @@ export interface ModifiedType {
   readonly typmod: number;
 }
 
+/** The domains of `information_schema` stand for their base types. */
+const standardDomains = new Map(
+  Object.entries({
+    cardinal_number: 'int4',
+    character_data: 'varchar',
+    sql_identifier: 'name',
+    time_stamp: 'timestamptz',
+    yes_or_no: 'varchar',
+  }),
+);
+
 const refusedTypes =
-  /^_?(point|line|lseg|box|path|polygon|circle|macaddr8|money|xml|\w+range|pg_lsn|regoper\w*|regprocedure|regdictionary|regcollation|refcursor|cid|xid8|txid_snapshot|pg_snapshot|cstring|gtsvector|any(array|element|nonarray|enum|compatible\w*)?|(event_)?trigger|internal|\w+_handler|pg_\w+|cardinal_number|character_data|sql_identifier|time_stamp|yes_or_no)$/;
+  /^_?(point|line|lseg|box|path|polygon|circle|macaddr8|money|xml|\w+range|pg_lsn|regoper\w*|regprocedure|regdictionary|regcollation|refcursor|cid|xid8|txid_snapshot|pg_snapshot|cstring|gtsvector|any(array|element|nonarray|enum|compatible\w*)?|(event_)?trigger|internal|\w+_handler|pg_\w+)$/;
 
 /** The types that come from extensions in PostgreSQL are also found in `public`. */
 export function builtInType(name: string, schema: string | undefined): SqlType | undefined {
+  if (schema === 'information_schema') return typeByName(standardDomains.get(name) ?? '');
   const isBuiltIn =
     schema === undefined ||
     schema === 'pg_catalog' ||

@@ -60,7 +60,7 @@ export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Pr
   const own = withTexts(withNewName(old, old, to, ddl), (statement, use) =>
     use ? withRenamedColumn(statement, undefined, undefined, ddl.names.parse) : statement,
   );
-  await ddl.redefine(old, own, to);
+  ddl.scope.sequences.follow(old, await ddl.redefine(old, own, to));
   for (const name of sequences)
     await move(
       ddl.collections.get(collectionNameOf(name, from.schema)),

@@ -4,7 +4,10 @@ import { expect, test } from 'vitest';
 import { randomStatements, scripts, statementsOf } from '../testing/postgres-reference.ts';
 import { TestSql } from '../testing/sql.ts';
 
-const inputs = [...scripts.map(({ name, text }) => ({ name, statements: statementsOf(text) })), { name: 'random queries', statements: randomStatements(1) }].filter(({ name }) => byEffort(/^queries/, /^(sub)?queries/, /queries|types/).test(name));
+const inputs = [
+  ...scripts.map(({ name, text }) => ({ name, statements: statementsOf(text) })),
+  { name: 'random queries', statements: randomStatements(1) },
+].filter(({ name }) => byEffort(/^queries/, /^(sub)?queries/, /queries|types/).test(name));
 
 test.each(inputs)('the printed definition of a view has its result, for $name', ({ statements }) =>
   withDatabase({}, async ({ open }) => {
@@ -19,13 +22,23 @@ test.each(inputs)('the printed definition of a view has its result, for $name', 
       // The list of names also allows results that have the same name.
       const { columns } = await sql.outcome(text);
       if (!isQuery || columns === undefined || text.includes('pg_')) continue;
-      if ((await sql.outcome(`CREATE VIEW v${i} (${columns.map((_, n) => `c${n}`).join()}) AS ${text}`)).tag === undefined) continue;
+      if (
+        (
+          await sql.outcome(
+            `CREATE VIEW v${i} (${columns.map((_, n) => `c${n}`).join()}) AS ${text}`,
+          )
+        ).tag === undefined
+      )
+        continue;
       const expected = await resultOf(`TABLE v${i}`);
-      for (const printed of await sql.rows(`SELECT pg_get_viewdef('v${i}', unnest(ARRAY[true, false]))`)) {
+      for (const printed of await sql.rows(
+        `SELECT pg_get_viewdef('v${i}', unnest(ARRAY[true, false]))`,
+      )) {
         if (!printed.includes(text)) reprinted++;
         expect.soft(await resultOf(printed), `${text}\n${printed}`).toEqual(expected);
       }
       await sql.rows(`DROP VIEW v${i}`);
     }
     expect(reprinted).toBeGreaterThan(10);
-  }));
+  }),
+);

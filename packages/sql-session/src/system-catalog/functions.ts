@@ -16,7 +16,7 @@ import type { SessionCatalog } from './session-catalog.ts';
 import { define, defineAwaited, definitions, scopeOf } from './define-function.ts';
 import { defineCatalogFunctions } from './catalog-functions.ts';
 import { definePrivilegeFunctions } from './privileges.ts';
-import { systemRows } from './system-rows.ts';
+import { namesMatching, systemRows } from './system-rows.ts';
 import { visibleDatabases } from './server-rows.ts';
 import { unlessInvalid } from './bound-text.ts';
 
@@ -59,6 +59,9 @@ define<[number, string]>('row_ctid', '(oid, text) → tid', (args, catalog) =>
 );
 define<[number, number]>('row_key', '(oid, tid) → text', (args, catalog) =>
   scopeOf(catalog).block.rowIds.keyOf(...args),
+);
+define<[string, boolean]>('system_names', '(text, bool) → jsonb', ([pattern, isLike], catalog) =>
+  namesMatching(pattern, isLike, catalog),
 );
 
 // The session.

@@ -55,11 +55,11 @@ export function operatorClasses(): OperatorClass[] {
       .filter(({ name, type }) => name.startsWith(type.name)),
     ...(method === 'brin'
       ? []
-      : ['varchar_ops', 'text_pattern_ops', 'varchar_pattern_ops', 'bpchar_pattern_ops']
+      : ['cidr_ops', 'varchar_ops', 'text_pattern_ops', 'varchar_pattern_ops', 'bpchar_pattern_ops']
     ).map((name) => ({
       name,
       method,
-      type: name.startsWith('bp') ? types.bpchar : types.text,
+      type: name.startsWith('bp') ? types.bpchar : name === 'cidr_ops' ? types.inet : types.text,
       isDefault: false,
     })),
   ]);
@@ -117,6 +117,7 @@ export function checkedOperatorClass(
     );
   if (
     found.type === type ||
+    (found.type === types.inet && type === types.cidr) ||
     (found.type.category === 'S' && type.category === 'S' && type !== types.bpchar)
   )
     return name;

@@ -345,6 +345,8 @@ function indexesOf(
     ...(columns.some((column) => column.name === '_key') ? [byKey] : []),
     ...(sql?.indexes ?? []).map((index) => ({ ...index, method: index.method ?? 'btree' })),
     ...indexes
+      // These belong to a transaction that is open, or was rolled back.
+      .filter(({ state }) => state === 'ready' || collection.state === undefined)
       .filter(
         (index) =>
           sql === undefined ||

@@ -112,6 +112,13 @@ export class SessionSequences {
     return this.set(sequence, next);
   }
 
+  /** Follows a sequence that the transaction has renamed, and which is therefore a new collection. */
+  follow(old: CollectionInfo, renamed: CollectionInfo): void {
+    const [state, drawn] = [this.#private.get(old.id), this.drawn.byName.get(old.name)];
+    if (state !== undefined) this.#private.set(renamed.id, state);
+    if (drawn !== undefined) this.drawn.byName.set(renamed.name, drawn);
+  }
+
   /** Writes the private states, just before the commit. */
   async publish(transaction: Transaction): Promise<void> {
     for (const [id, state] of this.#private) {

@@ -3,6 +3,8 @@ import { expect, test, vi } from 'vitest';
 import { TestConnection } from '../testing/sql-connection.ts';
 
 const lookups = [
+  "SELECT attname FROM pg_attribute JOIN pg_class c ON c.oid = attrelid WHERE relname LIKE 't_p_ey'",
+  "SELECT relkind FROM pg_class WHERE relname OPERATOR(pg_catalog.~) '^(t)$' COLLATE pg_catalog.default",
   "SELECT attname, pg_get_expr(adbin, adrelid) FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum LEFT JOIN pg_type y ON y.oid = atttypid WHERE attrelid = 't'::regclass",
   "SELECT attname FROM pg_attribute JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace WHERE relname IN ('t', 'u')",
   "SELECT conname, (SELECT relname FROM pg_class WHERE oid = confrelid) FROM pg_constraint WHERE conrelid = (SELECT oid FROM pg_class WHERE relname = 'u')",

@@ -56,9 +56,33 @@ export function* systemRows(
   if (table === undefined) return;
   const column = table.columns[position ?? -1]?.name;
   const key =
-    column !== undefined && isArray(keys!) ? { column, values: new Set(keys) } : undefined;
+    column !== undefined && isArray(keys!)
+      ? {
+          column,
+          values: new Set<Value>(keys.filter((each) => each === null || typeof each !== 'object')),
+        }
+      : undefined;
   const absent = table.columns.map(({ type }) => (table.isView ? null : neutral(type)));
   for (const row of sources[table.name]?.(catalog, select(catalog, table.name, key)) ?? [])
     if (key?.values.has(row[key.column] ?? absent[position!]!) !== false)
       yield table.columns.map(({ name }, i) => row[name] ?? absent[i]!);
+}
+
+/** Returns the names of relations that a pattern can match, or true for any name. */
+export function namesMatching(
+  pattern: string,
+  isLike: boolean,
+  { relations }: SessionCatalog,
+): string[] | true {
+  if (!isLike) return /^\^\((\w+)\)\$$/.exec(pattern)?.slice(1) ?? true;
+  if (!/^(\w|\\_){1,63}$/.test(pattern)) return true;
+  const plain = pattern.replaceAll('\\', '');
+  if (!/(?<!\\)_/.test(pattern)) return [plain];
+  const test = new RegExp(`^${plain.replaceAll('_', '.')}$`, 'su');
+  const all = relations.memo(namesMatching, () =>
+    [...systemTables().values(), ...relations.all.flatMap((each) => [each, ...each.indexes])].map(
+      ({ name }) => name,
+    ),
+  );
+  return all.filter((name) => test.test(name));
 }

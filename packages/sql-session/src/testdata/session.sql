@@ -101,3 +101,35 @@ SELECT last_value FROM pg_sequences WHERE schemaname = 'listed';
 SELECT utc_offset FROM pg_timezone_names WHERE name = 'Asia/Tokyo';
 --> SELECT 1 (utc_offset 1186)
 --> ["09:00:00"]
+SELECT relname FROM pg_class WHERE relname LIKE 't\_x%';
+--> SELECT 1 (relname 19)
+--> ["t_x_seq"]
+BEGIN;
+--> BEGIN
+CREATE SEQUENCE s;
+--> CREATE SEQUENCE
+SELECT nextval('s');
+--> SELECT 1 (nextval 20)
+--> ["1"]
+ALTER SEQUENCE s RENAME TO r;
+--> ALTER SEQUENCE
+SELECT currval('r');
+--> SELECT 1 (currval 20)
+--> ["1"]
+COMMIT;
+--> COMMIT
+SELECT nextval('r');
+--> SELECT 1 (nextval 20)
+--> ["2"]
+BEGIN;
+--> BEGIN
+CREATE INDEX undone ON listed.t (x);
+--> CREATE INDEX
+ROLLBACK;
+--> ROLLBACK
+SELECT indexname::information_schema.sql_identifier::text FROM pg_indexes WHERE schemaname = 'listed';
+--> SELECT 0 (indexname 25)
+INSERT INTO a.b VALUES (1), (2) ON CONFLICT (x) DO UPDATE SET z = 1 RETURNING x, xmax = 0;
+--> INSERT 0 2 (x 23, ?column? 16)
+--> ["1","f"]
+--> ["2","t"]

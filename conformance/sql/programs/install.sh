@@ -5,7 +5,7 @@ tasks=$(realpath "$(dirname "$0")/tasks")
 mkdir -p /opt/themisdb-programs && cd /opt/themisdb-programs
 
 from_pypi() { python3 -m venv "$1" && "$1/bin/pip" install --quiet --no-compile "${@:2}"; }
-from_conda() { micromamba create --yes --quiet --prefix "$PWD/$1" --channel conda-forge "$1"; }
+from_conda() { micromamba create --yes --quiet --prefix "$PWD/$1" --channel conda-forge "$@"; }
 
 install_debian() { apt-get install -y --no-install-recommends sysbench; }
 install_python() {
@@ -27,9 +27,11 @@ install_miniflux() {
   mkdir -p miniflux && cd miniflux && echo 'module task' >go.mod
   go get -tool miniflux.app/v2@v2.3.5 && go build -o miniflux miniflux.app/v2
 }
+# DuckDB verifies the signature of the repackaged extension.
+install_duckdb() { from_pypi duckdb duckdb==1.5.5 duckdb-extension-postgres-scanner==1.5.5; }
 install_airflow() { from_pypi airflow 'apache-airflow[postgres]==3.3.*'; }
 install_gitea() { from_conda gitea; }
 # The reference for the vector stores, with a PostgreSQL of its own.
-install_pgvector() { from_conda pgvector; }
+install_pgvector() { from_conda pgvector postgresql; }
 
-for group in ${*:-debian python node java go miniflux airflow gitea pgvector}; do ("install_$group"); done
+for group in ${*:-debian python node java go miniflux duckdb airflow gitea pgvector}; do ("install_$group"); done

@@ -116,4 +116,9 @@ export const programs: readonly Program[] = [
     task: 'Importing a schema; reads and writes',
     ...shell('postgres-fdw.sh'),
   },
+  {
+    name: 'DuckDB',
+    task: 'Attaching a database; reads and writes',
+    ...python('duckdb_task.py', `${installed}/duckdb`),
+  },
 ];

@@ -231,3 +231,12 @@ test('a restore keeps the sign of zero', () =>
       '-0|{0,-0}',
     ]);
   }));
+
+test('a database can be restored into one that was created empty', () =>
+  withDatabase({}, async (live) => {
+    await fill(live, 'first', 3);
+    await new TestSql(live.open).rows('CREATE EXTENSION pgcrypto', 'CREATE DATABASE copy');
+    expect(
+      await restoreIntoRunning(live, await takeBackup(live), { namespace: 'default', as: 'copy' }),
+    ).toEqual({ count: 3, warnings: [] });
+  }));

@@ -1,3 +1,4 @@
+import { defaultNamespace } from '@themisdb/protocol';
 import { mustAcceptConnections } from '@themisdb/sql-session';
 import type { Duplex } from 'node:stream';
 import { hasCode, isThemisError } from '@themisdb/base';
@@ -126,7 +127,8 @@ export class PostgresListener {
       wire.out.authentication('ok');
       const namespace = await namespaceOf(services, database || user, user);
       mustBeAllowed({ principal, namespace }, 'query:run', services.isAllowed);
-      await services.sql.trySyncCatalog();
+      // The default database always exists, and must stay reachable without the catalog shard.
+      if (namespace !== defaultNamespace) await services.sql.trySyncCatalog();
       mustAcceptConnections(services.database.store.catalog(), namespace);
       return {
         principal,

@@ -133,3 +133,6 @@ INSERT INTO a.b VALUES (1), (2) ON CONFLICT (x) DO UPDATE SET z = 1 RETURNING x,
 --> INSERT 0 2 (x 23, ?column? 16)
 --> ["1","f"]
 --> ["2","t"]
+SELECT '''(0,57)'''::tid, ARRAY['text'::regtype]::oidvector;
+--> SELECT 1 (tid 27, array 30)
+--> ["(0,57)","25"]

@@ -138,8 +138,9 @@ export const voidType: SqlType = defineType({
 /** The value is the block number times 65,536, plus the offset. */
 export const tid: SqlType = defineType<number>({
   input(value) {
+    // Like PostgreSQL, this skips the text around the parentheses, where DuckDB has quotes.
     const [, block = NaN, offset = NaN] =
-      /^\s*\(\s*(-1|\d+),\s*(\d+)\)/.exec(value)?.map(Number) ?? [];
+      /^[^(),]*\(\s*(-1|\d+),\s*(\d+)\)/.exec(value)?.map(Number) ?? [];
     if (block < 2 ** 32 && offset < 2 ** 16) return (block >>> 0) * 2 ** 16 + offset;
     throw invalidInput('tid', value);
   },

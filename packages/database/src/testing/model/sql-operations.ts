@@ -179,11 +179,13 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
 function renameColumn(
   name: string,
   [from, to]: readonly [string, string],
-  { unique, isChecked }: Readonly<Record<'unique' | 'isChecked', boolean>>,
+  { unique, isChecked, deferred }: Readonly<Record<'unique' | 'isChecked', boolean>>,
 ): Statement {
-  const constraints = [...(unique ? ['key'] : []), ...(isChecked ? ['check'] : [])].map(
-    (label) => `CONSTRAINT ${name}_${from}_${label} TO ${name}_${to}_${label}`,
-  );
+  const constraints = [
+    ...(unique ? ['key'] : []),
+    ...(isChecked ? ['check'] : []),
+    ...(deferred ? ['later'] : []),
+  ].map((label) => `CONSTRAINT ${name}_${from}_${label} TO ${name}_${to}_${label}`);
   return {
     text: [`${from} TO ${to}`, ...constraints]
       .map((text) => `ALTER TABLE ${name} RENAME ${text}`)

@@ -117,7 +117,7 @@ describe.each(protocols)('%# $name', ({ name, connect }) => {
       'CREATE VIEW v AS TABLE t',
       'DROP TABLE IF EXISTS missing',
       'TRUNCATE t',
-      'DROP DATABASE other',
+      'DROP DATABASE IF EXISTS other',
     ])
       expect(await admin(text)).toBe('ok');
     expect(await admin('DROP TABLE t')).toBe('2BP01');

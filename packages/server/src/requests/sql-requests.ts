@@ -11,6 +11,7 @@ import { brokenInvariant } from './broken-invariant.ts';
 import { audited, authorize, recordFailure, type ClientRequest } from './pipeline.ts';
 import { problemOf } from './problem.ts';
 import type { Services } from './services.ts';
+import { monitorOf } from './monitoring.ts';
 
 /** The name of a PostgreSQL client's requests in logs and metrics. */
 export const sqlOperation = { method: 'SQL', path: 'postgres' } as const;
@@ -110,6 +111,7 @@ function routed(
       const { value, isLeadershipConfirmed } = await runJsonStatement(sql, session, {
         ...statement,
         audited: auditErasures(request),
+        monitor: monitorOf(request),
       });
       return { value, isLeadershipConfirmed };
     },

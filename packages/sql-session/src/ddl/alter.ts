@@ -21,7 +21,7 @@ import {
   type Ddl,
 } from './ddl-context.ts';
 import { addIndex } from './draft-indexes.ts';
-import { checkedOptions, mustBeDefaultStorage, type OptionOwner } from './options.ts';
+import { checkedOptions, mustBeDefaultStorage, tuningOf, type OptionOwner } from './options.ts';
 import { TableChange } from './table-change.ts';
 import { hasNoEffect } from './table-properties.ts';
 import {
@@ -108,7 +108,7 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   )
     return;
   if (accessMethod === 'hnsw' || accessMethod === 'ivfflat')
-    return buildIndex(table, hnswIndex(create, table, ddl), ddl);
+    return buildTunedIndex(table, hnswIndex(create, table, ddl), tuningOf(create.options), ddl);
   if (isInverted(accessMethod) && table.sql === undefined)
     return buildIndex(table, ginIndex(create, table, ddl), ddl);
   // A collection that was declared over HTTP stays that way if it can.
@@ -123,6 +123,25 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
     const rest = new TableChange(ddl.collections.get(table.name), ddl);
     rest.draft.indexes.push(built);
     return rest.commit();
+  });
+}
+
+function buildTunedIndex(
+  table: CollectionInfo,
+  spec: IndexSpec,
+  own: SqlTuning | undefined,
+  ddl: Ddl,
+): Promise<void> {
+  return buildIndex(table, spec, ddl, async () => {
+    const built = ddl.collections.get(table.name);
+    const tuning = built.sql?.tuning;
+    if (built.sql === undefined || (own ?? tuning?.ofIndexes) === undefined) return;
+    const others =
+      tuning?.ofIndexes?.filter(({ name }) => table.indexes.some((index) => index.name === name)) ??
+      [];
+    await ddl.redefine(built, {
+      sql: { tuning: { ...tuning, ofIndexes: [...others, { ...own, name: spec.name! }] } },
+    });
   });
 }
 

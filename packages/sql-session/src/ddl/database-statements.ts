@@ -1,6 +1,6 @@
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import { isName } from '@themisdb/protocol';
-import { databaseEntryName, namespaceOfDatabase } from '@themisdb/models';
+import { databaseEntryName, databaseNameOf, namespaceOfDatabase } from '@themisdb/models';
 import {
   Collections,
   copyNamespace,
@@ -11,7 +11,7 @@ import {
   systemNamespace,
 } from '@themisdb/database';
 import type { CollectionSpec, SqlDatabase } from '@themisdb/storage';
-import { isOn, type Ddl } from './ddl-context.ts';
+import { isOn, optionsOf, type Ddl } from './ddl-context.ts';
 import { assignedText, changeableSetting, settingValue } from '../settings/setting-definitions.ts';
 import {
   builtInTemplates,
@@ -164,7 +164,10 @@ export function setForDatabase(
   });
 }
 
-export async function dropDatabase({ dbname, missing_ok }: pg.DropdbStmt, ddl: Ddl): Promise<void> {
+export async function dropDatabase(
+  { dbname, missing_ok, options }: pg.DropdbStmt,
+  ddl: Ddl,
+): Promise<void> {
   if (namespaceOfDatabase(dbname!) === ddl.session.namespace)
     throw sqlError('55006', 'cannot drop the currently open database');
   const session = sessionIn(dbname!, ddl);
@@ -174,10 +177,34 @@ export async function dropDatabase({ dbname, missing_ok }: pg.DropdbStmt, ddl: D
     databaseOf(database.store.catalog(), namespace).isTemplate === true
   )
     throw sqlError('42809', 'cannot drop a template database');
+  await awaitUnused(namespace, optionsOf(options).has('force'), ddl);
   if (exists(session))
     await ddl.scope.audited([{ namespace, operation: 'drop' }], () =>
       new Collections(session).dropAll(),
     );
   else if (missing_ok === true) ddl.notice(`database "${dbname}" does not exist, skipping`);
   else throw sqlError('3D000', `database "${dbname}" does not exist`);
+}
+
+const closing = { pollMs: 100, polls: 50 };
+
+/** Gives the connections to a database some time to end, and with `isForced` closes them. @throws 55006 */
+async function awaitUnused(
+  namespace: string,
+  isForced: boolean,
+  { scope: { monitor }, session: { caller, database } }: Ddl,
+): Promise<void> {
+  for (let poll = 0; ; poll++) {
+    const { sessions = [] } = await caller.wait(monitor.collect('sessions'));
+    const users = sessions.filter((each) => each.namespace === namespace);
+    if (users.length === 0) return;
+    if (poll === closing.polls)
+      throw sqlError(
+        '55006',
+        `database "${databaseNameOf(namespace)}" is being accessed by other users`,
+        { hint: 'Close their connections, or add WITH (FORCE).' },
+      );
+    if (isForced) for (const { pid } of users) await monitor.signal(pid, 'terminate');
+    await caller.wait(database.env.timers.sleep(closing.pollMs));
+  }
 }

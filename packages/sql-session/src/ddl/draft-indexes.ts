@@ -91,6 +91,7 @@ function adoptIndex(
     adopted,
     index.keys.map(({ column }) => column!),
   );
+  draft.indexes.push({ ...draft.indexes.pop()!, tuning: index.tuning });
 }
 
 function includedColumns(

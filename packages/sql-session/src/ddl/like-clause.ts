@@ -5,15 +5,18 @@ import { sqlError, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { expressionPrefix } from '../system-catalog/stored-text.ts';
 import { columnOfType, type TableDraft } from './table-draft.ts';
+import { distinctNames } from '../system-catalog/operator-classes.ts';
 
 /** The bits of `TableLikeClause.options`. */
 const included = {
   comments: 1,
+  compression: 2,
   constraints: 4,
   defaults: 8,
   generated: 16,
   identity: 32,
   indexes: 64,
+  storage: 256,
 } as const;
 
 export function addLike(draft: TableDraft, { relation, options = 0 }: pg.TableLikeClause): void {
@@ -22,10 +25,14 @@ export function addLike(draft: TableDraft, { relation, options = 0 }: pg.TableLi
   const includes = (part: keyof typeof included): boolean => (options & included[part]) !== 0;
   for (const column of tableColumns(source).filter(({ isHidden }) => isHidden !== true)) {
     const { name, spec } = column;
-    const { expression, identity, sequence, comment } = spec?.sql ?? {};
+    const { expression, identity, sequence, comment, collation, tuning } = spec?.sql ?? {};
     if (draft.columns.some((each) => each.name === name))
       throw sqlError('42701', `column "${name}" specified more than once`);
     draft.columns.push({ ...columnOfType(name, column), notNull: column.isNotNull || undefined });
+    const [storage, compression] = (['storage', 'compression'] as const).map((part) =>
+      includes(part) ? tuning?.[part] : undefined,
+    );
+    draft.change(name, {}, { collation, tuning: { storage, compression, dimensions: 0 } });
     if (includes('comments')) draft.change(name, {}, { comment });
     const { generated, default: preset, defaultExpression } = spec ?? {};
     if (includes(generated === undefined ? 'defaults' : 'generated'))
@@ -63,14 +70,23 @@ function addIndexes(draft: TableDraft, { sql }: CollectionInfo, hasComments: boo
     const isPrimary = index.constraint === 'primary';
     if (isPrimary && draft.primaryKey !== undefined)
       throw sqlError('42P16', `multiple primary keys for table "${draft.name}" are not allowed`);
-    const parts = isPrimary ? [] : index.keys.map(({ column, text }) => column ?? nameOf(text));
+    const parts = isPrimary
+      ? []
+      : distinctNames([
+          ...index.keys.map(({ column, text }) => column ?? nameOf(text)),
+          ...(index.included ?? []),
+        ]);
     const name = ddl.freeName(
       draft,
       parts,
       isPrimary ? 'pkey' : index.constraint ? 'key' : 'idx',
       (each) => draft.hasConstraint(each),
     );
-    draft.indexes.push({ ...index, name });
+    draft.indexes.push({
+      ...index,
+      name,
+      tuning: index.tuning && { options: index.tuning.options },
+    });
     const comment = hasComments
       ? sql!.indexComments?.find((each) => each.name === index.name)
       : undefined;

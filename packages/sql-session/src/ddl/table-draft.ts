@@ -180,6 +180,8 @@ export class TableDraft {
         collClause,
       ),
     );
+    const dimensions = typeName!.arrayBounds?.length ?? 0;
+    if (dimensions > 1) this.change(name, {}, { tuning: { dimensions } });
     for (const [subtype, sval] of [
       ['AT_SetCompression', compression],
       ['AT_SetStorage', storage_name],
@@ -262,11 +264,15 @@ export class TableDraft {
         `column "${name}" of relation "${this.name}" is ${column.sql?.identity ? 'an identity' : 'a generated'} column`,
       );
     const literal = nodeAs(expression, 'A_Const');
+    const { type, typmod } = sqlColumnType(column);
+    // PostgreSQL keeps DEFAULT NULL if the type has a modifier.
     const text =
-      expression && literal?.isnull !== true ? this.ddl.source.of(expression) : undefined;
-    const { type } = sqlColumnType(column);
+      expression && (literal?.isnull !== true || typmod >= 0)
+        ? this.ddl.source.of(expression)
+        : undefined;
     // A string keeps its type when that of the column changes.
-    const shown = literal?.sval ? `${text}::${formatType(type, -1)}` : text;
+    const shown =
+      text && (literal?.sval ?? literal?.isnull) ? `${text}::${formatType(type, -1)}` : text;
     if (expression !== undefined) this.compile(expression, { kind: 'DEFAULT expression', column });
     this.change(
       name,

@@ -21,6 +21,7 @@ export interface PrintContext {
   readonly schema: SqlSchema;
   /** Whether to leave out the parentheses that are not needed. */
   readonly isPretty: boolean;
+  readonly resultTypes: readonly SqlType[];
   typeOf(node: pg.Node): sqlTree.ModifiedType | undefined;
   /** The alias by which the column at a location is qualified. */
   tableOf(location: number | undefined): string | undefined;
@@ -63,6 +64,21 @@ function operandTypes(name: string, left: SqlType, right: SqlType): readonly Sql
     return type === types.varchar ? types.text : type;
   });
 }
+
+/** The bits of `WindowDef.frameOptions`. Each bound of a frame's end has the bit above that of its start. */
+const frameBits = {
+  isGiven: 0x1,
+  hasEnd: 0x10,
+  units: { RANGE: 0x2, ROWS: 0x4, GROUPS: 0x8 },
+  bounds: {
+    'UNBOUNDED PRECEDING': 0x20,
+    'UNBOUNDED FOLLOWING': 0x80,
+    'CURRENT ROW': 0x200,
+    PRECEDING: 0x800,
+    FOLLOWING: 0x2000,
+  },
+  exclusions: { 'EXCLUDE CURRENT ROW': 0x8000, 'EXCLUDE GROUP': 0x10000, 'EXCLUDE TIES': 0x20000 },
+};
 
 const trimmedSides: Readonly<Record<string, string>> = {
   btrim: 'BOTH',
@@ -289,18 +305,27 @@ export abstract class ExpressionPrinter {
         name,
         this.#as(right, resolveOperator(name, undefined, this.typeOf(right)).parameterTypes[0]),
       );
-    if (kind!.endsWith('SYM')) throw new Unprintable();
-    if (kind!.endsWith('BETWEEN')) {
-      const [word, ...names] = kind === 'AEXPR_BETWEEN' ? ['AND', '>=', '<='] : ['OR', '<', '>'];
-      return this.#connective(
-        word,
-        itemsOf(right).map((bound, i) => this.#binary(names[i]!, left, bound)),
-      );
+    if (kind!.includes('BETWEEN')) {
+      const [word, other, ...names] = kind!.includes('NOT')
+        ? ['OR', 'AND', '<', '>']
+        : ['AND', 'OR', '>=', '<='];
+      const within = (bounds: readonly pg.Node[]): Printed =>
+        this.#connective(
+          word,
+          bounds.map((bound, i) => this.#binary(names[i]!, left, bound)),
+        );
+      return kind!.endsWith('SYM')
+        ? this.#connective(other, [itemsOf(right), itemsOf(right).toReversed()].map(within))
+        : within(itemsOf(right));
     }
     if (kind!.endsWith('DISTINCT')) {
-      const test = nodeAs(right, 'A_Const')?.isnull
-        ? this.#operation('IS', this.#as(left, undefined), 'IS NOT NULL')
-        : this.#binary(name, left, right, 'IS DISTINCT FROM');
+      if (nodeAs(right, 'A_Const')?.isnull === true)
+        return this.#operation(
+          'IS',
+          this.#as(left, undefined),
+          kind === 'AEXPR_DISTINCT' ? 'IS NOT NULL' : 'IS NULL',
+        );
+      const test = this.#binary(name, left, right, 'IS DISTINCT FROM');
       return kind === 'AEXPR_DISTINCT' ? test : this.#operation('NOT', 'NOT', test);
     }
     if (kind === 'AEXPR_NULLIF')
@@ -431,14 +456,30 @@ export abstract class ExpressionPrinter {
     throw new Unprintable();
   }
 
-  #window({ name, refname, partitionClause, orderClause, frameOptions = 0 }: pg.WindowDef): string {
-    // The lowest bit marks a frame clause.
-    if ((name ?? refname) !== undefined || frameOptions % 2 === 1) throw new Unprintable();
+  #window(window: pg.WindowDef): string {
+    const { name, refname, partitionClause, orderClause } = window;
+    if ((name ?? refname) !== undefined) throw new Unprintable();
     return [
       ...(partitionClause
         ? [`PARTITION BY ${partitionClause.map((each) => this.key(each)).join(', ')}`]
         : []),
       ...(orderClause ? [`ORDER BY ${this.order(orderClause)}`] : []),
+      ...this.#frame(window),
     ].join(' ');
+  }
+
+  #frame({ frameOptions: bits = 0, startOffset, endOffset }: pg.WindowDef): string[] {
+    const chosen = (words: Readonly<Record<string, number>>, shift: number = 0): string[] =>
+      Object.keys(words).filter((word) => bits & (words[word]! << shift));
+    const [start, end] = [startOffset, endOffset].map((offset, i) => {
+      if (offset !== undefined && this.typeOf(offset) === types.unknown) throw new Unprintable();
+      return [...(offset ? [this.print(offset)] : []), ...chosen(frameBits.bounds, i)].join(' ');
+    });
+    if ((bits & frameBits.isGiven) === 0) return [];
+    return [
+      ...chosen(frameBits.units),
+      bits & frameBits.hasEnd ? `BETWEEN ${start} AND ${end}` : start!,
+      ...chosen(frameBits.exclusions),
+    ];
   }
 }

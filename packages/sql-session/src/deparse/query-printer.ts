@@ -115,7 +115,8 @@ export class QueryPrinter extends ExpressionPrinter {
     };
     const results = targets.map(({ value, name: own }, i) => {
       // The other operand of a set operation determines the type of a literal.
-      if (isOperand && 'A_Const' in value && this.typeOf(value) === types.unknown)
+      const isText = names !== undefined && this.context.resultTypes[i] === types.text;
+      if (isOperand && !isText && 'A_Const' in value && this.typeOf(value) === types.unknown)
         throw new Unprintable();
       const name = names?.[i] ?? own;
       const text =

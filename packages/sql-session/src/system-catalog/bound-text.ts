@@ -95,6 +95,7 @@ export class BoundText {
     const printer = new QueryPrinter({
       schema: this.#schema,
       isPretty,
+      resultTypes: this.statement.columns!.map(({ type }) => type),
       typeOf: (node) => this.#types.get(node),
       tableOf: (location) => names && this.columns.get(location)?.alias,
       typeName: (type, typmod) => catalog.shownType(type, typmod),

@@ -83,6 +83,15 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       ...attribute(oid, sign * (i + 1), name, typeByName(type)!, catalog),
       attnotnull: true,
     }));
+  // An index shares these with the column of its table.
+  const declared = (name: string, type: SqlType): SystemRow => {
+    const { storage, dimensions = 1 } =
+      columns.find((each) => each.name === name)?.spec?.sql?.tuning ?? {};
+    return {
+      attndims: kind === 'r' && type.category === 'A' ? dimensions : 0,
+      ...(storage && { attstorage: storage }),
+    };
+  };
   const byNumber = new Map(columns.map((column) => [columnNumber(table, column.name), column]));
   const own = Array.from({ length: attributesOf(table).length }, (_, i): SystemRow => {
     const column = byNumber.get(i + 1);
@@ -94,14 +103,13 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
         attisdropped: true,
       };
     const { name, type, typmod, isNotNull, spec } = column;
-    const { statistics = -1, storage, compression, options } = spec?.sql?.tuning ?? {};
+    const { statistics = -1, compression, options } = spec?.sql?.tuning ?? {};
     return {
       ...attribute(oid, i + 1, name, type, catalog),
-      ...(storage && { attstorage: storage }),
       attstattarget: statistics,
       attcompression: compression,
       attoptions: options,
-      attndims: Number(kind === 'r' && type.category === 'A'),
+      ...declared(name, type),
       atttypmod: typmod,
       attcollation: collationOf(type, spec?.sql?.collation),
       attnotnull: isNotNull,
@@ -116,7 +124,7 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
     ...indexes.flatMap((index) =>
       indexColumns(index, catalog).map(({ name, type, typmod }, i) => ({
         ...attribute(index.oid, i + 1, name, index.method === 'hash' ? types.int4 : type, catalog),
-        attndims: Number(kind === 'r' && type.category === 'A'),
+        ...declared(name, type),
         atttypmod: index.method === 'hash' ? -1 : typmod,
         attcollation: i < index.keys.length ? collationOf(type, keyCollation(index, i)) : 0,
       })),
@@ -378,21 +386,41 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
       [`pg_${kind}_indexes`, indexStatistics] as const,
     ]),
   ),
-  pg_tables: perRelation('r', (table, catalog) => ({
-    schemaname: table.schema,
-    tablename: table.name,
-    tableowner: catalog.userName,
-    hasindexes: table.indexes.length > 0,
-    hasrules: false,
-    hastriggers: hasTriggers(table, catalog),
-    rowsecurity: false,
-  })),
-  pg_views: perRelation('v', (view, catalog) => ({
-    schemaname: view.schema,
-    viewname: view.name,
-    viewowner: catalog.userName,
-    definition: viewDefinition(view, false, catalog),
-  })),
+  pg_tables: unionOf(
+    perRelation('r', (table, catalog) => ({
+      schemaname: table.schema,
+      tablename: table.name,
+      tableowner: catalog.userName,
+      hasindexes: table.indexes.length > 0,
+      hasrules: false,
+      hastriggers: hasTriggers(table, catalog),
+      rowsecurity: false,
+    })),
+    perSystemTable(({ schema, name, isView }, { userName }) =>
+      !isView
+        ? {
+            schemaname: schema,
+            tablename: name,
+            tableowner: userName,
+            hasindexes: false,
+            hasrules: false,
+            hastriggers: false,
+            rowsecurity: false,
+          }
+        : [],
+    ),
+  ),
+  pg_views: unionOf(
+    perRelation('v', (view, catalog) => ({
+      schemaname: view.schema,
+      viewname: view.name,
+      viewowner: catalog.userName,
+      definition: viewDefinition(view, false, catalog),
+    })),
+    perSystemTable(({ schema, name, isView }, { userName }) =>
+      isView ? { schemaname: schema, viewname: name, viewowner: userName } : [],
+    ),
+  ),
   pg_matviews: perRelation('m', (view, catalog) => ({
     schemaname: view.schema,
     matviewname: view.name,

@@ -373,6 +373,7 @@ function indexesOf(
                 })),
         isUnique: stored.unique,
         isGlobal: stored.global,
+        tuning: sql?.tuning?.ofIndexes?.find((each) => each.name === stored.name),
         nullsNotDistinct: stored.unique && !stored.sparse && !hasDistinctNulls(stored),
         method:
           isPersistent(stored) && stored.paths[0]!.expandAfter !== 0

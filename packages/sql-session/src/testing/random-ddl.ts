@@ -12,7 +12,10 @@ const samples: Readonly<Record<string, readonly [defaults: string, conditions: s
     "5; '5'; 5000000000; extract(epoch from now())",
     "# > 0; # not in (1, 2); coalesce(#, 0) < 9; #::text <> ''",
   ],
-  smallint: ['1; 1::smallint', '# >= 0; nullif(#, 0) is not null; greatest(#, 1) = 1'],
+  smallint: [
+    '1; 1::smallint',
+    '# >= 0; nullif(#, 0) is not null; greatest(#, 1) = 1; # not between symmetric 2 and 1',
+  ],
   'numeric(8,2)': [
     "0; 0.00; '1'; -1.5",
     '# >= 0; round(#, 1) <> 2.50; case when # > 1 then true else # is null end',
@@ -23,7 +26,7 @@ const samples: Readonly<Record<string, readonly [defaults: string, conditions: s
     "# <> ''; # like 'a%'; length(trim(#)) > 0; # in ('a', 'b'); # ~* '^a'; # is distinct from 'x'",
   ],
   'varchar(9)': [
-    "'a'; 'a'::text",
+    "'a'; 'a'::text; null",
     "# <> ''; # in ('a', 'b'); lower(#) = #; substring(# from 1 for 2) not ilike 'x'; position('a' in #) > 0",
   ],
   'char(2)': ["'de'", "# = 'de'; # in ('a', 'b')"],
@@ -53,8 +56,8 @@ const queries = [
   'select #, count(*), max(id + 1) top from @ group by # having count(distinct id) > 1 order by 2',
   'select distinct p.code, t.id from parent p left join @ t on t.id = p.id and (?), (select 1 as one) o',
   "select id, case when ? then 1 end from @ where exists (select 1 from parent where code = 'a')",
-  'with w as (select id from @) select id from w union all select id from parent',
-  'select row_number() over (partition by # order by id), (select min(code) from parent) from @',
+  "with w as (select id from @) select id, 'a' k from w union all select id, code from parent",
+  'select row_number() over (partition by # order by id rows between 1 preceding and current row), (select min(code) from parent) from @',
   'select id % 2 as odd, sum(id) filter (where ?) from @ group by id % 2',
 ];
 
@@ -97,6 +100,7 @@ export function randomDdl(prng: Prng, count: number): string[] {
       `${alter} ${either(`DROP ${column} CASCADE; REPLICA IDENTITY FULL; SET (autovacuum_enabled = false); RESET (fillfactor)`)}`,
       `CREATE ${either('; UNIQUE')} INDEX ON ${table} (${column} ${either('; DESC; NULLS FIRST; varchar_pattern_ops')}) ${either(`; INCLUDE (id); WITH (fillfactor = 50); WHERE ${condition}`)}`,
       `CREATE INDEX ON ${table} ${either(`USING hash (id); ((${condition})); (abs(id), (id + 1), (id - 1))`)}`,
+      `CREATE TABLE l${n} (LIKE ${table} ${either('; INCLUDING ALL')})`,
       `CREATE VIEW v${n} AS ${query}`,
       `CREATE MATERIALIZED VIEW app.m${n} AS ${query} ${either('; WITH NO DATA')}`,
       `CREATE SEQUENCE s${n} ${either('; AS int CACHE 4; INCREMENT -2 CYCLE')}`,

@@ -51,6 +51,8 @@ export interface SqlTuning {
   /** The parameters of a table, view, index or column, each as `name=value`. */
   readonly options?: readonly string[] | undefined;
   readonly isUnlogged?: boolean | undefined;
+  /** The parameters of a table's vector indexes, which are not among its `indexes`. */
+  readonly ofIndexes?: readonly (SqlTuning & { readonly name: string })[] | undefined;
   /** `pg_class.relreplident`. An index has `i` if it is the replica identity of its table. */
   readonly replicaIdentity?: string | undefined;
   readonly isClustered?: boolean | undefined;
@@ -58,6 +60,8 @@ export interface SqlTuning {
   readonly statistics?: number | undefined;
   readonly storage?: string | undefined;
   readonly compression?: string | undefined;
+  /** The declared dimensions of an array column, which PostgreSQL does not enforce. Default 1. */
+  readonly dimensions?: number | undefined;
 }
 
 /** The initial mode of a deferrable constraint. */

@@ -50,6 +50,7 @@ import {
   type CatalogView,
   type ShardStore,
   type TransactionContext,
+  type TransactionState,
 } from '@themisdb/storage/internal';
 import { readDistributedChanges } from './changes/change-feed.ts';
 import { ChangeWatch } from './changes/change-watch.ts';
@@ -58,14 +59,14 @@ import { Resolver } from './commit/resolver.ts';
 import { TransactionCommitter } from './commit/transaction-committer.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
 import { openAdvisoryLocks } from './locks/advisory-locks.ts';
-import type { LockHolder } from './locks/lock-holder.ts';
+import { LockHolder } from './locks/lock-holder.ts';
 import { awaitRemovalsOptimistically } from './locks/await-removals.ts';
 import { queueForLocks, WantedLocks } from './locks/row-locks.ts';
 import { InPlaceSplit, type SplitNodes } from './moves/in-place-split.ts';
 import { RangeMover, type MoveStep, type RangeMove } from './moves/range-mover.ts';
 import { PessimisticTransaction, type PessimisticDeps } from './pessimistic-transaction.ts';
 import { DistributedView, viewOf, type DistributedViewDeps } from './read/distributed-view.ts';
-import { collectionVersion, DistributedEngine, scanCached } from './read/engine.ts';
+import { collectionVersion, DistributedEngine, scanCached, scanRegion } from './read/engine.ts';
 import { Fragments, runOnShards } from './read/fragments.ts';
 import { DistributedReader } from './read/reader.ts';
 import { SnapshotProvider } from './read/snapshot-provider.ts';
@@ -74,6 +75,7 @@ import { Statistics } from './read/statistics.ts';
 import { IndexBuilder } from './schema/index-builder.ts';
 import { SchemaCommitter } from './schema/schema-committer.ts';
 import { stagingKey } from './schema/schema-transaction.ts';
+import { OptimisticTableLocks } from './locks/table-locks.ts';
 
 export interface CoordinatorOptions {
   readonly env: Env;
@@ -171,6 +173,8 @@ export class Coordinator implements Store, ChangeFeed {
     this.#indexBuilder = new IndexBuilder({
       ...this.#viewDeps,
       context: this.#context,
+      refreshMap: () => this.refreshMap(),
+      fenceWriters: (index) => this.#schema.fenceWriters(index),
       positions: new BuildPositions(first.context),
       map: () => this.shardMap,
     });
@@ -251,7 +255,6 @@ export class Coordinator implements Store, ChangeFeed {
           ?.latest()
           .catch(() => undefined),
     );
-    replica.participant.serveBackfills((request) => this.#indexBuilder.runBatch(request));
     this.#replicas.set(replica.participant.id, replica);
   }
 
@@ -361,7 +364,7 @@ export class Coordinator implements Store, ChangeFeed {
     // Priority delays neither SQL transactions nor those of other nodes, and a client's transaction is too slow to slip past them.
     const isStarving =
       before !== undefined && state.options.attempt === undefined && state.hasWrites;
-    if ((state.lockedKey ?? earlier) !== undefined || isStarving) {
+    if ((state.lockedKey ?? earlier ?? state.heldTables) !== undefined || isStarving) {
       before?.end();
       const wanted = earlier ?? new WantedLocks();
       const holder = await queueForLocks(
@@ -454,6 +457,17 @@ export class Coordinator implements Store, ChangeFeed {
 
   dropAnalyzer(namespace: string, name: string): Promise<void> {
     return this.#change((schema) => schema.dropAnalyzer(namespace, name));
+  }
+
+  loadSizes({ model, indexes }: CollectionInfo): ReturnType<Store['loadSizes']> {
+    const { limits, home } = this.#context;
+    // A text or vector index would start over after each load.
+    if (model === 'timeseries' || indexes.some((index) => home.indexKinds.isSearched(index)))
+      return undefined;
+    return {
+      min: limits.bulkBytesMin,
+      max: Math.min(32 * limits.bulkBytesMin, limits.sortBytes / 2),
+    };
   }
 
   rowEncoder(collection: CollectionInfo, options: RowEncoderOptions = {}): RowEncoder | undefined {
@@ -572,6 +586,11 @@ export class Coordinator implements Store, ChangeFeed {
       : new PessimisticTransaction(this.#pessimisticDeps, context, options);
   }
 
+  #holderOf({ heldTables, priorityLock }: TransactionState): LockHolder | undefined {
+    if (heldTables instanceof OptimisticTableLocks) return heldTables.holder;
+    return priorityLock && this.#rowLocks.get(priorityLock)?.holder;
+  }
+
   #observe(timestamp: Timestamp): void {
     if (timestamp > this.#lastSeen) this.#lastSeen = timestamp;
   }
@@ -614,8 +633,17 @@ export class Coordinator implements Store, ChangeFeed {
       scanCached,
       awaitRemovals: (state, keys) =>
         awaitRemovalsOptimistically(this.#pessimisticDeps, state, keys),
+      bulk: {
+        shards: this.#shards,
+        scanRegion,
+        tableLocks: (state) =>
+          new OptimisticTableLocks(
+            this.#holderOf(state) ?? new LockHolder(this.#pessimisticDeps, { isRestartable: true }),
+            state,
+          ),
+      },
       commit: (state) => {
-        const grants = state.priorityLock && this.#rowLocks.get(state.priorityLock)?.holder.grants;
+        const grants = this.#holderOf(state)?.grants;
         return committer.commit(state, grants && { grants, isPessimistic: false });
       },
     };

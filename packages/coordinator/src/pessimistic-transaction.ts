@@ -145,7 +145,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       refresh: () => this.#refresh(),
       checkAborted: () => this.#checkAborted(),
     });
-    this.#rows = new StatementLocks(deps, this, this.#holder);
+    this.#rows = this.transactionState.heldTables = new StatementLocks(deps, this, this.#holder);
     this.#view.overlay = this.schema.overlay;
   }
 
@@ -173,7 +173,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   ): Awaitable<void> {
     const state = this.transactionState;
     const { id } = collection;
-    if (!this.#isReadCommitted || !this.#rows.isActive || this.schema.hasChanges) return;
+    if (!this.#isReadCommitted || !this.#rows.isActive || this.schema.hasChanges || state.hasLayers)
+      return;
     const key = state.recordKey(collection, uuid);
     const text = keyText(key);
     if (state.writeBuffer.records.get(text) !== undefined) return;

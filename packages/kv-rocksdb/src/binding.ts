@@ -4,6 +4,7 @@ import RocksDB, {
   type NativeWriteBatch,
 } from 'rocksdb-native';
 import {
+  isBulkWrite,
   operationCount,
   putCount,
   putKey,
@@ -11,7 +12,7 @@ import {
   type KvBatch,
   type KvEntry,
 } from '@themisdb/kv';
-import { emptyBytes } from '@themisdb/base';
+import { assert, emptyBytes } from '@themisdb/base';
 import { lowerCompactionPriority } from './compaction-priority.ts';
 
 /** A view of the database: the live one, or a snapshot session of it. */
@@ -150,6 +151,7 @@ function nativeWrites(operations: KvBatch, columnFamily: unknown): NativeWrite[]
   const put = (key: Uint8Array, value: Uint8Array): void =>
     void writes.push({ type: nativeType.put, columnFamily, key, value });
   for (const operation of operations) {
+    assert(!isBulkWrite(operation), 'bulk writes need `withLayers`');
     switch (operation.type) {
       case 'puts':
         for (let i = 0; i < putCount(operation); i++)

@@ -1,5 +1,5 @@
 import { concatBytes, emptyBytes } from '@themisdb/base';
-import type { KvBatch, KvEntry } from '@themisdb/kv';
+import type { KvBatch } from '@themisdb/kv';
 
 // The binding does not pass the bounds of a scan to RocksDB, so an iterator looks for the next live key beyond its
 // range, and steps over all tombstones on the way. A live key at each end of a region with many deletes stops the
@@ -27,12 +27,5 @@ export function isGuard(key: Uint8Array, regionBytes: RegionBytes): boolean {
   return (
     key.length === prefixBytes + highest.length &&
     key.subarray(prefixBytes).every((byte) => byte === 0xff)
-  );
-}
-
-/** Returns true for every guard, and for few other entries. It serves threads that do not know the regions. */
-export function mayBeGuard({ key, value }: KvEntry): boolean {
-  return (
-    value.length === 0 && (key.length <= 16 || key.subarray(-16).every((byte) => byte === 0xff))
   );
 }

@@ -1,5 +1,4 @@
-import { rm, statfs } from 'node:fs/promises';
-import { join } from 'node:path';
+import { statfs } from 'node:fs/promises';
 import { assert, emptyBytes, type Awaitable, type ThemisError } from '@themisdb/base';
 import {
   operationCount,
@@ -8,7 +7,6 @@ import {
   type KvEngine,
   type KvEntry,
   type KvFileStats,
-  type KvExport,
   type KvRange,
   type KvSnapshot,
   type KvStats,
@@ -20,7 +18,6 @@ import { compactRange, Cursor, openNative, type NativeSession } from './binding.
 import { Compactor } from './compactor.ts';
 import { native } from './errors.ts';
 import { isGuard, type RegionBytes } from './guard-keys.ts';
-import { exportsFolder, FileExport } from './file-export.ts';
 import { openMakingRoom } from './orphan-files.ts';
 import { Reader, type Values } from './reader.ts';
 import { Writer } from './writer.ts';
@@ -73,7 +70,6 @@ export async function openRocksDB(options: RocksDBOptions): Promise<KvEngine> {
       backgroundJobs: options.backgroundJobs ?? 2,
     }),
   );
-  await rm(join(options.path, exportsFolder), { recursive: true, force: true });
   const engine = new Engine(session, options);
   const cacheBytes = options.cacheBytes ?? 128 * 1024 * 1024;
   const { regionPrefixBytes, isRow } = options;
@@ -116,8 +112,6 @@ class Snapshot implements KvSnapshot {
 class Engine implements KvEngine {
   readonly #session: NativeSession;
   readonly #path: string;
-  readonly #exports = new Set<FileExport>();
-  #exportCount = 0;
   readonly #reader: Reader;
   readonly #writer: Writer;
   readonly #compactor: Compactor | undefined;
@@ -226,16 +220,6 @@ class Engine implements KvEngine {
     return snapshot;
   }
 
-  export(): KvExport | undefined {
-    this.#mustBeOpen();
-    const folder = join(this.#path, exportsFolder, String(++this.#exportCount));
-    const taken = FileExport.take(this.#path, folder, this.#isGuard);
-    if (taken === undefined) return undefined;
-    this.#exports.add(taken);
-    void taken.ended.then(() => this.#exports.delete(taken));
-    return taken;
-  }
-
   forget(snapshot: Snapshot): void {
     const { shared } = snapshot;
     if (!this.#snapshots.delete(snapshot) || --shared.holders > 0) return;
@@ -341,8 +325,6 @@ class Engine implements KvEngine {
     this.#reader.send(this.#session);
     await Promise.all([this.#compactor?.close(), this.#writer.close()]);
     for (const snapshot of this.#snapshots) snapshot.release();
-    for (const each of this.#exports) each.release();
-    await Promise.all([...this.#exports].map(({ ended }) => ended));
     await Promise.all([...this.#cursors].map((cursor) => cursor.close()));
     await native('closing', () => this.#session.close({ force: true }));
   }

@@ -30,15 +30,21 @@ export interface KvEngine {
    * before the first `next`. To stop early, call `return`, as `for await` does.
    */
   scan(range: KvRange, options?: ScanOptions): AsyncIterableIterator<KvEntry[]>;
+  /** Present in engines that store blocks. Call the function `scanBlocks`, which serves every engine. */
+  scanBlocks?(range: KvRange, options?: ReadOptions): AsyncIterable<KvBlock>;
+  /** Does the slow part of an `ingest` of this file in advance, so that other writes do not wait for it. */
+  prepareIngest?(file: Uint8Array): Promise<void>;
+  /** Whether a region has so many sorted runs that loads should wait for their merge. */
+  isCongested?(region: Uint8Array): boolean;
+  /**
+   * Merges the layers of a region, if it has any, and leaves out the entries that `keep` removes from their blocks.
+   * This is cheaper than deleting them, but not atomic, and some may remain.
+   */
+  prune?(region: Uint8Array, keep: (block: KvBlock) => KvBlock): Promise<void>;
   /** Applies a batch atomically. Batches take effect in call order. */
   write(batch: KvBatch): Awaitable<void>;
   /** Takes a snapshot that includes all resolved writes, and possibly later ones. It must be released. */
   snapshot(): KvSnapshot;
-  /**
-   * Like `snapshot`, but pins the engine's files, so that a large range can be read outside the main thread. Absent in
-   * engines without files. Returns undefined if the file system does not allow it.
-   */
-  export?(): KvExport | undefined;
   /** Makes all earlier writes durable. */
   flush(): Promise<void>;
   compact(range?: KvRange): Promise<void>;
@@ -83,21 +89,6 @@ export interface KvSnapshot {
   release(): void;
 }
 
-/** A state of the engine that another thread reads. It must be released. */
-export interface KvExport extends KvSnapshot {
-  /**
-   * Yields the entries of a range in key order, in chunks of about `chunkBytes`.
-   * @throws DATA_CORRUPT, DISK_FULL or DISK_IO; STORE_FAILED after the export was released or the engine was closed.
-   */
-  read(range: KvRange, chunkBytes: number): AsyncIterable<PackedEntries>;
-}
-
-/** Entries in one buffer. Each key and each value follows its length, which is a varint. */
-export interface PackedEntries {
-  readonly bytes: Uint8Array;
-  readonly count: number;
-}
-
 export type KvOperation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'delete'; readonly key: Uint8Array }
@@ -113,7 +104,31 @@ export interface KvPuts {
   readonly places: Uint32Array;
 }
 
-export type KvWrite = KvOperation | KvPuts;
+/** Entries in one buffer. `places` has four offsets for each: the start and end of its key, then of its value. */
+export interface KvBlock {
+  readonly bytes: Uint8Array;
+  readonly places: Uint32Array;
+}
+
+/**
+ * A write of many entries into a region: all keys with one prefix, such as those of a collection. The memory engine
+ * and `withLayers` support it.
+ */
+export type KvBulkWrite =
+  /** Puts the entries of a file from `RunWriter`, whose keys lack the prefix. */
+  | { readonly type: 'ingest'; readonly region: Uint8Array; readonly file: Uint8Array }
+  /**
+   * Puts the entries of the region `from`, to which only `ingest` has added. An entry whose value is `removalMarker`
+   * deletes its key instead. `header` overwrites the first bytes of every other value.
+   */
+  | {
+      readonly type: 'link';
+      readonly region: Uint8Array;
+      readonly from: Uint8Array;
+      readonly header?: Uint8Array | undefined;
+    };
+
+export type KvWrite = KvOperation | KvPuts | KvBulkWrite;
 
 /** Applied in order: a later operation on a key wins over an earlier one. */
 export type KvBatch = readonly KvWrite[];
@@ -129,6 +144,18 @@ export interface KvStats {
   readonly cache?: KvCacheStats;
   /** Present only if the engine stores files. The values are as of the last flush or compaction. */
   readonly files?: KvFileStats;
+  /** Present only if the engine has sorted runs. */
+  readonly runs?: KvRunStats;
+}
+
+export interface KvRunStats {
+  readonly files: number;
+  readonly bytes: number;
+  /** The bytes of all files that were written since the start. */
+  readonly bytesWritten: number;
+  readonly cacheBytes: number;
+  readonly folds: number;
+  readonly merges: number;
 }
 
 export interface KvFileStats {

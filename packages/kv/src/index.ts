@@ -1,7 +1,38 @@
 export type * from './engine.ts';
-export { makeMemoryEngine, type MemoryEngine, type MemoryEngineOptions } from './memory-engine.ts';
+export {
+  makeMemoryEngine,
+  type MemoryEngine,
+  type MemoryEngineOptions,
+} from './memory/memory-engine.ts';
 export { decodeTuple, encodeTuple, TupleReader, TupleWriter } from './tuple.ts';
 export { withReadCache, type ReadCacheOptions } from './cache/read-cache.ts';
-export { eachOperation, operationCount, putCount, putKey, putValue } from './puts.ts';
-export { packEntries, unpackEntries } from './packed-entries.ts';
+export {
+  eachOperation,
+  firstKeyOf,
+  isBulkWrite,
+  operationCount,
+  prepareFiles,
+  putCount,
+  putKey,
+  putValue,
+} from './puts.ts';
 export { withApplyBuffer, type ApplyBufferOptions } from './buffer/apply-buffer.ts';
+
+export { KeyFilter } from './key-filter.ts';
+export { withLayers, type LayersOptions } from './layers/layered-engine.ts';
+export { innerRegionBytes, keyOfInner } from './layers/inner-keys.ts';
+export {
+  blockOf,
+  compareAt,
+  copyBytes,
+  entriesOfBlock,
+  filterBlock,
+  keyAfter,
+  isRemovalMarker,
+  removalMarker,
+  scanBlocks,
+} from './runs/block.ts';
+export { liveBlocks } from './runs/merge.ts';
+export { describeRun, readRun, RunWriter } from './runs/run-format.ts';
+export { packEntries, packRuns, type Regions, type PackedRun } from './runs/pack.ts';
+export { removeSortFiles, Sorter } from './runs/sorter.ts';

@@ -28,7 +28,11 @@ export {
 export { collationFor } from './sql/collations.ts';
 export { boundSettings } from './sql/context.ts';
 export { ginKeysOfField } from './optimizer/paths/gin.ts';
-export { nextvalText, parseExpression as parseSqlExpression } from './sql/bind-modify.ts';
+export {
+  defaultText,
+  nextvalText,
+  parseExpression as parseSqlExpression,
+} from './sql/bind-modify.ts';
 export {
   findRelation,
   mustRelation,
@@ -42,3 +46,5 @@ export * as sqlTree from './sql/tree.ts';
 export { catalogKey } from './results/catalog-key.ts';
 export { countWhile } from './exec/spill/spool.ts';
 export { textSearchConfigOf } from './sql/text-search.ts';
+
+export { asSqlViolation } from './exec/statement-writes.ts';

@@ -1,13 +1,13 @@
+import { entriesOfBlock, packEntries, readRun, type KvEntry } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { makeSimEnv } from '@themisdb/testing';
-import type { StateEntry } from '@themisdb/storage';
 import { votersOnly } from './conf-state.ts';
 import type { RaftTransport } from './contract.ts';
 import { IncomingSnapshot, isSnapshotIntact, readSnapshotFile } from './incoming-snapshot.ts';
 import { encodeChunk, encodeEnd, encodeHead } from './snapshot-chunks.ts';
 
 const confState = votersOnly([1]);
-const entries: readonly StateEntry[] = [1, 2, 3, 4].map((n) => {
+const entries = [1, 2, 3, 4].map((n) => {
   return { key: Uint8Array.of(n), value: new Uint8Array(600).fill(n) };
 });
 
@@ -16,8 +16,8 @@ const transport: Pick<RaftTransport, 'fetchSnapshot'> = {
   async *fetchSnapshot(_from, { after }) {
     yield encodeHead({ id: 'x', index: 7, term: 2, confState });
     for (const entry of entries)
-      if (after === undefined || entry.key[0]! > after[0]!) yield encodeChunk([entry]);
-    yield encodeEnd(entries.length);
+      if (after === undefined || entry.key[0]! > after[0]!) yield encodeChunk(packEntries([entry]));
+    yield encodeEnd(entries.length - (after === undefined ? 0 : after[0]! + 1));
   },
 };
 
@@ -38,8 +38,9 @@ test.each([
     await fetch();
     // Data covered by a failed sync is not durable, even if later syncs succeed.
     env.crash();
-    const found: StateEntry[] = [];
-    for await (const batch of readSnapshotFile(env.disk, incoming.file)) found.push(...batch);
+    const found: KvEntry[] = [];
+    for await (const batch of readSnapshotFile(env.disk, incoming.file))
+      found.push(...entriesOfBlock(readRun(batch.file)));
     expect(found).toEqual(entries);
   });
 });
@@ -63,7 +64,7 @@ test.each([3, 5])('a snapshot of four entries that claims to have %i is incomple
   const lying: Pick<RaftTransport, 'fetchSnapshot'> = {
     async *fetchSnapshot() {
       yield encodeHead({ id: 'x', index: 7, term: 2, confState });
-      yield encodeChunk(entries);
+      yield encodeChunk(packEntries(entries));
       yield encodeEnd(count);
     },
   };
@@ -81,15 +82,24 @@ test.each([3, 5])('a snapshot of four entries that claims to have %i is incomple
 test.each([
   {
     how: 'is out of order',
-    chunks: () => [encodeChunk([entries[1]!]), encodeChunk([entries[0]!])],
+    chunks: () => [
+      encodeChunk(packEntries([entries[1]!])),
+      encodeChunk(packEntries([entries[0]!])),
+    ],
   },
   {
     how: 'is out of order',
-    chunks: () => [encodeChunk([entries[0]!]), encodeChunk([entries[0]!])],
+    chunks: () => [
+      encodeChunk(packEntries([entries[0]!])),
+      encodeChunk(packEntries([entries[0]!])),
+    ],
   },
   {
     how: 'became y',
-    chunks: () => [encodeChunk(entries), encodeHead({ id: 'y', index: 8, term: 2, confState })],
+    chunks: () => [
+      encodeChunk(packEntries(entries)),
+      encodeHead({ id: 'y', index: 8, term: 2, confState }),
+    ],
   },
 ])('a snapshot that $how is not taken', ({ how, chunks }) => {
   const env = makeSimEnv(2);

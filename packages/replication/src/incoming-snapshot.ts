@@ -1,6 +1,13 @@
-import { compareBytes, hasCode, type Disk, type DiskFile, type Env } from '@themisdb/base';
+import { describeRun, type PackedRun } from '@themisdb/kv';
+import {
+  compareBytes,
+  concatBytes,
+  hasCode,
+  type Disk,
+  type DiskFile,
+  type Env,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { StateEntry } from '@themisdb/storage';
 import type { RaftTransport } from './contract.ts';
 import {
   decodeChunk,
@@ -65,6 +72,7 @@ export class IncomingSnapshot {
     const file = await this.#disk.open(this.file, { create: true });
     try {
       await file.truncate(this.#position);
+      this.#count = 0;
       const id = this.#id ?? this.#head?.id;
       const request = { shard: this.#shard, id, after: this.#lastKey };
       for await (const bytes of transport.fetchSnapshot(from, request, signal)) {
@@ -91,8 +99,8 @@ export class IncomingSnapshot {
 
   #check(bytes: Uint8Array): boolean {
     const chunk = decodeChunk(bytes);
-    if (chunk.type === 'entries') {
-      this.#checkEntries(chunk.entries);
+    if (chunk.type === 'run') {
+      this.#checkRun(chunk.run);
       return false;
     }
     if (chunk.type === 'head') {
@@ -107,12 +115,12 @@ export class IncomingSnapshot {
     return true;
   }
 
-  #checkEntries(entries: readonly StateEntry[]): void {
-    const first = entries[0];
-    if (first !== undefined && this.#lastKey && compareBytes(first.key, this.#lastKey) <= 0)
+  #checkRun({ region, file }: PackedRun): void {
+    const { first, last, entries } = describeRun(file);
+    if (this.#lastKey && compareBytes(concatBytes(region, first), this.#lastKey) <= 0)
       throw this.#corrupt('is out of order');
-    this.#count += entries.length;
-    this.#lastKey = entries.at(-1)?.key.slice() ?? this.#lastKey;
+    this.#count += entries;
+    this.#lastKey = concatBytes(region, last);
   }
 
   async #write(file: DiskFile, bytes: Uint8Array): Promise<void> {
@@ -134,10 +142,14 @@ export class IncomingSnapshot {
 export async function writeSnapshotFile(
   disk: Disk,
   shard: number,
-  { head, entries }: { readonly head: SnapshotHead; readonly entries: readonly StateEntry[] },
+  { head, entries }: { readonly head: SnapshotHead; readonly entries: PackedRun },
 ): Promise<string> {
   const incoming = new IncomingSnapshot({ disk }, { shard, id: head.id });
-  const chunks = [encodeHead(head), encodeChunk(entries), encodeEnd(entries.length)];
+  const chunks = [
+    encodeHead(head),
+    encodeChunk(entries),
+    encodeEnd(describeRun(entries.file).entries),
+  ];
   const source = {
     async *fetchSnapshot() {
       yield* chunks;
@@ -159,7 +171,7 @@ export async function* readSnapshotFile(
   disk: Disk,
   path: string,
   onProgress?: (bytes: number) => void,
-): AsyncIterable<readonly StateEntry[]> {
+): AsyncIterable<PackedRun> {
   const file = await disk.open(path, { readOnly: true });
   try {
     for (let position = 0; ;) {
@@ -169,7 +181,7 @@ export async function* readSnapshotFile(
       const length = new DataView(head.buffer, head.byteOffset).getUint32(0);
       const chunk = decodeChunk(await file.read(position + lengthBytes, length));
       if (chunk.type === 'end') return;
-      if (chunk.type === 'entries') yield chunk.entries;
+      if (chunk.type === 'run') yield chunk.run;
       position += lengthBytes + length;
       onProgress?.(position);
     }

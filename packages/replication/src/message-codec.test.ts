@@ -1,3 +1,4 @@
+import { packEntries } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { hasCode, Prng } from '@themisdb/base';
 import { makeMessage, type Entry, type Message, type MessageType } from '@themisdb/raft';
@@ -130,10 +131,13 @@ test('every flipped bit of a chunk is found', () => {
   const entries = [{ key: Uint8Array.of(1, 2), value: Uint8Array.of(3) }];
   const confState = votersOnly([1]);
   const head = { id: 'x', index: 5, term: 2, confState };
-  expect(decodeChunk(encodeChunk(entries))).toEqual({ type: 'entries', entries });
+  expect(decodeChunk(encodeChunk(packEntries(entries)))).toEqual({
+    type: 'run',
+    run: packEntries(entries),
+  });
   expect(decodeChunk(encodeEnd(3))).toEqual({ type: 'end', count: 3 });
   expect(decodeChunk(encodeHead(head))).toEqual({ type: 'head', head });
-  for (const chunk of [encodeChunk(entries), encodeEnd(3), encodeHead(head)]) {
+  for (const chunk of [encodeChunk(packEntries(entries)), encodeEnd(3), encodeHead(head)]) {
     for (let bit = 0; bit < 8 * chunk.length; bit++) {
       const damaged = chunk.slice();
       damaged[bit >> 3]! ^= 1 << (bit & 7);

@@ -11,7 +11,6 @@ import { fetchState } from './rebuild.ts';
 import type { LogReader } from './log-reader.ts';
 import { logGroupsOf, ReplicaLog } from './replica-log.ts';
 import { RaftReplica, type Budgets, type Ticker } from './replica.ts';
-import { chunkBytesDefault } from './snapshot-chunks.ts';
 import { ticksOf, type Timing } from './timing.ts';
 
 /** Options shared by all replicas of a node. */
@@ -96,7 +95,7 @@ export async function makeReplica(
     machine,
     confState: firstMembers.confState,
     bytesPerSecond: options.snapshotBytesPerSecond ?? 100_000_000,
-    chunkBytes: options.snapshotChunkBytes ?? chunkBytesDefault,
+    chunkBytes: options.snapshotChunkBytes,
     idleMs: snapshotIdleMs,
   });
   const log = await ReplicaLog.open({

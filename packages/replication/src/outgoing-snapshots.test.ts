@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { assert, utf8Decode } from '@themisdb/base';
-import { packEntries } from '@themisdb/kv';
+import { entriesOfBlock, packEntries, readRun } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import type { HeldState, StateEntry, StateMachine } from '@themisdb/storage';
+import type { HeldState, StateMachine } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { votersOnly } from './conf-state.ts';
 import { OutgoingSnapshots, type OutgoingOptions } from './outgoing-snapshots.ts';
@@ -10,10 +10,10 @@ import { decodeChunk, type Chunk } from './snapshot-chunks.ts';
 
 const confState = votersOnly([1]);
 const idleMs = 60_000;
-const entries: readonly StateEntry[] = Array.from({ length: 20 }, (_, n) => {
-  return { key: Uint8Array.of(n), value: new Uint8Array(996).fill(n) };
+const entries = Array.from({ length: 20 }, (_, n) => {
+  return { key: Uint8Array.of(n), value: new Uint8Array(940).fill(n) };
 });
-/** Each entry fills one chunk: 996 bytes of value, 1 of key and 3 for their lengths. */
+/** Each entry makes a run file of about this size. */
 const chunkBytes = 1000;
 
 /** A state machine that counts its pinned snapshots. Its applied index advances with each one. */
@@ -30,11 +30,11 @@ class HoldingMachine {
     const state: HeldState = {
       applied: { ...this.applied },
       membership: undefined,
-      async *entries(after) {
-        yield entries.filter(({ key }) => after === undefined || key[0]! > after[0]!);
+      async *runs(after) {
+        for (const entry of entries)
+          if (after === undefined || entry.key[0]! > after[0]!) yield packEntries([entry]);
         if (damage !== undefined) throw damage;
       },
-      packed: (after, bytes) => packEntries(state.entries(after), bytes),
       release: () => {
         this.held--;
         assert(this.held >= 0, 'a state was released more often than held');
@@ -105,14 +105,16 @@ test('an aborted reader does not wait for the rate limiter', () =>
     expect(env.clock.monotonicMs()).toBe(1000);
   }));
 
-test('a resumed transfer sends the entries after the key, and the total count', () =>
+test('a resumed transfer sends the entries after the key, and their count', () =>
   withOutgoing({}, async ({ outgoing }) => {
     const id = idOf(outgoing);
     const found = await readAll(outgoing.serve({ id, after: Uint8Array.of(14) }, never));
-    const got = found.flatMap((chunk) => (chunk.type === 'entries' ? chunk.entries : []));
+    const got = found.flatMap((chunk) =>
+      chunk.type === 'run' ? entriesOfBlock(readRun(chunk.run.file)) : [],
+    );
     expect(got.map(({ key }) => key[0])).toEqual([15, 16, 17, 18, 19]);
     expect(found[0]).toMatchObject({ type: 'head', head: { id, index: 7, term: 2 } });
-    expect(found.at(-1)).toEqual({ type: 'end', count: entries.length });
+    expect(found.at(-1)).toEqual({ type: 'end', count: 5 });
   }));
 
 test('an idle snapshot is released', () =>

@@ -1,10 +1,11 @@
+import { describeRun } from '@themisdb/kv';
 import { equalBytes, hasCode, utf8Encode, type Env, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ConfState, Snapshot } from '@themisdb/raft';
 import type { HeldState, StateMachine } from '@themisdb/storage';
 import type { SnapshotRequest } from './contract.ts';
 import { decodeMembership } from './membership.ts';
-import { encodeEnd, encodeHead, encodePacked } from './snapshot-chunks.ts';
+import { encodeChunk, encodeEnd, encodeHead } from './snapshot-chunks.ts';
 
 export interface OutgoingOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>;
@@ -12,13 +13,10 @@ export interface OutgoingOptions {
   /** The membership to report until the store has one. */
   readonly confState: ConfState;
   readonly bytesPerSecond: number;
-  readonly chunkBytes: number;
+  readonly chunkBytes: number | undefined;
   /** A snapshot is released when no peer has read from it for this long. */
   readonly idleMs: number;
 }
-
-/** A replica that never pauses between writes still sends a snapshot after this many requests. */
-const deferralsMax = 100;
 
 interface PinnedSnapshot {
   readonly id: string;
@@ -37,7 +35,6 @@ export class OutgoingSnapshots {
   readonly #options: OutgoingOptions;
   readonly #held = new Map<string, PinnedSnapshot>();
   #latest: PinnedSnapshot | undefined;
-  #deferrals = 0;
 
   constructor(options: OutgoingOptions) {
     this.#options = options;
@@ -47,17 +44,14 @@ export class OutgoingSnapshots {
    * Returns a snapshot to send to a peer. The latest snapshot is reused if the retained log, which starts at
    * `firstIndex`, continues it without a gap. The membership must also be unchanged, because a replica
    * rejects a snapshot that does not list it. Otherwise a new snapshot is taken.
-   * @param mayDefer Whether to return undefined at a bad time, in which case the core asks again soon.
    */
-  snapshot(firstIndex: number, mayDefer = true): Snapshot | undefined {
+  snapshot(firstIndex: number): Snapshot {
     const latest = this.#latest;
     if (latest !== undefined && latest.snapshot.metadata.index >= firstIndex - 1) {
       const { membership } = this.#options.machine;
       if (isSame(latest.state.membership, membership)) return latest.snapshot;
     }
     const { machine } = this.#options;
-    if (mayDefer && machine.isBetterHeldLater && ++this.#deferrals < deferralsMax) return undefined;
-    this.#deferrals = 0;
     const state = machine.hold();
     const { index, term } = state.applied;
     const confState =
@@ -81,24 +75,23 @@ export class OutgoingSnapshots {
     { id, after }: Omit<SnapshotRequest, 'shard'>,
     signal: AbortSignal,
   ): AsyncIterable<Uint8Array> {
-    if (id === undefined) this.snapshot(this.#options.machine.applied.index + 1, false);
+    if (id === undefined) this.snapshot(this.#options.machine.applied.index + 1);
     const held = id === undefined ? this.#latest : this.#held.get(id);
     if (held === undefined) throw gone(id);
     held.readers++;
     held.timer?.cancel();
     try {
       yield encodeHead({ id: held.id, ...held.snapshot.metadata });
-      // The count includes the entries that a resuming reader already has.
-      let count = after === undefined ? 0 : await countUpTo(held.state, after);
+      let count = 0;
       this.#mustHold(held);
       const { clock } = this.#options.env;
       let sinceMs = clock.monotonicMs();
-      for await (const chunk of held.state.packed(after, this.#options.chunkBytes)) {
+      for await (const chunk of held.state.runs(after, this.#options.chunkBytes)) {
         signal.throwIfAborted();
         this.#mustHold(held);
-        count += chunk.count;
-        yield encodePacked(chunk);
-        await this.#pause(chunk.bytes.length, clock.monotonicMs() - sinceMs, signal);
+        count += describeRun(chunk.file).entries;
+        yield encodeChunk(chunk);
+        await this.#pause(chunk.file.length, clock.monotonicMs() - sinceMs, signal);
         sinceMs = clock.monotonicMs();
       }
       this.#mustHold(held);
@@ -169,16 +162,4 @@ function gone(id: string | undefined): Error {
 
 function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   return a === b || (a !== undefined && b !== undefined && equalBytes(a, b));
-}
-
-async function countUpTo(state: HeldState, key: Uint8Array): Promise<number> {
-  let count = 0;
-  for await (const batch of state.entries()) {
-    for (const entry of batch) {
-      count++;
-      if (entry.key.length === key.length && entry.key.every((byte, i) => byte === key[i]))
-        return count;
-    }
-  }
-  return count;
 }

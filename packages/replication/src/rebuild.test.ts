@@ -1,3 +1,4 @@
+import { packEntries } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { themisError } from '@themisdb/protocol';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
@@ -27,7 +28,7 @@ async function rebuild(
       const index = indexes.get(from);
       if (index === undefined) throw themisError('SNAPSHOT_GONE', { message: 'planted' });
       yield encodeHead({ id: `of ${from}`, index, term: 2, confState });
-      yield encodeChunk([{ key: Uint8Array.of(from), value: Uint8Array.of(index) }]);
+      yield encodeChunk(packEntries([{ key: Uint8Array.of(from), value: Uint8Array.of(index) }]));
       yield encodeEnd(1);
     },
   };

@@ -1,19 +1,17 @@
 import { crc32c, utf8Decode, utf8Encode, ByteReader, ByteWriter, ShortBytes } from '@themisdb/base';
-import type { PackedEntries } from '@themisdb/kv';
+import type { PackedRun } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { ConfState } from '@themisdb/raft';
-import type { StateEntry } from '@themisdb/storage';
 import { decodeConfState, encodeConfState } from './conf-state.ts';
 
 /**
  * A snapshot is sent and stored as a sequence of chunks. Each is `[crc32c u32][kind u8]`, followed by:
  *
  * - kind 3, the first chunk of every fetch: id, index, term, membership;
- * - kind 1: length-prefixed keys and values;
- * - kind 2, the last chunk: the total number of entries.
+ * - kind 1: the prefix of a region, and a run file with entries of it;
+ * - kind 2, the last chunk: the number of entries in this fetch.
  */
-const kind = { entries: 1, end: 2, head: 3 } as const;
-export const chunkBytesDefault: number = 1024 * 1024;
+const kind = { run: 1, end: 2, head: 3 } as const;
 
 export interface SnapshotHead {
   readonly id: string;
@@ -24,26 +22,15 @@ export interface SnapshotHead {
 
 export type Chunk =
   | { readonly type: 'head'; readonly head: SnapshotHead }
-  | { readonly type: 'entries'; readonly entries: readonly StateEntry[] }
+  | { readonly type: 'run'; readonly run: PackedRun }
   | { readonly type: 'end'; readonly count: number };
 
-export function encodeChunk(entries: readonly StateEntry[]): Uint8Array {
-  const out = new ByteWriter(4096);
+export function encodeChunk({ region, file }: PackedRun): Uint8Array {
+  const out = new ByteWriter(file.length + 64);
   out.u32(0);
-  out.u8(kind.entries);
-  for (const { key, value } of entries) {
-    out.sized(key);
-    out.sized(value);
-  }
-  return sealed(out);
-}
-
-/** Like `encodeChunk`, for entries that the engine has already packed. */
-export function encodePacked({ bytes }: PackedEntries): Uint8Array {
-  const out = new ByteWriter(bytes.length + 5);
-  out.u32(0);
-  out.u8(kind.entries);
-  out.raw(bytes);
+  out.u8(kind.run);
+  out.sized(region);
+  out.raw(file);
   return sealed(out);
 }
 
@@ -66,7 +53,7 @@ export function encodeEnd(count: number): Uint8Array {
   return sealed(out);
 }
 
-/** Decodes a chunk. Entries are views into `bytes`. @throws DATA_CORRUPT if the checksum does not match. */
+/** Decodes a chunk. A run is a view into `bytes`. @throws DATA_CORRUPT if the checksum does not match. */
 export function decodeChunk(bytes: Uint8Array): Chunk {
   if (bytes.length < 5 || new ByteReader(bytes).u32() !== crc32c(bytes, 4)) throw corrupt();
   const reader = new ByteReader(bytes.subarray(4));
@@ -74,10 +61,8 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
     const found = reader.u8();
     if (found === kind.end) return { type: 'end', count: reader.varint() };
     if (found === kind.head) return { type: 'head', head: readHead(reader) };
-    if (found !== kind.entries) throw corrupt();
-    const entries: StateEntry[] = [];
-    while (!reader.isAtEnd) entries.push({ key: reader.sized(), value: reader.sized() });
-    return { type: 'entries', entries };
+    if (found !== kind.run) throw corrupt();
+    return { type: 'run', run: { region: reader.sized(), file: reader.raw(reader.left) } };
   } catch (error) {
     if (error instanceof ShortBytes) throw corrupt();
     throw error;

@@ -1,3 +1,4 @@
+import { packEntries } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { utf8Encode } from '@themisdb/base';
 import type { Message, RawNode, Snapshot } from '@themisdb/raft';
@@ -39,11 +40,11 @@ async function withFetch(
       yield encodeHead({ id: request.id!, index: Number(request.id), term: 1, confState });
       await env.timers.sleep(10, signal);
       if (request.after === undefined)
-        yield encodeChunk([{ key: Uint8Array.of(1), value: Uint8Array.of(2) }]);
+        yield encodeChunk(packEntries([{ key: Uint8Array.of(1), value: Uint8Array.of(2) }]));
       if (breaks) throw new Error('the connection broke');
       // Data that has already arrived is still read.
       await env.timers.sleep(10);
-      yield encodeEnd(1);
+      yield encodeEnd(request.after === undefined ? 1 : 0);
     },
   };
   const core = {

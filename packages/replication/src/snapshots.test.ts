@@ -1,3 +1,4 @@
+import { entriesOfBlock, readRun } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { toHex } from '@themisdb/base';
 import { sampleByEffort } from '@themisdb/testing/effort';
@@ -81,7 +82,10 @@ test('an interrupted fetch resumes where it stopped', () =>
     const keys: string[] = [];
     group.onChunk = (_to, bytes) => {
       const chunk = decodeChunk(bytes);
-      if (chunk.type === 'entries') keys.push(...chunk.entries.map(({ key }) => toHex(key)));
+      if (chunk.type === 'run')
+        keys.push(
+          ...entriesOfBlock(readRun(chunk.run.file, chunk.run.region)).map(({ key }) => toHex(key)),
+        );
       if (chunk.type === 'head' && keys.length > 0) ends.push(keys.at(-1)!);
     };
     await group.open(straggler, [1, 2, 3]);

@@ -99,3 +99,6 @@ export type { CommitKind, DiskAdmission } from './contract/disk-admission.ts';
 
 export { keyOfPrimaryKey, shardKeyPosition } from './format/primary-key.ts';
 export { slotsMax } from './catalog/row-layout.ts';
+
+export type * from './contract/loader.ts';
+export type { StagingCalls } from './contract/staging.ts';

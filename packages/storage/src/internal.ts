@@ -95,7 +95,7 @@ export { ShardStore } from './store.ts';
 export { packRows, type PackedRows } from './transaction/bulk/packed-rows.ts';
 export { splitRows } from './transaction/bulk/split-rows.ts';
 export { type TransactionContext } from './transaction/context.ts';
-export { backfillBatch, backfillRange, mustExist } from './transaction/index-build.ts';
+export { mustExist, notUnique } from './transaction/index-build.ts';
 export { ReadSet } from './transaction/read-set.ts';
 export { TransactionState } from './transaction/state.ts';
 export { StoreTransaction } from './transaction/transaction.ts';
@@ -106,12 +106,7 @@ export { beingChanged } from './catalog/migrations.ts';
 export { afterInternalStep } from './catalog/schema-version.ts';
 export { advisoryLeaseMs, lockLeaseMs, tableKey } from './participant/lock-table.ts';
 export { lockModes, modeOfWrite, type LockModes } from './transaction/lock-modes.ts';
-export {
-  bufferedRecordsOf,
-  indexBufferedRecords,
-  storeBuffered,
-  storeRecords,
-} from './transaction/staging.ts';
+export { indexOwnRows } from './transaction/bulk/index-own-rows.ts';
 export type { PendingEntry, PendingRecord, WriteBufferMark } from './transaction/write-buffer.ts';
 export { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
 export { defaultSegmentLimits } from './index/segments/limits.ts';
@@ -119,7 +114,17 @@ export { definitionsOf } from './catalog/schema-step.ts';
 export { sampleRecords } from './sample.ts';
 
 export { decodeBody } from './format/codec/row-codec.ts';
-export { defineClone } from './catalog/definition.ts';
 export { definitionAt } from './catalog/layout-history.ts';
-export { builtUnder } from './catalog/index-info.ts';
+export { builtUnder, indexedAs } from './catalog/index-info.ts';
 export { readsDifferently } from './catalog/row-layout.ts';
+
+export { regions } from './format/regions.ts';
+
+export { encodeEntry } from './catalog/catalog-codec.ts';
+export { watchedPageKeys, type StagedShare } from './contract/staging.ts';
+export type { ChangeRecord } from './format/change-codec.ts';
+export { claimPrefixBytes, ownedPrefixBytes, ownerBytes, textRangeOf } from './format/keys.ts';
+export { loadedChanges, sizeOfLoad } from './format/loaded-changes.ts';
+export { AreaClient, StagedLayer, type StagingDeps } from './transaction/bulk/staged-layer.ts';
+export type { TableLocks } from './transaction/context.ts';
+export { bufferChanges } from './transaction/index-changes.ts';

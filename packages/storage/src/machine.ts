@@ -1,15 +1,14 @@
 import { assert, type Awaitable } from '@themisdb/base';
-import type { KvOperation } from '@themisdb/kv';
+import { packEntries, prepareFiles, type PackedRun } from '@themisdb/kv';
 import { lastChange, type ChangeLog } from './changes/change-log.ts';
 import type {
   AppliedPosition,
   CommandLog,
   HeldState,
   LogEntry,
-  StateEntry,
   StateMachine,
 } from './contract/command-log.ts';
-import { metaName, rangeOf } from './format/keys.ts';
+import { metaName, rangeOf, space } from './format/keys.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
 import { holdState } from './log/held-state.ts';
@@ -17,6 +16,7 @@ import { readPrepared, recover } from './log/recovery.ts';
 import { sharedFlush } from './log/shared-flush.ts';
 import { ReadView } from './mvcc/read-views.ts';
 import type { Participant } from './participant/participant.ts';
+import { writesOfRun } from './format/regions.ts';
 
 /** Implements `StateMachine`, the interface through which the log drives a shard. */
 export class ShardMachine implements StateMachine {
@@ -55,6 +55,7 @@ export class ShardMachine implements StateMachine {
 
   async lead(): Promise<void> {
     this.#context.pipeline.lead();
+    this.#context.staging.sweepSoon();
   }
 
   follow(state: { readonly leader: number | undefined; readonly committedIndex: number }): void {
@@ -83,11 +84,7 @@ export class ShardMachine implements StateMachine {
     return holdState(this.#context);
   }
 
-  get isBetterHeldLater(): boolean {
-    return this.#context.views.isFrozen && this.#context.engine.export !== undefined;
-  }
-
-  async install(batches: AsyncIterable<readonly StateEntry[]>): Promise<void> {
+  async install(runs: AsyncIterable<PackedRun>): Promise<void> {
     const { engine, keys, views, searchIndexes } = this.#context;
     assert(!this.#context.pipeline.isLeading, 'a leader does not take a snapshot');
     await this.#context.splits.suspend();
@@ -95,17 +92,22 @@ export class ShardMachine implements StateMachine {
     const { gte, lt } = rangeOf(keys.prefix());
     await this.#checkpointer.suspendDuring(async () => {
       await engine.write([{ type: 'deleteRange', gte, lt }, ...searchIndexes.beforeInstall()]);
-      for await (const batch of batches)
-        await engine.write(
-          batch.map(({ key, value }): KvOperation => ({ type: 'put', key, value })),
-        );
+      for await (const run of runs) {
+        const writes = writesOfRun(run, this.#context.limits);
+        await prepareFiles(engine, writes);
+        await engine.write(writes);
+      }
       await sharedFlush(engine);
       await this.#reload();
     });
   }
 
-  emptyState(membership: Uint8Array): readonly StateEntry[] {
-    return [{ key: this.#context.keys.meta(metaName.membership), value: membership }];
+  emptyState(membership: Uint8Array): PackedRun {
+    const { keys } = this.#context;
+    return packEntries(
+      [{ key: keys.meta(metaName.membership), value: membership }],
+      keys.whole(space.meta),
+    );
   }
 
   /** Rebuilds all in-memory state after a Raft snapshot was installed. */

@@ -46,6 +46,7 @@ import { BodyArena } from './transaction/document.ts';
 import { KeyMaker } from './transaction/key-maker.ts';
 import { RetryPriority } from './transaction/retry-priority.ts';
 import { ShardSplits } from './participant/splits.ts';
+import { StagingAreas } from './participant/staging-areas.ts';
 
 export interface OpenMachineOptions {
   readonly env: Env;
@@ -147,9 +148,13 @@ function makeContext(
   const indexKinds = new IndexKinds(options.indexKinds);
   const encoders = new WeakMap<IndexInfo, EntryEncoder>();
   // The pipeline and the sealer need the context themselves, so they are added to it afterwards.
-  const context: Omit<StoreContext, 'pipeline' | 'sealer' | 'splits' | 'home' | 'indexReader'> & {
+  const context: Omit<
+    StoreContext,
+    'pipeline' | 'sealer' | 'splits' | 'staging' | 'home' | 'indexReader'
+  > & {
     pipeline?: CommitPipeline;
     sealer?: Sealer;
+    staging?: StagingAreas;
     splits?: ShardSplits;
     home?: StoreContext;
     indexReader?: IndexReader;
@@ -220,6 +225,7 @@ function makeContext(
   context.indexReader = new ShardIndexReader(whole);
   context.pipeline = new CommitPipeline(whole, { applied, membership }, options.partBytesMax);
   context.sealer = new Sealer(whole);
+  context.staging = new StagingAreas(whole);
   context.splits = new ShardSplits(whole);
   context.splits.resume(recovered.hasDisowned);
   return whole;

@@ -349,3 +349,5 @@ async function content(engine: KvEngine, options?: ScanOptions): Promise<string[
 function text(bytes: Uint8Array | undefined): string | undefined {
   return bytes && utf8Decode(bytes);
 }
+
+export { runKvModelCheck };

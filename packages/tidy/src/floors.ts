@@ -19,7 +19,7 @@ export interface PackageRule {
 export const floors: Readonly<Record<string, PackageRule>> = {
   base: { floor: 0 },
   protocol: { floor: 0, beside: ['base'] },
-  kv: { floor: 1 },
+  kv: { floor: 1, node: ['node:zlib'] },
   raft: { floor: 1 },
   sharding: { floor: 1 },
   aql: { floor: 1 },

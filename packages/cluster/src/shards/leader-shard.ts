@@ -4,10 +4,8 @@ import type { ReadOptions } from '@themisdb/replication';
 import {
   advisoryGraceMs,
   emptyWriteSet,
-  type BackfillRequest,
   type DecideRequest,
   type Freshness,
-  type IndexedBatch,
   type LockRequest,
   type LockResult,
   type Outcome,
@@ -179,9 +177,7 @@ export class LeaderShard implements Shard {
     return this.#participant.abort(id);
   }
 
-  backfill(request: BackfillRequest): Promise<IndexedBatch | undefined> {
-    return this.#participant.backfill(request);
-  }
+  readonly stage: Shard['stage'] = (call, argument) => this.#participant.stage(call, argument);
 
   /** A row lock needs no leadership check, because only the leader that granted it accepts the commit. */
   lock(request: LockRequest): Awaitable<LockResult> {

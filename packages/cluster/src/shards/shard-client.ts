@@ -1,9 +1,7 @@
 import { hasCode, orElse, type Awaitable, type Env, type Tracer } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type {
-  BackfillRequest,
   DecideRequest,
-  IndexedBatch,
   LockRequest,
   LockResult,
   Outcome,
@@ -21,6 +19,7 @@ import { mayHaveTakenEffect, unknownOutcome } from '../requests/outcome.ts';
 import type { NodeCalls } from './node-calls.ts';
 import { RemoteState, type RemotePin, type SnapshotLender } from './remote-state.ts';
 import type { ArgumentOf, Method, ResultOf, StateHandle } from './shard-rpc.ts';
+import { decodeResult } from './staging-rpc.ts';
 
 export interface ShardClientOptions {
   readonly clock: Env['clock'];
@@ -192,9 +191,13 @@ export class ShardClient implements Shard {
     return this.#call('forget', ids, (shard) => shard.forget(ids), same);
   }
 
-  backfill(request: BackfillRequest): Promise<IndexedBatch | undefined> {
-    return this.#call('backfill', request, (shard) => shard.backfill(request), same);
-  }
+  readonly stage: Shard['stage'] = (call, argument) =>
+    this.#call(
+      'stage',
+      { call, argument },
+      (shard) => shard.stage(call, argument),
+      (result) => decodeResult(call, result),
+    );
 
   #call<Name extends Method, Result>(
     method: Name,

@@ -15,14 +15,12 @@ import {
   encodeWriteSet,
   keyBytes,
   keyText,
-  type BackfillRequest,
   type DecideRequest,
   type EdgeList,
   type EdgeLists,
   type EdgeRequest,
   type FragmentRequest,
   type Freshness,
-  type IndexedBatch,
   type KeyLock,
   type LockRequest,
   type LockResult,
@@ -37,6 +35,7 @@ import {
   type WaitReport,
 } from '@themisdb/storage';
 import * as c from './codecs.ts';
+import { stagingRequest, type StagingRequest } from './staging-rpc.ts';
 
 // The wire format of the calls to a shard. A request is the position of its method in `methods`, followed
 // by the arguments.
@@ -108,7 +107,7 @@ export interface ShardMethods {
   next: [number, Page];
   /** Releases snapshots and cursors, by id. */
   release: [readonly number[], void];
-  backfill: [BackfillRequest, IndexedBatch | undefined];
+  stage: [StagingRequest, Uint8Array];
   lock: [LockRequest, LockResult];
   unlock: [string, void];
   reportWait: [WaitReport, boolean];
@@ -249,12 +248,7 @@ export const methods: {
   ],
   next: [c.count, page],
   release: [c.list(c.count), c.nothing],
-  backfill: [
-    c.struct({ collection: c.count, index: c.count, gte: c.bytes, lt: c.bytes, rows: c.count }),
-    c.optional(
-      c.struct<IndexedBatch>({ rows: c.count, bytes: c.count, last: c.optional(c.bytes) }),
-    ),
-  ],
+  stage: [stagingRequest, c.bytes],
   lock: [
     c.struct<LockRequest>({
       holder: c.text,

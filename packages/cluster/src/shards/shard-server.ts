@@ -30,6 +30,7 @@ import {
   type StateHandle,
 } from './shard-rpc.ts';
 import * as c from './codecs.ts';
+import { encodeResult } from './staging-rpc.ts';
 
 /**
  * A snapshot or cursor that is unused for this long is released, because the node that opened it may have
@@ -207,7 +208,8 @@ export class ShardServer implements ShardService, SnapshotLender {
     abort: (id, { shard }) => this.#shard(shard).abort(id),
     outcome: (id, { shard }) => this.#shard(shard).outcome(id),
     forget: (ids, { shard }) => this.#shard(shard).forget(ids),
-    backfill: (request, { shard }) => this.#shard(shard).backfill(request),
+    stage: async ({ call, argument }, { shard }) =>
+      encodeResult(call, await this.#shard(shard).stage(call, argument)),
     lock: (request, { shard }) => this.#shard(shard).lock(request),
     unlock: (holder, { shard }) => this.#shard(shard).unlock(holder),
     reportWait: (report, { shard }) => this.#shard(shard).reportWait(report),

@@ -14,8 +14,11 @@ import {
   definitionsOf,
   findChange,
   KeySpace,
+  loadedChanges,
   metaName,
+  sizeOfLoad,
   type CatalogView,
+  type ChangeRecord,
   type FoundChange,
   type TransactionContext,
 } from '@themisdb/storage/internal';
@@ -57,11 +60,50 @@ export async function readDistributedChanges(
   const range = { gte: keys.version(after.version), lt: keys.version(end + 1n) };
   const options = { snapshot, batchEntries: Math.min(256, limit) };
   let current: VersionPosition = { version: after.version, n: -1 };
+  const describe = (record: ChangeRecord): FoundChange | undefined =>
+    findChange(view.catalog as CatalogView, request, record, {
+      token: tokenOfVersion(current),
+      timestamp: current.version,
+    });
+  /** Returns false if the page is full. */
+  const take = (record: ChangeRecord, mayBeUndone = false): boolean => {
+    current = { version: current.version, n: current.n + 1 };
+    if (current.version === after.version && current.n <= after.n) return true;
+    if (found.length >= limit || looked++ >= changesExaminedMax) return false;
+    next = current;
+    const change = describe(record);
+    if (change !== undefined) found.push({ ...change, mayBeUndone });
+    return true;
+  };
+  const takeLoad = async (load: ChangeRecord, shard: number): Promise<boolean> => {
+    const [{ version, n }, { changes }] = [current, sizeOfLoad(load)];
+    const isWanted =
+      describe({ operation: 'insert', collectionId: load.collectionId }) !== undefined;
+    const skip = isWanted
+      ? Math.min(changes, version === after.version ? Math.max(0, after.n - n) : 0)
+      : changes;
+    current = { version, n: n + skip };
+    const hasHistory = [...states.values()].every(({ historyStart }) => historyStart <= version);
+    if (skip < changes)
+      for await (const records of loadedChanges(
+        states.get(shard)!,
+        new KeySpace(shard),
+        version,
+        load,
+        skip,
+      ))
+        if (!records.every((record) => take(record, hasHistory))) return false;
+    return true;
+  };
   for await (const batch of engine.scan(range, options)) {
     for (const { key, value } of batch) {
       const { shard, version } = changeOfKey(key);
       if (version !== current.version) current = { version, n: -1 };
       for (const record of decodeChanges(value).changes) {
+        if (record.operation === 'load') {
+          if (await takeLoad(record, shard)) continue;
+          return page(true);
+        }
         // When a collection is dropped or truncated, every shard logs the change. Report only the entry of
         // shard 1, to avoid duplicates.
         if (record.uuid === undefined && shard !== 1) continue;
@@ -71,14 +113,7 @@ export async function readDistributedChanges(
             definitions.push(definitionsOf(record.detail!, version));
           continue;
         }
-        current = { version, n: current.n + 1 };
-        if (version === after.version && current.n <= after.n) continue;
-        if (found.length >= limit || looked >= changesExaminedMax) return page(true);
-        looked++;
-        next = current;
-        const at = { token: tokenOfVersion(current), timestamp: version };
-        const change = findChange(view.catalog as CatalogView, request, record, at);
-        if (change !== undefined) found.push(change);
+        if (!take(record)) return page(true);
       }
     }
   }

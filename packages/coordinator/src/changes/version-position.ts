@@ -21,7 +21,7 @@ export function tokenOfVersion({ version, n }: VersionPosition): ResumeToken {
 
 /** Parses a resume token. @throws INVALID_FIELD */
 export function versionOfToken(token: ResumeToken): VersionPosition {
-  const match = /^([0-9a-f]{16})(?:\.(\d{1,9}))?$/.exec(token);
+  const match = /^([0-9a-f]{16})(?:\.(\d{1,15}))?$/.exec(token);
   if (match === null) throw notAToken();
   const n = match[2] === undefined ? Infinity : Number(match[2]);
   return { version: BigInt(`0x${match[1]}`), n };

@@ -16,6 +16,7 @@ import {
   type PointWrites,
   type RecordWrite,
   type SchemaStep,
+  type StagedShare,
   type TextRange,
   type TransactionState,
 } from '@themisdb/storage/internal';
@@ -32,6 +33,7 @@ interface Draft extends ShardWriteSet {
   readonly definitions: Uint8Array[];
   absent?: Uint8Array[];
   rows?: PackedRows;
+  staged?: StagedShare[];
   locking?: ShardWriteSet['locking'];
   schemaStep?: Uint8Array;
   ringRanges: ShardWriteSet['ringRanges'];
@@ -100,6 +102,7 @@ export function splitByShard(
       at(shard).entries.push({ key: onShard(key, shard), value, existed });
     });
   }
+  if (state.hasLayers) addLayers(view, state, at);
   for (const { recordKey, ...rest } of state.points?.parts() ?? []) {
     if (isGone(recordKey)) continue;
     const shard = ownerOfKey(recordKey);
@@ -125,7 +128,7 @@ export function splitByShard(
       Object.assign(at(shard), { schemaStep, ringRanges: map.rangesOf(shard) });
   }
   const writesRows = [...drafts.values()].some(
-    ({ records, points }) => records.length + points.length > 0,
+    ({ records, points, staged }) => records.length + points.length > 0 || staged !== undefined,
   );
   addReads(view, state, at);
   for (const shard of extras?.grants.keys() ?? []) at(shard);
@@ -139,6 +142,27 @@ export function splitByShard(
         advisoryGrant: shard === 1 ? extras?.advisoryGrant : undefined,
       };
   return drafts;
+}
+
+/** Adds the staged layers, without the collections and indexes that the transaction has dropped since. */
+function addLayers(
+  view: DistributedView,
+  { layers }: TransactionState,
+  at: (shard: number) => Draft,
+): void {
+  const { catalog } = view;
+  for (const { collectionId, areas } of layers!) {
+    view.use(collectionId);
+    for (const area of catalog.byId(collectionId) === undefined ? [] : areas) {
+      const share = area.share(collectionId);
+      const parts = share.parts.filter(
+        (part) =>
+          (part.space !== space.index && part.space !== space.placed) ||
+          catalog.indexById(part.owner) !== undefined,
+      );
+      if (parts.length > 0) (at(area.keys.shard).staged ??= []).push({ ...share, parts });
+    }
+  }
 }
 
 /** Adds the reads that the shards have to validate. */

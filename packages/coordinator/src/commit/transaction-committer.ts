@@ -41,7 +41,7 @@ export class TransactionCommitter {
     const view = viewOf(state.snapshot());
     view.mustBeIntact();
     const send = (): Promise<Timestamp> =>
-      extras?.publication === undefined && this.#isInPlace(view)
+      extras?.publication === undefined && !state.hasLayers && this.#isInPlace(view)
         ? this.#inPlace(view, state, extras)
         : this.#byShard(view, state, extras);
     return Promise.resolve(

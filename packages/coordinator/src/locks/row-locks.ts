@@ -16,6 +16,7 @@ import {
   type TransactionState,
 } from '@themisdb/storage/internal';
 import { areLocksLost, isLockError, LockHolder, type LockHolderDeps } from './lock-holder.ts';
+import { excludeWriters, OptimisticTableLocks } from './table-locks.ts';
 
 /** Whether a key needs no lock, only its own, or also an intent lock on the table with this id. */
 export type LockScope = 'none' | 'key' | number;
@@ -88,12 +89,15 @@ const firstPatienceMs = 50;
  */
 export async function queueForLocks(
   deps: LockHolderDeps,
-  { writeBuffer, view, options, lockedKey }: TransactionState,
+  { writeBuffer, view, options, lockedKey, heldTables }: TransactionState,
   wait: LockWait,
   wanted: WantedLocks = new WantedLocks(),
 ): Promise<LockHolder> {
-  writeBuffer.records.forEach(wanted.addRecord);
-  writeBuffer.entries.forEach(wanted.addEntry);
+  const tables = heldTables instanceof OptimisticTableLocks ? [...heldTables.tables] : [];
+  if (tables.length === 0) {
+    writeBuffer.records.forEach(wanted.addRecord);
+    writeBuffer.entries.forEach(wanted.addEntry);
+  }
   const groups = wanted.byShard(view);
   if (
     lockedKey !== undefined &&
@@ -108,6 +112,7 @@ export async function queueForLocks(
   for (let timeoutMs = firstPatienceMs; ; timeoutMs *= 2) {
     const holder = new LockHolder(deps, { isRestartable: true });
     try {
+      for (const id of tables) await excludeWriters(holder, id, how);
       for (const { shard, locks } of groups) {
         if (holder.mark === 0) await holder.acquire(shard, locks.slice(0, 1), how);
         await holder.acquire(shard, locks, { ...how, timeoutMs });

@@ -19,6 +19,7 @@ import {
   type KeyText,
   type LockModes,
   type StoreTransaction,
+  type TableLocks,
   type TextRange,
   type WriteBufferMark,
 } from '@themisdb/storage/internal';
@@ -28,6 +29,7 @@ import type { ShardMap } from '@themisdb/sharding';
 import type { LockHolder } from './lock-holder.ts';
 import { restart, restartOf } from './restart.ts';
 import { WantedLocks, type LockScope } from './row-locks.ts';
+import { excludeWriters, mustHaveSameRows } from './table-locks.ts';
 
 /** The transaction whose statements take the locks. */
 interface Owner
@@ -37,13 +39,12 @@ interface Owner
   readonly schema: {
     readonly hasChanges: boolean;
     isPrivate(id: number): boolean;
-    isLoading(id: number): boolean;
     needsRowLocks(id: number): boolean;
   };
 }
 
 /** Locks the rows that a statement has written or requested: steps 2 and 3 of `PessimisticTransaction`. */
-export class StatementLocks {
+export class StatementLocks implements TableLocks {
   /** The shards whose locks must last until the commit. Other locks only delay. */
   readonly essential: Set<number> = new Set();
   /** The version of the definition of each table whose rows are locked, in the order of their first locks. */
@@ -92,6 +93,28 @@ export class StatementLocks {
     const state = this.#owner.transactionState;
     this.#unlocked = state.lockedRow = state.obstacles = undefined;
     this.#forgetRequests();
+  }
+
+  async lock(id: number, timeoutMs: number | undefined = this.wait.timeoutMs): Promise<void> {
+    if (this.#owner.schema.isPrivate(id)) return;
+    await excludeWriters(this.#holder, id, { ...this.wait, timeoutMs });
+    for (const shard of this.#holder.grants.keys()) this.essential.add(shard);
+    this.#view.use(id);
+    this.intentOn(id, 1);
+  }
+
+  async mustBeUnchanged(id: number): Promise<void> {
+    if (!this.#owner.schema.isPrivate(id))
+      await mustHaveSameRows(this.#holder, this.#owner.transactionState, id, this.wait);
+  }
+
+  onEvicted(mark: WriteBufferMark): void {
+    const old = this.#unlocked;
+    this.#unlocked = old && {
+      ...old,
+      records: Math.min(old.records, mark.records),
+      entries: Math.min(old.entries, mark.entries),
+    };
   }
 
   /** Forgets all but the first tables that were written. */
@@ -163,13 +186,7 @@ export class StatementLocks {
       nowait,
       'skip locked': skippable,
     } = this.#requested?.rows ?? {};
-    writeBuffer.forEachSince(
-      unlocked,
-      (record) => {
-        if (!schema.isLoading(record.parts.collection.id)) wanted.addRecord(record);
-      },
-      wanted.addEntry,
-    );
+    writeBuffer.forEachSince(unlocked, wanted.addRecord, wanted.addEntry);
     const { hasRemoval } = wanted;
     const dependents: TextRange[] = [];
     for (const key of guards) wanted.add(key, lockModes.share);

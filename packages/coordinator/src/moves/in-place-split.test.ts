@@ -178,13 +178,9 @@ test('index entries that were given away stay invisible, and do not return with 
     2,
     async ({ store, stores, env }) => {
       const c = await fill(store, 'c', 600);
-      // Delay the deletion of the entries, which is the only scan of keys alone.
+      // Delay the deletion of the entries.
       const { engine, splits } = contextOf(stores, 1);
-      const scan = engine.scan.bind(engine);
-      engine.scan = async function* (range, given) {
-        if (given?.keysOnly === true) await env.timers.sleep(900);
-        yield* scan(range, given);
-      };
+      engine.prune = () => env.timers.sleep(300);
       await finish(split(store));
       await write(store, async (t) => {
         for (let id = 0; id < 100; id++) await t.remove(c, idOf(c, `${id}`));

@@ -1,5 +1,13 @@
 import { andThen, assert, compareBytes, type Awaitable } from '@themisdb/base';
-import type { KvEngine, KvEntry, KvRange, ReadOptions, ScanOptions } from '@themisdb/kv';
+import {
+  blockOf,
+  type KvBlock,
+  type KvEngine,
+  type KvEntry,
+  type KvRange,
+  type ReadOptions,
+  type ScanOptions,
+} from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import { mergeSorted, type CollectionInfo, type ScanRequest } from '@themisdb/storage';
 import {
@@ -129,6 +137,21 @@ export function coverCollection(
 ): Promise<ShardStates> {
   view.use(id);
   return view.cover(ringRanges, rangeOf(virtualKeys.owned(space.record, id)));
+}
+
+/** Scans a region of a collection in blocks, with one source for each shard. */
+export async function scanRegion(
+  given: TransactionView,
+  id: number,
+  region: Uint8Array,
+): Promise<readonly AsyncIterable<KvBlock>[]> {
+  const view = viewOf(given.snapshot());
+  const states = await coverCollection(view, id);
+  return ownersOf(states.map, view.ringOf(id)).map(async function* (shard) {
+    const [state, range] = [states.at(shard), rangeOf(onShard(region, shard))];
+    if (state.scanBlocks !== undefined) yield* state.scanBlocks(range);
+    else for await (const batch of state.scan(range, {})) yield blockOf(batch);
+  });
 }
 
 const virtualKeys = new KeySpace(virtualShard);

@@ -20,7 +20,10 @@ async function open(env: SimEnv, engine: KvEngine, shards: number): Promise<Loca
     }
   };
   const wal = await openWal(env, { directory: 'wal', segmentBytes: 64 * 1024 });
-  return openLocalShards({ env, engine, wal }, shards);
+  return openLocalShards(
+    { env, engine, wal, limits: { sortBytes: 40_000, bulkBytesMin: 4096 } },
+    shards,
+  );
 }
 
 async function fill(store: Store): Promise<void> {
@@ -51,7 +54,13 @@ test.each([1, 3])('a build resumes from its position after a crash, %i shards', 
   await env.run(async () => {
     const opened = await open(env, engine.crash(env.prng), shards);
     const { store, stores } = opened;
-    expect(await store.indexBuildProgress(indexOf(store)!)).toEqual({ done, total: count });
+    // A later position may have reached the log too.
+    const resumed = await store.indexBuildProgress(indexOf(store)!);
+    expect([resumed.done >= done, resumed.done < count, resumed.total]).toEqual([
+      true,
+      true,
+      count,
+    ]);
     while (indexOf(store)!.state === 'building') {
       expect(await doneOf(opened)).toBeGreaterThanOrEqual(done);
       await env.timers.sleep(100);

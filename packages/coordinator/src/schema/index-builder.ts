@@ -1,20 +1,37 @@
-import { allOrFirstError, concatBytes, hasCode } from '@themisdb/base';
-import type { ShardMap } from '@themisdb/sharding';
-import type { BackfillRequest, IndexedBatch, IndexInfo, Shard } from '@themisdb/storage';
+import { Sorter, type KvEntry } from '@themisdb/kv';
 import {
-  backfillBatch,
-  backfillRange,
+  allOrFirstError,
+  backOff,
+  concatBytes,
+  emptyBytes,
+  equalBytes,
+  hasCode,
+  retry,
+  TimeSlice,
+} from '@themisdb/base';
+import type { ShardMap, TokenRange } from '@themisdb/sharding';
+import type { CollectionInfo, IndexInfo, Shard, TransactionOptions } from '@themisdb/storage';
+import {
+  AreaClient,
+  bufferChanges,
+  claimPrefixBytes,
+  decodeBody,
+  encodeEntry,
+  envelopeBytes,
+  indexedAs,
+  moved,
   mustExist,
-  onShard,
-  partsOfRange,
+  notUnique,
+  ownedPrefixBytes,
   rangeOf,
-  ringRangeOf,
   space,
-  virtualShard,
+  StagedLayer,
+  textRangeOf,
+  TransactionState,
+  watchedPageKeys,
   type BuildPositions,
   type CatalogView,
-  type KeyRange,
-  type KeyText,
+  type StagingDeps,
   type TransactionContext,
 } from '@themisdb/storage/internal';
 
@@ -24,23 +41,31 @@ export interface IndexBuilderDeps {
   readonly positions: BuildPositions;
   map(): ShardMap;
   catalog(): CatalogView;
-  syncCatalog(): Promise<void> | undefined;
+  refreshMap(): Promise<void>;
+  /** See `SchemaChanges.fenceWriters`. */
+  fenceWriters(index: IndexInfo): Promise<void>;
 }
 
-/** The number of ring ranges that are backfilled at a time, which bounds the load of a build. */
-const concurrentRangesMax = 8;
-/** The interval at which the position is saved, which bounds the work that a resumed build repeats. */
-const saveEveryMs = 1000;
-const zero = new Uint8Array(1);
+/** The number of pieces that are sorted at a time, which bounds the load and the memory of a build. */
+const concurrentPiecesMax = 4;
+const repairedTogether = 100;
 
 /**
- * Backfills an index on the leaders of the shards; see `backfillRange` for the protocol. The node that changes
- * the schema keeps only a position in each ring range, and sends each batch to the leader that owns it.
+ * Builds an index while its table is being written. `SchemaChanges` performs the first step and the last.
  *
- * A batch is an ordinary transaction of that leader's node, so it is correct on any node and may be
- * repeated. If the shard map is out of date or the leader changes, the batch merely reads remotely.
+ * 1. The index enters the catalog as `building`. From then on, every writer maintains it.
+ * 2. Each shard's leader indexes its records in pieces. It starts to watch the writes to the index, reads a later
+ *    snapshot, sorts and stages the entries, and links them in a command that repeats the watched writes on top. No
+ *    writer conflicts with that.
+ * 3. The claims or global entries belong to other shards. They are derived from the finished entries, where equal
+ *    values are neighbours, and are staged and linked in the same way.
+ * 4. A writer may have used a unique value before its claim arrived. So all open writers are ended, and each watched
+ *    claim is looked up among the entries: two owners fail the build, and one gets the claim.
+ * 5. The index becomes `ready`. This is the commit point.
  *
- * The positions are saved periodically, and always after the batches that they cover have committed.
+ * Repeating a piece, or steps 3 and 4, is harmless. The position is saved after each piece, for the next leader.
+ *
+ * Invariant: a linked entry is current, because every write to it after its snapshot is applied again above it.
  */
 export class IndexBuilder {
   readonly #deps: IndexBuilderDeps;
@@ -51,80 +76,200 @@ export class IndexBuilder {
 
   /**
    * @param onProgress Receives the number of records that have been indexed so far.
-   * @param skipped For a build within a transaction, which is never resumed: the keys of the records to leave out.
+   * @param own For a build within a transaction, which is never resumed: its definition of the collection.
+   * @throws UNIQUE_VIOLATION
    */
   async fill(
     index: IndexInfo,
     onProgress: (done: number) => void,
-    skipped?: ReadonlySet<KeyText>,
+    own?: CollectionInfo,
   ): Promise<void> {
-    const { context, map } = this.#deps;
-    const positions = skipped === undefined ? this.#deps.positions : undefined;
-    const { clock } = context.env;
+    const { map, catalog } = this.#deps;
+    mustExist(catalog(), index);
+    const collection = indexedAs(own ?? catalog().byId(index.collectionId)!, index);
+    const positions = own === undefined ? this.#deps.positions : undefined;
     const saved = await positions?.get(index);
-    const all = rangeOf(context.keys.owned(space.record, index.collectionId));
-    const waiting = (saved?.remaining ?? [all])
-      .flatMap(({ gte, lt }) => partsOfRange(map(), gte, lt))
-      .map(({ gte, lt }) => ({ gte: onShard(gte, virtualShard), lt: onShard(lt, virtualShard) }));
-    const remaining = new Set(waiting);
+    const waiting = (saved?.remaining ?? map().ranges).map(({ start, end }) => ({ start, end }));
+    const ranges = [...waiting];
+    const running = new Map<TokenRange, number>();
     let done = saved?.done ?? 0;
-    let savedMs = clock.monotonicMs();
     let failure: { readonly error: unknown } | undefined;
-    const fillPart = (part: (typeof waiting)[number]): Promise<void> =>
-      backfillRange(context.env, part, async (range, rows) => {
-        if (failure !== undefined) throw failure.error;
-        const batch = await this.#send(index, range, rows, skipped);
-        if (batch === undefined) return undefined;
-        if (batch.last === undefined) remaining.delete(part);
-        else part.gte = concatBytes(batch.last, zero);
-        onProgress((done += batch.rows));
-        if (clock.monotonicMs() - savedMs >= saveEveryMs) {
-          savedMs = clock.monotonicMs();
-          await positions?.save(index, { done, remaining: [...remaining] });
-        }
-        return batch;
-      });
+    const report = (): void => {
+      if (failure !== undefined) throw failure.error;
+      mustExist(catalog(), index);
+      onProgress([...running.values()].reduce((sum, rows) => sum + rows, done));
+    };
     const work = async (): Promise<void> => {
-      try {
-        for (let part = waiting.shift(); part !== undefined; part = waiting.shift())
-          await fillPart(part);
-      } catch (error) {
-        throw (failure ??= { error }).error;
+      for (let range; (range = waiting.shift()) !== undefined;) {
+        const current = range;
+        const onRows = (rows: number): void => {
+          running.set(current, rows);
+          report();
+        };
+        range.start = await this.#retrying(() => this.#piece(collection, index, current, onRows));
+        done += running.get(range)!;
+        running.delete(range);
+        if (range.start < range.end) waiting.push(range);
+        const remaining = ranges.filter(({ start, end }) => start < end);
+        if (waiting.length > 0) await positions?.save(index, { done, remaining });
       }
     };
-    await allOrFirstError(Array.from({ length: concurrentRangesMax }, work));
+    await allOrFirstError(
+      Array.from({ length: concurrentPiecesMax }, () =>
+        work().catch((error: unknown) => Promise.reject((failure ??= { error }).error as Error)),
+      ),
+    );
+    // Without an earlier record, writers have placed all entries.
+    if ((index.unique || index.global === true) && done > 0)
+      await this.#retrying(() => this.#place(collection, index, report));
   }
 
-  /** Implements `Shard.backfill` on this node. */
-  async runBatch(request: BackfillRequest): Promise<IndexedBatch | undefined> {
-    const { context, catalog, syncCatalog } = this.#deps;
-    const find = (): IndexInfo | undefined =>
-      catalog()
-        .byId(request.collection)
-        ?.indexes.find(({ id }) => id === request.index);
-    if (find() === undefined) await syncCatalog();
-    // If the index is still unknown, it was dropped, which the caller notices before its next batch.
-    const index = find();
-    return index && (await backfillBatch(context, index, request, request.rows));
+  get #staging(): StagingDeps {
+    const { context, shards } = this.#deps;
+    return { env: context.env, limits: context.limits, shards };
   }
 
-  async #send(
+  #retrying<Result>(work: () => Promise<Result>): Promise<Result> {
+    const isTransient = (error: unknown): boolean =>
+      hasCode(error, 'WRITE_CONFLICT', 'SNAPSHOT_TOO_OLD');
+    return retry(
+      {
+        attemptsMax: 100,
+        isTransient,
+        pause: (_, attempt) => backOff(this.#deps.context.env, attempt, { base: 2, max: 500 }),
+      },
+      work,
+    );
+  }
+
+  /** Step 2 for the start of a range. Returns the start of the rest. */
+  async #piece(
+    info: CollectionInfo,
     index: IndexInfo,
-    range: KeyRange,
-    rows: number,
-    skipped: ReadonlySet<KeyText> | undefined,
-  ): Promise<IndexedBatch | undefined> {
-    const { context, shards, map, catalog } = this.#deps;
-    mustExist(catalog(), index);
-    const shard = shards.get(map().shardOf(ringRangeOf(range.gte, range.lt)!.start))!;
-    const request = { ...range, collection: index.collectionId, index: index.id, rows };
+    { start, end }: TokenRange,
+    onRows: (rows: number) => void,
+  ): Promise<bigint> {
+    const area = await AreaClient.open(this.#staging, this.#deps.map().shardOf(start));
     try {
-      if (skipped !== undefined && skipped.size > 0)
-        return await backfillBatch(context, index, range, rows, skipped);
-      return await (shard.isLocal ? this.runBatch(request) : shard.backfill(request));
-    } catch (error) {
-      if (hasCode(error, 'UNKNOWN_OUTCOME')) return undefined;
-      throw error;
+      const owned = area.owned.find((range) => range.start <= start && start < range.end);
+      if (owned === undefined) throw await this.#deps.refreshMap().then(moved);
+      const range = { start, end: owned.end < end ? owned.end : end };
+      const definition = encodeEntry({ info, historyStart: 0n, isDropped: false });
+      for (;;) {
+        const { rows, isLinked, next } = await area.call('indexPiece', {
+          collectionId: info.id,
+          definition,
+          index: index.id,
+          ranges: [range],
+        });
+        onRows(rows);
+        if (isLinked) return next ?? range.end;
+      }
+    } finally {
+      area.close();
     }
+  }
+
+  /** Steps 3 and 4. */
+  async #place(collection: CollectionInfo, index: IndexInfo, report: () => void): Promise<void> {
+    const { context, catalog, fenceWriters } = this.#deps;
+    const part = { space: space.placed, owner: index.id };
+    const slice = new TimeSlice(context.env, (yielding) => yielding.then(report));
+    const sorter = new Sorter(context.env, slice);
+    const layer = await StagedLayer.open(this.#staging, collection.id);
+    try {
+      await layer.callAll('watchIndex', part);
+      await this.#inTransaction({ readOnly: true }, async (state) => {
+        await state.view.pin?.(undefined);
+        for await (const entries of placedEntries(
+          state,
+          collection,
+          index,
+          context.keys.owned(space.index, index.id),
+        )) {
+          for (const { key, value } of entries) sorter.add(key.subarray(ownedPrefixBytes), value);
+          await (sorter.bytes > context.limits.sortBytes / 2 ? sorter.spill() : slice.next());
+        }
+      });
+      await layer.write(part, sorter.sorted());
+      await layer.flush();
+      await layer.callAll('linkIndex', {});
+      // A table that is being migrated has no writers.
+      if (!index.unique || catalog().byId(collection.id)?.state !== undefined) return;
+      await fenceWriters(index);
+      for (const area of layer.areas) {
+        const claims: Uint8Array[] = [];
+        // Keys that are added meanwhile come last, and need no repair.
+        for (let skip = 0; claims.length === skip; skip += watchedPageKeys)
+          claims.push(...(await area.call('watchedKeys', { skip })));
+        while (claims.length > 0) {
+          const some = claims.splice(-repairedTogether);
+          await allOrFirstError(
+            some.map((claim) => this.#retrying(() => this.#repair(collection, index, claim))),
+          );
+          report();
+        }
+      }
+    } finally {
+      layer.close();
+      await sorter.close();
+    }
+  }
+
+  #repair(collection: CollectionInfo, index: IndexInfo, claim: Uint8Array): Promise<void> {
+    const { context } = this.#deps;
+    return this.#inTransaction({}, async (state) => {
+      await state.view.pin?.(undefined);
+      const prefix = concatBytes(
+        context.keys.owned(space.index, index.id),
+        claim.subarray(claimPrefixBytes),
+      );
+      state.reads!.addRange(textRangeOf(prefix));
+      for await (const entries of placedEntries(state, collection, index, prefix))
+        for (const { key, value } of entries) {
+          const stored = await context.engine.get(key, { snapshot: state.snapshot() });
+          if (stored === undefined || !equalBytes(stored, value))
+            bufferChanges(
+              state,
+              [{ index, key, value, replaces: stored !== undefined, needsOwner: false }],
+              false,
+            );
+        }
+      if (state.hasWrites) await context.commit(state);
+    });
+  }
+
+  async #inTransaction(
+    options: TransactionOptions,
+    work: (state: TransactionState) => Promise<void>,
+  ): Promise<void> {
+    const state = new TransactionState(this.#deps.context, options);
+    await work(state).finally(() => state.end('rolled-back'));
+  }
+}
+
+/** Yields the claims or global entries for the entries with a prefix. @throws UNIQUE_VIOLATION */
+async function* placedEntries(
+  state: TransactionState,
+  collection: CollectionInfo,
+  index: IndexInfo,
+  prefix: Uint8Array,
+): AsyncGenerator<KvEntry[], void> {
+  const { engine, keys } = state.context;
+  const encoder = state.context.encoderOf(mustExist(state.view.catalog, index));
+  const options = { snapshot: state.snapshot(), batchEntries: 1024 };
+  let last = emptyBytes;
+  for await (const batch of engine.scan(rangeOf(prefix), options)) {
+    const entries = batch.flatMap((entry) => encoder.placedOf(entry) ?? []);
+    for (const { key, value } of entries) {
+      if (equalBytes(last, (last = key))) {
+        const record = await engine.get(
+          concatBytes(keys.owned(space.record, collection.id), value),
+          options,
+        );
+        throw notUnique(collection, index, decodeBody(collection, record!, envelopeBytes));
+      }
+    }
+    yield entries;
   }
 }

@@ -3,7 +3,6 @@ import { themisError } from '@themisdb/protocol';
 import {
   publicVersionOf,
   type AlterableSpec,
-  type BulkLoad,
   type CollectionInfo,
   type CollectionSpec,
   type Erasure,
@@ -20,16 +19,16 @@ import {
 import {
   afterInternalStep,
   beingChanged,
-  bufferedRecordsOf,
   builtUnder,
-  defineClone,
   entriesOfStep,
-  indexBufferedRecords,
+  indexOwnRows,
   KeySpace,
   readsDifferently,
   schemaChanged,
   SchemaChanges,
+  space,
   tableKey,
+  textRangeOf,
   type CatalogEntry,
   type CatalogView,
   type Clearing,
@@ -42,7 +41,6 @@ import type { Publication } from '../commit/split.ts';
 import { namedKey } from '../locks/lock-holder.ts';
 import { restart } from '../locks/restart.ts';
 import { viewOf } from '../read/distributed-view.ts';
-import { beginBulkLoad } from './bulk-load.ts';
 import type { IndexBuilder } from './index-builder.ts';
 import type { SchemaCommitter } from './schema-committer.ts';
 
@@ -115,8 +113,6 @@ export class SchemaTransaction implements TransactionSchema {
   #changes: ReadonlyMap<number, Change> = noChanges;
   /** The staged collections, each with its committed version, and with its entry before the staging if it had one. */
   readonly #staged = new Map<number, Pick<Change, 'original'> & { readonly version: number }>();
-  /** The hidden collection that a bulk load is filling. */
-  #loading: number | undefined;
   /** The locked tables for which a statement has been repeated on a catalog that is newer than the lock. */
   readonly #rechecked = new Set<number>();
   #last: { base: CatalogView; changes: unknown; staged: number; result: CatalogView } | undefined;
@@ -153,12 +149,7 @@ export class SchemaTransaction implements TransactionSchema {
 
   /** Rows of a staged copy are locked too, because a range move must not separate them from buffered entries. */
   needsRowLocks(id: number): boolean {
-    return !this.isPrivate(id) || (this.#staged.has(id) && id !== this.#loading);
-  }
-
-  /** Whether the collection is the copy that a bulk load is filling. */
-  isLoading(id: number): boolean {
-    return id === this.#loading;
+    return !this.isPrivate(id) || this.#staged.has(id);
   }
 
   /** The private catalog, for `rollbackTo`. */
@@ -264,29 +255,6 @@ export class SchemaTransaction implements TransactionSchema {
     await this.#host.refresh();
   }
 
-  beginBulkLoad({ namespace, name }: CollectionInfo, mayRewrite: boolean): BulkLoad {
-    // Another transaction can replace the table while the first batch waits for its locks.
-    const table = (): CollectionInfo => this.catalog().find(namespace, name)!;
-    return beginBulkLoad(this.#deps.context, this.#host, table, {
-      mayRewrite,
-      rewrite: async (copyInto) => {
-        const old = table();
-        if (!this.isPrivate(old.id)) await this.#host.lockTable(old.id, 'nowait');
-        const copy = await this.#cloneOf(old);
-        const entry = this.catalog().entry(old.id)!;
-        await this.#apply({
-          type: 'collection',
-          entry: { ...entry, info: { ...old, state: 'locked' } },
-        });
-        await this.#stage([copy]);
-        await copyInto(copy);
-        await this.#replace(old, copy, 'rewrite');
-        this.#loading = copy.id;
-      },
-      end: () => void (this.#loading = undefined),
-    });
-  }
-
   /** Returns the schema step of the commit, or undefined if there is nothing to change. */
   publication(): Publication | undefined {
     if (!this.hasChanges) return undefined;
@@ -375,21 +343,6 @@ export class SchemaTransaction implements TransactionSchema {
   async #takeIds(of: 'collection' | 'index', count: number): Promise<number> {
     await this.#host.lockKey(namedKey('ids'), 'key share');
     return await this.#deps.shards.get(1)!.takeIds(of, count);
-  }
-
-  async #cloneOf(collection: CollectionInfo): Promise<CollectionInfo> {
-    if (
-      collection.state !== undefined ||
-      collection.indexes.some(({ state }) => state === 'building')
-    )
-      throw beingChanged(collection);
-    return await defineClone(collection, { take: (of, count) => this.#takeIds(of, count) });
-  }
-
-  #replace(old: CollectionInfo, copy: CollectionInfo, change: Clearing['change']): Promise<void> {
-    const entry = { ...this.catalog().entry(old.id)!, isDropped: true };
-    const related = [{ info: copy, historyStart: 0n, isDropped: false }];
-    return this.#apply({ type: 'collection', entry, related, change });
   }
 
   /** Applies a step to the private catalog, and stages it if it is going to need the existing rows. */
@@ -497,17 +450,22 @@ export class SchemaTransaction implements TransactionSchema {
     await this.#host.refresh();
   }
 
-  /** Stages the entries of the stored rows, and buffers those of the rows that the transaction has written. */
+  /** The shards build an index themselves, unless the transaction has written rows that they cannot see. */
   async #fill(index: IndexInfo): Promise<void> {
     const { state } = this.#host;
-    const buffered = bufferedRecordsOf(state, index.collectionId);
-    if (this.#staged.has(index.collectionId)) {
-      const skipped = new Set(buffered.map(({ text }) => text));
-      const staged = this.#deps.catalog().indexById(index.id) ?? index;
-      await this.#deps.indexBuilder.fill(staged, () => this.#host.checkAborted(), skipped);
-      await this.refresh();
-    }
-    await indexBufferedRecords(state, index, buffered);
+    const id = index.collectionId;
+    const { gte, lt } = textRangeOf(state.context.keys.owned(space.record, id));
+    const hasWritten =
+      state.writeBuffer.records.slice(gte, lt).length > 0 ||
+      state.layers?.some(({ collectionId }) => collectionId === id) === true;
+    if (hasWritten) return await indexOwnRows(state, index);
+    if (!this.#staged.has(id)) return;
+    await this.#deps.indexBuilder.fill(
+      index,
+      () => this.#host.checkAborted(),
+      this.catalog().byId(id),
+    );
+    await this.refresh();
   }
 }
 

@@ -82,7 +82,9 @@ function sidesIn(group: ShardGroup): Side[] {
   for (const { index, data } of group.committedAfter(0)) {
     const payload = parts.add(data);
     if (payload === undefined) continue;
-    const operations = operationsOf(payload, index, keys);
+    const operations = operationsOf(payload, index, keys).filter(
+      (each) => each.type !== 'ingest' && each.type !== 'link',
+    );
     const single = operations.filter((each) => each.type !== 'deleteRange');
     const owning = single.find(({ key }) => keyText(key) === ownedKey);
     if (owning?.type !== 'put') {

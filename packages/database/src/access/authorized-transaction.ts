@@ -12,6 +12,7 @@ import type {
   IndexInfo,
   IndexRange,
   InsertOptions,
+  LoadOptions,
   LockMode,
   NodeRows,
   PointRange,
@@ -20,6 +21,8 @@ import type {
   PointTotals,
   PutOptions,
   RefusedRow,
+  RowLoader,
+  RunContent,
   Savepoint,
   ScanRequest,
   SearchHit,
@@ -230,6 +233,24 @@ export class AuthorizedTransaction implements Transaction {
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
     this.#checkWrite(rows.collection);
     return this.#eachRedacted(rows.collection, this.inner.insertRows(rows));
+  }
+
+  beginLoad(collection: CollectionInfo, options?: LoadOptions): RowLoader {
+    this.#checkWrite(collection);
+    const loader = this.inner.beginLoad(collection, options);
+    const finish = loader.finish.bind(loader);
+    loader.finish = () => this.#redacted(collection, finish());
+    return loader;
+  }
+
+  spill(collection: CollectionInfo): Promise<void> | undefined {
+    this.#checkWrite(collection);
+    return this.#redacted(collection, this.inner.spill(collection));
+  }
+
+  scanRuns(collection: CollectionInfo, content: RunContent): AsyncIterable<Uint8Array> {
+    this.#checkRead(collection);
+    return this.inner.scanRuns(collection, content);
   }
 
   put(

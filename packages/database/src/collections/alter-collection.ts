@@ -15,6 +15,7 @@ import {
   runTransaction,
   type CollectionInfo,
   type CollectionRules,
+  type Loader,
   type SqlDefinition,
   type StoredRecord,
   type Transaction,
@@ -73,9 +74,9 @@ export class Alteration {
     const prepare = async (target: CollectionInfo): Promise<void> => {
       const rules = this.#columnRules(target);
       if (rewrites)
-        await this.#scan(this.#old, (transaction, rows) =>
-          this.#copy(transaction, rows, target, rules),
-        );
+        await (target.model === 'timeseries'
+          ? this.#copyPoints(target)
+          : this.#copy(target, rules));
       if (needsCheck) await this.#check(target, rules);
     };
     return schemaTransaction!.schema!.migrateCollection(this.#old, {
@@ -159,39 +160,44 @@ export class Alteration {
     }
   }
 
-  async #copy(
-    snapshot: Transaction,
-    rows: readonly StoredRecord[],
-    target: CollectionInfo,
-    rules: CollectionRules | undefined,
-  ): Promise<void> {
-    if (target.model === 'timeseries') {
+  #copyPoints(target: CollectionInfo): Promise<void> {
+    return this.#scan(this.#old, async (snapshot, rows) => {
       for (const series of rows)
         for await (const { times, values } of snapshot.readPoints(this.#old, series.uuid))
           await this.#putPoints(target, series, {
             times: Array.from(times),
             values: Array.from(values),
           });
-      return;
-    }
-    const documents: ValueObject[] = [];
-    for (const row of rows) {
-      const old = this.#plaintext(this.#old, row);
-      const document = Object.assign(makeObject(), this.#converted(old));
-      for (const [name, convert] of this.#plan.conversions ?? [])
-        document[name] = await convert(old);
-      try {
-        documents.push(
-          rules?.prepare!(document, { operation: 'insert', origin: this.#origin }) ?? document,
-        );
-      } catch (error) {
-        throw this.#refusal(error, row);
+    });
+  }
+
+  async #copy(target: CollectionInfo, rules: CollectionRules | undefined): Promise<void> {
+    const { database, schemaTransaction } = this.#session;
+    if ((await schemaTransaction!.count(this.#old)) === 0) return;
+    const context = { operation: 'insert', origin: this.#origin } as const;
+    const add = async (loader: Loader, rows: readonly StoredRecord[]): Promise<void> => {
+      for (const row of rows) {
+        const old = this.#plaintext(this.#old, row);
+        const document = Object.assign(makeObject(), this.#converted(old));
+        for (const [name, convert] of this.#plan.conversions ?? [])
+          document[name] = await convert(old);
+        try {
+          await loader.add(rules?.prepare!(document, context) ?? document, 0);
+        } catch (error) {
+          throw this.#refusal(error, old);
+        }
       }
-    }
-    await runTransaction(this.#session.database.store, {}, async (transaction) => {
-      const results = await transaction.insertMany(target, documents);
-      for (const [n, result] of results.entries())
-        if ('error' in result) throw this.#refusal(result.error, rows[n]!);
+    };
+    await runTransaction(database.store, { isolation: 'snapshot' }, async (transaction) => {
+      const loader = transaction.beginLoad(target, {
+        refusal: (error, _, document) => this.#refusal(error, document),
+      });
+      try {
+        await this.#scan(this.#old, (_, rows) => add(loader, rows));
+        await loader.finish();
+      } finally {
+        await loader.close();
+      }
     });
   }
 
@@ -248,7 +254,7 @@ export class Alteration {
     await this.#scan(target, async (transaction, rows) => {
       const results = await Promise.allSettled(rows.map((row) => checkRow(transaction, row)));
       for (const [n, result] of results.entries())
-        if (result.status === 'rejected') throw this.#refusal(result.reason, rows[n]!);
+        if (result.status === 'rejected') throw this.#refusal(result.reason, rows[n]!.document());
     });
   }
 
@@ -287,9 +293,9 @@ export class Alteration {
   }
 
   /** Adds the key of the offending entity to an error. */
-  #refusal(error: unknown, row: StoredRecord): unknown {
+  #refusal(error: unknown, document: ValueObject): unknown {
     if (!isThemisError(error) || error.retryable) return error;
-    const key = row.document()['_key'];
+    const key = document['_key'];
     return themisError(error.code as ErrorCode, {
       message: `${this.#old.name} was not changed, because of the entity with the key ${JSON.stringify(key)}: ${error.message}`,
       details: { ...error.details, key },

@@ -10,8 +10,10 @@ import {
   type IndexInfo,
   type IndexRange,
   type InsertOptions,
+  type LoadOptions,
   type PutOptions,
   type RefusedRow,
+  type RowLoader,
   type ScanRequest,
   type SearchHit,
   type SearchRequest,
@@ -129,6 +131,11 @@ export class DecryptingTransaction extends AuthorizedTransaction {
   override async insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
     this.#mustDecrypt(rows.collection);
     return super.insertRows(rows);
+  }
+
+  override beginLoad(collection: CollectionInfo, options?: LoadOptions): RowLoader {
+    this.#mustDecrypt(collection);
+    return super.beginLoad(collection, options);
   }
 
   override async put(

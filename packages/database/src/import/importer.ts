@@ -5,8 +5,9 @@ import {
   isThemisError,
   ThemisError,
   type Env,
-  type ValueObject,
   type Lease,
+  type TimerHandle,
+  type ValueObject,
 } from '@themisdb/base';
 import {
   itemErrorToBody,
@@ -20,10 +21,8 @@ import {
   runTransaction,
   type Catalog,
   type CollectionInfo,
-  type EncodedRows,
   type RowEncoder,
   type RowEncoderOptions,
-  type Rows,
   type Store,
   type Transaction,
 } from '@themisdb/storage';
@@ -37,13 +36,23 @@ import { withKey } from './import-key.ts';
 import {
   ImportLedger,
   planOf,
-  type BatchPlan,
   type CommittedBatch,
   type ImportCounts,
   type LineError,
-  type RecordId,
   type UnfinishedBatch,
 } from './import-ledger.ts';
+import {
+  asRecorded,
+  documentOf,
+  isEncoded,
+  load,
+  noneRefused,
+  pendingParts,
+  type Division,
+  type ImportBatch,
+  type ImportPart,
+  type Refused,
+} from './import-batch.ts';
 
 export type OnDuplicate = 'error' | 'ignore' | 'replace' | 'update';
 
@@ -118,32 +127,6 @@ export async function beginImport(
   return importer;
 }
 
-/** Consecutive lines, which are committed after all earlier lines. */
-interface ImportBatch {
-  /** The first line after the previous batch. */
-  readonly firstLine: number;
-  readonly lastLine: number;
-  /** One part for each shard, or a single part if the rows cannot be divided. */
-  readonly parts: readonly ImportPart[];
-  /** The plan that must be committed to the ledger before the parts. */
-  readonly plan?: BatchPlan | undefined;
-  /** The memory that is charged for the documents. */
-  readonly bytes: number;
-}
-
-/** The documents of one commit, with their line numbers, and the lines that failed before the write. */
-interface ImportPart {
-  readonly lines: readonly number[];
-  readonly documents: Rows;
-  readonly refused: Refused;
-  readonly record: RecordId;
-}
-
-interface Refused {
-  count: number;
-  readonly errors: LineError[];
-}
-
 /**
  * The batch size for parsed documents. Larger batches are no faster, and fill the heap's old generation.
  */
@@ -156,6 +139,9 @@ const rowsPerCommit = 8000;
 const bytesPerCommit: number = 2 * 1024 * 1024;
 const unparsedBytesMax = 256 * 1024;
 const inFlightMax = 3;
+/** Batches wait this long for others with which they can be loaded. */
+const gatherMs = 1000;
+const lockMsMax = 500;
 
 /**
  * Imports documents, one per line, in transactions of a few thousand lines. The work is pipelined: while one
@@ -166,7 +152,10 @@ const inFlightMax = 3;
  * If the collection allows it, lines are encoded directly from their bytes (`RowEncoder`). Lines the
  * encoder does not handle are parsed and encoded from their values.
  *
- * On several shards, each batch is divided by shard if the collection allows it (`Store.splitRows`). The
+ * Batches that are large enough together go through the `Loader`, in one transaction. If that refuses a line, or the
+ * collection is busy, they are written one by one.
+ *
+ * On several shards, each such batch is divided by shard if the collection allows it (`Store.splitRows`). The
  * parts commit concurrently and in one phase, so a batch is not atomic.
  *
  * With a ledger, call `skipCommitted` first, so that lines committed by an earlier request are not
@@ -200,6 +189,10 @@ export class Importer implements NdjsonSink {
    */
   #lineBytes = 0;
   #documentsBytes = 0;
+  #inputBytes = 0;
+  #gathering: TimerHandle | undefined;
+  /** After a load has failed, the next one is tried from this line on. */
+  #loadsFrom = 0;
 
   constructor(options: ImporterOptions) {
     this.#options = options;
@@ -233,6 +226,7 @@ export class Importer implements NdjsonSink {
   take(line: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#lineBytes > 0) this.#releaseLine();
     if (this.#skips(line)) return true;
+    this.#inputBytes += end - start;
     // Do not encode a long line directly. Parsing it charges its decoded size to the memory quota,
     // which rejects a document that could be stored but would be too large to read back.
     if (this.#options.keyFrom !== undefined || end - start > unparsedBytesMax) return false;
@@ -255,7 +249,16 @@ export class Importer implements NdjsonSink {
    * single line; this ends the import.
    */
   async ready(): Promise<void> {
-    for (const batch of this.#batches.splice(0)) await this.#start(batch);
+    if (this.#batches.length === 0) return;
+    const { env, memory } = this.#options;
+    const sizes = this.#loadSizes();
+    const isFull =
+      sizes !== undefined &&
+      (this.#total('inputBytes') >= sizes.max ||
+        this.#total('bytes') >= Math.min(2 * sizes.max, (memory?.quota.leaseMax ?? Infinity) / 8));
+    if (isFull || sizes === undefined) this.#start();
+    else this.#gathering ??= env.timers.after(gatherMs, () => this.#start());
+    while (this.#inFlight.length >= (isFull ? 2 : inFlightMax)) await this.#inFlight.shift();
   }
 
   /**
@@ -275,7 +278,7 @@ export class Importer implements NdjsonSink {
       });
     }
     this.#cut();
-    await this.ready();
+    this.#start();
     for (const write of this.#inFlight.splice(0)) await write;
     const { count, errors } = this.#refused;
     this.#refused = noneRefused();
@@ -289,6 +292,7 @@ export class Importer implements NdjsonSink {
    * retryable only if there is a ledger.
    */
   failure<E>(error: E): E | ThemisError {
+    this.#gathering?.cancel();
     if ((this.#lastLine === 0 && !this.#isPartlyCommitted) || !isThemisError(error)) return error;
     const { created, updated, ignored } = this.counts;
     const committed = { line: this.#lastLine, created, updated, ignored };
@@ -356,8 +360,15 @@ export class Importer implements NdjsonSink {
       refused: this.#refused,
       record: { firstLine },
     };
-    const division = unfinished ? pendingParts(unfinished, whole) : this.#split(whole);
-    this.#batches.push({ firstLine, lastLine, bytes: this.#documentsBytes, ...division });
+    this.#batches.push({
+      firstLine,
+      lastLine,
+      whole,
+      unfinished,
+      bytes: this.#documentsBytes,
+      inputBytes: this.#inputBytes,
+    });
+    this.#inputBytes = 0;
     this.#unfinished = undefined;
     this.#documentsBytes = 0;
     this.#firstLine = lastLine + 1;
@@ -366,7 +377,7 @@ export class Importer implements NdjsonSink {
     this.#refused = noneRefused();
   }
 
-  #split(whole: ImportPart): Pick<ImportBatch, 'parts' | 'plan'> {
+  #split(whole: ImportPart): Division {
     const { store, env } = this.#options;
     const byShard = store
       .splitRows(this.#collectionIn(store.catalog()), whole.documents)
@@ -382,17 +393,82 @@ export class Importer implements NdjsonSink {
     return { parts, plan };
   }
 
-  async #start(batch: ImportBatch): Promise<void> {
-    const previous = this.#inFlight.at(-1);
-    const own = this.#writeAfter(previous, batch);
-    // A failure is handled when this write is awaited.
-    own.catch(() => undefined);
-    this.#inFlight.push(own);
-    if (this.#inFlight.length >= inFlightMax) await this.#inFlight.shift();
+  #total(of: 'bytes' | 'inputBytes'): number {
+    return this.#batches.reduce((sum, batch) => sum + batch[of], 0);
+  }
+
+  #loadSizes(): ReturnType<Store['loadSizes']> {
+    const { store } = this.#options;
+    const { unfinished, firstLine, inputBytes } = this.#batches[0]!;
+    const mayLoad = unfinished === undefined && firstLine >= this.#loadsFrom && inputBytes > 0;
+    return mayLoad ? store.loadSizes(this.#collectionIn(store.catalog())) : undefined;
+  }
+
+  /** Starts to write the batches that are waiting. */
+  #start(): void {
+    this.#gathering?.cancel();
+    this.#gathering = undefined;
+    if (this.#batches.length === 0) return;
+    const isLoaded = this.#total('inputBytes') >= (this.#loadSizes()?.min ?? Infinity);
+    const batches = this.#batches.splice(0);
+    for (const group of isLoaded ? [batches] : batches.map((batch) => [batch])) {
+      const own = this.#writeAll(this.#inFlight.at(-1), group, isLoaded);
+      // A failure is handled when this write is awaited.
+      own.catch(() => undefined);
+      this.#inFlight.push(own);
+    }
+  }
+
+  async #writeAll(
+    previous: Promise<void> | undefined,
+    batches: readonly ImportBatch[],
+    isLoaded: boolean,
+  ): Promise<void> {
+    if (isLoaded) {
+      await previous;
+      if (await this.#tryLoad(batches)) return;
+      this.#loadsFrom = 1.5 * this.#firstLine;
+    }
+    for (const batch of batches) await this.#writeAfter(previous, batch);
+  }
+
+  /** Commits batches as one. Returns false, and commits nothing, unless all their documents can be inserted. */
+  async #tryLoad(batches: readonly ImportBatch[]): Promise<boolean> {
+    const { store, authorize, ledger, memory, errorsMax } = this.#options;
+    const parts = batches.map(({ whole }) => whole);
+    const created = parts.reduce((sum, { lines }) => sum + lines.length, 0);
+    const failed = parts.reduce((sum, { refused }) => sum + refused.count, 0);
+    const done = {
+      lastLine: batches.at(-1)!.lastLine,
+      counts: { lines: created + failed, created, updated: 0, ignored: 0, failed },
+      errors: parts.flatMap(({ refused }) => refused.errors).slice(0, errorsMax),
+    };
+    const transaction = store.begin({ isolation: 'snapshot' });
+    try {
+      transaction.constraints.modes = immediateConstraints;
+      const collection = this.#collectionIn(transaction.catalog);
+      await load(authorize(transaction).beginLoad(collection, { lockMsMax }), parts);
+      ledger?.putRecord(transaction, parts[0]!.record, asRecorded(collection, done));
+    } catch (error) {
+      transaction.rollback();
+      if (isThemisError(error) && error.kind !== 'internal') return false;
+      throw error;
+    }
+    try {
+      await transaction.commit();
+    } catch (error) {
+      if (hasCode(error, 'WRITE_CONFLICT')) return false;
+      throw error;
+    }
+    this.#count(done);
+    this.#complete(done.lastLine);
+    for (const { bytes } of batches) memory?.add(-bytes);
+    return true;
   }
 
   async #writeAfter(previous: Promise<void> | undefined, batch: ImportBatch): Promise<void> {
-    const { firstLine, lastLine, parts, plan } = batch;
+    const { firstLine, lastLine, whole, unfinished } = batch;
+    const { parts, plan } = unfinished ? pendingParts(unfinished, whole) : this.#split(whole);
     const preparing = parts.map((part) => this.#prepare(part, lastLine));
     const prepared = await Promise.allSettled(preparing);
     let ready: readonly Prepared[];
@@ -478,10 +554,7 @@ export class Importer implements NdjsonSink {
         );
     }
     const done = { lastLine, ...this.#summary(part, outcomes) };
-    // The error messages may quote plaintext from the input, so they are not stored for an encrypted
-    // collection. The number of failed lines is still stored.
-    const errors = collection.encryption === undefined ? done.errors : [];
-    ledger?.putRecord(transaction, part.record, { ...done, errors });
+    ledger?.putRecord(transaction, part.record, asRecorded(collection, done));
     return done;
   }
 
@@ -577,36 +650,6 @@ interface Prepared {
 type InsertResult = object | { readonly error: unknown } | undefined;
 
 type Outcome = 'created' | 'updated' | 'ignored' | { readonly error: unknown };
-
-function noneRefused(): Refused {
-  return { count: 0, errors: [] };
-}
-
-/** Divides the resent lines of an unfinished batch as its plan prescribes. */
-function pendingParts(
-  unfinished: UnfinishedBatch,
-  { lines, documents, refused }: ImportPart,
-): Pick<ImportBatch, 'parts'> {
-  const byPart = new Map([...unfinished.pending].map((part) => [part, [] as number[]]));
-  lines.forEach((line, i) => byPart.get(unfinished.partOf(line))!.push(i));
-  const parts = [...byPart].map(([part, positions], n) => ({
-    lines: positions.map((i) => lines[i]!),
-    documents: isEncoded(documents)
-      ? documents.select(positions)
-      : positions.map((i) => documents[i]!),
-    refused: n === 0 ? refused : noneRefused(),
-    record: { plan: unfinished.plan, part },
-  }));
-  return { parts };
-}
-
-function isEncoded(documents: Rows): documents is EncodedRows {
-  return !Array.isArray(documents);
-}
-
-function documentOf({ documents }: ImportPart, i: number): ValueObject {
-  return isEncoded(documents) ? documents.document(i) : documents[i]!;
-}
 
 /**
  * Rethrows an out-of-memory error instead of reporting it for one line. Such an error ends the import,

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { byEffort } from '@themisdb/testing/effort';
 import { withReadCache } from '../cache/read-cache.ts';
 import type { KvBatch, KvOperation } from '../engine.ts';
-import { makeMemoryEngine } from '../memory-engine.ts';
+import { makeMemoryEngine } from '../memory/memory-engine.ts';
 import { withApplyBuffer } from './apply-buffer.ts';
 
 const put = (key: string, value = key): KvOperation => ({

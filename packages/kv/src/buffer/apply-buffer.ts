@@ -10,9 +10,9 @@ import {
 import { themisError } from '@themisdb/protocol';
 import type {
   KvBatch,
+  KvBlock,
   KvEngine,
   KvEntry,
-  KvExport,
   KvRange,
   KvSnapshot,
   KvStats,
@@ -21,6 +21,8 @@ import type {
 } from '../engine.ts';
 import { overlayScan } from './overlay-scan.ts';
 import { mergeWrites, sizeOf, WriteTable, type PointWrite } from './write-table.ts';
+import { blockOf, scanBlocks } from '../runs/block.ts';
+import { liveBlocks } from '../runs/merge.ts';
 
 export interface ApplyBufferOptions {
   readonly timers: Pick<Timers, 'after'>;
@@ -39,7 +41,7 @@ export interface ApplyBufferOptions {
  *    in one batch. Further batches go to a new table.
  * 3. When the engine has that batch, the sealed table is dropped.
  *
- * A range deletion or a large batch is not buffered. It waits until all earlier writes have been drained, and later
+ * A range deletion, a bulk write or a large batch is not buffered. It waits until all earlier writes have been drained, and later
  * writes wait behind it. Writes also wait while the active table is full, and fail if the disk is full too.
  *
  * A crash loses the tables. The engine then recovers a prefix of the batches, as it does without a buffer.
@@ -47,7 +49,7 @@ export interface ApplyBufferOptions {
  * Invariants:
  * 1. The engine receives whole batches in call order, one write at a time.
  * 2. A snapshot reads an engine snapshot that has no write of its tables, and no later one.
- * 3. `flush`, `export`, `compact` and `close` reach the engine after all earlier writes.
+ * 3. `flush`, `compact` and `close` reach the engine after all earlier writes.
  *
  * @example
  * const engine = withApplyBuffer(await openRocksDB({ path }), { timers: env.timers });
@@ -116,7 +118,6 @@ class ApplyBuffer implements KvEngine {
   layers = new Layers(new WriteTable());
   sequence = 0;
   snapshotsOpen = 0;
-  readonly export?: () => KvExport;
   readonly #engine: KvEngine;
   readonly #timers: ApplyBufferOptions['timers'];
   readonly #drainOperations: number;
@@ -136,7 +137,6 @@ class ApplyBuffer implements KvEngine {
     this.#timers = timers;
     this.#drainOperations = drainOperations;
     this.#drainMs = drainMs;
-    if (engine.export !== undefined) this.export = () => this.#export();
   }
 
   get(key: Uint8Array, options?: ReadOptions): Awaitable<Uint8Array | undefined> {
@@ -173,6 +173,33 @@ class ApplyBuffer implements KvEngine {
     return writes.length === 0
       ? this.#engine.scan(range, below)
       : overlayScan(this.#engine, range, below, writes);
+  }
+
+  async *scanBlocks(range: KvRange, options?: ReadOptions): AsyncIterable<KvBlock> {
+    const { layers, sequence } = this.#view(options);
+    const older = layers.sealed?.slice(range, sequence) ?? [];
+    const writes = mergeWrites(older, layers.active.slice(range, sequence));
+    layers.holders++;
+    try {
+      const stored = scanBlocks(this.#engine, range, this.#stored(layers));
+      yield* writes.length === 0
+        ? stored
+        : liveBlocks([[blockOf(writes)].values(), stored[Symbol.asyncIterator]()]);
+    } finally {
+      layers.release();
+    }
+  }
+
+  async prepareIngest(file: Uint8Array): Promise<void> {
+    await this.#engine.prepareIngest?.(file);
+  }
+
+  async prune(region: Uint8Array, keep: (block: KvBlock) => KvBlock): Promise<void> {
+    await this.#engine.prune?.(region, keep);
+  }
+
+  isCongested(region: Uint8Array): boolean {
+    return this.#engine.isCongested?.(region) ?? false;
   }
 
   write(batch: KvBatch): Awaitable<void> {
@@ -239,23 +266,6 @@ class ApplyBuffer implements KvEngine {
     }
   }
 
-  #export(): KvExport {
-    this.#mustBeOpen();
-    const taking = new Promise<KvExport | undefined>((settle) => {
-      const resolve = (): void => settle(this.#engine.export!());
-      this.#enqueue({ batch: undefined, resolve, reject: () => settle(undefined) });
-    });
-    return {
-      async *read(range, chunkBytes) {
-        const taken = await taking;
-        if (taken === undefined)
-          throw themisError('DISK_IO', { message: 'the files of the engine could not be pinned' });
-        yield* taken.read(range, chunkBytes);
-      },
-      release: () => void taking.then((taken) => taken?.release()),
-    };
-  }
-
   #view(options: ReadOptions | undefined): Pick<Snapshot, 'layers' | 'sequence'> {
     this.#mustBeOpen();
     const snapshot = options?.snapshot;
@@ -286,7 +296,7 @@ class ApplyBuffer implements KvEngine {
     let bytes = 0;
     for (let i = 0; i < batch.length; i++) {
       const write = batch[i]!;
-      if (write.type === 'puts' || write.type === 'deleteRange') return false;
+      if (write.type !== 'put' && write.type !== 'delete') return false;
       bytes += sizeOf(write);
     }
     return bytes <= drainBytes;

@@ -1,7 +1,7 @@
 import { utf8Decode, utf8Encode } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import type { KvEngine, KvOperation } from '../engine.ts';
-import { makeMemoryEngine } from '../memory-engine.ts';
+import { makeMemoryEngine } from '../memory/memory-engine.ts';
 import { withReadCache } from './read-cache.ts';
 
 const count = 4000;

@@ -3,7 +3,7 @@ import { runKvContract } from '@themisdb/testing/kv-contract';
 import { describe, expect, test } from 'vitest';
 import { sampleByEffort } from '@themisdb/testing/effort';
 import type { KvBatch, KvEngine, KvSnapshot, ScanOptions } from '../engine.ts';
-import { makeMemoryEngine } from '../memory-engine.ts';
+import { makeMemoryEngine } from '../memory/memory-engine.ts';
 import { withReadCache } from './read-cache.ts';
 
 // Capacities range from a cache that holds almost nothing to one that holds everything.

@@ -3,7 +3,6 @@ import type {
   KvBatch,
   KvEngine,
   KvEntry,
-  KvExport,
   KvRange,
   KvSnapshot,
   KvStats,
@@ -248,10 +247,6 @@ class CachedEngine implements KvEngine {
     return this.#engine.approximateSize(range);
   }
 
-  export(): KvExport | undefined {
-    return this.#engine.export?.();
-  }
-
   async isCompactionPending(): Promise<boolean> {
     return (await this.#engine.isCompactionPending?.()) ?? false;
   }
@@ -417,7 +412,10 @@ class CachedEngine implements KvEngine {
         this.#gaps?.noteDelete(operation.key);
         this.#dropKey(operation.key);
       } else if (operation.type === 'put') this.#notePut(operation.key);
-      else if (!this.#runs.isEmpty || this.#points.bytes > 0 || this.#gaps?.isEmpty === false)
+      else if (
+        operation.type === 'puts' &&
+        (!this.#runs.isEmpty || this.#points.bytes > 0 || this.#gaps?.isEmpty === false)
+      )
         for (let i = 0; i < putCount(operation); i++) this.#notePut(putKey(operation, i));
     }
   }

@@ -1,6 +1,6 @@
-import { compareBytes } from '@themisdb/base';
+import { assert, compareBytes } from '@themisdb/base';
 import type { KvBatch, KvPuts } from '../engine.ts';
-import { putCount, putKey } from '../puts.ts';
+import { isBulkWrite, putCount, putKey } from '../puts.ts';
 
 const length = 1024;
 
@@ -16,6 +16,7 @@ export class WriteLog {
 
   add(number: number, batch: KvBatch): void {
     for (const operation of batch) {
+      assert(!isBulkWrite(operation), 'the read cache lies beneath the layers');
       if (operation.type === 'puts') this.#addPuts(number, operation);
       else if (operation.type === 'deleteRange') this.#addOne(number, operation.gte, operation.lt);
       else this.#addOne(number, operation.key, undefined);

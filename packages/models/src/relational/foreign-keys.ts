@@ -46,15 +46,12 @@ export function foreignKeyRules(
     .filter((key) => key.to.id === collection.id);
   if (outgoing.length === 0 && incoming.length === 0) return undefined;
   return {
-    async afterWrite(transaction, { before, after, isDeferred = false, postpone }) {
+    async afterWrite(transaction, { before, after, isDeferred = false }) {
       if (transaction.constraints.modes.skipsForeignKeys === true) return;
       for (const key of outgoing) {
         if (after === undefined || (await hasTarget(transaction, key, before, after, isDeferred)))
           continue;
-        if (tryDefer(transaction, key, 'from', after)) continue;
-        // A later batch of a load can still supply a row of the same table.
-        if (postpone === undefined || key.to !== key.from) throw missingTarget(key, after);
-        postpone();
+        if (!tryDefer(transaction, key, 'from', after)) throw missingTarget(key, after);
       }
       for (const key of incoming) {
         if (before !== undefined) await releaseTarget(transaction, key, before, after, isDeferred);
@@ -131,7 +128,7 @@ function tryDefer(transaction: Transaction, key: ForeignKey, end: End, row: Stor
   const [referring, target] =
     end === 'from' ? [own, matchOf(key, end, row)] : [matchOf(key, end, row), own];
   const recheck = async (): Promise<void> => {
-    // A bulk load can have replaced either table by a copy.
+    // A rewrite can have replaced either table by a copy.
     const [from, to] = [key.from, key.to].map(
       (each) => transaction.catalog.find(each.namespace, each.name) ?? each,
     );

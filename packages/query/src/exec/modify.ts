@@ -12,7 +12,13 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { tryFormatIso } from '@themisdb/protocol';
-import type { CollectionInfo, StoredRecord, WriteOptions, WriteResult } from '@themisdb/storage';
+import type {
+  CollectionInfo,
+  Loader,
+  StoredRecord,
+  WriteOptions,
+  WriteResult,
+} from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { ModifyOptions } from '../plan/node.ts';
@@ -94,10 +100,52 @@ async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches 
   const { isStatement, mergeId } = deps.options;
   const own = isStatement === true ? new Set<string>() : undefined;
   const written = mergeId === undefined ? own : run.shared(mergeId, () => own);
-  for await (const batch of readFirst(input, run, deps.nodeId)) {
-    const out = await writeBatch(batch, deps, run, written);
-    if (out.length > 0) yield out;
+  let loader = undefined as Loader | undefined;
+  const choose = (rows: number): void => {
+    if (rows >= loadedRowsMin) loader = tryBeginLoad(deps, run);
+  };
+  try {
+    for await (const batch of readFirst(input, run, deps.nodeId, choose)) {
+      const out = await (loader
+        ? loadBatch(loader, batch, deps, run)
+        : writeBatch(batch, deps, run, written));
+      const spilling = loader ? undefined : run.transaction.spill(deps.collection);
+      if (spilling !== undefined) await spilling;
+      if (out.length > 0) yield out;
+    }
+    if (loader !== undefined) await loader.finish();
+  } finally {
+    if (loader !== undefined) await loader.close();
   }
+}
+
+const loadedRowsMin = 5000;
+
+/** A plain INSERT of SQL needs no result for each row, and its statement does not read the rows. */
+function tryBeginLoad(deps: ModifyDeps, run: Run): Loader | undefined {
+  const { collection, options } = deps;
+  const isPlain =
+    deps.operation === 'insert' &&
+    options.isStatement === true &&
+    options.overwriteMode === 'conflict' &&
+    !options.ignoreErrors &&
+    (deps.new ?? deps.old ?? options.mergeId) === undefined;
+  if (!isPlain || collection.model === 'timeseries') return undefined;
+  return run.transaction.beginLoad(collection, {
+    isStatement: true,
+    avoidsLock: true,
+    refusal: (error, _, written) => asSqlViolation(error, { collection, written }, run),
+  });
+}
+
+async function loadBatch(loader: Loader, batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+  for (const document of (await documentsOf(batch, deps, run)).documents) {
+    const adding = loader.add(document, run.counters.writesExecuted);
+    if (adding !== undefined) await adding;
+    if (deps.options.isUncounted !== true) run.counters.writesExecuted++;
+  }
+  if (run.checkpoint()) await run.pause();
+  return batch;
 }
 
 /** The outcome of one row's write. `skipped` means that no write was needed. */

@@ -27,7 +27,7 @@ export async function asSqlViolation(
     written,
     key,
   }: { collection: CollectionInfo; written: ValueObject; key?: string | undefined },
-  run: Run,
+  run: Pick<Run, 'transaction'>,
 ): Promise<unknown> {
   if (!hasCode(error, 'KEY_EXISTS', 'UNIQUE_VIOLATION')) return error;
   const stored = collection.indexes.find(({ name }) => name === error.details['index']);

@@ -49,6 +49,7 @@ async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches 
         written?.add(outcome.after!.read({ steps: ['_key'] }));
       if (run.checkpoint()) await run.pause();
     }
+    if (batch.length > 1) await run.transaction.spill(deps.collection);
     if (out.length > 0) yield out;
   }
 }

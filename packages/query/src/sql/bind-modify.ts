@@ -137,12 +137,9 @@ export class Target {
 
   /** Returns the default of a column, or undefined if the collection's own rules supply the value. */
   defaultOf(column: TableColumn, site: Site): Typed | undefined {
-    const { sql, generated, defaultExpression, default: preset } = column.spec ?? {};
+    const { generated, defaultExpression, default: preset } = column.spec ?? {};
     if (generated !== undefined) return undefined;
-    const text =
-      sql?.identity === undefined
-        ? sql?.expression
-        : nextvalText(sql.sequence!, this.collection.sql?.schema);
+    const text = defaultText(this.collection, column);
     if (text !== undefined) {
       const { context } = this;
       return assigned(
@@ -227,6 +224,13 @@ export class Target {
       ...rows,
     };
   }
+}
+
+/** The text of a column's default, if it was declared in SQL. */
+export function defaultText(collection: CollectionInfo, { spec }: TableColumn): string | undefined {
+  if (spec?.sql === undefined || spec.generated !== undefined) return undefined;
+  const { identity, expression, sequence } = spec.sql;
+  return identity === undefined ? expression : nextvalText(sequence!, collection.sql?.schema);
 }
 
 /** The stored text of a default that draws from a sequence. */

@@ -21,6 +21,8 @@ export interface MemoryPlan {
   readonly readCacheBytes: number;
   /** The cache of scanned records. RocksDB's filters and block indexes are deducted from it. */
   readonly pageCacheBytes: number;
+  /** Blocks, block indexes and filters of sorted runs. */
+  readonly runCacheBytes: number;
   /** Log entries that are kept for followers. */
   readonly logCacheBytes: number;
   /** Commands that are proposed but not yet applied. */
@@ -59,8 +61,9 @@ export function planMemory(memoryBytes: number, heapBytes: number = oldSpaceByte
     memtableBytes: share(0.04, 64 * MiB),
     // Garbage and caches need the other half of the heap.
     workingBytes: share(0.25, heapBytes / 2),
-    readCacheBytes: share(0.08, heapBytes / 2),
-    pageCacheBytes: share(0.14),
+    readCacheBytes: share(0.06, heapBytes / 2),
+    pageCacheBytes: share(0.08),
+    runCacheBytes: share(0.08),
     logCacheBytes: share(0.02, 64 * MiB),
     pendingBytes: share(0.03, 128 * MiB),
     recentWritesBytes: Math.max(share(0.03, 400 * MiB), 16 * MiB),

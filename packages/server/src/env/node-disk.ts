@@ -1,4 +1,4 @@
-import { accessSync, constants, mkdirSync, statSync, write } from 'node:fs';
+import { accessSync, constants, mkdirSync, readSync, statSync, write } from 'node:fs';
 import {
   access,
   mkdir,
@@ -19,18 +19,20 @@ import {
   type OpenOptions,
 } from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
+import { BlockingReads } from './blocking-reads.ts';
 
 /** A disk with its files under `root`, which is created if missing. Throws CONFIG_INVALID if that fails. */
 export function makeNodeDisk(root: string): Disk {
   const base = resolve(root);
   makeRoot(base);
+  const blockingReads = new BlockingReads(() => performance.now());
   const native = (path: string): string => {
     assertDiskPath(path);
     return resolve(base, path);
   };
   return {
     nativePath: native,
-    open: async (path, options) => openFile(path, native(path), options),
+    open: async (path, options) => openFile(path, native(path), options, blockingReads),
     async list(path) {
       const names = await attempt('list', path, readdir(native(path))).catch(
         absentIs<string[]>([]),
@@ -94,12 +96,22 @@ function isFolder(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
-async function openFile(path: string, native: string, options: OpenOptions): Promise<DiskFile> {
+async function openFile(
+  path: string,
+  native: string,
+  options: OpenOptions,
+  blockingReads: BlockingReads,
+): Promise<DiskFile> {
   const { create = false, readOnly = false } = options;
   assert(!(create && readOnly), () => `${path}: a file cannot be created read-only`);
   const flags = readOnly ? constants.O_RDONLY : constants.O_RDWR | (create ? constants.O_CREAT : 0);
   const mode = options.isPrivate === true ? 0o600 : 0o666;
-  return new NodeFile(path, native, await attempt('open', path, open(native, flags, mode)));
+  return new NodeFile(
+    path,
+    native,
+    await attempt('open', path, open(native, flags, mode)),
+    blockingReads,
+  );
 }
 
 async function availableBytes(native: string): Promise<number> {
@@ -119,12 +131,14 @@ async function syncFolder(native: string): Promise<void> {
 class NodeFile implements DiskFile {
   readonly path: string;
   readonly #native: string;
+  readonly #blockingReads: BlockingReads;
   #handle: FileHandle | undefined;
   /** A second handle with O_DSYNC, which the first durable write opens. */
   #synchronous: Awaitable<FileHandle> | undefined;
   readonly #durableWrites = new Set<Promise<void>>();
 
-  constructor(path: string, native: string, handle: FileHandle) {
+  constructor(path: string, native: string, handle: FileHandle, blockingReads: BlockingReads) {
+    this.#blockingReads = blockingReads;
     this.path = path;
     this.#native = native;
     this.#handle = handle;
@@ -143,6 +157,14 @@ class NodeFile implements DiskFile {
       filled += bytesRead;
     }
     return filled === length ? out : out.subarray(0, filled);
+  }
+
+  tryRead(position: number, length: number): Uint8Array | undefined {
+    const { fd } = this.#open();
+    return this.#blockingReads.attempt(() => {
+      const out = new Uint8Array(length);
+      return readSync(fd, out, 0, length, position) === length ? out : undefined;
+    });
   }
 
   async write(position: number, bytes: Uint8Array): Promise<void> {

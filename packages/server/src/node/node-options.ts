@@ -8,7 +8,14 @@ import type { OpenDataOptions } from './storage/open.ts';
 
 export interface NodeOptions extends Pick<
   OpenDataOptions,
-  'env' | 'log' | 'rules' | 'openEngine' | 'openLog' | 'replicaOptions' | 'drainOperations'
+  | 'env'
+  | 'log'
+  | 'rules'
+  | 'openEngine'
+  | 'openLog'
+  | 'replicaOptions'
+  | 'drainOperations'
+  | 'layers'
 > {
   /**
    * Called after a broken invariant was logged and its request has received an error. The node must not

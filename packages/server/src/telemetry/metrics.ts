@@ -1,3 +1,4 @@
+import type { KvStats } from '@themisdb/kv';
 import { auditEvents, type AuditLog, type AuthState } from '@themisdb/auth';
 import type { BackupStatus } from '@themisdb/protocol';
 import type { Clock } from '@themisdb/base';
@@ -308,6 +309,22 @@ export class ServerMetrics {
       'Memory for the filters and block indexes of RocksDB at the last checkpoint.',
       () => stats.engine().files?.indexBytes ?? 0,
     );
+    const runs = (of: keyof NonNullable<KvStats['runs']>) => (): number =>
+      stats.engine().runs?.[of] ?? 0;
+    registry.gauge('themis_run_files', 'Files of sorted runs.', runs('files'));
+    registry.gauge('themis_run_bytes', 'Size of the sorted runs.', runs('bytes'));
+    registry.gauge(
+      'themis_run_cache_bytes',
+      'Memory for blocks of sorted runs.',
+      runs('cacheBytes'),
+    );
+    registry.counted(
+      'themis_run_written_bytes_total',
+      'Bytes written to sorted runs.',
+      runs('bytesWritten'),
+    );
+    registry.counted('themis_run_folds_total', 'Deltas turned into sorted runs.', runs('folds'));
+    registry.counted('themis_run_merges_total', 'Merges of sorted runs.', runs('merges'));
     this.#askEngine = () => stats.isCompactionPending();
     watchCaches(registry, {
       entities: () => stats.engine().cache,

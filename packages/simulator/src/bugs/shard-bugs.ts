@@ -246,8 +246,8 @@ export const shardBugs: readonly PlantedBug[] = [
   },
   shardBug(keyedMoves, 'idempotency records stay behind when their range moves', [
     transfer,
-    '...[idempotencyTag.record, ...slotTags]',
-    '...[]',
+    '[idempotencyTag.record, ...slotTags].map',
+    '([] as number[]).map',
   ]),
   shardBug(
     keyedMoves,

@@ -122,6 +122,13 @@ export class SimServer {
         env,
         log: env.log,
         drainOperations: this.#deps.drainOperations ?? prng.pick([1, 8, 60, 1000]),
+        layers: {
+          foldKeys: 96,
+          fileBytes: 4096,
+          blockBytes: 256,
+          trimKeys: 4,
+          cacheBytes: 2 ** 20,
+        },
         openEngine: () => Promise.resolve(this.#engine),
         openLog: async () =>
           this.wrapLog(
@@ -129,7 +136,14 @@ export class SimServer {
           ),
         network: network.host(this.host),
         diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
-        replicaOptions: this.#deps.replicaOptions,
+        replicaOptions: {
+          ...this.#deps.replicaOptions,
+          limits: {
+            bulkBytesMin: 1024,
+            sortBytes: 16 * 1024,
+            ...this.#deps.replicaOptions?.limits,
+          },
+        },
         testing,
         onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
         onReplicaFailed: ({ failure }) => {

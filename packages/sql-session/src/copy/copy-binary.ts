@@ -1,8 +1,8 @@
 // The binary format of COPY. Source: PostgreSQL's manual, "COPY", section "Binary Format".
 
-import { ByteWriter, type Value } from '@themisdb/base';
-import { sqlError, type SqlContext, type SqlType } from '@themisdb/sql';
-import { recordBytesMax, type Fields } from './copy-format.ts';
+import type { Value } from '@themisdb/base';
+import { sqlError, type SqlType } from '@themisdb/sql';
+import { mustFit, RecordReader } from './record-reader.ts';
 
 type Columns = readonly { readonly type: SqlType }[];
 
@@ -34,79 +34,57 @@ export function binaryRow(
   return bytes;
 }
 
-/** Splits chunks of any size into records, with the text form of each value. */
-export class BinaryReader {
-  /** The number of rows so far. */
-  line = 0;
-  readonly #columns: Columns;
-  readonly #context: SqlContext;
-  readonly #parser = this.#parse();
-  /** The number of bytes that the parser waits for, and those of them that have arrived. */
-  #wanted: number;
-  readonly #pending = new ByteWriter(1_024);
-  readonly #rows: Fields[] = [];
-  #mayEnd = false;
+export class BinaryReader extends RecordReader {
+  #state: 'header' | 'rows' | 'ended' = 'header';
 
-  constructor(columns: Columns, context: SqlContext) {
-    this.#columns = columns;
-    this.#context = context;
-    this.#wanted = this.#parser.next().value;
+  protected readRow(bounds: Int32Array, first: number): boolean {
+    const { bytes, length } = this.input;
+    if (this.#state === 'header') return this.#readHeader() && this.readRow(bounds, first);
+    if (this.start === length) return false;
+    if (this.#state === 'ended') throw sqlError('22P04', 'received copy data after EOF marker');
+    let at = this.start + 2;
+    if (!this.#has(at)) return false;
+    const count = int32At(bytes, this.start) >> 16;
+    if (count === -1) {
+      [this.#state, this.start] = ['ended', at];
+      return this.readRow(bounds, first);
+    }
+    if (count !== this.width)
+      throw sqlError('22P04', `row field count is ${count}, expected ${this.width}`);
+    for (let i = 0; i < count; i++) {
+      if (!this.#has((at += 4))) return false;
+      const size = int32At(bytes, at - 4);
+      bounds[first + 2 * i] = size === -1 ? -1 : at;
+      if (size !== -1) bounds[first + 2 * i + 1] = at += mustFit(size);
+    }
+    if (!this.#has(at)) return false;
+    this.start = at;
+    return true;
   }
 
-  /** Yields the records that a chunk completes. Undefined stands for the end of the input. @throws 22P04, 22P03, 54000 */
-  *read(chunk: Uint8Array | undefined): Generator<Fields, void> {
-    const pending = this.#pending;
-    if (chunk === undefined) {
-      if (this.#mayEnd && pending.length === 0) return;
-      throw sqlError('22P04', 'unexpected EOF in COPY data');
-    }
-    for (let at = 0; at < chunk.length || this.#wanted === 0;) {
-      const part = chunk.subarray(at, at + this.#wanted - pending.length);
-      at += part.length;
-      pending.raw(part);
-      if (pending.length < this.#wanted) return;
-      const bytes = pending.bytes.subarray(0, pending.length);
-      pending.length = 0;
-      this.#mayEnd = false;
-      this.#wanted = this.#parser.next(bytes).value;
-      yield* this.#rows.splice(0);
-    }
-  }
-
-  /** Yields the number of bytes that it needs next, and receives them. */
-  *#parse(): Generator<number, never, Uint8Array> {
-    const viewOf = (bytes: Uint8Array): DataView =>
-      new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    if (!(yield signature.length).every((byte, i) => byte === signature[i]))
+  #readHeader(): boolean {
+    const { bytes } = this.input;
+    if (!this.#has(signature.length)) return false;
+    if (!signature.every((byte, i) => byte === bytes[i]))
       throw sqlError('22P04', 'COPY file signature not recognized');
-    if (viewOf(yield 4).getUint16(0) !== 0)
+    if (!this.#has(binaryHeader.length)) return false;
+    if (int32At(bytes, signature.length) >> 16 !== 0)
       throw sqlError('22P04', 'unrecognized critical flags in COPY file header');
-    yield mustFit(viewOf(yield 4).getInt32(0));
-    for (;;) {
-      this.#mayEnd = true;
-      const count = viewOf(yield 2).getInt16(0);
-      if (count === -1) break;
-      this.line++;
-      if (count !== this.#columns.length)
-        throw sqlError('22P04', `row field count is ${count}, expected ${this.#columns.length}`);
-      const fields: Fields = [];
-      let bytes = 0;
-      for (const { type } of this.#columns) {
-        const length = viewOf(yield 4).getInt32(0);
-        if (length !== -1) mustFit((bytes += mustFit(length)));
-        fields.push(length === -1 ? null : type.output(type.receive(yield length), this.#context));
-      }
-      this.#rows.push(fields);
-    }
-    this.#mayEnd = true;
-    yield 1;
-    throw sqlError('22P04', 'received copy data after EOF marker');
+    const end = binaryHeader.length + mustFit(int32At(bytes, signature.length + 4));
+    if (!this.#has(end)) return false;
+    [this.#state, this.start] = ['rows', end];
+    return true;
+  }
+
+  /** Whether the input has arrived up to `end`. */
+  #has(end: number): boolean {
+    mustFit(end - this.start);
+    if (end > this.input.length && this.hasEnded)
+      throw sqlError('22P04', 'unexpected EOF in COPY data');
+    return end <= this.input.length;
   }
 }
 
-function mustFit(length: number): number {
-  if (length < 0) throw sqlError('22P04', 'invalid field size');
-  if (length > recordBytesMax)
-    throw sqlError('54000', `a row of COPY is longer than ${recordBytesMax} bytes`);
-  return length;
+function int32At(bytes: Uint8Array, at: number): number {
+  return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
 }

@@ -1,10 +1,26 @@
-import { Prng, utf8Encode } from '@themisdb/base';
+import { Prng, utf8Decode, utf8Encode } from '@themisdb/base';
 import { sqlstateOf, types, utcContext } from '@themisdb/sql';
 import { expect, test } from 'vitest';
 import { binaryHeader, BinaryReader, binaryRow, binaryTrailer } from './copy-binary.ts';
-import { copyFormatOf, lineWriter, RecordReader } from './copy-format.ts';
+import { copyFormatOf, lineWriter } from './copy-format.ts';
+import { TextReader, type RecordReader, type Records } from './record-reader.ts';
 
 const pieces = ['', 'a', 'é', '😀', '\\', '\\N', '\\.', '\n', '\r', '\t', ',', ';', '"', "'"];
+
+function* read(
+  reader: RecordReader,
+  width: number,
+  chunk: Uint8Array | undefined,
+  decode: (field: Uint8Array, column: number) => string = (field) => utf8Decode(field),
+): Generator<(string | null)[]> {
+  reader.push(chunk);
+  for (let records: Records | undefined; (records = reader.take(3)) !== undefined;)
+    for (const row of records.lines.keys())
+      yield Array.from({ length: width }, (_, column) => {
+        const [start, end] = records!.bounds.slice(2 * (row * width + column));
+        return start! < 0 ? null : decode(records!.bytes.slice(start, end), column);
+      });
+}
 
 test.each([
   {},
@@ -16,21 +32,29 @@ test.each([
   const format = copyFormatOf(new Map(Object.entries(options)));
   const text = (): string =>
     Array.from({ length: prng.between(0, 4) }, () => prng.pick(pieces)).join('');
-  const rows = Array.from({ length: 500 }, () =>
-    Array.from({ length: prng.between(1, 3) }, () => (prng.float() < 0.1 ? null : text())),
-  );
-  const bytes = utf8Encode(rows.map(lineWriter(format)).join(''));
-  const reader = new RecordReader(format);
-  const found = [];
-  for (let start = 0; start < bytes.length;)
-    found.push(...reader.read(bytes.subarray(start, (start += prng.between(1, 9)))));
-  expect([...found, ...reader.read(undefined)]).toEqual(rows);
+  for (const width of [1, 2, 3]) {
+    const rows = Array.from({ length: 500 }, () =>
+      Array.from({ length: width }, () => (prng.float() < 0.1 ? null : text())),
+    );
+    const bytes = utf8Encode(rows.map(lineWriter(format)).join(''));
+    const reader = new TextReader(
+      format,
+      Array.from({ length: width }, () => ({ name: 'c' })),
+    );
+    const found = [];
+    for (let start = 0; start < bytes.length;)
+      found.push(...read(reader, width, bytes.subarray(start, (start += prng.between(1, 9)))));
+    expect([...found, ...read(reader, width, undefined)]).toEqual(rows);
+  }
 });
 
 test('a quoted field without an end is refused', () => {
-  const reader = new RecordReader(copyFormatOf(new Map([['format', 'csv']])));
-  expect([...reader.read(utf8Encode('a,"b\n'))]).toEqual([]);
-  expect(() => [...reader.read(undefined)]).toThrow('unterminated CSV quoted field');
+  const reader = new TextReader(copyFormatOf(new Map([['format', 'csv']])), [
+    { name: 'a' },
+    { name: 'b' },
+  ]);
+  expect([...read(reader, 2, utf8Encode('a,"b\n'))]).toEqual([]);
+  expect(() => [...read(reader, 2, undefined)]).toThrow('unterminated CSV quoted field');
 });
 
 test('binary rows are read in chunks of any size, and damaged input is refused', () => {
@@ -40,19 +64,21 @@ test('binary rows are read in chunks of any size, and damaged input is refused',
     ...binaryRow([null, 'é'], columns),
     ...binaryTrailer,
   );
-  const read = (input: Uint8Array, size: number = 1): unknown => {
-    const reader = new BinaryReader(columns, utcContext);
+  const decode = (field: Uint8Array, i: number): string =>
+    columns[i]!.type.output(columns[i]!.type.receive(field), utcContext);
+  const outcome = (input: Uint8Array, size: number = 1): unknown => {
+    const reader = new BinaryReader(2);
     const found = [];
     try {
       for (let at = 0; at < input.length; at += size)
-        found.push(...reader.read(input.subarray(at, at + size)));
-      return [...found, ...reader.read(undefined)];
+        found.push(...read(reader, 2, input.subarray(at, at + size), decode));
+      return [...found, ...read(reader, 2, undefined, decode)];
     } catch (error) {
       return sqlstateOf(error);
     }
   };
   for (const size of [1, 2, 7, 100])
-    expect(read(bytes, size)).toEqual([
+    expect(outcome(bytes, size)).toEqual([
       ['7', ''],
       [null, 'é'],
     ]);
@@ -65,7 +91,9 @@ test('binary rows are read in chunks of any size, and damaged input is refused',
     Uint8Array.of(...bytes, 0),
     new Uint8Array(),
   ])
-    expect(read(damaged)).toBe('22P04');
-  expect(read(bytes.with(rowAt + 2, 0x7f))).toBe('54000');
-  expect(read(bytes.with(rowAt + 5, 5))).toBe('22P03');
+    expect(outcome(damaged)).toBe('22P04');
+  expect(outcome(bytes.with(rowAt + 2, 0x7f))).toBe('54000');
+  expect(outcome(binaryRow([7, ''], [{ type: types.int8 }, columns[1]!], binaryHeader))).toBe(
+    '22P03',
+  );
 });

@@ -1,21 +1,13 @@
-// COPY FROM STDIN runs as a series of INSERTs in one transaction, and COPY TO STDOUT as a SELECT.
+// COPY TO STDOUT runs as a SELECT. For COPY FROM STDIN, see copy-from.ts.
 
-import {
-  isThemisError,
-  throwIfAborted,
-  type Abortable,
-  type Awaitable,
-  type Value,
-} from '@themisdb/base';
+import type { CollectionInfo } from '@themisdb/storage';
+import { throwIfAborted, type Abortable, type Awaitable, type Value } from '@themisdb/base';
 import { sqlSchemaOf } from '@themisdb/models';
-import { mustRelation, sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
+import { mustRelation, sqlTree, tableColumns } from '@themisdb/query';
 import {
-  enumOf,
   qualifiedName,
   quoteIdentifier,
   sqlError,
-  sqlstateOf,
-  toSqlError,
   unsupported,
   type ParsedStatement,
   type pg,
@@ -25,18 +17,12 @@ import type { Executor } from '../statement/executor.ts';
 import type { SqlRow } from '../statement/statement.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
-import { binaryHeader, BinaryReader, binaryRow, binaryTrailer } from './copy-binary.ts';
-import {
-  copyFormatOf,
-  lineWriter,
-  RecordReader,
-  withForcedColumns,
-  type CopyFormat,
-  type Fields,
-} from './copy-format.ts';
+import { binaryHeader, binaryRow, binaryTrailer } from './copy-binary.ts';
+import { copyFormatOf, lineWriter, withForcedColumns, type CopyFormat } from './copy-format.ts';
 import { optionsOf } from '../ddl/ddl-context.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import type { TransactionBlock } from '../statement/transaction-block.ts';
+import { castName, CopyFrom } from './copy-from.ts';
 
 /** The COPY subprotocol of a connection. */
 export interface CopyChannel {
@@ -65,7 +51,6 @@ export interface CopyTarget extends Pick<SqlScope, 'context' | 'session'> {
 type FormatFor = (columns: readonly { readonly name: string }[]) => CopyFormat;
 
 const batchRowsMax = 1_000;
-const batchBytesMax = 2 ** 20;
 
 /** Runs a COPY, and returns its command tag. */
 export async function copy(
@@ -89,10 +74,7 @@ export async function copy(
       formatFor,
       signal,
     );
-  const { session } = target;
-  await session.database.store.syncCatalog();
-  const { catalog, namespace } = session;
-  const collection = mustRelation(relation!, { catalog, namespace, ...target.catalog.path });
+  const collection = await findTable(target, relation!, isFrom === true);
   const all = tableColumns(collection);
   const columns =
     attlist === undefined
@@ -122,22 +104,40 @@ export async function copy(
   const format = formatFor(columns);
   if (columns.length === 0)
     throw unsupported('COPY into a table without columns', 'Use INSERT … DEFAULT VALUES.');
-  const values = columns
-    .map(
-      ({ type }, i) => `c${i}::${qualifiedName(type.name, enumOf(type)?.schema ?? 'pg_catalog')}`,
-    )
-    .join(', ');
+  const values = columns.map(({ type }, i) => `c${i}::${castName(type)}`).join(', ');
   const arrays = `unnest(${columns.map((_, i) => `$${i + 1}::text[]`).join(', ')}) AS copied (${columns.map((_, i) => `c${i}`).join(', ')})`;
-  const insert = await target.prepare(
-    `INSERT INTO ${table} (${list}) OVERRIDING SYSTEM VALUE SELECT ${values} FROM ${arrays}`,
-    [],
-  );
-  return copyFrom(
-    target,
-    { insert, columns, name: relation!.relname!, collection: collection.name },
-    format,
-    signal,
-  );
+  const insert = `INSERT INTO ${table} (${list}) OVERRIDING SYSTEM VALUE SELECT ${values} FROM ${arrays}`;
+  const run = async (text: string, params: readonly Value[]): Promise<SqlRow[]> => {
+    const all: SqlRow[] = [];
+    for await (const rows of batchesOf(target, await target.prepare(text, []), params, signal))
+      all.push(...rows);
+    return all;
+  };
+  const receive = (): AsyncIterable<Uint8Array> =>
+    target.copyChannel!.receive(columns.length, format.isBinary, signal);
+  const { block, context } = target;
+  return `COPY ${await new CopyFrom({ block, context, collection, columns, format, signal, insert, run, receive }).run()}`;
+}
+
+/** The definition of a table that is going to be written stays as it is until the transaction ends. */
+async function findTable(
+  { session, block, catalog, executor }: CopyTarget,
+  relation: pg.RangeVar,
+  isWritten: boolean,
+): Promise<CollectionInfo> {
+  const find = (): CollectionInfo =>
+    mustRelation(relation, {
+      catalog: session.catalog,
+      namespace: session.namespace,
+      ...catalog.path,
+    });
+  await session.database.store.syncCatalog();
+  if (!isWritten) return find();
+  if (!block.hasBegun) await block.begin(executor.isAlone);
+  return await block.run(async () => {
+    await block.locks?.lockTable(find(), 'key share');
+    return find();
+  });
 }
 
 /** Runs a statement as part of the COPY. */
@@ -196,99 +196,5 @@ async function copyTo(
     format.isBinary,
     format.isBinary ? binaryRows() : lines(),
   );
-  return `COPY ${count}`;
-}
-
-interface Destination {
-  /** Takes one array of texts for each column. */
-  readonly insert: SessionStatement;
-  readonly columns: readonly TableColumn[];
-  readonly name: string;
-  readonly collection: string;
-}
-
-interface Line {
-  readonly fields: Fields;
-  readonly line: number;
-}
-
-async function copyFrom(
-  target: CopyTarget,
-  { insert, columns, name, collection }: Destination,
-  format: CopyFormat,
-  signal: Abortable,
-): Promise<string> {
-  const reader = format.isBinary
-    ? new BinaryReader(columns, target.context)
-    : new RecordReader(format);
-  const batch: Line[] = [];
-  let [count, bytes, isHeader] = [0, 0, format.hasHeader];
-  const at = (error: unknown, place: string): unknown => {
-    if (!isThemisError(error) || error.details['context'] !== undefined || signal.aborted)
-      return error;
-    const { sqlstate, message, ...facts } = toSqlError(error);
-    return sqlError(sqlstate, message, { ...facts, context: `COPY ${name}, ${place}` });
-  };
-  const write = async (rows: readonly Line[]): Promise<void> => {
-    try {
-      for await (const _ of batchesOf(
-        target,
-        insert,
-        columns.map((_, i) => rows.map(({ fields }) => fields[i]!)),
-        signal,
-      ));
-    } catch (error) {
-      const isDataError = /^2[23]/.test(sqlstateOf(error));
-      if (isDataError && rows.length > 1) {
-        // The INSERT does not know the line, so bisect the batch. One of its halves fails again.
-        await write(rows.slice(0, rows.length >> 1));
-        await write(rows.slice(rows.length >> 1));
-      }
-      for (const { fields, line } of isDataError ? rows : [])
-        columns.forEach((column, i) => {
-          try {
-            if (fields[i] !== null) column.type.input(fields[i]!, target.context);
-          } catch (invalid) {
-            throw at(invalid, `line ${line}, column ${column.name}: "${fields[i]!.slice(0, 100)}"`);
-          }
-        });
-      const [first, last] = [rows[0]?.line ?? 1, rows.at(-1)?.line ?? 1];
-      throw at(error, first === last ? `line ${first}` : `lines ${first} to ${last}`);
-    }
-  };
-  if (!target.block.hasBegun) await target.block.begin(target.executor.isAlone);
-  // An empty batch checks the permissions before the client sends anything.
-  await write([]);
-  const load = await target.block.beginBulkLoad(collection);
-  const flush = async (): Promise<void> => {
-    [count, bytes] = [count + batch.length, 0];
-    await write(batch.splice(0));
-    await load.afterBatch();
-  };
-  const take = async (chunk: Uint8Array | undefined): Promise<void> => {
-    throwIfAborted(signal);
-    bytes += chunk?.length ?? 0;
-    try {
-      for (const fields of reader.read(chunk)) {
-        if (isHeader) isHeader = false;
-        else if (fields.length > columns.length)
-          throw sqlError('22P04', 'extra data after last expected column');
-        else if (fields.length < columns.length)
-          throw sqlError('22P04', `missing data for column "${columns[fields.length]!.name}"`);
-        else if (batch.push({ fields, line: reader.line }) === batchRowsMax) await flush();
-      }
-    } catch (error) {
-      throw at(error, `line ${reader.line}`);
-    }
-    if (bytes >= batchBytesMax || chunk === undefined) await flush();
-  };
-  try {
-    for await (const chunk of target.copyChannel!.receive(columns.length, format.isBinary, signal))
-      await take(chunk);
-    await take(undefined);
-    await load.finish();
-  } finally {
-    load.end();
-  }
   return `COPY ${count}`;
 }

@@ -209,7 +209,10 @@ describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
         await b.must('SELECT count(*), sum(id), (SELECT count(*) FROM t WHERE id < 30) FROM t'),
       ).toBe(`3098|${1550 * 3101 - 22}|27`);
       expect(await b.query('INSERT INTO t VALUES (0, 3000)')).toBe('ERROR 23505');
-      expect((await changesOf(fixture, start))[0]).toMatchObject({ operation: 'rewrite' });
+      const { changes } = await store.readChanges({ after: start, limit: 10_000 });
+      const countOf = (operation: string): number =>
+        changes.filter((change) => change.operation === operation).length;
+      expect([countOf('insert'), countOf('rewrite')]).toEqual([3079, 0]);
     }));
 
   // The lower limit makes the load leave the write buffer.

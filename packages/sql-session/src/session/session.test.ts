@@ -14,7 +14,7 @@ import { TestConnection } from '../testing/sql-connection.ts';
 
 const lockFirst = 'SELECT id FROM t WHERE id = 1 FOR UPDATE SKIP LOCKED';
 const lines = Array.from({ length: 30 }, (_, i) => `${21 + i}\t0\n`);
-/** With this limit, a COPY of `lines` replaces its table by a copy. */
+/** With this limit, a COPY of `lines` is staged, and locks its table. */
 const limits = { transactionWritesMax: 40 };
 
 test('a session is not idle while it waits for its commit', () =>
@@ -186,7 +186,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
   );
 
   test.each(['', 'BEGIN; '])(
-    '"%sINSERT" waits for the removal of its parent from a replaced table',
+    '"%sINSERT" waits for the removal of its parent from a loaded table',
     (begin) =>
       withAccounts({ shards, limits }, async ({ a, b, env }) => {
         await a.must('CREATE TABLE child (p int REFERENCES t)');
@@ -197,7 +197,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
       }),
   );
 
-  test('a removal from a replaced table waits for an uncommitted child, and FOR KEY SHARE waits for the table', () =>
+  test('a removal from a loaded table waits for an uncommitted child, and FOR KEY SHARE waits for the table', () =>
     withAccounts({ shards, limits }, async ({ a, b, c, env }) => {
       await a.must('CREATE TABLE child (p int REFERENCES t)');
       await b.must('BEGIN; INSERT INTO child VALUES (1)');

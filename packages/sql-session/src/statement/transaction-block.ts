@@ -259,42 +259,6 @@ export class TransactionBlock implements ConstraintModes {
     return () => work(this.#owner.session.authorize(transaction), input);
   }
 
-  /**
-   * Lets the following statements insert more rows than a transaction can hold, and lets these rows refer to
-   * later ones. See `BulkLoad`, whose `end` must be called in any case.
-   */
-  async beginBulkLoad(
-    name: string,
-  ): Promise<{ afterBatch(): Awaitable<void>; finish(): Awaitable<void>; end(): void }> {
-    const { session } = this.#owner;
-    const { database, caller, namespace } = session;
-    const request = { permission: 'collection:manage', namespace, collection: name } as const;
-    const load = await this.#use(({ catalog, schema }) => {
-      const table = catalog.find(namespace, name);
-      const mayRewrite = database.isAllowed(caller.principal, request);
-      const hasRecords = table !== undefined && table.model !== 'timeseries';
-      return hasRecords ? schema?.beginBulkLoad(table, mayRewrite) : undefined;
-    });
-    return {
-      afterBatch: () =>
-        this.#use(async (transaction) => {
-          await load?.afterBatch(this.#owner.lockWait());
-          if (transaction.schema?.hasChanges === true) session.schemaTransaction = transaction;
-        }),
-      finish: () =>
-        this.#use(async (transaction) => {
-          await load?.finish(this.#owner.lockWait(), (table) =>
-            session.authorize(transaction).beginStatement(table),
-          );
-        }),
-      end: () => load?.end(),
-    };
-  }
-
-  #use<Result>(work: (transaction: Transaction) => Awaitable<Result>): Awaitable<Result> {
-    return this.#validated(() => work(this.#begun!.transaction));
-  }
-
   /** The reads of `work` are validated before its result or its error is returned. With `locks`, it is a statement. */
   #validated<Result>(
     work: () => Awaitable<Result>,

@@ -334,6 +334,17 @@ export class SchemaChanges {
     });
   }
 
+  /** Ends the transactions that began to write to an index before now, as any schema change does. */
+  async fenceWriters(index: IndexInfo): Promise<void> {
+    await this.#exclusive(async () => {
+      const entry = this.#mustFind(index.collectionId);
+      await this.#commit({
+        type: 'collection',
+        entry: { ...entry, info: { ...entry.info, ...afterInternalStep(entry.info) } },
+      });
+    });
+  }
+
   async #finishIndex(index: IndexInfo): Promise<IndexInfo> {
     const info = await this.#alter(index.collectionId, (entry) => {
       mustHave(entry, index);

@@ -18,6 +18,8 @@ import { definitionAt } from '../catalog/layout-history.ts';
 export interface FoundChange {
   readonly change: Change;
   readonly collection: CollectionInfo;
+  /** Whether a missing document means that its own transaction has removed it again, so that the change is left out. */
+  readonly mayBeUndone?: boolean;
   /** The versions to read for `document` and for `previous`. */
   readonly document?: Timestamp | undefined;
   readonly previous?: Timestamp | undefined;
@@ -33,7 +35,7 @@ export function findChange(
   at: Pick<Change, 'token' | 'timestamp'>,
 ): FoundChange | undefined {
   const entry = catalog.entry(collectionId);
-  if (operation === 'define' || entry === undefined) return undefined;
+  if (operation === 'load' || operation === 'define' || entry === undefined) return undefined;
   const { isForBackup = false } = request;
   if (!(isForBackup ? isBackedUp(entry, operation) : isInFeed(entry, operation, at.timestamp)))
     return undefined;
@@ -100,10 +102,11 @@ export async function changesPage(
 ): Promise<ChangesPage> {
   const changes: Change[] = [];
   let bytes = 0;
-  while (changes.length < found.length) {
+  let done = 0;
+  while (done < found.length) {
     // The sizes so far predict how many more documents fit.
-    const count = bytes === 0 ? 32 : Math.ceil((changes.length * pageBytesMax) / bytes);
-    const part = found.slice(changes.length, changes.length + count);
+    const count = bytes === 0 ? 32 : Math.ceil((done * pageBytesMax) / bytes);
+    const part = found.slice(done, done + count);
     const records = await readVersions(source, snapshot, part, 'document');
     const earlier = await readVersions(source, snapshot, part, 'previous');
     const keyless = part.filter(
@@ -114,6 +117,9 @@ export async function changesPage(
       const { change, collection, block } = each;
       if (bytes >= pageBytesMax)
         return { ...end, changes, next: changes.at(-1)!.token, hasMore: true };
+      done++;
+      if (each.mayBeUndone === true && each.document !== undefined && records[i] === undefined)
+        continue;
       const [keyed, before] = [records[i] ?? others.get(each), earlier[i]];
       const record = block === undefined ? records[i] : keyed;
       const points = block?.length ? decodeBlock(block) : undefined;

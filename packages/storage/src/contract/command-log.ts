@@ -1,5 +1,5 @@
 import type { Awaitable } from '@themisdb/base';
-import type { PackedEntries } from '@themisdb/kv';
+import type { PackedRun } from '@themisdb/kv';
 import type { Timestamp } from './transaction.ts';
 
 /**
@@ -93,18 +93,13 @@ export interface StateMachine {
   /** Pins the current state, so that it can be sent as a Raft snapshot. */
   hold(): HeldState;
   /**
-   * Whether a state that is held now would have to be read on the main thread, although a later one would not. That is
-   * the case while a batch is being written to an engine that can export its files.
-   */
-  readonly isBetterHeldLater: boolean;
-  /**
    * Replaces all data with a Raft snapshot, and resolves when it is durable and visible. This is not
    * atomic: the caller must durably record that an installation is in progress, and restart it after a
    * crash.
    */
-  install(batches: AsyncIterable<readonly StateEntry[]>): Promise<void>;
+  install(runs: AsyncIterable<PackedRun>): Promise<void>;
   /** Returns a snapshot for `install` that contains only the given membership. */
-  emptyState(membership: Uint8Array): readonly StateEntry[];
+  emptyState(membership: Uint8Array): PackedRun;
 }
 
 export interface AppliedPosition {
@@ -113,22 +108,11 @@ export interface AppliedPosition {
   readonly timestamp: Timestamp;
 }
 
-/** One key and value of a snapshot. The key includes the shard prefix. */
-export interface StateEntry {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
-
 export interface HeldState {
   readonly applied: AppliedPosition;
   readonly membership: Uint8Array | undefined;
-  /**
-   * Iterates in key order over all entries after the key `after`, including the applied position and the
-   * membership.
-   */
-  entries(after?: Uint8Array): AsyncIterable<readonly StateEntry[]>;
-  /** Like `entries`, in buffers of about `chunkBytes`. A large state is read in a worker thread. */
-  packed(after: Uint8Array | undefined, chunkBytes: number): AsyncIterable<PackedEntries>;
+  /** Yields all entries after the key `after` in key order, as run files of about `fileBytes`. */
+  runs(after?: Uint8Array, fileBytes?: number): AsyncIterable<PackedRun>;
   release(): void;
 }
 

@@ -114,11 +114,8 @@ export interface TransactionSchema extends SchemaEditor {
   stageCollections(collections: readonly StagedCollection[]): Promise<CollectionInfo[]>;
   /** Makes the rows visible that `Migration.prepare` has written to its target in other transactions. */
   refresh(): Promise<void>;
-  /**
-   * Joins the following inserts into a table into one load, whose rows may refer to later ones.
-   * @param mayRewrite Whether the table may be rewritten, so that the load can exceed the write buffer.
-   */
-  beginBulkLoad(collection: CollectionInfo, mayRewrite: boolean): BulkLoad;
+  /** Whether the transaction has created the collection. */
+  isPrivate(collectionId: number): boolean;
 }
 
 export interface StagedCollection {
@@ -133,22 +130,6 @@ export interface StagedCollection {
 export interface Erasure {
   readonly collection: CollectionInfo;
   readonly operation: 'drop' | 'truncate';
-}
-
-/** While a load is running, the transaction may only insert into its table, whose id can change. */
-export interface BulkLoad {
-  /** Call this between the statements. It may lock the table, and move rows from the write buffer to disk. */
-  afterBatch(wait: LockWait): Promise<void>;
-  /**
-   * Checks the references to rows of the same table that were missing at the end of their batch.
-   * @param beginStatement Begins the statement whose `finish` runs a part of these checks.
-   */
-  finish(
-    wait: LockWait,
-    beginStatement: (table: CollectionInfo) => { finish(): Awaitable<void>; close(): void },
-  ): Promise<void>;
-  /** Must be called in any case. After an error, return to a savepoint from before the load, or roll back. */
-  end(): void;
 }
 
 /** The write for which a row is locked before it is read. */

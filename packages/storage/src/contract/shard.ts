@@ -29,21 +29,3 @@ export interface OwnershipChange {
   readonly before: OwnedRanges;
   readonly after: OwnedRanges;
 }
-
-/** One batch of an index build: the first `rows` records with keys in `[gte, lt)`. */
-export interface BackfillRequest {
-  /** The ids of the collection and the index. */
-  readonly collection: number;
-  readonly index: number;
-  readonly gte: Uint8Array;
-  readonly lt: Uint8Array;
-  readonly rows: number;
-}
-
-export interface IndexedBatch {
-  readonly rows: number;
-  /** The size of the records. */
-  readonly bytes: number;
-  /** The key of the last record in the batch, or undefined at the end of the range. */
-  readonly last: Uint8Array | undefined;
-}

@@ -136,6 +136,8 @@ export interface Store {
    * documents. Use `insertMany` in that case.
    */
   rowEncoder(collection: CollectionInfo, options?: RowEncoderOptions): RowEncoder | undefined;
+  /** The amounts of input, in bytes, for which a series of loads suits a collection. Undefined if it never does. */
+  loadSizes(collection: CollectionInfo): { readonly min: number; readonly max: number } | undefined;
   /**
    * Divides rows by shard, so that each part can commit in one phase. Rows with equal keys are in the same
    * part. The division is only a hint: a transaction is correct wherever its rows belong.
@@ -310,8 +312,6 @@ export interface CollectionRules {
       readonly after?: StoredRecord | undefined;
       /** Set at the end of an SQL statement, whose later writes may have changed the entity again. */
       readonly isDeferred?: boolean | undefined;
-      /** Set during a bulk load. Requests another check at its end, when the table has all its rows. */
-      readonly postpone?: (() => void) | undefined;
     },
   ): Promise<void>;
 }

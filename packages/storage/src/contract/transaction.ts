@@ -22,6 +22,7 @@ import type {
   SeriesWritten,
 } from './series.ts';
 import type { TransactionConstraints } from './constraints.ts';
+import type { Loader, LoadOptions, RunContent } from './loader.ts';
 
 /** `read committed` requires `TransactionOptions.lockSession`. */
 export type Isolation = 'serializable' | 'snapshot' | 'read committed';
@@ -354,6 +355,16 @@ export interface Transaction {
    * undefined for each inserted row, and the error for each rejected one.
    */
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]>;
+  /** Begins a bulk insert into any collection but a time series. */
+  beginLoad(collection: CollectionInfo, options?: LoadOptions): RowLoader;
+  /**
+   * Stages the writes to a collection on its shards if the transaction is about to outgrow its memory. Other writers of
+   * the collection then wait until it ends. Call it between writes, while no read is in flight.
+   * @throws WRITE_CONFLICT if the collection has changed since the snapshot.
+   */
+  spill(collection: CollectionInfo): Promise<void> | undefined;
+  /** Yields the stored form of a part of a collection in the snapshot, as run files for `Loader.addRun`. */
+  scanRuns(collection: CollectionInfo, content: RunContent): AsyncIterable<Uint8Array>;
   /**
    * Upserts a document by its `_key`. The result has `before` if the entity existed. If two transactions
    * create the same entity, the second gets WRITE_CONFLICT and updates it on retry.
@@ -597,4 +608,8 @@ export interface Savepoint {
   /** Undoes the writes since the savepoint, which stays valid. */
   rollback(): void;
   release(): void;
+}
+
+export interface RowLoader extends Loader {
+  addRows(rows: EncodedRows, lines: readonly number[]): Promise<void>;
 }

@@ -10,7 +10,7 @@ export type ChangeOperation = Change['operation'];
 /** A change as stored in the change space. The document is read separately, at the change's version. */
 export interface ChangeRecord {
   /** `define` is any schema change, and `points` a write to a time series. Only backups read them. */
-  readonly operation: ChangeOperation | 'define' | 'points';
+  readonly operation: ChangeOperation | 'define' | 'points' | 'load';
   readonly collectionId: number;
   /** Absent for truncate and drop. */
   readonly uuid?: Uuid | undefined;
@@ -57,6 +57,7 @@ const operations: readonly ChangeRecord['operation'][] = [
   'define',
   'points',
   'alter',
+  'load',
 ];
 const backupOperations: ReadonlySet<string> = new Set(['define', 'points']);
 const extrasMark = 0xff;
@@ -87,7 +88,12 @@ export function encodeChanges(
 }
 
 function hasDetail(operation: ChangeRecord['operation']): boolean {
-  return operation === 'remove' || operation === 'define' || operation === 'points';
+  return (
+    operation === 'remove' ||
+    operation === 'define' ||
+    operation === 'points' ||
+    operation === 'load'
+  );
 }
 
 function writeExtras(

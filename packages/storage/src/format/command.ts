@@ -1,7 +1,7 @@
 import { getU64 } from './codec/integers.ts';
-import { assert, ByteWriter } from '@themisdb/base';
+import { assert, ByteWriter, emptyBytes } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { KvOperation, KvWrite } from '@themisdb/kv';
+import type { KvBulkWrite, KvOperation, KvWrite } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
 import { envelopeBytes, writeEnvelope } from './envelope.ts';
 import { rangeOf, type KeySpace } from './keys.ts';
@@ -14,13 +14,21 @@ import { versionOfChanges } from './change-codec.ts';
  * `[format u8 = 5][timestamp u64]`, then operations: a type byte, then
  * - 1 put: key, value; 2 delete: key; 3 delete range: gte, lt;
  * - 4 changes: value, put under the change key of its version and the command's log index;
- * - 5 delete prefix: prefix;
+ * - 5 delete prefix: prefix; 6 ingest: region, run file; 7 link: region, source region, header;
  * each byte string preceded by its length as varint.
  *
  * `log/entries.ts` splits large commands into log entries, and reserves formats 2 to 4 for that.
  */
 const commandFormat = 5;
-const type = { put: 1, delete: 2, deleteRange: 3, changes: 4, deletePrefix: 5 } as const;
+const type = {
+  put: 1,
+  delete: 2,
+  deleteRange: 3,
+  changes: 4,
+  deletePrefix: 5,
+  ingest: 6,
+  link: 7,
+} as const;
 
 const arenaBytes = 256 * 1024;
 let arena: ByteWriter = new ByteWriter(0);
@@ -34,6 +42,8 @@ function arenaFor(bytes: number): ByteWriter {
     arena = new ByteWriter(Math.max(arenaBytes, bytes));
   return arena;
 }
+
+export type LoggedWrite = KvOperation | KvBulkWrite;
 
 export interface Command {
   readonly payload: Uint8Array;
@@ -129,6 +139,19 @@ export class CommandWriter {
     this.#operations.push({ type: 'deleteRange', ...rangeOf(prefix) });
   }
 
+  write(operation: LoggedWrite): void {
+    if (operation.type === 'put') return this.put(operation.key, operation.value);
+    if (operation.type === 'delete') return this.delete(operation.key);
+    if (operation.type === 'deleteRange') return this.deleteRange(operation.gte, operation.lt);
+    this.#out.u8(type[operation.type]);
+    this.#bytes(operation.region);
+    for (const bytes of operation.type === 'ingest'
+      ? [operation.file]
+      : [operation.from, operation.header ?? emptyBytes])
+      this.#bytes(bytes);
+    this.#operations.push(operation);
+  }
+
   /** Adds the change log entry. May be called at most once. */
   changes(value: Uint8Array): void {
     assert(this.#changes === undefined, 'a command has one list of changes');
@@ -161,13 +184,13 @@ export function timestampOfCommand(payload: Uint8Array): Timestamp {
 }
 
 /** The engine operations of a command. They share `payload`. */
-export function operationsOf(payload: Uint8Array, index: number, keys: KeySpace): KvOperation[] {
+export function operationsOf(payload: Uint8Array, index: number, keys: KeySpace): LoggedWrite[] {
   if (payload[0] !== commandFormat)
     throw themisError('FORMAT_UNKNOWN', {
       message: `log record ${index} has command format ${payload[0]}; this version knows ${commandFormat}. A newer version wrote it: open the data with that one`,
     });
   const reader = new CommandReader(payload);
-  const operations: KvOperation[] = [];
+  const operations: LoggedWrite[] = [];
   while (reader.at < payload.length) operations.push(reader.operation(index, keys));
   assert(reader.at === payload.length, 'a command ends with its last operation');
   return operations;
@@ -186,7 +209,7 @@ class CommandReader {
     this.#payload = payload;
   }
 
-  operation(index: number, keys: KeySpace): KvOperation {
+  operation(index: number, keys: KeySpace): LoggedWrite {
     const kind = this.#payload[this.at++];
     switch (kind) {
       case type.put:
@@ -197,6 +220,10 @@ class CommandReader {
         return { type: 'deleteRange', gte: this.#bytes(), lt: this.#bytes() };
       case type.deletePrefix:
         return { type: 'deleteRange', ...rangeOf(this.#bytes()) };
+      case type.ingest:
+        return { type: 'ingest', region: this.#bytes(), file: this.#bytes() };
+      case type.link:
+        return { type: 'link', region: this.#bytes(), from: this.#bytes(), header: this.#bytes() };
       case type.changes:
         return putOfChanges(keys, index, this.#bytes());
       default:

@@ -6,7 +6,7 @@ import type { Timestamp } from '../contract/transaction.ts';
  *
  * | offset | bytes | field |
  * |---|---|---|
- * | 0 | 1 | flags: 1 = tombstone (no body) |
+ * | 0 | 1 | flags: 1 = tombstone (no body), 2 = staged |
  * | 1 | 8 | commit timestamp |
  * | 9 | … | body: a msgpack map, or a packed row (`codec/packed-row.ts`) |
  *
@@ -15,6 +15,7 @@ import type { Timestamp } from '../contract/transaction.ts';
 export const envelopeBytes = 9;
 export const versionOffset = 1;
 const flagTombstone = 1;
+const flagStaged = 2;
 
 /** Writes the header of a record at `at`. */
 export function writeEnvelope(target: Uint8Array, at: number, timestamp: Timestamp): void {
@@ -54,4 +55,16 @@ export function revisionOf(e: Uint8Array, at = 0): string {
     revisionCodes[2 * i + 1] = hexDigits.charCodeAt(byte & 15);
   }
   return String.fromCharCode.apply(null, revisionCodes);
+}
+
+/** The header of a staged record, until its commit overwrites it. It has the version that it replaces, or 0. */
+export function stagedEnvelope(replaced: Timestamp): Uint8Array {
+  const out = new Uint8Array(envelopeBytes);
+  writeEnvelope(out, 0, replaced);
+  out[0] = flagStaged;
+  return out;
+}
+
+export function isStaged(envelope: Uint8Array): boolean {
+  return envelope[0] === flagStaged;
 }

@@ -22,6 +22,8 @@ import type { Timestamp } from '../contract/transaction.ts';
  * | dedup | `[2][token u64][idempotency key]` | idempotency record |
  * | dedup | `[3][expiry timestamp u64][2][token u64][idempotency key]` | empty: expiry entry |
  * | dedup | `[4 + slot][token u64][period u32][idempotency key]` | record of a timed key (`timed-keys.ts`) |
+ * | staged | `[staging id u64]`, then a key without its shard | its future value (`participant/staging-areas.ts`) |
+ * | loaded | `[version u64][staging id u64][last ordinal u64]` | a page of the changes of a load |
  * | txn | `[1][transaction id]` | a transaction prepared on this shard |
  * | txn | `[2][transaction id]` | a commit decision of this shard |
  *
@@ -54,6 +56,8 @@ export const space = {
   dedup: 10,
   digest: 11,
   placed: 12,
+  staged: 13,
+  loaded: 14,
 } as const;
 
 export type Space = (typeof space)[keyof typeof space];
@@ -78,6 +82,8 @@ export const metaName = {
   count: 'c',
   /** `s` + index u32: index statistics, local to this node. */
   statistics: 's',
+  /** `S` + index u32: the statistics of entries that a command links. The same command deletes the key. */
+  linkedStatistics: 'S',
   /** `b` + index u32: the position of an unfinished index build (`log/build-positions.ts`). */
   indexBuild: 'b',
   /** The watermarks of garbage collection (`retained.ts`). */
@@ -114,6 +120,8 @@ export const ownedPrefixBytes: number = prefixBytes + 4;
  * uuid.
  */
 export const ownerBytes: number = tokenBytes + 16;
+/** The length of `[shard][staged][staging id][space][id]`. */
+export const stagedPrefixBytes: number = prefixBytes + 8 + 5;
 export const recordKeyBytes: number = prefixBytes + 4 + 8 + 16;
 const uuidOffset = prefixBytes + 4 + 8;
 /** The offset of the indexed values in the key of a claim, the entry that reserves a unique value. */
@@ -258,9 +266,30 @@ export class KeySpace {
   }
 
   /** Prefix of all entries of an index, or records (or history) of a collection. */
-  owned(of: Space, id: number): Uint8Array {
+  owned(of: number, id: number): Uint8Array {
     const key = this.#start(of, 4);
     setU32(key, prefixBytes, id);
+    return key;
+  }
+
+  /** The history key of the tombstone that ends a version. It does not depend on the time of the removal. */
+  tombstone(recordKey: Uint8Array, removedVersion: Timestamp): Uint8Array {
+    return this.history(recordKey, removedVersion + 1n);
+  }
+
+  /** The prefix of a staging area, or the place in it of a key or a region. */
+  staged(id: bigint, key: Uint8Array = this.prefix()): Uint8Array {
+    const out = this.#start(space.staged, 8 + key.length - 4);
+    setU64(out, prefixBytes, id);
+    out.set(key.subarray(4), prefixBytes + 8);
+    return out;
+  }
+
+  /** The region with the changes of a staging area that was linked at `version`. */
+  loaded(version: Timestamp, id: bigint): Uint8Array {
+    const key = this.#start(space.loaded, 16);
+    setU64(key, prefixBytes, version);
+    setU64(key, prefixBytes + 8, id);
     return key;
   }
 
@@ -273,7 +302,7 @@ export class KeySpace {
     return this.#start(space.meta, 0).subarray(0, 4);
   }
 
-  #start(of: Space, extra: number): Uint8Array {
+  #start(of: number, extra: number): Uint8Array {
     const key = pooledBytes(prefixBytes + extra);
     setU32(key, 0, this.shard);
     key[4] = of;
@@ -300,6 +329,8 @@ export function uuidOffsetInRecordKey(): number {
  */
 export function regionBytesOf(key: Uint8Array): number {
   const of = key[4];
+  if (of === space.staged) return stagedPrefixBytes;
+  if (of === space.loaded) return prefixBytes + 16;
   const isOwned =
     of === space.record ||
     of === space.index ||
@@ -377,4 +408,9 @@ export function keyBytes(text: KeyText): Uint8Array {
 export interface TextRange {
   readonly gte: KeyText;
   readonly lt: KeyText;
+}
+
+export function textRangeOf(prefix: Uint8Array): TextRange {
+  const { gte, lt } = rangeOf(prefix);
+  return { gte: keyText(gte), lt: keyText(lt) };
 }

@@ -10,6 +10,10 @@ export interface StoreLimits {
   readonly attributesMax: number;
   readonly transactionWritesMax: number;
   readonly transactionBytesMax: number;
+  /** Bulk work on less data writes single keys instead of sorted runs. */
+  readonly bulkBytesMin: number;
+  /** The memory in which a load or an index build sorts. */
+  readonly sortBytes: number;
 }
 
 export const defaultLimits: StoreLimits = {
@@ -19,4 +23,6 @@ export const defaultLimits: StoreLimits = {
   attributesMax: 10_000,
   transactionWritesMax: 1_000_000,
   transactionBytesMax: 512 * 1024 * 1024,
+  bulkBytesMin: 1024 * 1024,
+  sortBytes: 64 * 1024 * 1024,
 };

@@ -124,3 +124,32 @@ export function keysInRingRange(
   const lt = end === tokensEnd ? rangeOf(prefix).lt : withToken(prefix, end);
   return { gte: withToken(prefix, start), lt };
 }
+
+/** Finds the range that has a ring token, without creating a bigint. */
+export class RingFinder {
+  /** The high and low halves of the first and of the last token of each range. */
+  readonly #bounds: Uint32Array;
+
+  /** @param ranges Sorted and disjoint. */
+  constructor(ranges: readonly TokenRange[]) {
+    this.#bounds = Uint32Array.from(
+      ranges.flatMap(({ start, end }) => [start >> 32n, start, (end - 1n) >> 32n, end - 1n]),
+      (half) => Number(BigInt.asUintN(32, half)),
+    );
+  }
+
+  /** Returns the position of the range with the token at `bytes[at]`, or -1. */
+  find(bytes: Uint8Array, at: number): number {
+    const bounds = this.#bounds;
+    const high = getU32(bytes, at);
+    const low = getU32(bytes, at + 4);
+    for (let first = 0, end = bounds.length >> 2; first < end;) {
+      const middle = (first + end) >> 1;
+      if ((high - bounds[4 * middle]! || low - bounds[4 * middle + 1]!) < 0) end = middle;
+      else if ((high - bounds[4 * middle + 2]! || low - bounds[4 * middle + 3]!) > 0)
+        first = middle + 1;
+      else return middle;
+    }
+    return -1;
+  }
+}

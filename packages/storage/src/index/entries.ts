@@ -167,7 +167,8 @@ function tooManyEntries({ name }: IndexInfo): Error {
   });
 }
 
-function keptByKey(value: Value): boolean {
+/** Whether a key holds the value exactly. */
+export function keptByKey(value: Value): boolean {
   if (typeof value === 'number') return !Object.is(value, -0);
   return typeof value !== 'object' || value === null;
 }

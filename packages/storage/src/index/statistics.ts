@@ -27,22 +27,33 @@ export class IndexStatisticsCache {
     if (!isUnique) sketch.add(hashOf(key, ownedPrefixBytes, key.length - ownerBytes));
   }
 
-  /** Records that a commit added an entry with the key `bytes[start, end)` to a non-unique index. */
-  notePut(indexId: number, bytes: Uint8Array, start: number, end: number): void {
+  /** Records that a commit added an entry whose key is `bytes[start, end)`. */
+  notePut(
+    indexId: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    prefixBytes: number = ownedPrefixBytes,
+  ): void {
     const sketch = this.#sketch(indexId);
     sketch.entries++;
     sketch.added++;
-    sketch.add(hashOf(bytes, start + ownedPrefixBytes, end - ownerBytes));
+    sketch.add(hashOf(bytes, start + prefixBytes, end - ownerBytes));
   }
 
   /** Records that a commit updated or removed a record. */
-  noteReplaced(collectionId: number): void {
-    this.#replaced.set(collectionId, this.replaced(collectionId) + 1);
+  noteReplaced(collectionId: number, count = 1): void {
+    this.#replaced.set(collectionId, this.replaced(collectionId) + count);
   }
 
   /** About the number of a collection's records that were updated or removed since the replica was opened. */
   replaced(collectionId: number): number {
     return this.#replaced.get(collectionId) ?? 0;
+  }
+
+  noteRemoved(indexId: number, count: number): void {
+    const sketch = this.#sketch(indexId);
+    sketch.entries = Math.max(0, sketch.entries - count);
   }
 
   drop(indexId: number): void {
@@ -68,14 +79,20 @@ export class IndexStatisticsCache {
     return [...this.#sketches.keys()];
   }
 
-  save(indexId: number): Uint8Array {
-    return this.#sketch(indexId).encode();
+  save(indexId: number, removed = 0): Uint8Array {
+    return this.#sketch(indexId).encode(removed);
   }
 
   /** Ignores damaged statistics, which later writes rebuild. */
   load(indexId: number, bytes: Uint8Array): void {
     const sketch = Sketch.tryDecode(bytes);
     if (sketch !== undefined) this.#sketches.set(indexId, sketch);
+  }
+
+  /** Adds what another cache has saved, less the number of entries that were removed. */
+  merge(indexId: number, bytes: Uint8Array): void {
+    this.#sketch(indexId).merge(Sketch.tryDecode(bytes));
+    this.noteRemoved(indexId, 0);
   }
 
   replace(by: IndexStatisticsCache): void {
@@ -130,10 +147,10 @@ class Sketch {
     return raw <= 2.5 * m && empty > 0 ? m * Math.log(m / empty) : raw;
   }
 
-  encode(): Uint8Array {
+  encode(removed: number): Uint8Array {
     const out = new Uint8Array(savedBytes);
     const view = new DataView(out.buffer);
-    view.setFloat64(4, this.entries);
+    view.setFloat64(4, this.entries - removed);
     view.setFloat64(12, this.added);
     out.set(this.#registers, 20);
     view.setUint32(0, crc32c(out, 4));

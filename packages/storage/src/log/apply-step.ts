@@ -1,6 +1,6 @@
 import { type Timestamp } from '../contract/transaction.ts';
 import { assert } from '@themisdb/base';
-import type { KvOperation, KvWrite } from '@themisdb/kv';
+import type { KvWrite } from '@themisdb/kv';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { LastChange } from '../changes/change-log.ts';
 import type { AppliedPosition, LogEntry } from '../contract/command-log.ts';
@@ -132,7 +132,7 @@ export class ApplyStep {
   }
 }
 
-function isChange(operation: KvOperation): boolean {
+function isChange(operation: KvWrite): boolean {
   return (
     operation.type === 'put' &&
     spaceOf(operation.key) === space.change &&

@@ -1,18 +1,19 @@
+import type { TokenRange } from '@themisdb/sharding';
 import { ByteReader, ByteWriter } from '@themisdb/base';
 import { isBuilding } from '../catalog/index-info.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { CommandWriter } from '../format/command.ts';
 import { metaName } from '../format/keys.ts';
-import type { KeyRange } from '../index/range.ts';
 import type { BuiltCommand } from '../mvcc/shard-state.ts';
 import type { StoreContext } from './context.ts';
+import { encodeOwned, readOwned } from '../format/owned-ranges.ts';
 
 export interface BuildPosition {
   /** The number of records that have been indexed. */
   readonly done: number;
-  /** The ranges of record keys that remain. All other records have their entries. */
-  readonly remaining: readonly KeyRange[];
+  /** The ring ranges that remain. All other records have their entries. */
+  readonly remaining: readonly TokenRange[];
 }
 
 /** The positions of unfinished index builds. They are replicated in shard 1, so that its next leader can resume them. */
@@ -29,20 +30,14 @@ export class BuildPositions {
     const stored = await engine.get(keys.meta(metaName.indexBuild, index.id));
     if (stored === undefined) return undefined;
     const from = new ByteReader(stored);
-    const done = from.varint();
-    const remaining: KeyRange[] = [];
-    while (!from.isAtEnd) remaining.push({ gte: from.sized(), lt: from.sized() });
-    return { done, remaining };
+    return { done: from.varint(), remaining: readOwned(from) };
   }
 
   /** @throws NOT_LEADER, UNKNOWN_OUTCOME, DISK_FULL */
   async save(index: IndexInfo, { done, remaining }: BuildPosition): Promise<void> {
     const out = new ByteWriter(256);
     out.varint(done);
-    for (const { gte, lt } of remaining) {
-      out.sized(gte);
-      out.sized(lt);
-    }
+    out.raw(encodeOwned(remaining));
     const { keys, pipeline } = this.#context;
     const build = (timestamp: Timestamp): BuiltCommand => {
       const command = new CommandWriter(timestamp, out.length + 64);

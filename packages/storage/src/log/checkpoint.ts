@@ -49,6 +49,7 @@ export class Checkpointer {
       this.#dropped,
       this.#idempotency,
       new ExpiredPoints(context),
+      { run: () => context.staging.sweep() },
     ];
     this.flushedIndex = 0;
   }

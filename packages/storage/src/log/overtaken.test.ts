@@ -9,7 +9,7 @@ import { verify } from '../verify.ts';
 
 async function install(from: StateMachine, into: StateMachine): Promise<void> {
   const state = from.hold();
-  await into.install(state.entries());
+  await into.install(state.runs());
   state.release();
 }
 

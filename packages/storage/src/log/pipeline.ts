@@ -7,7 +7,7 @@ import {
   type Env,
   type Log,
 } from '@themisdb/base';
-import type { KvBatch } from '@themisdb/kv';
+import { prepareFiles, type KvBatch } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { LastChange } from '../changes/change-log.ts';
@@ -25,6 +25,7 @@ import { entriesNeeded, entriesOf, partBytesDefault, PartCollector } from './ent
 import { Proposals, type Proposed } from './proposals.ts';
 import { VisibilityWaits } from './visibility-waits.ts';
 import type { SearchIndexes } from '../index/segments/search-indexes.ts';
+import { noteLinks } from './replicated-effects.ts';
 
 export interface Waiting {
   readonly proposal: Proposal;
@@ -390,6 +391,7 @@ export class CommitPipeline implements Proposer {
     const built = proposal.build(timestamp);
     const { payload } = built.command;
     const index = firstIndex + entriesNeeded(payload.length, this.#partBytesMax) - 1;
+    this.#context.staging.noteBuilt(built.command.operations);
     recent.record(index, built.written, built.ranges ?? []);
     if (built.catalog !== undefined) this.#catalogs.push({ index, catalog: built.catalog });
     return { proposal, resolve, reject, built, firstIndex, index, timestamp, term: 0 };
@@ -399,6 +401,7 @@ export class CommitPipeline implements Proposer {
     const first = batch[0];
     if (first === undefined) return;
     for (const { built } of [...batch].reverse()) built.undo?.();
+    this.#context.staging.noteUndone();
     this.#context.recent.undo(first.firstIndex);
     this.#catalogs = this.#catalogs.filter(({ index }) => index < first.firstIndex);
   }
@@ -436,9 +439,13 @@ export class CommitPipeline implements Proposer {
     step.finish();
     this.#ownInFlight = step.own;
     const splitting = step.ownership && splits.beforeOwnership(step.ownership);
+    const preparing = prepareFiles(this.#context.engine, step.operations);
     return andThen(
-      andThen<void, void>(splitting, () => searchIndexes.throttle()),
+      andThen<unknown, void>(preparing ? Promise.all([preparing, splitting]) : splitting, () =>
+        searchIndexes.throttle(),
+      ),
       () => {
+        if (preparing !== undefined) noteLinks(this.#context, step.operations);
         const indexed = searchIndexes.journal(step.operations, step.applied.index, step.catalog);
         views.freeze();
         const { operations } = indexed;

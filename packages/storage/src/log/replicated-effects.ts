@@ -1,4 +1,4 @@
-import type { KvOperation } from '@themisdb/kv';
+import { isBulkWrite, type KvBatch, type KvOperation } from '@themisdb/kv';
 import { decodeAnalyzers } from '../catalog/analyzers.ts';
 import { decodeColocated, decodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogView } from '../catalog/catalog.ts';
@@ -7,11 +7,14 @@ import { decodeNextIds } from '../catalog/stored-ids.ts';
 import { getU32 } from '../format/codec/integers.ts';
 import { decodeCount } from '../format/counters.ts';
 import {
+  idAtEnd,
+  isMeta,
   keyText,
   metaName,
   ownerOf,
   space,
   spaceOf,
+  textRangeOf,
   transactionOf,
   type TextRange,
 } from '../format/keys.ts';
@@ -23,6 +26,8 @@ import { decodeReadLimit } from '../participant/read-timestamp-limit.ts';
 import { writtenBy } from '../participant/transfer.ts';
 import { isFresh } from '../series/keys.ts';
 import type { StoreContext } from './context.ts';
+import type { LoggedWrite } from '../format/command.ts';
+import { isEntitySpace } from '../format/regions.ts';
 
 /** The keys and ranges that a command wrote, for validating later commands. */
 interface Changed {
@@ -46,13 +51,15 @@ export class ReplicatedEffects {
    * Returns the catalog after the command. The page cache and recent writes are updated now, and the
    * rest in `publish`.
    */
-  note(index: number, operations: readonly KvOperation[], catalog: CatalogView): CatalogView {
+  note(index: number, operations: readonly LoggedWrite[], catalog: CatalogView): CatalogView {
     const written: Written[] = [];
     const ranges: TextRange[] = [];
     let current = catalog;
     for (const operation of operations) {
       if (operation.type === 'deleteRange') this.#noteRange(operation, ranges);
-      else current = this.#noteKey(operation, { written, ranges }, current);
+      else if (isBulkWrite(operation)) {
+        if (isEntitySpace(spaceOf(operation.region))) ranges.push(textRangeOf(operation.region));
+      } else current = this.#noteKey(operation, { written, ranges }, current);
     }
     this.#context.recent.record(index, written, ranges);
     return current;
@@ -168,5 +175,22 @@ class WrittenKey implements Written {
 
   get text(): Written['text'] {
     return keyText(this.#key);
+  }
+}
+
+/** Updates memory for the regions that a batch links, on every replica and before the batch is visible. */
+export function noteLinks(
+  { pages, keyFilters, statistics, counters }: StoreContext,
+  batch: KvBatch,
+): void {
+  for (const write of batch) {
+    if (write.type === 'put' && isMeta(write.key, metaName.linkedStatistics))
+      statistics.merge(idAtEnd(write.key), write.value);
+    if (!isBulkWrite(write)) continue;
+    keyFilters.drop(spaceOf(write.region), ownerOf(write.region));
+    if (spaceOf(write.region) === space.record) pages.drop(ownerOf(write.region));
+    // A statement that was staged may have changed every row.
+    if (spaceOf(write.region) === space.history)
+      statistics.noteReplaced(ownerOf(write.region), counters.get(ownerOf(write.region)));
   }
 }

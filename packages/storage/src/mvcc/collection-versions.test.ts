@@ -23,7 +23,7 @@ test('a replica that installs a snapshot reuses no collection version or catalog
     const [collectionVersions, versions] = [new Set<unknown>(), new Set<unknown>()];
     for (let n = 0; n < 2; n++) {
       await write(source.store, (t) => t.insert(books, doc({ n })));
-      await follower.machine.install(source.machine.hold().entries());
+      await follower.machine.install(source.machine.hold().runs());
       collectionVersions.add(
         await follower.store.begin({ readOnly: true }).collectionVersion(books),
       );

@@ -1,4 +1,4 @@
-import { eachOperation, type KvBatch } from '@themisdb/kv';
+import { firstKeyOf, type KvBatch } from '@themisdb/kv';
 import { ownerOf, space, spaceOf } from '../format/keys.ts';
 
 /**
@@ -14,8 +14,8 @@ export class CollectionVersions {
   /** Records the writes of a batch that ends at `index`. Call this before they become visible. */
   note(operations: KvBatch, index: number): void {
     if (this.#since === undefined) return;
-    for (const operation of eachOperation(operations)) {
-      const key = operation.type === 'deleteRange' ? operation.gte : operation.key;
+    for (const operation of operations) {
+      const key = firstKeyOf(operation);
       const where = spaceOf(key);
       if (where === space.record || where === space.series) this.#changed.set(ownerOf(key), index);
     }

@@ -2,13 +2,14 @@ import type { KvRange } from '@themisdb/kv';
 import { assert, retentionNowMs } from '@themisdb/base';
 import { tokenOf } from '@themisdb/sharding';
 import type { Timestamp } from '../contract/transaction.ts';
-import { decodeChanges } from '../format/change-codec.ts';
+import { decodeChanges, type ChangeRecord } from '../format/change-codec.ts';
 import { CommandWriter } from '../format/command.ts';
 import { changeOfKey, metaName, rangeOf, space } from '../format/keys.ts';
 import { encodeRetained, type Retained } from '../format/retained.ts';
 import { timestampOfMs } from '../format/timestamp.ts';
 import { movedHistoryUpTo } from './moved-history.ts';
 import type { BuiltCommand, ShardState } from './shard-state.ts';
+import { loadedChanges, sizeOfLoad } from '../format/loaded-changes.ts';
 
 /** The maximum number of deletes per command, kept small so that writers are not delayed. */
 const deletesMax = 2000;
@@ -20,6 +21,8 @@ const historyMsMin = 10_000;
 /** The versions that a run of consecutive commands superseded, and the watermarks after their deletion. */
 interface Step {
   readonly keys: Uint8Array[];
+  /** These have superseded further versions, too many for one command. */
+  readonly loads: { readonly version: Timestamp; readonly load: ChangeRecord }[];
   readonly next: Retained;
 }
 
@@ -112,7 +115,7 @@ export class GarbageCollector {
       const after = this.#measured.at(-1)?.version ?? this.#retained.collectedVersion;
       const step = await this.#supersededAfter(after, now);
       if (step === undefined) return;
-      let bytes = 0;
+      let bytes = step.loads.reduce((sum, { load }) => sum + sizeOfLoad(load).historyBytes, 0);
       // Versions are read in groups of about 4 MB, whatever their size.
       for (let at = 0, count = 1; at < step.keys.length;) {
         const keys = step.keys.slice(at, (at += count));
@@ -132,6 +135,16 @@ export class GarbageCollector {
     for (;;) {
       const step = await this.#supersededAfter(this.#retained.collectedVersion, cutoff);
       if (step === undefined) return;
+      for (const { version, load } of step.loads)
+        for await (const changes of loadedChanges(
+          this.#context.engine,
+          this.#context.keys,
+          version,
+          load,
+        ))
+          await this.#commit(this.#withoutHistoryBefore(version), (command) =>
+            this.#addSuperseded(changes, []).forEach((key) => command.delete(key)),
+          );
       await this.#commit(step.next, (command) => step.keys.forEach((key) => command.delete(key)));
     }
   }
@@ -150,7 +163,8 @@ export class GarbageCollector {
 
   /** Finds the versions that the next few commands between a version and `cutoff` superseded. */
   async #supersededAfter(after: Timestamp, cutoff: Timestamp): Promise<Step | undefined> {
-    const { engine, keys, views } = this.#context;
+    const { engine } = this.#context;
+    const loads: Step['loads'] = [];
     const range = this.#changesBetween(after, cutoff);
     const found: Uint8Array[] = [];
     let next: Retained | undefined;
@@ -158,19 +172,28 @@ export class GarbageCollector {
       for (const { value } of batch) {
         const { version, changes } = decodeChanges(value);
         if (found.length >= deletesMax && version > next!.collectedVersion)
-          return { keys: found, next: next! };
-        for (const { operation, collectionId, uuid, previousVersion } of changes) {
-          if (uuid === undefined || previousVersion === undefined) continue;
-          const collection = views.current.catalog.entry(collectionId)?.info;
-          if (collection === undefined) continue;
-          const record = keys.record(collectionId, tokenOf(collection, uuid), uuid);
-          found.push(keys.history(record, previousVersion));
-          if (operation === 'remove') found.push(keys.history(record, version));
-        }
+          return { keys: found, loads, next: next! };
+        this.#addSuperseded(changes, found);
+        for (const load of changes)
+          if (load.operation === 'load' && sizeOfLoad(load).historyBytes > 0)
+            loads.push({ version, load });
         next = { ...this.#withoutHistoryBefore(version), collectedVersion: version };
       }
     }
-    return next && { keys: found, next };
+    return next && { keys: found, loads, next };
+  }
+
+  #addSuperseded(changes: readonly ChangeRecord[], found: Uint8Array[]): Uint8Array[] {
+    const { keys, views } = this.#context;
+    for (const { operation, collectionId, uuid, previousVersion } of changes) {
+      if (uuid === undefined || previousVersion === undefined) continue;
+      const collection = views.current.catalog.entry(collectionId)?.info;
+      if (collection === undefined) continue;
+      const record = keys.record(collectionId, tokenOf(collection, uuid), uuid);
+      found.push(keys.history(record, previousVersion));
+      if (operation === 'remove') found.push(keys.tombstone(record, previousVersion));
+    }
+    return found;
   }
 
   async #trimChanges(): Promise<void> {
@@ -180,6 +203,7 @@ export class GarbageCollector {
     await this.#commit({ ...this.#retained, trimmedVersion }, (command) => {
       const last = lowest(trimmedVersion, this.#retained.collectedVersion);
       command.deleteRange(keys.version(0n), keys.version(last + 1n));
+      command.deleteRange(keys.loaded(0n, 0n), keys.loaded(last + 1n, 0n));
     });
   }
 

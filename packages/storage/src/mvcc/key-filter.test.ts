@@ -1,9 +1,10 @@
+import { KeyFilter } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import { uuidFromBytes } from '@themisdb/protocol';
 import { KeySpace, space } from '../format/keys.ts';
 import { doc, withStore, write } from '../testing/test-store.ts';
-import { KeyFilter, KeyFilters } from './key-filter.ts';
+import { KeyFilters } from './key-filter.ts';
 
 const keys = new KeySpace(1);
 

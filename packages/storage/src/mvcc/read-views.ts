@@ -87,11 +87,6 @@ export class ReadViews {
     return this.#current;
   }
 
-  /** Whether the engine may already have writes that the current view lacks. */
-  get isFrozen(): boolean {
-    return this.#isFrozen;
-  }
-
   get openCount(): number {
     return this.#openCount;
   }

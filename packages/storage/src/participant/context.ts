@@ -6,6 +6,7 @@ import type { LockTable } from './lock-table.ts';
 import type { PreparedTransactions } from './prepared-transactions.ts';
 import type { RecentStates } from './recent-states.ts';
 import type { ShardSplits } from './splits.ts';
+import type { StagingAreas } from './staging-areas.ts';
 
 /** The parts of one open shard that its side of two-phase commit needs. */
 export interface ParticipantContext extends ShardContext {
@@ -14,6 +15,7 @@ export interface ParticipantContext extends ShardContext {
   readonly catalogs: CatalogHistory;
   readonly ids: StoredIds;
   readonly recentStates: RecentStates;
+  readonly staging: StagingAreas;
   readonly splits: ShardSplits;
   /** The ring ranges that the shard owns until a change of ownership is logged. */
   readonly initialRanges: OwnedRanges;

@@ -1,13 +1,12 @@
 import { hasCode } from '@themisdb/base';
-import type { KvEntry } from '@themisdb/kv';
+import { entriesOfBlock, filterBlock, scanBlocks, type KvBlock, type KvEntry } from '@themisdb/kv';
 import type { OwnedRanges } from '../contract/shard.ts';
-import { metaName, ownerOf, rangeOf, space, spaceOf } from '../format/keys.ts';
+import { metaName, ownerBytes, ownerOf, rangeOf, space, spaceOf } from '../format/keys.ts';
 import { hasToken } from '../format/owned-ranges.ts';
-import { tokenOfKey } from '../format/ring-keys.ts';
+import { RingFinder, tokenOfKey } from '../format/ring-keys.ts';
 import type { ReadView } from '../mvcc/read-views.ts';
 import type { ShardContext } from '../transaction/context.ts';
 
-const batchEntries = 512;
 const retryMs = 1000;
 
 /**
@@ -28,6 +27,7 @@ export class DisownedEntries {
   #lastIndex = -1;
   #work: Promise<void> | undefined;
   #isStopped = false;
+  #interrupt: (() => void) | undefined;
 
   constructor(context: ShardContext) {
     this.#context = context;
@@ -61,6 +61,7 @@ export class DisownedEntries {
   /** Abandons the deletion, because the store is closing or a Raft snapshot is replacing its state. */
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#interrupt?.();
     await this.#work;
   }
 
@@ -80,15 +81,27 @@ export class DisownedEntries {
   /** Returns false if it was stopped. */
   async #deleteAll(): Promise<boolean> {
     const { engine, keys, views, statistics } = this.#context;
-    const owned = views.current.catalog.owned!;
-    for await (const batch of engine.scan(rangeOf(keys.whole(space.index)), {
-      keysOnly: true,
-      batchEntries,
-    })) {
+    const { catalog } = views.current;
+    const ring = new RingFinder(catalog.owned!);
+    const select = (block: KvBlock, isKept: boolean): KvBlock =>
+      filterBlock(
+        block,
+        (places, at) => ring.find(block.bytes, places[at + 1]! - ownerBytes) >= 0 === isKept,
+      );
+    for (const { id } of catalog.all().flatMap(({ indexes }) => indexes)) {
+      const pruning = engine.prune?.(keys.owned(space.index, id), (block) => {
+        const kept = this.#isStopped ? block : select(block, true);
+        statistics.noteRemoved(id, (block.places.length - kept.places.length) / 4);
+        return kept;
+      });
+      await Promise.race([pruning, new Promise<void>((resolve) => (this.#interrupt = resolve))]);
       if (this.#isStopped) return false;
-      const dead = batch.filter((entry) => !isOwned(owned, entry));
+    }
+    for await (const block of scanBlocks(engine, rangeOf(keys.whole(space.index)))) {
+      if (this.#isStopped) return false;
+      const dead = entriesOfBlock(select(block, false));
       await engine.write(dead.map(({ key }) => ({ type: 'delete', key })));
-      for (const { key } of dead) statistics.note(ownerOf(key), key, false, -1);
+      for (const { key } of dead) statistics.noteRemoved(ownerOf(key), 1);
     }
     if (this.#isStopped) return false;
     await engine.write([{ type: 'delete', key: keys.meta(metaName.disowned) }]);

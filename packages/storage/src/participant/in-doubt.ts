@@ -37,7 +37,7 @@ export function affects(
   // Most reads are ruled out without computing the locks.
   if (
     'keys' in target &&
-    schemaStep === undefined &&
+    !entry.changesMetadata &&
     target.keys.length <= 4 &&
     !target.keys.some((key) => mayWrite(entry.writeSet, key))
   )
@@ -48,7 +48,7 @@ export function affects(
   if ('keys' in target) return target.keys.some((key) => writesKey(locks, key));
   if ('range' in target) return writesRange(locks, target.range);
   if ('collection' in target) return locks.collections.has(target.collection);
-  return writesRing(entry.writeSet, target.ringRanges);
+  return entry.writeSet.staged !== undefined || writesRing(entry.writeSet, target.ringRanges);
 }
 
 function mayWrite(

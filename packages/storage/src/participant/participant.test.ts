@@ -57,7 +57,7 @@ test('where the end of a part is lost with its leader, all who asked for it hear
     await elected;
     // Installing a snapshot replaces the old leader's prepared transactions, but must not report them
     // as ended.
-    await group.replicas[0]!.machine.install(group.replicas[1]!.machine.hold().entries());
+    await group.replicas[0]!.machine.install(group.replicas[1]!.machine.hold().runs());
     expect(heard).toEqual(['failed', 'failed']);
   });
 });

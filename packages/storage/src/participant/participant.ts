@@ -10,12 +10,7 @@ import {
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ChangeLog } from '../changes/change-log.ts';
-import type {
-  BackfillRequest,
-  IndexedBatch,
-  OwnedRanges,
-  OwnershipChange,
-} from '../contract/shard.ts';
+import type { OwnedRanges, OwnershipChange } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { CommandWriter } from '../format/command.ts';
 import type { KeyText } from '../format/keys.ts';
@@ -81,7 +76,6 @@ const changeWaitMs = 2000;
 export class Participant implements Shard {
   #fragments: FragmentHost | undefined;
   #askLeader: (() => void) | undefined;
-  #backfill: Shard['backfill'] | undefined;
   #checkTransfer: ((change: OwnershipChange) => void) | undefined;
   readonly #context: ParticipantContext;
   readonly #changes: ChangeLog;
@@ -122,11 +116,6 @@ export class Participant implements Shard {
     this.#fragments = host;
   }
 
-  /** Runs the batches of index builds with `run`, which the coordinator of this node provides. */
-  serveBackfills(run: Shard['backfill']): void {
-    this.#backfill = run;
-  }
-
   /** Registers a check that throws to refuse a change of the ring ranges that this shard owns. */
   guardTransfers(check: (change: OwnershipChange) => void): void {
     this.#checkTransfer = check;
@@ -136,6 +125,7 @@ export class Participant implements Shard {
   close(): void {
     this.#changes.close();
     this.#context.locks.clear();
+    this.#context.staging.clear();
   }
 
   get readLimitRaises(): number {
@@ -158,6 +148,7 @@ export class Participant implements Shard {
 
   /** See `StateMachine.afterLocks`. */
   afterLocks(work: () => Promise<unknown>, isOptional: boolean): Promise<boolean> {
+    if (isOptional && this.#context.staging.isInUse) return Promise.resolve(false);
     return this.#context.locks.afterLocks(work, isOptional);
   }
 
@@ -166,6 +157,7 @@ export class Participant implements Shard {
     this.#pending.clear();
     this.#readLimit.clear();
     this.#context.locks.clear();
+    this.#context.staging.clear();
     this.#context.recentStates.clear();
   }
 
@@ -357,6 +349,8 @@ export class Participant implements Shard {
       this.#submit(writeSet, (checked) =>
         prepareProposal(this.#context, { id, primaryShard }, checked),
       );
+    if (writeSet.transfer !== undefined && this.#context.staging.isInUse)
+      await this.#context.staging.awaitEnd();
     if (rangeGivenBy(writeSet) === undefined || this.#context.locks.isEmpty)
       return await this.#prepare(writeSet, submit);
     // Locks do not move with their rows, so let their holders finish first.
@@ -440,11 +434,7 @@ export class Participant implements Shard {
     await pipeline.submit({ build, sizeHint: known.length * 64, pace: 'lazy' });
   }
 
-  async backfill(request: BackfillRequest): Promise<IndexedBatch | undefined> {
-    this.#mustLead();
-    if (this.#backfill !== undefined) return await this.#backfill(request);
-    throw themisError('NO_LEADER', { message: `the leader of shard ${this.id} is still starting` });
-  }
+  readonly stage: Shard['stage'] = (call, argument) => this.#context.staging.stage(call, argument);
 
   lock(request: LockRequest): Awaitable<LockResult> {
     this.#mustLead();

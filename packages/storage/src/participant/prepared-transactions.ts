@@ -57,9 +57,10 @@ export class Prepared {
     return (this.#writeSet ??= decodeWriteSet(this.bytes));
   }
 
-  /** Whether the write set changes a definition or the ownership of a ring range. */
+  /** Whether the write set changes a definition, the layers of a table or the ownership of a ring range. */
   get changesMetadata(): boolean {
-    return this.writeSet.schemaStep !== undefined || this.writeSet.transfer !== undefined;
+    const { schemaStep, transfer, staged } = this.writeSet;
+    return (schemaStep ?? transfer ?? staged) !== undefined;
   }
 
   /** The locks are computed on first use, which followers rarely need. */
@@ -288,7 +289,7 @@ export class PreparedTransactions {
     const metadata = this.#deps.metadataLocks(writeSet);
     const texts = new Set<KeyText>(metadata?.keys);
     const touched = new Set<KeyText>([...writeSet.guards, ...(writeSet.reads?.keys ?? [])]);
-    const collections = new Set<number>();
+    const collections = new Set(writeSet.staged?.map(({ collectionId }) => collectionId));
     for (const { key } of writeSet.records) {
       texts.add(keyText(key));
       collections.add(ownerOf(key));

@@ -10,8 +10,8 @@ import {
 import type { Timestamp } from '../contract/transaction.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import { CommandWriter } from '../format/command.ts';
-import { keyBytes } from '../format/keys.ts';
-import { hasToken, withoutRange } from '../format/owned-ranges.ts';
+import { keyBytes, textRangeOf, type TextRange } from '../format/keys.ts';
+import { hasToken, ownsStill, withoutRange } from '../format/owned-ranges.ts';
 import { tokenOfKey } from '../format/ring-keys.ts';
 import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state.ts';
 import { TransactionProposal } from '../transaction/commit.ts';
@@ -45,6 +45,7 @@ import {
   writesAnything,
   type ShardWriteSet,
 } from './write-set.ts';
+import { isEntitySpace } from '../format/regions.ts';
 
 // The log commands of one-phase and two-phase commit.
 
@@ -73,7 +74,9 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
     const transfer = decodeTransfer(writeSet.transfer);
     mustOwnStill(transfer, owned);
     mustHaveArrivedIntact(transfer);
+    if (!ownsStill(transfer.before, transfer.after)) context.staging.mustBeUnused();
   }
+  for (const { id } of writeSet.staged ?? []) context.staging.mustHave(id);
   const leaving = prepared.near([]).flatMap((entry) => rangeGivenBy(entry.writeSet) ?? []);
   mustOwnWriteSet(leaving.reduce(withoutRange, owned), writeSet);
   const missing = missingDefinitions(pipeline.catalog, writeSet);
@@ -130,13 +133,30 @@ function missingDefinitions(catalog: CatalogView, writeSet: ShardWriteSet): read
   });
 }
 
-/** Returns the keys that a schema change or a range move locks. */
+/** Returns the keys that a schema change, a load or a range move locks. */
 export function metadataLocks(
   context: ParticipantContext,
-  { schemaStep, transfer }: ShardWriteSet,
+  { schemaStep, transfer, staged }: ShardWriteSet,
 ): Locks | undefined {
   if (transfer !== undefined) return locksOfTransfer(context, decodeTransfer(transfer));
-  return schemaStep && new SchemaWriter(context).locksOf(decodeStep(schemaStep));
+  const locks = schemaStep && new SchemaWriter(context).locksOf(decodeStep(schemaStep));
+  if (staged === undefined) return locks;
+  return {
+    keys: locks?.keys ?? [],
+    ranges: [...(locks?.ranges ?? []), ...linkedRanges(context, staged)],
+  };
+}
+
+/** For validation, a link writes all of its regions. */
+function linkedRanges(
+  { keys }: ParticipantContext,
+  staged: ShardWriteSet['staged'] = [],
+): TextRange[] {
+  return staged.flatMap(({ parts }) =>
+    parts
+      .filter(({ space }) => isEntitySpace(space))
+      .map(({ space, owner }) => textRangeOf(keys.owned(space, owner))),
+  );
 }
 
 /** Adds the writes of a write set to a command, after the definitions that it needs. */
@@ -165,6 +185,7 @@ function applyWriteSet(
     const built = writer.write(command, at, changesOfStep(step));
     return {
       ...changed,
+      ranges: [...(changed.ranges ?? []), ...linkedRanges(context, writeSet.staged)],
       written: [...written, ...changed.written, ...built.written],
       counts: effects.counts,
       version,
@@ -179,6 +200,7 @@ function applyWriteSet(
   return {
     written: written.length === 0 ? built.written : [...written, ...built.written],
     undo: built.undo,
+    ...(writeSet.staged && { ranges: linkedRanges(context, writeSet.staged) }),
     catalog,
     counts: effects.counts,
     version,
@@ -323,6 +345,7 @@ function sizeOfWriteSet({ records, entries, points, definitions, ...rest }: Shar
   for (const { blocks } of points)
     for (const block of blocks) bytes += 140 + 2 * block.bytes.length;
   if (rest.rows !== undefined) bytes += rest.rows.bytes.length + 150 * rest.rows.accepted.length;
+  for (const { parts } of rest.staged ?? []) bytes += 1200 * parts.length;
   for (const step of definitions) bytes += 32 + step.length;
   return bytes;
 }

@@ -188,7 +188,7 @@ export function appliedCommand(
   { index, timestamp }: CommitPosition,
 ): AppliedCommand {
   const { command, version = timestamp, counts = new Map<number, number>() } = built;
-  const operations = [...command.operations];
+  const operations = command.operations.filter(({ type }) => type !== 'ingest');
   if (command.changes !== undefined) operations.push(putOfChanges(keys, index, command.changes));
   const changesCatalog = built.catalog !== undefined;
   return { index, timestamp, version, operations, counts, changesCatalog };

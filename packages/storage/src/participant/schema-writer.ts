@@ -20,8 +20,8 @@ import type { CommandWriter } from '../format/command.ts';
 import {
   keyText,
   metaName,
-  rangeOf,
   space,
+  textRangeOf,
   type KeySpace,
   type KeyText,
   type TextRange,
@@ -195,11 +195,6 @@ function withKeysDestroyed(step: SchemaStep, base: CatalogView): SchemaStep {
       info.encryption?.keyring?.wrapped,
   );
   return { ...step, related: [...(step.related ?? []), ...dropped.map(withoutKeys)] };
-}
-
-function textRangeOf(prefix: Uint8Array): TextRange {
-  const { gte, lt } = rangeOf(prefix);
-  return { gte: keyText(gte), lt: keyText(lt) };
 }
 
 /**

@@ -1,17 +1,18 @@
 import type { Awaitable, Value } from '@themisdb/base';
-import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
+import type { KvBlock, KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import { type SearchRequest, type SearchHit } from '../contract/search-index.ts';
-import type { BackfillRequest, IndexedBatch, OwnedRanges } from '../contract/shard.ts';
+import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { WaitPolicy } from '../contract/locks.ts';
 import type { KeyText, TextRange } from '../format/keys.ts';
 import type { LockModes } from '../transaction/lock-modes.ts';
 import type { PagedBatch } from '../mvcc/paged-scan.ts';
 import type { ShardWriteSet } from './write-set.ts';
+import type { Stager } from '../contract/staging.ts';
 
 /** The version of each collection's definition that a transaction was planned with, by collection id. */
 export type SchemaVersions = ReadonlyMap<number, number>;
@@ -24,7 +25,7 @@ export type SchemaVersions = ReadonlyMap<number, number>;
  * out of date. The read protocol is explained in `DistributedView` and the commit protocol in
  * `TwoPhaseCommit`, both in `@themisdb/coordinator`.
  */
-export interface Shard {
+export interface Shard extends Stager {
   readonly id: number;
   /** Whether the leader is on this node. */
   readonly isLocal: boolean;
@@ -88,12 +89,6 @@ export interface Shard {
   outcome(id: string): Promise<Outcome>;
   /** Deletes the decisions of transactions that all participants have applied. */
   forget(ids: readonly string[]): Promise<void>;
-
-  /**
-   * Runs one batch of an index build on the leader's node. The keys carry the prefix `virtualShard`.
-   * Idempotent; returns undefined if the batch has to be repeated.
-   */
-  backfill(request: BackfillRequest): Promise<IndexedBatch | undefined>;
 
   /**
    * Acquires and releases locks. Idempotent. It waits for half a second at most, and the caller then repeats it.
@@ -256,6 +251,8 @@ export interface ShardSnapshot extends SnapshotHead {
    */
   get(keys: readonly Uint8Array[], areExpected?: boolean): Awaitable<(Uint8Array | undefined)[]>;
   scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[], void>;
+  /** Like `scan`, in blocks. Available only if the state is on this node. */
+  scanBlocks?(range: KvRange): AsyncIterable<KvBlock>;
   /** Scans a whole collection through the page cache. Available only if the state is on this node. */
   scanPages?(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined>;
   /** Like `Transaction.search`, for the index with this id. */

@@ -1,7 +1,13 @@
 import { crc32c, emptyBytes, equalBytes } from '@themisdb/base';
 import {
+  describeRun,
   eachOperation,
+  filterBlock,
+  isBulkWrite,
+  packRuns,
+  scanBlocks,
   type KvBatch,
+  type KvBlock,
   type KvEntry,
   type KvOperation,
   type KvSnapshot,
@@ -12,24 +18,30 @@ import {
   idempotencyTag,
   keyBytes,
   keyText,
+  ownedPrefixBytes,
+  ownerBytes,
   ownerOf,
   rangeOf,
   space,
   spaceOf,
+  textRangeOf,
   type KeyText,
   type TextRange,
 } from '../format/keys.ts';
-import { onShard, tokenOfKey } from '../format/ring-keys.ts';
+import { onShard, RingFinder, tokenOfKey } from '../format/ring-keys.ts';
 import { inheritedHistoryKey } from '../mvcc/moved-history.ts';
 import { mergeOverlapping } from '../transaction/read-set.ts';
 import type { ShardContext } from '../transaction/context.ts';
 import { textRangesOf } from './transfer.ts';
 import type { ReadView } from '../mvcc/read-views.ts';
+import { isEntitySpace, regions, sentFileBytes, writesOfRun } from '../format/regions.ts';
+import { getU32 } from '../format/codec/integers.ts';
 
 /** The number of keys per engine call, which takes the event loop a millisecond or two. */
 const batchEntries = 256;
 /** Copying this many bytes of values takes about as long as copying one more key. */
-const bytesPerKeyCost = 4096;
+const bytesPerKeyCost = 1024;
+const shardBytes = 4;
 
 /** One key whose value changes in the copy. An undefined value means that the key is absent. */
 interface Difference {
@@ -41,7 +53,7 @@ interface Difference {
 /** The work of one call to `SplitCopy.next`. */
 export interface CopiedBatch {
   /** The writes that bring the copy up to date, with the keys of the target shard. */
-  readonly operations: readonly KvOperation[];
+  readonly operations: KvBatch;
   readonly bytes: number;
   /** The change in the number of copied entities. */
   readonly entities: number;
@@ -73,7 +85,7 @@ export class SplitCopy {
   #current: ReadView | undefined;
   /** The differences that the current round has read, but `next` has not returned yet. */
   #unsent: readonly Difference[] = [];
-  #round: AsyncGenerator<readonly Difference[], void> | undefined;
+  #round: AsyncGenerator<readonly Difference[] | CopiedBatch, void> | undefined;
   /** The cost of the first round, as estimated at its start and as spent so far. See `costOf`. */
   readonly #cost = { expected: Infinity, spent: 0 };
 
@@ -113,6 +125,9 @@ export class SplitCopy {
 
   /** Records a batch in the turn of the event loop in which the source replica makes it visible. */
   note(batch: KvBatch): void {
+    for (const write of batch)
+      if (isBulkWrite(write) && copiedSpaces.has(spaceOf(write.region)))
+        this.#writtenRanges.push(textRangeOf(write.region));
     for (const operation of eachOperation(batch)) {
       if (operation.type !== 'deleteRange') {
         if (this.#includes(operation.key)) this.#writtenKeys.add(keyText(operation.key));
@@ -127,8 +142,9 @@ export class SplitCopy {
    */
   async next(bytesMax: number): Promise<CopiedBatch | undefined> {
     if (this.#unsent.length === 0) {
-      const { done, value } = await (this.#round ??= this.#runRound()).next();
+      const { done, value } = await (this.#round ??= this.#runRound(bytesMax)).next();
       if (done === true) return (this.#round = undefined);
+      if ('operations' in value) return value;
       this.#unsent = value;
     }
     let bytes = 0;
@@ -146,7 +162,7 @@ export class SplitCopy {
       if (view !== undefined) this.#source.views.release(view);
   }
 
-  async *#runRound(): AsyncGenerator<readonly Difference[], void> {
+  async *#runRound(bytesMax: number): AsyncGenerator<readonly Difference[] | CopiedBatch, void> {
     const { engine, views } = this.#source;
     const previous = this.#previous?.snapshot();
     const snapshot = (this.#current = views.hold()).snapshot();
@@ -158,7 +174,9 @@ export class SplitCopy {
     if (previous === undefined) this.#cost.expected = await this.#estimateCost(ranges, snapshot);
     for (const range of ranges) {
       if (previous !== undefined) yield* this.#scan(range, previous, 'before');
-      yield* this.#scan(range, snapshot, 'after');
+      yield* isEntitySpace(spaceOf(keyBytes(range.gte)))
+        ? this.#copyRuns(range, snapshot, bytesMax)
+        : this.#scan(range, snapshot, 'after');
     }
     for (let start = 0; start < texts.length; start += batchEntries) {
       const keys = texts.slice(start, start + batchEntries).map(keyBytes);
@@ -190,6 +208,65 @@ export class SplitCopy {
       cost += (costOf(sample) * Number(end - start)) / Number(reached - start);
     }
     return cost;
+  }
+
+  /** Copies records, index entries or claims as run files. */
+  async *#copyRuns(
+    range: TextRange,
+    snapshot: KvSnapshot,
+    bytesMax: number,
+  ): AsyncGenerator<CopiedBatch, void> {
+    const { limits } = this.#source;
+    for await (const { region, file } of packRuns(
+      this.#blocksOf(range, snapshot),
+      regions,
+      Math.min(bytesMax, sentFileBytes(limits)),
+    )) {
+      const entities = spaceOf(region) === space.record ? describeRun(file).entries : 0;
+      if (entities > 0)
+        this.counts.set(ownerOf(region), (this.counts.get(ownerOf(region)) ?? 0) + entities);
+      yield {
+        operations: writesOfRun({ region: onShard(region, this.#target.keys.shard), file }, limits),
+        bytes: file.length,
+        entities,
+      };
+    }
+  }
+
+  async *#blocksOf({ gte, lt }: TextRange, snapshot: KvSnapshot): AsyncGenerator<KvBlock, void> {
+    const ring = new RingFinder([this.range]);
+    const isIndex = spaceOf(keyBytes(gte)) === space.index;
+    for await (const block of scanBlocks(
+      this.#source.engine,
+      { gte: keyBytes(gte), lt: keyBytes(lt) },
+      { snapshot },
+    )) {
+      const { bytes } = block;
+      yield filterBlock(block, (places, at) => {
+        const start = places[at]!;
+        const end = places[at + 1]!;
+        this.#cost.spent += 1 + (places[at + 3]! - places[at + 2]!) / bytesPerKeyCost;
+        if (ring.find(bytes, isIndex ? end - ownerBytes : start + ownedPrefixBytes) < 0)
+          return false;
+        this.checksum =
+          (this.checksum +
+            crc32c(
+              bytes,
+              places[at + 2],
+              places[at + 3],
+              crc32c(bytes, start + shardBytes, end),
+            )) >>>
+          0;
+        if (isIndex)
+          this.#target.statistics.notePut(
+            getU32(bytes, start + ownedPrefixBytes - 4),
+            bytes,
+            start,
+            end,
+          );
+        return true;
+      });
+    }
   }
 
   /** Yields the entries of a key range as removals (`before`) or as insertions (`after`). */
@@ -265,7 +342,7 @@ export const copiedSpaces: ReadonlySet<number> = new Set([
 ]);
 
 function checksumOf(key: Uint8Array, value: Uint8Array): number {
-  return crc32c(value, 0, value.length, crc32c(key));
+  return crc32c(value, 0, value.length, crc32c(key, shardBytes));
 }
 
 /** The time that copying the entries takes, in units of one key. */

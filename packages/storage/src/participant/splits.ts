@@ -1,5 +1,5 @@
 import { objectFrom, Serial, type TimerHandle, type ValueObject } from '@themisdb/base';
-import type { KvBatch, KvOperation } from '@themisdb/kv';
+import { prepareFiles, type KvBatch, type KvOperation } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { sizeOf, type TokenRange } from '@themisdb/sharding';
 import type { OwnedRanges } from '../contract/shard.ts';
@@ -302,6 +302,7 @@ export class ShardSplits {
     for (let work = 0; work < bytesMax; work += 1024) {
       const batch = await staging.copy.next(bytesMax - work);
       if (batch === undefined) break;
+      await prepareFiles(engine, batch.operations);
       await write(staging, engine, batch.operations);
       work += batch.bytes;
       bytes += batch.bytes;
@@ -379,7 +380,7 @@ export class ShardSplits {
 async function write(
   { isCancelled }: Staging,
   engine: ShardContext['engine'],
-  operations: readonly KvOperation[],
+  operations: KvBatch,
 ): Promise<void> {
   if (isCancelled) throw notNow('the copy was cancelled');
   if (operations.length > 0) await engine.write(operations);

@@ -1,5 +1,13 @@
 import { andThen, emptyBytes, type Awaitable, type Value } from '@themisdb/base';
-import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
+import {
+  blockOf,
+  liveBlocks,
+  scanBlocks,
+  type KvBlock,
+  type KvEntry,
+  type KvRange,
+  type ScanOptions,
+} from '@themisdb/kv';
 import { uuidFromBytes } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeList, EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
@@ -123,6 +131,19 @@ export class StateReader implements ShardSnapshot {
       left -= rows.length;
       if (left <= 0) return;
     }
+  }
+
+  async *scanBlocks(range: KvRange): AsyncIterable<KvBlock> {
+    await this.#pinned.settle({ range }, this.#schema);
+    const { view, patches } = this.#pinned.state;
+    const { engine, splits } = this.#context;
+    const own = patches?.slice(keyText(range.gte!), keyText(range.lt!)) ?? [];
+    if (splits.disowned.filterFor(view, range.gte) === undefined)
+      yield* liveBlocks([
+        [blockOf(own)].values(),
+        scanBlocks(engine, range, { snapshot: view.snapshot() }),
+      ]);
+    else for await (const batch of this.scan(range, {})) yield blockOf(batch);
   }
 
   /**

@@ -36,6 +36,7 @@ import { ReadSet } from '../transaction/read-set.ts';
 import type { Effects, Locking } from '../transaction/validation.ts';
 import { PendingEntry, PendingRecord, WriteBuffer } from '../transaction/write-buffer.ts';
 import type { SchemaVersions } from './shard.ts';
+import type { StagedShare } from '../contract/staging.ts';
 
 /**
  * The share of a transaction that concerns one shard. It is sent to the leader, and stays in the log from
@@ -69,6 +70,8 @@ export interface ShardWriteSet {
   readonly schemaStep?: Uint8Array | undefined;
   /** An encoded `Transfer` of a ring range. If it is present, the write set contains no other writes. */
   readonly transfer?: Uint8Array | undefined;
+  /** See `Effects.staged`. */
+  readonly staged?: readonly StagedShare[] | undefined;
   /** A bulk insert, in place of `records` and `entries`. Only a one-phase commit may have one. */
   readonly rows?: PackedRows | undefined;
 }
@@ -113,19 +116,20 @@ export const emptyWriteSet: ShardWriteSet = {
 export function writesAnything(writeSet: ShardWriteSet): boolean {
   const { records, entries, idempotencyRecords, points, schemaStep, transfer } = writeSet;
   const count = records.length + entries.length + idempotencyRecords.length + points.length;
-  return count > 0 || (schemaStep ?? transfer ?? writeSet.rows) !== undefined;
+  return count > 0 || (schemaStep ?? transfer ?? writeSet.staged ?? writeSet.rows) !== undefined;
 }
 
-const flag = { reads: 1, locking: 2, absent: 4 } as const;
+const flag = { reads: 1, locking: 2, absent: 4, staged: 8 } as const;
 
 export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
   const out = new ByteWriter(pooledBytes(768));
   out.varint(writeSet.since);
-  const { locking, absent } = writeSet;
+  const { locking, absent, staged } = writeSet;
   out.u8(
     (writeSet.reads === undefined ? 0 : flag.reads) |
       (locking === undefined ? 0 : flag.locking) |
-      (absent === undefined ? 0 : flag.absent),
+      (absent === undefined ? 0 : flag.absent) |
+      (staged === undefined ? 0 : flag.staged),
   );
   if (locking !== undefined) {
     out.u8(locking.isPessimistic ? 1 : 0);
@@ -169,6 +173,7 @@ export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
     });
   });
   out.optional(writeSet.transfer);
+  if (staged !== undefined) list(out, staged, (share) => writeShare(out, share));
   if (writeSet.rows !== undefined) writePackedRows(out, writeSet.rows);
   return out.subarray();
 }
@@ -220,7 +225,37 @@ export function decodeWriteSet(bytes: Uint8Array): ShardWriteSet {
       return { recordKey, isCleared, blocks };
     }),
     transfer: from.optional(),
+    staged: (flags & flag.staged) === 0 ? undefined : listOf(from, () => readShare(from)),
     rows: from.isAtEnd ? undefined : readPackedRows(from),
+  };
+}
+
+function writeShare(
+  out: ByteWriter,
+  { id, collectionId, count, changes, historyBytes, parts }: StagedShare,
+): void {
+  out.u64(id);
+  for (const number of [collectionId, changes, historyBytes]) out.varint(number);
+  out.f64(count);
+  list(out, parts, ({ space: of, owner, sketch }) => {
+    out.u8(of);
+    out.varint(owner);
+    out.optional(sketch);
+  });
+}
+
+function readShare(from: ByteReader): StagedShare {
+  return {
+    id: getU64(from.raw(8), 0),
+    collectionId: from.varint(),
+    changes: from.varint(),
+    historyBytes: from.varint(),
+    count: from.f64(),
+    parts: listOf(from, () => ({
+      space: from.u8(),
+      owner: from.varint(),
+      sketch: from.optional(),
+    })),
   };
 }
 
@@ -249,6 +284,8 @@ export function effectsOf(catalog: CatalogView, writeSet: ShardWriteSet): Effect
   const counts = new Map<number, number>();
 
   const cell = { version: 0n };
+  for (const { collectionId: id, count } of writeSet.staged ?? [])
+    counts.set(id, (counts.get(id) ?? 0) + count);
   for (const { key, body, committed } of writeSet.records) {
     const collection = catalog.byId(ownerOf(key)) ?? gone('collection');
     const before = committed && new CommittedRecord(collection, key, committed);
@@ -270,6 +307,7 @@ export function effectsOf(catalog: CatalogView, writeSet: ShardWriteSet): Effect
     reads: writeSet.reads && readSetOf(writeSet.reads),
     guards: new Set(writeSet.guards),
     locking: writeSet.locking,
+    staged: writeSet.staged,
     counts,
     idempotencyRecords: new Map(writeSet.idempotencyRecords),
     points: writeSet.points.length === 0 ? undefined : PendingPoints.of(writeSet.points),

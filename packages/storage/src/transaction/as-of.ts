@@ -33,10 +33,11 @@ export async function readRecord(
     return new CommittedRecord(collection, key, current);
   const gte = keys.history(key, readTimestamp);
   const lt = concatBytes(keys.history(key, 0n), new Uint8Array(1));
-  for await (const [entry] of engine.scan({ gte, lt }, { snapshot, limit: 1 })) {
-    if (entry === undefined || isTombstone(entry.value)) return undefined;
-    return new CommittedRecord(collection, key, entry.value);
-  }
+  // A tombstone lies directly above the version that it ends, so the first entry can be too new.
+  for await (const batch of engine.scan({ gte, lt }, { snapshot, limit: 2 }))
+    for (const { value } of batch)
+      if (timestampOf(value) <= readTimestamp)
+        return isTombstone(value) ? undefined : new CommittedRecord(collection, key, value);
   return undefined;
 }
 

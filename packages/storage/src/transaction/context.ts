@@ -1,5 +1,5 @@
 import type { Env, Value } from '@themisdb/base';
-import type { KvEngine, KvEntry, KvRange, KvSnapshot, ScanOptions } from '@themisdb/kv';
+import type { KvBlock, KvEngine, KvEntry, KvRange, KvSnapshot, ScanOptions } from '@themisdb/kv';
 import type { IndexKinds } from '../catalog/index-kinds.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { CollectionRules } from '../contract/store.ts';
@@ -27,6 +27,8 @@ import type { KeyMaker } from './key-maker.ts';
 import type { RetryPriority } from './retry-priority.ts';
 import type { TransactionState } from './state.ts';
 import type { Effects } from './validation.ts';
+import type { Stager } from '../contract/staging.ts';
+import type { WriteBufferMark } from './write-buffer.ts';
 
 /** The dependencies of a transaction, whether it runs on one shard or across several. */
 export interface TransactionContext {
@@ -80,6 +82,29 @@ export interface TransactionContext {
   awaitRemovals?(state: TransactionState, keys: readonly KeyText[]): Promise<void>;
   /** Returns the version of the writes. */
   commit(state: TransactionState): Promise<Timestamp>;
+  /** The services for bulk work. Only the coordinator provides them. */
+  readonly bulk?: {
+    readonly shards: ReadonlyMap<number, Stager>;
+    /** Returns the locks of a transaction that has no others. */
+    tableLocks(state: TransactionState): TableLocks;
+    /** Scans a region of a collection, with one source for each shard. */
+    scanRegion(
+      view: TransactionView,
+      collectionId: number,
+      region: Uint8Array,
+    ): Promise<readonly AsyncIterable<KvBlock>[]>;
+  };
+}
+
+/** The locks that take the place of row locks and validation for staged writes. The commit checks that they are held. */
+export interface TableLocks {
+  /** Excludes the other writers of a table until the transaction ends. @throws 55P03 after `timeoutMs`. */
+  lock(collectionId: number, timeoutMs?: number): Promise<void>;
+  /** @throws WRITE_CONFLICT if a record of a locked table was written after the snapshot. */
+  mustBeUnchanged(collectionId: number): Promise<void>;
+  /** Called when writes have left the buffer, which invalidates its positions after `mark`. */
+  onEvicted?(mark: WriteBufferMark): void;
+  close?(): void;
 }
 
 /** The parts of one open shard that validate and write a transaction. */

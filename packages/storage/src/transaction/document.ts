@@ -1,4 +1,4 @@
-import { tokenOf } from '@themisdb/sharding';
+import { tokenOf, uuidOfKey } from '@themisdb/sharding';
 import type { TransactionState } from './state.ts';
 import {
   isObject,
@@ -8,7 +8,7 @@ import {
   type ValueObject,
   ByteWriter,
 } from '@themisdb/base';
-import { isName, keyBytesMax, splitEntityId, themisError } from '@themisdb/protocol';
+import { isName, keyBytesMax, splitEntityId, themisError, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import {
   beginDocument,
@@ -21,6 +21,7 @@ import {
 import type { StoreLimits } from '../format/limits.ts';
 import { checkEnds, mustHavePrefix, mustPrefix } from '../catalog/shard-key.ts';
 import { rowCodecOf, type RecordFormat } from '../format/codec/row-codec.ts';
+import type { CollectionRules } from '../contract/store.ts';
 
 /** The derived system attributes. They are never stored, and are ignored in input documents. */
 const derived: ReadonlySet<string> = new Set(['_id', '_rev', '_urn']);
@@ -63,6 +64,22 @@ export function generateKey(state: TransactionState, collection: CollectionInfo)
   )
     key = context.keyMaker.next();
   return key;
+}
+
+/** Applies the rules to a document that is about to be inserted, and gives it its key. */
+export function storedFormOf(
+  state: TransactionState,
+  collection: CollectionInfo,
+  rules: CollectionRules | undefined,
+  given: ValueObject,
+  isStatement: boolean,
+): KeyChoice & { readonly uuid: Uuid; readonly document: ValueObject } {
+  const prepared =
+    rules?.prepare?.(given, { operation: 'insert', isStatement, origin: state.origin }) ?? given;
+  const { key, isMade } = keyOfNew(() => generateKey(state, collection), collection, prepared);
+  const plain = toStored(collection, prepared, key);
+  const uuid = uuidOfKey(collection, key);
+  return { key, isMade, uuid, document: rules?.encrypt?.(plain, uuid) ?? plain };
 }
 
 export function keyExists({ name }: CollectionInfo, key: string): Error {

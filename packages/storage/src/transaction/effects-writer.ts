@@ -6,14 +6,16 @@ import { encodeChanges, type ChangeRecord } from '../format/change-codec.ts';
 import type { CommandWriter } from '../format/command.ts';
 import { encodeCount } from '../format/counters.ts';
 import { encodeRemovedKey } from '../format/entity-key.ts';
-import { makeTombstone } from '../format/envelope.ts';
-import { keyText, metaName, ownerBytes } from '../format/keys.ts';
-import type { CommittedRecord } from '../format/record.ts';
+import { envelopeBytes, isStaged, makeTombstone, writeEnvelope } from '../format/envelope.ts';
+import { keyText, metaName, ownerBytes, space, type KeySpace } from '../format/keys.ts';
 import { timestampOfMs } from '../format/timestamp.ts';
 import type { Written } from '../mvcc/recent-writes.ts';
 import type { ShardContext } from './context.ts';
 import type { Effects } from './validation.ts';
 import { periodOfKey } from '../format/timed-keys.ts';
+import { loadRecordOf } from '../format/loaded-changes.ts';
+import { tombstonesSpace, type StagedShare } from '../contract/staging.ts';
+import type { PendingRecord } from './write-buffer.ts';
 
 export interface CommitTimestamps {
   /** The timestamp of the command. */
@@ -45,7 +47,9 @@ export class EffectsWriter {
     earlier: readonly ChangeRecord[] = [],
   ): { readonly written: readonly Written[]; readonly undo: () => void } {
     const written: Written[] = [];
-    this.#records(command, at, written, [...earlier]);
+    const changes = [...earlier];
+    for (const share of this.#effects.staged ?? []) this.#link(command, share, at.version, changes);
+    this.#records(command, at, written, changes);
     this.#entries(command, written);
     this.#effects.points?.write(command, at.version, written);
     return { written, undo: this.writeCountsAndIdempotencyRecords(command, at, written) };
@@ -82,23 +86,20 @@ export class EffectsWriter {
     changes: ChangeRecord[],
   ): void {
     const { version } = at;
-    const { keyFilters, pages } = this.#context;
+    const { keyFilters, pages, statistics } = this.#context;
     this.#effects.writeBuffer.records.forEach((pending) => {
       const { key, committed } = pending;
-      const { body, collection, uuid } = pending.parts;
+      const { body, collection } = pending.parts;
       if (committed === undefined && body === undefined) return;
       written.push(pending);
       if (collection.namespace === systemNamespace) command.isUrgent = true;
       pages.invalidate(collection.id, key);
       if (committed === undefined) keyFilters.add(key);
+      else statistics.noteReplaced(collection.id);
       if (body === undefined) command.delete(key);
       else command.putRecord(key, body, version);
-      if (committed !== undefined) this.#history(command, committed, body, version);
-      const operation =
-        committed === undefined ? 'insert' : body === undefined ? 'remove' : 'update';
-      const previousVersion = committed?.version;
-      const detail = body === undefined ? encodeRemovedKey(collection, committed!) : undefined;
-      changes.push({ operation, collectionId: collection.id, uuid, previousVersion, detail });
+      const change = changeOf(pending, this.#context.keys, version, command);
+      if (change !== undefined) changes.push(change);
     });
     this.#effects.points?.logTo(changes);
     if (changes.length === 0) return;
@@ -106,17 +107,36 @@ export class EffectsWriter {
     command.changes(encodeChanges(at.timestamp, changes, extras));
   }
 
-  #history(
+  #link(
     command: CommandWriter,
-    committed: CommittedRecord,
-    body: Uint8Array | undefined,
+    share: StagedShare,
     version: Timestamp,
+    changes: ChangeRecord[],
   ): void {
-    const { keys, statistics } = this.#context;
-    const { recordKey } = committed;
-    statistics.noteReplaced(committed.collection.id);
-    command.put(keys.history(recordKey, committed.version), committed.envelope);
-    if (body === undefined) command.put(keys.history(recordKey, version), makeTombstone(version));
+    const { keys } = this.#context;
+    const envelope = new Uint8Array(envelopeBytes);
+    writeEnvelope(envelope, 0, version);
+    for (const { space: of, owner, sketch } of share.parts) {
+      const from = keys.staged(share.id, keys.owned(of, owner));
+      const region =
+        of === space.loaded
+          ? keys.loaded(version, share.id)
+          : keys.owned(of === tombstonesSpace ? space.history : of, owner);
+      command.write({
+        type: 'link',
+        region,
+        from,
+        header:
+          of === space.record
+            ? envelope
+            : of === tombstonesSpace
+              ? makeTombstone(version)
+              : undefined,
+      });
+      if (sketch !== undefined) addStatistics(command, keys, owner, sketch);
+    }
+    command.deletePrefix(keys.staged(share.id));
+    if (share.changes > 0) changes.push(loadRecordOf(share));
   }
 
   #entries(command: CommandWriter, written: Written[]): void {
@@ -159,4 +179,38 @@ export class EffectsWriter {
     });
     return () => previous.forEach((count, id) => counters.set(id, count));
   }
+}
+
+/** Passes the statistics of linked index entries to all replicas. */
+export function addStatistics(
+  command: CommandWriter,
+  keys: KeySpace,
+  index: number,
+  sketch: Uint8Array,
+): void {
+  command.put(keys.meta(metaName.linkedStatistics, index), sketch);
+  command.delete(keys.meta(metaName.linkedStatistics, index));
+}
+
+/**
+ * Puts the history of a written record, and returns its change. If the transaction has staged an earlier write of the
+ * record, that has kept the old version already, and its change also stands for an update.
+ */
+export function changeOf(
+  { key, committed, parts: { body, collection, uuid } }: PendingRecord,
+  keys: KeySpace,
+  version: Timestamp,
+  history: Pick<CommandWriter, 'put'>,
+): ChangeRecord | undefined {
+  const previousVersion = committed?.version === 0n ? undefined : committed?.version;
+  if (committed !== undefined) {
+    if (!isStaged(committed.envelope))
+      history.put(keys.history(key, committed.version), committed.envelope);
+    else if (body !== undefined) return undefined;
+  }
+  if (body === undefined && previousVersion !== undefined)
+    history.put(keys.tombstone(key, previousVersion), makeTombstone(version));
+  const operation = committed === undefined ? 'insert' : body === undefined ? 'remove' : 'update';
+  const detail = body === undefined ? encodeRemovedKey(collection, committed!) : undefined;
+  return { operation, collectionId: collection.id, uuid, previousVersion, detail };
 }

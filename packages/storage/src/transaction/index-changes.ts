@@ -161,10 +161,8 @@ export function checkOwners(
     const isFree = holder === undefined;
     const isOwn = !isFree && equalBytes(holder, recordKey.subarray(-ownerBytes));
     if (change.value === undefined) {
-      // The index build may reserve this value for the entity before the transaction commits. Watch the key,
-      // so that this causes a conflict.
-      if (!isOwn) state.guards.add(text);
-      return isOwn;
+      // The index build may be about to reserve this value for the entity, and must see that it is freed.
+      return isOwn || isFree;
     }
     if (!isFree && !isOwn) {
       if (tryDeferClaim(state, draft, change)) return false;

@@ -38,6 +38,13 @@ export class ReadSet {
     if (this.#ranges.length > rangesMax) this.#coarsen();
   }
 
+  /** Adds ranges, and forgets the keys within them. */
+  widen(ranges: readonly TextRange[]): void {
+    for (const key of this.#keys)
+      if (ranges.some(({ gte, lt }) => gte <= key && key < lt)) this.#keys.delete(key);
+    this.#ranges = mergeOverlapping([...this.#ranges, ...ranges]);
+  }
+
   /** Adds a range that is being scanned. Only the part scanned so far counts as read. */
   addOpenRange(gte: KeyText, lt: KeyText, reverse = false): OpenRange {
     const range = new OpenRange(gte, lt, reverse);

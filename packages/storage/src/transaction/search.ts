@@ -1,3 +1,4 @@
+import { uuidFromBytes } from '@themisdb/protocol';
 import type { Value } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { EntityChange } from '../index/segments/index-reader.ts';
@@ -5,6 +6,8 @@ import type { SearchHit, SearchRequest } from '../contract/search-index.ts';
 import { keyText, rangeOf, space } from '../format/keys.ts';
 import { mustBeUsable } from './reader.ts';
 import type { TransactionState } from './state.ts';
+import { getNewest, scanStaged } from './bulk/staged-reads.ts';
+import { CommittedRecord } from '../format/record.ts';
 
 /**
  * Searches an index over the snapshot and the transaction's own writes. A serializable
@@ -16,7 +19,7 @@ export async function* searchIndex(
   given: IndexInfo,
   request: SearchRequest,
 ): AsyncIterableIterator<readonly SearchHit[]> {
-  const own = ownWrites(state, collection);
+  const own = await ownWrites(state, collection);
   const index = mustBeUsable(state, given);
   const { indexReader } = state.context;
   for await (const hits of indexReader.search(state.view, index, request, own)) {
@@ -32,7 +35,7 @@ export async function* measureIndex(
   given: IndexInfo,
   query: Value,
 ): AsyncGenerator<void, readonly number[], void> {
-  const own = ownWrites(state, collection);
+  const own = await ownWrites(state, collection);
   const index = mustBeUsable(state, given);
   const measuring = state.context.indexReader.measure(state.view, index, query, own);
   let next = await measuring.next();
@@ -44,11 +47,39 @@ export async function* measureIndex(
 }
 
 /** Marks the whole collection as read, and returns the transaction's writes to it. */
-function ownWrites(state: TransactionState, collection: CollectionInfo): readonly EntityChange[] {
+async function ownWrites(
+  state: TransactionState,
+  collection: CollectionInfo,
+): Promise<readonly EntityChange[]> {
   state.mustBeOpen();
   const range = rangeOf(state.context.keys.owned(space.record, collection.id));
   const whole = { gte: keyText(range.gte), lt: keyText(range.lt) };
   state.reads?.addRange(whole);
   const own = state.writeBuffer.records.slice(whole.gte, whole.lt);
-  return own.map(({ parts: { uuid }, committed, after }) => ({ uuid, committed, after }));
+  const buffered = own.map(({ parts: { uuid }, committed, after }) => ({ uuid, committed, after }));
+  const layers = state.layers?.filter(({ collectionId }) => collectionId === collection.id) ?? [];
+  if (layers.length === 0) return buffered;
+  // The indexes know staged rows only after the commit.
+  const changes = new Map<string, EntityChange>();
+  let bytes = 0;
+  for (const layer of layers)
+    for (const area of layer.areas)
+      for await (const batch of scanStaged(area, range, false)) {
+        const stored = await getNewest(
+          layer,
+          batch.map(({ key }) => key),
+          false,
+        );
+        for (const [i, { key, value }] of batch.entries()) {
+          const [committed, after] = [stored[i], value].map(
+            (each) => each && new CommittedRecord(collection, key, each),
+          );
+          const uuid = uuidFromBytes(key, key.length - 16);
+          changes.set(uuid, { uuid, committed, after });
+          state.mustFit((bytes += (value?.length ?? 0) + 300), 0);
+        }
+      }
+  for (const change of buffered)
+    changes.set(change.uuid, { ...(changes.get(change.uuid) ?? change), after: change.after });
+  return [...changes.values()];
 }

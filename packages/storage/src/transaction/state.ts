@@ -1,4 +1,4 @@
-import { assert, retentionNowMs, type Lease } from '@themisdb/base';
+import { assert, hasCode, retentionNowMs, TimeSlice, type Lease } from '@themisdb/base';
 import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
 import type { KvSnapshot } from '@themisdb/kv';
 import { tokenOf } from '@themisdb/sharding';
@@ -15,17 +15,26 @@ import type { CommittedRecord, VersionCell } from '../format/record.ts';
 import { provisionalFrom } from '../format/timestamp.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
-import type { TransactionContext } from './context.ts';
+import type { TableLocks, TransactionContext } from './context.ts';
 import { ReadSet } from './read-set.ts';
 import { waitUntil, type PriorityHolder, type WaitFor } from './retry-priority.ts';
-import { WriteBuffer, type WriteBufferMark } from './write-buffer.ts';
+import {
+  WriteBuffer,
+  type PendingEntry,
+  type PendingRecord,
+  type WriteBufferMark,
+} from './write-buffer.ts';
 import { DeferredConstraints, type PendingViolations } from './deferred-constraints.ts';
+import { StagedLayer } from './bulk/staged-layer.ts';
+import { withStagedReads } from './bulk/staged-reads.ts';
+import { isSpillDue, spillLargest } from './bulk/spill.ts';
 
 const obstaclesMax = 1000;
+const violationsMax = 100_000;
 
 /** The state shared by the read, write and commit paths of one transaction. */
 export class TransactionState {
-  readonly context: TransactionContext;
+  context: TransactionContext;
   view: TransactionView;
   readonly readOnly: boolean;
   readonly asOf: Timestamp | undefined;
@@ -41,8 +50,10 @@ export class TransactionState {
   /** The checks that wait for the end of an SQL statement. Undefined outside a statement. */
   deferred: (() => Promise<void>)[] | undefined;
   readonly origin: WriteOrigin = { user: undefined, clock: undefined };
-  /** Set during a bulk load. It requests that the rows be checked again at the end of the load. */
-  postponeCheck: (() => void) | undefined;
+  /** The writes that are staged on the shards, oldest first. */
+  layers: StagedLayer[] | undefined;
+  /** See `tableLocks`. */
+  heldTables: TableLocks | undefined;
   /** The id of a collection that the transaction could not write, because a migration has locked it. */
   awaitedLock: number | undefined;
   /** The key whose lock made the commit fail, with the prefix of its shard. */
@@ -65,6 +76,9 @@ export class TransactionState {
   #lastKey: { readonly id: number; readonly uuid: Uuid; readonly key: Uint8Array } | undefined;
   #nowMs: number | undefined;
   writes = 0;
+  /** The number of `writes` that are in `layers`. */
+  stagedWrites = 0;
+  #newestMark: WritesMark | undefined;
   /** See `Transaction.chargeTo`. */
   memory: Lease | undefined;
   // These are allocated on first use, because most transactions only read.
@@ -110,6 +124,7 @@ export class TransactionState {
       while (checks.length > 0)
         for (const check of checks.splice(0)) {
           await check();
+          if (this.deferred !== undefined && isSpillDue(this)) await spillLargest(this);
           if (this.isSliceOver()) await this.pause();
         }
     } finally {
@@ -117,8 +132,80 @@ export class TransactionState {
     }
   }
 
+  /** Runs a check before the end of its statement. After a violation, which a later write may mend, it is kept. */
+  async checkEarly(check: () => Promise<void>): Promise<void> {
+    try {
+      await check();
+    } catch (error) {
+      const mayWait =
+        hasCode(error, 'FOREIGN_KEY_VIOLATION', 'UNIQUE_VIOLATION') &&
+        (this.deferred?.length ?? Infinity) < violationsMax;
+      if (!mayWait) throw error;
+      this.deferred!.push(check);
+    }
+  }
+
   get hasWrites(): boolean {
-    return this.#writeBuffer?.isEmpty === false;
+    return this.#writeBuffer?.isEmpty === false || this.hasLayers;
+  }
+
+  get hasLayers(): boolean {
+    return this.layers !== undefined && this.layers.length > 0;
+  }
+
+  get tableLocks(): TableLocks {
+    return (this.heldTables ??= this.context.bulk!.tableLocks(this));
+  }
+
+  /** The caller must pass the layer to `addLayer`, or close it. */
+  openLayer(collectionId: number): Promise<StagedLayer> {
+    const { env, limits, bulk } = this.context;
+    return StagedLayer.open({ env, limits, shards: bulk!.shards }, collectionId);
+  }
+
+  addLayer(layer: StagedLayer): void {
+    if (this.status !== 'open') layer.close();
+    this.mustBeOpen();
+    if (this.layers === undefined) this.context = withStagedReads(this.context, (this.layers = []));
+    this.layers.push(layer);
+    this.lastRead = undefined;
+  }
+
+  /** Returns the newest layer of a collection, unless a savepoint needs it as it is. */
+  extensibleLayer(id: number): StagedLayer | undefined {
+    return this.layers
+      ?.slice(this.#newestMark?.layers)
+      .findLast(({ collectionId }) => collectionId === id);
+  }
+
+  /** Removes writes from the buffer, because they are staged now. */
+  evict(records: readonly PendingRecord[], entries: readonly PendingEntry[]): void {
+    const { writeBuffer } = this;
+    const mark = this.#newestMark?.buffer;
+    writeBuffer.records.evict(records, mark?.records);
+    writeBuffer.entries.evict(entries, mark?.entries);
+    writeBuffer.bytes = 0;
+    writeBuffer.records.forEach(
+      ({ parts: { body, committed } }) =>
+        (writeBuffer.bytes += (body?.length ?? 0) + (committed?.byteLength ?? 0) + 150),
+    );
+    writeBuffer.entries.forEach(
+      ({ key, value }) => (writeBuffer.bytes += key.length + (value?.length ?? 0) + 8),
+    );
+    this.stagedWrites =
+      this.points === undefined
+        ? this.writes - writeBuffer.records.size
+        : this.stagedWrites + records.length;
+    this.lastRead = this.lockedRow = undefined;
+    if (mark !== undefined) this.heldTables?.onEvicted?.(mark);
+  }
+
+  /** Returns a time slice whose pauses end with an error once the transaction is cancelled or has ended. */
+  timeSlice(): TimeSlice {
+    return new TimeSlice(this.context.env, async (yielding) => {
+      await this.waitFor(yielding);
+      this.mustBeOpen();
+    });
   }
 
   get waitFor(): WaitFor {
@@ -238,7 +325,8 @@ export class TransactionState {
    */
   mustFit(bytes: number, items: number): void {
     const { transactionWritesMax, transactionBytesMax } = this.context.limits;
-    if (this.writes >= transactionWritesMax) throw tooLarge(`${transactionWritesMax} writes`);
+    if (this.writes - this.stagedWrites >= transactionWritesMax)
+      throw tooLarge(`${transactionWritesMax} writes`);
     if (this.writeBuffer.bytes + bytes > transactionBytesMax)
       throw tooLarge(`${transactionBytesMax} bytes`);
     this.#charge(bytes + items * itemBytes);
@@ -246,14 +334,19 @@ export class TransactionState {
 
   /** The share of the tightest size limit that the transaction has used. */
   get usedShare(): number {
+    return this.shareOf(
+      this.writes - this.stagedWrites,
+      this.writeBuffer.bytes,
+      this.writeBuffer.items,
+    );
+  }
+
+  shareOf(writes: number, bytes: number, items: number): number {
     const { transactionWritesMax, transactionBytesMax } = this.context.limits;
-    const { writes, writeBuffer, memory } = this;
-    const ofMemory =
-      memory && (writeBuffer.bytes + writeBuffer.items * itemBytes) / memory.quota.leaseMax;
     return Math.max(
       writes / transactionWritesMax,
-      writeBuffer.bytes / transactionBytesMax,
-      ofMemory ?? 0,
+      bytes / transactionBytesMax,
+      (bytes + items * itemBytes) / (this.memory?.quota.leaseMax ?? Infinity),
     );
   }
 
@@ -264,7 +357,10 @@ export class TransactionState {
     const readBytes = (reads?.size ?? 0) * readKeyBytes + (this.violations?.bytes ?? 0);
     // Writes of time series points are held as separate objects outside the write buffer, so count them
     // too.
-    const items = writeBuffer.items + (this.points === undefined ? 0 : this.writes);
+    const items =
+      writeBuffer.items +
+      (this.points === undefined ? 0 : this.writes) +
+      (this.hasLayers ? (this.deferred?.length ?? 0) : 0);
     const bytes = writeBuffer.bytes + items * itemBytes + readBytes + moreBytes;
     if (bytes - memory.used < chargedTogether || memory.tryAdd(bytes - memory.used)) return;
     // Report a retryable error only if other requests hold more memory than this transaction needs. If they
@@ -278,16 +374,21 @@ export class TransactionState {
   /** Marks the writes so far. The caller must call `forgetMark` later. */
   mark(): WritesMark {
     const counts = this.#counts?.size ? new Map(this.#counts) : undefined;
-    return {
+    return (this.#newestMark = {
       buffer: this.writeBuffer.mark(),
       writes: this.writes,
       counts,
       violations: this.violations,
-    };
+      stagedWrites: this.stagedWrites,
+      layers: this.layers?.length ?? 0,
+      outer: this.#newestMark,
+    });
   }
 
   /** Undoes the writes after a mark, which stays valid. */
-  rollbackTo({ buffer, writes, counts, violations }: WritesMark): void {
+  rollbackTo({ buffer, writes, counts, violations, stagedWrites, layers }: WritesMark): void {
+    this.stagedWrites = stagedWrites;
+    if (this.layers !== undefined) this.#closeLayers(layers);
     if (this.#constraints !== undefined) this.#constraints.pending = violations;
     this.writeBuffer.rollbackTo(buffer);
     this.writeBuffer.mark();
@@ -296,7 +397,13 @@ export class TransactionState {
   }
 
   forgetMark(): void {
+    this.#newestMark = this.#newestMark!.outer;
     this.writeBuffer.forgetMark();
+  }
+
+  #closeLayers(kept: number): void {
+    for (const layer of this.layers!.splice(kept)) layer.close();
+    this.lastRead = undefined;
   }
 
   savepoint(): Savepoint {
@@ -312,6 +419,8 @@ export class TransactionState {
     assert(this.status === 'open' || this.status === 'committing', 'a transaction ends once');
     this.status = status;
     this.context.views.release(this.view);
+    if (this.layers !== undefined) this.#closeLayers(0);
+    this.heldTables?.close?.();
     this.memory?.close();
   }
 }
@@ -342,6 +451,9 @@ function provisionalVersion(context: TransactionContext): Timestamp {
 }
 
 interface WritesMark {
+  readonly outer: WritesMark | undefined;
+  readonly stagedWrites: number;
+  readonly layers: number;
   readonly violations: PendingViolations | undefined;
   readonly buffer: WriteBufferMark;
   readonly writes: number;

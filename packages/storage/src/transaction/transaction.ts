@@ -1,3 +1,4 @@
+import { packRuns } from '@themisdb/kv';
 import {
   rejecting,
   type Awaitable,
@@ -38,6 +39,7 @@ import type {
   NodeRows,
   PutOptions,
   RefusedRow,
+  RowLoader,
   Savepoint,
   ScanRequest,
   StatementClock,
@@ -62,6 +64,10 @@ import * as asOf from './as-of.ts';
 import * as reader from './reader.ts';
 import type { TransactionConstraints } from '../contract/constraints.ts';
 import { validatedError } from './run.ts';
+import { BulkLoader, partOf } from './bulk/loader.ts';
+import { isSpillDue, spillStatement } from './bulk/spill.ts';
+import type { LoadOptions, RunContent } from '../contract/loader.ts';
+import { regions, sentFileBytes } from '../format/regions.ts';
 
 /** Implements `Transaction` by delegating to the read, write and commit paths. */
 export class StoreTransaction implements Transaction {
@@ -260,6 +266,38 @@ export class StoreTransaction implements Transaction {
     return this.#writer().insertRows(rows);
   }
 
+  beginLoad(collection: CollectionInfo, options: LoadOptions = {}): RowLoader {
+    const writer = this.#writer();
+    return new BulkLoader(
+      { state: this.#state, transaction: this, writer },
+      writer.current(collection),
+      options,
+    );
+  }
+
+  spill(collection: CollectionInfo): Promise<void> | undefined {
+    return isSpillDue(this.#state) ? spillStatement(this.#state, collection) : undefined;
+  }
+
+  async *scanRuns(collection: CollectionInfo, content: RunContent): AsyncIterable<Uint8Array> {
+    const { context, view } = this.#state;
+    this.#state.mustBeOpen();
+    const { space, owner } = partOf(collection, content);
+    for (const blocks of await context.bulk!.scanRegion(
+      view,
+      collection.id,
+      context.keys.owned(space, owner),
+    ))
+      for await (const { file } of packRuns(
+        blocks,
+        { ...regions, hasFilter: () => false },
+        sentFileBytes(context.limits),
+      )) {
+        yield file;
+        this.#state.mustBeOpen();
+      }
+  }
+
   put(
     collection: CollectionInfo,
     document: ValueObject,
@@ -437,8 +475,8 @@ export class StoreTransaction implements Transaction {
 
   /** Whether the commit has nothing to write. */
   protected get isEmpty(): boolean {
-    const { writeBuffer, points, idempotencyRecords } = this.#state;
-    return writeBuffer.isEmpty && points === undefined && idempotencyRecords.size === 0;
+    const { hasWrites, points, idempotencyRecords } = this.#state;
+    return !hasWrites && points === undefined && idempotencyRecords.size === 0;
   }
 
   /** Sends the writes to the shards, and returns their version. */

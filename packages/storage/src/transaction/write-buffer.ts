@@ -264,10 +264,6 @@ function isOtherWrite(
 
 const isClaim = (entry: PendingEntry): boolean => entry.isClaim;
 
-function isAddition({ previous }: Undo<unknown>): boolean {
-  return previous === undefined;
-}
-
 /**
  * Pending items by key. The items are indexed lazily, in three stages. They start in a plain list if they
  * are known to be new, which is all that bulk inserts need. A hash map is built for lookups by key, and a
@@ -338,8 +334,10 @@ export class PendingMap<T extends { readonly text: KeyText }> {
   }
 
   forEachSince(position: number, visit: (item: T) => void): void {
-    for (let i = position; i < this.#undo.length; i++)
-      visit(this.#byText.get(this.#undo[i]!.text)!);
+    for (let i = position; i < this.#undo.length; i++) {
+      const item = this.#byText.get(this.#undo[i]!.text);
+      if (item !== undefined) visit(item);
+    }
   }
 
   someSince<Input>(
@@ -347,17 +345,29 @@ export class PendingMap<T extends { readonly text: KeyText }> {
     matches: (item: T, input: Input) => boolean,
     input: Input,
   ): boolean {
-    for (let i = position; i < this.#undo.length; i++)
-      if (matches(this.#byText.get(this.#undo[i]!.text)!, input)) return true;
+    for (let i = position; i < this.#undo.length; i++) {
+      const item = this.#byText.get(this.#undo[i]!.text);
+      if (item !== undefined && matches(item, input)) return true;
+    }
     return false;
   }
 
+  /** Removes items. Only the state that they had at the newest mark stays in memory, for a rollback. */
+  evict(items: readonly T[], mark: number | undefined): void {
+    this.#settle();
+    const before = new Map<KeyText, T | undefined>(items.map((item) => [item.text, item]));
+    for (const text of before.keys()) this.#byText.delete(text);
+    this.#sorted = undefined;
+    if (mark === undefined) return;
+    const since = this.#undo.splice(mark);
+    for (const { text, previous } of since.toReversed())
+      if (before.has(text)) before.set(text, previous);
+    for (const undo of since) if (!before.has(undo.text)) this.#undo.push(undo);
+    for (const [text, previous] of before)
+      if (previous !== undefined) this.#undo.push({ text, previous });
+  }
+
   rollbackTo(mark: number): void {
-    // A bulk load empties the buffer after each batch. Dropping the maps is faster than deleting each key.
-    if (mark === 0 && this.#undo.length === this.size && this.#undo.every(isAddition)) {
-      this.#map = this.#sorted = undefined;
-      this.#undo = [];
-    }
     while (this.#undo.length > mark) {
       const { text, previous } = this.#undo.pop()!;
       if (previous === undefined) {

@@ -27,7 +27,7 @@ import type {
 import { keyText, type KeyText } from '../format/keys.ts';
 import { CommittedRecord, type AnyRecord } from '../format/record.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
-import { keyExists, generateKey, keyOfNew, mergePatch, mustKey, toStored } from './document.ts';
+import { keyExists, mergePatch, mustKey, storedFormOf, toStored } from './document.ts';
 import { mustHoldSeries, mustNotHoldSeries } from '../series/check-points.ts';
 import {
   insertPoints,
@@ -100,6 +100,8 @@ interface DraftOptions extends InsertOptions {
   readonly isSeries?: boolean;
   /** The transaction already knows that this `_key` is absent, which saves a lookup. */
   readonly isAbsent?: boolean;
+  /** The documents have passed the rules that precede a write, and are encrypted. */
+  readonly isStored?: boolean;
 }
 
 const uncheckedDraftBytes = 1024 * 1024;
@@ -134,7 +136,7 @@ export class TransactionWriter {
     document: ValueObject,
     options: DraftOptions = {},
   ): Awaitable<WriteResult> {
-    const collection = this.#current(given);
+    const collection = this.current(given);
     const { check } = options;
     const uuid = check && uuidIn(collection, document);
     return andThen(uuid && this.#read(collection, uuid, {}), (before) => {
@@ -153,7 +155,7 @@ export class TransactionWriter {
     documents: readonly ValueObject[],
     options: DraftOptions = {},
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
-    const collection = this.#current(given);
+    const collection = this.current(given);
     if (collection.model === 'timeseries' && options.isSeries !== true)
       return insertPoints(this.#state, collection, documents, this.#createSeries);
     const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
@@ -218,7 +220,7 @@ export class TransactionWriter {
     this.insertMany(collection, documents, { isSeries: true });
 
   async putPoints(given: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten> {
-    const collection = mustHoldSeries(this.#current(given));
+    const collection = mustHoldSeries(this.current(given));
     return putPoints(this.#state, collection, series, this.#createSeries);
   }
 
@@ -226,12 +228,12 @@ export class TransactionWriter {
     given: CollectionInfo,
     points: readonly Value[],
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
-    return removePoints(this.#state, mustHoldSeries(this.#current(given)), points);
+    return removePoints(this.#state, mustHoldSeries(this.current(given)), points);
   }
 
   async insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
     assert(rows instanceof RowBatch, 'rows come from a RowEncoder');
-    const collection = this.#current(rows.collection);
+    const collection = this.current(rows.collection);
     if (mayInsertRows(this.#state, collection, rows))
       return insertRows(this.#state, collection, rows);
     const documents = Array.from({ length: rows.count }, (_, i) => rows.document(i));
@@ -244,7 +246,7 @@ export class TransactionWriter {
     document: ValueObject,
     options: PutOptions = {},
   ): Awaitable<WriteResult> {
-    const collection = mustNotHoldSeries(this.#current(given));
+    const collection = mustNotHoldSeries(this.current(given));
     const uuid = uuidIn(collection, document);
     if (uuid === undefined) return this.insert(collection, document, options);
     return andThen(this.#read(collection, uuid, options), (before) => {
@@ -265,7 +267,7 @@ export class TransactionWriter {
     document: ValueObject,
     options: WriteOptions = {},
   ): Awaitable<WriteResult> {
-    const collection = mustNotHoldSeries(this.#current(given));
+    const collection = mustNotHoldSeries(this.current(given));
     return andThen(this.#mustRead(collection, uuid, options), (before) =>
       this.#rewrite('replace', { collection, uuid, before }, () => document),
     );
@@ -277,14 +279,14 @@ export class TransactionWriter {
     patch: ValueObject,
     options: WriteOptions = {},
   ): Awaitable<WriteResult> {
-    const collection = mustNotHoldSeries(this.#current(given));
+    const collection = mustNotHoldSeries(this.current(given));
     return andThen(this.#mustRead(collection, uuid, options), (before) =>
       this.#patch({ collection, uuid, before }, patch, options),
     );
   }
 
   remove(given: CollectionInfo, uuid: Uuid, options: WriteOptions = {}): Awaitable<WriteResult> {
-    const collection = this.#current(given);
+    const collection = this.current(given);
     return andThen(this.#mustRead(collection, uuid, options), (before) => {
       const old = storedDocument(collection, before);
       const parts = { uuid, key: old['_key'] as string, before, document: undefined, old };
@@ -351,7 +353,6 @@ export class TransactionWriter {
       before,
       after,
       isDeferred: true,
-      postpone: this.#state.postponeCheck,
     };
     if (afterWrite) this.#state.deferred!.push(() => afterWrite(this.#transaction, write));
     return result;
@@ -386,7 +387,7 @@ export class TransactionWriter {
   }
 
   /** The collection as it is now; its indexes may have changed since the caller looked it up. */
-  #current(given: CollectionInfo): CollectionInfo {
+  current(given: CollectionInfo): CollectionInfo {
     this.#state.mustBeOpen();
     if (this.#state.readOnly)
       throw themisError('BAD_REQUEST', { message: 'the transaction is read-only' });
@@ -427,17 +428,13 @@ export class TransactionWriter {
     given: ValueObject,
     options: DraftOptions,
   ): Awaitable<Draft> {
-    const isStatement = this.#state.deferred !== undefined;
-    const { origin } = this.#state;
-    const prepared = rules?.prepare?.(given, { operation: 'insert', isStatement, origin }) ?? given;
-    const { key, isMade } = keyOfNew(
-      () => generateKey(this.#state, collection),
+    const { key, isMade, uuid, document } = storedFormOf(
+      this.#state,
       collection,
-      prepared,
+      options.isStored === true ? undefined : rules,
+      given,
+      this.#state.deferred !== undefined,
     );
-    const plain = toStored(collection, prepared, key);
-    const uuid = uuidOfKey(collection, key);
-    const document = rules?.encrypt?.(plain, uuid) ?? plain;
     const isKnown = options.isAbsent === true;
     const parts = { uuid, key, before: undefined, document, old: undefined, isMade, isKnown };
     return this.#draft('insert', collection, parts);

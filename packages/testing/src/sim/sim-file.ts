@@ -45,6 +45,12 @@ export class SimFile implements DiskFile {
     });
   }
 
+  /** Succeeds for about half of all positions, so that both kinds of read are exercised. */
+  tryRead(position: number, length: number): Uint8Array | undefined {
+    assert(!this.#closed, () => `${this.path} is used after close`);
+    return position % 2 === 0 ? this.#inode.read(position, length) : undefined;
+  }
+
   write(position: number, bytes: Uint8Array): Promise<void> {
     const note = bytesNote(position, bytes);
     return this.#change(

@@ -29,6 +29,8 @@ const unlimited: StoreLimits = {
   depthMax: Infinity,
   attributesMax: Infinity,
   transactionWritesMax: Infinity,
+  bulkBytesMin: Infinity,
+  sortBytes: Infinity,
   transactionBytesMax: Infinity,
 };
 

@@ -168,11 +168,17 @@ export class RunSpools implements ValueSpools {
 }
 
 /** Reads all input before it emits the first row, so that the effects of later operators cannot change it. */
-export async function* readFirst(input: Batches, run: Run, nodeId: number): Batches {
+export async function* readFirst(
+  input: Batches,
+  run: Run,
+  nodeId: number,
+  onCount?: (rows: number) => void,
+): Batches {
   const spool = new Spool(run, nodeId);
   try {
     for await (const batch of input) await spool.add(batch);
     await spool.finish();
+    onCount?.(spool.length);
     yield* spool.batches();
   } finally {
     spool.close();

@@ -142,6 +142,7 @@ const committed = {
 /** Starts an import that sends enough data for one commit, waits for that commit, and then stalls. */
 async function pausedImport(more = {}): Promise<{
   readonly outgoing: ClientRequest;
+  readonly passedMs: number;
   readonly response: Promise<TestResponse>;
 }> {
   const outgoing = request(`${server.url}/collections/c/import`, {
@@ -154,12 +155,17 @@ async function pausedImport(more = {}): Promise<{
     outgoing.on('error', reject);
   });
   outgoing.write('{"n":1}\n'.repeat(9000));
+  await inFlight(1);
+  let passedMs = 0;
   await until(async () => {
+    // The lines wait a second for others.
+    time.advance(200);
+    passedMs += 200;
     await pause();
     return (await server.send('GET', '/collections/c?count=exact')).json.count === 8000;
   });
   await pause();
-  return { outgoing, response };
+  return { outgoing, response, passedMs };
 }
 
 test('an import waits for a paused client indefinitely, unless the client set a timeout', async () => {
@@ -170,8 +176,8 @@ test('an import waits for a paused client indefinitely, unless the client set a 
 });
 
 test('an import ends at the timeout of the client, even while the client pauses', async () => {
-  const { response } = await pausedImport({ 'x-request-timeout': '400000' });
-  time.advance(399_000);
+  const { response, passedMs } = await pausedImport({ 'x-request-timeout': '400000' });
+  time.advance(399_000 - passedMs);
   await inFlight(1);
   time.advance(2_000);
   expect((await response).json.error).toMatchObject(committed);

@@ -1,3 +1,4 @@
+import { regions } from '@themisdb/storage/internal';
 import { firstReplicaOf } from '@themisdb/cluster';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
@@ -12,7 +13,16 @@ import {
   type DatabaseLimits,
 } from '@themisdb/database';
 import { defaultNamespace } from '@themisdb/protocol';
-import { makeMemoryEngine, withApplyBuffer, type KvEngine } from '@themisdb/kv';
+import {
+  innerRegionBytes,
+  keyOfInner,
+  makeMemoryEngine,
+  removeSortFiles,
+  withApplyBuffer,
+  withLayers,
+  type KvEngine,
+  type LayersOptions,
+} from '@themisdb/kv';
 import { openRocksDB } from '@themisdb/kv-rocksdb';
 import { checkCollectionSpec } from '@themisdb/models';
 import {
@@ -36,7 +46,6 @@ import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
 import {
   isRecordKey,
   ownedPrefixBytes,
-  regionBytesOf,
   type Retention,
   type RulesFactory,
   type Shard,
@@ -109,6 +118,8 @@ export interface OpenDataOptions extends OpenOptions {
   readonly memoryPlan?: Partial<MemoryPlan> | undefined;
   readonly segmentLimits?: ReplicaOptions['segmentLimits'];
   readonly drainOperations?: number | undefined;
+  /** Smaller thresholds for sorted runs, in tests. */
+  readonly layers?: Partial<LayersOptions> | undefined;
   /** Overrides options of every replica, so that a simulation reaches their limits with little data. */
   readonly replicaOptions?: ReplicaOptions | undefined;
   /** Called with the query that is about to run on the event loop, and with undefined when it yields. */
@@ -183,7 +194,13 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const openEngine = async (): Promise<KvEngine> => {
     const engine =
       options.openEngine?.() ?? (isMemory ? makeMemoryEngine() : openRocks(env, memory, reserve));
-    return withApplyBuffer(await engine, {
+    const layers = {
+      ...regions,
+      folder: 'state/runs',
+      cacheBytes: memory.runCacheBytes,
+      ...options.layers,
+    };
+    return withApplyBuffer(isMemory ? await engine : await withLayers(await engine, env, layers), {
       timers: env.timers,
       drainOperations: options.drainOperations,
     });
@@ -197,6 +214,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const openAll = isMemory ? openNew : hasCopies ? openOrRebuild : openOrFailIfCorrupt;
   const { engine, parts } = await openAll(env, openEngine, openOn);
   await version.save();
+  if (disk !== undefined) await removeSortFiles(disk);
   const { wal, held } = parts;
   const shards = held.replicas;
   const firstMap = equalArcs(held.first ?? held.count);
@@ -329,7 +347,16 @@ async function openReplicasOn(
         historyBytesMax: () => historyBytesMax / Math.max(1, held.replicas.size),
       }),
     };
-    const shared = { rules, indexKinds, rebuild, retention, indexMemoryBytes, segmentLimits };
+    const limits = { sortBytes: Math.min(256 * 2 ** 20, Math.floor(memory.workingBytes / 6)) };
+    const shared = {
+      limits,
+      rules,
+      indexKinds,
+      rebuild,
+      retention,
+      indexMemoryBytes,
+      segmentLimits,
+    };
     const onDisk = { diskAdmission: reserve, checkpointBytes: reserve?.bufferBytes };
     await held.open(replicas, { ...shared, ...onDisk, ...options.replicaOptions }, env.log);
     return { wal, held };
@@ -370,7 +397,7 @@ function openRocks(
     writeBufferBytes: Math.min(memory.memtableBytes, reserve?.bufferBytes ?? Infinity),
     findsDeletedRanges: reserve?.isNear === true,
     regionPrefixBytes: ownedPrefixBytes,
-    regionBytes: regionBytesOf,
-    isRow: isRecordKey,
+    regionBytes: innerRegionBytes(regions.regionBytes),
+    isRow: (key) => isRecordKey(keyOfInner(key)),
   });
 }

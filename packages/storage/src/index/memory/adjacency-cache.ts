@@ -88,7 +88,7 @@ export class AdjacencyCache {
     for (const [id, builds] of this.#builds) {
       const collection = views.current.catalog.byId(id);
       const newest = builds.at(-1);
-      if (collection === undefined) this.#remove(id);
+      if (collection === undefined) this.remove(id);
       else if (builds.some(({ lists }) => lists.isFull)) this.#evict(id);
       else if (newest?.isLoaded !== true) continue;
       else if (builds.length > 1) {
@@ -107,7 +107,7 @@ export class AdjacencyCache {
   }
 
   clear(): void {
-    for (const id of this.#builds.keys()) this.#remove(id);
+    for (const id of this.#builds.keys()) this.remove(id);
   }
 
   async close(): Promise<void> {
@@ -116,7 +116,7 @@ export class AdjacencyCache {
     await this.#loads;
   }
 
-  #remove(id: number): void {
+  remove(id: number): void {
     for (const build of this.buildsOf(id)) build.stop();
     this.#builds.delete(id);
   }

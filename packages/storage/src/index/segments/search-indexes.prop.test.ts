@@ -156,7 +156,7 @@ test.each(sampleByEffort([1, 2, 4], 1))(
           // The replica was offline for so long that the entries it needs were truncated.
           sent.length = 0;
           const state = leader.machine.hold();
-          await replica.machine.install(state.entries());
+          await replica.machine.install(state.runs());
           state.release();
         } else await replica.machine.apply(sent.splice(0));
         await compare();

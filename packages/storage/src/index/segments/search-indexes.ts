@@ -14,7 +14,7 @@ import type { CollectionInfo, IndexInfo, InMemoryStatistics } from '../../contra
 import { closingError } from '../../contract/errors.ts';
 import { setU53 } from '../../format/codec/integers.ts';
 import type { Counters } from '../../format/counters.ts';
-import type { KeySpace } from '../../format/keys.ts';
+import { ownerOf, space, spaceOf, type KeySpace } from '../../format/keys.ts';
 import type { ReadViews } from '../../mvcc/read-views.ts';
 import { AdjacencyCache } from '../memory/adjacency-cache.ts';
 import { recordWritesIn, type RecordWrite } from '../memory/record-writes.ts';
@@ -69,6 +69,8 @@ export class SearchIndexes implements MemoryHolder {
   #clearing: Promise<void> | undefined;
   /** The background work of indexes that were stopped. */
   #stopped: Promise<unknown> = Promise.resolve();
+  /** The indexes that have to be built again, because the last batch has linked records. */
+  readonly #outdated: number[] = [];
   #allowedBytes: number;
   #isClosed = false;
   #waitsForSpace = true;
@@ -130,7 +132,7 @@ export class SearchIndexes implements MemoryHolder {
     const writes = recordWritesIn(operations, this.#deps.keys, ids);
     for (const [id, { index, collection, segmented }] of this.#byId) {
       const own = writes.get(collection.id);
-      if (!declared.has(id)) {
+      if (!declared.has(id) || linksRecords(batch, collection.id)) {
         // The index stays visible until the batch is written, which takes long on a full disk.
         segmented.store.stopWriting(replacedError(index));
         operations.push(deletePrefix(this.#local.index(id)));
@@ -145,13 +147,15 @@ export class SearchIndexes implements MemoryHolder {
 
   /** Applies the record writes of a batch. `at` is the log index after the batch. */
   note({ operations, writes }: JournaledBatch, at: number): void {
-    for (const { collection, segmented } of this.#byId.values()) {
+    for (const { index, collection, segmented } of this.#byId.values()) {
       const own = writes.get(collection.id);
-      if (own !== undefined) segmented.note(own, at);
+      if (linksRecords(operations, collection.id)) this.#outdated.push(index.id);
+      else if (own !== undefined) segmented.note(own, at);
     }
     const { adjacency } = this;
     if (adjacency.isEmpty) return;
     const ids = new Set(adjacency.collectionIds());
+    for (const id of ids) if (linksRecords(operations, id)) adjacency.remove(id);
     for (const [id, own] of recordWritesIn(operations, this.#deps.keys, ids))
       adjacency.note(id, own, at);
   }
@@ -159,6 +163,10 @@ export class SearchIndexes implements MemoryHolder {
   /** Starts and stops indexes and their background work. Requires the current view to match the engine. */
   follow(): void {
     if (this.#isClosed) return;
+    while (this.#outdated.length > 0) {
+      this.#remove(this.#outdated.pop()!);
+      this.#catalog = undefined;
+    }
     if (this.#deps.views.current.catalog !== this.#catalog) this.#followCatalog(false);
     if (this.#byId.size === 0 && this.adjacency.isEmpty) return;
     this.adjacency.follow();
@@ -389,4 +397,13 @@ function statisticsOf(
   const { isLoaded, waiting, bytes } = of;
   const entities = isLoaded ? count : Math.min(count, of.entities);
   return { state: isLoaded ? 'ready' : 'loading', entities, expected: count, waiting, bytes };
+}
+
+function linksRecords(batch: readonly KvWrite[], collectionId: number): boolean {
+  return batch.some(
+    (write) =>
+      write.type === 'link' &&
+      spaceOf(write.region) === space.record &&
+      ownerOf(write.region) === collectionId,
+  );
 }

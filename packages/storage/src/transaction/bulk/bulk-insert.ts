@@ -77,7 +77,7 @@ export class BulkInsert implements BulkWrites {
     return accepted.some((row) => {
       const at = row * recordKeyBytes;
       // A key that is not in the Bloom filter has never been written.
-      if (filter !== undefined && !filter.mayHaveAt(keys, at, at + recordKeyBytes)) return false;
+      if (filter !== undefined && !filter.mayHave(keys, at, at + recordKeyBytes)) return false;
       return recent.changedSince(keyText(keys.subarray(at, at + recordKeyBytes)), index);
     });
   }
@@ -155,7 +155,7 @@ export class BulkInsert implements BulkWrites {
     const filter = keyFilters.filterOf(space.record, id);
     if (filter !== undefined) {
       for (const row of accepted)
-        filter.addAt(keys, row * recordKeyBytes, (row + 1) * recordKeyBytes);
+        filter.add(keys, row * recordKeyBytes, (row + 1) * recordKeyBytes);
       keyFilters.shrink(space.record, id);
     }
     if (!pages.hasPages(id)) return;

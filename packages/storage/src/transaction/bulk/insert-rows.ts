@@ -1,9 +1,6 @@
-import { tokenOfBytes, tokenOfShardKey } from '@themisdb/sharding';
-import { writeUuidOfKey, writeUuidText } from '@themisdb/protocol';
-import { setU32 } from '../../format/codec/integers.ts';
 import type { CollectionInfo } from '../../contract/catalog.ts';
 import type { RefusedRow } from '../../contract/transaction.ts';
-import { keyText, recordKeyBytes, space, uuidOffsetInRecordKey } from '../../format/keys.ts';
+import { keyText, recordKeyBytes, space } from '../../format/keys.ts';
 import type { TransactionContext } from '../context.ts';
 import { keyExists } from '../document.ts';
 import type { TransactionState } from '../state.ts';
@@ -11,9 +8,7 @@ import { BulkInsert } from './bulk-insert.ts';
 import type { RowBatch } from './encoded-rows.ts';
 import { takesRows } from './row-encoder.ts';
 import { RowTable } from './row-table.ts';
-
-const uuidAt: number = uuidOffsetInRecordKey();
-const tokenAt: number = uuidAt - 8;
+import { ownerWriter } from './owner.ts';
 
 /** Whether the rows can be buffered without being decoded. If not, they must go through `insertMany`. */
 export function mayInsertRows(
@@ -25,6 +20,7 @@ export function mayInsertRows(
   const { limits, home } = context;
   return (
     writeBuffer.isEmpty &&
+    state.layers === undefined &&
     takesRows(home, collection) &&
     writes + rows.count <= limits.transactionWritesMax &&
     rows.bytes.length * 2 + rows.count * 512 <= limits.transactionBytesMax
@@ -70,12 +66,6 @@ export async function insertRows(
   return refused;
 }
 
-const tokenWords = new Uint32Array(2);
-const tokenValue = new BigUint64Array(tokenWords.buffer);
-tokenValue[0] = 1n;
-const lowWord = tokenWords[0] === 1 ? 0 : 1;
-const uuidText = new Uint8Array(36);
-
 /** The record keys of all rows, one after the other. */
 export function recordKeysOf(
   context: TransactionContext,
@@ -85,17 +75,12 @@ export function recordKeysOf(
   if (recordKeys?.collectionId === collection.id) return recordKeys.keys;
   const prefix = context.keys.owned(space.record, collection.id);
   const out = new Uint8Array(count * recordKeyBytes);
-  const { uuidNamespace, colocatedIn } = collection;
-  const high = colocatedIn === undefined ? undefined : Number(tokenOfShardKey(colocatedIn) >> 32n);
+  const writeOwner = ownerWriter(collection);
   for (let i = 0, at = 0; i < count; i++, at += recordKeyBytes) {
     for (let j = 0; j < prefix.length; j++) out[at + j] = prefix[j]!;
     const start = fields[i * stride + 2]!;
     const end = fields[i * stride + 3]!;
-    writeUuidOfKey(uuidNamespace, bytes, start, end, out, at + uuidAt);
-    writeUuidText(out, at + uuidAt, uuidText, 0);
-    tokenValue[0] = tokenOfBytes(uuidText);
-    setU32(out, at + tokenAt, high ?? tokenWords[1 - lowWord]!);
-    setU32(out, at + tokenAt + 4, tokenWords[lowWord]!);
+    writeOwner(bytes, start, end, out, at + prefix.length);
   }
   return out;
 }
@@ -118,7 +103,7 @@ async function markStored(
   const rowNumbers: number[] = [];
   for (let i = 0, at = 0; i < rows.count; i++, at += recordKeyBytes) {
     if (rows.isMade[i] === 1) continue;
-    if (filter !== undefined && !filter.mayHaveAt(keys, at, at + recordKeyBytes)) continue;
+    if (filter !== undefined && !filter.mayHave(keys, at, at + recordKeyBytes)) continue;
     wanted.push(keys.subarray(at, at + recordKeyBytes));
     rowNumbers.push(i);
   }

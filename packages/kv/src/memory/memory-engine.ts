@@ -1,18 +1,27 @@
-import { assert, concatBytes, emptyBytes, type Awaitable, type Prng } from '@themisdb/base';
+import {
+  assert,
+  concatBytes,
+  emptyBytes,
+  prefixEnd,
+  type Awaitable,
+  type Prng,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type {
   KvBatch,
   KvEngine,
   KvEntry,
-  KvOperation,
   KvRange,
   KvSnapshot,
   KvStats,
+  KvWrite,
   ReadOptions,
   ScanOptions,
-} from './engine.ts';
-import { eachOperation, operationCount } from './puts.ts';
-import { SortedMap } from './sorted-map.ts';
+} from '../engine.ts';
+import { eachOperation, operationCount } from '../puts.ts';
+import { SortedMap } from '../sorted-map.ts';
+import { entriesOfBlock, isRemovalMarker } from '../runs/block.ts';
+import { readRun } from '../runs/run-format.ts';
 
 export interface MemoryEngineOptions {
   /** Remember the batches since the last flush, so that `crash()` can lose some. Default false. */
@@ -107,7 +116,7 @@ class Engine implements MemoryEngine {
 
   write(batch: KvBatch): Awaitable<void> {
     this.#mustBeOpen();
-    for (const operation of eachOperation(batch)) apply(this.#map, operation);
+    for (const operation of batch) apply(this.#map, operation);
     if (this.#durable !== undefined) this.#unflushed.push(batch);
     this.#batches++;
     this.#operations += operationCount(batch);
@@ -159,7 +168,7 @@ class Engine implements MemoryEngine {
     const survived = this.#durable.fork();
     const count = prng.between(0, this.#unflushed.length);
     for (const batch of this.#unflushed.slice(0, count)) {
-      for (const operation of eachOperation(batch)) apply(survived, operation);
+      for (const operation of batch) apply(survived, operation);
     }
     return new Engine(survived, true);
   }
@@ -179,8 +188,24 @@ class Engine implements MemoryEngine {
   }
 }
 
-function apply(map: SortedMap<Uint8Array>, operation: KvOperation): void {
+function apply(map: SortedMap<Uint8Array>, operation: KvWrite): void {
   switch (operation.type) {
+    case 'puts':
+      for (const put of eachOperation([operation])) apply(map, put);
+      return;
+    case 'ingest':
+      for (const { key, value } of entriesOfBlock(readRun(operation.file, operation.region)))
+        map.put(key, value);
+      return;
+    case 'link': {
+      const { from, region, header = emptyBytes } = operation;
+      for (const { key, value } of map.read(from, prefixEnd(from), Infinity, false)) {
+        const target = concatBytes(region, key.subarray(from.length));
+        if (isRemovalMarker(value)) map.delete(target);
+        else map.put(target, concatBytes(header, value.subarray(header.length)));
+      }
+      return;
+    }
     case 'put':
       return map.put(operation.key, operation.value);
     case 'delete':

@@ -1,0 +1,90 @@
+import type { ValueObject } from '@themisdb/base';
+import type { CollectionInfo, EncodedRows, RowLoader, Rows } from '@themisdb/storage';
+import type {
+  BatchPlan,
+  CommittedBatch,
+  LineError,
+  RecordId,
+  UnfinishedBatch,
+} from './import-ledger.ts';
+
+/** Consecutive lines, which are committed after all earlier lines. */
+export interface ImportBatch {
+  /** The first line after the previous batch. */
+  readonly firstLine: number;
+  readonly lastLine: number;
+  readonly whole: ImportPart;
+  /** Set if an earlier request has begun the batch. */
+  readonly unfinished: UnfinishedBatch | undefined;
+  /** The memory that is charged for the documents. */
+  readonly bytes: number;
+  /** The size of the lines. */
+  readonly inputBytes: number;
+}
+
+export interface Division {
+  /** One part for each shard, or a single part if the rows cannot be divided. */
+  readonly parts: readonly ImportPart[];
+  /** The plan that must be committed to the ledger before the parts. */
+  readonly plan?: BatchPlan | undefined;
+}
+
+/** The documents of one commit, with their line numbers, and the lines that failed before the write. */
+export interface ImportPart {
+  readonly lines: readonly number[];
+  readonly documents: Rows;
+  readonly refused: Refused;
+  readonly record: RecordId;
+}
+
+export interface Refused {
+  count: number;
+  readonly errors: LineError[];
+}
+
+export function noneRefused(): Refused {
+  return { count: 0, errors: [] };
+}
+
+/** Divides the resent lines of an unfinished batch as its plan prescribes. */
+export function pendingParts(
+  unfinished: UnfinishedBatch,
+  { lines, documents, refused }: ImportPart,
+): Division {
+  const byPart = new Map([...unfinished.pending].map((part) => [part, [] as number[]]));
+  lines.forEach((line, i) => byPart.get(unfinished.partOf(line))!.push(i));
+  const parts = [...byPart].map(([part, positions], n) => ({
+    lines: positions.map((i) => lines[i]!),
+    documents: isEncoded(documents)
+      ? documents.select(positions)
+      : positions.map((i) => documents[i]!),
+    refused: n === 0 ? refused : noneRefused(),
+    record: { plan: unfinished.plan, part },
+  }));
+  return { parts };
+}
+
+export function isEncoded(documents: Rows): documents is EncodedRows {
+  return !Array.isArray(documents);
+}
+
+export function documentOf({ documents }: ImportPart, i: number): ValueObject {
+  return isEncoded(documents) ? documents.document(i) : documents[i]!;
+}
+
+/** Error messages may quote plaintext from the input, so only their number is stored for an encrypted collection. */
+export function asRecorded({ encryption }: CollectionInfo, done: CommittedBatch): CommittedBatch {
+  return encryption === undefined ? done : { ...done, errors: [] };
+}
+
+export async function load(loader: RowLoader, parts: readonly ImportPart[]): Promise<void> {
+  try {
+    for (const { documents, lines } of parts) {
+      if (isEncoded(documents)) await loader.addRows(documents, lines);
+      else for (const [i, document] of documents.entries()) await loader.add(document, lines[i]!);
+    }
+    await loader.finish();
+  } finally {
+    await loader.close();
+  }
+}

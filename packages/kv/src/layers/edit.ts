@@ -1,0 +1,194 @@
+import { assert, compareBytes, concatBytes, emptyBytes, equalBytes } from '@themisdb/base';
+import type { KvEngine, KvOperation } from '../engine.ts';
+import { filterHash, filterMayHave } from '../key-filter.ts';
+import { keyAfter, removalMarker } from '../runs/block.ts';
+import { deltaKey, deltaSpan, deltaValue, spanOf, type Span } from './inner-keys.ts';
+import { extentWrite, isEmpty, regionWrite } from './manifest-codec.ts';
+import {
+  Delta,
+  Manifest,
+  overlapping,
+  Run,
+  runsOf,
+  shareOf,
+  type Extent,
+  type Layer,
+  type Region,
+} from './manifest.ts';
+import type { RunFile } from './run-files.ts';
+
+/** Collects one batch for the inner engine, and the manifest that holds once it is written. */
+export class Edit {
+  manifest: Manifest;
+  readonly writes: KvOperation[] = [];
+  /** The ranges that were deleted from regions with layers. */
+  readonly deleted: Span[] = [];
+  /** The change in the number of extents, for each file that has had one added or removed. */
+  readonly references: Map<RunFile, number> = new Map();
+  readonly #inner: KvEngine;
+  readonly #nextId: () => number;
+
+  constructor(inner: KvEngine, manifest: Manifest, nextId: () => number) {
+    this.#inner = inner;
+    this.manifest = manifest;
+    this.#nextId = nextId;
+  }
+
+  /** Puts a key into a region, or deletes it. */
+  write({ gte: prefix, layers }: Region, key: Uint8Array, value: Uint8Array | undefined): void {
+    const top = layers[0];
+    const hash = filterHash(key, prefix.length, key.length);
+    if (value === undefined && !layers.some((layer) => layer !== top && mayHold(layer, key, hash)))
+      return void this.writes.push({ type: 'delete', key: deltaKey(top.id, key) });
+    top.note(hash);
+    this.writes.push({
+      type: 'put',
+      key: deltaKey(top.id, key),
+      value: value === undefined ? removalMarker : deltaValue(value),
+    });
+  }
+
+  deleteRange(span: Span): void {
+    for (const { range, region } of this.manifest.partsOf(span)) {
+      if (region === undefined) {
+        this.writes.push({ type: 'deleteRange', ...(range as Span) });
+        continue;
+      }
+      for (const layer of region.layers) if (layer instanceof Delta) this.clearDelta(layer, range);
+      this.deleteFromRuns(region, range);
+      if (equalBytes(range.gte, region.gte) && equalBytes(range.lt, region.lt))
+        this.setLayers(region.gte, undefined);
+    }
+  }
+
+  clearDelta({ id, keys }: Delta, span: Span): void {
+    if (keys > 0) this.writes.push({ type: 'deleteRange', ...deltaSpan(id, span) });
+  }
+
+  deleteFromRuns({ gte: prefix, layers }: Region, span: Span): void {
+    this.deleted.push(span);
+    this.setLayers(
+      prefix,
+      layers.map((layer) => (layer instanceof Run ? this.without(layer, span) : layer)),
+    );
+  }
+
+  /** Narrows the extents of a run. */
+  without(run: Run, span: Span): Run {
+    const touched = new Set(overlapping(run.extents, span));
+    const restOf = (extent: Extent): Extent[] =>
+      [
+        { gte: extent.gte, lt: Uint8Array.from(span.gte) },
+        { gte: Uint8Array.from(span.lt), lt: extent.lt },
+      ]
+        .filter(({ gte, lt }) => compareBytes(gte, lt) < 0)
+        .map((part) => ({ ...extent, ...part, id: this.#nextId(), share: shareOf(extent, part) }));
+    return touched.size === 0
+      ? run
+      : new Run(
+          run.id,
+          run.extents.flatMap((extent) => (touched.has(extent) ? restOf(extent) : extent)),
+        );
+  }
+
+  /** Returns a run that consists of one file. */
+  runOf(prefix: Uint8Array, file: RunFile): Run {
+    const { first, last } = file.summary;
+    const placed = { file, prefix: Uint8Array.from(prefix), header: undefined, blocks: new Map() };
+    const extent = {
+      id: this.#nextId(),
+      placed,
+      gte: concatBytes(prefix, first),
+      lt: keyAfter(concatBytes(prefix, last)),
+      share: 1,
+    };
+    return new Run(this.#nextId(), [extent]);
+  }
+
+  /** Returns the runs of the region `from` as they appear in another. See `KvBulkWrite`. */
+  linked(from: Uint8Array, to: Uint8Array, header: Uint8Array = emptyBytes): Run[] {
+    const source = this.manifest.regionOf(from, from.length);
+    if (source === undefined) return [];
+    assert(
+      source.layers.every((layer) => layer instanceof Run || layer.keys === 0),
+      'only ingested entries are linked',
+    );
+    const placement = { prefix: Uint8Array.from(to), header: Uint8Array.from(header) };
+    const moved = ({ placed, gte, lt, share }: Extent): Extent => ({
+      id: this.#nextId(),
+      placed: { file: placed.file, ...placement, blocks: new Map() },
+      gte: concatBytes(to, gte.subarray(from.length)),
+      lt: concatBytes(to, lt.subarray(from.length)),
+      share,
+    });
+    return runsOf(source).map(({ extents }) => new Run(this.#nextId(), extents.map(moved)));
+  }
+
+  /**
+   * Lays runs over all entries of a region, and seals its delta unless that is empty.
+   * @param mayGrow Whether the top run may be extended by one whose keys all follow its own.
+   */
+  async addRuns(prefix: Uint8Array, runs: readonly Run[], mayGrow = false): Promise<void> {
+    const layers = [
+      ...(this.manifest.regionOf(prefix, prefix.length)?.layers ??
+        (await this.#plainLayers(prefix))),
+    ];
+    const top =
+      layers[0] instanceof Delta && layers[0].keys === 0
+        ? layers.shift()!
+        : new Delta(this.#nextId(), true);
+    for (const run of runs.toReversed()) {
+      const [next] = layers;
+      if (
+        mayGrow &&
+        next instanceof Run &&
+        compareBytes(next.extents.at(-1)!.lt, run.extents[0]!.gte) <= 0
+      )
+        layers[0] = new Run(next.id, [...next.extents, ...run.extents]);
+      else layers.unshift(run);
+    }
+    this.setLayers(prefix, [top, ...layers]);
+  }
+
+  /** Replaces the layers of a region, leaving out empty runs. Without layers, it is stored plainly again. */
+  setLayers(prefix: Uint8Array, given: readonly Layer[] | undefined): void {
+    const old = this.manifest.regionOf(prefix, prefix.length);
+    const layers = given?.filter((layer) => layer instanceof Delta || layer.extents.length > 0);
+    const regions = this.manifest.regions.filter((region) => region !== old);
+    if (layers !== undefined) {
+      assert(layers[0] instanceof Delta && layers[0].id !== 0, 'the top layer can hold tombstones');
+      regions.push({ ...spanOf(Uint8Array.from(prefix)), layers: layers as [Delta, ...Layer[]] });
+    }
+    this.manifest = new Manifest(this.manifest.number + 1, regions);
+    this.writes.push(regionWrite(prefix, layers));
+    const gone = new Set(runsOnlyIn(old?.layers, layers).flatMap(({ extents }) => extents));
+    for (const run of runsOnlyIn(layers, old?.layers))
+      for (const extent of run.extents) if (!gone.delete(extent)) this.#store(extent, run);
+    for (const extent of gone) this.#store(extent, undefined);
+  }
+
+  #store(extent: Extent, run: Run | undefined): void {
+    const { file } = extent.placed;
+    this.references.set(file, (this.references.get(file) ?? 0) + (run === undefined ? -1 : 1));
+    this.writes.push(extentWrite(extent, run));
+  }
+
+  /** The keys that a region had before its first layer are its delta of generation 0. */
+  async #plainLayers(prefix: Uint8Array): Promise<Layer[]> {
+    const isWritten = this.writes.some(
+      (write) => write.type === 'put' && prefix.every((byte, i) => write.key[i] === byte),
+    );
+    return isWritten || !(await isEmpty(this.#inner, spanOf(prefix))) ? [new Delta(0, false)] : [];
+  }
+}
+
+function runsOnlyIn(layers: readonly Layer[] = [], others: readonly Layer[] = []): Run[] {
+  return layers.filter((layer) => layer instanceof Run).filter((run) => !others.includes(run));
+}
+
+/** Decides without reading from disk. */
+function mayHold(layer: Layer, key: Uint8Array, hash: number): boolean {
+  if (layer instanceof Delta) return layer.mayHave(hash);
+  const filter = layer.extentAt(key)?.placed.file.filter;
+  return filter !== undefined && (filter.item === undefined || filterMayHave(filter.item, hash));
+}

@@ -1,0 +1,279 @@
+import { runKvModelCheck } from '@themisdb/testing/kv-contract';
+import { hasCode, toHex, type Prng } from '@themisdb/base';
+import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { byEffort } from '@themisdb/testing/effort';
+import { expect, test } from 'vitest';
+import { withApplyBuffer } from '../buffer/apply-buffer.ts';
+import type { KvBatch, KvEngine, KvEntry, KvRange, KvWrite, ScanOptions } from '../engine.ts';
+import { makeMemoryEngine } from '../memory/memory-engine.ts';
+import { entriesOfBlock, filterBlock, removalMarker, scanBlocks } from '../runs/block.ts';
+import { packEntries } from '../runs/pack.ts';
+import { spanOf } from './inner-keys.ts';
+import { withLayers, type LayersOptions } from './layered-engine.ts';
+
+const tiny: LayersOptions = {
+  folder: 'state/runs',
+  regionBytes: () => 1,
+  hasFilter: (region) => region[0]! % 2 === 1,
+  isFolded: (region) => region[0] !== 0xff,
+  cacheBytes: 100_000,
+  foldKeys: 6,
+  fileBytes: 120,
+  blockBytes: 30,
+  trimKeys: 2,
+  openFilesMax: 3,
+};
+const [first, staging] = [Uint8Array.of(1), Uint8Array.of(9)];
+const keyOf = (region: number, n: number): Uint8Array => Uint8Array.of(region, n >> 8, n);
+const show = ({ key, value }: KvEntry): string => `${toHex(key)}=${toHex(value)}`;
+const seeds = (count: number): number[] => Array.from({ length: count }, (_, seed) => seed);
+
+async function contents(
+  engine: KvEngine,
+  range: KvRange = {},
+  options: ScanOptions = {},
+): Promise<string> {
+  const found: KvEntry[] = [];
+  for await (const batch of engine.scan(range, options)) found.push(...batch);
+  return found.map(show).join(' ');
+}
+
+function ingest(
+  region: Uint8Array,
+  numbers: readonly number[],
+  valueOf = (): Uint8Array => Uint8Array.of(1, 2),
+): KvWrite {
+  return {
+    type: 'ingest',
+    ...packEntries(
+      numbers.map((n) => ({ key: keyOf(region[0]!, n), value: valueOf() })),
+      region,
+    ),
+  };
+}
+
+function randomBatch(prng: Prng): KvBatch {
+  const value = (): Uint8Array =>
+    prng.chance(0.1)
+      ? removalMarker
+      : new Uint8Array(prng.pick([2, 3, 9, 140])).fill(prng.pick([255, prng.below(256)]));
+  return Array.from({ length: prng.between(1, 6) }, (): KvWrite => {
+    const [id, n, dice] = [prng.between(1, 2), prng.below(60), prng.below(100)];
+    const [region, key] = [Uint8Array.of(id), keyOf(id, n)];
+    if (dice < 55) return { type: 'put', key, value: value() };
+    if (dice < 86) return { type: 'delete', key };
+    if (dice < 89)
+      return {
+        type: 'deleteRange',
+        gte: key,
+        lt: keyOf(prng.chance(0.1) ? 3 : id, n + prng.below(12)),
+      };
+    if (dice < 96) return ingest(prng.pick([region, staging]), [n, n + 1, n + 3, n + 9], value);
+    if (dice < 99)
+      return {
+        type: 'link',
+        region,
+        from: staging,
+        header: prng.pick([undefined, Uint8Array.of(n)]),
+      };
+    return { type: 'deleteRange', ...spanOf(staging) };
+  });
+}
+
+/** Makes writes take time before and after their effect. */
+function slow<Engine extends KvEngine>(engine: Engine, { timers, prng }: SimEnv): Engine {
+  const write = engine.write.bind(engine);
+  engine.write = async (batch) => {
+    await timers.sleep(prng.float());
+    await write(batch);
+    await timers.sleep(prng.float());
+  };
+  return engine;
+}
+
+test.each(seeds(byEffort(2, 10, 100)))(
+  'the model check passes beside folds and merges, seed %i',
+  async (seed) => {
+    const env = makeSimEnv(seed);
+    await env.run(async () => {
+      const engine = await withLayers(slow(makeMemoryEngine(), env), env, { ...tiny, foldKeys: 2 });
+      await runKvModelCheck(engine, env.prng, 1500);
+      expect(engine.stats().runs!.folds).toBeGreaterThan(0);
+      await engine.close();
+    });
+  },
+);
+
+test.each(seeds(byEffort(2, 12, 200)))(
+  'bulk writes, snapshots and a full disk give the results of the memory engine, seed %i',
+  async (seed) => {
+    const env = makeSimEnv(seed);
+    const { prng } = env;
+    await env.run(async () => {
+      const layers = await withLayers(slow(makeMemoryEngine(), env), env, tiny);
+      const engine =
+        seed % 2 === 0
+          ? layers
+          : withApplyBuffer(layers, { timers: env.timers, drainOperations: 5 });
+      const model = makeMemoryEngine();
+      const held = [engine.snapshot(), model.snapshot()];
+      for (let step = 0; step < 500; step++) {
+        env.disk.setCapacity(
+          step > 400 && step < 450 ? env.disk.usedBytes() + prng.below(150) : Infinity,
+        );
+        const batch = randomBatch(prng);
+        await Promise.resolve(engine.write(batch)).then(
+          () => model.write(batch),
+          (error) => expect(error).toMatchObject({ code: 'DISK_FULL' }),
+        );
+        await env.timers.sleep(prng.pick([0, 0, 2, 40]));
+        if (prng.chance(0.02))
+          for (const old of held.splice(0, 2, engine.snapshot(), model.snapshot())) old.release();
+        const keys = seeds(6).map(() => keyOf(prng.between(1, 2), prng.below(70)));
+        const range = { gte: prng.pick([undefined, keys[0]]), lt: prng.pick([undefined, keys[1]]) };
+        const options = {
+          reverse: prng.chance(0.5),
+          limit: prng.pick([1, 7, undefined]),
+          batchEntries: prng.pick([3, 256]),
+        };
+        const snapshots = prng.pick([held, []]);
+        const [actual, expected] = await Promise.all(
+          [engine, model].map(async (each, i) => {
+            const at = { snapshot: snapshots[i] };
+            const found = [
+              await contents(each, range, { ...options, ...at }),
+              ...(await each.multiGet(keys, at)).map((value) => value && toHex(value)),
+            ];
+            if (step % 8 === 0)
+              for await (const block of scanBlocks(each, range, at))
+                found.push(...entriesOfBlock(block).map(show));
+            return found.join();
+          }),
+        );
+        expect(actual, `step ${step}`).toBe(expected);
+      }
+      expect(engine.stats().runs!.merges).toBeGreaterThan(10);
+      held[0]!.release();
+      await engine.write([{ type: 'deleteRange', gte: first, lt: Uint8Array.of(10) }]);
+      await env.timers.sleep(20_000);
+      expect(env.disk.files()).toEqual([]);
+      await engine.close();
+    });
+  },
+);
+
+test.each(seeds(byEffort(1, 8, 100)))(
+  'a power cut at any step leaves a prefix of the batches, and no other file, seed %i',
+  async (seed) => {
+    const env = makeSimEnv(seed);
+    const { prng } = env;
+    let inner = makeMemoryEngine({ crashable: true });
+    let model = makeMemoryEngine();
+    let possible = [model.snapshot()];
+    for (let life = 0; life < 80; life++) {
+      await env.run(async () => {
+        const engine = await withLayers(slow(inner, env), env, tiny);
+        expect(env.disk.files().length).toBe(engine.stats().runs!.files);
+        expect(
+          await Promise.all(possible.map((snapshot) => contents(model, {}, { snapshot }))),
+        ).toContain(await contents(engine));
+        model = makeMemoryEngine();
+        for await (const batch of engine.scan({}))
+          await model.write(batch.map((entry) => ({ type: 'put', ...entry })));
+        possible = [model.snapshot()];
+        const work = async (): Promise<void> => {
+          for (; ; await env.timers.sleep(prng.below(20))) {
+            const batch = randomBatch(prng);
+            await model.write(batch);
+            possible.push(model.snapshot());
+            await engine.write(batch);
+            if (prng.chance(0.2))
+              await engine.flush().then(() => possible.splice(0, possible.length - 1));
+          }
+        };
+        // Folds and merges begin after 100 ms.
+        await Promise.race([work(), env.timers.sleep(90 + 60 * prng.float())]);
+      });
+      env.crash();
+      inner = inner.crash(prng);
+    }
+  },
+);
+
+test('an altered, torn or missing file is reported, and never read as data', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    let inner = makeMemoryEngine({ crashable: true });
+    const engine = await withLayers(inner, env, tiny);
+    await engine.write(
+      seeds(8).map((n) => ({ type: 'put', key: keyOf(1, n), value: Uint8Array.of(n) })),
+    );
+    await engine.compact();
+    const { path } = env.disk.files()[0]!;
+    const intact = env.disk.peek(path);
+    const isReported = async (): Promise<boolean> => {
+      const reading = withLayers((inner = inner.crash(env.prng)), env, tiny).then((again) =>
+        again.multiGet(seeds(8).map((n) => keyOf(1, n))),
+      );
+      return await reading.then(
+        () => false,
+        (error) => hasCode(error, 'DATA_CORRUPT'),
+      );
+    };
+    expect(await isReported()).toBe(false);
+    // The manifest has a copy of the summary, which ends the file.
+    for (let at = 0; at < engine.stats().runs!.bytes; at++)
+      for (const damaged of [intact.with(at, intact[at]! ^ 16), intact.slice(0, at)]) {
+        env.disk.plant(path, damaged);
+        expect(await isReported(), `byte ${at}`).toBe(true);
+      }
+    await env.disk.remove(path);
+    expect(await isReported()).toBe(true);
+  });
+});
+
+test.each([false, true])(
+  'the head of a queue is not read behind its tombstones twice (reverse: %s)',
+  async (reverse) => {
+    const env = makeSimEnv(1);
+    await env.run(async () => {
+      const inner = makeMemoryEngine();
+      const engine = await withLayers(inner, env, { ...tiny, foldKeys: 1e6, trimKeys: 64 });
+      const jobs = reverse ? seeds(2000).reverse() : seeds(2000);
+      await engine.write([
+        ingest(first, seeds(2000)),
+        ...jobs.slice(0, 1000).map((n): KvWrite => ({ type: 'delete', key: keyOf(1, n) })),
+      ]);
+      const before = await inner.approximateSize({});
+      expect(await contents(engine, spanOf(first), { limit: 1, reverse })).toBe(
+        `${toHex(keyOf(1, jobs[1000]!))}=0102`,
+      );
+      await engine.flush();
+      expect(await inner.approximateSize({})).toBeLessThan(before / 50);
+    });
+  },
+);
+
+test('few hot keys get no layers, a cached block needs no promise, and pruning writes no tombstone', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const engine = await withLayers(makeMemoryEngine(), env, {
+      ...tiny,
+      foldKeys: 50,
+      fileBytes: 1e6,
+    });
+    for (const n of seeds(200))
+      await engine.write([{ type: 'put', key: keyOf(2, n % 3), value: first }]);
+    await engine.compact();
+    expect(env.disk.files()).toEqual([]);
+    await engine.write([ingest(first, seeds(200))]);
+    await engine.get(keyOf(1, 7));
+    expect(engine.get(keyOf(1, 8))).toEqual(Uint8Array.of(1, 2));
+    const { operations } = engine.stats();
+    await engine.prune!(first, (block) =>
+      filterBlock(block, (places, at) => block.bytes[places[at + 1]! - 1] === 5),
+    );
+    expect(await contents(engine, spanOf(first))).toBe('010005=0102');
+    expect(engine.stats().operations - operations).toBeLessThan(10);
+  });
+});

@@ -1,0 +1,447 @@
+import {
+  andThen,
+  assert,
+  emptyBytes,
+  merge,
+  rejecting,
+  type Awaitable,
+  type Env,
+} from '@themisdb/base';
+import type {
+  KvBatch,
+  KvBlock,
+  KvEngine,
+  KvEntry,
+  KvOperation,
+  KvRange,
+  KvSnapshot,
+  KvStats,
+  ReadOptions,
+  ScanOptions,
+} from '../engine.ts';
+import { eachOperation } from '../puts.ts';
+import {
+  entriesOfBlock,
+  isTombstone,
+  keyAfter,
+  keyAt,
+  scanBlocks,
+  withoutTombstones,
+} from '../runs/block.ts';
+import { BlockMerge, liveBlocks } from '../runs/merge.ts';
+import { BlockCache } from './block-cache.ts';
+import type { Edit } from './edit.ts';
+import { deltaSpan, isReserved, type Span } from './inner-keys.ts';
+import { LayerStore, type View } from './layer-store.ts';
+import { Maintenance, type MaintenanceOptions } from './maintenance.ts';
+import { readManifest } from './manifest-codec.ts';
+import { clipped, Delta, overlapping, runsOf, shareOf, type Region } from './manifest.ts';
+import { runsMax } from './merge-policy.ts';
+import { Lookup, sourcesOf } from './read.ts';
+import { RunFiles, type RunFile } from './run-files.ts';
+
+const defaults = {
+  foldKeys: 16_384,
+  fileBytes: 8 * 2 ** 20,
+  blockBytes: 4096,
+  trimKeys: 64,
+  openFilesMax: 1000,
+};
+
+interface Settings extends MaintenanceOptions {
+  /** The folder of the run files, on `Env.disk`. */
+  readonly folder: string;
+  /** The memory for blocks, block indexes and filters. */
+  readonly cacheBytes: number;
+  /** A scan that passes this many tombstones in a row has them removed. Default 64. */
+  readonly trimKeys: number;
+  /** Default 1000. */
+  readonly openFilesMax: number;
+}
+
+type Tunable = 'foldKeys' | 'fileBytes' | 'blockBytes' | 'trimKeys' | 'openFilesMax';
+export type LayersOptions = Omit<Settings, Tunable> & Partial<Pick<Settings, Tunable>>;
+
+/**
+ * Lays an engine over sorted runs in immutable files, so that bulk work handles blocks instead of keys. All reads and
+ * writes must go through the returned engine, and no key may start with 0xff 0x4c.
+ *
+ * A region is stored plainly in the inner engine until it is large or receives a bulk write. From then on it has
+ * layers, and the newest one that has a key wins. Writes go to the top layer, a delta in the inner engine. `Maintenance`
+ * turns deltas into runs and merges them, and `LayerStore` has the rules that make this safe in a crash.
+ *
+ * @throws DATA_CORRUPT if a file is missing. The inner engine is closed after an error.
+ */
+export async function withLayers(
+  inner: KvEngine,
+  env: Env,
+  options: LayersOptions,
+): Promise<KvEngine> {
+  const settings = { ...defaults, ...options };
+  const files = new RunFiles(
+    env.disk,
+    settings.folder,
+    new BlockCache(settings.cacheBytes),
+    settings.openFilesMax,
+  );
+  try {
+    const stored = await readManifest(inner, files);
+    await files.recover(() => inner.flush());
+    return new LayeredEngine({ env, inner, files, ...stored }, settings);
+  } catch (error) {
+    await inner.close();
+    throw error;
+  }
+}
+
+class Snapshot implements KvSnapshot {
+  readonly store: LayerStore;
+  view: View | undefined;
+
+  constructor(store: LayerStore) {
+    this.store = store;
+    this.view = store.hold();
+  }
+
+  release(): void {
+    if (this.view !== undefined) this.store.release(this.view);
+    this.view = undefined;
+  }
+}
+
+type Values = (Uint8Array | undefined)[];
+const manyKeys = 256;
+const pauseEntries = 4096;
+const preparedMsMax = 60_000;
+
+class LayeredEngine implements KvEngine {
+  readonly #store: LayerStore;
+  readonly #maintenance: Maintenance;
+  readonly #settings: Settings;
+  /** The files of `prepareIngest`. Calling the function takes one over. */
+  readonly #prepared = new Map<Uint8Array, () => RunFile>();
+  #closing: Promise<void> | undefined;
+
+  constructor(state: ConstructorParameters<typeof LayerStore>[0], settings: Settings) {
+    this.#settings = settings;
+    this.#store = new LayerStore(state, (edit) => this.#maintenance.noteEdit(edit));
+    this.#maintenance = new Maintenance(this.#store, settings);
+  }
+
+  get(key: Uint8Array, options?: ReadOptions): Awaitable<Uint8Array | undefined> {
+    const view = this.#hold(options);
+    try {
+      const region = this.#regionOf(view, key);
+      return region === undefined
+        ? this.#store.inner.get(key, view)
+        : new Lookup(this.#store, view, region, key, false).run();
+    } finally {
+      this.#store.release(view);
+    }
+  }
+
+  multiGet(keys: readonly Uint8Array[], options?: ReadOptions): Awaitable<Values> {
+    const store = this.#store;
+    const view = this.#hold(options);
+    try {
+      const regions = keys.map((key) => this.#regionOf(view, key));
+      const plain = keys.filter((_, i) => regions[i] === undefined);
+      if (plain.length === keys.length) return store.inner.multiGet(keys, view);
+      const stored = plain.length === 0 ? [] : store.inner.multiGet(plain, view);
+      let next = 0;
+      const values = regions.map((region, i) =>
+        region === undefined
+          ? andThen(stored, (all, at) => all[at], next++)
+          : rejecting(() =>
+              new Lookup(store, view, region, keys[i]!, keys.length >= manyKeys).run(),
+            ),
+      );
+      if (!values.some((value) => value instanceof Promise)) return values as Values;
+      // oxlint-disable-next-line typescript/await-thenable -- Only some of the reads wait.
+      return Promise.all(values);
+    } finally {
+      store.release(view);
+    }
+  }
+
+  scan(range: KvRange, options: ScanOptions = {}): AsyncIterableIterator<KvEntry[]> {
+    const view = this.#viewOf(options);
+    const isPlain = view?.manifest.partsOf(range)[0]?.range === range;
+    return isPlain
+      ? this.#store.inner.scan(range, merge(options, { snapshot: view.snapshot }))
+      : this.#scanParts(range, options);
+  }
+
+  async *scanBlocks(whole: KvRange, options?: ReadOptions): AsyncIterable<KvBlock> {
+    const store = this.#store;
+    const view = this.#hold(options);
+    try {
+      for (const { range, region } of view.manifest.partsOf(whole))
+        yield* region === undefined
+          ? scanBlocks(store.inner, range, view)
+          : liveBlocks(sourcesOf(store, view, region.layers, range), { shared: region.gte.length });
+    } finally {
+      store.release(view);
+    }
+  }
+
+  async prepareIngest(bytes: Uint8Array): Promise<void> {
+    const store = this.#store;
+    store.mustBeOpen();
+    const file = await store.files.create(bytes);
+    if (store.isClosed || this.#prepared.has(bytes)) return await store.discard(file);
+    const take = (): RunFile => {
+      timer.cancel();
+      this.#prepared.delete(bytes);
+      return file;
+    };
+    const timer = store.env.timers.after(preparedMsMax, () => void store.discard(take()));
+    this.#prepared.set(bytes, take);
+  }
+
+  async prune(prefix: Uint8Array, keep: (block: KvBlock) => KvBlock): Promise<void> {
+    if (this.#regionOf(this.#store, prefix) !== undefined)
+      await this.#maintenance.prune(prefix, keep);
+  }
+
+  isCongested(prefix: Uint8Array): boolean {
+    const region = this.#regionOf(this.#store, prefix);
+    return region !== undefined && runsOf(region).length > runsMax;
+  }
+
+  async write(batch: KvBatch): Promise<void> {
+    const store = this.#store;
+    store.mustBeOpen();
+    store.calls++;
+    const created: RunFile[] = [];
+    try {
+      await store.edit(async (edit) => {
+        for (const write of batch) {
+          if (write.type === 'ingest') {
+            created.push(
+              this.#prepared.get(write.file)?.() ?? (await store.files.create(write.file)),
+            );
+            await this.#addRuns(edit, write.region, [edit.runOf(write.region, created.at(-1)!)]);
+          } else if (write.type === 'link')
+            await this.#addRuns(
+              edit,
+              write.region,
+              edit.linked(write.from, write.region, write.header),
+            );
+          else if (write.type === 'puts')
+            for (const put of eachOperation([write])) this.#apply(edit, put);
+          else this.#apply(edit, write);
+        }
+      });
+    } finally {
+      for (const file of created) await store.discard(file);
+    }
+  }
+
+  snapshot(): KvSnapshot {
+    this.#store.mustBeOpen();
+    return new Snapshot(this.#store);
+  }
+
+  async flush(): Promise<void> {
+    this.#store.mustBeOpen();
+    await this.#store.flush();
+  }
+
+  async compact(range?: KvRange): Promise<void> {
+    await this.#maintenance.settle();
+    await this.flush();
+    await this.#store.inner.compact(range);
+  }
+
+  async approximateSize(whole: KvRange): Promise<number> {
+    const { inner, manifest } = this.#store;
+    let bytes = 0;
+    for (const { range, region } of manifest.partsOf(whole)) {
+      if (region === undefined) bytes += await inner.approximateSize(range);
+      else
+        for (const layer of region.layers)
+          if (layer instanceof Delta)
+            bytes += layer.keys === 0 ? 0 : await inner.approximateSize(deltaSpan(layer.id, range));
+          else
+            for (const extent of overlapping(layer.extents, range))
+              bytes +=
+                extent.placed.file.summary.summaryAt * shareOf(extent, clipped(extent, range));
+    }
+    return Math.round(bytes);
+  }
+
+  async isCompactionPending(): Promise<boolean> {
+    return (
+      this.#maintenance.isPending || ((await this.#store.inner.isCompactionPending?.()) ?? false)
+    );
+  }
+
+  stats(): KvStats {
+    const { all, bytesWritten, cache } = this.#store.files;
+    let bytes = 0;
+    for (const { summary } of all.values()) bytes += summary.summaryAt;
+    return {
+      ...this.#store.inner.stats(),
+      runs: {
+        files: all.size,
+        bytes,
+        bytesWritten,
+        cacheBytes: cache.bytes,
+        ...this.#maintenance.counts,
+      },
+    };
+  }
+
+  close(): Promise<void> {
+    this.#store.isClosed = true;
+    return (this.#closing ??= this.#maintenance.close().then(async () => {
+      for (const take of this.#prepared.values()) await this.#store.discard(take());
+      await this.#store.close();
+    }));
+  }
+
+  #regionOf({ manifest }: Pick<View, 'manifest'>, key: Uint8Array): Region | undefined {
+    return manifest.regionOf(key, this.#settings.regionBytes(key));
+  }
+
+  #viewOf(options: ReadOptions | undefined): View | undefined {
+    const snapshot = options?.snapshot;
+    this.#store.calls++;
+    if (snapshot === undefined) return undefined;
+    assert(
+      snapshot instanceof Snapshot && snapshot.store === this.#store,
+      'a foreign snapshot was read',
+    );
+    assert(snapshot.view !== undefined, 'a released snapshot was read');
+    return snapshot.view;
+  }
+
+  #hold(options: ReadOptions | undefined): View {
+    this.#store.mustBeOpen();
+    return this.#store.hold(this.#viewOf(options));
+  }
+
+  #apply(edit: Edit, write: KvOperation): void {
+    if (write.type === 'deleteRange') return edit.deleteRange(write);
+    const region = this.#regionOf(edit, write.key);
+    if (region !== undefined)
+      return edit.write(region, write.key, write.type === 'put' ? write.value : undefined);
+    assert(!isReserved(write.key), 'the key is reserved for the layers');
+    if (write.type === 'put')
+      this.#maintenance.notePlainPut(write.key, this.#settings.regionBytes(write.key));
+    edit.writes.push(write);
+  }
+
+  async #addRuns(
+    edit: Edit,
+    prefix: Uint8Array,
+    runs: Parameters<Edit['addRuns']>[1],
+  ): Promise<void> {
+    assert(prefix.length === this.#settings.regionBytes(prefix), 'a bulk write names a region');
+    if (runs.length > 0) await edit.addRuns(prefix, runs, !this.#maintenance.isRewriting(prefix));
+  }
+
+  async *#scanParts(whole: KvRange, options: ScanOptions): AsyncIterableIterator<KvEntry[]> {
+    const store = this.#store;
+    const view = this.#hold(options);
+    const parts = view.manifest.partsOf(whole);
+    let { limit = Infinity } = options;
+    try {
+      for (const { range, region } of options.reverse === true ? parts.reverse() : parts) {
+        if (limit <= 0) return;
+        const rest = merge(options, { limit, snapshot: view.snapshot });
+        for await (const batch of region === undefined
+          ? store.inner.scan(range, rest)
+          : this.#scanRegion(view, region, range, rest)) {
+          limit -= batch.length;
+          yield batch;
+          store.mustBeOpen();
+        }
+      }
+    } finally {
+      store.release(view);
+    }
+  }
+
+  async *#scanRegion(
+    view: View,
+    region: Region,
+    span: Span,
+    options: ScanOptions,
+  ): AsyncGenerator<KvEntry[], void> {
+    const { reverse = false, keysOnly = false, batchEntries = 256 } = options;
+    const blocks = new BlockMerge(sourcesOf(this.#store, view, region.layers, span, options), {
+      reverse,
+      shared: region.gte.length,
+    });
+    const dead = new DeadKeys(span, reverse, this.#settings.trimKeys);
+    const ready: KvEntry[] = [];
+    try {
+      for (let left = options.limit!, isEnd = false, passed = 0; left > 0;) {
+        const wanted = Math.min(left, batchEntries);
+        while (ready.length < wanted && !isEnd) {
+          const block = await blocks.next(
+            Math.min(pauseEntries, wanted - ready.length + dead.count),
+          );
+          const trimmed = dead.note(block);
+          if (trimmed !== undefined) this.#maintenance.trim(region.gte, trimmed);
+          if (block === undefined) isEnd = true;
+          else entriesOfBlock(withoutTombstones(block), ready);
+          if ((passed += block?.places.length ?? 0) < 4 * pauseEntries) continue;
+          passed = 0;
+          await this.#store.env.timers.yield();
+        }
+        if (ready.length === 0) return;
+        const batch = ready.splice(0, wanted);
+        left -= batch.length;
+        yield keysOnly ? batch.map(({ key }) => ({ key, value: emptyBytes })) : batch;
+      }
+    } finally {
+      await blocks.close();
+    }
+  }
+}
+
+/** Finds the spans of a scan that have many tombstones and no live key. */
+class DeadKeys {
+  /** The number of tombstones since the last live key. */
+  count = 0;
+  readonly #span: Span;
+  readonly #reverse: boolean;
+  readonly #countMin: number;
+  #lastBlock: KvBlock | undefined;
+  #lastAt = 0;
+
+  constructor(span: Span, reverse: boolean, countMin: number) {
+    this.#span = span;
+    this.#reverse = reverse;
+    this.#countMin = countMin;
+  }
+
+  /** Takes the next block, or undefined at the end. Returns the first such span that ends there. */
+  note(block: KvBlock | undefined): Span | undefined {
+    if (block === undefined)
+      return this.count >= this.#countMin ? this.#upTo(undefined) : undefined;
+    let found: Span | undefined;
+    for (let at = 0; at < block.places.length; at += 4) {
+      if (isTombstone(block.places, at)) this.count++;
+      else {
+        if (this.count >= this.#countMin) found ??= this.#upTo(keyAt(block, at));
+        this.count = 0;
+        this.#lastBlock = block;
+        this.#lastAt = at;
+      }
+    }
+    return found;
+  }
+
+  #upTo(next: Uint8Array | undefined): Span {
+    const last = this.#lastBlock && keyAt(this.#lastBlock, this.#lastAt);
+    const [below, above] = this.#reverse ? [next, last] : [last, next];
+    return {
+      gte: below === undefined ? this.#span.gte : keyAfter(below),
+      lt: above ?? this.#span.lt,
+    };
+  }
+}

@@ -1,0 +1,242 @@
+import { andThen, hasCode, type Awaitable, type Disk, type DiskFile } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { KvBlock } from '../engine.ts';
+import {
+  BlockIndex,
+  checkedPart,
+  describeRun,
+  type Placement,
+  type RunSummary,
+} from '../runs/run-format.ts';
+import { Cached, type BlockCache } from './block-cache.ts';
+
+/** A file of a sorted run. Several regions can share it. */
+export class RunFile {
+  readonly id: number;
+  readonly summary: RunSummary;
+  readonly index: Cached<BlockIndex> = new Cached();
+  readonly filter: Cached<Uint8Array> = new Cached();
+  /** The number of extents of the current manifest in this file. */
+  extents = 0;
+  /** The manifests with a number in [addedIn, droppedIn) name the file. */
+  addedIn: number = Infinity;
+  droppedIn: number = Infinity;
+
+  constructor(id: number, summary: RunSummary) {
+    this.id = id;
+    this.summary = summary;
+  }
+
+  get hasFilter(): boolean {
+    return this.summary.summaryAt - this.summary.filterAt > 4;
+  }
+}
+
+/** A file as one region sees it. */
+export interface PlacedFile extends Placement {
+  readonly file: RunFile;
+  readonly blocks: Map<number, Cached<KvBlock>>;
+}
+
+interface Handle {
+  file: Awaitable<DiskFile>;
+  reads: number;
+}
+
+/** A larger read always goes through another thread. */
+const immediateBytesMax = 32 * 1024;
+
+/** Creates, reads and removes the run files of a folder. Reads throw DATA_CORRUPT if a file is damaged or missing. */
+export class RunFiles {
+  readonly all: Map<number, RunFile> = new Map();
+  readonly cache: BlockCache;
+  bytesWritten = 0;
+  readonly #disk: Disk;
+  readonly #folder: string;
+  readonly #openMax: number;
+  /** In the order of their opening. */
+  readonly #handles = new Map<RunFile, Handle>();
+  #nextId = 1;
+  #hasFolder = false;
+  #isClosed = false;
+
+  constructor(disk: Disk, folder: string, cache: BlockCache, openMax: number) {
+    this.#disk = disk;
+    this.#folder = folder;
+    this.cache = cache;
+    this.#openMax = openMax;
+  }
+
+  /**
+   * Compares the folder with `all`, and removes the other files.
+   * @param flush Makes the recovered manifest durable, because an earlier one may name those files.
+   */
+  async recover(flush: () => Promise<void>): Promise<void> {
+    const names = await this.#disk.list(this.#folder);
+    const ids = new Set(
+      names.filter((name) => /^\d+\.run$/.test(name)).map((name) => parseInt(name)),
+    );
+    for (const id of ids) this.#nextId = Math.max(this.#nextId, id + 1);
+    for (const id of this.all.keys()) if (!ids.delete(id)) throw this.#missing(id);
+    if (ids.size > 0) await flush();
+    for (const id of ids) await this.#disk.remove(this.#pathOf(id));
+  }
+
+  /** Resolves when the file and its name are durable. After an error, it is removed. */
+  async create(bytes: Uint8Array): Promise<RunFile> {
+    const disk = this.#disk;
+    const file = new RunFile(this.#nextId++, describeRun(bytes));
+    try {
+      if (!this.#hasFolder) await this.#makeFolder();
+      const handle = await disk.open(this.#pathOf(file.id), { create: true });
+      try {
+        await handle.write(0, bytes);
+        await handle.datasync();
+      } finally {
+        await handle.close();
+      }
+      await disk.syncDirectory(this.#folder);
+    } catch (error) {
+      await this.remove(file);
+      throw error;
+    }
+    this.bytesWritten += bytes.length;
+    this.all.set(file.id, file);
+    return file;
+  }
+
+  /** A file that cannot be removed is left to the next start. */
+  async remove(file: RunFile): Promise<void> {
+    this.all.delete(file.id);
+    await this.#closeHandle(file);
+    await this.#disk.remove(this.#pathOf(file.id)).catch(() => undefined);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#handles.keys()].map((file) => this.#closeHandle(file)));
+  }
+
+  indexOf(file: RunFile): Awaitable<BlockIndex> {
+    return used(file.index) ?? this.#loadIndex(file);
+  }
+
+  filterOf(file: RunFile): Awaitable<Uint8Array> {
+    return used(file.filter) ?? this.#loadFilter(file);
+  }
+
+  /** Reads one block through the cache. */
+  block(placed: PlacedFile, index: BlockIndex, number: number): Awaitable<KvBlock> {
+    return used(placed.blocks.get(number)) ?? this.#loadBlock(placed, index, number);
+  }
+
+  /** Reads the blocks [first, end) as one, past the cache. */
+  blocks(placed: PlacedFile, index: BlockIndex, first: number, end: number): Awaitable<KvBlock> {
+    return andThen(this.#read(placed.file, index.startOf(first), index.startOf(end)), (stored) =>
+      index.decode(stored, first, end, placed),
+    );
+  }
+
+  #loadIndex(file: RunFile): Awaitable<BlockIndex> {
+    const { summary, id } = file;
+    const reading = andThen(
+      this.#read(file, summary.indexAt, summary.filterAt),
+      (stored) => new BlockIndex(stored, summary, this.#pathOf(id)),
+    );
+    return this.#keep(file.index, reading, () => summary.filterAt - summary.indexAt);
+  }
+
+  #loadFilter(file: RunFile): Awaitable<Uint8Array> {
+    const { summary, id } = file;
+    const reading = andThen(this.#read(file, summary.filterAt, summary.summaryAt), (stored) =>
+      checkedPart(stored, summary, this.#pathOf(id)),
+    );
+    return this.#keep(file.filter, reading, ({ length }) => length);
+  }
+
+  #loadBlock(placed: PlacedFile, index: BlockIndex, number: number): Awaitable<KvBlock> {
+    const place = new Cached<KvBlock>();
+    placed.blocks.set(number, place);
+    place.onEvicted = () => placed.blocks.delete(number);
+    return this.#keep(
+      place,
+      this.blocks(placed, index, number, number + 1),
+      ({ bytes }) => bytes.buffer.byteLength,
+    );
+  }
+
+  #keep<Item>(
+    place: Cached<Item>,
+    reading: Awaitable<Item>,
+    sizeOf: (item: Item) => number,
+  ): Awaitable<Item> {
+    const kept = andThen(reading, (item) => this.cache.add(place, item, sizeOf(item)));
+    return kept instanceof Promise
+      ? (place.loading = kept.finally(() => (place.loading = undefined)))
+      : kept;
+  }
+
+  #read(file: RunFile, start: number, end: number): Awaitable<Uint8Array> {
+    if (this.#isClosed)
+      throw themisError('STORE_FAILED', { message: 'The key-value engine is closed.' });
+    const open = this.#handles.get(file)?.file;
+    const read =
+      open instanceof Promise || end - start > immediateBytesMax
+        ? undefined
+        : open?.tryRead?.(start, end - start);
+    return read ?? this.#readLater(file, start, end);
+  }
+
+  async #readLater(file: RunFile, start: number, end: number): Promise<Uint8Array> {
+    const handle = this.#handles.get(file) ?? this.#open(file);
+    handle.reads++;
+    try {
+      return await (handle.file = await handle.file).read(start, end - start);
+    } catch (error) {
+      if (handle.file instanceof Promise && this.#handles.get(file) === handle)
+        this.#handles.delete(file);
+      throw hasCode(error, 'FILE_NOT_FOUND') ? this.#missing(file.id) : error;
+    } finally {
+      handle.reads--;
+    }
+  }
+
+  #open(file: RunFile): Handle {
+    for (const [other, { reads }] of this.#handles) {
+      if (this.#handles.size < this.#openMax) break;
+      if (reads === 0) void this.#closeHandle(other);
+    }
+    const handle = { file: this.#disk.open(this.#pathOf(file.id), { readOnly: true }), reads: 0 };
+    this.#handles.set(file, handle);
+    return handle;
+  }
+
+  async #closeHandle(file: RunFile): Promise<void> {
+    const handle = this.#handles.get(file);
+    this.#handles.delete(file);
+    await Promise.resolve(handle?.file)
+      .then((open) => open?.close())
+      .catch(() => undefined);
+  }
+
+  async #makeFolder(): Promise<void> {
+    await this.#disk.makeDirectory(this.#folder);
+    const names = this.#folder.split('/');
+    while (names.pop() !== undefined) await this.#disk.syncDirectory(names.join('/'));
+    this.#hasFolder = true;
+  }
+
+  #pathOf(id: number): string {
+    return `${this.#folder}/${String(id).padStart(6, '0')}.run`;
+  }
+
+  #missing(id: number): Error {
+    return themisError('DATA_CORRUPT', { message: `${this.#pathOf(id)} is missing` });
+  }
+}
+
+function used<Item>(place: Cached<Item> | undefined): Awaitable<Item> | undefined {
+  if (place?.item === undefined) return place?.loading;
+  place.wasUsed = true;
+  return place.item;
+}

@@ -1,0 +1,60 @@
+import { emptyBytes, prefixEnd } from '@themisdb/base';
+import type { KvBlock, KvEntry } from '../engine.ts';
+import { blockOf, keyAt, seek } from './block.ts';
+import { RunWriter } from './run-format.ts';
+
+/** Consecutive entries of one region. */
+export interface PackedRun {
+  readonly region: Uint8Array;
+  readonly file: Uint8Array;
+}
+
+/** The division of keys into regions. */
+export interface Regions {
+  /** Returns the length of the prefix that a key shares with its region. It depends only on that prefix. */
+  regionBytes(key: Uint8Array): number;
+  /** Whether single keys of a region are looked up, so that its files need a Bloom filter. */
+  hasFilter(region: Uint8Array): boolean;
+}
+
+/** Writes sorted blocks as run files of about `fileBytes`, for `ingest`. */
+export async function* packRuns(
+  blocks: AsyncIterable<KvBlock>,
+  regions: Regions,
+  fileBytes: number,
+): AsyncGenerator<PackedRun, void> {
+  let region = emptyBytes;
+  let regionEnd: Uint8Array | undefined = emptyBytes;
+  let writer = new RunWriter(false);
+  for await (const block of blocks) {
+    const { bytes, places } = block;
+    for (let at = 0; at < places.length;) {
+      const end = regionEnd === undefined ? places.length : seek(block, regionEnd, 0);
+      for (; at < end && writer.bytes < fileBytes; at += 4)
+        writer.add(
+          bytes,
+          places[at]! + region.length,
+          places[at + 1]!,
+          places[at + 2]!,
+          places[at + 3]!,
+        );
+      if (at < places.length && writer.bytes > 0) yield { region, file: writer.finish() };
+      if (at < end || at === places.length) continue;
+      const key = keyAt(block, at);
+      region = key.slice(0, regions.regionBytes(key));
+      regionEnd = prefixEnd(region);
+      writer = new RunWriter(regions.hasFilter(region));
+    }
+  }
+  if (writer.bytes > 0) yield { region, file: writer.finish() };
+}
+
+/** Writes a few sorted entries, at least one, as the run file of a region. */
+export function packEntries(
+  entries: readonly KvEntry[],
+  region: Uint8Array = emptyBytes,
+): PackedRun {
+  const writer = new RunWriter(false);
+  writer.addBlock(blockOf(entries), region.length);
+  return { region, file: writer.finish() };
+}

@@ -1,0 +1,359 @@
+// The file of a sorted run. Its keys lack their region's prefix, so a file fits any shard and any collection.
+//
+//     [block]… [index] [filter] [summary] [length of the summary u32]
+//
+// Each part but the last ends with its CRC-32. Lengths are varints, and u32 is big-endian.
+//
+// - A block has about 4 KiB of entries, then `[entries u32][bytes of their whole keys u32]`. An entry is
+//   `[bytes shared with the previous key][other bytes of the key][bytes of the value + 1, or 0 for a tombstone]`,
+//   followed by those bytes.
+// - The index has `[end of the block u32][end of its separator u32]` for each block, then the separators. A separator
+//   is above all keys of earlier blocks, and not above any key of its own.
+// - The filter is a Bloom filter of the keys, or empty.
+import { crc32 } from 'node:zlib';
+import { assert, ByteReader, ByteWriter, emptyBytes } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { KvBlock } from '../engine.ts';
+import { addToFilter, emptyFilter, filterHash } from '../key-filter.ts';
+import { compareAt, copyBytes, copyWords, emptyBlock, isRemovalMarker, viewOf } from './block.ts';
+
+const summaryCounts = [
+  'entries',
+  'tombstones',
+  'markers',
+  'blocks',
+  'indexAt',
+  'filterAt',
+  'summaryAt',
+  'checksum',
+] as const;
+
+/** `markers` counts the values that equal `removalMarker`. `checksum` covers all blocks, and seeds that of the index. */
+export interface RunSummary extends Readonly<Record<(typeof summaryCounts)[number], number>> {
+  readonly first: Uint8Array;
+  readonly last: Uint8Array;
+}
+
+export function writeSummary(out: ByteWriter, summary: RunSummary): void {
+  for (const name of summaryCounts) out.varint(summary[name]);
+  out.sized(summary.first);
+  out.sized(summary.last);
+}
+
+export function readSummary(from: ByteReader): RunSummary {
+  const counts = Object.fromEntries(summaryCounts.map((name) => [name, from.varint()]));
+  return {
+    ...counts,
+    first: Uint8Array.from(from.sized()),
+    last: Uint8Array.from(from.sized()),
+  } as RunSummary;
+}
+
+function u32(bytes: Uint8Array, at: number): number {
+  return (
+    ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
+  );
+}
+
+function checksumOf(bytes: Uint8Array, start: number, end: number, seed: number): number {
+  return crc32(bytes.subarray(start, end), seed);
+}
+
+function mustBeIntact(bytes: Uint8Array, start: number, end: number, name: string, seed = 0): void {
+  if (
+    start >= 0 &&
+    start + 4 <= end &&
+    end <= bytes.length &&
+    u32(bytes, end - 4) === checksumOf(bytes, start, end - 4, seed)
+  )
+    return;
+  throw themisError('DATA_CORRUPT', {
+    message: `${name} is damaged: a part of it failed its checksum`,
+  });
+}
+
+/** Returns the index or the filter without its checksum. @throws DATA_CORRUPT */
+export function checkedPart(bytes: Uint8Array, { checksum }: RunSummary, name: string): Uint8Array {
+  mustBeIntact(bytes, 0, bytes.length, name, checksum);
+  return bytes.subarray(0, -4);
+}
+
+const trailerBytes = 12;
+
+/** Builds run files in memory, from entries in key order. An entry must stay unchanged until the next call. */
+export class RunWriter {
+  readonly #hasFilter: boolean;
+  readonly #blockBytes: number;
+  readonly #out = new ByteWriter(1024);
+  readonly #index = new ByteWriter();
+  readonly #separators = new ByteWriter();
+  /** The buffer of the last entry, and the place of its key. */
+  #source = emptyBytes;
+  #sourceView = viewOf(emptyBytes);
+  #lastStart = 0;
+  #lastEnd = 0;
+  #first = emptyBytes;
+  #hashes = new Int32Array(16);
+  #counts = { entries: 0, tombstones: 0, markers: 0, checksum: 0 };
+  #block = { start: 0, entries: 0, keyBytes: 0 };
+
+  /** @param hasFilter Whether single keys are going to be looked up. */
+  constructor(hasFilter: boolean, blockBytes = 4096) {
+    this.#hasFilter = hasFilter;
+    this.#blockBytes = blockBytes;
+  }
+
+  /** The size of the entries so far, which is 0 only if there are none. */
+  get bytes(): number {
+    return this.#out.length;
+  }
+
+  /** Adds the entries of a block, without the first `prefixBytes` of their keys. */
+  addBlock({ bytes, places }: KvBlock, prefixBytes: number): void {
+    for (let at = 0; at < places.length; at += 4)
+      this.add(bytes, places[at]! + prefixBytes, places[at + 1]!, places[at + 2]!, places[at + 3]!);
+  }
+
+  add(
+    source: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    valueStart: number,
+    valueEnd: number,
+  ): void {
+    const out = this.#out;
+    const block = this.#block;
+    const counts = this.#counts;
+    let shared = this.#remember(source, keyStart, keyEnd);
+    if (block.entries++ === 0) {
+      if (counts.entries === 0) this.#first = source.slice(keyStart, keyEnd);
+      this.#separators.raw(source.subarray(keyStart, Math.min(keyEnd, keyStart + shared + 1)));
+      shared = 0;
+    }
+    block.keyBytes += keyEnd - keyStart;
+    out.reserve(keyEnd - keyStart + valueEnd - valueStart + 16);
+    const { bytes, view } = out;
+    let to = putLength(bytes, putLength(bytes, out.length, shared), keyEnd - keyStart - shared);
+    to = putLength(bytes, to, Math.max(0, valueEnd - valueStart + 1));
+    to = copyWords(this.#sourceView, keyStart + shared, keyEnd, view, to);
+    if (valueStart > valueEnd) counts.tombstones++;
+    else to = copyWords(this.#sourceView, valueStart, valueEnd, view, to);
+    out.length = to;
+    if (isRemovalMarker(source, valueStart, valueEnd)) counts.markers++;
+    if (this.#hasFilter) this.#addHash(filterHash(source, keyStart, keyEnd));
+    counts.entries++;
+    if (to - block.start >= this.#blockBytes) this.#endBlock();
+  }
+
+  /** Returns the file, which must have an entry, and begins the next one. */
+  finish(): Uint8Array {
+    const out = this.#out;
+    if (this.#block.entries > 0) this.#endBlock();
+    const { entries, checksum } = this.#counts;
+    assert(entries > 0, 'a run file is not empty');
+    const indexAt = out.length;
+    out.raw(this.#index.subarray());
+    out.raw(this.#separators.subarray());
+    const filterAt = this.#seal(indexAt, checksum);
+    const filter = emptyFilter(this.#hasFilter ? entries : 0);
+    if (this.#hasFilter) for (let i = 0; i < entries; i++) addToFilter(filter, this.#hashes[i]!);
+    out.raw(filter);
+    const summaryAt = this.#seal(filterAt, checksum);
+    const keys = {
+      first: this.#first,
+      last: this.#source.subarray(this.#lastStart, this.#lastEnd),
+    };
+    writeSummary(out, {
+      ...this.#counts,
+      ...keys,
+      blocks: this.#index.length / 8,
+      indexAt,
+      filterAt,
+      summaryAt,
+    });
+    out.u32(this.#seal(summaryAt, 0) - summaryAt);
+    const file = out.slice();
+    out.length =
+      this.#index.length =
+      this.#separators.length =
+      this.#lastStart =
+      this.#lastEnd =
+      this.#block.start =
+        0;
+    this.#counts = { entries: 0, tombstones: 0, markers: 0, checksum: 0 };
+    return file;
+  }
+
+  /** Stores a key as the last one, and returns the number of bytes that it shares with its predecessor. */
+  #remember(source: Uint8Array, start: number, end: number): number {
+    const last = this.#source;
+    const lastEnd = this.#lastEnd;
+    let before = this.#lastStart;
+    let at = start;
+    for (; before < lastEnd && at < end && last[before] === source[at]; at++) before++;
+    assert(
+      before === lastEnd || (at < end && last[before]! < source[at]!),
+      'the keys of a run ascend',
+    );
+    if (source !== last) this.#sourceView = viewOf((this.#source = source));
+    this.#lastStart = start;
+    this.#lastEnd = end;
+    return at - start;
+  }
+
+  #addHash(hash: number): void {
+    const old = this.#hashes;
+    if (this.#counts.entries === old.length)
+      (this.#hashes = new Int32Array(4 * old.length)).set(old);
+    this.#hashes[this.#counts.entries] = hash;
+  }
+
+  #endBlock(): void {
+    const out = this.#out;
+    out.u32(this.#block.entries);
+    out.u32(this.#block.keyBytes);
+    // The position is the seed, so that a block in the wrong place is noticed.
+    const end = this.#seal(this.#block.start, this.#block.start);
+    this.#counts.checksum = checksumOf(out.bytes, end - 4, end, this.#counts.checksum);
+    this.#index.u32(end);
+    this.#index.u32(this.#separators.length);
+    this.#block = { start: end, entries: 0, keyBytes: 0 };
+  }
+
+  #seal(start: number, seed: number): number {
+    const out = this.#out;
+    out.u32(checksumOf(out.bytes, start, out.length, seed));
+    return out.length;
+  }
+}
+
+function putLength(bytes: Uint8Array, at: number, length: number): number {
+  let to = at;
+  let rest = length;
+  for (; rest >= 0x80; rest >>>= 7) bytes[to++] = rest | 0x80;
+  bytes[to] = rest;
+  return to + 1;
+}
+
+/** The form in which the entries of a file appear in a region. */
+export interface Placement {
+  readonly prefix: Uint8Array;
+  /** Set if the file was linked, and empty if that was without a header. See `KvBulkWrite`. */
+  readonly header?: Uint8Array | undefined;
+}
+
+/** The index of a run file. */
+export class BlockIndex {
+  readonly #bytes: Uint8Array;
+  readonly #blocks: number;
+  readonly #name: string;
+
+  /** @throws DATA_CORRUPT */
+  constructor(stored: Uint8Array, summary: RunSummary, name: string) {
+    this.#bytes = checkedPart(stored, summary, name);
+    this.#blocks = summary.blocks;
+    this.#name = name;
+  }
+
+  /** The offset of a block in the file. That of the block after the last is the end of all. */
+  startOf(block: number): number {
+    return block === 0 ? 0 : u32(this.#bytes, 8 * block - 8);
+  }
+
+  /** Returns the only block that can hold the key, whose first `prefixBytes` are ignored. */
+  find(key: Uint8Array, prefixBytes: number): number {
+    const bytes = this.#bytes;
+    const base = 8 * this.#blocks;
+    let low = 1;
+    for (let high = this.#blocks; low < high;) {
+      const middle = (low + high) >>> 1;
+      const order = compareAt(
+        bytes,
+        base + u32(bytes, 8 * middle - 4),
+        base + u32(bytes, 8 * middle + 4),
+        key,
+        prefixBytes,
+        key.length,
+      );
+      if (order <= 0) low = middle + 1;
+      else high = middle;
+    }
+    return low - 1;
+  }
+
+  /** Decodes the blocks [first, end), whose bytes are `stored`, into one. @throws DATA_CORRUPT */
+  decode(stored: Uint8Array, first: number, end: number, placement: Placement): KvBlock {
+    const base = this.startOf(first);
+    let [count, keyBytes] = [0, 0];
+    for (let block = first; block < end; block++) {
+      const to = this.startOf(block + 1) - base;
+      mustBeIntact(stored, this.startOf(block) - base, to, this.#name, this.startOf(block));
+      count += u32(stored, to - trailerBytes);
+      keyBytes += u32(stored, to - trailerBytes + 4);
+    }
+    // The values stay where they are, and the whole keys follow them.
+    const out = emptyBlock(count, stored.length + keyBytes + count * placement.prefix.length);
+    out.bytes.set(stored);
+    out.places[0] = stored.length;
+    for (let block = first, place = 0; block < end; block++)
+      place = expand(
+        out,
+        place,
+        this.startOf(block) - base,
+        this.startOf(block + 1) - base - trailerBytes,
+        placement,
+      );
+    return out;
+  }
+}
+
+/** Decodes the entries at `bytes[start, end)` into the places from `first` on, and returns the next place. */
+function expand(
+  { bytes, places }: KvBlock,
+  first: number,
+  start: number,
+  end: number,
+  { prefix, header }: Placement,
+): number {
+  let place = first;
+  let to = places[Math.max(0, first - 3)]!;
+  let previous = to;
+  const view = viewOf(bytes);
+  bytes.set(prefix, to);
+  for (let at = start; at < end; place += 4) {
+    let shared = bytes[at++]!;
+    for (let shift = 7; bytes[at - 1]! >= 0x80; shift += 7) shared += (bytes[at++]! - 1) << shift;
+    let rest = bytes[at++]!;
+    for (let shift = 7; bytes[at - 1]! >= 0x80; shift += 7) rest += (bytes[at++]! - 1) << shift;
+    let length = bytes[at++]! - 1;
+    for (let shift = 7; bytes[at - 1]! >= 0x80; shift += 7) length += (bytes[at++]! - 1) << shift;
+    places[place] = to;
+    to = copyWords(view, previous, previous + prefix.length + shared, view, to);
+    previous = places[place]!;
+    places[place + 1] = to = copyWords(view, at, (at += rest), view, to);
+    const isDead = length < 0 || (header !== undefined && isRemovalMarker(bytes, at, at + length));
+    if (header !== undefined && !isDead)
+      copyBytes(header, 0, Math.min(length, header.length), bytes, at);
+    places[place + 2] = isDead ? at + 1 : at;
+    places[place + 3] = isDead ? at : at + length;
+    if (length > 0) at += length;
+  }
+  return place;
+}
+
+const unnamed = 'a run file';
+
+/** Reads the summary of a run file. @throws DATA_CORRUPT */
+export function describeRun(file: Uint8Array): RunSummary {
+  const end = file.length - 4;
+  const start = end - u32(file, end);
+  mustBeIntact(file, start, end, unnamed);
+  return readSummary(new ByteReader(file.subarray(start)));
+}
+
+/** Decodes a whole run file, with `prefix` before each key. @throws DATA_CORRUPT */
+export function readRun(file: Uint8Array, prefix: Uint8Array = emptyBytes): KvBlock {
+  const summary = describeRun(file);
+  const index = new BlockIndex(file.subarray(summary.indexAt, summary.filterAt), summary, unnamed);
+  return index.decode(file.subarray(0, summary.indexAt), 0, summary.blocks, { prefix });
+}

@@ -1,0 +1,35 @@
+import { compareBytes, TimeSlice, toHex } from '@themisdb/base';
+import { makeSimEnv } from '@themisdb/testing';
+import { expect, test } from 'vitest';
+import type { KvEntry } from '../engine.ts';
+import { entriesOfBlock } from './block.ts';
+import { Sorter } from './sorter.ts';
+
+test.each([Infinity, 30_000, 1200])(
+  'keys of any length sort stably in %d bytes, and leave no file',
+  async (bytesMax) => {
+    const env = makeSimEnv(1);
+    const { prng } = env;
+    await env.run(async () => {
+      const sorter = new Sorter(env, new TimeSlice(env));
+      const entries = Array.from({ length: 4000 }, (_, n) => ({
+        key: Uint8Array.from({ length: prng.pick([prng.below(12), 9, n % 300]) }, () =>
+          n % 3 === 0 ? prng.below(256) : prng.pick([0, 0, 0, 0, 0, 255]),
+        ),
+        value: Uint8Array.of(n >> 8, n),
+      }));
+      for (const { key, value } of entries) {
+        sorter.add(key, value);
+        if (sorter.bytes > bytesMax) await sorter.spill();
+      }
+      const sorted: KvEntry[] = [];
+      for await (const block of sorter.sorted()) entriesOfBlock(block, sorted);
+      const show = ({ key, value }: KvEntry): string => `${toHex(key)} ${toHex(value)}`;
+      expect(sorted.map(show)).toEqual(
+        entries.sort((a, b) => compareBytes(a.key, b.key)).map(show),
+      );
+      await sorter.close();
+      expect(env.disk.files()).toEqual([]);
+    });
+  },
+);

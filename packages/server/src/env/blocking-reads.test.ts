@@ -1,0 +1,16 @@
+import { expect, test } from 'vitest';
+import { BlockingReads } from './blocking-reads.ts';
+
+test('a disk that takes 10 ms a read blocks the main thread for under 1% of the time, until it is fast again', () => {
+  let nowMs = 0;
+  const reads = new BlockingReads(() => nowMs);
+  const countBlocking = (readMs: number): number => {
+    let count = 0;
+    for (const endMs = nowMs + 10_000; nowMs < endMs; nowMs++)
+      if (reads.attempt(() => (nowMs += readMs)) !== undefined) count++;
+    return count;
+  };
+  expect(countBlocking(0)).toBe(10_000);
+  expect(countBlocking(10)).toBeLessThan(10);
+  expect(countBlocking(0)).toBeGreaterThan(7900);
+});

@@ -1,0 +1,36 @@
+const averageMsMax = 0.1;
+/** After a slow read, none is attempted for this many times its duration. */
+const pauseFactor = 200;
+const pauseMsMax = 10_000;
+
+/**
+ * Permits reads on the main thread while they are fast. A block in the operating system's cache takes a few
+ * microseconds there, and about ten times as long through the thread pool.
+ */
+export class BlockingReads {
+  readonly #nowMs: () => number;
+  #averageMs = 0;
+  #pausedUntilMs = 0;
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs;
+  }
+
+  /** Returns undefined if the caller has to read through the thread pool, which also reports errors. */
+  attempt<Result>(read: () => Result): Result | undefined {
+    const startMs = this.#nowMs();
+    if (startMs < this.#pausedUntilMs) return undefined;
+    try {
+      return read();
+    } catch {
+      return undefined;
+    } finally {
+      const tookMs = this.#nowMs() - startMs;
+      this.#averageMs += (tookMs - this.#averageMs) / 64;
+      if (this.#averageMs > averageMsMax) {
+        this.#averageMs = averageMsMax;
+        this.#pausedUntilMs = startMs + Math.min(pauseMsMax, pauseFactor * tookMs);
+      }
+    }
+  }
+}

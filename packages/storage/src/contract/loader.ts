@@ -1,0 +1,77 @@
+import type { Awaitable, Value, ValueObject } from '@themisdb/base';
+import type { IndexInfo } from './catalog.ts';
+
+/** The records of a collection, the entries of an index, or its claims or global entries (`isPlaced`). */
+export type RunContent = 'records' | { readonly index: IndexInfo; readonly isPlaced: boolean };
+
+/** A column whose values a load receives as text. */
+export interface TextColumn {
+  readonly name: string;
+  /**
+   * The usual spelling, which is converted without `parse`. `limit` is the largest `integer`, or the greatest length of a `text`, or that to which a `padded` one is filled.
+   * An `instant` has a UTC offset of zero, and a `timestamp` has that or none.
+   */
+  readonly form:
+    | 'integer'
+    | 'decimal'
+    | 'boolean'
+    | 'date'
+    | 'timestamp'
+    | 'instant'
+    | 'text'
+    | 'padded'
+    | undefined;
+  readonly limit: number;
+  /** Returns the stored value of any spelling, or throws. */
+  parse(bytes: Uint8Array, start: number, end: number): Value;
+}
+
+export interface LoadOptions {
+  /** Whether SQL has computed the values, which then need no further check of their types. */
+  readonly isStatement?: boolean | undefined;
+  /** Whether rows that fit into the write buffer go there, so that a shared table stays open to other writers. */
+  readonly avoidsLock?: boolean | undefined;
+  /** The columns of `addFields`. */
+  readonly columns?: readonly TextColumn[] | undefined;
+  /** The longest wait for the table's other writers, after which `finish` fails with 55P03. */
+  readonly lockMsMax?: number | undefined;
+  /** Returns the error that `finish` throws for a row. `document` is in its stored form. */
+  readonly refusal?:
+    ((error: unknown, line: number, document: ValueObject) => Awaitable<unknown>) | undefined;
+}
+
+/**
+ * Inserts any number of entities into a collection, within a transaction. A method that adds a row throws if the rules
+ * refuse it. `line` identifies the row in later errors. Await each call before the next.
+ */
+export interface Loader {
+  add(document: ValueObject, line: number): Awaitable<void>;
+  /** Adds a JSON object without parsing it. Returns false if the caller has to parse it, and call `add`. */
+  addJson(bytes: Uint8Array, start: number, end: number, line: number): Awaitable<boolean>;
+  /**
+   * Adds a row of a table. From `at` on, `bounds` has the start and the end in `bytes` of each of `LoadOptions.columns`,
+   * with a start of -1 for null. `others` has the stored values of the columns that have defaults.
+   */
+  addFields(
+    row: {
+      readonly bytes: Uint8Array;
+      readonly bounds: Int32Array;
+      readonly at: number;
+      readonly others: ValueObject | undefined;
+    },
+    line: number,
+  ): Awaitable<void>;
+  /**
+   * Adds a file of `Transaction.scanRuns`, unchecked. The collection must be empty, and have the name, the placement
+   * and the layout of the source. All its records and index entries must be added this way.
+   */
+  addRun(content: RunContent, file: Uint8Array): Promise<void>;
+  /**
+   * Checks keys, unique values and foreign keys, and makes the rows part of the transaction. In one with locks, call it
+   * within a statement. After a large load, other writers of the table wait until the transaction ends.
+   * @throws KEY_EXISTS, UNIQUE_VIOLATION, FOREIGN_KEY_VIOLATION, WRITE_CONFLICT, DISK_FULL
+   */
+  finish(): Promise<void>;
+  /** Must be called in any case. After an error, return to a savepoint from before the load, or roll back. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,61 @@
+// The changes of a staged layer are one `load` record in the change log. They are listed in pages, which are staged and
+// linked with the rows. A page is `[0]` and the uuids of inserted entities, or `[1]` and the result of `encodeChanges`.
+import { concatBytes } from '@themisdb/base';
+import type { KvEngine } from '@themisdb/kv';
+import { uuidFromBytes } from '@themisdb/protocol';
+import type { StagedShare } from '../contract/staging.ts';
+import { decodeChanges, encodeChanges, type ChangeRecord } from './change-codec.ts';
+import { getU53, getU64, setU53, setU64 } from './codec/integers.ts';
+import { encodeCount } from './counters.ts';
+import { rangeOf, type KeySpace } from './keys.ts';
+
+export const pageChangesMax = 256;
+
+export function loadRecordOf({
+  id,
+  collectionId,
+  changes,
+  historyBytes,
+}: StagedShare): ChangeRecord {
+  const detail = new Uint8Array(24);
+  setU64(detail, 0, id);
+  setU53(detail, 8, changes);
+  setU53(detail, 16, historyBytes);
+  return { operation: 'load', collectionId, detail };
+}
+
+export function sizeOfLoad({
+  detail,
+}: ChangeRecord): Pick<StagedShare, 'changes' | 'historyBytes'> {
+  return { changes: getU53(detail!, 8), historyBytes: getU53(detail!, 16) };
+}
+
+export function encodePage(changes: Uint8Array | readonly ChangeRecord[]): Uint8Array {
+  return changes instanceof Uint8Array
+    ? concatBytes(Uint8Array.of(0), changes)
+    : concatBytes(Uint8Array.of(1), encodeChanges(0n, changes));
+}
+
+/** Yields the changes of a `load` record of one shard, after the first `skip`. */
+export async function* loadedChanges(
+  source: Pick<KvEngine, 'scan'>,
+  keys: KeySpace,
+  version: bigint,
+  { collectionId, detail }: ChangeRecord,
+  skip = 0,
+): AsyncGenerator<readonly ChangeRecord[], void> {
+  const region = keys.loaded(version, getU64(detail!, 0));
+  const range = { gte: concatBytes(region, encodeCount(skip)), lt: rangeOf(region).lt };
+  for await (const batch of source.scan(range, { batchEntries: 4 }))
+    for (const { key, value } of batch) {
+      const changes =
+        value[0] === 1
+          ? decodeChanges(value.subarray(1)).changes
+          : Array.from({ length: value.length >> 4 }, (_, i): ChangeRecord => ({
+              operation: 'insert',
+              collectionId,
+              uuid: uuidFromBytes(value, 1 + 16 * i),
+            }));
+      yield changes.slice(skip - getU53(key, region.length) - 1);
+    }
+}

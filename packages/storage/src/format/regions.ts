@@ -1,0 +1,43 @@
+import { entriesOfBlock, readRun, type LayersOptions, type PackedRun } from '@themisdb/kv';
+import { regionBytesOf, space, spaceOf, stagedPrefixBytes } from './keys.ts';
+import type { StoreLimits } from './limits.ts';
+import type { LoggedWrite } from './command.ts';
+
+/** The regions of the key layout, for `withLayers` and `packRuns`. */
+export const regions: Pick<LayersOptions, 'regionBytes' | 'hasFilter' | 'isFolded'> = {
+  regionBytes: regionBytesOf,
+  hasFilter(region) {
+    const of = spaceOf(region) === space.staged ? region[stagedPrefixBytes - 5] : spaceOf(region);
+    return of === space.record || of === space.placed || of === space.dedup;
+  },
+  // Search indexes, whose shard numbers have the highest bit set, merge their own segments.
+  isFolded: (region) => region[0]! < 0x80 && isEntitySpace(spaceOf(region)),
+};
+
+/** Whether a key space holds records, index entries or claims. */
+export function isEntitySpace(of: number): boolean {
+  return of === space.record || of === space.index || of === space.placed;
+}
+
+/** The size of the run files that pass through the log or the network. */
+export function sentFileBytes({ bulkBytesMin }: StoreLimits): number {
+  return 4 * bulkBytesMin;
+}
+
+/** Returns the writes that add the entries of a run file. Small regions are not worth a file. */
+export function writesOfRun(
+  { region, file }: PackedRun,
+  { bulkBytesMin }: StoreLimits,
+): LoggedWrite[] {
+  const of = spaceOf(region);
+  if (
+    of === space.staged ||
+    (file.length >= bulkBytesMin / 4 && of !== space.meta && of !== space.txn)
+  )
+    return [{ type: 'ingest', region, file }];
+  return entriesOfBlock(readRun(file, region)).map(({ key, value }) => ({
+    type: 'put',
+    key,
+    value,
+  }));
+}

@@ -1,0 +1,160 @@
+import { concatBytes } from '@themisdb/base';
+import { removalMarker, Sorter } from '@themisdb/kv';
+import { referencesTo } from '../../catalog/references.ts';
+import type { CollectionInfo } from '../../contract/catalog.ts';
+import { tombstonesSpace } from '../../contract/staging.ts';
+import type { ChangeRecord } from '../../format/change-codec.ts';
+import { isTombstone, stagedEnvelope } from '../../format/envelope.ts';
+import { ownedPrefixBytes, ownerOf, space, spaceOf, textRangeOf } from '../../format/keys.ts';
+import { pageChangesMax } from '../../format/loaded-changes.ts';
+import { changeOf } from '../effects-writer.ts';
+import type { TransactionState } from '../state.ts';
+import type { PendingEntry, PendingRecord } from '../write-buffer.ts';
+import type { AreaClient, StagedLayer } from './staged-layer.ts';
+
+/** The share of its limits at which a transaction begins to stage its writes. */
+const spilledShare = 0.4;
+/** Once a table is locked, smaller steps cost less. */
+const spilledItems = 50_000;
+
+export function isSpillDue(state: TransactionState): boolean {
+  const isFull =
+    state.usedShare >= spilledShare || (state.hasLayers && state.writeBuffer.items >= spilledItems);
+  return isFull && state.points === undefined && state.context.bulk !== undefined;
+}
+
+/** Makes room in the middle of a statement that writes to a collection. */
+export async function spillStatement(
+  state: TransactionState,
+  collection: CollectionInfo,
+): Promise<void> {
+  await spillLargest(state);
+  // The checks that wait for the end of the statement hold its rows. Only an action that could change the statement's
+  // remaining rows has to go on waiting.
+  const reached = new Set([collection]);
+  for (const table of reached)
+    for (const { from, key } of referencesTo(state.view.catalog, table)) {
+      if (![key.onDelete, key.onUpdate].some((action) => /^(cascade|set)/.test(action ?? '')))
+        continue;
+      if (from.id === collection.id) return;
+      reached.add(from);
+    }
+  await state.runChecks(
+    state.deferred?.splice(0).map((check) => () => state.checkEarly(check)) ?? [],
+  );
+}
+
+/** Spills the collection that has the most buffered records. */
+export async function spillLargest(state: TransactionState): Promise<void> {
+  const counts = new Map<number, number>();
+  state.writeBuffer.records.forEach(
+    ({
+      parts: {
+        collection: { id },
+      },
+    }) => counts.set(id, (counts.get(id) ?? 0) + 1),
+  );
+  const [largest] = [...counts]
+    .sort((a, b) => b[1] - a[1])
+    .flatMap(([id]) => state.view.catalog.byId(id) ?? []);
+  if (largest !== undefined) await spill(state, largest, false);
+}
+
+/**
+ * Moves a transaction's buffered writes to a collection into a staged layer. Their rows are then neither locked nor
+ * validated one by one. Instead, the table is locked, and so are those whose foreign keys refer to it.
+ *
+ * @param areRowsLocked Whether the writes are known to be based on the newest versions.
+ * @throws WRITE_CONFLICT otherwise, if one of these tables has changed since the snapshot.
+ */
+export async function spill(
+  state: TransactionState,
+  collection: CollectionInfo,
+  areRowsLocked: boolean,
+): Promise<void> {
+  const { id, indexes } = collection;
+  const { keys } = state.context;
+  const records: PendingRecord[] = [];
+  const entries: PendingEntry[] = [];
+  state.writeBuffer.records.forEach(
+    (each) => each.parts.collection.id === id && records.push(each),
+  );
+  state.writeBuffer.entries.forEach((each) => each.index.collectionId === id && entries.push(each));
+  if (records.length + entries.length === 0) return;
+  const known = state.extensibleLayer(id);
+  const layer = known ?? (await state.openLayer(id));
+  if (known === undefined) {
+    state.addLayer(layer);
+    for (const table of [
+      id,
+      ...(areRowsLocked
+        ? []
+        : referencesTo(state.view.catalog, collection).map(({ from }) => from.id)),
+    ]) {
+      await state.tableLocks.lock(table);
+      await layer.callAll('settleWrites', { collectionId: table });
+      if (!areRowsLocked) await state.tableLocks.mustBeUnchanged(table);
+    }
+  }
+  try {
+    await stage(state, layer, records, entries);
+  } catch (error) {
+    // A layer with a part of the writes must never commit.
+    layer.close();
+    throw error;
+  }
+  state.evict(records, entries);
+  if (!areRowsLocked)
+    state.reads?.widen(
+      [
+        keys.owned(space.record, id),
+        ...indexes.map((index) => keys.owned(space.placed, index.id)),
+      ].map(textRangeOf),
+    );
+}
+
+async function stage(
+  state: TransactionState,
+  layer: StagedLayer,
+  records: readonly PendingRecord[],
+  entries: readonly PendingEntry[],
+): Promise<void> {
+  const { keys, env } = state.context;
+  const slice = state.timeSlice();
+  const sorters = new Map<number, Sorter>();
+  const add = (
+    key: Uint8Array,
+    value: Uint8Array = removalMarker,
+    of: number = spaceOf(key),
+  ): void => {
+    const name = 256 * ownerOf(key) + of;
+    if (!sorters.has(name)) sorters.set(name, new Sorter(env, slice));
+    sorters.get(name)!.add(key.subarray(ownedPrefixBytes), value);
+  };
+  const history = {
+    put(key: Uint8Array, value: Uint8Array): void {
+      layer.areaOf(key).historyBytes += key.length + value.length;
+      add(key, value, isTombstone(value) ? tombstonesSpace : space.history);
+    },
+  };
+  const pages = new Map<AreaClient, ChangeRecord[]>(layer.areas.map((area) => [area, []]));
+  for (const record of records) {
+    const { key, committed, parts } = record;
+    if (committed === undefined && parts.body === undefined) continue;
+    add(key, parts.body && concatBytes(stagedEnvelope(committed?.version ?? 0n), parts.body));
+    const area = layer.areaOf(key);
+    area.count += Number(parts.body !== undefined) - Number(committed !== undefined);
+    const change = changeOf(record, keys, 0n, history);
+    if (change !== undefined && pages.get(area)!.push(change) === pageChangesMax)
+      area.addPage(pages.get(area)!.splice(0));
+    if (slice.isOver) await slice.next();
+  }
+  for (const [area, changes] of pages) area.addPage(changes);
+  for (const { key, value, existed } of entries) {
+    if (value !== undefined || existed) add(key, value);
+    if (slice.isOver) await slice.next();
+  }
+  for (const [name, sorter] of sorters)
+    await layer.write({ space: name % 256, owner: Math.floor(name / 256) }, sorter.sorted());
+  await layer.flush();
+}

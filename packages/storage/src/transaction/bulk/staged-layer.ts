@@ -1,0 +1,294 @@
+import { allOrFirstError, ByteWriter, hasCode, type Env, type TimerHandle } from '@themisdb/base';
+import { blockOf, copyBytes, isRemovalMarker, RunWriter, type KvBlock } from '@themisdb/kv';
+import { themisError } from '@themisdb/protocol';
+import type { OwnedRanges } from '../../contract/shard.ts';
+import type { StagedPart, StagedShare, Stager, StagingCalls } from '../../contract/staging.ts';
+import type { ChangeRecord } from '../../format/change-codec.ts';
+import { encodeCount } from '../../format/counters.ts';
+import {
+  KeySpace,
+  ownedPrefixBytes,
+  ownerBytes,
+  space,
+  spaceOf,
+  tokenBytes,
+} from '../../format/keys.ts';
+import type { StoreLimits } from '../../format/limits.ts';
+import { encodePage, pageChangesMax } from '../../format/loaded-changes.ts';
+import { coversRanges, wholeRing } from '../../format/owned-ranges.ts';
+import { sentFileBytes } from '../../format/regions.ts';
+import { RingFinder } from '../../format/ring-keys.ts';
+import { IndexStatisticsCache } from '../../index/statistics.ts';
+
+const heartbeatMs = 5000;
+const congestedMs = 50;
+
+export interface StagingDeps {
+  readonly env: Env;
+  readonly limits: StoreLimits;
+  readonly shards: ReadonlyMap<number, Stager>;
+}
+
+/** An open staging area of one shard, and an account of what it has received. */
+export class AreaClient {
+  readonly keys: KeySpace;
+  readonly id: bigint;
+  readonly owned: OwnedRanges;
+  /** See `StagedShare`. */
+  count = 0;
+  historyBytes = 0;
+  readonly statistics: IndexStatisticsCache = new IndexStatisticsCache();
+  readonly parts: (StagedPart & { removed: number })[] = [];
+  /** The uuids of the inserts that are in no page yet. */
+  readonly inserted: ByteWriter = new ByteWriter();
+  readonly pages: RunWriter = new RunWriter(false);
+  #changes = 0;
+  readonly #deps: StagingDeps;
+  #heartbeat: TimerHandle | undefined;
+  #sending: Promise<void> | undefined;
+
+  private constructor(
+    deps: StagingDeps,
+    shard: number,
+    { id, owned }: StagingCalls['openArea'][1],
+  ) {
+    this.#deps = deps;
+    this.keys = new KeySpace(shard);
+    this.id = id;
+    this.owned = owned;
+    this.#beat();
+  }
+
+  static async open(deps: StagingDeps, shard: number): Promise<AreaClient> {
+    return new AreaClient(deps, shard, await deps.shards.get(shard)!.stage('openArea', undefined));
+  }
+
+  async call<Name extends keyof StagingCalls>(
+    name: Name,
+    argument: Omit<StagingCalls[Name][0], 'id'>,
+  ): Promise<StagingCalls[Name][1]> {
+    try {
+      return await this.#deps.shards
+        .get(this.keys.shard)!
+        .stage(name, { ...argument, id: this.id } as StagingCalls[Name][0]);
+    } catch (error) {
+      // Whatever has become of this call, nothing is visible yet.
+      if (!hasCode(error, 'UNKNOWN_OUTCOME')) throw error;
+      throw themisError('WRITE_CONFLICT', {
+        message: `staging was interrupted (${error.message})`,
+        details: { locks: 'lost' },
+      });
+    }
+  }
+
+  find({ space: of, owner }: StagedPart): AreaClient['parts'][number] | undefined {
+    return this.parts.find((part) => part.space === of && part.owner === owner);
+  }
+
+  /** Starts to send the writer's file, if it has one, once the previous file is logged. */
+  async send(part: StagedPart, writer: RunWriter, removed = 0): Promise<void> {
+    await this.#sending;
+    if (writer.bytes === 0) return;
+    if (this.find(part) === undefined) this.parts.push({ ...part, removed: 0 });
+    this.find(part)!.removed += removed;
+    this.#sending = this.#add(part, writer.finish());
+    this.#sending.catch(() => undefined);
+  }
+
+  /** Adds a page with some changes, or by default with `inserted`. */
+  addPage(changes?: readonly ChangeRecord[]): void {
+    const count = changes?.length ?? this.inserted.length / 16;
+    if (count === 0) return;
+    this.pages.addBlock(
+      blockOf([
+        {
+          key: encodeCount((this.#changes += count) - 1),
+          value: encodePage(changes ?? this.inserted.subarray()),
+        },
+      ]),
+      0,
+    );
+    this.inserted.length = 0;
+  }
+
+  /** Resolves when everything is logged. */
+  async flush(): Promise<void> {
+    this.addPage();
+    await this.send(pagesPart, this.pages);
+    await this.#sending;
+  }
+
+  share(collectionId: number): StagedShare {
+    const { id, count, historyBytes, statistics } = this;
+    const parts = this.parts.map(({ removed, ...part }) => ({
+      ...part,
+      sketch: part.space === space.index ? statistics.save(part.owner, removed) : undefined,
+    }));
+    return { id, collectionId, parts, count, changes: this.#changes, historyBytes };
+  }
+
+  /** If the call is lost, the area expires. */
+  close(): void {
+    this.#heartbeat?.cancel();
+    this.call('closeArea', {}).catch(() => undefined);
+  }
+
+  async #add(part: StagedPart, file: Uint8Array): Promise<void> {
+    while (!(await this.call('addRun', { ...part, file })))
+      await this.#deps.env.timers.sleep(congestedMs);
+  }
+
+  #beat(): void {
+    this.#heartbeat = this.#deps.env.timers.after(heartbeatMs, () => {
+      this.#beat();
+      this.call('touchArea', {}).catch(() => undefined);
+    });
+  }
+}
+
+const pagesPart = { space: space.loaded, owner: 0 };
+
+export interface LayerWrite extends StagedPart {
+  /** The number of bytes to leave out at the start of each key, and at the end of each value. */
+  readonly prefixBytes?: number;
+  readonly suffixBytes?: number;
+  /** Whether these are new records, which are counted and listed in the change feed. */
+  readonly areInserts?: boolean;
+}
+
+interface Output {
+  readonly area: AreaClient;
+  readonly writer: RunWriter;
+  removed: number;
+}
+
+/** Sorted entries of one collection, divided among staging areas on all shards. */
+export class StagedLayer {
+  readonly collectionId: number;
+  readonly areas: readonly AreaClient[];
+  readonly #ring: RingFinder;
+  /** For each range of the ring, the position of its area. */
+  readonly #owners: readonly number[];
+  readonly #fileBytes: number;
+
+  private constructor(collectionId: number, areas: readonly AreaClient[], limits: StoreLimits) {
+    const ranges = areas
+      .flatMap(({ owned }, area) => owned.map((range) => ({ ...range, area })))
+      .sort((a, b) => (a.start < b.start ? -1 : 1));
+    this.collectionId = collectionId;
+    this.areas = areas;
+    this.#ring = new RingFinder(ranges);
+    this.#owners = ranges.map(({ area }) => area);
+    this.#fileBytes = Math.min(sentFileBytes(limits), limits.sortBytes / areas.length);
+  }
+
+  /** @throws WRITE_CONFLICT if this node does not know all shards yet. */
+  static async open(deps: StagingDeps, collectionId: number): Promise<StagedLayer> {
+    const areas: AreaClient[] = [];
+    try {
+      await allOrFirstError(
+        [...deps.shards.keys()].map(async (shard) =>
+          areas.push(await AreaClient.open(deps, shard)),
+        ),
+      );
+      if (
+        coversRanges(
+          areas.flatMap(({ owned }) => owned),
+          wholeRing,
+        )
+      )
+        return new StagedLayer(collectionId, areas, deps.limits);
+      throw themisError('WRITE_CONFLICT', {
+        message: 'a shard has just been added; run the request again',
+      });
+    } catch (error) {
+      for (const area of areas) area.close();
+      throw error;
+    }
+  }
+
+  /** Returns the area on the shard of a whole key. */
+  areaOf(key: Uint8Array): AreaClient {
+    return this.areas[
+      this.#owners[
+        this.#ring.find(
+          key,
+          spaceOf(key) === space.index ? key.length - ownerBytes : ownedPrefixBytes,
+        )
+      ]!
+    ]!;
+  }
+
+  /** Makes one call on every shard. */
+  async callAll<Name extends keyof StagingCalls>(
+    name: Name,
+    argument: Omit<StagingCalls[Name][0], 'id'>,
+  ): Promise<StagingCalls[Name][1][]> {
+    return await Promise.all(this.areas.map((area) => area.call(name, argument)));
+  }
+
+  /** Stages sorted entries above the earlier ones. Call `flush` after the last. */
+  async write(how: LayerWrite, blocks: AsyncIterable<KvBlock> | Iterable<KvBlock>): Promise<void> {
+    const part = { space: how.space, owner: how.owner };
+    const outputs = this.areas.map((area): Output => ({
+      area,
+      writer: new RunWriter(how.space === space.record || how.space === space.placed),
+      removed: 0,
+    }));
+    const sendFrom = async (bytesMin: number): Promise<void> => {
+      for (const output of outputs) {
+        const { area, writer, removed } = output;
+        if (writer.bytes < bytesMin) continue;
+        output.removed = 0;
+        await area.send(part, writer, removed);
+        if (area.pages.bytes >= this.#fileBytes) await area.send(pagesPart, area.pages);
+      }
+    };
+    for await (const block of blocks) {
+      this.#divide(how, block, outputs);
+      await sendFrom(this.#fileBytes);
+    }
+    await sendFrom(1);
+  }
+
+  async flush(): Promise<void> {
+    await allOrFirstError(this.areas.map((area) => area.flush()));
+  }
+
+  close(): void {
+    for (const area of this.areas) area.close();
+  }
+
+  #divide(
+    { space: of, owner, prefixBytes = 0, suffixBytes = 0, areInserts }: LayerWrite,
+    { bytes, places }: KvBlock,
+    outputs: readonly Output[],
+  ): void {
+    for (let at = 0; at < places.length; at += 4) {
+      const start = places[at]! + prefixBytes;
+      const end = places[at + 1]!;
+      const output =
+        outputs[
+          outputs.length === 1
+            ? 0
+            : this.#owners[this.#ring.find(bytes, of === space.index ? end - ownerBytes : start)]!
+        ]!;
+      const { area } = output;
+      output.writer.add(bytes, start, end, places[at + 2]!, places[at + 3]! - suffixBytes);
+      if (areInserts === true) {
+        const { inserted } = area;
+        inserted.reserve(16);
+        inserted.length = copyBytes(
+          bytes,
+          start + tokenBytes,
+          end,
+          inserted.bytes,
+          inserted.length,
+        );
+        area.count++;
+        if (inserted.length === 16 * pageChangesMax) area.addPage();
+      } else if (isRemovalMarker(bytes, places[at + 2], places[at + 3])) output.removed++;
+      else if (of === space.index) area.statistics.notePut(owner, bytes, start, end, 0);
+    }
+  }
+}

@@ -1,0 +1,134 @@
+import { concatBytes } from '@themisdb/base';
+import {
+  blockOf,
+  entriesOfBlock,
+  isRemovalMarker,
+  keyAfter,
+  liveBlocks,
+  type KvBlock,
+  type KvEntry,
+} from '@themisdb/kv';
+import { ownerOf, spaceOf, stagedPrefixBytes } from '../../format/keys.ts';
+import { onShard } from '../../format/ring-keys.ts';
+import type { KeyRange } from '../../index/range.ts';
+import type { TransactionContext } from '../context.ts';
+import type { AreaClient, StagedLayer } from './staged-layer.ts';
+
+type Values = (Uint8Array | undefined)[];
+type Engine = TransactionContext['engine'];
+
+function hasRegionOf(area: AreaClient, key: Uint8Array): boolean {
+  return area.find({ space: spaceOf(key), owner: ownerOf(key) }) !== undefined;
+}
+
+/** Reads keys on their shards' leaders: the staged values, or else the newest committed ones. */
+export async function getNewest(
+  layer: StagedLayer,
+  keys: readonly Uint8Array[],
+  isStaged: boolean,
+): Promise<Values> {
+  const values: Values = keys.map(() => undefined);
+  const byArea = new Map<AreaClient, number[]>();
+  keys.forEach((key, i) => {
+    const area = layer.areaOf(key);
+    if ((!isStaged || hasRegionOf(area, key)) && byArea.get(area)?.push(i) === undefined)
+      byArea.set(area, [i]);
+  });
+  const read = async ([area, positions]: [AreaClient, number[]]): Promise<void> => {
+    const placed = positions.map((i) =>
+      isStaged ? area.keys.staged(area.id, keys[i]) : onShard(keys[i]!, area.keys.shard),
+    );
+    (await area.call('getNewest', { keys: placed })).forEach(
+      (value, n) => (values[positions[n]!] = value),
+    );
+  };
+  await Promise.all([...byArea].map(read));
+  return values;
+}
+
+/** Replaces the values of the keys that layers have written. */
+export async function overlaid(
+  layers: readonly StagedLayer[],
+  keys: readonly Uint8Array[],
+  values: Values,
+): Promise<Values> {
+  const out = [...values];
+  for (const staged of await Promise.all(layers.map((layer) => getNewest(layer, keys, true))))
+    staged.forEach((value, i) => {
+      if (value !== undefined) out[i] = isRemovalMarker(value) ? undefined : value;
+    });
+  return out;
+}
+
+/** Scans the part of a range that one area has staged. A removed key has no value. */
+export async function* scanStaged(
+  area: AreaClient,
+  range: KeyRange,
+  reverse: boolean,
+): AsyncGenerator<{ key: Uint8Array; value: Uint8Array | undefined }[], void> {
+  const [gte, lt] = [range.gte, range.lt].map((key) => area.keys.staged(area.id, key));
+  const shard = range.gte.subarray(0, 4);
+  for (const rest = { gte: gte!, lt: lt!, reverse }; ;) {
+    const found = await area.call('scanNewest', rest);
+    if (found.length === 0) return;
+    yield found.map(({ key, value }) => ({
+      key: concatBytes(shard, key.subarray(stagedPrefixBytes - 5)),
+      value: isRemovalMarker(value) ? undefined : value,
+    }));
+    if (reverse) rest.lt = found.at(-1)!.key;
+    else rest.gte = keyAfter(found.at(-1)!.key);
+  }
+}
+
+async function* asBlocks(
+  batches: AsyncIterable<Parameters<typeof blockOf>[0]>,
+): AsyncGenerator<KvBlock, void> {
+  for await (const batch of batches) yield blockOf(batch);
+}
+
+/** Lets a transaction read its staged layers, which lie between its snapshot and its write buffer. */
+export function withStagedReads(
+  context: TransactionContext,
+  layers: readonly StagedLayer[],
+): TransactionContext {
+  const { engine, scanCached, runOnShards: _, ...rest } = context;
+  const multiGet: Engine['multiGet'] = async (keys, options) =>
+    overlaid(layers, keys, await engine.multiGet(keys, options));
+  const areasWith = (key: Uint8Array): AreaClient[] =>
+    layers.flatMap(({ areas }) => areas.filter((area) => hasRegionOf(area, key))).reverse();
+  async function* scan(
+    range: KeyRange,
+    options: Parameters<Engine['scan']>[1],
+  ): AsyncIterableIterator<KvEntry[]> {
+    const { reverse = false, batchEntries = 256 } = options;
+    const sources = [
+      ...areasWith(range.gte).map((area) => scanStaged(area, range, reverse)),
+      engine.scan(range, { ...options, limit: undefined }),
+    ];
+    let { limit = Infinity } = options;
+    for await (const block of liveBlocks(sources.map(asBlocks), { reverse })) {
+      const entries = entriesOfBlock(block).slice(0, limit);
+      limit -= entries.length;
+      while (entries.length > 0) yield entries.splice(0, batchEntries);
+      if (limit === 0) return;
+    }
+  }
+  return {
+    ...rest,
+    scanCached: async (view, collection, isReadOnly) =>
+      layers.some(({ collectionId }) => collectionId === collection.id)
+        ? undefined
+        : await scanCached(view, collection, isReadOnly),
+    engine: {
+      get: (key, options) =>
+        areasWith(key).length === 0
+          ? engine.get(key, options)
+          : Promise.resolve(multiGet([key], options)).then(([value]) => value),
+      multiGet,
+      scan: (range, options) =>
+        areasWith(range.gte!).length === 0
+          ? engine.scan(range, options)
+          : scan(range as KeyRange, options),
+    },
+  };
+}

@@ -278,3 +278,16 @@ DELETE FROM prices WHERE id = 1;
 --> DELETE 1
 INSERT INTO prices (id, d) VALUES (5, '{"p": 19.90}');
 --> INSERT 0 1
+
+SELECT crypt(repeat(p, n), '$2a$04$abcdefghijklmnopqrstuv') FROM unnest('{a,ü🙂}'::text[]) p, unnest('{0,1,71,72,300}'::int[]) n ORDER BY p, n;
+--> SELECT 10 (crypt 25)
+--> ["$2a$04$abcdefghijklmnopqrstuubyCG3zY1GIXMyxfivm.ClDiInHzxjiq"]
+--> ["$2a$04$abcdefghijklmnopqrstuuMFdJu9yVgmagVAIC24fOZkaFqd3s9JC"]
+--> ["$2a$04$abcdefghijklmnopqrstuuMCu.k1vM/ywQwiONaEn3oEMlZoCVBd6"]
+--> ["$2a$04$abcdefghijklmnopqrstuuBzzIgyKkz7xMWYSzkIjUSnxEQFQ0WNe"]
+--> ["$2a$04$abcdefghijklmnopqrstuuBzzIgyKkz7xMWYSzkIjUSnxEQFQ0WNe"]
+--> ["$2a$04$abcdefghijklmnopqrstuubyCG3zY1GIXMyxfivm.ClDiInHzxjiq"]
+--> ["$2a$04$abcdefghijklmnopqrstuudW7HF0WxCxCO6XL4Mdnm9aFdAwTjj8q"]
+--> ["$2a$04$abcdefghijklmnopqrstuuZRGj2NPh1dKGghoFKkC5sY9MPatta0u"]
+--> ["$2a$04$abcdefghijklmnopqrstuuZRGj2NPh1dKGghoFKkC5sY9MPatta0u"]
+--> ["$2a$04$abcdefghijklmnopqrstuuZRGj2NPh1dKGghoFKkC5sY9MPatta0u"]

@@ -5,21 +5,21 @@ import { sha224, sha256, sha384, sha512 } from '@noble/hashes/sha2.js';
 import type { CHash } from '@noble/hashes/utils.js';
 import { concatBytes, toHex, utf8Encode } from '@themisdb/base';
 import { uuidBytes, uuidFromBytes, type Uuid } from '@themisdb/protocol';
-import { encodeBase64, hashSync } from 'bcryptjs';
 import { spend } from '../budget.ts';
-import type { SqlContext } from '../contract.ts';
+import type { CallSteps, SqlContext } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import type { Library } from '../routines/definition.ts';
 import { total, volatile } from '../routines/definition.ts';
 import { invalidParameter, quoted } from '../types/define.ts';
 import { types } from '../types/registry.ts';
 import { bytesOf } from '../types/strings.ts';
+import { bcrypt, bcryptBase64 } from './bcrypt.ts';
 
 const hashes = new Map<string, CHash>(
   Object.entries({ md5, sha1, sha224, sha256, sha384, sha512 }),
 );
 const alphabet = './0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
-/** A call cannot be interrupted, and each step doubles its time. */
+/** Each step doubles the work, which must fit the budget of one call. */
 const blowfishCostMax = 12;
 
 function hashNamed(name: string): CHash {
@@ -70,7 +70,10 @@ function md5Crypt(password: Uint8Array, saltText: string): string {
   return `$1$${saltText}$${Array.from({ length: 22 }, (_, i) => alphabet[Number((bits >> BigInt(6 * i)) & 63n)]).join('')}`;
 }
 
-function crypt([password, salt]: readonly [string, string], context: SqlContext): string {
+function* crypt(
+  [password, salt]: readonly [string, string],
+  context: SqlContext,
+): CallSteps<string> {
   if (salt.startsWith('$1$')) {
     spend(context, 2_000 * (100 + password.length));
     return md5Crypt(utf8Encode(password), salt.slice(3, 11).split('$')[0]!);
@@ -78,8 +81,10 @@ function crypt([password, salt]: readonly [string, string], context: SqlContext)
   const [setting, cost] = /^\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{22}/.exec(salt) ?? [];
   if (setting === undefined)
     throw salt.length < 2 || salt.startsWith('$') ? invalidParameter('invalid salt') : noDes();
-  spend(context, 4_000 * 2 ** checkCost(Number(cost)));
-  return hashSync(password.slice(0, 73), setting);
+  return (
+    setting.slice(0, 7) +
+    (yield* bcrypt(password, setting.slice(7), checkCost(Number(cost)), context))
+  );
 }
 
 function uuidOf(bytes: Uint8Array, version: number): string {
@@ -142,12 +147,12 @@ export function defineCrypto(library: Library): void {
     },
     volatile,
   );
-  library.define('crypt(text, text) → text', crypt);
+  library.interruptible('crypt(text, text) → text', crypt);
   library.define<[string, number?]>(
     'gen_salt(text, int4?) → text',
     ([name, cost = 0], context) => {
       if (/^bf$/i.test(name))
-        return `$2a$${String(checkCost(cost || 6)).padStart(2, '0')}$${encodeBase64([...context.randomBytes(16)], 16)}`;
+        return `$2a$${String(checkCost(cost || 6)).padStart(2, '0')}$${bcryptBase64(context.randomBytes(16))}`;
       if (/^md5$/i.test(name))
         return `$1$${Array.from(context.randomBytes(8), (byte) => alphabet[byte & 63]).join('')}`;
       throw /^x?des$/i.test(name) ? noDes() : invalidParameter('gen_salt: Unknown salt algorithm');

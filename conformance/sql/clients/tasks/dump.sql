@@ -78,6 +78,7 @@ CREATE INDEX ON articles USING gin (to_tsvector('german', title));
 CREATE INDEX ON articles USING gin (facts jsonb_path_ops, grid) WHERE host IS NOT NULL;
 CREATE INDEX ON articles USING gin (title shop.gin_trgm_ops);
 CREATE INDEX ON articles USING gist (labels);
+CREATE INDEX ON articles USING gist (words tsvector_ops (siglen = 32));
 CREATE INDEX ON articles (title COLLATE "C", (facts ->> 'price'));
 INSERT INTO articles VALUES ('Äpfel and pears', 'Ada', 'a=>1, "b c"=>NULL', '{"price": 19.90}', DEFAULT, DEFAULT,
   '{{1,2},{3,NULL}}', '::1', '10/8', '08002b010203', DEFAULT, '1', '10:00+02', 'a <-> b:*', '$.a ? (@ > 1.0)');

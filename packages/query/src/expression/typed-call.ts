@@ -56,8 +56,18 @@ export function compileTypedCall(node: FunctionCall, compiler: Compiler): Code {
   const operands = node.arguments.slice(1).map((operand) => compiler.compile(operand));
   const runs = operands.map(({ run }) => run);
   const form = node.name === typedCallNames.immutable ? sqlForms.get(routineOf(node)!) : undefined;
-  const run = form?.(runs) ?? invocation<Value>(node, runs);
+  let run = form?.(runs) ?? invocation<Value>(node, runs);
+  const attribute = form === undefined ? attributeWithText(node) : undefined;
+  if (attribute?.type === 'Member') run = unlessText(compiler.compile(attribute).run, run);
   return isPureTypedCall(node) ? foldedCode(operands, run) : dynamicCode(run);
+}
+
+/** Most attributes that `->>` reads are their own text. */
+function unlessText(attribute: Evaluate, convert: Evaluate): Evaluate {
+  return (row, context) => {
+    const value = attribute(row, context);
+    return value === null || typeof value === 'string' ? value : convert(row, context);
+  };
 }
 
 /** Compiles the call of a set-returning routine. The result is null if the routine is strict and an argument is null. */
@@ -188,11 +198,13 @@ export function operandsOf(node: Expression, id: string): readonly Expression[] 
 
 /** The attribute of a document whose text an expression of SQL is, as in `doc->>'city'`. */
 export function attributeWithText(expression: Expression): Expression | undefined {
-  const [object] = operandsOf(expression, 'call ["->>(jsonb, text)');
+  const [object, key] = operandsOf(expression, 'call ["->>(jsonb, text)');
   const [typed, type] = operandsOf(expression, 'typed');
   if (type?.type === 'String' && type.value === 'string') return typed;
   const [property] = object?.type === 'Object' ? object.properties : [];
-  return property?.type === 'NamedProperty' ? property.value : undefined;
+  return property?.type === 'NamedProperty' && key?.type === 'String' && key.value === property.name
+    ? property.value
+    : undefined;
 }
 
 /** The operand of `->>` that stands for `whole` and decodes only one attribute. `whole` is a chain of `->` on a column. */

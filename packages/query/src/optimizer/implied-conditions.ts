@@ -1,7 +1,7 @@
 // The conditions that follow from a filter which is not a plain comparison. The filter is still rechecked.
 
 import type { Value } from '@themisdb/base';
-import { resolveFunction, types as sqlTypes } from '@themisdb/sql';
+import { resolveFunction, sortKeyId, types as sqlTypes } from '@themisdb/sql';
 import { encryptionOf, hasServerKeys } from '@themisdb/storage';
 import { foldConstants, valueToExpression } from '../expression/index.ts';
 import { isMovable } from '../expression/movable.ts';
@@ -32,6 +32,7 @@ export function scanConditions(
     ...plain.flatMap((condition) => onLabels(condition, scan.variable)),
     ...plain.flatMap((condition) => onLowerCase(condition, scan, parameters)),
     ...onBoolean(filter, scan),
+    ...onSubnet(filter, scan.variable),
     ...(match === undefined ? [] : prefixRange(match, filter, scan.variable, parameters)),
   ];
   if (!hasServerKeys(scan.collection)) return conditions;
@@ -91,6 +92,30 @@ function isPlainLowerCase(values: readonly unknown[]): boolean {
     values.length > 0 &&
     values.flat().every((text) => typeof text === 'string' && !/^$|ς|\u0307/.test(text))
   );
+}
+
+/** The addresses within a network lie between its first and its last one. */
+function onSubnet(filter: Expression, variable: string): Condition[] {
+  const [, operator] = /^call \["(<<|>>)=?\(inet, inet\)/.exec(routineOf(filter) ?? '') ?? [];
+  if (operator === undefined) return [];
+  const operands = operandsOf(filter, 'call');
+  const [address, network] = operator === '<<' ? operands : operands.toReversed();
+  const { inet, int4 } = sqlTypes;
+  const call = (name: string, ...values: Expression[]): Expression =>
+    form(resolveFunction(name, [inet, int4].slice(0, values.length)).id, values);
+  const keyOf = (value: Expression): Expression => form(sortKeyId(inet)!, [value]);
+  const last = call('set_masklen', call('broadcast', network!), valueToExpression(-1, filter.span));
+  return [
+    ...compare(
+      'lower',
+      true,
+      keyOf(address!),
+      folded(keyOf(call('network', network!))),
+      filter,
+      variable,
+    ),
+    ...compare('upper', true, keyOf(address!), folded(keyOf(last)), filter, variable),
+  ].map((each) => ({ ...each, exact: false }));
 }
 
 const labelsMax = 100;

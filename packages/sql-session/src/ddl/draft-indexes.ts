@@ -139,7 +139,7 @@ export function addIndex(
     throw sqlError('0A000', `access method "${accessMethod}" does not support ${lacking}`);
   const { source } = draft.ddl;
   const keys = nodesAs(indexParams, 'IndexElem').map(
-    ({ name, expr, collation, ordering, nulls_ordering, opclass }): SqlIndexKey => {
+    ({ name, expr, collation, ordering, nulls_ordering, opclass, opclassopts }): SqlIndexKey => {
       const column = name ?? namesOf(nodeAs(expr, 'ColumnRef')?.fields).at(-1);
       if (column !== undefined && !draft.columns.some((each) => each.name === column))
         throw sqlError('42703', `column "${column}" does not exist`);
@@ -155,7 +155,10 @@ export function addIndex(
         column,
         text: column === undefined ? source.of(expr!) : quoteIdentifier(column),
         operatorClass:
-          opclass && checkedOperatorClass(namesOf(opclass).at(-1)!, accessMethod!, typeOf()),
+          opclass &&
+          (checkedOperatorClass(namesOf(opclass).at(-1)!, accessMethod!, typeOf()) ??
+            (opclassopts && namesOf(opclass).at(-1))),
+        signatureBytes: opclassopts && signatureBytesOf(opclassopts, accessMethod!),
         collation: collation && collationFor({ collname: collation }, typeOf()),
         isDescending: ordering === 'SORTBY_DESC',
         nullsFirst,
@@ -182,4 +185,20 @@ export function addIndex(
     included,
     tuning: tuningOf(options),
   });
+}
+
+function signatureBytesOf(options: pg.Node[], method: string): number {
+  const bytes = Number(optionsOf(options).get('siglen'));
+  if (
+    method === 'gist' &&
+    options.length === 1 &&
+    Number.isInteger(bytes) &&
+    bytes >= 1 &&
+    bytes <= 2024
+  )
+    return bytes;
+  throw sqlError(
+    '22023',
+    'the only option of an operator class is siglen, from 1 to 2024, in a GiST index',
+  );
 }

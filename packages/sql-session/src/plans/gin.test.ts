@@ -8,8 +8,10 @@ const rows = byEffort(400, 1_000, 30_000);
 const cases: Readonly<Record<string, readonly [served: string, others?: string]>> = {
   'gin (j)': [
     `j @> $1 ← {"all": true, "n": 7.0}; $1 <@ j ← {"o": [{"s": "s7"}]}; j ? 'k7'; j ?| '{k7,k8}'; j ?& '{k7,all}'; j->>'n' = '7';
- j @? '$.o ? (@.s == "s7")'; j @@ '$.n == 7 || $.n == 8'; j ? 'k7' OR j @> '{"n": 9}'`,
-    `j @> $1 ← {}; j @? '$.n == 7'; j @@ '!($.n == 7)'; j ?& '{}'; j->>'k7' IS NULL`,
+ j @? '$.o ? (@.s == "s7")'; j @@ '$.n == 7 || $.n == 8'; j ? 'k7' OR j @> '{"n": 9}';
+ j @> ANY (ARRAY['{"n": 7}', '{"k8": 1}', NULL]::jsonb[]); j ? ANY ($1) ← {k7,k8}; j ? ANY ('{}') OR j ? 'k7'`,
+    `j @> $1 ← {}; j @? '$.n == 7'; j @@ '!($.n == 7)'; j ?& '{}'; j->>'k7' IS NULL;
+ j @> ANY (ARRAY['{"n": 7}', '{}']::jsonb[]); j ? ANY (ARRAY['k' || id]); j->>'n' LIKE ANY ('{7%,8}')`,
   ],
   "gin ((j->'o') jsonb_path_ops) WHERE id < 99": [
     `j->'o' @> '[{"s": "s7"}]' AND id + 0 > 0 AND id < 99`,
@@ -18,6 +20,9 @@ const cases: Readonly<Record<string, readonly [served: string, others?: string]>
   'gin (a, h, id)': [
     `a @> $1 ← {0,7}; a && '{7,8}'; a <@ '{1}'; a = '{0,7}'; h @> 'k=>7'; id = 7`,
     `a @> '{}'; a <@ '{0,7}'; h ? 'k'`,
+  ],
+  "btree (('10.0.0.0'::inet + id))": [
+    `'10.0.0.0'::inet + id << $1 ← 10.0.0.19/28; '10.0.0.7' >>= '10.0.0.0'::inet + id`,
   ],
   'gin (v)': [
     `v @@ $1 ← cat & w7; v @@ 'w77:*'; v @@ 'cat <-> w7 | w8'`,

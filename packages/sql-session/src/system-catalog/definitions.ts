@@ -170,6 +170,7 @@ export function indexDefinition(index: Index, isPretty: boolean, catalog: Sessio
       indexKeyText(key, index, isPretty, catalog),
       key.collation && `COLLATE ${quoteIdentifier(key.collation)}`,
       operatorClass && catalog.extensionPrefix(operatorClass) + operatorClass,
+      key.signatureBytes !== undefined && `(siglen='${key.signatureBytes}')`,
       isDescending && 'DESC',
       nullsFirst !== isDescending && (nullsFirst ? 'NULLS FIRST' : 'NULLS LAST'),
     );

@@ -1,4 +1,4 @@
-import { allTypes, sqlError, types, type SqlType } from '@themisdb/sql';
+import { allTypes, sqlError, types, unsupported, type SqlType } from '@themisdb/sql';
 import { oidOfName } from './oids.ts';
 
 // The access methods and operator classes of PostgreSQL. The methods btree, hash and brin are all served by an ordered
@@ -95,6 +95,8 @@ export function invertedClassOf(method: string, name: string | undefined, type: 
     ];
   if (found !== undefined) return found[1];
   if (method === 'gin' && type.isComparable) return 'scalar_ops';
+  if (name === 'inet_ops' || type === types.tsquery)
+    throw unsupported(`a GiST index on ${type.displayName}`, 'Use an index of the method btree.');
   throw sqlError(
     '42704',
     `data type ${type.displayName} has no default operator class for access method "${method}"`,

@@ -145,6 +145,14 @@ function digitsOf(part: Value): Value {
   return texts.some((text) => text !== null) ? texts : null;
 }
 
+/** Whether `loadedWithDigits` has anything to do. Testing that is much faster. */
+export function hasDigits(stored: Value): boolean {
+  if (typeof stored !== 'object' || stored === null) return false;
+  if (isArray(stored)) return stored.some(hasDigits);
+  for (const key in stored) if (hasDigits(stored[key]!)) return true;
+  return stored[digitsAttribute] !== undefined;
+}
+
 /** Reverses `storedWithDigits`. It ignores a text that is not that of the stored number. */
 export function loadedWithDigits(stored: Value, digits?: Value): Value {
   if (typeof digits === 'string' && isNumber(stored)) {

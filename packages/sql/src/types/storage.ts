@@ -14,7 +14,7 @@ import {
 } from './decimal.ts';
 import { shortestFloat4 } from './floats.ts';
 import { isoIntervalText, parseInterval, type Interval } from './interval.ts';
-import { loadedWithDigits, storedDocument, storedWithDigits } from './json.ts';
+import { hasDigits, loadedWithDigits, storedDocument, storedWithDigits } from './json.ts';
 import { typeModifier } from './modifiers.ts';
 import { numericLimits } from './numeric.ts';
 import { types } from './registry.ts';
@@ -111,7 +111,10 @@ function conversionsOf(type: SqlType, typmod: number): Conversions {
         isOrdered: false,
         ...(typmod === withoutDigits
           ? { store: storedDocument }
-          : { store: storedWithDigits, load: (stored) => loadedWithDigits(stored) }),
+          : {
+              store: storedWithDigits,
+              load: (stored) => (hasDigits(stored) ? loadedWithDigits(stored) : stored),
+            }),
       };
     case types.interval:
       return {

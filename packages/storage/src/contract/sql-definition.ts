@@ -142,6 +142,8 @@ export interface SqlIndexKey {
   readonly text: string;
   /** Undefined for the default of the key's type. */
   readonly operatorClass?: string | undefined;
+  /** The `siglen` of a GiST class, which only tunes PostgreSQL's storage. */
+  readonly signatureBytes?: number | undefined;
   readonly collation?: string | undefined;
   readonly isDescending?: boolean | undefined;
   readonly nullsFirst?: boolean | undefined;

@@ -25,6 +25,7 @@ import type { Known } from '../statistics/parameters.ts';
 import { isKnown, type AccessPath, type PathRequest } from './access-path.ts';
 import { implies } from './implication.ts';
 import { indexesOf } from './index-match.ts';
+import { arrayOf, literal } from '../../sql/typed.ts';
 
 interface GinColumn {
   readonly position: number;
@@ -164,6 +165,13 @@ function searchesFor(
   columns: readonly GinColumn[],
   request: PathRequest,
 ): Expression[] {
+  const [tests] = operandsOf(filter, 'any');
+  const each = tests && (operandsOf(tests, 'case')[2] ?? tests);
+  if (each?.type === 'Expansion' && isKnown(each.source, request)) {
+    const [left, right] = operandsOf(each.body, 'call ');
+    const tested = columns.filter(({ subject }) => right?.type === 'ExpansionItem' && sameExpression(subject, left!));
+    return searchesFor(each.body, tested, request).map((body) => arrayOf([literal(1), { ...each, body }]));
+  }
   const alternatives = disjuncts(filter);
   if (alternatives.length === 1)
     return columns.flatMap((column) =>

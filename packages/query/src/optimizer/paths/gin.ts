@@ -169,8 +169,12 @@ function searchesFor(
   const each = tests && (operandsOf(tests, 'case')[2] ?? tests);
   if (each?.type === 'Expansion' && isKnown(each.source, request)) {
     const [left, right] = operandsOf(each.body, 'call ');
-    const tested = columns.filter(({ subject }) => right?.type === 'ExpansionItem' && sameExpression(subject, left!));
-    return searchesFor(each.body, tested, request).map((body) => arrayOf([literal(1), { ...each, body }]));
+    const tested = columns.filter(
+      ({ subject }) => right?.type === 'ExpansionItem' && sameExpression(subject, left!),
+    );
+    return searchesFor(each.body, tested, request).map((body) =>
+      arrayOf([literal(1), { ...each, body }]),
+    );
   }
   const alternatives = disjuncts(filter);
   if (alternatives.length === 1)

@@ -25,7 +25,6 @@ import type { Known } from '../statistics/parameters.ts';
 import { isKnown, type AccessPath, type PathRequest } from './access-path.ts';
 import { implies } from './implication.ts';
 import { indexesOf } from './index-match.ts';
-import { arrayOf, literal } from '../../sql/typed.ts';
 
 interface GinColumn {
   readonly position: number;
@@ -172,9 +171,11 @@ function searchesFor(
     const tested = columns.filter(
       ({ subject }) => right?.type === 'ExpansionItem' && sameExpression(subject, left!),
     );
-    return searchesFor(each.body, tested, request).map((body) =>
-      arrayOf([literal(1), { ...each, body }]),
-    );
+    return searchesFor(each.body, tested, request).map((body) => ({
+      type: 'Array',
+      span: each.span,
+      elements: [valueToExpression(1, each.span), { ...each, body }],
+    }));
   }
   const alternatives = disjuncts(filter);
   if (alternatives.length === 1)

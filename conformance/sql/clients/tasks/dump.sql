@@ -64,11 +64,12 @@ CREATE UNIQUE INDEX ON shop.labels (label);
 CREATE MATERIALIZED VIEW shop.first_label AS SELECT min(label) FROM shop.labels;
 
 CREATE EXTENSION hstore;
-CREATE EXTENSION citext WITH SCHEMA shop;
-CREATE EXTENSION pg_trgm WITH SCHEMA shop;
+CREATE SCHEMA extensions;
+CREATE EXTENSION citext WITH SCHEMA extensions;
+CREATE EXTENSION pg_trgm WITH SCHEMA extensions;
 CREATE EXTENSION pgcrypto;
 CREATE TABLE articles (
-  title text COLLATE "de-x-icu", author shop.citext UNIQUE DEFAULT 'Anon', labels hstore DEFAULT '', facts jsonb CHECK (facts @? '$.price'),
+  title text COLLATE "de-x-icu", author extensions.citext UNIQUE DEFAULT 'Anon', labels hstore DEFAULT '', facts jsonb CHECK (facts @? '$.price'),
   words tsvector GENERATED ALWAYS AS (setweight(to_tsvector('english', title), 'A')) STORED, hash bytea DEFAULT digest('', 'sha1'),
   grid integer[][], host inet, net cidr, card macaddr, flags bit(3) DEFAULT B'101', mask varbit, due timetz, query tsquery, path jsonpath,
   language regconfig DEFAULT 'german'
@@ -76,7 +77,7 @@ CREATE TABLE articles (
 CREATE INDEX ON articles USING gin (words);
 CREATE INDEX ON articles USING gin (to_tsvector('german', title));
 CREATE INDEX ON articles USING gin (facts jsonb_path_ops, grid) WHERE host IS NOT NULL;
-CREATE INDEX ON articles USING gin (title shop.gin_trgm_ops);
+CREATE INDEX ON articles USING gin (title extensions.gin_trgm_ops);
 CREATE INDEX ON articles USING gist (labels);
 CREATE INDEX ON articles USING gist (words tsvector_ops (siglen = 32));
 CREATE INDEX ON articles (title COLLATE "C", (facts ->> 'price'));

@@ -43,7 +43,7 @@ function run({ name, command }: Program, { url }: { readonly url: string }): Pro
   const { hostname: PGHOST, port: PGPORT } = new URL(url);
   const [PGUSER, PGDATABASE] = [
     new URL(postgres!.url).username,
-    name.toLowerCase().replace(/\W/g, ''),
+    `for_${name.toLowerCase().replace(/\W/g, '')}`,
   ];
   const env = {
     ...process.env,

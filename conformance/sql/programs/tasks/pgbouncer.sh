@@ -11,11 +11,11 @@ pool_mode = transaction
 default_pool_size = 2
 EOF
 [ "$(id -u)" -ne 0 ] || echo 'user = nobody' >>pool.ini
-/usr/sbin/pgbouncer --quiet pool.ini &
+/usr/sbin/pgbouncer pool.ini 2>log &
 pool=$!
 trap 'kill $pool' EXIT
 export PGHOST=$PWD PGPORT=6432
-until [ -S .s.PGSQL.6432 ]; do kill -0 $pool; sleep 0.1; done
+until [ -S .s.PGSQL.6432 ]; do kill -0 $pool || { cat log; exit 1; }; sleep 0.1; done
 psql -X -c 'CREATE TABLE counter AS SELECT 0 AS n'
 seq 8 | xargs -P 8 -I @ psql -Xq -c BEGIN -c 'UPDATE counter SET n = n + @' -c COMMIT
 PGTZ=Asia/Tokyo psql -X -c "SELECT n, current_setting('timezone') FROM counter"

@@ -46,6 +46,20 @@ test('other writers check deferred constraints at their commit, and cannot write
     await open.close();
   }));
 
+test('a bulk load can break deferred constraints until its commit', () =>
+  withDatabase({ shards: 3, limits: { bulkBytesMin: 0 } }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(schema);
+    const load = (rows: string, repair = ''): Promise<string> =>
+      sql.query(`BEGIN; COPY c FROM STDIN (FORMAT csv); ${repair}; COMMIT`, [rows]);
+    expect(await load('1,,1\n2,,1\n')).toBe('ERROR 23505');
+    expect(await load('1,,1\n2,,1\n', 'UPDATE c SET n = id')).toBe('COMMIT');
+    expect(await load('3,,1\n', 'UPDATE c SET n = id')).toBe('COMMIT');
+    expect(await load('4,9,4\n5,9,5\n', 'DELETE FROM c WHERE id = 4')).toBe('ERROR 23503');
+    expect(await load('4,9,4\n5,9,5\n', 'DELETE FROM c WHERE id = 5')).toBe('ERROR 23503');
+    expect(await load('4,9,4\n5,9,5\n', 'INSERT INTO p VALUES (9)')).toBe('COMMIT');
+  }));
+
 test('switching foreign keys off needs the right to manage, and a deferred error names no hidden table', () => {
   const isAllowed: Authorizer = ({ type }, { permission, collection = 'c' }) =>
     type === 'unrestricted' || (permission !== 'collection:manage' && collection === 'c');

@@ -1,7 +1,12 @@
 import { themisError } from '@themisdb/protocol';
-import { objectFrom } from '@themisdb/base';
+import { objectFrom, type ValueObject } from '@themisdb/base';
 import { databaseEntryName, isTemporary } from '@themisdb/models';
-import { runTransaction, type CollectionInfo, type Transaction } from '@themisdb/storage';
+import {
+  runTransaction,
+  type CollectionInfo,
+  type StoredRecord,
+  type Transaction,
+} from '@themisdb/storage';
 import type { Session } from '../session/session.ts';
 import { everyCollection, mustBeAllowed } from '../access/permission.ts';
 import { inSmallBatches } from '../lookup/small-batches.ts';
@@ -39,8 +44,10 @@ export async function copyNamespace(from: Session, to: Session): Promise<void> {
     if (staged.length > 0)
       await inSchemaTransaction(to.database, { signal: to.caller.signal }, async (statement) => {
         const targets = await statement((schema) => schema.stageCollections(staged));
-        for (const [n, source] of sources.entries())
-          await copyEntities(snapshot, source, targets[n]!, to);
+        for (const [n, source] of sources.entries()) {
+          const copy = source.model === 'timeseries' ? copySeries : copyEntities;
+          await copy(snapshot, source, targets[n]!, to);
+        }
       });
     for (const { name, edgeDefinitions, orphanCollections } of catalog.graphs(from.namespace))
       await store.createGraph(
@@ -53,33 +60,50 @@ export async function copyNamespace(from: Session, to: Session): Promise<void> {
   }
 }
 
+function storedPartOf(row: StoredRecord): ValueObject {
+  const { _id, _rev, _urn, ...stored } = row.document();
+  return objectFrom(stored);
+}
+
 async function copyEntities(
+  snapshot: Transaction,
+  source: CollectionInfo,
+  target: CollectionInfo,
+  { database: { store }, caller }: Session,
+): Promise<void> {
+  await runTransaction(store, { isolation: 'snapshot' }, async (transaction) => {
+    const loader = transaction.beginLoad(target);
+    try {
+      for await (const rows of inSmallBatches(snapshot.scan(source))) {
+        for (const row of rows) await loader.add(storedPartOf(row), 0);
+        caller.checkDeadline();
+      }
+      await loader.finish();
+    } finally {
+      await loader.close();
+    }
+  });
+}
+
+async function copySeries(
   snapshot: Transaction,
   source: CollectionInfo,
   target: CollectionInfo,
   { database: { store, env }, caller }: Session,
 ): Promise<void> {
   for await (const rows of inSmallBatches(snapshot.scan(source))) {
-    const documents = rows.map((row) => {
-      const { _id, _rev, _urn, ...stored } = row.document();
-      return objectFrom(stored);
-    });
-    if (source.model !== 'timeseries')
-      await runTransaction(store, {}, async (transaction) => {
-        for (const result of await transaction.insertMany(target, documents))
-          if ('error' in result) throw result.error;
-      });
-    else
-      for (const [i, { _key, ...tags }] of documents.entries())
-        for await (const { times, values } of snapshot.readPoints(source, rows[i]!.uuid)) {
-          const points = {
-            tags,
-            times: Array.from(times),
-            values: Array.from(values),
-            isVerbatim: true,
-          };
-          await runTransaction(store, {}, (transaction) => transaction.putPoints(target, [points]));
-        }
+    for (const row of rows) {
+      const { _key, ...tags } = storedPartOf(row);
+      for await (const { times, values } of snapshot.readPoints(source, row.uuid)) {
+        const points = {
+          tags,
+          times: Array.from(times),
+          values: Array.from(values),
+          isVerbatim: true,
+        };
+        await runTransaction(store, {}, (transaction) => transaction.putPoints(target, [points]));
+      }
+    }
     await env.timers.yield();
     caller.checkDeadline();
   }

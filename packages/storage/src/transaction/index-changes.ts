@@ -203,9 +203,7 @@ function tryDeferClaim(
   const declared = table.state === 'hidden' ? undefined : deferrableOn(table, index);
   if (declared === undefined) return false;
   const { name, deferrable } = declared;
-  // A bulk load can have replaced the table by a copy.
-  const recheck = (): Promise<void> =>
-    claimValue(state, state.view.catalog.find(table.namespace, table.name)!, uuid, declared);
+  const recheck = (): Promise<void> => claimValue(state, table, uuid, declared);
   const violation = { table, written: table, name, deferrable: deferrable!, bytes: 400, recheck };
   return state.constraints.tryDefer(violation) || state.deferred?.push(recheck) !== undefined;
 }

@@ -14,7 +14,7 @@ import {
 import { copyBytes, entriesOfBlock, readRun } from '@themisdb/kv';
 import { stringifyJson, themisError, writeUuid } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
-import { columnPairsOf } from '../../catalog/keys.ts';
+import { columnPairsOf, deferrableOn } from '../../catalog/keys.ts';
 import type { CollectionInfo } from '../../contract/catalog.ts';
 import type { LoadOptions, RunContent } from '../../contract/loader.ts';
 import type { StagedPart } from '../../contract/staging.ts';
@@ -337,12 +337,7 @@ export class BulkLoader implements RowLoader {
     const { duplicate } = this.#rows;
     if (duplicate === undefined) return true;
     const collection = this.#collection;
-    if (
-      collection.sql?.indexes?.some(
-        ({ deferrable, fields }) =>
-          deferrable !== undefined && fields.join() === duplicate.index?.fields.join(),
-      )
-    )
+    if (duplicate.index !== undefined && deferrableOn(collection, duplicate.index) !== undefined)
       return false;
     const document = decodeBody(collection, await this.#recordOf(duplicate), envelopeBytes);
     const [{ index }, key] = [duplicate, document['_key'] as string];

@@ -138,15 +138,16 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Operations',
-    text: 'Data moves while clients write. Backups count megabytes of JSON per second of CPU time. `restart` follows `kill -9`.',
+    text: 'Data moves while clients write. Backups count CPU time, against `pg_basebackup` and `pg_restore`. `restart` follows `kill -9`.',
     workloads: {
       'replica-move': { rate: { value: 10 }, 'throughput lost': { value: 5 } },
       split: { rate: { value: 10 }, 'throughput lost': { value: 5 } },
       merge: { rate: {} },
       backup: {
-        'full backup': { value: 25 },
-        'restore into a folder': { value: 100 },
-        'online restore': { value: 100 },
+        'full backup, table': { ratio: 1 },
+        'full backup, documents': { ratio: 1 },
+        'restore, table': { ratio: 2 },
+        'restore, documents': { ratio: 2 },
       },
       restart: { 'first search': { value: 5 } },
       'security-cost': {

@@ -1,70 +1,145 @@
 import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ThemisClient } from '@themisdb/client';
-import { run } from '../../harness/programs.ts';
+import { psql, run, sqlUrlOf } from '../../harness/programs.ts';
 import { startThemis } from '../../harness/themis.ts';
-import { ours, type Result, type Workload } from '../../harness/workload.ts';
+import type { Context, Result, Workload } from '../../harness/workload.ts';
+import { familyCpuSeconds } from '../../harness/cpu-time.ts';
+import { startPostgres } from '../../peers/postgres.ts';
 
 export const backup: Workload = {
   name: 'backup',
-  title: 'a full backup and both kinds of restore, in MB of JSON per second of CPU time',
-  defaults: { rows: 150_000, shards: [1] },
+  title: 'the CPU time of a full backup and its restore, against pg_basebackup and pg_restore',
+  defaults: { rows: 400_000, shards: [1] },
   async *run(context) {
-    const target = join(context.folder, 'backups');
-    const { server, client, stop } = await startThemis(context, {
-      'backup.target': target,
-      'cluster.shards': context.shards[0],
-    });
-    let bytes = 0;
-    const rate = (what: string, cpuSeconds: number): Result =>
-      ours(what, bytes / 1e6 / cpuSeconds, 'MB/s');
-    const job = async (what: string, path: string, json: object): Promise<Result> => {
-      const before = server.cpuSeconds();
-      await runBackupJob(client, path, json);
-      return rate(what, server.cpuSeconds() - before);
-    };
-    try {
-      const collection = await client.createCollection({ name: 'docs' });
-      await collection.createIndex({ fields: ['amount'] });
-      for (let first = 0; first < context.rows; first += 10_000) {
-        const length = Math.min(10_000, context.rows - first);
-        const lines = Array.from({ length }, (_, n) => lineOf(first + n)).join('');
-        bytes += lines.length;
-        await collection.import(lines);
-      }
-      // A restart empties the caches, and ends the background work of the import.
-      await server.stop();
-      server.start();
-      await server.untilReady();
-      yield await job('full backup', '', { full: true });
-      yield await job('online restore', '/restore', { namespace: 'default', as: 'copy' });
-    } finally {
-      await stop();
+    const documents = join(context.folder, 'documents.jsonl');
+    await writeFile(documents, chunksOf(context.rows));
+    for (const kind of ['table', 'documents'] as const) {
+      const own = { ...context, folder: join(context.folder, kind) };
+      await mkdir(own.folder);
+      const result =
+        (system: string) =>
+        (what: string, seconds: number): Result => ({
+          system,
+          what: `${what}, ${kind}`,
+          value: (1e6 * seconds) / context.rows,
+          unit: 'µs/row',
+        });
+      const input = kind === 'table' ? undefined : documents;
+      yield* ofThemis(own, input, result('ThemisDB'));
+      yield* ofPostgres(own, input, result('PostgreSQL'));
     }
-    const restore = [
-      process.execPath,
-      context.command,
-      'restore',
-      target,
-      '--data',
-      join(context.folder, 'new'),
-    ];
-    const times = await run(
-      'bash',
-      '-c',
-      'TIMEFORMAT="%U %S"; { time "$@" >&3 2>&3; } 3>&2 2>&1',
-      'bash',
-      ...restore,
-    );
-    const [user, system] = times.split(' ').map(Number);
-    yield rate('restore into a folder', user! + system!);
   },
 };
 
-/** A document of about 410 bytes. */
+type ResultOf = (what: string, cpuSeconds: number) => Result;
+
+async function* ofThemis(
+  context: Context,
+  documents: string | undefined,
+  result: ResultOf,
+): AsyncGenerator<Result> {
+  const target = join(context.folder, 'backups');
+  const { server, client, stop } = await startThemis(context, {
+    'backup.target': target,
+    'backup.bytesPerSecond': 2 ** 34,
+    'cluster.shards': context.shards[0],
+  });
+  const job = async (what: string, path: string, json: object): Promise<Result> => {
+    const before = server.cpuSeconds();
+    await runBackupJob(client, path, json);
+    return result(what, server.cpuSeconds() - before);
+  };
+  try {
+    if (documents === undefined) await loadTable(sqlUrlOf(server), context.rows);
+    else {
+      const collection = await client.createCollection({ name: 't' });
+      await collection.createIndex({ fields: ['amount'] });
+      await collection.import(createReadStream(documents));
+    }
+    // A restart empties the caches, and ends the background work of the load.
+    await server.stop();
+    server.start();
+    await server.untilReady();
+    yield await job('full backup', '', { full: true });
+    await client.collection('t').drop();
+    yield await job('restore', '/restore', { namespace: 'default', collection: 't' });
+    yield await job('restore under another name', '/restore', { namespace: 'default', as: 'copy' });
+    yield await job('incremental backup of both restores', '', {});
+  } finally {
+    await stop();
+  }
+}
+
+async function* ofPostgres(
+  { folder, rows }: Context,
+  documents: string | undefined,
+  result: ResultOf,
+): AsyncGenerator<Result> {
+  const postgres = await startPostgres(join(folder, 'postgres'), ['autovacuum=off']);
+  if (postgres === undefined) return;
+  const { url } = postgres;
+  // The server and its client programs are all children of this process.
+  const measured = async (what: string, program: string, ...args: string[]): Promise<Result> => {
+    const before = familyCpuSeconds(process.pid);
+    await run(program, '-d', url, ...args);
+    return result(what, familyCpuSeconds(process.pid) - before);
+  };
+  try {
+    if (documents === undefined) await loadTable(url, rows);
+    else {
+      await psql(url, 'CREATE TABLE t (doc jsonb)');
+      postgres.copyFile('t', documents);
+      await psql(
+        url,
+        "CREATE UNIQUE INDEX ON t ((doc->>'_key'))",
+        "CREATE INDEX ON t (((doc->'amount')::int))",
+      );
+    }
+    const dump = join(folder, 'dump');
+    await run('pg_dump', '-Fc', '-Z0', '-f', dump, url);
+    await psql(url, 'CHECKPOINT');
+    yield await measured(
+      'full backup',
+      'pg_basebackup',
+      '--checkpoint=fast',
+      '-D',
+      join(folder, 'base'),
+    );
+    await psql(url, 'DROP TABLE t');
+    yield await measured('restore', 'pg_restore', dump);
+  } finally {
+    await postgres.stop();
+  }
+}
+
+/** Loads a table like TPC-H's `lineitem`, with a primary key and one more index. */
+function loadTable(url: string, rows: number): Promise<string> {
+  return psql(
+    url,
+    `CREATE TABLE t AS SELECT i / 4 AS orderkey, i % 4 AS line, (i * 7919::bigint % 200000)::int AS part, i % 10000 AS supplier,
+       (i % 50)::numeric(15, 2) AS quantity, (i % 99999 * 1.01)::numeric(15, 2) AS price, (i % 11 * 0.01)::numeric(15, 2) AS discount,
+       (i % 9 * 0.01)::numeric(15, 2) AS tax, 'N'::text AS flag, 'O'::text AS status, date '1992-01-01' + i % 2500 AS shipped,
+       date '1992-02-01' + i % 2500 AS committed, date '1992-03-01' + i % 2500 AS received, 'DELIVER IN PERSON'::text AS instructions,
+       'TRUCK'::text AS mode, left(md5(i::text), 27) AS comment FROM generate_series(1, ${rows}) i`,
+    'ALTER TABLE t ADD PRIMARY KEY (orderkey, line)',
+    'CREATE INDEX ON t (part)',
+  );
+}
+
+function* chunksOf(rows: number): Generator<string> {
+  for (let first = 0; first < rows; first += 10_000)
+    yield Array.from({ length: Math.min(10_000, rows - first) }, (_, n) => lineOf(first + n)).join(
+      '',
+    );
+}
+
+/** A document of about 250 bytes. */
 function lineOf(n: number): string {
-  const text = createHash('shake256', { outputLength: 160 }).update(String(n)).digest('hex');
+  const text = createHash('shake256', { outputLength: 80 }).update(String(n)).digest('hex');
   const document = { _key: `k${n}`, amount: (n * 7919) % 100_000, email: `u${n}@example.org` };
   return `${JSON.stringify({ ...document, tags: ['a', 'b'], text })}\n`;
 }

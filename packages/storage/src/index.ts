@@ -102,3 +102,4 @@ export { slotsMax } from './catalog/row-layout.ts';
 
 export type * from './contract/loader.ts';
 export type { StagingCalls } from './contract/staging.ts';
+export { formatVersion } from './format/versions.ts';

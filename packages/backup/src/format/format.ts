@@ -15,6 +15,7 @@ import type {
  *   beginning with `_key`, then `{"$end": …}`;
  * - changes: `{"$backup": BackupHead}`, `{"$change": BackedUpChange}` in order, `{"$end": …}`.
  *
+ * In the full backups that a cluster writes, a collection has frames with run files (`run-frames.ts`) instead of documents.
  * A time series collection has `{"$points": BackedUpPoints}` lines instead of documents.
  *
  * Collections are identified by their ids. A truncation or a rewrite drops one collection and creates another, so a
@@ -50,6 +51,8 @@ export interface BackupHead {
   readonly schemaChanges?: readonly BackedUpSchemaChange[];
   /** In an incremental part: the ids of the collections whose data it changes. */
   readonly written?: readonly number[];
+  /** Set if the part has run files. Unless `isLinkable`, some pieces have documents instead, so index entries are missing. */
+  readonly runs?: { readonly dataFormat: number; readonly isLinkable: boolean };
 }
 
 /** The definitions of a database at one time. */
@@ -75,6 +78,7 @@ export interface BackedUpCollection {
   readonly indexes: readonly BackedUpIndex[];
   /** The approximate number of documents. */
   readonly count: number;
+  readonly isColocated?: true | undefined;
   /** Set while a rewrite or a restore fills the collection. */
   readonly isHidden?: true | undefined;
 }

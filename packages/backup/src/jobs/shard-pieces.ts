@@ -1,3 +1,4 @@
+import { tryTimestamp, type Transaction } from '@themisdb/storage';
 import type { OpenDatabase } from '@themisdb/database';
 import { isThemisError, type Env, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
@@ -6,9 +7,15 @@ import { z } from 'zod';
 import type { WrittenFile } from '../repository/files.ts';
 import { fileSchema, type BackupFile, type Manifest } from '../repository/manifest.ts';
 import type { BackupRepository } from '../repository/repository.ts';
-import { documentsAsOf } from '../snapshot/backup.ts';
+import { runsOf } from '../snapshot/backup.ts';
 
-/** Asks a node to write the documents of one shard for a full backup. Repeating it returns the progress. */
+/** Asks a node to open the snapshot of a full backup, or to close it. */
+export interface SnapshotRequest {
+  readonly version: string;
+  readonly snapshot: 'open' | 'close';
+}
+
+/** Asks a node to write the data of one shard for a full backup. Repeating it returns the progress. */
 export interface PieceRequest {
   readonly header: BackupFile;
   readonly encryption?: Manifest['encryption'];
@@ -20,23 +27,25 @@ export interface PieceRequest {
 }
 
 export interface PieceProgress {
-  readonly lines: number;
+  readonly records: number;
   /** Set once the piece is stored. */
   readonly written?: WrittenFile | undefined;
 }
 
 const ringToken = z.string().regex(/^\d{1,20}$/);
+const versionText = z.string().regex(/^[\da-f]{16}$/);
+const snapshotRequest = z.object({ version: versionText, snapshot: z.enum(['open', 'close']) });
 const pieceRequest = z.object({
   header: fileSchema,
   encryption: z.object({ salt: z.string(), check: z.string() }).optional(),
   shard: z.int(),
-  version: z.string().regex(/^[\da-f]{16}$/),
+  version: versionText,
   collectionIds: z.array(z.int()),
   ringRanges: z.array(z.tuple([ringToken, ringToken])),
 });
 
 interface Piece {
-  lines: number;
+  records: number;
   readonly written: Promise<WrittenFile>;
   readonly ending: AbortController;
   expiry: TimerHandle | undefined;
@@ -56,6 +65,11 @@ const idleMsMax = 30_000;
 export class ShardPieces {
   readonly #deps: ShardPiecesDeps;
   readonly #pieces = new Map<string, Piece>();
+  /** The snapshot of the latest backup. Only one full backup runs at a time. */
+  #snapshot:
+    | { readonly version: string; readonly transaction: Transaction; expiry?: TimerHandle }
+    | undefined;
+  #isClosed = false;
 
   constructor(deps: ShardPiecesDeps) {
     this.#deps = deps;
@@ -63,12 +77,15 @@ export class ShardPieces {
 
   /** Starts a piece if it is new, and waits briefly for it to finish. Rejects if the piece has failed. */
   async advance(body: unknown): Promise<PieceProgress> {
+    const { data: change } = snapshotRequest.safeParse(body);
+    if (change !== undefined) return this.#changeSnapshot(change).then(() => ({ records: 0 }));
     const { data: request } = pieceRequest.safeParse(body);
     if (request === undefined)
       throw themisError('PROTOCOL_ERROR', {
         message: 'the request for a piece of a backup is malformed',
       });
     const { timers } = this.#deps.env;
+    this.#keepSnapshot();
     const id = `${request.header.name} ${request.shard}`;
     const piece = this.#pieces.get(id) ?? this.#start(request);
     this.#pieces.set(id, piece);
@@ -76,9 +93,9 @@ export class ShardPieces {
     piece.expiry = timers.after(idleMsMax, () => this.#end(id));
     try {
       const written = await Promise.race([piece.written, timers.sleep(pollMs)]);
-      if (written === undefined) return { lines: piece.lines };
+      if (written === undefined) return { records: piece.records };
       this.#end(id);
-      return { lines: piece.lines, written };
+      return { records: piece.records, written };
     } catch (error) {
       if (isThemisError(error)) this.#end(id);
       throw error;
@@ -87,9 +104,42 @@ export class ShardPieces {
 
   /** Abandons all pieces. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     const running = [...this.#pieces.values()].map(({ written }) => written);
     for (const id of this.#pieces.keys()) this.#end(id);
     await Promise.allSettled(running);
+    this.#closeSnapshot();
+  }
+
+  async #changeSnapshot({ version, snapshot }: SnapshotRequest): Promise<void> {
+    if (snapshot === 'close')
+      return this.#snapshot?.version === version ? this.#closeSnapshot() : undefined;
+    const transaction = await this.#deps.database.store.beginSnapshot({
+      readOnly: true,
+      sameAs: tryTimestamp(version),
+    });
+    if (this.#isClosed) return transaction.rollback();
+    this.#closeSnapshot();
+    this.#snapshot = { version, transaction };
+    this.#keepSnapshot();
+  }
+
+  #keepSnapshot(): void {
+    if (this.#snapshot === undefined) return;
+    this.#snapshot.expiry?.cancel();
+    this.#snapshot.expiry = this.#deps.env.timers.after(idleMsMax, () => this.#closeSnapshot());
+  }
+
+  /** Ends the pieces that are reading the snapshot, and then releases it. */
+  #closeSnapshot(): void {
+    const [snapshot, running] = [
+      this.#snapshot,
+      [...this.#pieces.values()].map(({ written }) => written),
+    ];
+    this.#snapshot = undefined;
+    snapshot?.expiry?.cancel();
+    for (const id of this.#pieces.keys()) this.#end(id);
+    void Promise.allSettled(running).then(() => snapshot?.transaction.rollback());
   }
 
   #start({ header, encryption, shard, ringRanges, ...request }: PieceRequest): Piece {
@@ -99,13 +149,19 @@ export class ShardPieces {
     const ranges = ringRanges.map(([start, end]) => ({ start: BigInt(start), end: BigInt(end) }));
     const write = async (): Promise<WrittenFile> => {
       const writer = await openRepository(signal).join(header, encryption);
-      const lines = documentsAsOf(database, { ...request, ringRanges: ranges });
-      return writer.write(shardName(shard), lines, {
-        signal,
-        onLines: (count) => (piece.lines += count),
-      });
+      if (this.#snapshot?.version !== request.version)
+        throw themisError('SNAPSHOT_TOO_OLD', {
+          message: 'this node does not have the snapshot of the backup',
+        });
+      const runs = runsOf(
+        database,
+        this.#snapshot.transaction,
+        { ...request, ringRanges: ranges },
+        (count) => (piece.records += count),
+      );
+      return writer.write(shardName(shard), runs, { signal, hasRuns: true });
     };
-    const piece: Piece = { lines: 0, written: write(), ending, expiry: undefined };
+    const piece: Piece = { records: 0, written: write(), ending, expiry: undefined };
     return piece;
   }
 

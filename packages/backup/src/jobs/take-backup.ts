@@ -1,8 +1,8 @@
 // A backup that the cluster writes to its own target. The leader of shard 1 runs it. A full backup has these
 // steps:
 //
-// 1. Open a snapshot of all shards, and store its header.
-// 2. Ask the leader of each shard to store that shard's documents as of the header's version. The nodes work in
+// 1. Open a snapshot of all shards, have their leaders open the same one, and store its header.
+// 2. Ask the leader of each shard to store that shard's records and indexes as run files. The nodes work in
 //    parallel, each on one shard at a time. If a node fails, its piece is written by this node instead.
 // 3. Store the time series points from the snapshot.
 // 4. Store the manifest. This is the commit point.
@@ -19,7 +19,7 @@ import type { BackupWriter } from '../repository/backup-writer.ts';
 import type { WrittenFile } from '../repository/files.ts';
 import type { BackupFile, Manifest } from '../repository/manifest.ts';
 import type { BackupRepository } from '../repository/repository.ts';
-import type { PieceProgress, PieceRequest } from './shard-pieces.ts';
+import type { PieceProgress, PieceRequest, SnapshotRequest } from './shard-pieces.ts';
 import { BackupSnapshot, documentsAsOf } from '../snapshot/backup.ts';
 
 export interface BackupDeps {
@@ -70,9 +70,23 @@ export async function takeFull(
   const { database, repository, source } = deps;
   const snapshot = await BackupSnapshot.open(database, {});
   const cancellation = new Cancellation().follow(deps.signal);
+  const { nodes, shards } = deps.cluster;
+  const map = deps.shardMap();
+  const leaders = new Map(
+    map.shards.map((shard) => [shard, shards.get(shard)?.leader ?? nodes.nodeId]),
+  );
+  const tellLeaders = (what: SnapshotRequest['snapshot']): Promise<unknown> => {
+    const asked = {
+      report: 'backupPiece',
+      piece: { version: snapshot.head.version, snapshot: what },
+    };
+    const others = [...new Set(leaders.values())].filter((node) => node !== nodes.nodeId);
+    return Promise.allSettled(others.map((node) => nodes.reportAt(node, asked, callMsMax)));
+  };
   try {
+    await tellLeaders('open');
     const writer = await repository.begin(snapshot.head, undefined);
-    const files = await new FullBackup(deps, { snapshot, writer, cancellation })
+    const files = await new FullBackup(deps, { snapshot, writer, cancellation, map, leaders })
       .write()
       .catch(async (error: unknown) => {
         await repository.target.removeFolder(writer.chain).catch(() => undefined);
@@ -82,6 +96,7 @@ export async function takeFull(
     return await writer.commit(snapshot.head, files, source);
   } finally {
     cancellation.end();
+    void tellLeaders('close');
     snapshot.close();
   }
 }
@@ -90,14 +105,18 @@ interface FullBackupParts {
   readonly snapshot: BackupSnapshot;
   readonly writer: BackupWriter;
   readonly cancellation: Cancellation;
+  readonly map: ShardMap;
+  /** The node that led each shard when the snapshot was opened. */
+  readonly leaders: ReadonlyMap<number, number>;
 }
 
 class FullBackup {
   readonly #deps: BackupDeps;
   readonly #parts: FullBackupParts;
   readonly #queues = new Map<number, Serial>();
-  readonly #lines = new Map<number, number>();
+  readonly #records = new Map<number, number>();
   readonly #total: number;
+  #isLinkable = true;
 
   constructor(deps: BackupDeps, parts: FullBackupParts) {
     this.#deps = deps;
@@ -108,8 +127,8 @@ class FullBackup {
   async write(): Promise<WrittenFile[]> {
     const { snapshot, writer, cancellation } = this.#parts;
     const { signal } = cancellation;
-    const header = await writer.write('catalog', snapshot.header());
-    const map = this.#deps.shardMap();
+    const header = await writer.write('catalog', snapshot.header(true));
+    const { map } = this.#parts;
     const pieces = [
       this.#on(this.#ownId, () => writer.write('points', snapshot.points(), { signal })),
       ...map.shards.map((shard) => this.#writeShard(shard, map.rangesOf(shard), header.file)),
@@ -119,7 +138,8 @@ class FullBackup {
       pieces.map((piece) => piece.catch((error: unknown) => cancellation.abort(error))),
     );
     signal.throwIfAborted();
-    return [header, ...(await Promise.all(pieces))];
+    const first = this.#isLinkable ? header : await writer.write('catalog', snapshot.header(false));
+    return [first, ...(await Promise.all(pieces))];
   }
 
   get #ownId(): number {
@@ -139,9 +159,9 @@ class FullBackup {
     ranges: readonly TokenRange[],
     header: BackupFile,
   ): Promise<WrittenFile> {
-    const { cluster, log } = this.#deps;
+    const { log } = this.#deps;
     const { snapshot, writer, cancellation } = this.#parts;
-    const node = cluster.shards.get(shard)?.leader ?? this.#ownId;
+    const node = this.#parts.leaders.get(shard)!;
     if (node !== this.#ownId) {
       const request: PieceRequest = {
         header,
@@ -167,34 +187,38 @@ class FullBackup {
     for (;;) {
       this.#parts.cancellation.signal.throwIfAborted();
       const asked = { report: 'backupPiece', piece };
-      const { lines, written } = (await nodes.reportAt(node, asked, callMsMax)) as PieceProgress;
-      this.#report(piece.shard, lines);
+      const { records, written } = (await nodes.reportAt(node, asked, callMsMax)) as PieceProgress;
+      this.#report(piece.shard, records);
       if (written !== undefined) return written;
     }
   }
 
   async #writeHere(shard: number, ringRanges: readonly TokenRange[]): Promise<WrittenFile> {
     const { snapshot, writer, cancellation } = this.#parts;
-    const write = (lines: AsyncIterable<string>): Promise<WrittenFile> => {
-      let count = 0;
-      const onLines = (more: number): void => this.#report(shard, (count += more));
-      return writer.write(shardName(shard), lines, { signal: cancellation.signal, onLines });
-    };
+    const { signal } = cancellation;
+    let count = 0;
+    const onRecords = (more: number): void => this.#report(shard, (count += more));
     try {
-      return await write(snapshot.documents(ringRanges));
+      return await writer.write(shardName(shard), snapshot.runs(ringRanges, onRecords), {
+        signal,
+        hasRuns: true,
+      });
     } catch (error) {
       // A shard loses its part of the snapshot when its leader changes, but its history has the same documents.
       if (!hasCode(error, 'WRITE_CONFLICT', 'NO_LEADER')) throw error;
       const { head, collectionIds } = snapshot;
-      return write(
+      [this.#isLinkable, count] = [false, 0];
+      return writer.write(
+        shardName(shard),
         documentsAsOf(this.#deps.database, { version: head.version, collectionIds, ringRanges }),
+        { signal, onLines: onRecords },
       );
     }
   }
 
-  #report(shard: number, lines: number): void {
-    this.#lines.set(shard, lines);
-    const done = [...this.#lines.values()].reduce((sum, count) => sum + count);
+  #report(shard: number, records: number): void {
+    this.#records.set(shard, records);
+    const done = [...this.#records.values()].reduce((sum, count) => sum + count);
     this.#deps.onProgress?.(Math.min(done, this.#total), this.#total);
   }
 }

@@ -7,10 +7,15 @@ import { writeFile, type BackupLines, type WriteOptions, type WrittenFile } from
 import { encodeManifest, type Manifest } from './manifest.ts';
 import type { BackupHead } from '../format/format.ts';
 
-export interface BackupWriterDeps {
+export interface WriterSettings {
+  /** The rate limit for writing each file. */
+  readonly bytesPerSecond?: number | undefined;
+  readonly compressesRuns?: boolean | undefined;
+}
+
+export interface BackupWriterDeps extends WriterSettings {
   readonly target: BackupTarget;
   readonly chain: string;
-  readonly bytesPerSecond: number;
   readonly keys: BackupKeys | undefined;
   /** The backup that an incremental backup continues. */
   readonly previous: Manifest | undefined;
@@ -43,9 +48,10 @@ export class BackupWriter {
 
   /** Stores one file, whose name contains `label`. Several files may be written at once. */
   write(label: string, lines: BackupLines, options: WriteOptions = {}): Promise<WrittenFile> {
-    const { target, chain, keys, bytesPerSecond } = this.#deps;
+    const { target, chain, keys, bytesPerSecond = Infinity, compressesRuns } = this.#deps;
+    const extension = options.hasRuns ? `runs${compressesRuns ? '.gz' : ''}` : 'jsonl.gz';
     const stem = `${String(this.#number).padStart(6, '0')}-${label}-${randomBytes(8).toString('hex')}`;
-    const name = `${chain}/${stem}.jsonl.gz${keys === undefined ? '' : '.enc'}`;
+    const name = `${chain}/${stem}.${extension}${keys === undefined ? '' : '.enc'}`;
     const protection = keys?.forFile(name) ?? unencrypted;
     return writeFile({ target, name, protection }, lines, { ...options, bytesPerSecond });
   }

@@ -7,7 +7,7 @@ import type { FileProtection } from './backup-keys.ts';
 import type { BackupFile } from './manifest.ts';
 import type { BackupEnd, BackupHead } from '../format/format.ts';
 
-/** The lines of a backup, or of a piece of it, in the format of `@themisdb/database`. */
+/** The lines of a backup, or of a piece of it, in the format of `format.ts`. */
 export type BackupLines = AsyncIterable<string | Uint8Array> | Iterable<string>;
 
 export interface WrittenFile {
@@ -17,6 +17,8 @@ export interface WrittenFile {
 }
 
 export interface WriteOptions {
+  /** Whether the file has run files, which are compressed only if the repository says so. JSON always is. */
+  readonly hasRuns?: boolean | undefined;
   /** Called with the number of lines in each chunk. */
   readonly onLines?: ((count: number) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -55,7 +57,9 @@ export async function writeFile(
   const [cipher, hash] = [protection.cipher(), protection.checksum()];
   let bytes = 0;
   async function* stored(): AsyncGenerator<Uint8Array> {
-    for await (const compressed of through(inspected(), createGzip(compression))) {
+    for await (const compressed of isCompressed(name)
+      ? through(inspected(), createGzip(compression))
+      : inspected()) {
       const chunk = cipher(compressed);
       hash.update(chunk);
       bytes += chunk.length;
@@ -92,6 +96,7 @@ export async function* readFile(
   async function* decrypted(): AsyncGenerator<Uint8Array> {
     for await (const chunk of checkedBytes(target, file, protection)) yield cipher(chunk);
   }
+  if (!isCompressed(file.name)) return yield* decrypted();
   try {
     yield* through(decrypted(), createGunzip({ chunkSize: 512 * 1024 }));
   } catch (error) {
@@ -126,6 +131,10 @@ export async function peekHead(
 function through(source: AsyncIterable<Uint8Array>, zlib: Transform): AsyncIterable<Uint8Array> {
   // `pipeline` passes any error on to the reader of its last stream.
   return pipeline(Readable.from(source, { highWaterMark: 2 }), zlib, () => undefined);
+}
+
+function isCompressed(name: string): boolean {
+  return /\.gz(\.enc)?$/.test(name);
 }
 
 function countLines(chunk: Uint8Array): number {

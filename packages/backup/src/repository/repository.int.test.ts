@@ -52,7 +52,9 @@ async function partsFor(repository: BackupRepository, toMs?: number): Promise<nu
 }
 
 test('a backup keeps to its rate limit', async () => {
-  const repository = new BackupRepository(new FolderTarget(folder), undefined, 1e6);
+  const repository = new BackupRepository(new FolderTarget(folder), undefined, {
+    bytesPerSecond: 1e6,
+  });
   const version = formatTimestamp(timestampOfMs(1));
   const writer = await repository.begin({ to: version, version } as BackupHead, undefined);
   const startMs = performance.now();

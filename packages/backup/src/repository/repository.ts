@@ -2,7 +2,7 @@
 // that continue it:
 //
 //   20261226T074000.123Z-1f3a9c/000001.json                    the manifest of the full backup
-//                               000001-shard-002-….jsonl.gz    one of its files
+//                               000001-shard-002-….runs        one of its files
 //                               000002.json                    the manifest of the first incremental backup
 //
 // A backup first writes its files and then creates its manifest, which is the commit point. A crash leaves
@@ -19,7 +19,7 @@ import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, timestampOfMs } from '@themisdb/storage';
 import { damagedFile, type BackupTarget } from '../targets/target.ts';
 import { BackupKeys, unencrypted, type FileProtection } from './backup-keys.ts';
-import { BackupWriter, manifestName, timeOfHead } from './backup-writer.ts';
+import { BackupWriter, manifestName, timeOfHead, type WriterSettings } from './backup-writer.ts';
 import { checkedBytes, readFile } from './files.ts';
 import {
   decodeFormat1,
@@ -76,15 +76,10 @@ const unfinishedMsMax: number = 2 * 24 * 3_600_000;
 export class BackupRepository {
   readonly target: BackupTarget;
   readonly #passphrase: string | undefined;
-  readonly #bytesPerSecond: number;
+  readonly #settings: WriterSettings;
 
-  /** @param bytesPerSecond The rate limit for writing each file. */
-  constructor(
-    target: BackupTarget,
-    passphrase: string | undefined,
-    bytesPerSecond: number = Infinity,
-  ) {
-    this.#bytesPerSecond = bytesPerSecond;
+  constructor(target: BackupTarget, passphrase: string | undefined, settings: WriterSettings = {}) {
+    this.#settings = settings;
     this.target = target;
     this.#passphrase = passphrase;
   }
@@ -136,7 +131,7 @@ export class BackupRepository {
     const { target } = this;
     if (previous !== undefined)
       return new BackupWriter({
-        bytesPerSecond: this.#bytesPerSecond,
+        ...this.#settings,
         target,
         chain: previous.chain,
         keys: await this.#keysOf(previous),
@@ -149,7 +144,7 @@ export class BackupRepository {
         ? undefined
         : await BackupKeys.derive(this.#passphrase, randomBytes(16).toString('hex'));
     return new BackupWriter({
-      bytesPerSecond: this.#bytesPerSecond,
+      ...this.#settings,
       target,
       chain,
       keys,
@@ -166,7 +161,7 @@ export class BackupRepository {
     const keys = await this.#keysOf({ chain, encryption });
     await this.#verifyFile(header, keys?.forFile(header.name) ?? unencrypted);
     return new BackupWriter({
-      bytesPerSecond: this.#bytesPerSecond,
+      ...this.#settings,
       target: this.target,
       chain,
       keys,

@@ -1,12 +1,12 @@
 import { testRootKeys, withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { tokensEnd } from '@themisdb/sharding';
 import { expect, test } from 'vitest';
-import { restoreBackup, restoreIntoRunning, takeBackup } from '../testing/backups.ts';
+import { restoreBackup, restoreIntoRunning, takeBackup, type Part } from '../testing/backups.ts';
 import { TestSql } from '@themisdb/sql-session/testing';
 import { BackupSnapshot, documentsAsOf } from '../snapshot/backup.ts';
 
-async function all(lines: AsyncIterable<string> | Iterable<string>): Promise<string[]> {
-  const chunks: string[] = [];
+async function all(lines: AsyncIterable<Part[number]> | Iterable<string>): Promise<Part[number][]> {
+  const chunks: Part[number][] = [];
   for await (const chunk of lines) chunks.push(chunk);
   return chunks;
 }
@@ -25,7 +25,7 @@ test('pieces that are read later, from the history, form the backup of the snaps
     const snapshot = await BackupSnapshot.open(source.open, {});
     await source.database.query('FOR i IN items FILTER i.n <= 50 REMOVE i IN items').all();
     await source.database.query('FOR i IN items UPDATE i WITH { n: 0 } IN items').all();
-    const part = await all(snapshot.header());
+    const part = await all(snapshot.header(false));
     const request = { version: snapshot.head.version, collectionIds: snapshot.collectionIds };
     const [low, high] = [tokensEnd / 4n, tokensEnd / 2n];
     const outer = [
@@ -33,7 +33,7 @@ test('pieces that are read later, from the history, form the backup of the snaps
       { start: high, end: tokensEnd },
     ];
     part.push(...(await all(documentsAsOf(source.open, { ...request, ringRanges: outer }))));
-    part.push(...(await all(snapshot.documents([{ start: low, end: high }]))));
+    part.push(...(await all(snapshot.runs([{ start: low, end: high }], () => undefined))));
     snapshot.close();
     const copy = await restoreBackup(source.env, [part]);
     expect(await sumOf(copy, 'items')).toBe(5050);

@@ -1,3 +1,4 @@
+import { formatVersion } from '@themisdb/storage';
 import { concatBytes, utf8Decode } from '@themisdb/base';
 import {
   NdjsonReader,
@@ -15,15 +16,17 @@ import {
   type BackupHead,
 } from '../format/format.ts';
 import type { Timeline } from './timeline.ts';
+import { recordsIn, textAndRuns, type BackedUpRun } from '../format/run-frames.ts';
 
 /** The contents of a full or an incremental backup. It is read twice. */
 export type Part = () => AsyncIterable<Uint8Array>;
 
-/** Receives the data of one collection. Its methods only collect, and `flush` writes. */
+/** Receives the data of one collection. Nothing need be written before `flush`. */
 export interface RowSink {
   /** Returns the sink for the documents of a full part. */
   documentsOf(version: string): NdjsonSink;
   apply(change: BackedUpChange | Format1Change): void;
+  addRun?(run: BackedUpRun, isLinkable: boolean): Promise<void>;
   /** @param isLast Whether the following lines belong to another collection, so that nothing may stay buffered. */
   flush(isLast: boolean): Promise<void>;
 }
@@ -52,6 +55,11 @@ export async function readHead(part: Part, ids: Format1Ids): Promise<BackupHead>
 
 function upgraded(head: BackupHead | undefined, ids: Format1Ids): BackupHead {
   const format: unknown = head?.format;
+  const { dataFormat = formatVersion } = head?.runs ?? {};
+  if (dataFormat !== formatVersion)
+    throw themisError('FORMAT_UNKNOWN', {
+      message: `the backup has data of format ${dataFormat}, and this version reads format ${formatVersion}; restore it with the version that wrote it, and take a JSON backup from there with themisdb backup <folder>`,
+    });
   if (format === backupFormat) return head!;
   if (format === 1) return ids.upgrade(head!);
   if (typeof format !== 'number') throw damaged('it is not a backup');
@@ -92,8 +100,9 @@ export class PartReader implements NdjsonSink {
   /** Resolves when everything is written. @throws BACKUP_CORRUPT */
   async read(part: Part): Promise<void> {
     const reader = new NdjsonReader({ lineBytesMax, limits });
-    for await (const chunk of part()) {
-      reader.pushTo(this, chunk);
+    for await (const chunk of textAndRuns(part())) {
+      if (chunk instanceof Uint8Array) reader.pushTo(this, chunk);
+      else await this.#addRun(chunk);
       await this.#flush();
     }
     reader.finishTo(this);
@@ -132,6 +141,14 @@ export class PartReader implements NdjsonSink {
   get #documents(): NdjsonSink | undefined {
     const section = this.#section!;
     return (section.documents ??= section.sink?.documentsOf(this.#head!.version));
+  }
+
+  async #addRun(run: BackedUpRun): Promise<void> {
+    const runs = this.#head?.runs;
+    if (runs === undefined || this.#section === undefined)
+      throw damaged('a run file does not belong to a collection');
+    this.#count += recordsIn(run);
+    await this.#section.sink?.addRun?.(run, runs.isLinkable);
   }
 
   #begin(position: number): void {

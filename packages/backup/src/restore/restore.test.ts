@@ -132,7 +132,7 @@ test('a recovery leaves out a later index that is too expensive for the document
     const full = await takeBackup(source);
     await source.database.query('REMOVE "a" IN texts').all();
     await texts.createIndex({ type: 'persistent', fields: ['MD5(REPEAT("x", n))'] });
-    const upTo = (JSON.parse(full[0]![0]!) as { $backup: BackupHead }).$backup.version;
+    const upTo = (JSON.parse(full[0]![0] as string) as { $backup: BackupHead }).$backup.version;
     const copy = await restoreBackup(source.env, await takeBackup(source, full), { upTo });
     expect(copy.database.collections()[0]!.indexes).toEqual([]);
     expect(await rowsOf('RETURN LENGTH(texts)')(copy)).toEqual([1]);
@@ -169,7 +169,7 @@ test('a recovery leaves out a later TTL index, which would remove the recovered 
     const parts = await takeBackup(source, full);
     const names = ({ database }: TestDatabase): unknown[] =>
       database.collections()[0]!.indexes.map(({ name }) => name);
-    const upTo = (JSON.parse(full[0]![0]!) as { $backup: BackupHead }).$backup.version;
+    const upTo = (JSON.parse(full[0]![0] as string) as { $backup: BackupHead }).$backup.version;
     const copy = await restoreBackup(source.env, parts, { upTo });
     expect(names(copy)).toEqual(['intended']);
     await copy.open.close();
@@ -186,7 +186,7 @@ test('a recovery keeps the points that a later, shorter retention would remove',
       .all();
     const full = await takeBackup(source);
     await open.store.alterCollection(meter.info(), { retention: 'P1D' });
-    const upTo = (JSON.parse(full[0]![0]!) as { $backup: BackupHead }).$backup.version;
+    const upTo = (JSON.parse(full[0]![0] as string) as { $backup: BackupHead }).$backup.version;
     const copy = await restoreBackup(env, await takeBackup(source, full), { upTo });
     expect(await rowsOf('FOR p IN meter RETURN p.time')(copy)).toEqual([time]);
     await copy.open.close();

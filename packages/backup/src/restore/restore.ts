@@ -2,7 +2,8 @@
 //
 // 1. Read the headers of all parts. They give the collections at the target time, and their earlier definitions.
 // 2. Begin a schema transaction, and stage those collections as hidden ones.
-// 3. Fill them from the full part, and replay their changes in the incremental parts up to the target time.
+// 3. Fill them from the full part. Its run files are staged on the shards that own their keys, and linked. Then replay
+//    the changes in the incremental parts up to the target time.
 // 4. Build the indexes that could not be maintained meanwhile, and add the foreign keys.
 // 5. Save the ids of the collections, and commit the transaction, which reveals them. This is the commit point.
 // 6. Create the analyzers, graphs, search indexes and users.
@@ -23,7 +24,6 @@ import {
   hasServerKeys,
   runTransaction,
   type EncryptionSpec,
-  type IndexSpec,
   type StagedCollection,
   type TransactionSchema,
 } from '@themisdb/storage';
@@ -146,11 +146,22 @@ class Restore {
       const targets = await statement((schema) =>
         schema.stageCollections(selected.map((each) => this.#staged(each))),
       );
-      for (const [n, { id, history }] of selected.entries()) {
+      const sinks = selected.map((each, n) => {
         assert(targets[n]!.state === 'hidden', 'R1: a restore fills only hidden collections');
-        this.#sinks.set(id, new CollectionSink(this.#database, history, targets[n]!));
+        const sink = new CollectionSink(
+          this.#database,
+          each.history,
+          targets[n]!,
+          indexesOf(each, 'maintained'),
+        );
+        this.#sinks.set(each.id, sink);
+        return sink;
+      });
+      try {
+        await this.#readParts();
+      } finally {
+        for (const sink of sinks) await sink.close();
       }
-      await this.#readParts();
       checkNames();
       const ids = targets.map(({ id }) => id);
       for (const [n, each] of selected.entries())
@@ -175,7 +186,7 @@ class Restore {
     return {
       namespace,
       layout,
-      spec: { ...spec, encryption, foreignKeys: undefined },
+      spec: { ...spec, encryption, foreignKeys: spec.foreignKeys && [] },
       indexes: indexesOf(selected, 'maintained'),
     };
   }
@@ -208,9 +219,9 @@ class Restore {
   }
 
   async #complete(schema: TransactionSchema, selected: Selected, id: number): Promise<void> {
-    const { foreignKeys, encryption } = selected.spec;
+    const { foreignKeys = [], encryption } = selected.spec;
     const change = {
-      ...(foreignKeys && { foreignKeys }),
+      ...(foreignKeys.length > 0 && { foreignKeys }),
       ...(encryption &&
         !this.#getsNewKeys(selected) && { encryption: withRotationInProgress(encryption) }),
     };
@@ -306,13 +317,13 @@ class Restore {
 function indexesOf(
   { indexes, history, spec }: Selected,
   step: 'maintained' | 'built' | 'online',
-): IndexSpec[] {
+): BackedUpIndex[] {
   const stepOf = (index: BackedUpIndex): typeof step => {
     if (index.type === 'text' || (index.type === 'vector' && spec.model !== 'vector'))
       return 'online';
     return history.holdsThroughout(index) && index.type !== 'vector' ? 'maintained' : 'built';
   };
-  return indexes.filter((index) => stepOf(index) === step).map(({ id: _id, ...index }) => index);
+  return indexes.filter((index) => stepOf(index) === step);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { hasCode, objectFrom, retentionNowMs, withDigits, type ValueObject } from '@themisdb/base';
+import { hasCode, objectFrom, retentionNowMs, type ValueObject } from '@themisdb/base';
 import { Importer, type OpenDatabase } from '@themisdb/database';
 import {
   collectionUuidNamespace,
@@ -12,18 +12,28 @@ import {
   oldestKept,
   runTransaction,
   type CollectionInfo,
+  type IndexInfo,
+  type Loader,
   type SeriesWrite,
   type Transaction,
 } from '@themisdb/storage';
 import type { Format1Change } from '../format/format-1.ts';
-import { damaged, type BackedUpChange, type BackedUpPoints } from '../format/format.ts';
+import {
+  damaged,
+  type BackedUpChange,
+  type BackedUpIndex,
+  type BackedUpPoints,
+} from '../format/format.ts';
 import type { RowSink } from './part-reader.ts';
 import type { CollectionHistory } from './timeline.ts';
+import type { BackedUpRun } from '../format/run-frames.ts';
 
 /** The new value of a document, its removal, or points. */
 type Write = { readonly uuid: Uuid; readonly document?: ValueObject } | SeriesWrite;
 
 const writesPerCommit = 1000;
+/** A smaller collection is not worth files of its own. */
+const linkedRowsMin = 256;
 
 /** Writes the data of one collection of a backup into a hidden collection. */
 export class CollectionSink implements RowSink {
@@ -38,11 +48,20 @@ export class CollectionSink implements RowSink {
   readonly #source: CollectionInfo;
   /** Whether a column can hold objects, whose hidden digits the backup shows. */
   readonly #hasObjects: boolean;
+  /** By their ids in the backup. */
+  readonly #indexes: ReadonlyMap<number, IndexInfo>;
   #importer: Importer | undefined;
+  #load: { readonly transaction: Transaction; readonly loader: Loader } | undefined;
   #writes: Write[] = [];
   #isCleared = false;
 
-  constructor(database: OpenDatabase, history: CollectionHistory, target: CollectionInfo) {
+  /** @param indexes The indexes of the backup that the target has, in the same order. */
+  constructor(
+    database: OpenDatabase,
+    history: CollectionHistory,
+    target: CollectionInfo,
+    indexes: readonly BackedUpIndex[],
+  ) {
     const {
       namespace,
       spec: { name, encryption },
@@ -50,6 +69,7 @@ export class CollectionSink implements RowSink {
     this.#database = database;
     this.#history = history;
     this.#target = target;
+    this.#indexes = new Map(indexes.map(({ id }, n) => [id!, target.indexes[n]!]));
     this.#hasObjects =
       target.columns?.some(({ type }) => /^(json|array|object)$/.test(type)) === true;
     this.#source = {
@@ -88,7 +108,55 @@ export class CollectionSink implements RowSink {
     else this.#applyFormat1(change);
   }
 
+  /** Links a file if its keys are valid in the target. Otherwise the loader gives the records new keys and index entries. */
+  async addRun({ indexId, isPlaced, file }: BackedUpRun, isLinkable: boolean): Promise<void> {
+    const target = this.#target;
+    const { namespace, spec, isColocated = false } = this.#history.last;
+    const keepsKeys =
+      namespace === target.namespace &&
+      spec.name === target.name &&
+      isColocated === (target.colocatedIn !== undefined);
+    if (
+      !isLinkable ||
+      !keepsKeys ||
+      hasServerKeys(target) ||
+      this.#history.first.count < linkedRowsMin
+    ) {
+      if (indexId === 0)
+        await this.#loader.addRecords(
+          file,
+          hasServerKeys(target) ? (stored) => this.#decrypted(stored) : undefined,
+        );
+      return;
+    }
+    if (indexId === 0) return this.#loader.addRun('records', file);
+    const index = this.#indexes.get(indexId);
+    if (index !== undefined) await this.#loader.addRun({ index, isPlaced }, file);
+  }
+
+  /** Abandons the load that is in progress, if any. */
+  async close(): Promise<void> {
+    const load = this.#load;
+    this.#load = undefined;
+    await load?.loader.close().finally(() => load.transaction.rollback());
+  }
+
+  get #loader(): Loader {
+    if (this.#load === undefined) {
+      const transaction = this.#database.store.begin({ isolation: 'snapshot' });
+      this.#load = { transaction, loader: transaction.beginLoad(this.#target) };
+    }
+    return this.#load.loader;
+  }
+
+  async #commitLoad(): Promise<void> {
+    await this.#load?.loader.finish();
+    await this.#load?.transaction.commit();
+    await this.close();
+  }
+
   async flush(isLast: boolean): Promise<void> {
+    if (isLast || this.#importer !== undefined) await this.#commitLoad();
     const importer = this.#importer;
     await (isLast ? importer?.finish() : importer?.ready());
     const [refused] = importer?.errors ?? [];
@@ -108,13 +176,15 @@ export class CollectionSink implements RowSink {
 
   /** If the target has keys of its own, it encrypts the attributes again. */
   #converted(stored: ValueObject, version: string): ValueObject {
-    const row = this.#hasObjects ? (withDigits(stored, 'hidden') as ValueObject) : stored;
-    const document = this.#history.upgraded(row, version);
-    if (!hasServerKeys(this.#target)) return document;
+    const document = this.#history.upgraded(stored, version);
+    return hasServerKeys(this.#target) ? this.#decrypted(document) : document;
+  }
+
+  #decrypted(stored: ValueObject): ValueObject {
     return this.#database.cipher.decrypt(
       this.#source,
       uuidOfKey(this.#source, stored['_key'] as string),
-      document,
+      stored,
     );
   }
 

@@ -13,7 +13,7 @@ export class CollectionHistory {
   last: BackedUpCollection;
   /** Whether an incremental part changes its data. */
   isWritten = false;
-  readonly #first: BackedUpCollection;
+  readonly first: BackedUpCollection;
   /** The earlier definitions, oldest first, each with the version that ended it. */
   readonly #earlier: (Pick<BackedUpCollection, 'layout'> & {
     readonly until: string;
@@ -21,7 +21,7 @@ export class CollectionHistory {
   })[] = [];
 
   constructor(first: BackedUpCollection) {
-    this.last = this.#first = first;
+    this.last = this.first = first;
   }
 
   redefine(next: BackedUpCollection, until: string): void {
@@ -39,7 +39,7 @@ export class CollectionHistory {
    */
   holdsThroughout({ id, unique }: BackedUpIndex): boolean {
     if (unique === true && this.isWritten) return false;
-    return id !== undefined && this.#first.indexes.some((index) => index.id === id);
+    return id !== undefined && this.first.indexes.some((index) => index.id === id);
   }
 
   /** Whether the rows of a version have the columns of the target time. */

@@ -1,4 +1,4 @@
-// Online logical backup. A backup is a full part followed by any number of incremental parts;
+// Online backup. A backup is a full part followed by any number of incremental parts;
 // `format.ts` defines their lines and `restore.ts` reads them.
 //
 // 1. Open an MVCC snapshot. In the same event loop turn, take a resume token for the current end of the
@@ -9,8 +9,8 @@
 // log from the previous part's token up to the new one.
 // 4. Write the `$end` line. This is the commit point: restore rejects a part without it.
 //
-// The shards can share step 3 of a full part: each writes its documents as of the header's version, as a
-// piece of its own (see `documentsAsOf`).
+// The shards can share step 3 of a full part. Each then writes its records and index entries in their stored form, as
+// run files in a piece of its own (`runsOf`). If a shard has lost the snapshot, its documents come from the history.
 //
 // A backup writes nothing to the database, so a crash at any step leaves only an incomplete part.
 //
@@ -41,10 +41,11 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { isTemporary } from '@themisdb/models';
-import { stringifyLosslessly, themisError } from '@themisdb/protocol';
+import { stringifyLosslessly, systemNamespace, themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import {
   formatTimestamp,
+  formatVersion,
   tryTimestamp,
   writeRecordJson,
   type Change,
@@ -67,6 +68,7 @@ import {
   type BackupEnd,
   type BackupHead,
 } from '../format/format.ts';
+import { frameHeaderOf, recordsIn, type BackedUpRun } from '../format/run-frames.ts';
 
 const changesPerRead = 1000;
 const newline = 10;
@@ -107,6 +109,8 @@ export interface DocumentsRequest {
 }
 
 type Lines<Result = void> = AsyncGenerator<string, Result>;
+
+type Piece<Result = void> = AsyncGenerator<string | Uint8Array, Result>;
 
 /** The consistent state from which one part of a backup is written, whole or in pieces. Close it after use. */
 export class BackupSnapshot {
@@ -160,14 +164,21 @@ export class BackupSnapshot {
   }
 
   /** Yields the first piece of a divided part, which has only the header. */
-  *header(): Generator<string> {
-    yield line({ $backup: this.head }) + line({ $end: { count: 0 } });
+  *header(isLinkable: boolean): Generator<string> {
+    yield (
+      line({ $backup: { ...this.head, runs: { dataFormat: formatVersion, isLinkable } } }) +
+      line({ $end: { count: 0 } })
+    );
   }
 
-  /** Yields a piece with the documents in some ranges of the hash ring. */
-  documents(ringRanges: readonly TokenRange[]): Lines {
-    const lines = documentsOf(this.#transaction, this.#collections, ringRanges);
-    return asPiece(this.#database, lines);
+  /** Yields a piece with the data in some ranges of the hash ring. */
+  runs(ringRanges: readonly TokenRange[], onRecords: (count: number) => void): Piece {
+    return runsOf(
+      this.#database,
+      this.#transaction,
+      { collectionIds: this.collectionIds, ringRanges },
+      onRecords,
+    );
   }
 
   /** Yields a piece with all time series points. */
@@ -194,7 +205,7 @@ export class BackupSnapshot {
 }
 
 /**
- * Yields the same piece as `BackupSnapshot.documents`, but on any node, by reading the history.
+ * Yields the documents of the piece that `runsOf` would give, by reading the history.
  *
  * @throws SNAPSHOT_TOO_OLD if the version is no longer retained, or a collection has since been dropped or truncated.
  */
@@ -209,9 +220,7 @@ export async function* documentsAsOf(
       const entry = catalogOf(transaction).entry(id);
       if (entry?.isDropped === false && definitionAt(entry, tryTimestamp(version)!) === entry.info)
         return entry.info;
-      throw themisError('SNAPSHOT_TOO_OLD', {
-        message: 'a collection was dropped or altered during the backup',
-      });
+      throw overtaken();
     });
     yield* asPiece(database, documentsOf(transaction, collections, ringRanges));
   } finally {
@@ -219,9 +228,61 @@ export async function* documentsAsOf(
   }
 }
 
+/** Yields one piece of a full part, from a snapshot that equals that of its header. */
+export function runsOf(
+  database: OpenDatabase,
+  transaction: Transaction,
+  { collectionIds, ringRanges }: Omit<DocumentsRequest, 'version'>,
+  onRecords: (count: number) => void,
+): Piece {
+  async function* body(): Piece<BackupEnd> {
+    let count = 0;
+    for (const [n, id] of collectionIds.entries()) {
+      const collection = transaction.catalog.byId(id);
+      if (collection === undefined) throw overtaken();
+      if (collection.model === 'timeseries') continue;
+      yield line({ $collection: n });
+      // A running cluster restores users through their own interface.
+      if (collection.namespace === systemNamespace)
+        count += yield* linesOf(transaction, collection, ringRanges);
+      else
+        for await (const run of runFilesOf(transaction, collection, ringRanges)) {
+          yield* [frameHeaderOf(run), run.file];
+          count += recordsIn(run);
+          onRecords(recordsIn(run));
+        }
+    }
+    yield '\n';
+    return { count };
+  }
+  return asPiece(database, body());
+}
+
+async function* runFilesOf(
+  transaction: Transaction,
+  collection: CollectionInfo,
+  ringRanges: readonly TokenRange[],
+): AsyncGenerator<BackedUpRun> {
+  for await (const file of transaction.scanRuns(collection, 'records', ringRanges))
+    yield { indexId: 0, isPlaced: false, file };
+  for (const index of collection.indexes.filter(({ state }) => state === 'ready'))
+    for (const isPlaced of index.unique || index.global ? [false, true] : [false])
+      for await (const file of transaction.scanRuns(collection, { index, isPlaced }, ringRanges))
+        yield { indexId: index.id, isPlaced, file };
+}
+
+function overtaken(): Error {
+  return themisError('SNAPSHOT_TOO_OLD', {
+    message: 'a collection was dropped or altered during the backup',
+  });
+}
+
 /** Yields the lines, followed by the `$end` line. */
-async function* asPiece({ env }: OpenDatabase, lines: Lines<BackupEnd>): Lines {
-  const withEnd = async function* (): Lines {
+async function* asPiece<Chunk>(
+  { env }: OpenDatabase,
+  lines: AsyncGenerator<Chunk, BackupEnd>,
+): AsyncGenerator<Chunk | string, void> {
+  const withEnd = async function* (): AsyncGenerator<Chunk | string, void> {
     yield line({ $end: yield* lines });
   };
   for await (const chunk of withEnd()) {
@@ -285,6 +346,7 @@ function declarationOf(store: Store, collection: CollectionInfo): BackedUpCollec
     indexes: collection.indexes
       .filter(({ state }) => state === 'ready')
       .map((index) => ({ id: index.id, ...indexSpecOf(index) })),
+    ...(collection.colocatedIn !== undefined && { isColocated: true }),
     ...(collection.layout && { layout: collection.layout }),
     ...(collection.state === 'hidden' && { isHidden: true }),
     count: store.approximateCount(collection),
@@ -296,25 +358,35 @@ async function* documentsOf(
   collections: readonly CollectionInfo[],
   ringRanges?: readonly TokenRange[],
 ): Lines<BackupEnd> {
-  const piece = new ByteWriter();
   let count = 0;
   for (const [n, collection] of collections.entries()) {
     if (collection.model === 'timeseries') continue;
     yield line({ $collection: n });
-    const batchRows = await batchRowsOf(transaction, collection, ringRanges);
-    for await (const batch of inSmallBatches(
-      transaction.scan(collection, { ringRanges, batchRows }),
-    )) {
-      piece.length = 0;
-      for (const record of batch) {
-        writeRecordJson(piece, record);
-        piece.u8(newline);
-      }
-      count += batch.length;
-      yield utf8Decode(piece.subarray());
-    }
+    count += yield* linesOf(transaction, collection, ringRanges);
   }
   return { count };
+}
+
+async function* linesOf(
+  transaction: Transaction,
+  collection: CollectionInfo,
+  ringRanges: readonly TokenRange[] | undefined,
+): Lines<number> {
+  const piece = new ByteWriter();
+  let count = 0;
+  const batchRows = await batchRowsOf(transaction, collection, ringRanges);
+  for await (const batch of inSmallBatches(
+    transaction.scan(collection, { ringRanges, batchRows }),
+  )) {
+    piece.length = 0;
+    for (const record of batch) {
+      writeRecordJson(piece, record);
+      piece.u8(newline);
+    }
+    count += batch.length;
+    yield utf8Decode(piece.subarray());
+  }
+  return count;
 }
 
 /**

@@ -1,3 +1,4 @@
+import { equalArcs } from '@themisdb/sharding';
 import {
   openTestDatabase,
   type TestDatabase,
@@ -6,12 +7,12 @@ import {
 import { embeddedCaller, Session, unrestricted } from '@themisdb/database';
 import { utf8Encode } from '@themisdb/base';
 import type { RestoreRequest } from '@themisdb/protocol';
-import { backUp } from '../snapshot/backup.ts';
+import { backUp, BackupSnapshot } from '../snapshot/backup.ts';
 import type { BackupHead } from '../format/format.ts';
 import { restore, type Restored, type RestoreOptions } from '../restore/restore.ts';
 
 /** The chunks of one part of a backup. */
-export type Part = readonly string[];
+export type Part = readonly (string | Uint8Array)[];
 
 /** Takes a full backup, or an incremental one that follows `parts`. */
 export async function takeBackup(
@@ -20,10 +21,24 @@ export async function takeBackup(
 ): Promise<readonly Part[]> {
   const session = new Session(open, embeddedCaller('default', unrestricted));
   const last = parts.at(-1)?.[0];
-  const after = last && (JSON.parse(last) as { $backup: BackupHead }).$backup.to;
+  const after =
+    last && (JSON.parse((last as string).split('\n')[0]!) as { $backup: BackupHead }).$backup.to;
   const part: string[] = [];
   for await (const chunk of backUp(session, after)) part.push(chunk);
   return [...parts, part];
+}
+
+/** Takes a full backup of run files, as a cluster does. Its two pieces need not match the shards. */
+export async function takeRunBackup({
+  open,
+}: Pick<TestDatabase, 'open'>): Promise<readonly Part[]> {
+  const snapshot = await BackupSnapshot.open(open, {});
+  const halves = equalArcs(2).ranges.map((range) => snapshot.runs([range], () => undefined));
+  const part: Part[number][] = [...snapshot.header(true)];
+  for (const piece of [snapshot.points(), ...halves])
+    for await (const chunk of piece) part.push(chunk);
+  snapshot.close();
+  return [part];
 }
 
 interface NewDatabaseOptions extends TestDatabaseOptions, Pick<RestoreOptions, 'upTo'> {}
@@ -60,6 +75,7 @@ export function restoreIntoRunning(
 
 function bytesOf(part: Part): () => AsyncGenerator<Uint8Array> {
   return async function* () {
-    for (const chunk of part) yield await Promise.resolve(utf8Encode(chunk));
+    for (const chunk of part)
+      yield await Promise.resolve(typeof chunk === 'string' ? utf8Encode(chunk) : chunk);
   };
 }

@@ -11,8 +11,10 @@ import {
 import type { TokenRange } from '@themisdb/sharding';
 import { mergeSorted, type CollectionInfo, type ScanRequest } from '@themisdb/storage';
 import {
+  coversRanges,
   decodeCount,
   encodeCount,
+  hasToken,
   idAtEnd,
   isMeta,
   KeySpace,
@@ -23,6 +25,7 @@ import {
   ringRangeOf,
   space,
   spaceOf,
+  tokenOfKey,
   virtualShard,
   type KeyRange,
   type PagedBatch,
@@ -144,13 +147,20 @@ export async function scanRegion(
   given: TransactionView,
   id: number,
   region: Uint8Array,
+  ringRanges?: readonly TokenRange[],
 ): Promise<readonly AsyncIterable<KvBlock>[]> {
   const view = viewOf(given.snapshot());
   const states = await coverCollection(view, id);
-  return ownersOf(states.map, view.ringOf(id)).map(async function* (shard) {
+  const wanted = ownersOf(states.map, ringRanges ?? view.ringOf(id));
+  const shards = ownersOf(states.map, view.ringOf(id)).filter((shard) => wanted.includes(shard));
+  return shards.map(async function* (shard) {
     const [state, range] = [states.at(shard), rangeOf(onShard(region, shard))];
-    if (state.scanBlocks !== undefined) yield* state.scanBlocks(range);
-    else for await (const batch of state.scan(range, {})) yield blockOf(batch);
+    const isWhole = ringRanges === undefined || coversRanges(ringRanges, state.owned);
+    if (isWhole && state.scanBlocks !== undefined) return yield* state.scanBlocks(range);
+    for await (const batch of state.scan(range, {}))
+      yield blockOf(
+        isWhole ? batch : batch.filter(({ key }) => hasToken(ringRanges, tokenOfKey(key)!)),
+      );
   });
 }
 

@@ -131,6 +131,19 @@ export class SnapshotProvider {
     });
   }
 
+  /** Repeats round 2 of a recent snapshot. The caller must release the result. @throws SNAPSHOT_TOO_OLD, NO_LEADER */
+  async reopen(timestamp: Timestamp): Promise<ClusterSnapshot> {
+    // The timestamp must not advance the clocks of the shards by much.
+    (await this.take({ atLeast: timestamp })).release();
+    const outages = new Map<number, Error>();
+    const states = await this.#round(
+      outages,
+      (shard) => shard.open(timestamp, []),
+      (state) => state.release(),
+    );
+    return new ClusterSnapshot(this.#withMap(states, outages), timestamp, -Infinity).hold();
+  }
+
   /** Brings `map` up to date. */
   async refreshMap(): Promise<void> {
     (await this.take()).release();

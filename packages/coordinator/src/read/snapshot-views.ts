@@ -23,7 +23,8 @@ export class SnapshotViews {
 
   /** Returns a view of the fewest shards that can serve the transaction. */
   open(options: TransactionOptions): Promise<DistributedView> {
-    const isOnFirst = this.#deps.shards.size === 1 && options.asOf === undefined;
+    const isOnFirst =
+      this.#deps.shards.size === 1 && (options.asOf ?? options.sameAs) === undefined;
     return isOnFirst ? this.#ofOnlyShard(options) : this.#ofNamespace(options);
   }
 
@@ -68,9 +69,12 @@ export class SnapshotViews {
 
   /** Returns a view of a new snapshot, with the catalog as of that snapshot. */
   async ofAllShards(options: TransactionOptions): Promise<DistributedView> {
-    const { asOf = 0n, after = 0n, arrivedMs, maxLagMs = 0 } = options;
+    const { asOf = 0n, after = 0n, arrivedMs, maxLagMs = 0, sameAs } = options;
+    const { snapshots } = this.#deps;
     const sinceMs = arrivedMs === undefined ? undefined : arrivedMs - maxLagMs;
-    const snapshot = await this.#deps.snapshots.take({ atLeast: highest([asOf, after]), sinceMs });
+    const snapshot = await (sameAs === undefined
+      ? snapshots.take({ atLeast: highest([asOf, after]), sinceMs })
+      : snapshots.reopen(sameAs));
     try {
       const view = new DistributedView(this.#deps, options, await this.catalogAt(snapshot));
       view.adopt(snapshot);

@@ -159,6 +159,13 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Private file with the lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`, which is read for every backup. Without it, the environment variables of these names are used.',
   },
+  'backup.compression': {
+    type: 'choice',
+    default: 'auto',
+    choices: ['auto', 'gzip', 'none'],
+    summary:
+      'Compression of full backups, which takes most of their processor time. `auto` is `gzip` for S3, and `none` for a folder.',
+  },
   'backup.bytesPerSecond': {
     type: 'bytes',
     default: 100_000_000,

@@ -70,6 +70,7 @@ export interface BackupConfig {
   readonly passphraseFile: string;
   readonly credentialsFile: string;
   readonly bytesPerSecond: number;
+  readonly compression: 'auto' | 'gzip' | 'none';
 }
 
 export interface StoreConfig {

@@ -21,6 +21,7 @@ export function openRepository(
     passphraseFile,
     credentialsFile,
     bytesPerSecond,
+    compression = 'auto',
   }: { readonly target: string } & {
     readonly [Key in keyof BackupConfig]?: BackupConfig[Key] | undefined;
   },
@@ -34,7 +35,10 @@ export function openRepository(
   return new BackupRepository(
     openTarget(target, { ...options, variables, allowsEndpoint }),
     passphrase,
-    bytesPerSecond,
+    {
+      bytesPerSecond,
+      compressesRuns: compression === 'auto' ? target.startsWith('s3://') : compression === 'gzip',
+    },
   );
 }
 

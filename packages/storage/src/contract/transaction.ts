@@ -46,6 +46,11 @@ export interface TransactionOptions {
    * of deadlocks. Only the coordinator supports this option.
    */
   readonly lockSession?: string | undefined;
+  /**
+   * For `beginSnapshot`: the read timestamp of a snapshot that another node has taken within the last seconds. This one is
+   * then equal to it, including its indexes, or fails with SNAPSHOT_TOO_OLD.
+   */
+  readonly sameAs?: Timestamp | undefined;
   /** The advisory locks of that session. The commit fails if they are lost. */
   readonly advisoryLocks?: Pick<AdvisoryLocks, 'grant'> | undefined;
   /** Observes the waits of an optimistic transaction for the locks of pessimistic ones. */
@@ -364,7 +369,11 @@ export interface Transaction {
    */
   spill(collection: CollectionInfo): Promise<void> | undefined;
   /** Yields the stored form of a part of a collection in the snapshot, as run files for `Loader.addRun`. */
-  scanRuns(collection: CollectionInfo, content: RunContent): AsyncIterable<Uint8Array>;
+  scanRuns(
+    collection: CollectionInfo,
+    content: RunContent,
+    ringRanges?: readonly TokenRange[],
+  ): AsyncIterable<Uint8Array>;
   /**
    * Upserts a document by its `_key`. The result has `before` if the entity existed. If two transactions
    * create the same entity, the second gets WRITE_CONFLICT and updates it on retry.

@@ -1,3 +1,4 @@
+import type { TokenRange } from '@themisdb/sharding';
 import type { Env, Value } from '@themisdb/base';
 import type { KvBlock, KvEngine, KvEntry, KvRange, KvSnapshot, ScanOptions } from '@themisdb/kv';
 import type { IndexKinds } from '../catalog/index-kinds.ts';
@@ -92,6 +93,7 @@ export interface TransactionContext {
       view: TransactionView,
       collectionId: number,
       region: Uint8Array,
+      ringRanges?: readonly TokenRange[],
     ): Promise<readonly AsyncIterable<KvBlock>[]>;
   };
 }

@@ -279,7 +279,11 @@ export class StoreTransaction implements Transaction {
     return isSpillDue(this.#state) ? spillStatement(this.#state, collection) : undefined;
   }
 
-  async *scanRuns(collection: CollectionInfo, content: RunContent): AsyncIterable<Uint8Array> {
+  async *scanRuns(
+    collection: CollectionInfo,
+    content: RunContent,
+    ringRanges?: ScanRequest['ringRanges'],
+  ): AsyncIterable<Uint8Array> {
     const { context, view } = this.#state;
     this.#state.mustBeOpen();
     const { space, owner } = partOf(collection, content);
@@ -287,6 +291,7 @@ export class StoreTransaction implements Transaction {
       view,
       collection.id,
       context.keys.owned(space, owner),
+      ringRanges,
     ))
       for await (const { file } of packRuns(
         blocks,

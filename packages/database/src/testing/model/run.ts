@@ -1,4 +1,4 @@
-import { restoreBackup, takeBackup, type Part } from '@themisdb/backup/testing';
+import { restoreBackup, takeBackup, takeRunBackup, type Part } from '@themisdb/backup/testing';
 import { hasCode, isThemisError } from '@themisdb/base';
 import type { Coordinator } from '@themisdb/coordinator';
 import type { CollectionInfo } from '@themisdb/storage';
@@ -218,13 +218,7 @@ class ModelRun {
     const changing = this.#start(drawSchemaChange(this.#draw));
     await this.#pause();
     const earlier = prng.chance(0.8) ? this.#backup : [];
-    this.#backup = await takeBackup(this.#test, earlier).catch(async (error: unknown) => {
-      // Truncating a collection deletes versions that a running incremental backup needs. The next
-      // backup succeeds.
-      if (!hasCode(error, 'CHANGES_TRIMMED')) throw error;
-      await changing;
-      return takeBackup(this.#test, earlier);
-    });
+    this.#backup = await this.#backUp(earlier);
     await this.#expect([await changing]);
     const options = { ...this.#options, shards: prng.pick([1, 3]) };
     this.history.push(`restore ${this.#backup.length} parts into ${options.shards} shards`);
@@ -253,7 +247,7 @@ class ModelRun {
       version: await this.#test.open.store.changesEnd(),
       model: this.#model,
     });
-    this.#backup = await takeBackup(this.#test, this.#backup);
+    this.#backup = await this.#backUp(this.#backup);
     const states = [await stateNow()];
     for (let n = 0; n < 3; n++) {
       this.history.push(`version ${states.at(-1)!.version}`);
@@ -262,11 +256,10 @@ class ModelRun {
       );
       states.push(await stateNow());
     }
-    const parts = (this.#backup = await takeBackup(this.#test, this.#backup));
+    const parts = (this.#backup = await this.#backUp(this.#backup));
     await checkRecovery(this.#env, {
       parts,
-      // A rewrite ends the chain.
-      target: parts.length > 1 ? prng.pick(states) : await stateNow(),
+      target: this.#env.prng.pick(states),
       options: { ...this.#options, shards: prng.pick([1, 3]) },
       log: (text) => this.history.push(text),
     });
@@ -314,6 +307,12 @@ class ModelRun {
     const models = results.filter((result) => typeof result !== 'string');
     if (models.length === 0) throw new Error(results.join('; '));
     this.#model = mustBeOneOf(await observe(this.#test), models);
+  }
+
+  #backUp(earlier: readonly Part[]): Promise<readonly Part[]> {
+    return earlier.length === 0 && this.#env.prng.chance(0.5)
+      ? takeRunBackup(this.#test)
+      : takeBackup(this.#test, earlier);
   }
 }
 

@@ -1,5 +1,6 @@
 import {
   assert,
+  ByteWriter,
   concatBytes,
   equalBytes,
   hasCode,
@@ -180,6 +181,34 @@ export class BulkLoader implements RowLoader {
       [block],
     );
     await this.#rows.slice.next();
+  }
+
+  async addRecords(
+    file: Uint8Array,
+    convert?: (document: ValueObject) => ValueObject,
+  ): Promise<void> {
+    const { bytes, places } = readRun(file);
+    const [keyReader, values, key] = [
+      new PathReader([{ steps: ['_key'] }]),
+      [null] as Value[],
+      new ByteWriter(),
+    ];
+    for (let at = 0; at < places.length; at += 4) {
+      const body = places[at + 2]! + envelopeBytes;
+      if (convert !== undefined) {
+        await this.add(convert(decodeBody(this.#collection, bytes, body)), this.#count);
+        continue;
+      }
+      keyReader.read(bytes, body, values, 0, this.#collection.layout);
+      key.length = 0;
+      key.text(values[0] as string);
+      const start = this.#begin();
+      const { out } = this.#rows.records;
+      out.raw(bytes.subarray(body, places[at + 3]));
+      this.#writeOwner(key.bytes, 0, key.length, out.bytes, start);
+      const ending = this.#end(start, this.#count);
+      if (ending !== undefined) await ending;
+    }
   }
 
   async finish(): Promise<void> {

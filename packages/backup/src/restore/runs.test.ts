@@ -1,0 +1,163 @@
+import { concatBytes, utf8Encode } from '@themisdb/base';
+import {
+  openTestDatabase,
+  testRootKeys,
+  withDatabase,
+  type TestDatabase,
+} from '@themisdb/database/testing';
+import { eachOperation } from '@themisdb/kv';
+import { equalArcs } from '@themisdb/sharding';
+import { TestSql } from '@themisdb/sql-session/testing';
+import { tryTimestamp, verify } from '@themisdb/storage';
+import { space, spaceOf } from '@themisdb/storage/internal';
+import { expect, test, vi } from 'vitest';
+import { BackupSnapshot, runsOf } from '../snapshot/backup.ts';
+import {
+  restoreBackup,
+  restoreIntoRunning,
+  takeBackup,
+  takeRunBackup,
+  type Part,
+} from '../testing/backups.ts';
+
+function withTable(body: (source: TestDatabase, sql: TestSql) => Promise<void>): Promise<void> {
+  return withDatabase({ shards: 2 }, async (source) => {
+    const sql = new TestSql(source.open);
+    await sql.rows(
+      'CREATE TABLE t (id int PRIMARY KEY, u text UNIQUE, g int)',
+      'CREATE INDEX by_g ON t (g) WITH (global)',
+      "INSERT INTO t SELECT i, 'u' || i, i % 7 FROM generate_series(1, 300) i",
+    );
+    await body(source, sql);
+  });
+}
+
+const rowsOf = ({ open }: TestDatabase, name = 't'): Promise<string[]> =>
+  new TestSql(open).rows(`SELECT * FROM ${name} ORDER BY id`);
+
+async function mustBeIntact({ stores }: TestDatabase): Promise<void> {
+  expect((await verify(...stores.values())).faults).toEqual([]);
+}
+
+test.each([1, 3])(
+  'a restore into %i shards links records, indexes and claims, and writes none of them as a key',
+  (shards) =>
+    withTable(async (source) => {
+      const parts = await takeRunBackup(source);
+      const copy = await openTestDatabase(source.env, { shards });
+      const writes = vi.spyOn(copy.stores.get(1)!.context.engine, 'write');
+      const onIndex = vi.fn();
+      expect((await restoreIntoRunning(copy, parts, {}, { onIndex })).count).toBe(300);
+      const written = writes.mock.calls.flatMap(([batch]) => batch);
+      const spaces = new Set(
+        [...eachOperation(written)].flatMap((each) =>
+          each.type === 'put' ? spaceOf(each.key) : [],
+        ),
+      );
+      expect(written.map(({ type }) => type)).toContain('link');
+      expect([space.record, space.index, space.placed].filter((each) => spaces.has(each))).toEqual(
+        [],
+      );
+      expect(onIndex).not.toHaveBeenCalled();
+      expect(await rowsOf(copy)).toEqual(await rowsOf(source));
+      await expect(new TestSql(copy.open).rows("INSERT INTO t VALUES (0, 'u9')")).rejects.toThrow(
+        't_u_key',
+      );
+      await mustBeIntact(copy);
+      await copy.open.close();
+    }),
+);
+
+test.each(['t', 'renamed'])(
+  'later writes, columns and indexes are replayed over the run files of a table that is restored as %s',
+  (as) =>
+    withTable(async (source, sql) => {
+      const full = await takeRunBackup(source);
+      await sql.rows(
+        'DELETE FROM t WHERE id < 9',
+        "UPDATE t SET u = 'u1', g = 99 WHERE id = 9",
+        'ALTER TABLE t RENAME g TO h',
+        'ALTER TABLE t ADD g int DEFAULT 4',
+        'CREATE INDEX ON t (g, h)',
+      );
+      const [parts, rows] = [await takeBackup(source, full), await rowsOf(source)];
+      await sql.rows('DROP TABLE t');
+      await restoreIntoRunning(source, parts, { namespace: 'default', collection: 't', as });
+      expect(await rowsOf(source, as)).toEqual(rows);
+      expect(await sql.rows(`SELECT h FROM ${as} WHERE id = 9`)).toEqual(['99']);
+      await mustBeIntact(source);
+      // The chain continues across the restore.
+      const copy = await restoreBackup(source.env, await takeBackup(source, parts));
+      expect(await rowsOf(copy, as)).toEqual(rows);
+      await copy.open.close();
+    }),
+);
+
+test('a snapshot that is opened again after further writes has the same records and index entries', () =>
+  withTable(async (source, sql) => {
+    const [snapshot, rows] = [await BackupSnapshot.open(source.open, {}), await rowsOf(source)];
+    await sql.rows(
+      "UPDATE t SET u = 'new' || id, g = 50 WHERE id < 20",
+      'DELETE FROM t WHERE id > 290',
+    );
+    const again = await source.open.store.beginSnapshot({
+      readOnly: true,
+      sameAs: tryTimestamp(snapshot.head.version),
+    });
+    const part: Part[number][] = [...snapshot.header(true)];
+    const request = { collectionIds: snapshot.collectionIds, ringRanges: equalArcs(1).ranges };
+    for await (const chunk of runsOf(source.open, again, request, () => undefined))
+      part.push(chunk);
+    again.rollback();
+    snapshot.close();
+    const copy = await restoreBackup(source.env, [part]);
+    expect(await rowsOf(copy)).toEqual(rows);
+    await mustBeIntact(copy);
+    await copy.open.close();
+  }));
+
+test('a torn, altered or foreign run file is refused, and leaves nothing behind', () =>
+  withTable(async (source, sql) => {
+    const [part] = await takeRunBackup(source);
+    await sql.rows('DROP TABLE t');
+    const at = part!.findLastIndex((chunk) => chunk instanceof Uint8Array);
+    const file = part![at] as Uint8Array;
+    for (const [damaged, code] of [
+      [[...part!.slice(0, at), file.subarray(1)], 'BACKUP_CORRUPT'],
+      [part!.slice(0, at + 1), 'BACKUP_CORRUPT'],
+      [part!.with(at, file.with(9, file[9]! ^ 1)), 'DATA_CORRUPT'],
+      [part!.with(0, (part![0] as string).replace('"dataFormat":', '$&9')), 'FORMAT_UNKNOWN'],
+    ] as const) {
+      await expect(restoreIntoRunning(source, [damaged], {})).rejects.toMatchObject({ code });
+      expect([source.database.collections(), source.open.store.stats().transactionsOpen]).toEqual([
+        [],
+        0,
+      ]);
+    }
+    // Frames do not depend on the boundaries of chunks.
+    const bytes = concatBytes(
+      ...part!.map((chunk) => (typeof chunk === 'string' ? utf8Encode(chunk) : chunk)),
+    );
+    const chunks = Array.from({ length: Math.ceil(bytes.length / 7) }, (_, n) =>
+      bytes.subarray(7 * n, 7 * n + 7),
+    );
+    expect((await restoreIntoRunning(source, [chunks], {})).count).toBe(300);
+  }));
+
+test('encrypted attributes in run files get the keys of their new collection', () =>
+  withDatabase({ rootKeys: () => testRootKeys(1) }, async (source) => {
+    const people = await source.database.createCollection({
+      name: 'people',
+      encryption: { fields: { mail: ['equality'] } },
+    });
+    await people.createIndex({ type: 'persistent', fields: ['mail'], unique: true });
+    await people.put('ada', { mail: 'secret' });
+    await restoreIntoRunning(source, await takeRunBackup(source), {
+      namespace: 'default',
+      collection: 'people',
+      as: 'copy',
+    });
+    expect(
+      await source.database.query('FOR p IN copy FILTER p.mail == "secret" RETURN p._key').all(),
+    ).toEqual(['ada']);
+  }));

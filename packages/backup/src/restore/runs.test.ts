@@ -161,3 +161,14 @@ test('encrypted attributes in run files get the keys of their new collection', (
       await source.database.query('FOR p IN copy FILTER p.mail == "secret" RETURN p._key').all(),
     ).toEqual(['ada']);
   }));
+
+test('an incremental backup is refused if loaded rows were deleted early, and does not leave them out', () =>
+  withTable(async (source, sql) => {
+    const full = await takeRunBackup(source);
+    await sql.rows('DROP TABLE t');
+    await restoreIntoRunning(source, full, {});
+    for (const { context } of source.stores.values())
+      Object.assign(context, { retention: { ...context.retention, historyMs: 0 } });
+    await sql.rows('DROP TABLE t');
+    await expect(takeBackup(source, full)).rejects.toMatchObject({ code: 'CHANGES_TRIMMED' });
+  }));

@@ -499,6 +499,7 @@ async function surveyChanges(
   for await (const { changes, definitions = [] } of pagesOf(store, {
     ...period,
     omitsDocuments: true,
+    abridgesLoads: true,
   })) {
     for (const change of definitions) schemaChanges.push(...schemaChangeOf(store, catalog, change));
     for (const { collectionId } of changes) written.add(collectionId!);

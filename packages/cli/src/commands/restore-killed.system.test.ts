@@ -28,10 +28,11 @@ async function query(server: ServerProcess, text: string): Promise<unknown> {
   return json.error ?? json.results;
 }
 
-async function untilEnded(server: ServerProcess, id: number): Promise<BackupJob> {
+/** Waits for the nth backup or restore. Its id may be higher, because index builds are jobs too. */
+async function untilEnded(server: ServerProcess, nth: number): Promise<BackupJob> {
   for (; ; await sleep(20)) {
-    const { status, json } = await send(server, 'GET', `${path}/jobs/${id}`);
-    if (status < 500 && json.state !== 'running') return json;
+    const { status, json } = await send(server, 'GET', `${path}/jobs`);
+    if (status < 500 && json.jobs.at(-nth).state !== 'running') return json.jobs.at(-nth);
   }
 }
 

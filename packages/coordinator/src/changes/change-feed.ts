@@ -79,20 +79,21 @@ export async function readDistributedChanges(
     const [{ version, n }, { changes }] = [current, sizeOfLoad(load)];
     const isWanted =
       describe({ operation: 'insert', collectionId: load.collectionId }) !== undefined;
+    const read = version === after.version ? Math.max(0, after.n - n) : 0;
     const skip = isWanted
-      ? Math.min(changes, version === after.version ? Math.max(0, after.n - n) : 0)
+      ? Math.min(changes, Math.max(read, request.abridgesLoads === true ? changes - 1 : 0))
       : changes;
     current = { version, n: n + skip };
-    const hasHistory = [...states.values()].every(({ historyStart }) => historyStart <= version);
-    if (skip < changes)
-      for await (const records of loadedChanges(
-        states.get(shard)!,
-        new KeySpace(shard),
-        version,
-        load,
-        skip,
-      ))
-        if (!records.every((record) => take(record, hasHistory))) return false;
+    if (skip === changes) return true;
+    const hasHistory = await hasAllVersions(states, load.collectionId, version);
+    for await (const records of loadedChanges(
+      states.get(shard)!,
+      new KeySpace(shard),
+      version,
+      load,
+      skip,
+    ))
+      if (!records.every((record) => take(record, hasHistory))) return false;
     return true;
   };
   for await (const batch of engine.scan(range, options)) {
@@ -119,6 +120,21 @@ export async function readDistributedChanges(
   }
   if (next.version <= end) next = { version: end, n: Infinity };
   return page(false);
+}
+
+/** Whether every record that a collection had at a version can still be read. */
+async function hasAllVersions(
+  states: ReadonlyMap<number, ShardSnapshot>,
+  collectionId: number,
+  version: Timestamp,
+): Promise<boolean> {
+  const answers = [...states].map(async ([shard, state]) => {
+    const [deleted] = await state.get([
+      new KeySpace(shard).meta(metaName.rowsDeleted, collectionId),
+    ]);
+    return deleted === undefined && state.historyStart <= version;
+  });
+  return (await Promise.all(answers)).every(Boolean);
 }
 
 function startOf({ after }: ChangesRequest, end: Timestamp, trimmed: Timestamp): VersionPosition {

@@ -210,6 +210,8 @@ export interface ChangesRequest {
   readonly collection?: string | undefined;
   /** Whether to leave out the changed documents, which saves reading them. */
   readonly omitsDocuments?: boolean | undefined;
+  /** Whether to report only the last change of each load, which is enough to know the written collections. */
+  readonly abridgesLoads?: boolean | undefined;
   /** Whether updates and removals have the document as it was before. */
   readonly includesPrevious?: boolean | undefined;
   /**

@@ -1,17 +1,26 @@
 // The key of a changed entity. For a removal, the change log stores it, because the history may be deleted earlier.
 
-import { makeObject, type ValueObject } from '@themisdb/base';
+import { makeObject, type Value, type ValueObject } from '@themisdb/base';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Change } from '../contract/store.ts';
 import type { CommittedRecord } from './record.ts';
 import { openValue, sealValue } from './sealed-value.ts';
+import { PathReader } from './codec/path-reader.ts';
 
 type EntityKey = Pick<Change, 'key' | 'primaryKey'>;
 
+const readers = new WeakMap<readonly string[], PathReader>();
+
 export function keyOfRecord({ sql }: CollectionInfo, record: CommittedRecord): EntityKey {
-  if (sql?.primaryKey === undefined) return { key: record.key };
+  const columns = sql?.primaryKey?.columns;
+  if (columns === undefined) return { key: record.key };
+  let reader = readers.get(columns);
+  if (reader === undefined)
+    readers.set(columns, (reader = new PathReader(columns.map((name) => ({ steps: [name] })))));
+  const values: Value[] = [];
+  record.readPaths(reader, values);
   const primaryKey = makeObject();
-  for (const name of sql.primaryKey.columns) primaryKey[name] = record.read({ steps: [name] });
+  columns.forEach((name, i) => (primaryKey[name] = values[i]!));
   return { key: record.key, primaryKey };
 }
 

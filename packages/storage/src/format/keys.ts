@@ -80,6 +80,8 @@ export const metaName = {
   colocated: 'n',
   /** `c` + collection u32: number of entities. */
   count: 'c',
+  /** `d` + collection u32: present once the rows of a dropped collection are deleted (`mvcc/dropped-rows.ts`). */
+  rowsDeleted: 'd',
   /** `s` + index u32: index statistics, local to this node. */
   statistics: 's',
   /** `S` + index u32: the statistics of entries that a command links. The same command deletes the key. */

@@ -2,7 +2,7 @@
 // version, because the change feed and incremental backups read the documents of earlier changes there. They keep their
 // count, and move with their ring range.
 
-import { retentionNowMs } from '@themisdb/base';
+import { emptyBytes, retentionNowMs } from '@themisdb/base';
 import type { CatalogEntry } from '../catalog/catalog.ts';
 import { CommandWriter } from '../format/command.ts';
 import { encodeCount } from '../format/counters.ts';
@@ -33,6 +33,7 @@ export function deleteRows(
   command.deletePrefix(keys.owned(space.record, id));
   command.deletePrefix(keys.owned(space.history, id));
   command.put(keys.meta(metaName.count, id), encodeCount(0));
+  command.put(keys.meta(metaName.rowsDeleted, id), emptyBytes);
   const count = counters.get(id);
   counters.set(id, 0);
   return () => counters.set(id, count);

@@ -1,4 +1,4 @@
-import { hasCode, objectFrom, retentionNowMs, type ValueObject } from '@themisdb/base';
+import { hasCode, objectFrom, retentionNowMs, withDigits, type ValueObject } from '@themisdb/base';
 import { Importer, type OpenDatabase } from '@themisdb/database';
 import {
   collectionUuidNamespace,
@@ -176,7 +176,10 @@ export class CollectionSink implements RowSink {
 
   /** If the target has keys of its own, it encrypts the attributes again. */
   #converted(stored: ValueObject, version: string): ValueObject {
-    const document = this.#history.upgraded(stored, version);
+    const document = this.#history.upgraded(
+      this.#hasObjects ? (withDigits(stored, 'hidden') as ValueObject) : stored,
+      version,
+    );
     return hasServerKeys(this.#target) ? this.#decrypted(document) : document;
   }
 

@@ -1,7 +1,8 @@
+import { makeDocument } from '@themisdb/testing/bulk-rows';
 import { createReadStream, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ThemisClient } from '@themisdb/client';
-import { makeDocument, writeJsonl } from './documents.ts';
+import { writeJsonl } from './documents.ts';
 import type { SharedContext } from './workload.ts';
 
 export const smallRows = 100_000;

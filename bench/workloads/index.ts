@@ -35,9 +35,11 @@ import { restart } from './operations/restart.ts';
 import { securityCost } from './security/cost.ts';
 import { securityDrills } from './security/drills.ts';
 import { hotRows } from './sql/hot-rows.ts';
-import { pgbenchRates, copy } from './sql/pgbench.ts';
+import { pgbenchRates } from './sql/pgbench.ts';
 import { sqlAndAql } from './sql/sql-and-aql.ts';
 import { tpch } from './sql/tpch.ts';
+import { bulk } from './sql/bulk.ts';
+import { sortedRuns } from './sql/sorted-runs.ts';
 
 export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map(
   [
@@ -50,7 +52,8 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     spill,
     pgbenchRates,
     hotRows,
-    copy,
+    bulk,
+    sortedRuns,
     sqlAndAql,
     tpch,
     geo,

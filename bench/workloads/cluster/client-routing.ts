@@ -1,9 +1,9 @@
+import { makeDocument } from '@themisdb/testing/bulk-rows';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { makeTransport, ThemisClient, type Transport } from '@themisdb/client';
 import { makeServerCluster } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
-import { makeDocument } from '../../harness/documents.ts';
 import { load } from '../../harness/percentiles.ts';
 import type { Workload, Result } from '../../harness/workload.ts';
 

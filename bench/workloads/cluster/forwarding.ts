@@ -1,6 +1,6 @@
+import { makeDocument } from '@themisdb/testing/bulk-rows';
 import { makeTransport } from '@themisdb/client';
 import type { ServerProcess } from '@themisdb/testing/server-process';
-import { makeDocument } from '../../harness/documents.ts';
 import { Latencies, load } from '../../harness/percentiles.ts';
 import { startThemisCluster, type ThemisCluster } from '../../harness/themis-cluster.ts';
 import type { Workload, Result } from '../../harness/workload.ts';

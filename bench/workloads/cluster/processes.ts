@@ -1,7 +1,7 @@
+import { makeDocument } from '@themisdb/testing/bulk-rows';
 import { join } from 'node:path';
 import { ThemisClient } from '@themisdb/client';
 import { freePortRange, ServerProcess } from '@themisdb/testing/server-process';
-import { makeDocument } from '../../harness/documents.ts';
 import { load } from '../../harness/percentiles.ts';
 import type { Context, Workload, Result } from '../../harness/workload.ts';
 import { importDocuments, smallRows } from '../../harness/prepare.ts';

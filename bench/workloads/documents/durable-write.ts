@@ -1,6 +1,6 @@
+import { makeDocument } from '@themisdb/testing/bulk-rows';
 import { ThemisClient } from '@themisdb/client';
 import { load } from '../../harness/percentiles.ts';
-import { makeDocument } from '../../harness/documents.ts';
 import type { SharedContext, Result, SharedWorkload } from '../../harness/workload.ts';
 
 const writers = 64;

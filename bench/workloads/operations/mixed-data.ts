@@ -1,7 +1,7 @@
+import { makeDocument } from '@themisdb/testing/bulk-rows';
 import { Prng } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
 import { definitions } from '../../harness/definitions.ts';
-import { makeDocument } from '../../harness/documents.ts';
 
 const dimension = 96;
 const timeoutMs = 3_600_000;

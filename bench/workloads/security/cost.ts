@@ -1,4 +1,4 @@
-import { makeDocument } from '../../harness/documents.ts';
+import { makeDocument } from '@themisdb/testing/bulk-rows';
 import { load, median } from '../../harness/percentiles.ts';
 import { StartedCluster } from './started-cluster.ts';
 import type { Context, Result, Workload } from '../../harness/workload.ts';

@@ -1,7 +1,5 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { inTurn } from '../../harness/percentiles.ts';
-import { pgbench, psql, run, sqlUrlOf } from '../../harness/programs.ts';
+import { pgbench, run, sqlUrlOf } from '../../harness/programs.ts';
 import type { Result, SharedContext, SharedWorkload } from '../../harness/workload.ts';
 
 const cases = {
@@ -22,29 +20,6 @@ export const pgbenchRates: SharedWorkload = {
       yield* await compare(context, { what, unit: 'commits/s' }, (url) =>
         pgbench(url, '-c16', `-T${seconds}`, ...flags),
       );
-  },
-};
-
-export const copy: SharedWorkload = {
-  name: 'copy',
-  title: 'COPY of a fifth of --rows into a table with a primary key',
-  async *runShared(context) {
-    const [file, length] = [join(context.folder, 'rows.tsv'), Math.ceil(context.rows / 5)];
-    writeFileSync(file, Array.from({ length }, (_, n) => `${n}\t${n % 97}\tlabel ${n}\n`).join(''));
-    yield* await compare(
-      context,
-      { what: 'rows of three columns', unit: 'rows/s' },
-      async (url) => {
-        await psql(
-          url,
-          'DROP TABLE IF EXISTS copied',
-          'CREATE TABLE copied (id int PRIMARY KEY, n int, label text)',
-        );
-        const startMs = performance.now();
-        await psql(url, `\\copy copied FROM ${file}`);
-        return (1000 * length) / (performance.now() - startMs);
-      },
-    );
   },
 };
 

@@ -35,4 +35,4 @@ export {
 export { liveBlocks } from './runs/merge.ts';
 export { describeRun, readRun, RunWriter } from './runs/run-format.ts';
 export { packEntries, packRuns, type Regions, type PackedRun } from './runs/pack.ts';
-export { removeSortFiles, Sorter } from './runs/sorter.ts';
+export { mustHaveRoom, removeSortFiles, Sorter } from './runs/sorter.ts';

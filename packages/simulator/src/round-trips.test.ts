@@ -56,11 +56,14 @@ test('a follower writes from its own replica only if that is current', () =>
       ['DELETE FROM t', 'INSERT INTO t VALUES (1, 7) ON CONFLICT DO NOTHING', 'INSERT 0 1', [7]],
     ];
     for (const [missed, statement, tag, after] of cases) {
-      await atLeader.query('DELETE FROM t; INSERT INTO t VALUES (1, 0)');
-      await cluster.sleep(200);
-      // The follower learns of this commit only with the next message.
-      await atLeader.query(missed);
-      expect(await local.query('FOR row IN t RETURN row.n').all()).toEqual([0]);
+      const fallBehind = async (): Promise<unknown[]> => {
+        await atLeader.query('DELETE FROM t; INSERT INTO t VALUES (1, 0)');
+        await cluster.sleep(200);
+        // The follower learns of this commit only with the next message, which can be a heartbeat.
+        await atLeader.query(missed);
+        return local.query('FOR row IN t RETURN row.n').all();
+      };
+      if ((await fallBehind()).join() !== '0') expect(await fallBehind()).toEqual([0]);
       expect((await atFollower.query(statement)).tag, statement).toBe(tag);
       expect(await countersIn(atLeader), statement).toEqual(after);
     }

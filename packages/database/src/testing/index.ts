@@ -1,1 +1,2 @@
 export * from './test-database.ts';
+export { FeedConsumer } from './model/feed-consumer.ts';

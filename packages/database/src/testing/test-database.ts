@@ -12,7 +12,7 @@ import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards, type LocalShards } from '@themisdb/coordinator/testing';
 import type { Retention, StoreLimits } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
-import { openWal } from '@themisdb/wal';
+import { openWal, type Wal } from '@themisdb/wal';
 import type { Authorizer } from '../access/permission.ts';
 import { makeDatabase } from '../embedded/embedded-database.ts';
 import type { Database } from '../embedded/types.ts';
@@ -45,6 +45,7 @@ export interface TestDatabase {
   readonly env: SimEnv;
   readonly open: OpenDatabase;
   readonly files: TestFiles;
+  readonly wal: Wal;
   /** The replicas, by shard. */
   readonly stores: LocalShards['stores'];
   /** The embedded API for the default namespace, with every permission. */
@@ -110,6 +111,7 @@ export async function openTestDatabase(
     env,
     open,
     files,
+    wal,
     stores: storage.stores,
     database: makeDatabase(open, defaultNamespace),
   };

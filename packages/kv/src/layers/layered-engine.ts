@@ -206,7 +206,7 @@ class LayeredEngine implements KvEngine {
 
   isCongested(prefix: Uint8Array): boolean {
     const region = this.#regionOf(this.#store, prefix);
-    return region !== undefined && runsOf(region).length > runsMax;
+    return region !== undefined && runsOf(region).length > runsMax && !this.#maintenance.isStalled;
   }
 
   async write(batch: KvBatch): Promise<void> {

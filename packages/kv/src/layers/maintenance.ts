@@ -56,6 +56,8 @@ const trimmedKeysMax = 8192;
  */
 export class Maintenance {
   readonly counts: { folds: number; merges: number } = { folds: 0, merges: 0 };
+  /** Whether the last step failed, as on a full disk. Waiting for merges is pointless then. */
+  isStalled = false;
   readonly #store: LayerStore;
   readonly #options: MaintenanceOptions;
   readonly #closing = new AbortController();
@@ -175,6 +177,7 @@ export class Maintenance {
 
   #failed(error: unknown): void {
     if (this.#store.isClosed || hasCode(error, 'STORE_FAILED')) return;
+    this.isStalled = true;
     const mayPass = hasCode(error, 'DISK_FULL', 'DISK_IO');
     this.#store.env.log.write(mayPass ? 'warn' : 'error', 'sorted runs could not be written', {
       reason: String(error),
@@ -197,6 +200,7 @@ export class Maintenance {
       const [job] = this.#jobs;
       if (job === undefined) return;
       const isDone = await this.#step(job);
+      this.isStalled = false;
       if (this.#jobs[0] !== job) continue;
       this.#jobs.shift();
       if (!isDone) this.#jobs.push(job);

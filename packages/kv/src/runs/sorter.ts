@@ -1,3 +1,4 @@
+import { themisError } from '@themisdb/protocol';
 import {
   ByteWriter,
   toHex,
@@ -46,6 +47,7 @@ export class Sorter {
   /** The start and the end of each key. The value reaches to the next start. */
   #offsets = new Uint32Array(16);
   #count = 0;
+  #spilledBytes = 0;
   #order: Uint32Array | undefined;
   readonly #spills: Spill[] = [];
 
@@ -80,6 +82,11 @@ export class Sorter {
 
   /** Moves the entries in memory to disk. @throws DISK_FULL */
   async spill(): Promise<void> {
+    // The result is going to need as much space as the spills, so a sort never fills the disk.
+    await mustHaveRoom(
+      this.#env.disk,
+      (this.#spilledBytes += this.out.length) + 2 * this.out.length,
+    );
     await this.#write(this.#inMemory(), 0);
     this.out.length = this.#count = 0;
     this.#order = undefined;
@@ -184,4 +191,13 @@ async function* readSpill({ file, lengths }: Spill): AsyncGenerator<KvBlock, voi
     yield readRun(await file.read(position, length));
     position += length;
   }
+}
+
+/** @throws DISK_FULL */
+export async function mustHaveRoom(disk: Disk, bytes: number): Promise<void> {
+  const free = await disk.availableBytes('');
+  if (free < bytes)
+    throw themisError('DISK_FULL', {
+      message: `the sorted data needs at least ${bytes} bytes of disk space, and ${free} are free; drop or truncate a table or collection, or enlarge the disk`,
+    });
 }

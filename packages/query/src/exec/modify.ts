@@ -97,8 +97,8 @@ function finishIfWritten(
 
 async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
   // A join can match a row several times, but an SQL statement writes it once.
-  const { isStatement, mergeId } = deps.options;
-  const own = isStatement === true ? new Set<string>() : undefined;
+  const { isStatement, isDistinct, mergeId } = deps.options;
+  const own = isStatement === true && isDistinct !== true ? new Set<string>() : undefined;
   const written = mergeId === undefined ? own : run.shared(mergeId, () => own);
   let loader = undefined as Loader | undefined;
   const choose = (rows: number): void => {

@@ -427,6 +427,8 @@ export interface ModifyOptions {
   readonly isStatement?: boolean;
   /** Set for a write in WITH, which the command tag leaves out. */
   readonly isUncounted?: boolean;
+  /** Set if no row of an SQL statement can be matched twice. */
+  readonly isDistinct?: boolean;
   /** Identifies the MERGE to which the write belongs. Its actions together may write a row only once. */
   readonly mergeId?: number;
 }

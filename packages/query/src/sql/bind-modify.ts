@@ -205,6 +205,7 @@ export class Target {
     operation: 'insert' | 'update' | 'replace' | 'remove',
     key: Expression | undefined,
     document: Expression | undefined,
+    isDistinct = false,
   ): Extract<PlanNode, { type: 'modify' }> {
     const { context, collection } = this;
     const rows = {
@@ -220,7 +221,7 @@ export class Target {
       collection,
       key,
       document,
-      options,
+      options: { ...options, isDistinct },
       ...rows,
     };
   }
@@ -674,6 +675,7 @@ function bindUpdate(update: pg.UpdateStmt, outer: Scope, context: BindContext): 
     operationOf(values),
     member(variable(row), '_key'),
     target.documentOf(values, row),
+    update.fromClause === undefined,
   );
   return target.returning(update.returningClause, node.new, [...site.nodes!, node], others);
 }
@@ -686,7 +688,7 @@ function bindDelete(remove: pg.DeleteStmt, outer: Scope, context: BindContext): 
   return target.returning(
     remove.returningClause,
     row,
-    [...site.nodes!, target.write('remove', key, undefined)],
+    [...site.nodes!, target.write('remove', key, undefined, remove.usingClause === undefined)],
     others,
   );
 }

@@ -1,8 +1,8 @@
 import type { Outcome, SqlClient, SqlWorkload } from './client.ts';
 import { SqlFailure } from './connection.ts';
 
-/** With this limit, a `COPY` of `largeRows` counts as large, and rewrites its table. */
-export const transactionWritesMax = 400;
+/** With this limit, a statement that changes `largeRows` is staged, as their `COPY` is. */
+export const transactionWritesMax = 100;
 const largeRows = 45;
 
 interface Load {
@@ -66,6 +66,7 @@ export class Loads implements SqlWorkload {
       ? client.outcomeOf(copy)
       : client.transaction('READ COMMITTED', async () => {
           await copy();
+          if (prng.chance(0.3)) await client.sql('UPDATE parents SET load = load');
           for (const old of replaces)
             await client.sql('DELETE FROM parents WHERE load = $1', old.number);
           // Other sessions still see the deleted parents, and try to refer to them.

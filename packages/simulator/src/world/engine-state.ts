@@ -6,7 +6,7 @@ const letter = (text: string): number => text.charCodeAt(0);
 
 /**
  * Returns a hash of a shard's state, excluding node-local statistics, and the applied index of that
- * state. It awaits only the memory engine, so no virtual time passes.
+ * state.
  */
 export async function stateOf(
   engine: KvEngine,

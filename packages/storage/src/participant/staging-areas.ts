@@ -2,6 +2,7 @@ import { assert, isThemisError, type TimerHandle } from '@themisdb/base';
 import {
   describeRun,
   eachOperation,
+  mustHaveRoom,
   type KvBatch,
   type KvEntry,
   type KvOperation,
@@ -271,6 +272,7 @@ export class StagingAreas implements Stager {
     if ([region, target].some((each) => engine.isCongested?.(each))) return false;
     // A file that cannot be applied must not enter the log.
     describeRun(file);
+    await mustHaveRoom(this.#context.env.disk, 8 * file.length);
     const files = area.small === undefined ? [file] : [area.small, file];
     const isSmall =
       area.watch !== undefined &&

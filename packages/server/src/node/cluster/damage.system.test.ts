@@ -5,6 +5,7 @@ import {
   openSync,
   readdirSync,
   readSync,
+  rmSync,
   writeFileSync,
   writeSync,
 } from 'node:fs';
@@ -35,9 +36,9 @@ function count(node: TestNode): ReturnType<TestNode['send']> {
   });
 }
 
-/** Flips a bit in the middle of every table. */
-function flipBits(folder: string): number {
-  const tables = readdirSync(folder).filter((name) => name.endsWith('.sst'));
+/** Flips a bit in the middle of every file with an ending. */
+function flipBits(folder: string, ending: string): number {
+  const tables = readdirSync(folder).filter((name) => name.endsWith(ending));
   for (const name of tables) {
     const file = openSync(join(folder, name), 'r+');
     const at = Math.floor(fstatSync(file).size / 2);
@@ -50,10 +51,19 @@ function flipBits(folder: string): number {
   return tables.length;
 }
 
-test('a flipped bit in a table is found, and the node gets its state from a peer', async () => {
+// The first repair leaves the rows in a sorted run.
+test.each([
+  ['a flipped bit in a table', (folder: string) => flipBits(folder, '.sst')],
+  ['a flipped bit in a sorted run', (folder: string) => flipBits(join(folder, 'runs'), '.run')],
+  [
+    'a missing run file',
+    (folder: string) =>
+      readdirSync(join(folder, 'runs')).map((name) => rmSync(join(folder, 'runs', name))).length,
+  ],
+])('%s is found, and the node gets its state from a peer', async (_, damage) => {
   await cluster.stopNode(damaged);
   const folder = cluster.folderOf(damaged);
-  expect(flipBits(join(folder, 'state'))).toBeGreaterThan(0);
+  expect(damage(join(folder, 'state'))).toBeGreaterThan(0);
   // The damage is detected either at startup, where it is repaired immediately, or by the first read,
   // which may be an internal one.
   await cluster.startNode(damaged);
@@ -73,6 +83,7 @@ test('a flipped bit in a table is found, and the node gets its state from a peer
   expect(existsSync(join(folder, 'state.damaged'))).toBe(false);
   const put = await damaged.send('PUT', '/entity/c/after', { json: {} });
   expect(put.status, put.text).toBe(201);
+  await damaged.send('DELETE', '/entity/c/after');
 });
 
 test('a node marked as damaged fetches its state even if it is configured to join', async () => {

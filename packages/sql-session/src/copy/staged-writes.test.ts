@@ -1,0 +1,312 @@
+import { beginImport, Session, unrestricted } from '@themisdb/database';
+import { bulkRows, bulkTables, makeDocument } from '@themisdb/testing/bulk-rows';
+import { expect, test } from 'vitest';
+import { Prng, utf8Encode } from '@themisdb/base';
+import {
+  FeedConsumer,
+  openTestDatabase,
+  type TestDatabase,
+  type TestDatabaseOptions,
+} from '@themisdb/database/testing';
+import { makeMemoryEngine, withLayers, type KvEngine } from '@themisdb/kv';
+import { verify } from '@themisdb/storage';
+import { rangeOf, regions, space } from '@themisdb/storage/internal';
+import { allOf, longTime } from '@themisdb/storage/testing';
+import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { byEffort } from '@themisdb/testing/effort';
+import { TestConnection } from '../testing/sql-connection.ts';
+
+/** With these limits, a few dozen rows are a bulk load, and a few hundred outgrow every buffer. */
+const tiny = { bulkBytesMin: 512, sortBytes: 16_384, transactionWritesMax: 1200 };
+
+type Opened = TestDatabase & { readonly sql: TestConnection; readonly inner: KvEngine };
+
+async function openLayered(env: SimEnv, options: TestDatabaseOptions): Promise<Opened> {
+  const inner = makeMemoryEngine();
+  const engine = await withLayers(inner, env, {
+    ...regions,
+    folder: 'runs',
+    cacheBytes: 2 ** 22,
+    foldKeys: 200,
+  });
+  const opened = await openTestDatabase(env, { ...options, files: { engine, directory: 'wal' } });
+  return { ...opened, inner, sql: new TestConnection(opened.open) };
+}
+
+function withLayered(
+  options: TestDatabaseOptions,
+  body: (opened: Opened) => Promise<void>,
+): Promise<void> {
+  const env = makeSimEnv(1);
+  return env.run(async () => {
+    const opened = await openLayered(env, options);
+    await body(opened);
+    await mustBeTidy(opened);
+  }, longTime);
+}
+
+async function mustBeTidy({ env, stores, files: { engine }, database }: Opened): Promise<void> {
+  await env.timers.sleep(2000);
+  await database.checkpoint();
+  expect((await verify(...stores.values())).faults).toEqual([]);
+  for (const { context } of stores.values())
+    expect(await allOf(engine.scan(rangeOf(context.keys.whole(space.staged))))).toEqual([]);
+  await engine.compact();
+  expect(await env.disk.list('sort')).toEqual([]);
+  expect(await env.disk.list('runs')).toHaveLength(engine.stats().runs!.files);
+}
+
+const linesOf = (from: number, count: number, row: (n: number) => readonly unknown[]): string[] =>
+  Array.from({ length: count }, (_, i) => `${row(from + i).join('\t')}\n`);
+
+const schema = `CREATE TABLE p (id int PRIMARY KEY, u int UNIQUE, n int CHECK (n < 50), label text DEFAULT 'none');
+  CREATE INDEX ON p (n);
+  CREATE TABLE c (id int PRIMARY KEY, parent int REFERENCES p ON DELETE CASCADE ON UPDATE CASCADE)`;
+
+const digest = (from: string): string =>
+  `SELECT count(*), md5(string_agg(r::text, '' ORDER BY r::text)) FROM (${from}) r`;
+
+function randomStatement(prng: Prng): readonly [text: string, input?: string[]] {
+  const [from, count, m] = [700 * prng.below(6), prng.pick([3, 40, 700]), prng.between(1, 4)];
+  const series = `generate_series(${from}, ${from + count - 1}) g`;
+  const last = prng.pick([
+    [],
+    [],
+    [],
+    [`${from}\t-1\t0\n`],
+    [`-1\t${from}\t0\n`],
+    ['-1\t-1\t50\n'],
+  ]);
+  const load = [
+    'COPY p (id, u, n) FROM STDIN',
+    [...linesOf(from, count, (n) => [n, n, n % 7]), ...last],
+  ] as const;
+  return prng.pick<ReturnType<typeof randomStatement>>([
+    [load[0], [...load[1]]],
+    [load[0], [...load[1]]],
+    ['COPY c FROM STDIN', linesOf(from, count, (n) => [n, from + (n % 3)])],
+    [`INSERT INTO p SELECT g, g, 1 FROM ${series} ON CONFLICT (id) DO UPDATE SET n = p.n + 1`],
+    [`INSERT INTO c SELECT id, id FROM p WHERE id % ${m} = 0 AND id NOT IN (SELECT id FROM c)`],
+    [`UPDATE p SET n = n + 1, label = label || '${m}' WHERE id % ${m} = 0`],
+    [`UPDATE p SET u = u + 10000 * ${prng.between(1, 99)} WHERE id % ${m} = 0`],
+    [`UPDATE p SET n = CASE id WHEN ${from} THEN 50 ELSE 0 END`],
+    [`UPDATE p SET n = 3 WHERE id = ${from}`],
+    [`DELETE FROM p WHERE id % ${m} = 0 AND id >= ${from}`],
+    [`CREATE ${prng.pick(['', 'UNIQUE'])} INDEX extra ON p (${prng.pick(['label', 'n, id'])})`],
+    ['DROP INDEX extra'],
+    [digest(`SELECT id FROM p WHERE n = ${m} OR u = ${from}`)],
+    [digest('SELECT * FROM p ORDER BY id DESC LIMIT 50')],
+    ['SELECT count(*) FROM p'],
+  ]);
+}
+
+test.each(Array.from({ length: byEffort(1, 2, 60) }, (_, n) => n + 1))(
+  'staged writes have the results of buffered ones, seed %i',
+  async (seed) => {
+    const [env, prng] = [makeSimEnv(seed), new Prng(seed)];
+    await env.run(async () => {
+      const staged = await openLayered(env, { shards: seed % 2 === 0 ? 1 : 3, limits: tiny });
+      const plain = new TestConnection((await openTestDatabase(env)).open);
+      const history: string[] = [];
+      const both = async (text: string, input?: string[]): Promise<boolean> => {
+        const [found, wanted] = [
+          await staged.sql.query(text, input),
+          await plain.query(text, input),
+        ];
+        history.push(`${text} --> ${wanted}`);
+        // Rows that violate two constraints can be refused for either.
+        const [a, b] = [found, wanted].map((each) => each.replace(/^ERROR 23.*/, 'violation'));
+        expect(a, [staged.sql.lastMessage, ...history.slice(-12)].join('\n')).toBe(b);
+        return !wanted.startsWith('ERROR');
+      };
+      const feed = new FeedConsumer();
+      await both(schema);
+      await feed.catchUp(staged);
+      await both(
+        'COPY p (id, u) FROM STDIN',
+        linesOf(700, 700, (n) => [n, n]),
+      );
+      for (let round = 0; round < byEffort(2, 8, 8); round++) {
+        await both(...randomStatement(prng));
+        await both(
+          `BEGIN ISOLATION LEVEL ${prng.pick(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])}; SAVEPOINT s`,
+        );
+        for (let n = prng.between(1, 6); n > 0; n--) {
+          if (prng.chance(0.6)) await both('SAVEPOINT s');
+          if (!(await both(...randomStatement(prng))) || prng.chance(0.1))
+            await both('ROLLBACK TO s');
+        }
+        await both(prng.chance(0.85) ? 'COMMIT' : 'ROLLBACK');
+        for (const table of ['p', 'c']) await both(digest(`TABLE ${table}`));
+        await feed.catchUp(staged);
+      }
+      await mustBeTidy(staged);
+    }, longTime);
+  },
+);
+
+const spellings = {
+  smallint: ['0', '-0', '32767', '32768', '-32768', '+5', ' 5', '5.0', '', '-', '007'],
+  bigint: ['999999999999999', '9223372036854775807', '-9007199254740993', '1e3'],
+  'numeric(6,2)': [
+    '1',
+    '1.',
+    '.5',
+    '-0.05',
+    '-0.00',
+    '9999.99',
+    '9999.995',
+    '10000',
+    '1.5x',
+    'NaN',
+    '1.10',
+  ],
+  'numeric(20,2)': ['1', '1.25'],
+  'numeric(2,2)': ['0.5', '0', '1'],
+  boolean: ['t', 'f', 'yes', 'x'],
+  date: [
+    '2024-02-29',
+    '2023-02-29',
+    '0000-01-01',
+    '0001-01-01',
+    '2024-13-01',
+    '2024-01-01 BC',
+    'infinity',
+  ],
+  timestamp: [
+    '2024-01-02 03:04:05',
+    '2024-01-02 24:00:00',
+    '2024-01-02 03:04:05.1234567',
+    '2024-01-02 03:04:05.12+00',
+    '2024-01-02',
+  ],
+  'timestamp(0)': ['2024-01-02 03:04:05.6'],
+  timestamptz: ['2024-01-02 03:04:05', '2024-01-02 03:04:05+00', '2024-01-02 03:04:05.5+02'],
+  'varchar(3)': ['', 'abc', 'abcd', 'abc  ', 'ééé'],
+  'char(3)': ['', 'a', 'é', 'abcd'],
+  text: ['a'.repeat(31), 'a'.repeat(32), 'a'.repeat(256), '["a"]'],
+  uuid: ['A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11', 'x'],
+  float8: ['1.50', '-Infinity'],
+};
+
+test('COPY stores, indexes and refuses each spelling as INSERT does', () =>
+  withLayered({ limits: { bulkBytesMin: 1 } }, async ({ sql }) => {
+    await sql.must("SET timezone = 'Asia/Tokyo'");
+    for (const [type, texts] of Object.entries(spellings)) {
+      await sql.must(
+        `DROP TABLE IF EXISTS t; CREATE TABLE t (v ${type} PRIMARY KEY, w ${type} UNIQUE)`,
+      );
+      for (const text of texts) {
+        const shown = `SELECT _key, _urn, v, w FROM t WHERE w = (SELECT w FROM t)`;
+        const inserted = await sql.query(
+          `BEGIN; INSERT INTO t VALUES ('${text}', '${text}'); ${shown}`,
+        );
+        await sql.must('ROLLBACK');
+        expect(
+          await sql.query(`COPY t FROM STDIN; ${shown}`, [`${text}\t${text}`]),
+          `${type} '${text}'`,
+        ).toBe(inserted);
+        await sql.must('DELETE FROM t');
+      }
+    }
+  }));
+
+test('a disk that fills at any point of a load fails it, and keeps nothing of it', () =>
+  withLayered({ limits: tiny }, async ({ sql, env }) => {
+    await sql.must(schema);
+    const outcomes = new Set<string>();
+    for (let room = 0; room < 1e8 && !outcomes.has('COPY 600'); room = 1.5 * room + 20_000) {
+      expect(await sql.must('SELECT count(*) FROM p')).toBe('0');
+      env.disk.setCapacity(env.disk.usedBytes() + room);
+      outcomes.add(
+        await sql.query(
+          'COPY p (id, u) FROM STDIN',
+          linesOf(0, 600, (n) => [n, n]),
+        ),
+      );
+      env.disk.setCapacity(Infinity);
+      await env.timers.sleep(15_000);
+    }
+    expect([...outcomes]).toEqual(['ERROR 53100', 'COPY 600']);
+  }));
+
+test.each([1, 3])(
+  'a staged statement makes writers wait and lets readers pass, %i shards',
+  (shards) =>
+    withLayered({ shards, limits: tiny }, async ({ sql, open, env, database }) => {
+      const other = new TestConnection(open);
+      await sql.must(
+        `${schema}; COPY p (id, n) FROM STDIN`,
+        linesOf(0, 1300, (n) => [n, 0]),
+      );
+      await sql.must('BEGIN; UPDATE p SET n = n + 1');
+      expect(await other.must('SELECT sum(n) FROM p')).toBe('0');
+      const writers = [
+        other.must('UPDATE p SET n = n + 1 WHERE id = 1'),
+        database.query('FOR r IN p UPDATE r WITH { n: r.n + 1 } IN p').all(),
+      ];
+      await env.timers.sleep(500);
+      await Promise.all([sql.must('COMMIT'), ...writers]);
+      expect(await other.must('SELECT sum(n) FROM p')).toBe('2601');
+    }),
+);
+
+test('CREATE TABLE AS, a rewrite and an index build write sorted runs, and a scan reads only those', () =>
+  withLayered({ limits: { bulkBytesMin: 65_536 } }, async ({ sql, inner }) => {
+    await sql.must('CREATE TABLE t AS SELECT g AS id, g % 7 AS n FROM generate_series(1, 8000) g');
+    await sql.must('ALTER TABLE t ADD PRIMARY KEY (id)');
+    await sql.must('CREATE UNIQUE INDEX ON t (n, id)');
+    expect(await sql.must('SELECT count(*), sum(id) FROM t')).toBe('8000|32004000');
+    expect(inner.stats().operations).toBeLessThan(0.01 * 3 * 8000);
+    expect((await allOf(inner.scan({}))).length).toBeLessThan(0.01 * 8000);
+  }));
+
+test.each([
+  ['narrow', 250, 145],
+  ['wide', 600, 230],
+  ['documents', 900, 290],
+] as const)(
+  'a load of %s writes at most %i bytes a row to the log and the runs, and stores %i with an index',
+  (data, writtenMax, storedMax) =>
+    withLayered(
+      { limits: { bulkBytesMin: 65_536 }, retention: { changesMs: 1, historyMs: 1 } },
+      async ({ sql, inner, files, database, open, env, wal }) => {
+        const rows = 5000;
+        if (data === 'documents') {
+          await database.createCollection({ name: 't' });
+          const importer = await beginImport(
+            new Session(open, {
+              principal: unrestricted,
+              namespace: 'default',
+              checkDeadline() {},
+            }),
+            't',
+            { onDuplicate: 'error', errorsMax: 0 },
+          );
+          for (let n = 0; n < rows; n++) {
+            const line = utf8Encode(JSON.stringify(makeDocument(n)));
+            importer.take(n + 1, line, 0, line.length);
+          }
+          await importer.finish();
+        } else
+          await sql.must(
+            `CREATE TABLE t (${bulkTables[data].columns}); COPY t FROM STDIN`,
+            bulkRows(data, rows),
+          );
+        expect(await sql.must('SELECT count(*) FROM t')).toBe(String(rows));
+        expect(inner.stats().operations / rows).toBeLessThan(0.01);
+        expect((wal.stats().bytes + files.engine.stats().runs!.bytesWritten) / rows).toBeLessThan(
+          writtenMax,
+        );
+        await database
+          .collection('t')
+          .createIndex({
+            type: 'persistent',
+            fields: [data === 'documents' ? 'amount' : bulkTables[data].indexed],
+          });
+        await env.timers.sleep(1000);
+        await database.checkpoint();
+        expect((await files.engine.approximateSize({})) / rows).toBeLessThan(storedMax);
+      },
+    ),
+);

@@ -25,6 +25,8 @@ export {
   blockOf,
   compareAt,
   copyBytes,
+copyWords,
+viewOf,
   entriesOfBlock,
   filterBlock,
   keyAfter,

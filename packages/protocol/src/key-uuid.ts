@@ -46,7 +46,8 @@ let last: { uuidNamespace: Uint8Array; key: string; uuid: Uuid } | undefined;
  * The hash input buffer, with room for the UUID namespace, a key of at most 254 bytes, and SHA-1
  * padding.
  */
-const scratch = new Uint8Array(16 + 256 + 72);
+const scratch = new Uint8Array(16 + 256);
+let inScratch: Uint8Array | undefined;
 
 /**
  * Like `uuidOfPlainKey` for the UTF-8 key in `source[start, end)`, at most 254 bytes long. Writes the 16
@@ -61,7 +62,7 @@ export function writeUuidOfKey(
   at: number,
 ): void {
   if (end - start === 36 && tryWriteUuid(source, start, target, at)) return;
-  for (let i = 0; i < 16; i++) scratch[i] = uuidNamespace[i]!;
+  if (uuidNamespace !== inScratch) scratch.set((inScratch = uuidNamespace));
   for (let i = start; i < end; i++) scratch[16 + i - start] = source[i]!;
   sha1InPlace(scratch, 16 + end - start, target, at);
   target[at + 6] = (target[at + 6]! & 0x0f) | 0x50;

@@ -3,56 +3,50 @@
 // creating views of small arrays, which would cost more than the hash.
 const words = new Int32Array(80);
 const state = new Int32Array(5);
-const shortPadded = new Uint8Array(192);
 
 export function sha1(message: Uint8Array): Uint8Array {
-  digest(pad(message), message.length);
+  digest(message, message.length);
   const out = new Uint8Array(20);
   for (let i = 0; i < 5; i++) putInt32(out, 4 * i, state[i]!);
   return out;
 }
 
-/**
- * Hashes the first `length` bytes of `message` and writes the first 16 bytes of the hash to `target`.
- * The message is padded in place, so it needs 72 spare bytes.
- */
+/** Hashes the first `length` bytes of `message`, and writes the first 16 bytes of the result to `target`. */
 export function sha1InPlace(
   message: Uint8Array,
   length: number,
   target: Uint8Array,
   at: number,
 ): void {
-  padFrom(message, length);
   digest(message, length);
   for (let i = 0; i < 4; i++) putInt32(target, at + 4 * i, state[i]!);
 }
 
-function digest(padded: Uint8Array, length: number): void {
+function digest(bytes: Uint8Array, length: number): void {
   const blocks = ((length + 8) >> 6) + 1;
   state[0] = 0x67452301;
   state[1] = 0xefcdab89;
   state[2] = 0x98badcfe;
   state[3] = 0x10325476;
   state[4] = 0xc3d2e1f0;
-  for (let block = 0; block < blocks; block++) compress(padded, block * 64);
+  for (let block = 1, at = 0; block <= blocks; block++) {
+    for (let i = 0; i < 16; i++, at += 4)
+      words[i] = at + 4 <= length ? (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]! : at > length ? 0 : lastWord(bytes, at, length);
+    if (block === blocks) {
+      words[14] = length >>> 29;
+      words[15] = length << 3;
+    }
+    compress();
+  }
 }
 
-/** Pads a message as SHA-1 requires: with a one bit, zeros, and the message length in bits. */
-function pad(message: Uint8Array): Uint8Array {
-  const { length } = message;
-  const bytes = (((length + 8) >> 6) + 1) * 64;
-  const padded = bytes <= shortPadded.length ? shortPadded : new Uint8Array(bytes);
-  padded.set(message);
-  padFrom(padded, length);
-  return padded;
-}
 
-function padFrom(padded: Uint8Array, length: number): void {
-  const bytes = (((length + 8) >> 6) + 1) * 64;
-  for (let i = length; i < bytes; i++) padded[i] = 0;
-  padded[length] = 0x80;
-  putInt32(padded, bytes - 8, Math.floor(length / 0x20000000));
-  putInt32(padded, bytes - 4, length << 3);
+
+/** The last bytes of the message, followed by the bit that begins the padding. */
+function lastWord(bytes: Uint8Array, at: number, length: number): number {
+  let word = 0x80 << (24 - 8 * (length - at));
+  for (let i = at; i < length; i++) word |= bytes[i]! << (24 - 8 * (i - at));
+  return word;
 }
 
 function putInt32(target: Uint8Array, at: number, value: number): void {
@@ -62,11 +56,9 @@ function putInt32(target: Uint8Array, at: number, value: number): void {
   target[at + 3] = value;
 }
 
-function compress(bytes: Uint8Array, at: number): void {
+/** Adds the block in the first 16 `words` to `state`. */
+function compress(): void {
   const w = words;
-  for (let i = 0, p = at; i < 16; i++, p += 4) {
-    w[i] = (bytes[p]! << 24) | (bytes[p + 1]! << 16) | (bytes[p + 2]! << 8) | bytes[p + 3]!;
-  }
   for (let i = 16; i < 80; i++) w[i] = rotate(w[i - 3]! ^ w[i - 8]! ^ w[i - 14]! ^ w[i - 16]!, 1);
   let a = state[0]!;
   let b = state[1]!;

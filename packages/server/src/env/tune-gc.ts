@@ -24,6 +24,9 @@ export function tuneGarbageCollector(): void {
  * @returns A function that ends the limit.
  */
 export function limitYoungGeneration(memoryBytes: number): () => void {
+  // V8 ignores the flow of large buffers when it chooses how far the heap may grow, and then collects seven times as often
+  // during a load. This is the most that it would choose.
+  if (isNode24() && memoryBytes >= 2 ** 33) setFlagsFromString('--heap-growing-percent=300');
   const bytesMax = memoryBytes * semiSpaceShare;
   if (!isNode24() || 2 * bytesMax >= semiSpaceBytesMax) return () => undefined;
   let factor = 2;

@@ -73,6 +73,21 @@ export abstract class RecordReader {
 
 const [lineFeed, carriageReturn, backslash, period] = [0x0a, 0x0d, 0x5c, 0x2e];
 
+/** Skips bytes other than `a`, `b` and a line feed, four at a time. It stops before the last byte. */
+function skipPlain(view: DataView, start: number, end: number, a: number, b: number): number {
+  let at = start;
+  for (; at + 4 < end; at += 4) {
+    const word = view.getInt32(at, true);
+    const x = word ^ (a * 0x01010101);
+    const y = word ^ (b * 0x01010101);
+    const z = word ^ 0x0a0a0a0a;
+    // The lowest bit marks the first zero byte ("Bit Twiddling Hacks").
+    const found = ((x - 0x01010101) | (y - 0x01010101) | (z - 0x01010101)) & ~word & 0x80808080;
+    if (found !== 0) return at + ((31 - Math.clz32(found & ~(found - 1))) >> 3);
+  }
+  return at;
+}
+
 /** Reads the text and CSV formats. Quotes and escapes are removed in place. */
 export class TextReader extends RecordReader {
   readonly #format: CopyFormat;
@@ -126,18 +141,16 @@ export class TextReader extends RecordReader {
 
   /** Finds the fields of a row as they are spelled. Returns their end in `bounds`, or `first` if it is incomplete. */
   #split(bounds: Int32Array, first: number): number {
-    const { bytes, length } = this.input;
-    const delimiter = this.#delimiter;
+    const { bytes, view, length } = this.input; const delimiter = this.#delimiter;
     const special = this.#special;
     const boundsMax = first + 2 * this.width;
-    const plainMin = Math.max(lineFeed, delimiter) + 1;
     let to = first;
     let at = this.start;
     let field = at;
     let specialEnd = -1;
     for (; at < length; at++) {
-      const byte = bytes[at]!;
-      if (byte >= plainMin && byte !== special) continue;
+      at = skipPlain(view, at, length, delimiter, special);
+const byte = bytes[at]!;
       if (byte === lineFeed) break;
       if (byte === special) specialEnd = at = this.#format.isCsv ? this.#closingQuote(at) : at + 1;
       else if (byte === delimiter && to < boundsMax) {

@@ -18,8 +18,8 @@ const datePattern = /^\d{4}-(?:0\d|1[0-2])-(?:[0-2]\d|3[01])(?:T[0-2]\d:[0-5]\d:
 function writeInteger(out: ByteWriter, value: number, length: number): void {
   out.reserve(length);
   const { bytes } = out;
-  for (let i = length - 1, rest = value; i >= 0; i--, rest = Math.floor(rest / 256))
-    bytes[out.length + i] = rest;
+  const high = length > 4 ? value / 2 ** 32 : 0;
+  for (let i = length - 1, to = out.length; i >= 0; i--) bytes[to++] = i < 4 ? value >>> (8 * i) : high >>> (8 * i - 32);
   out.length += length;
 }
 

@@ -1,5 +1,5 @@
 import { emptyBytes, type TimeSlice, type Value } from '@themisdb/base';
-import { copyBytes, Sorter, TupleWriter, type KvBlock } from '@themisdb/kv';
+import { copyBytes, copyWords, Sorter, TupleWriter, viewOf, type KvBlock } from '@themisdb/kv';
 import { isPersistent } from '../../catalog/persistent-index.ts';
 import type { CollectionInfo, IndexInfo } from '../../contract/catalog.ts';
 import { getU32 } from '../../format/codec/integers.ts';
@@ -30,6 +30,8 @@ export class EntrySorter {
   readonly #reader: PathReader | undefined;
   readonly #values: Value[] = [];
   readonly #tuple = new TupleWriter();
+#source = emptyBytes;
+#view = viewOf(emptyBytes);
 
   constructor(
     context: Pick<TransactionContext, 'env' | 'keys' | 'encoderOf'>,
@@ -78,7 +80,8 @@ export class EntrySorter {
     const { length } = tuple;
     out.reserve(length + ownerBytes);
     tuple.moveTo(out.bytes, out.length);
-    out.length = copyBytes(bytes, ownerAt, ownerAt + ownerBytes, out.bytes, out.length + length);
+    if (bytes !== this.#source) this.#view = viewOf((this.#source = bytes));
+out.length = copyWords(this.#view, ownerAt, ownerAt + ownerBytes, out.view, out.length + length);
     this.entries.endEntry(length + ownerBytes);
     return undefined;
   }

@@ -12,7 +12,7 @@ import {
   type Value,
   type ValueObject,
 } from '@themisdb/base';
-import { copyBytes, entriesOfBlock, readRun } from '@themisdb/kv';
+import { copyBytes, copyWords, entriesOfBlock, readRun, viewOf } from '@themisdb/kv';
 import { stringifyJson, themisError, writeUuid } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
 import { columnPairsOf, deferrableOn } from '../../catalog/keys.ts';
@@ -48,7 +48,7 @@ interface Host {
 }
 
 const headBytes = ownerBytes + envelopeBytes;
-const newEnvelope = stagedEnvelope(0n);
+const newEnvelope = viewOf(stagedEnvelope(0n));
 /** The memory and the time are looked at after this many bytes of records. */
 const breathBytes = 16 * 1024;
 /** A load that fits into the write buffer waits this long for the table's other writers, and then joins them. */
@@ -265,7 +265,7 @@ export class BulkLoader implements RowLoader {
   #begin(): number {
     const { out } = this.#rows.records;
     out.reserve(headBytes);
-    out.length = copyBytes(newEnvelope, 0, envelopeBytes, out.bytes, out.length + ownerBytes);
+    out.length = copyWords(newEnvelope, 0, envelopeBytes, out.view, out.length + ownerBytes);
     return out.length - headBytes;
   }
 

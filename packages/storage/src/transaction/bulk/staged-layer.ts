@@ -1,5 +1,5 @@
 import { allOrFirstError, ByteWriter, hasCode, type Env, type TimerHandle } from '@themisdb/base';
-import { blockOf, copyBytes, isRemovalMarker, RunWriter, type KvBlock } from '@themisdb/kv';
+import { blockOf, copyBytes, copyWords, isRemovalMarker, RunWriter, viewOf, type KvBlock } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { OwnedRanges } from '../../contract/shard.ts';
 import type { StagedPart, StagedShare, Stager, StagingCalls } from '../../contract/staging.ts';
@@ -264,6 +264,7 @@ export class StagedLayer {
     { bytes, places }: KvBlock,
     outputs: readonly Output[],
   ): void {
+const view = viewOf(bytes);
     for (let at = 0; at < places.length; at += 4) {
       const start = places[at]! + prefixBytes;
       const end = places[at + 1]!;
@@ -278,11 +279,7 @@ export class StagedLayer {
       if (areInserts === true) {
         const { inserted } = area;
         inserted.reserve(16);
-        inserted.length = copyBytes(
-          bytes,
-          start + tokenBytes,
-          end,
-          inserted.bytes,
+        inserted.length = copyWords(view, start + tokenBytes, end, inserted.view,
           inserted.length,
         );
         area.count++;

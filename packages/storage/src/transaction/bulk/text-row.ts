@@ -29,6 +29,7 @@ interface Slot {
   /** The position among the columns that arrive as text, or -1. */
   readonly field: number;
   readonly form: TextColumn['form'];
+readonly transcode: Transcode;
   readonly limit: number;
   readonly scale: number;
 }
@@ -60,7 +61,7 @@ export class TextRowWriter {
       const { precision = 0, scale = 0 } = column ?? {};
       const { form, limit = 0 } = columns[field] ?? {};
       const wholeMax = precision > digitsMax ? -1 : 10 ** (precision - scale) - 1;
-      return { column, field, form, limit: form === 'decimal' ? wholeMax : limit, scale };
+      return { column, field, form, transcode: transcoderOf(form), limit: form === 'decimal' ? wholeMax : limit, scale };
     });
     this.#writer = new PackedRowWriter(this.#slots.length);
     const keySlots = layout!.key?.slots.map((slot) => this.#slots[slot]!);
@@ -104,7 +105,7 @@ export class TextRowWriter {
       const { column, field } = slot;
       const from = field < 0 ? -1 : bounds[at + 2 * field]!;
       const end = field < 0 ? -1 : bounds[at + 2 * field + 1]!;
-      if (column !== undefined && (from < 0 || !transcode(out, bytes, from, end, slot))) {
+      if (column !== undefined && (from < 0 || !slot.transcode(out, bytes, from, end, slot))) {
         const value: Value =
           from >= 0
             ? this.#columns[field]!.parse(bytes, from, end)
@@ -148,7 +149,7 @@ export class TextRowWriter {
       if (typeof value !== 'number' || value !== (value & 0x7fff_ffff)) break;
       if (slots.length > 1) key.u8(done === 0 ? 0x5b : 0x2c);
       for (let power = 1; power === 1 || power <= value; power *= 10) key.length++;
-      for (let rest = value, to = key.length; rest > 0 || to === key.length; rest = (rest / 10) | 0)
+      for (let rest = value | 0, to = key.length; rest > 0 || to === key.length; rest = (rest / 10) | 0)
         key.bytes[--to] = 0x30 + (rest % 10);
     }
     if (slots.length > 1) key.u8(0x5d);
@@ -159,23 +160,15 @@ export class TextRowWriter {
   }
 }
 
-const transcode: Transcode = (out, bytes, start, end, slot) => {
-  switch (slot.form) {
-    case 'integer':
-    case 'decimal':
-      return number(out, bytes, start, end, slot);
-    case 'text':
-    case 'padded':
-      return text(out, bytes, start, end, slot);
-    case 'boolean':
-      if (end - start !== 1 || (bytes[start] !== 0x74 && bytes[start] !== 0x66)) return false;
-      out.u8(bytes[start] === 0x74 ? 0xc3 : 0xc2);
-      return true;
-    case undefined:
-      return false;
-    default:
-      return date(out, bytes, start, end, slot);
-  }
+function transcoderOf(form: TextColumn['form']): Transcode {
+  const all = { integer: number, decimal: number, text, padded: text, boolean, date, timestamp: date, instant: date };
+  return form === undefined ? () => false : all[form];
+}
+
+const boolean: Transcode = (out, bytes, start, end) => {
+  if (end - start !== 1 || (bytes[start] !== 0x74 && bytes[start] !== 0x66)) return false;
+  out.u8(bytes[start] === 0x74 ? 0xc3 : 0xc2);
+  return true;
 };
 
 const digitsMax = 15;
@@ -191,6 +184,13 @@ function digits(bytes: Uint8Array, start: number, end: number): number {
     value = value * 10 + digit;
   }
   return value;
+}
+
+/** Reads two digits, or returns a number below -10,000. */
+function pair(bytes: Uint8Array, at: number): number {
+  const tens = bytes[at]! ^ 0x30;
+  const ones = bytes[at + 1]! ^ 0x30;
+  return tens > 9 || ones > 9 ? -20_000 : 10 * tens + ones;
 }
 
 const number: Transcode = (out, bytes, start, end, { form, limit, scale }) => {
@@ -237,9 +237,9 @@ const monthDays = [0, 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 
 const date: Transcode = (out, bytes, start, end, { form }) => {
   if (end - start < 10 || bytes[start + 4] !== minus || bytes[start + 7] !== minus) return false;
-  const year = digits(bytes, start, start + 4);
-  const month = digits(bytes, start + 5, start + 7);
-  const day = digits(bytes, start + 8, start + 10);
+  const year = 100 * pair(bytes, start) + pair(bytes, start + 2);
+  const month = pair(bytes, start + 5);
+  const day = pair(bytes, start + 8);
   if (year < 1 || month < 1 || month > 12 || day < 1 || day > monthDays[month]!) return false;
   const time = form === 'date' ? undefined : timeOfDay(bytes, start + 10, end, form === 'instant');
   if (time === undefined ? end - start > 10 : time < 0) return false;
@@ -264,9 +264,9 @@ function timeOfDay(
   )
     return -1;
   if (length !== 9 && (length < 11 || length > 16 || bytes[start + 9] !== point)) return -1;
-  const hour = digits(bytes, start + 1, start + 3);
-  const minute = digits(bytes, start + 4, start + 6);
-  const second = digits(bytes, start + 7, start + 9);
+  const hour = pair(bytes, start + 1);
+  const minute = pair(bytes, start + 4);
+  const second = pair(bytes, start + 7);
   const fraction = digits(bytes, start + 10, start + length);
   if (Math.min(hour, minute, second, fraction) < 0 || hour > 23 || minute > 59 || second > 59)
     return -1;

@@ -40,6 +40,7 @@ import { sqlAndAql } from './sql/sql-and-aql.ts';
 import { tpch } from './sql/tpch.ts';
 import { bulk } from './sql/bulk.ts';
 import { sortedRuns } from './sql/sorted-runs.ts';
+import { large } from './operations/large.ts';
 
 export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map(
   [
@@ -81,6 +82,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     sqlCost,
     backup,
     idle,
+    large,
     memory,
     restart,
     securityCost,

@@ -31,7 +31,12 @@ function digest(bytes: Uint8Array, length: number): void {
   state[4] = 0xc3d2e1f0;
   for (let block = 1, at = 0; block <= blocks; block++) {
     for (let i = 0; i < 16; i++, at += 4)
-      words[i] = at + 4 <= length ? (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]! : at > length ? 0 : lastWord(bytes, at, length);
+      words[i] =
+        at + 4 <= length
+          ? (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
+          : at > length
+            ? 0
+            : lastWord(bytes, at, length);
     if (block === blocks) {
       words[14] = length >>> 29;
       words[15] = length << 3;
@@ -39,8 +44,6 @@ function digest(bytes: Uint8Array, length: number): void {
     compress();
   }
 }
-
-
 
 /** The last bytes of the message, followed by the bit that begins the padding. */
 function lastWord(bytes: Uint8Array, at: number, length: number): number {

@@ -20,7 +20,15 @@ import type {
   ScanOptions,
 } from '../engine.ts';
 import { eachOperation } from '../puts.ts';
-import { compareAt, entriesOfBlock, isTombstone, keyAfter, keyAt, scanBlocks, withoutTombstones } from '../runs/block.ts';
+import {
+  compareAt,
+  entriesOfBlock,
+  isTombstone,
+  keyAfter,
+  keyAt,
+  scanBlocks,
+  withoutTombstones,
+} from '../runs/block.ts';
 import { BlockMerge, liveBlocks } from '../runs/merge.ts';
 import { BlockCache } from './block-cache.ts';
 import type { Edit } from './edit.ts';
@@ -138,7 +146,12 @@ class LayeredEngine implements KvEngine {
     const view = this.#hold(options);
     try {
       let last: Region | undefined;
-      const regions = keys.map((key) => last !== undefined && compareAt(key, 0, Math.min(key.length, last.gte.length), last.gte, 0, last.gte.length) === 0 ? last : (last = this.#regionOf(view, key)));
+      const regions = keys.map((key) =>
+        last !== undefined &&
+        compareAt(key, 0, Math.min(key.length, last.gte.length), last.gte, 0, last.gte.length) === 0
+          ? last
+          : (last = this.#regionOf(view, key)),
+      );
       const plain = keys.filter((_, i) => regions[i] === undefined);
       if (plain.length === keys.length) return store.inner.multiGet(keys, view);
       const stored = plain.length === 0 ? [] : store.inner.multiGet(plain, view);

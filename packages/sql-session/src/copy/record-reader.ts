@@ -141,7 +141,8 @@ export class TextReader extends RecordReader {
 
   /** Finds the fields of a row as they are spelled. Returns their end in `bounds`, or `first` if it is incomplete. */
   #split(bounds: Int32Array, first: number): number {
-    const { bytes, view, length } = this.input; const delimiter = this.#delimiter;
+    const { bytes, view, length } = this.input;
+    const delimiter = this.#delimiter;
     const special = this.#special;
     const boundsMax = first + 2 * this.width;
     let to = first;
@@ -150,7 +151,7 @@ export class TextReader extends RecordReader {
     let specialEnd = -1;
     for (; at < length; at++) {
       at = skipPlain(view, at, length, delimiter, special);
-const byte = bytes[at]!;
+      const byte = bytes[at]!;
       if (byte === lineFeed) break;
       if (byte === special) specialEnd = at = this.#format.isCsv ? this.#closingQuote(at) : at + 1;
       else if (byte === delimiter && to < boundsMax) {

@@ -19,7 +19,8 @@ function writeInteger(out: ByteWriter, value: number, length: number): void {
   out.reserve(length);
   const { bytes } = out;
   const high = length > 4 ? value / 2 ** 32 : 0;
-  for (let i = length - 1, to = out.length; i >= 0; i--) bytes[to++] = i < 4 ? value >>> (8 * i) : high >>> (8 * i - 32);
+  for (let i = length - 1, to = out.length; i >= 0; i--)
+    bytes[to++] = i < 4 ? value >>> (8 * i) : high >>> (8 * i - 32);
   out.length += length;
 }
 

@@ -1,5 +1,5 @@
 import { emptyBytes, type TimeSlice, type Value } from '@themisdb/base';
-import { copyBytes, copyWords, Sorter, TupleWriter, viewOf, type KvBlock } from '@themisdb/kv';
+import { copyWords, Sorter, TupleWriter, viewOf, type KvBlock } from '@themisdb/kv';
 import { isPersistent } from '../../catalog/persistent-index.ts';
 import type { CollectionInfo, IndexInfo } from '../../contract/catalog.ts';
 import { getU32 } from '../../format/codec/integers.ts';
@@ -30,8 +30,8 @@ export class EntrySorter {
   readonly #reader: PathReader | undefined;
   readonly #values: Value[] = [];
   readonly #tuple = new TupleWriter();
-#source = emptyBytes;
-#view = viewOf(emptyBytes);
+  #source = emptyBytes;
+  #view = viewOf(emptyBytes);
 
   constructor(
     context: Pick<TransactionContext, 'env' | 'keys' | 'encoderOf'>,
@@ -81,7 +81,13 @@ export class EntrySorter {
     out.reserve(length + ownerBytes);
     tuple.moveTo(out.bytes, out.length);
     if (bytes !== this.#source) this.#view = viewOf((this.#source = bytes));
-out.length = copyWords(this.#view, ownerAt, ownerAt + ownerBytes, out.view, out.length + length);
+    out.length = copyWords(
+      this.#view,
+      ownerAt,
+      ownerAt + ownerBytes,
+      out.view,
+      out.length + length,
+    );
     this.entries.endEntry(length + ownerBytes);
     return undefined;
   }

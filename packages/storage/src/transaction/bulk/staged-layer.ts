@@ -1,5 +1,5 @@
 import { allOrFirstError, ByteWriter, hasCode, type Env, type TimerHandle } from '@themisdb/base';
-import { blockOf, copyBytes, copyWords, isRemovalMarker, RunWriter, viewOf, type KvBlock } from '@themisdb/kv';
+import { blockOf, copyWords, isRemovalMarker, RunWriter, viewOf, type KvBlock } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { OwnedRanges } from '../../contract/shard.ts';
 import type { StagedPart, StagedShare, Stager, StagingCalls } from '../../contract/staging.ts';
@@ -264,7 +264,7 @@ export class StagedLayer {
     { bytes, places }: KvBlock,
     outputs: readonly Output[],
   ): void {
-const view = viewOf(bytes);
+    const view = viewOf(bytes);
     for (let at = 0; at < places.length; at += 4) {
       const start = places[at]! + prefixBytes;
       const end = places[at + 1]!;
@@ -279,9 +279,7 @@ const view = viewOf(bytes);
       if (areInserts === true) {
         const { inserted } = area;
         inserted.reserve(16);
-        inserted.length = copyWords(view, start + tokenBytes, end, inserted.view,
-          inserted.length,
-        );
+        inserted.length = copyWords(view, start + tokenBytes, end, inserted.view, inserted.length);
         area.count++;
         if (inserted.length === 16 * pageChangesMax) area.addPage();
       } else if (isRemovalMarker(bytes, places[at + 2], places[at + 3])) output.removed++;

@@ -29,7 +29,7 @@ interface Slot {
   /** The position among the columns that arrive as text, or -1. */
   readonly field: number;
   readonly form: TextColumn['form'];
-readonly transcode: Transcode;
+  readonly transcode: Transcode;
   readonly limit: number;
   readonly scale: number;
 }
@@ -61,7 +61,14 @@ export class TextRowWriter {
       const { precision = 0, scale = 0 } = column ?? {};
       const { form, limit = 0 } = columns[field] ?? {};
       const wholeMax = precision > digitsMax ? -1 : 10 ** (precision - scale) - 1;
-      return { column, field, form, transcode: transcoderOf(form), limit: form === 'decimal' ? wholeMax : limit, scale };
+      return {
+        column,
+        field,
+        form,
+        transcode: transcoderOf(form),
+        limit: form === 'decimal' ? wholeMax : limit,
+        scale,
+      };
     });
     this.#writer = new PackedRowWriter(this.#slots.length);
     const keySlots = layout!.key?.slots.map((slot) => this.#slots[slot]!);
@@ -149,7 +156,11 @@ export class TextRowWriter {
       if (typeof value !== 'number' || value !== (value & 0x7fff_ffff)) break;
       if (slots.length > 1) key.u8(done === 0 ? 0x5b : 0x2c);
       for (let power = 1; power === 1 || power <= value; power *= 10) key.length++;
-      for (let rest = value | 0, to = key.length; rest > 0 || to === key.length; rest = (rest / 10) | 0)
+      for (
+        let rest = value | 0, to = key.length;
+        rest > 0 || to === key.length;
+        rest = (rest / 10) | 0
+      )
         key.bytes[--to] = 0x30 + (rest % 10);
     }
     if (slots.length > 1) key.u8(0x5d);
@@ -161,7 +172,16 @@ export class TextRowWriter {
 }
 
 function transcoderOf(form: TextColumn['form']): Transcode {
-  const all = { integer: number, decimal: number, text, padded: text, boolean, date, timestamp: date, instant: date };
+  const all = {
+    integer: number,
+    decimal: number,
+    text,
+    padded: text,
+    boolean,
+    date,
+    timestamp: date,
+    instant: date,
+  };
   return form === undefined ? () => false : all[form];
 }
 

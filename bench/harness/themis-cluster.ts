@@ -34,7 +34,10 @@ export interface ThemisCluster {
   stop(): Promise<void>;
 }
 
-export interface ThemisClusterOptions extends Pick<ServerClusterOptions, 'nodeFlagsOf'> {
+export interface ThemisClusterOptions extends Pick<
+  ServerClusterOptions,
+  'nodeFlagsOf' | 'mayGrow'
+> {
   /** Whether the nodes reach each other through proxies, which `network` controls. */
   readonly hasProxies?: boolean;
   readonly shards?: number;

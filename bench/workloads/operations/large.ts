@@ -43,7 +43,7 @@ export const large: Workload = {
         `at most ${peak} MiB of memory`,
       );
     };
-    const cluster = await startThemisCluster(context, 1, { settings });
+    const cluster = await startThemisCluster(context, 1, { settings, mayGrow: true });
     const { nodes } = cluster;
     try {
       const collection = await cluster.client.createCollection({ name: 'large' });

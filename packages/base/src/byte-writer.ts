@@ -11,6 +11,8 @@ const shortTextMax = 128;
 export class ByteWriter {
   bytes: Uint8Array;
   length = 0;
+  /** The buffer grows to this size in larger steps. Pages that are never written cost nothing, unlike copying. */
+  expectedBytes = 0;
   #view: DataView | undefined;
 
   /** @param room The initial capacity in bytes, or a zeroed buffer to write into. */
@@ -27,7 +29,10 @@ export class ByteWriter {
   reserve(extra: number): void {
     const needed = this.length + extra;
     if (needed <= this.bytes.length) return;
-    const grown = new Uint8Array(Math.max(needed, this.bytes.length * 2));
+    const { length } = this.bytes;
+    const grown = new Uint8Array(
+      Math.max(needed, 2 * length, Math.min(16 * length, this.expectedBytes)),
+    );
     grown.set(this.bytes.subarray(0, this.length));
     this.bytes = grown;
     this.#view = undefined;

@@ -11,6 +11,8 @@ export interface ServerClusterOptions {
   readonly variablesOf?: (node: number) => Readonly<Record<string, string>>;
   /** Returns the Node.js flags for a node's process. */
   readonly nodeFlagsOf?: (node: number) => readonly string[];
+  /** Whether a single node gets a peer address, so that others can join it. */
+  readonly mayGrow?: boolean;
   /** Routes the connections between the nodes through an intermediary, such as a proxy. */
   readonly openLinks?: (peerPorts: readonly number[]) => Promise<Links>;
 }
@@ -133,7 +135,7 @@ export class ServerCluster {
 
   #configOf(n: number, membership: { readonly join?: true } = {}): AdditionalConfig {
     const { config } = this.#options;
-    if (this.#members.length === 1) return { ...config };
+    if (this.#members.length === 1 && this.#options.mayGrow !== true) return { ...config };
     const { id, peerPort } = this.#members[n]!;
     const peers = this.#members.map((peer, to) => ({
       id: peer.id,

@@ -84,7 +84,7 @@ const trailerBytes = 12;
 export class RunWriter {
   readonly #hasFilter: boolean;
   readonly #blockBytes: number;
-  readonly #out = new ByteWriter(1024);
+  #out = new ByteWriter(1280);
   readonly #index = new ByteWriter();
   readonly #separators = new ByteWriter();
   /** The buffer of the last entry, and the place of its key. */
@@ -101,6 +101,7 @@ export class RunWriter {
   constructor(hasFilter: boolean, blockBytes = 4096) {
     this.#hasFilter = hasFilter;
     this.#blockBytes = blockBytes;
+    this.#out.expectedBytes = 4.5 * 2 ** 20;
   }
 
   /** The size of the entries so far, which is 0 only if there are none. */
@@ -172,7 +173,10 @@ export class RunWriter {
       summaryAt,
     });
     out.u32(this.#seal(summaryAt, 0) - summaryAt);
-    const file = out.slice();
+    // A buffer that is nearly full is handed over.
+    const isFull = out.length > 0.8 * out.bytes.length;
+    const file = isFull ? out.subarray() : out.slice();
+    if (isFull) (this.#out = new ByteWriter(1280)).expectedBytes = out.bytes.length;
     out.length =
       this.#index.length =
       this.#separators.length =

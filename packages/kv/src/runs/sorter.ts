@@ -72,11 +72,7 @@ export class Sorter {
     const old = this.#offsets;
     if (at + 2 >= old.length) (this.#offsets = new Uint32Array(2 * old.length)).set(old);
     this.#offsets[at + 1] = old[at]! + keyBytes;
-    const { length, bytes } = this.out;
-    this.#offsets[at + 2] = length;
-    // Pages that are never written cost nothing, so large steps only save copying.
-    if (length > 2 ** 20 && length < 2 ** 25 && bytes.length - length < 4096)
-      this.out.reserve(7 * length);
+    this.#offsets[at + 2] = this.out.length;
     this.#order = undefined;
   }
 

@@ -42,6 +42,7 @@ export class EntrySorter {
   ) {
     this.index = index;
     this.entries = new Sorter(context.env, slice);
+    this.entries.out.expectedBytes = 2 ** 24;
     this.placed = withPlaced ? new Sorter(context.env, slice) : undefined;
     this.#collection = collection;
     this.#encoder = context.encoderOf(index);

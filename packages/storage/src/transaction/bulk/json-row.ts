@@ -1,3 +1,4 @@
+import { viewOf } from '@themisdb/kv';
 import type { ByteWriter } from '@themisdb/base';
 import { encodeNumber } from '../../format/codec/encode.ts';
 import { setU32 } from '../../format/codec/integers.ts';
@@ -57,6 +58,8 @@ export class JsonRowWriter {
   /** For each attribute that an index needs, the output offset of its value, or -1 if it is absent. */
   readonly slots: Int32Array;
 
+  #view = viewOf(new Uint8Array());
+
   constructor(out: ByteWriter, wanted: ReadonlyMap<string, number>, limits: RowLimits) {
     this.#out = out;
     this.#top = new RowNames(wanted);
@@ -77,7 +80,7 @@ export class JsonRowWriter {
     const out = this.#out;
     // The worst case is a number such as 0.5, whose three characters are encoded in nine bytes.
     out.reserve(3 * (end - start) + 512);
-    this.#source = source;
+    if (source !== this.#source) this.#view = viewOf((this.#source = source));
     this.#at = start;
     this.#end = end;
     this.#target = out.bytes;
@@ -331,6 +334,17 @@ export class JsonRowWriter {
     const start = header + 1;
     let to = start;
     let at = this.#at;
+    for (const from = this.#view, { view } = this.#out; at + 4 <= end; at += 4, to += 4) {
+      const word = from.getInt32(at, true);
+      // A high bit is set by a control character, a quote, a backslash, or anything but ASCII.
+      const special =
+        word |
+        (word - 0x20202020) |
+        ((word ^ 0x22222222) - 0x01010101) |
+        ((word ^ 0x5c5c5c5c) - 0x01010101);
+      if ((special & 0x80808080) !== 0) break;
+      view.setInt32(to, word, true);
+    }
     for (;;) {
       if (at >= end) return false;
       const code = source[at]!;

@@ -40,6 +40,7 @@ export class SortedRows {
     this.#state = state;
     this.slice = state.timeSlice();
     this.records = new Sorter(context.env, this.slice);
+    this.records.out.expectedBytes = context.limits.sortBytes / 2;
     this.indexes = indexes.map(
       (index) => new EntrySorter(context, collection, index, this.slice, hasPlacedEntries(index)),
     );

@@ -85,7 +85,11 @@ const isRecord = (item: Item): item is ValueObject =>
   !(item instanceof DateTime) && isJsonObject(item);
 const typeOf = (item: Item): string =>
   item instanceof DateTime ? item.type.displayName : documentType(item);
-const membersOf = (object: ValueObject): Value[] => jsonbKeys(object).map((key) => object[key]!);
+
+function membersOf(object: ValueObject, context: SqlContext): Value[] {
+  spend(context, 64 * Object.keys(object).length);
+  return jsonbKeys(object).map((key) => object[key]!);
+}
 
 const operations: Readonly<Record<string, (a: Decimal, b: Decimal) => Decimal>> = {
   '+': add,
@@ -275,7 +279,7 @@ class Evaluation {
         step.kind === 'key' ? '2203A' : '2203C',
         'jsonpath member accessor can only be applied to an object',
       );
-    if (step.kind !== 'key') return this.#each(membersOf(item), sink, 64);
+    if (step.kind !== 'key') return this.#each(membersOf(item, this.#context), sink, 64);
     return Object.hasOwn(item, step.name)
       ? sink(item[step.name]!)
       : misfit('2203A', `JSON object does not contain key ${quoted(step.name)}`);
@@ -298,7 +302,11 @@ class Evaluation {
   }
 
   #descend(item: Item, depth: number, range: { from: number; to: number }, sink: Sink): boolean {
-    const children = isList(item) ? item : isRecord(item) ? membersOf(item) : undefined;
+    const children = isList(item)
+      ? item
+      : isRecord(item)
+        ? membersOf(item, this.#context)
+        : undefined;
     const isWantedLeaf =
       range.from === Infinity && range.to === Infinity && depth > 0 && children === undefined;
     if ((depth >= range.from || isWantedLeaf) && sink(item)) return true;

@@ -72,7 +72,7 @@ function endsOf(node: QueryNode, locate: Locate, context: SqlContext): Ends | 'u
   const [left, right] = [endsOf(node.left, locate, context), endsOf(node.right, locate, context)];
   if (!combine(occurs(left), occurs(right))) return nowhere;
   if (left === 'unknown' || right === 'unknown') return 'unknown';
-  spend(context, 8 * (4 + left.positions.length + right.positions.length));
+  spend(context, 16 * (4 + left.positions.length + right.positions.length));
   const isPhrase = node.op === '<->';
   const width = isPhrase
     ? left.width + node.distance + right.width

@@ -1,5 +1,7 @@
 export DATABASE_URL="$DATABASE_URL?sslmode=disable" LISTEN_ADDR=$PWD/socket LOG_LEVEL=error PATH=$PROGRAMS/miniflux:$PATH
 export CREATE_ADMIN=1 ADMIN_USERNAME=ann ADMIN_PASSWORD=long-secret FETCHER_ALLOW_PRIVATE_NETWORKS=1
+# Vitest sets this variable too.
+unset BASE_URL
 sed -n 's|.*miniflux.app/v2 v\(\S*\).*|\1|p' "$PROGRAMS/miniflux/go.mod"
 miniflux -migrate
 item() { echo "<item><title>$2</title><link>http://example.org/$1</link><category>pets</category><description>$3</description><pubDate>0$1 Jan 2026 10:00:00 GMT</pubDate><enclosure url='http://example.org/$1.mp3' type='audio/mpeg'/></item>"; }

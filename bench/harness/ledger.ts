@@ -31,11 +31,16 @@ export class Ledger {
 
   async create(): Promise<void> {
     const collection = await this.#client.createCollection({ name: 'ledger' });
+    // Like most data of a large shard, imported documents lie in run files.
+    await collection.import(this.#lines());
+  }
+
+  async *#lines(): AsyncGenerator<Uint8Array> {
     const batchRows = Math.min(2000, Math.ceil(batchBytes / this.#itemBytes));
     for (let from = 0; from < this.rows; from += batchRows) {
       const length = Math.min(batchRows, this.rows - from);
-      await collection.batchPut(
-        Array.from({ length }, (_, n) => ({ ...this.#itemOf(from + n, 0) })),
+      yield Buffer.from(
+        Array.from({ length }, (_, n) => `${JSON.stringify(this.#itemOf(from + n, 0))}\n`).join(''),
       );
     }
   }

@@ -140,7 +140,7 @@ export const published: readonly Section[] = [
     title: 'Operations',
     text: 'Data moves while clients write. Backups count CPU time, against `pg_basebackup` and `pg_restore`. `restart` follows `kill -9`.',
     workloads: {
-      'replica-move': { rate: { value: 10 }, 'throughput lost': { value: 5 } },
+      'replica-move': { rate: { value: 100 }, 'throughput lost': { value: 5 } },
       split: { rate: { value: 10 }, 'throughput lost': { value: 5 } },
       merge: { rate: {} },
       backup: {

@@ -56,7 +56,7 @@ function workload(name: string, title: string, operation: Operation): Workload {
         throw new Error('--kill-leaders needs three nodes');
       const cluster = await startThemisCluster(context, context.nodes, {
         shards: 3,
-        settings: { 'cluster.autoReshard': 'off' },
+        settings: { 'cluster.autoReshard': 'off', 'cluster.snapshotBytesPerSecond': 2 ** 30 },
       });
       try {
         yield* await measure(cluster, context, operation);
@@ -149,6 +149,12 @@ async function measure(
       trafficLine(when, traffic),
     ),
     line(100 * (1 - during.perSecond / usual), '%', 'throughput lost'),
+    line(
+      (2 * during.writes.percentile(99)) /
+        (before.writes.percentile(99) + after.writes.percentile(99)),
+      '×',
+      'p99 of writes, against the usual',
+    ),
     ...[0.25, 0.5, 0.75].flatMap((share) => {
       const told = forecasts.find(({ done }) => done >= share);
       if (told === undefined) return [];

@@ -19,6 +19,8 @@ export interface Env {
   readonly tracer?: Tracer | undefined;
   /** Read it with `mayUse`. */
   readonly clusterVersion?: ClusterVersion | undefined;
+  /** Counts the requests that the node has answered and the log entries that it has applied, for `Pacer`. */
+  readonly foreground?: { events: number } | undefined;
 }
 
 export interface Clock {

@@ -25,6 +25,7 @@ export * from './text-file.ts';
 export type * from './tracer.ts';
 export { InFlightList } from './in-flight-list.ts';
 
+export { Pacer } from './pacer.ts';
 export { TimeSlice } from './time-slice.ts';
 export * from './lists.ts';
 export * from './retry.ts';

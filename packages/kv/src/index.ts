@@ -35,6 +35,6 @@ export {
   scanBlocks,
 } from './runs/block.ts';
 export { liveBlocks } from './runs/merge.ts';
-export { describeRun, readRun, RunWriter } from './runs/run-format.ts';
+export { checksumOf, describeRun, readRun, RunWriter } from './runs/run-format.ts';
 export { packEntries, packRuns, type Regions, type PackedRun } from './runs/pack.ts';
 export { mustHaveRoom, removeSortFiles, Sorter } from './runs/sorter.ts';

@@ -40,8 +40,9 @@ export class Applier {
   }
 
   #apply(missing: readonly Entry[]): Awaitable<void> {
-    const { machine, nodeId, shard } = this.#context;
+    const { env, machine, nodeId, shard } = this.#context;
     if (missing.length === 0) return;
+    if (env.foreground !== undefined) env.foreground.events += missing.length;
     const before = this.#context.group.membership;
     const fresh = missing.map((entry) => this.#logEntry(entry));
     probe('replica applies', { nodeId, shard, entries: fresh });

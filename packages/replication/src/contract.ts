@@ -122,10 +122,10 @@ export interface Replica {
   readonly leadingTerm: number | undefined;
   status(): ReplicaStatus;
   /**
-   * The progress of the snapshot that this replica is receiving, if any. It is the average of the bytes downloaded and
-   * the bytes installed, so it reaches the size of the snapshot when the replica has all data.
+   * The progress of the snapshot that this replica is receiving, if any. It rises from 0 to 1 about evenly, through
+   * the download and the installation.
    */
-  readonly receivedBytes: number | undefined;
+  readonly receivedShare: number | undefined;
   /**
    * Waits until a transaction that begins afterwards sees data as fresh as `mode` requires.
    *

@@ -30,6 +30,8 @@ const lengthBytes = 4;
  */
 export class IncomingSnapshot {
   readonly file: string;
+  /** The estimated share that has been downloaded. */
+  share = 0;
   readonly #disk: Disk;
   readonly #shard: number;
   readonly #id: string | undefined;
@@ -93,7 +95,7 @@ export class IncomingSnapshot {
 
   async #forget(): Promise<void> {
     this.#head = this.#lastKey = undefined;
-    this.#position = this.#count = 0;
+    this.#position = this.#count = this.share = 0;
     await this.#disk.remove(this.file);
   }
 
@@ -101,6 +103,7 @@ export class IncomingSnapshot {
     const chunk = decodeChunk(bytes);
     if (chunk.type === 'run') {
       this.#checkRun(chunk.run);
+      this.share = Math.max(this.share, chunk.run.share ?? 0);
       return false;
     }
     if (chunk.type === 'head') {
@@ -112,6 +115,7 @@ export class IncomingSnapshot {
     if (this.#head === undefined) throw this.#corrupt('has no head');
     if (chunk.count !== this.#count)
       throw this.#corrupt(`has ${this.#count} of ${chunk.count} entries`);
+    this.share = 1;
     return true;
   }
 
@@ -124,11 +128,11 @@ export class IncomingSnapshot {
   }
 
   async #write(file: DiskFile, bytes: Uint8Array): Promise<void> {
-    const framed = new Uint8Array(lengthBytes + bytes.length);
-    new DataView(framed.buffer).setUint32(0, bytes.length);
-    framed.set(bytes, lengthBytes);
-    await file.write(this.#position, framed);
-    this.#position += framed.length;
+    const length = new Uint8Array(lengthBytes);
+    new DataView(length.buffer).setUint32(0, bytes.length);
+    await file.write(this.#position, length);
+    await file.write(this.#position + lengthBytes, bytes);
+    this.#position += lengthBytes + bytes.length;
   }
 
   #corrupt(how: string): Error {

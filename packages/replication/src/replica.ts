@@ -208,8 +208,8 @@ export class RaftReplica implements Replica {
     return state.isLeading ? state.term : undefined;
   }
 
-  get receivedBytes(): number | undefined {
-    return this.#fetching.receivedBytes;
+  get receivedShare(): number | undefined {
+    return this.#fetching.receivedShare;
   }
 
   status(): ReplicaStatus {

@@ -1,14 +1,16 @@
-import { crc32c, utf8Decode, utf8Encode, ByteReader, ByteWriter, ShortBytes } from '@themisdb/base';
-import type { PackedRun } from '@themisdb/kv';
+import { checksumOf } from '@themisdb/kv';
+import type { SentRun } from '@themisdb/storage';
+import { ByteReader, ByteWriter, ShortBytes, utf8Decode, utf8Encode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ConfState } from '@themisdb/raft';
 import { decodeConfState, encodeConfState } from './conf-state.ts';
 
 /**
- * A snapshot is sent and stored as a sequence of chunks. Each is `[crc32c u32][kind u8]`, followed by:
+ * A snapshot is sent and stored as a sequence of chunks. Each is `[CRC-32 u32][kind u8]`, followed by:
  *
  * - kind 3, the first chunk of every fetch: id, index, term, membership;
- * - kind 1: the prefix of a region, and a run file with entries of it;
+ * - kind 1: the share that has been sent in millionths (0 if unknown), the prefix of a region,
+ *   and a run file with entries of it;
  * - kind 2, the last chunk: the number of entries in this fetch.
  */
 const kind = { run: 1, end: 2, head: 3 } as const;
@@ -22,13 +24,14 @@ export interface SnapshotHead {
 
 export type Chunk =
   | { readonly type: 'head'; readonly head: SnapshotHead }
-  | { readonly type: 'run'; readonly run: PackedRun }
+  | { readonly type: 'run'; readonly run: SentRun }
   | { readonly type: 'end'; readonly count: number };
 
-export function encodeChunk({ region, file }: PackedRun): Uint8Array {
+export function encodeChunk({ region, file, share = 0 }: SentRun): Uint8Array {
   const out = new ByteWriter(file.length + 64);
   out.u32(0);
   out.u8(kind.run);
+  out.varint(Math.round(1e6 * share));
   out.sized(region);
   out.raw(file);
   return sealed(out);
@@ -55,14 +58,16 @@ export function encodeEnd(count: number): Uint8Array {
 
 /** Decodes a chunk. A run is a view into `bytes`. @throws DATA_CORRUPT if the checksum does not match. */
 export function decodeChunk(bytes: Uint8Array): Chunk {
-  if (bytes.length < 5 || new ByteReader(bytes).u32() !== crc32c(bytes, 4)) throw corrupt();
+  if (bytes.length < 5 || new ByteReader(bytes).u32() !== checksumOf(bytes, 4, bytes.length, 0))
+    throw corrupt();
   const reader = new ByteReader(bytes.subarray(4));
   try {
     const found = reader.u8();
     if (found === kind.end) return { type: 'end', count: reader.varint() };
     if (found === kind.head) return { type: 'head', head: readHead(reader) };
     if (found !== kind.run) throw corrupt();
-    return { type: 'run', run: { region: reader.sized(), file: reader.raw(reader.left) } };
+    const share = reader.varint() / 1e6 || undefined;
+    return { type: 'run', run: { share, region: reader.sized(), file: reader.raw(reader.left) } };
   } catch (error) {
     if (error instanceof ShortBytes) throw corrupt();
     throw error;
@@ -77,7 +82,7 @@ function readHead(reader: ByteReader): SnapshotHead {
 
 function sealed(out: ByteWriter): Uint8Array {
   const bytes = out.subarray();
-  const crc = crc32c(bytes, 4);
+  const crc = checksumOf(bytes, 4, bytes.length, 0);
   new DataView(bytes.buffer, bytes.byteOffset).setUint32(0, crc);
   return bytes;
 }

@@ -9,7 +9,13 @@ interface Incoming {
   readonly snapshot: IncomingSnapshot;
   readonly stop: AbortController;
   state: 'fetching' | 'broken' | 'fetched';
+  /** The duration of the download so far, and the part of it in which this node checked and wrote chunks. */
+  totalMs: number;
+  busyMs: number;
 }
+
+/** Installing a chunk reads, checks, writes and syncs it, which takes about this many times as long as storing it. */
+const installCost = 2;
 
 /**
  * Downloads the snapshot that a leader announces, before the core sees the announcement. A newer
@@ -26,10 +32,15 @@ export class SnapshotFetch {
     this.#context = context;
   }
 
-  /** See `Replica.receivedBytes`. */
-  get receivedBytes(): number | undefined {
-    const incoming = this.#incoming?.snapshot;
-    return incoming && Math.round((incoming.bytes + this.#installedBytes) / 2);
+  /** See `Replica.receivedShare`. */
+  get receivedShare(): number | undefined {
+    if (this.#incoming === undefined) return undefined;
+    const { snapshot, totalMs, busyMs } = this.#incoming;
+    const weight = totalMs === 0 ? 1 : totalMs / (totalMs + installCost * busyMs);
+    return (
+      weight * snapshot.share +
+      (1 - weight) * Math.min(1, this.#installedBytes / Math.max(1, snapshot.bytes))
+    );
   }
 
   /**
@@ -51,11 +62,24 @@ export class SnapshotFetch {
     const stop = new AbortController();
     const incoming =
       previous?.id === id ? previous.snapshot : new IncomingSnapshot(env, { shard, id });
-    const current: Incoming = { id, snapshot: incoming, stop, state: 'fetching' };
+    const current: Incoming = {
+      id,
+      snapshot: incoming,
+      stop,
+      state: 'fetching',
+      totalMs: 0,
+      busyMs: 0,
+    };
     this.#incoming = current;
     env.log.write('info', 'fetching a snapshot', { shard, from, ...snapshot.metadata });
     incoming
-      .fetch(transport, from, stop.signal)
+      .fetch(
+        {
+          fetchSnapshot: (...request) => this.#timed(transport.fetchSnapshot(...request), current),
+        },
+        from,
+        stop.signal,
+      )
       .then(() => {
         if (this.#incoming !== current || this.#isClosed) return undefined;
         current.state = 'fetched';
@@ -97,6 +121,17 @@ export class SnapshotFetch {
   close(): void {
     this.#isClosed = true;
     this.#incoming?.stop.abort();
+  }
+
+  async *#timed(chunks: AsyncIterable<Uint8Array>, incoming: Incoming): AsyncIterable<Uint8Array> {
+    const { clock } = this.#context.env;
+    const startMs = clock.monotonicMs();
+    for await (const chunk of chunks) {
+      const arrivedMs = clock.monotonicMs();
+      yield chunk;
+      incoming.busyMs += clock.monotonicMs() - arrivedMs;
+      incoming.totalMs = clock.monotonicMs() - startMs;
+    }
   }
 
   #deliverToCore(message: Message): void {

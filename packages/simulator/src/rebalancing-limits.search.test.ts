@@ -9,6 +9,7 @@ import { addressOf, urlOf, type SimServer } from './world/sim-server.ts';
 interface Balance {
   readonly state: string;
   readonly problem?: string;
+  readonly progress?: { readonly remaining_ms?: number };
   readonly replica_progress?: Readonly<Record<'bytes' | 'total_bytes' | 'remaining_ms', number>>;
 }
 
@@ -25,12 +26,15 @@ const items = 1000;
 const reserveBytes = 1_000_000;
 
 /** Runs `body` on three nodes, whose second shard holds all data: 1,000 items of 4 KB. */
-function withData(body: (scene: Scene) => Promise<void>): Promise<void> {
+function withData(
+  body: (scene: Scene) => Promise<void>,
+  bytesPerSecond = 1_000_000,
+): Promise<void> {
   const settings = {
     'cluster.autoReshard': 'off',
     'cluster.shardBytesMax': 10_000_000,
     'cluster.diskReserveBytes': reserveBytes,
-    'cluster.snapshotBytesPerSecond': 1_000_000,
+    'cluster.snapshotBytesPerSecond': bytesPerSecond,
   };
   const cluster = new ServerCluster({ seed: 1, nodes: 3, shards: 2, settings });
   return cluster.run(async () => {
@@ -207,3 +211,37 @@ test('a move says why it waits while the receiver is slower than the writes, whi
     receiver.env.disk.slowDown(1);
     await until(({ state }) => state === 'balanced');
   }));
+
+test.each(['replica', 'split', 'merge'])(
+  'the time left of a %s move is within a quarter, although an index takes much of the space',
+  (kind) =>
+    withData(async (scene) => {
+      const { cluster, client, post, until } = scene;
+      await (await client.createCollection({ name: 'tags' })).createIndex({ fields: ['tag'] });
+      await client
+        .query('FOR n IN 1..4000 INSERT { tag: CONCAT(n, REPEAT("x", 600)) } INTO tags')
+        .all();
+      await cluster.sleep(15_000);
+      const startMs = cluster.nowMs;
+      if (kind === 'replica') await startReplacing(scene);
+      else
+        await post(`/api/v1/reshard/${kind}`, {
+          from: 'shard-2',
+          ...(kind === 'merge' && { to: 'shard-1' }),
+          bytes_per_second: 200_000,
+        });
+      await until(({ state }) => state !== 'balanced');
+      const told = new Map<number, number | undefined>();
+      await until(({ state, progress, replica_progress: copy = progress }) => {
+        told.set(cluster.nowMs, copy?.remaining_ms);
+        return state === 'balanced';
+      });
+      const errors = [0.25, 0.5, 0.75].map((share) => {
+        const [atMs, leftMs] = [...told].find(
+          ([ms]) => ms >= startMs + share * (cluster.nowMs - startMs),
+        )!;
+        return leftMs! / (cluster.nowMs - atMs) - 1;
+      });
+      expect(Math.max(...errors.map(Math.abs)), errors.join()).toBeLessThan(0.25);
+    }, 200_000),
+);

@@ -14,12 +14,16 @@ export interface CopyProgress {
 
 /** A new replica that has its snapshot normally catches up within seconds. */
 const catchUpMsMax = 30_000;
+const setupMsMax = 5000;
+const observedShareMin = 0.1;
 
 /** Follows a series of replica moves, from the first move until none is left, to report its progress. */
 export class ReplicaProgress {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #startMs: number | undefined;
   #finishedBytes = 0;
+  /** The first progress that was seen. */
+  #first: { readonly share: number; readonly spentMs: number } | undefined;
   /** For each shard whose new replica has installed a snapshot, the time at which that was first observed. */
   readonly #installedMs = new Map<number, number>();
 
@@ -31,7 +35,8 @@ export class ReplicaProgress {
   note(seen: Survey, running: readonly Move[], finished: readonly Move[]): void {
     const nowMs = this.#clock.monotonicMs();
     for (const move of finished) this.#finishedBytes += bytesToCopy(seen, move);
-    if (running.length === 0) [this.#startMs, this.#finishedBytes] = [undefined, 0];
+    if (running.length === 0)
+      [this.#startMs, this.#first, this.#finishedBytes] = [undefined, undefined, 0];
     else this.#startMs ??= nowMs;
     for (const shard of this.#installedMs.keys())
       if (
@@ -49,9 +54,9 @@ export class ReplicaProgress {
     let [bytes, totalBytes] = [this.#finishedBytes, this.#finishedBytes];
     for (const move of remaining) {
       const size = bytesToCopy(seen, move);
-      const received = seen.statuses.get(targetOf(move))?.received_bytes?.[move.shard];
+      const received = seen.statuses.get(targetOf(move))?.received_shares?.[move.shard];
       totalBytes += size;
-      bytes += Math.min(size, received ?? (hasReplica(seen, move) ? size : 0));
+      bytes += Math.round(size * (received ?? (hasReplica(seen, move) ? 1 : 0)));
     }
     if (this.#startMs === undefined || totalBytes === this.#finishedBytes) return undefined;
     const spentMs = Math.max(1, this.#clock.monotonicMs() - this.#startMs);
@@ -59,8 +64,17 @@ export class ReplicaProgress {
       bytes,
       totalBytes,
       bytesPerSecond: Math.round((1000 * bytes) / spentMs),
-      leftMs: bytes === 0 ? undefined : Math.round((spentMs * (totalBytes - bytes)) / bytes),
+      leftMs: bytes === 0 ? undefined : Math.round(this.#leftMs(bytes / totalBytes, spentMs)),
     };
+  }
+
+  /** The changes of membership before the first byte say nothing about the rate. Those after the last take about as long. */
+  #leftMs(share: number, spentMs: number): number {
+    if (this.#first === undefined || share < this.#first.share) this.#first = { share, spentMs };
+    const first = this.#first;
+    if (share - first.share < observedShareMin) return (spentMs * (1 - share)) / share;
+    const copyMs = (spentMs - first.spentMs) / (share - first.share);
+    return (1 - share) * copyMs + Math.min(setupMsMax, Math.max(0, spentMs - share * copyMs));
   }
 
   /** Explains a running move that cannot finish, because its target is down or slower than the writes. */

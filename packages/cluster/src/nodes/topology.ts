@@ -25,8 +25,8 @@ export interface NodeReport {
   readonly is_full: boolean;
   /** The free disk space above the reserve. Absent if the node has no disk. */
   readonly room_bytes?: number | undefined;
-  /** The progress of each snapshot that the node is receiving, by shard number. See `Replica.receivedBytes`. */
-  readonly received_bytes?: Readonly<Record<number, number>> | undefined;
+  /** The progress of each snapshot that the node is receiving, by shard number. See `Replica.receivedShare`. */
+  readonly received_shares?: Readonly<Record<number, number>> | undefined;
   /** The 99th percentile latency of user requests over the last few seconds. */
   readonly p99_ms: number;
   /**

@@ -55,7 +55,8 @@ function u32(bytes: Uint8Array, at: number): number {
   );
 }
 
-function checksumOf(bytes: Uint8Array, start: number, end: number, seed: number): number {
+/** Computes a CRC-32 natively, which is far faster than `crc32c` for long inputs. */
+export function checksumOf(bytes: Uint8Array, start: number, end: number, seed: number): number {
   return crc32(bytes.subarray(start, end), seed);
 }
 

@@ -184,6 +184,7 @@ export function recordEnd(
   const endedMs = env.clock.monotonicMs();
   metrics.recordResponse(status, endedMs - arrivedMs);
   if (isInteractive) growth.sharded?.latencies.note(arrivedMs, endedMs);
+  if (isInteractive && env.foreground !== undefined) env.foreground.events++;
   report?.({
     name,
     status,

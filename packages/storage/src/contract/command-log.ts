@@ -112,7 +112,7 @@ export interface HeldState {
   readonly applied: AppliedPosition;
   readonly membership: Uint8Array | undefined;
   /** Yields all entries after the key `after` in key order, as run files of about `fileBytes`. */
-  runs(after?: Uint8Array, fileBytes?: number): AsyncIterable<PackedRun>;
+  runs(after?: Uint8Array, fileBytes?: number): AsyncIterable<SentRun>;
   release(): void;
 }
 
@@ -121,3 +121,8 @@ export interface HeldState {
  * previous round, and `eager` does not wait.
  */
 export type Pace = 'lazy' | 'batched' | 'eager';
+
+export interface SentRun extends PackedRun {
+  /** The estimated share of the state that ends with this file. Only some files have it. */
+  readonly share?: number | undefined;
+}

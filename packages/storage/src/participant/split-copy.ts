@@ -1,4 +1,4 @@
-import { crc32c, emptyBytes, equalBytes } from '@themisdb/base';
+import { crc32c, emptyBytes, equalBytes, Pacer } from '@themisdb/base';
 import {
   describeRun,
   eachOperation,
@@ -75,6 +75,7 @@ export class SplitCopy {
   checksum = 0;
   readonly #source: ShardContext;
   readonly #target: Pick<ShardContext, 'keys' | 'statistics'>;
+  readonly #pacer: Pacer;
   #writtenKeys = new Set<KeyText>();
   #writtenRanges: TextRange[];
   /**
@@ -97,6 +98,7 @@ export class SplitCopy {
     this.range = range;
     this.#source = source;
     this.#target = target;
+    this.#pacer = new Pacer(source.env);
     const { keys, views } = source;
     // Index entries are ordered by value, so all of them have to be read to find those of the range.
     const { gte, lt } = rangeOf(keys.whole(space.index));
@@ -241,6 +243,7 @@ export class SplitCopy {
       { gte: keyBytes(gte), lt: keyBytes(lt) },
       { snapshot },
     )) {
+      await this.#giveWay();
       const { bytes } = block;
       yield filterBlock(block, (places, at) => {
         const start = places[at]!;
@@ -277,6 +280,7 @@ export class SplitCopy {
   ): AsyncGenerator<readonly Difference[], void> {
     const range = { gte: keyBytes(gte), lt: keyBytes(lt) };
     for await (const batch of this.#source.engine.scan(range, { snapshot, batchEntries })) {
+      await this.#giveWay();
       this.#cost.spent += costOf(batch);
       yield batch
         .filter(({ key }) => this.#includes(key))
@@ -286,6 +290,11 @@ export class SplitCopy {
             : { key, before: undefined, after: value },
         );
     }
+  }
+
+  /** Later rounds must outrun the writes, and the last one holds them up. */
+  async #giveWay(): Promise<void> {
+    if (this.#previous === undefined) await this.#pacer.next();
   }
 
   #includes(key: Uint8Array): boolean {

@@ -113,15 +113,15 @@ export class ShardedNode {
       disk && disk.free_bytes - (disk.reserved_bytes ?? 0) - config.cluster.diskReserveBytes;
     const refusal = this.#admissions?.refusal;
     let received: Record<number, number> | undefined;
-    for (const [shard, { receivedBytes }] of data.shards)
-      if (receivedBytes !== undefined) (received ??= {})[shard] = receivedBytes;
+    for (const [shard, { receivedShare }] of data.shards)
+      if (receivedShare !== undefined) (received ??= {})[shard] = receivedShare;
     return {
       refusal: refusal && `node ${this.#deps.cluster.nodes.nodeId} refuses: ${refusal}`,
       roles: config.roles,
       state: { uuid: copy.state?.uuid, version: copy.state?.version },
       is_full: room !== undefined && room < 0,
       room_bytes: room && Math.max(0, room),
-      received_bytes: received,
+      received_shares: received,
       p99_ms: this.latencies.p99Ms(data.env.clock.monotonicMs()),
       repeated_scan_ms: data.coordinator.repeatedScanMs,
       shard_requests: shards.requests,

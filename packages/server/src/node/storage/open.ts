@@ -188,7 +188,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const disk = isMemory ? undefined : machine.disk;
   const version = given.version ?? (await FolderVersion.open(disk));
   const clock = given.clock ?? (await ClusterClock.open({ env: machine, disk }));
-  const env = { ...machine, clock, clusterVersion: version };
+  const env = { ...machine, clock, clusterVersion: version, foreground: { events: 0 } };
   const options = { ...given, rules: given.rules ?? cipher.rules(rulesWithExpressions(env)) };
   if (!isMemory) await mustMatchProcessCount(env.disk, 1);
   const openEngine = async (): Promise<KvEngine> => {

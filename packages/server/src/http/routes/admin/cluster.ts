@@ -74,8 +74,9 @@ const status = {
   room_bytes: z
     .number()
     .meta({ description: 'The free disk space above `cluster.diskReserveBytes`.' }),
-  received_bytes: z.record(z.string(), z.number()).meta({
-    description: 'The progress of each replica that the node is receiving, by shard number.',
+  received_shares: z.record(z.string(), z.number()).meta({
+    description:
+      'The progress of each replica that the node is receiving, from 0 to 1, by shard number.',
   }),
   disk: diskSchema,
   clock_offset_ms: z.int().meta({

@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest';
+import type { Timers } from './env.ts';
+import { Pacer } from './pacer.ts';
+
+test.each([
+  { requestsPerMs: 0, tookMs: 1000 },
+  { requestsPerMs: 0.002, tookMs: 1016 },
+  { requestsPerMs: 1, tookMs: 5000 },
+  { requestsPerMs: 100, tookMs: 5000 },
+])(
+  'a second of work takes $tookMs ms at $requestsPerMs requests per ms',
+  async ({ requestsPerMs, tookMs }) => {
+    const foreground = { events: 0 };
+    let [nowMs, pauses] = [0, 0];
+    const pass = (ms: number): void =>
+      void (foreground.events = Math.floor((nowMs += ms) * requestsPerMs));
+    const sleep = (ms = 0): Promise<void> => {
+      pauses++;
+      return Promise.resolve(pass(ms));
+    };
+    const pacer = new Pacer({
+      foreground,
+      clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
+      timers: { sleep, yield: sleep } as Timers,
+    });
+    for (let step = 0; step < 1000; step++) {
+      pass(1);
+      await pacer.next();
+    }
+    expect([nowMs, pauses]).toEqual([tookMs, 500]);
+  },
+);

@@ -50,7 +50,7 @@ export class FolderTarget implements BackupTarget {
 
   async *read(name: string): AsyncGenerator<Uint8Array> {
     try {
-      yield* createReadStream(join(this.description, name), { highWaterMark: 256 * 1024 });
+      yield* createReadStream(join(this.description, name), { highWaterMark: 2 ** 21 });
     } catch (error) {
       if (codeOf(error) === 'ENOENT') throw damagedFile(this, name, 'is missing');
       throw this.#failure('read', name, error);

@@ -293,11 +293,7 @@ export class StoreTransaction implements Transaction {
       context.keys.owned(space, owner),
       ringRanges,
     ))
-      for await (const { file } of packRuns(
-        blocks,
-        { ...regions, hasFilter: () => false },
-        sentFileBytes(context.limits),
-      )) {
+      for await (const { file } of packRuns(blocks, regions, sentFileBytes(context.limits))) {
         yield file;
         this.#state.mustBeOpen();
       }

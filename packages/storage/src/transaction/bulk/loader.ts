@@ -12,7 +12,7 @@ import {
   type Value,
   type ValueObject,
 } from '@themisdb/base';
-import { copyBytes, copyWords, entriesOfBlock, readRun, viewOf } from '@themisdb/kv';
+import { copyBytes, copyWords, describeRun, entriesOfBlock, readRun, viewOf } from '@themisdb/kv';
 import { stringifyJson, themisError, writeUuid } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
 import { columnPairsOf, deferrableOn } from '../../catalog/keys.ts';
@@ -173,12 +173,11 @@ export class BulkLoader implements RowLoader {
   }
 
   async addRun(content: RunContent, file: Uint8Array): Promise<void> {
-    const block = readRun(file);
-    if (content === 'records') this.#count += block.places.length / 4;
+    if (content === 'records') this.#count += describeRun(file).entries;
     this.#layer ??= await this.#host.state.openLayer(this.#collection.id);
-    await this.#layer.write(
+    await this.#layer.writeFile(
       { ...partOf(this.#collection, content), areInserts: content === 'records' },
-      [block],
+      file,
     );
     await this.#rows.slice.next();
   }

@@ -1,5 +1,13 @@
 import { allOrFirstError, ByteWriter, hasCode, type Env, type TimerHandle } from '@themisdb/base';
-import { blockOf, copyWords, isRemovalMarker, RunWriter, viewOf, type KvBlock } from '@themisdb/kv';
+import {
+  blockOf,
+  copyWords,
+  isRemovalMarker,
+  readRun,
+  RunWriter,
+  viewOf,
+  type KvBlock,
+} from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { OwnedRanges } from '../../contract/shard.ts';
 import type { StagedPart, StagedShare, Stager, StagingCalls } from '../../contract/staging.ts';
@@ -22,6 +30,8 @@ import { IndexStatisticsCache } from '../../index/statistics.ts';
 
 const heartbeatMs = 5000;
 const congestedMs = 50;
+
+type FileSource = Pick<RunWriter, 'bytes' | 'finish'>;
 
 export interface StagingDeps {
   readonly env: Env;
@@ -86,7 +96,7 @@ export class AreaClient {
   }
 
   /** Starts to send the writer's file, if it has one, once the previous file is logged. */
-  async send(part: StagedPart, writer: RunWriter, removed = 0): Promise<void> {
+  async send(part: StagedPart, writer: FileSource, removed = 0): Promise<void> {
     await this.#sending;
     if (writer.bytes === 0) return;
     if (this.find(part) === undefined) this.parts.push({ ...part, removed: 0 });
@@ -158,7 +168,8 @@ export interface LayerWrite extends StagedPart {
 
 interface Output {
   readonly area: AreaClient;
-  readonly writer: RunWriter;
+  /** Absent if the entries are only counted. */
+  readonly writer?: RunWriter;
   removed: number;
 }
 
@@ -230,7 +241,7 @@ export class StagedLayer {
   /** Stages sorted entries above the earlier ones. Call `flush` after the last. */
   async write(how: LayerWrite, blocks: AsyncIterable<KvBlock> | Iterable<KvBlock>): Promise<void> {
     const part = { space: how.space, owner: how.owner };
-    const outputs = this.areas.map((area): Output => ({
+    const outputs = this.areas.map((area): Required<Output> => ({
       area,
       writer: new RunWriter(how.space === space.record || how.space === space.placed),
       removed: 0,
@@ -251,12 +262,40 @@ export class StagedLayer {
     await sendFrom(1);
   }
 
+  /** Like `write`, for a run file without removals. It is passed on unchanged if one shard owns all of it. */
+  async writeFile(how: LayerWrite, file: Uint8Array): Promise<void> {
+    const block = readRun(file);
+    const { bytes, places } = block;
+    const first = this.#ownerOf(how.space, bytes, places[0]!, places[1]!);
+    for (let at = 4; at < places.length; at += 4)
+      if (this.#ownerOf(how.space, bytes, places[at]!, places[at + 1]!) !== first)
+        return await this.write(how, [block]);
+    this.#divide(
+      how,
+      block,
+      this.areas.map((area) => ({ area, removed: 0 })),
+    );
+    const area = this.areas[first]!;
+    await area.send(
+      { space: how.space, owner: how.owner },
+      { bytes: file.length, finish: () => file },
+    );
+    if (area.pages.bytes >= this.#fileBytes) await area.send(pagesPart, area.pages);
+  }
+
   async flush(): Promise<void> {
     await allOrFirstError(this.areas.map((area) => area.flush()));
   }
 
   close(): void {
     for (const area of this.areas) area.close();
+  }
+
+  /** Returns the position of the area for a key without its prefix. */
+  #ownerOf(of: number, bytes: Uint8Array, start: number, end: number): number {
+    return this.areas.length === 1
+      ? 0
+      : this.#owners[this.#ring.find(bytes, of === space.index ? end - ownerBytes : start)]!;
   }
 
   #divide(
@@ -268,14 +307,9 @@ export class StagedLayer {
     for (let at = 0; at < places.length; at += 4) {
       const start = places[at]! + prefixBytes;
       const end = places[at + 1]!;
-      const output =
-        outputs[
-          outputs.length === 1
-            ? 0
-            : this.#owners[this.#ring.find(bytes, of === space.index ? end - ownerBytes : start)]!
-        ]!;
+      const output = outputs[this.#ownerOf(of, bytes, start, end)]!;
       const { area } = output;
-      output.writer.add(bytes, start, end, places[at + 2]!, places[at + 3]! - suffixBytes);
+      output.writer?.add(bytes, start, end, places[at + 2]!, places[at + 3]! - suffixBytes);
       if (areInserts === true) {
         const { inserted } = area;
         inserted.reserve(16);

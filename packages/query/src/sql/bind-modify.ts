@@ -29,7 +29,6 @@ import {
   type Scope,
   type Site,
 } from './context.ts';
-import { fingerprint } from './grouping.ts';
 import { compare, isDistinct } from './operators.ts';
 import { Scope as NameScope, type Names, type Table } from './scope.ts';
 import { withPart } from './subscripts.ts';
@@ -50,6 +49,7 @@ import {
 import { mustHaveOneLength, ValuesList } from './value-lists.ts';
 import { scanUnwritten } from './write-queries.ts';
 import { SetCalls } from './set-calls.ts';
+import { isInferred } from './index-inference.ts';
 
 export type Assignments = Map<TableColumn, Typed>;
 
@@ -476,18 +476,12 @@ function chooseArbiters(
     );
   }
   const site = target.site('ON CONFLICT', [], relationOf([], target.table('#'), undefined));
-  const printOf = (nodes: readonly pg.Node[]): string =>
-    [...new Set(nodes.map((node) => fingerprint(node, site.scope)))].sort().join();
   const keys = nodesAs(infer.indexElems, 'IndexElem').map(
     ({ name, expr }) => expr ?? columnNode(name!),
   );
   for (const key of keys) bind(key, site);
-  const found = all.filter(
-    (each) =>
-      printOf(each.keys) === printOf(keys) &&
-      (each.predicate === undefined ||
-        (infer.whereClause !== undefined &&
-          printOf([each.predicate]) === printOf([infer.whereClause]))),
+  const found = all.filter((each) =>
+    isInferred(each, { keys, predicate: infer.whereClause }, site),
   );
   if (found.length > 0) return found;
   throw sqlError(

@@ -64,9 +64,15 @@ export async function alterTable(
     return void (await ddl.redefine(table, {
       sql: { tuning: tuned(table.sql!.tuning, kind === 'view' ? kind : 'table') },
     }));
-  // Frameworks switch off the foreign keys of all tables, which include the collections that cannot have any.
-  if (table.columns === undefined && commands.every(({ subtype }) => subtype!.endsWith('TrigAll')))
-    return;
+  // Frameworks do this to all tables for each set of fixtures, so it bypasses the checks of a migration.
+  if (commands.every(({ subtype }) => subtype!.endsWith('TrigAll'))) {
+    if (table.columns === undefined) return;
+    const skipsForeignKeys = commands.at(-1)!.subtype === 'AT_DisableTrigAll' || undefined;
+    if (table.sql !== undefined)
+      return void (await ddl.session.schema.alterCollection(table, {
+        sql: { ...table.sql, skipsForeignKeys },
+      }));
+  }
   const change = new TableChange(table, ddl);
   // As in PostgreSQL, removals come first and constraints last.
   const pass = ({ subtype }: pg.AlterTableCmd): number =>

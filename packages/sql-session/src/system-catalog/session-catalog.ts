@@ -1,6 +1,14 @@
+import { isTemporary } from '@themisdb/models';
 import { isThemisError, type Abortable } from '@themisdb/base';
 import { withoutAuthorization, type Session } from '@themisdb/database';
-import { parseSqlExpression, schemasFor, sqlTree, type SqlSchema } from '@themisdb/query';
+import {
+  catalogKey,
+  findRelation,
+  parseSqlExpression,
+  schemasFor,
+  sqlTree,
+  type SqlSchema,
+} from '@themisdb/query';
 import {
   enumOf,
   formatType,
@@ -17,7 +25,7 @@ import {
 } from '@themisdb/sql';
 import type { Catalog, SqlDatabase, Transaction } from '@themisdb/storage';
 import type { Figures } from './monitor.ts';
-import { collationOids, oidOfSchema, ownerOid } from './oids.ts';
+import { collationOids, oidOfCollection, oidOfSchema, ownerOid } from './oids.ts';
 import { Relations, type Index, type Relation } from './relations.ts';
 import type { SqlScope } from './scope.ts';
 import { defaultSearchPath, searchPathOf, type SearchPath } from './search-path.ts';
@@ -34,7 +42,9 @@ import { builtInTypeNamed, listedType, rowTypesOf } from './listed-types.ts';
 import { extensionOf } from './extensions.ts';
 import { routineByOid, routinesNamed } from './listed-routines.ts';
 
+/** Callers who see the same collections share an entry. */
 const cached = new WeakMap<Catalog, Map<string, Relations>>();
+const cachedMax = 256;
 
 /** The statement that is running, for the functions that need more than the catalog. */
 export interface RunningStatement {
@@ -128,9 +138,10 @@ export class SessionCatalog implements SqlCatalog {
     const { session, whole } = this;
     if (this.#relations?.whole === whole) return this.#relations.value;
     const visible = session.visibleCatalog(whole);
-    if (!cached.has(visible)) cached.set(visible, new Map());
-    const known = cached.get(visible)!;
-    const key = `${session.namespace} ${this.usedTemporarySchema}`;
+    if (!cached.has(whole)) cached.set(whole, new Map());
+    const known = cached.get(whole)!;
+    const key = `${session.namespace} ${this.usedTemporarySchema} ${catalogKey(visible)}`;
+    if (!known.has(key) && known.size >= cachedMax) known.delete(known.keys().next().value!);
     if (!known.has(key))
       known.set(key, new Relations(visible, whole, session.namespace, this.usedTemporarySchema));
     this.#relations = { whole, value: known.get(key)! };
@@ -254,8 +265,21 @@ export class SessionCatalog implements SqlCatalog {
     if (kind !== 'regclass')
       return (schema ?? 'pg_catalog') === 'pg_catalog' ? namedObjects(kind).get(name) : undefined;
     return (
-      systemTables().get(`${schema ?? 'pg_catalog'}.${name}`) ?? this.findRelation({ schema, name })
-    )?.oid;
+      systemTables().get(`${schema ?? 'pg_catalog'}.${name}`)?.oid ??
+      this.#relationOid({ schema, name })
+    );
+  }
+
+  /** Avoids listing all relations if it can, because each schema change looks up the sequences of its table. */
+  #relationOid({ schema, name }: WrittenName): number | undefined {
+    const { session, whole, path } = this;
+    const [schemaname] = schemasFor(schema, path);
+    const names = { ...path, namespace: session.namespace, catalog: session.visibleCatalog(whole) };
+    const found =
+      schemaname === undefined || isTemporary(schemaname)
+        ? undefined
+        : findRelation({ schemaname, relname: name }, names);
+    return found === undefined ? this.findRelation({ schema, name })?.oid : oidOfCollection(found);
   }
 
   #typeOid(text: string): number | undefined {

@@ -666,3 +666,19 @@ SELECT * FROM merged, whole;
 --> ["1","7","1","2"]
 --> ["2",null,null,"1"]
 --> ["2",null,null,"2"]
+CREATE TABLE inferred (a varchar(9), b varchar(9), n int, price numeric);
+--> CREATE TABLE
+CREATE UNIQUE INDEX ON inferred (lower(a)) WHERE b IN ('x', 'y') AND n > -1 AND price > 0;
+--> CREATE INDEX
+CREATE UNIQUE INDEX ON inferred (upper((b)::text), n) WHERE ((a)::text <> ''::text);
+--> CREATE INDEX
+INSERT INTO inferred VALUES ('a', 'x', 1, 1), ('A', 'y', 2, 1) ON CONFLICT (lower((a)::text)) WHERE (((b)::text = ANY ((ARRAY['x'::character varying, 'y'::character varying])::text[])) AND (n > '-1'::integer) AND (price > (0)::numeric)) DO NOTHING RETURNING n;
+--> INSERT 0 1 (n 23)
+--> ["1"]
+INSERT INTO inferred VALUES ('b', 'X', 1, 1) ON CONFLICT (n, upper(b)) WHERE n > 0 AND a <> '' DO UPDATE SET price = 2 RETURNING a;
+--> INSERT 0 1 (a 1043)
+--> ["a"]
+INSERT INTO inferred DEFAULT VALUES ON CONFLICT ((n::text), upper(b)) WHERE a <> '' DO NOTHING;
+--> ERROR 42P10
+INSERT INTO inferred DEFAULT VALUES ON CONFLICT (lower(a)) WHERE b IN ('x', 'y') DO NOTHING;
+--> ERROR 42P10

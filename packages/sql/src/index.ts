@@ -50,3 +50,4 @@ export { clausesOfQuery } from './text-search/match.ts';
 export { textTokens } from './text-search/tokens.ts';
 export { eachLexeme, textSearchConfigs } from './types/tsvector.ts';
 export { collationLocale, collationNames, isCollatable } from './types/collations.ts';
+export { toName } from './types/strings.ts';

@@ -273,7 +273,10 @@ export class TableDraft {
     // A string keeps its type when that of the column changes.
     const shown =
       text && (literal?.sval ?? literal?.isnull) ? `${text}::${formatType(type, -1)}` : text;
-    if (expression !== undefined) this.compile(expression, { kind: 'DEFAULT expression', column });
+    // The sequences of new columns do not exist before `finish`.
+    const isEarly = [...this.sequences.keys()].some((sequence) => text?.includes(sequence));
+    if (expression !== undefined && !isEarly)
+      this.compile(expression, { kind: 'DEFAULT expression', column });
     this.change(
       name,
       { default: undefined, defaultExpression: undefined },

@@ -49,7 +49,15 @@ export function bindingSchema(
         ? undefined
         : systemTables().get(`${schema}.${name}`)?.columns,
     oidOf: oidOfCollection,
-    collectionOf: (oid) => names.relations.relation(oid)?.collection,
+    // After a schema change, a search is cheaper than listing the relations again.
+    collectionOf(oid) {
+      const found = names.hasRelations
+        ? undefined
+        : catalog
+            .collections(statement.scope.session.namespace)
+            .find((each) => each.sql?.sequence !== undefined && oidOfCollection(each) === oid);
+      return found ?? names.relations.relation(oid)?.collection;
+    },
     parse(text) {
       const tree = names.parse(text);
       for (const reference of names.hasPlainPath ? [] : referencesIn(tree))

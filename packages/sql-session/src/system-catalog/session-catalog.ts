@@ -16,6 +16,7 @@ import {
   qualifiedName,
   quoteIdentifier,
   sqlError,
+  toName,
   typeByName,
   typeByOid,
   type ObjectKind,
@@ -132,6 +133,11 @@ export class SessionCatalog implements SqlCatalog {
   get usedTemporarySchema(): string | undefined {
     const { temporarySchema, existing } = this.path;
     return existing.has(temporarySchema ?? '') ? temporarySchema : undefined;
+  }
+
+  /** Whether this version of the catalog has been listed. */
+  get hasRelations(): boolean {
+    return cached.has(this.whole);
   }
 
   get relations(): Relations {
@@ -258,7 +264,7 @@ export class SessionCatalog implements SqlCatalog {
     if (qualifier !== undefined) this.#mustSchema(parseQualifiedName(qualifier)[0]!);
     if (kind === 'regtype') return this.#typeOid(text);
     if (/^reg(proc|oper)/.test(kind)) return this.#routineOid(kind, text);
-    const [name, schema] = parseQualifiedName(text).reverse() as [string, string?];
+    const [name, schema] = parseQualifiedName(text).map(toName).reverse() as [string, string?];
     if (kind === 'regnamespace')
       return this.relations.schemas.includes(name) ? oidOfSchema(name) : undefined;
     if (kind === 'regrole') return name === this.userName ? ownerOid : undefined;

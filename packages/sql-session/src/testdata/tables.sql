@@ -682,3 +682,13 @@ INSERT INTO inferred DEFAULT VALUES ON CONFLICT ((n::text), upper(b)) WHERE a <>
 --> ERROR 42P10
 INSERT INTO inferred DEFAULT VALUES ON CONFLICT (lower(a)) WHERE b IN ('x', 'y') DO NOTHING;
 --> ERROR 42P10
+CREATE TABLE twice (id serial, other int DEFAULT nextval('twice_id_seq'));
+--> CREATE TABLE
+INSERT INTO twice DEFAULT VALUES RETURNING *;
+--> INSERT 0 1 (id 23, other 23)
+--> ["1","2"]
+ALTER TABLE twice RENAME TO a_name_that_has_more_than_sixty_three_bytes_is_cut_off_in_a_string_too;
+--> ALTER TABLE
+SELECT 'a_name_that_has_more_than_sixty_three_bytes_is_cut_off_in_a_string_too'::regclass::text;
+--> SELECT 1 (text 25)
+--> ["a_name_that_has_more_than_sixty_three_bytes_is_cut_off_in_a_str"]

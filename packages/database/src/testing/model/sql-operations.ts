@@ -179,7 +179,11 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
 function renameColumn(
   name: string,
   [from, to]: readonly [string, string],
-  { unique, isChecked, deferred }: Readonly<Record<'unique' | 'isChecked', boolean>>,
+  {
+    unique,
+    isChecked,
+    deferred,
+  }: Readonly<Record<'unique' | 'isChecked', boolean>> & { readonly deferred?: unknown },
 ): Statement {
   const constraints = [
     ...(unique ? ['key'] : []),

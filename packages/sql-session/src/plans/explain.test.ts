@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { withDatabase } from '@themisdb/database/testing';
+import { TestConnection } from '../testing/sql-connection.ts';
 import { withCountingSql } from '../testing/rows-read.ts';
 
 const shop = [
@@ -119,4 +121,14 @@ test('an advised index can be created as it is printed, and is then used', () =>
       await sql.rows(...advice);
       expect.soft((await measure(`SELECT * FROM ${rest}`)).rowsRead, rest).toBeLessThan(20);
     }
+  }));
+
+test('EXPLAIN EXECUTE shows the plan of a prepared statement, and does not run it', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(
+      'CREATE TABLE t (n int); INSERT INTO t VALUES (1); PREPARE remove AS DELETE FROM t WHERE n = $1',
+    );
+    expect(await sql.must('EXPLAIN EXECUTE remove(1)')).toContain('Delete on t');
+    expect(await sql.must('EXECUTE remove(1)')).toBe('DELETE 1');
   }));

@@ -234,7 +234,17 @@ async function execute(
   parsed: ParsedStatement,
   { name = '', params = [] }: pg.ExecuteStmt,
 ): Promise<PreparedStatement> {
-  const statement = target.statements.named(name);
+  let statement = target.statements.named(name);
+  if ('ExplainStmt' in parsed.tree) {
+    if (statement.parsed === undefined || statement.isSessionCommand)
+      throw unsupported('EXPLAIN of this statement', 'Explain a SELECT, INSERT, UPDATE or DELETE.');
+    const explain = { ExplainStmt: { ...parsed.tree.ExplainStmt, query: statement.parsed.tree } };
+    statement = await target.prepareParsed(
+      statement.source,
+      { ...statement.parsed, tree: explain },
+      statement.prepared.parameterTypes,
+    );
+  }
   const { parameterTypes, columns } = statement.prepared;
   if (params.length !== parameterTypes.length) {
     throw sqlError('42601', `wrong number of parameters for prepared statement "${name}"`, {
@@ -370,7 +380,8 @@ export function prepareCommand(
     return command(() => discard(target, tree.DiscardStmt.target!.replace('DISCARD_', '')));
   // Connection pools send UNLISTEN, although nothing can listen.
   if ('UnlistenStmt' in tree) return command(() => 'UNLISTEN');
-  if ('ExecuteStmt' in tree) return execute(target, source, parsed, tree.ExecuteStmt);
+  const inner = 'ExplainStmt' in tree ? tree.ExplainStmt.query! : tree;
+  if ('ExecuteStmt' in inner) return execute(target, source, parsed, inner.ExecuteStmt);
   if ('CopyStmt' in tree && target.copyChannel !== undefined)
     return command((_, signal) => copy(target, source, parsed, tree.CopyStmt, signal));
   if ('FetchStmt' in tree) return fetch(target, tree.FetchStmt);

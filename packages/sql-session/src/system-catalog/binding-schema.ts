@@ -71,5 +71,7 @@ function schemaOfStatement(statement: RunningStatement): SqlSchema {
   return bindingSchema(
     statement,
     statement.transaction?.catalog ?? statement.scope.session.catalog,
+    // Definitions show their constants in the session's formats.
+    { ...contextOf(statement), formats: statement.scope.context.formats },
   );
 }

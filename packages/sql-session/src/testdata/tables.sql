@@ -692,3 +692,10 @@ ALTER TABLE twice RENAME TO a_name_that_has_more_than_sixty_three_bytes_is_cut_o
 SELECT 'a_name_that_has_more_than_sixty_three_bytes_is_cut_off_in_a_string_too'::regclass::text;
 --> SELECT 1 (text 25)
 --> ["a_name_that_has_more_than_sixty_three_bytes_is_cut_off_in_a_str"]
+CREATE TABLE terms (length interval DEFAULT '3 years');
+--> CREATE TABLE
+SET IntervalStyle = iso_8601;
+--> SET
+SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = 'terms'::regclass;
+--> SELECT 1 (pg_get_expr 25)
+--> ["'P3Y'::interval"]

@@ -115,6 +115,8 @@ async function measure(
     .slice(0, operation === 'add' ? 1 : 2)
     .map((shard, n) => ({ shard, at: 0.3 * (n + 1) }));
   const forecasts: Forecast[] = [];
+  const sender = await cluster.leader(source);
+  const cpuBefore = sender.cpuSeconds();
   const beganMs = performance.now();
   const watch = async (forecast: Forecast): Promise<void> => {
     if (Math.floor(10 * forecast.done) > Math.floor(10 * (forecasts.at(-1)?.done ?? 0)))
@@ -131,6 +133,7 @@ async function measure(
       : replaceFollower(cluster, joining, watch);
   const during = await trafficDuring(load, moving);
   const endMs = await moving;
+  const cpuSeconds = sender.cpuSeconds() - cpuBefore;
   const tookSeconds = (endMs - beganMs) / 1000;
   console.error(`  the move took ${tookSeconds.toFixed(1)} s`);
   const after = await trafficDuring(load, sleep(seconds * 1000));
@@ -145,6 +148,15 @@ async function measure(
   const usual = (before.perSecond + after.perSecond) / 2;
   return [
     line(megabytes / tookSeconds, 'MB/s', 'rate'),
+    ...(context.killLeaders
+      ? []
+      : [
+          line(
+            (1000 * cpuSeconds) / megabytes,
+            'ms/MB',
+            'CPU time of the leader, with that for clients',
+          ),
+        ]),
     ...Object.entries({ before, during, after }).map(([when, traffic]) =>
       trafficLine(when, traffic),
     ),

@@ -66,7 +66,7 @@ import { InPlaceSplit, type SplitNodes } from './moves/in-place-split.ts';
 import { RangeMover, type MoveStep, type RangeMove } from './moves/range-mover.ts';
 import { PessimisticTransaction, type PessimisticDeps } from './pessimistic-transaction.ts';
 import { DistributedView, viewOf, type DistributedViewDeps } from './read/distributed-view.ts';
-import { collectionVersion, DistributedEngine, scanCached, scanRegion } from './read/engine.ts';
+import { collectionVersion, DistributedEngine, scanColumns, scanRegion } from './read/engine.ts';
 import { Fragments, runOnShards } from './read/fragments.ts';
 import { DistributedReader } from './read/reader.ts';
 import { SnapshotProvider } from './read/snapshot-provider.ts';
@@ -630,7 +630,7 @@ export class Coordinator implements Store, ChangeFeed {
       visibleUpTo: () => undefined,
       runOnShards,
       collectionVersion,
-      scanCached,
+      scanColumns,
       awaitRemovals: (state, keys) =>
         awaitRemovalsOptimistically(this.#pessimisticDeps, state, keys),
       bulk: {

@@ -64,7 +64,7 @@ export class NodeReplicas {
     const loadedBytesMax =
       options.isStandalone === true ? standaloneLogBytesMax : loadedLogBytesMax;
     this.#logReader = new LogReader(options.wal, options.wal.stats().liveBytes > loadedBytesMax);
-    const { pageCacheBytes: pages = 512 * mebibyte } = options;
+    const { columnCacheBytes: pages = 512 * mebibyte } = options;
     this.#budgets = {
       logCache: new MemoryBudget(options.logCacheBytes ?? 64 * mebibyte),
       pending: new MemoryBudget(options.pendingBytesMax ?? 128 * mebibyte),

@@ -16,7 +16,7 @@ import { ticksOf, type Timing } from './timing.ts';
 /** Options shared by all replicas of a node. */
 export interface SharedOptions extends Pick<
   OpenMachineOptions,
-  'env' | 'engine' | 'pageCacheBytes' | 'recentWritesBytes'
+  'env' | 'engine' | 'columnCacheBytes' | 'recentWritesBytes'
 > {
   /** The caller opens the WAL, and closes it after the replicas. */
   readonly wal: Wal;
@@ -81,7 +81,7 @@ export async function makeReplica(
   const { env, wal, shard = 1, signal, rebuild = false } = options;
   const members = options.members ?? [nodeId];
   const firstMembers = firstMembership(members, options.learners);
-  const opening = openMachine({ ...options, pageCacheBytes: budgets.pages });
+  const opening = openMachine({ ...options, columnCacheBytes: budgets.pages });
   // A failure is reported through `opening`.
   const applied = opening.then((opened) => opened.machine.applied.index).catch(() => Infinity);
   const [{ store, machine }, logged] = await Promise.all([

@@ -103,3 +103,4 @@ export { slotsMax } from './catalog/row-layout.ts';
 export type * from './contract/loader.ts';
 export type { StagingCalls } from './contract/staging.ts';
 export { formatVersion } from './format/versions.ts';
+export type * from './contract/columns.ts';

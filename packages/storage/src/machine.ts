@@ -118,7 +118,7 @@ export class ShardMachine implements StateMachine {
       clock,
       counters,
       keyFilters,
-      pages,
+      columns,
       recent,
       statistics,
       views,
@@ -135,7 +135,7 @@ export class ShardMachine implements StateMachine {
     statistics.replace(recovered.statistics);
     keyFilters.clear();
     keyFilters.restartPeriods(applied.timestamp);
-    pages.clear();
+    columns.clear();
     this.#context.collectionVersions.clear();
     recent.restart(applied.index);
     this.#context.ids.set(recovered.ids);

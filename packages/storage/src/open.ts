@@ -27,8 +27,7 @@ import { readPrepared, recover, type Recovered } from './log/recovery.ts';
 import { ShardMachine } from './machine.ts';
 import { CollectionVersions } from './mvcc/collection-versions.ts';
 import { KeyFilters } from './mvcc/key-filter.ts';
-import { PageCache } from './mvcc/page-cache.ts';
-import { pagedScan } from './mvcc/paged-scan.ts';
+import { ColumnCache } from './mvcc/columns/column-cache.ts';
 import { ReadView, ReadViews } from './mvcc/read-views.ts';
 import { RecentWrites } from './mvcc/recent-writes.ts';
 import { defaultRetention, type Retention } from './mvcc/shard-state.ts';
@@ -47,6 +46,7 @@ import { KeyMaker } from './transaction/key-maker.ts';
 import { RetryPriority } from './transaction/retry-priority.ts';
 import { ShardSplits } from './participant/splits.ts';
 import { StagingAreas } from './participant/staging-areas.ts';
+import { scanSegments } from './mvcc/segment-scan.ts';
 
 export interface OpenMachineOptions {
   readonly env: Env;
@@ -69,7 +69,9 @@ export interface OpenMachineOptions {
    * Memory for records that scans have read, or a budget shared with other stores. Default 512 MiB; 0 for
    * none.
    */
-  readonly pageCacheBytes?: number | MemoryBudget | undefined;
+  readonly columnCacheBytes?: number | MemoryBudget | undefined;
+  /** The rows in a segment of the column cache. Default 8,192. */
+  readonly segmentRows?: number | undefined;
   /**
    * The memory for search indexes and adjacency lists, or a budget shared with other stores. Default 4 GiB.
    */
@@ -174,7 +176,7 @@ function makeContext(
     statistics: recovered.statistics,
     keyMaker: new KeyMaker(env.random),
     keyFilters: keyFiltersOf(recovered),
-    pages: new PageCache(options.pageCacheBytes ?? 512 * 1024 * 1024),
+    columns: new ColumnCache(options.columnCacheBytes ?? 512 * 1024 * 1024, options.segmentRows),
     collectionVersions: new CollectionVersions(),
     ids: new StoredIds(recovered.ids),
     retained: { current: recovered.retained },
@@ -195,8 +197,8 @@ function makeContext(
       const at = { index: view.index, current: views.current.index };
       return Promise.resolve(whole.collectionVersions.of(id, at)?.toString());
     },
-    scanCached: (view, collection) =>
-      Promise.resolve(pagedScan({ view, snapshot: () => view.snapshot() }, whole, collection)),
+    scanColumns: (view, range, sources) =>
+      Promise.resolve(scanSegments(whole, view, range, sources)),
     commit: async (state) => {
       clock.observe(state.after);
       return (await whole.pipeline.submit(new TransactionProposal(whole, state))).timestamp;

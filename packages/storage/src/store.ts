@@ -115,7 +115,7 @@ export class ShardStore {
     await this.context.searchIndexes.close();
     this.context.recentStates.clear();
     this.context.views.close();
-    this.context.pages.close();
+    this.context.columns.close();
     this.context.recent.close();
   }
 }

@@ -20,6 +20,7 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   base: { floor: 0 },
   protocol: { floor: 0, beside: ['base'] },
   kv: { floor: 1, node: ['node:zlib'] },
+  columnar: { floor: 1 },
   raft: { floor: 1 },
   sharding: { floor: 1 },
   aql: { floor: 1 },

@@ -9,7 +9,7 @@ import {
   type ScanOptions,
 } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
-import { mergeSorted, type CollectionInfo, type ScanRequest } from '@themisdb/storage';
+import { mergeSorted, type ScanRequest } from '@themisdb/storage';
 import {
   coversRanges,
   decodeCount,
@@ -20,6 +20,7 @@ import {
   KeySpace,
   metaName,
   onShard,
+  ownerOf,
   partsOfRange,
   rangeOf,
   ringRangeOf,
@@ -27,8 +28,9 @@ import {
   spaceOf,
   tokenOfKey,
   virtualShard,
+  type ColumnRows,
+  type ColumnSource,
   type KeyRange,
-  type PagedBatch,
   type TransactionView,
 } from '@themisdb/storage/internal';
 import { viewOf, type DistributedView } from './distributed-view.ts';
@@ -199,24 +201,32 @@ export async function collectionVersion(
   return versions.map(([shard, value]) => `${shard}:${decodeCount(value)}`).join(' ');
 }
 
-/** Scans through the page cache if one shard on this node holds the whole collection. */
-export async function scanCached(
+/** Scans the segments of each shard in ring order, if all of them are on this node. */
+export async function scanColumns(
   given: TransactionView,
-  collection: CollectionInfo,
-  isReadOnly: boolean,
-): Promise<AsyncIterable<PagedBatch> | undefined> {
+  { gte, lt }: KeyRange,
+  sources: readonly ColumnSource[],
+): Promise<AsyncIterable<ColumnRows> | undefined> {
   const view = viewOf(given.snapshot());
-  const states = await coverCollection(view, collection.id);
-  const shards = ownersOf(states.map, view.ringOf(collection.id));
-  // Cached records carry the prefix of their shard, but a write needs `virtualShard`.
-  if (shards.length > 1 || (!isReadOnly && shards[0] !== virtualShard)) return undefined;
-  return states
-    .at(shards[0]!)
-    .scanPages?.(collection)
-    .catch(async (error: unknown) => {
-      await view.recover(error);
-      throw error;
-    });
+  const states = await coverCollection(view, ownerOf(gte));
+  const owners = new Set(ownersOf(states.map, view.ringOf(ownerOf(gte))));
+  if ([...owners].some((shard) => states.at(shard).scanColumns === undefined)) return undefined;
+  const scans: AsyncIterable<ColumnRows>[] = [];
+  try {
+    for (const { shard, ...range } of partsOfRange(states.map, gte, lt)) {
+      if (!owners.has(shard)) continue;
+      const scan = await states.at(shard).scanColumns!(range, sources);
+      if (scan === undefined) return undefined;
+      scans.push(scan);
+    }
+  } catch (error) {
+    await view.recover(error);
+    throw error;
+  }
+  async function* inTurn(): AsyncIterable<ColumnRows> {
+    for (const scan of scans) yield* scan;
+  }
+  return scans.length === 1 ? scans[0] : inTurn();
 }
 
 /**

@@ -15,6 +15,7 @@ const required: Record<
   getMany: 'entity:read',
   prefetch: 'entity:write',
   scan: 'entity:read',
+  scanColumns: 'entity:read',
   scanIndex: 'entity:read',
   edges: 'entity:read',
   search: 'entity:read',

@@ -1,43 +1,45 @@
 import type { Awaitable, Value, ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import type {
-  Catalog,
-  CollectionInfo,
-  EdgeLists,
-  EdgeRequest,
-  EncodedRows,
-  FragmentReads,
-  IdempotencyRecord,
-  IndexEntry,
-  IndexInfo,
-  IndexRange,
-  InsertOptions,
-  LoadOptions,
-  LockMode,
-  NodeRows,
-  PointRange,
-  Points,
-  PointsOrTotals,
-  PointTotals,
-  PutOptions,
-  RefusedRow,
-  RowLoader,
-  RunContent,
-  Savepoint,
-  ScanRequest,
-  SearchHit,
-  SearchRequest,
-  SeriesWrite,
-  SeriesWritten,
-  StatementClock,
-  StoredRecord,
-  Timestamp,
-  Transaction,
-  WaitPolicy,
-  WriteIntent,
-  WriteOptions,
-  WriteResult,
-  WriteStatement,
+import {
+  hasServerKeys,
+  type Catalog,
+  type CollectionInfo,
+  type ColumnPath,
+  type EdgeLists,
+  type EdgeRequest,
+  type EncodedRows,
+  type FragmentReads,
+  type IdempotencyRecord,
+  type IndexEntry,
+  type IndexInfo,
+  type IndexRange,
+  type InsertOptions,
+  type LoadOptions,
+  type LockMode,
+  type NodeRows,
+  type PointRange,
+  type Points,
+  type PointsOrTotals,
+  type PointTotals,
+  type PutOptions,
+  type RefusedRow,
+  type RowLoader,
+  type RunContent,
+  type Savepoint,
+  type ScanRequest,
+  type SearchHit,
+  type SearchRequest,
+  type SeriesWrite,
+  type SeriesWritten,
+  type StatementClock,
+  type StoredRecord,
+  type Timestamp,
+  type Transaction,
+  type WaitPolicy,
+  type WriteIntent,
+  type WriteOptions,
+  type WriteResult,
+  type WriteStatement,
 } from '@themisdb/storage';
 import { withoutHiddenNames } from './hidden-names.ts';
 import { mustBeAllowed, type Authorizer } from './permission.ts';
@@ -153,6 +155,17 @@ export class AuthorizedTransaction implements Transaction {
   scan(collection: CollectionInfo, request?: ScanRequest): AsyncIterableIterator<StoredRecord[]> {
     this.#checkRead(collection);
     return this.inner.scan(collection, request);
+  }
+
+  scanColumns(
+    collection: CollectionInfo,
+    paths: readonly ColumnPath[],
+  ): ReturnType<Transaction['scanColumns']> {
+    this.#checkRead(collection);
+    // Decrypted values are never cached.
+    return hasServerKeys(collection)
+      ? Promise.resolve(undefined)
+      : this.inner.scanColumns(collection, paths);
   }
 
   scanIndex(

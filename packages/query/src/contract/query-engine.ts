@@ -458,6 +458,8 @@ export interface ProfiledNode {
   readonly graph?: Readonly<GraphReads>;
   /** Statistics per shard, if this part of the query was sent to all shards for execution. */
   readonly shards?: readonly ShardWork[];
+  /** The values that were computed row by row within batches of columns, for lack of a kernel. */
+  readonly rowWise?: number;
   /** The bytes that the operator, or its fragments, wrote to temporary files. Present only if it spilled. */
   readonly spilledBytes?: number;
 }

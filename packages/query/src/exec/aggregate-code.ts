@@ -13,7 +13,7 @@ export function mustAggregate(name: string): AggregateFunction {
 }
 
 /** Describes how an accumulator's memory grows with its values. See `AggregateCode`. */
-export function growthOf(name: string): Omit<AggregateCode, 'register' | 'value' | 'aggregate'> {
+export function growthOf(name: string): Omit<AggregateCode, 'register' | 'input' | 'aggregate'> {
   const sql = parseSqlAggregate(name);
   const isPlain = sql?.isPlain === true;
   const collects =

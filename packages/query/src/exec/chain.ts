@@ -1,10 +1,11 @@
 import { andThen, thenReturn, type Awaitable, type Value } from '@themisdb/base';
 
-import type { Batches, Operator, Origin, Row, Run } from './operator.ts';
+import type { AnyBatches, AnyOperator, Batches, Origin, Row, Run } from './operator.ts';
+import { asRows } from './batches.ts';
 
 /** The operators of one (sub)query, and the register its RETURN fills. */
 export interface Chain {
-  readonly operators: readonly Operator[];
+  readonly operators: readonly AnyOperator[];
   /** `undefined` for a query that returns nothing. */
   readonly result: number | undefined;
 }
@@ -16,19 +17,56 @@ export function openChain(chain: Chain, row: Row, run: Run): Batches {
 
 /** Runs a chain of operators on a batch of input rows, and takes ownership of them. */
 export function openChainOn(chain: Chain, rows: Row[], run: Run, origin: Origin): Batches {
-  const input = new SingleBatch(() => Promise.resolve({ done: false, value: rows }));
-  return openChainOver(chain, input, run, origin);
+  return openChainOver(chain, streamOf(rows), run, origin);
+}
+
+export function streamOf(rows: Row[]): Batches {
+  return new SingleBatch(() => Promise.resolve({ done: false, value: rows }));
+}
+
+/** Runs one operator on some rows, as a part of another operator. */
+export function openOperator(
+  operator: AnyOperator,
+  rows: Row[],
+  run: Run,
+  origin: Origin,
+): AnyBatches {
+  return operator.open(streamOf(rows), run, origin);
 }
 
 /** Runs a chain of operators on a stream. */
 export function openChainOver(chain: Chain, input: Batches, run: Run, origin: Origin): Batches {
+  const stream = openColumns(chain, input, run, origin, false);
+  return chain.operators.reduce(emitsColumns, false) ? asRows(stream, run) : (stream as Batches);
+}
+
+/** Like `openChainOver`, for a caller that takes columns. */
+export function openColumns(
+  chain: Chain,
+  input: AnyBatches,
+  run: Run,
+  origin: Origin,
+  hasColumns: boolean,
+): AnyBatches {
   let stream = input;
+  let mayHaveColumns = hasColumns;
   for (const operator of chain.operators) {
-    stream = operator.open(stream, run, origin);
+    stream =
+      'columns' in operator
+        ? operator.open(stream, run, origin)
+        : operator.open(mayHaveColumns ? asRows(stream, run) : (stream as Batches), run, origin);
+    mayHaveColumns = emitsColumns(mayHaveColumns, operator);
     if (run.profiler !== undefined)
       stream = run.profiler.measure(operator.nodeId, stream, run.counters);
   }
   return stream;
+}
+
+function emitsColumns(receivesThem: boolean, operator: AnyOperator): boolean {
+  return (
+    'columns' in operator &&
+    (operator.columns === 'makes' || (operator.columns === 'passes' && receivesThem))
+  );
 }
 
 /** Whether a chain turns one row into at most one, so that `singleResult` can run it. */
@@ -36,7 +74,7 @@ export function isSingleRow(chain: Chain, run: Run): boolean {
   return run.profiler === undefined && chain.operators.every(mapsRow);
 }
 
-const mapsRow = ({ mapRow }: Operator): boolean => mapRow !== undefined;
+const mapsRow = ({ mapRow }: AnyOperator): boolean => mapRow !== undefined;
 
 /** Streams the result values of a chain. */
 export function openResults(chain: Chain, row: Row, run: Run): AsyncIterableIterator<Value[]> {

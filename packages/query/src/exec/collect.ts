@@ -1,15 +1,13 @@
+import { Columns } from '@themisdb/columnar';
 import { compareValues, type Value } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import { KeyTable } from '../runtime/key-table.ts';
 import { equal } from '../runtime/large-value.ts';
 import { MergeSorter } from '../runtime/merge-sort.ts';
-import { valuesKey, type ValueKey } from '../runtime/value-key.ts';
 import { rebatch } from './chain.ts';
 import { GroupOverflow } from './group-overflow.ts';
 import {
   addRow,
   finishGroups,
-  groupBytes,
   keepsInputs,
   readInputs,
   startGroup,
@@ -17,12 +15,24 @@ import {
   type Group,
 } from './group.ts';
 import { HeldMemory } from './memory.ts';
-import type { Batches, Operator, Origin, Row, Run } from './operator.ts';
+import type {
+  AnyBatches,
+  Batch,
+  Batches,
+  ColumnOperator,
+  Operator,
+  Origin,
+  Row,
+  Run,
+} from './operator.ts';
+import { Groups } from './groups.ts';
+import { asColumns, rowsOf } from './batches.ts';
 
 /** Hash aggregation for COLLECT. The input may be in any order. */
-export function makeHashCollect(deps: CollectDeps): Operator {
+export function makeHashCollect(deps: CollectDeps): ColumnOperator {
   return {
     nodeId: deps.nodeId,
+    columns: 'passes',
     open: (input, run, origin) => hashGroups(input, deps, run, origin),
   };
 }
@@ -30,7 +40,12 @@ export function makeHashCollect(deps: CollectDeps): Operator {
 /** A shard sends the inputs that its aggregates keep when they take this much memory, so that they fit into one message. */
 const partialBytesMax = 16 * 1024 * 1024;
 
-async function* hashGroups(input: Batches, deps: CollectDeps, run: Run, origin: Origin): Batches {
+async function* hashGroups(
+  input: AnyBatches,
+  deps: CollectDeps,
+  run: Run,
+  origin: Origin,
+): AnyBatches {
   const { pausable } = run;
   const { blockBytes } = run.memory;
   const held = new HeldMemory(run.memory);
@@ -38,56 +53,59 @@ async function* hashGroups(input: Batches, deps: CollectDeps, run: Run, origin: 
   // The partial state of such an aggregate is a single value, so it is emitted in parts instead of being spilled.
   const emitsEarly = keepsAny && deps.stage === 'partial';
   const maySpill = !emitsEarly && (keepsAny || deps.groups.length > 0);
-  let groups = new Groups(deps);
-  for (const values of deps.fixedGroups ?? [])
-    groups.add(valuesKey(values, run.context), startGroup(values, deps));
-  let overflow: GroupOverflow | undefined;
-  let bytes = 0;
-  const charge = (): void => {
+  let groups = new Groups(deps, run);
+  for (const values of deps.fixedGroups ?? []) groups.find(values, true, run.context);
+  let overflow = undefined as GroupOverflow | undefined;
+  const charge = (bytes: number): number => {
     held.charge(bytes);
-    bytes = 0;
     if (maySpill && !held.fits()) overflow ??= new GroupOverflow(deps, run);
+    return 0;
   };
   const inputs: Value[] = [];
+  const addRows = async (rows: Batch): Promise<void> => {
+    let bytes = 0;
+    await groups.prepareForRows();
+    for (let i = 0; i < rows.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
+      try {
+        readInputs(rows[i]!, deps, pausable, inputs);
+        const values = groupValues(rows[i]!, deps, pausable);
+        const group = groups.find(values, overflow === undefined, pausable);
+        bytes +=
+          groups.takeBytes() +
+          (overflow?.add(values, inputs, group) ?? addRow(inputs, group!, deps, pausable));
+        if (bytes >= blockBytes) bytes = charge(bytes);
+      } catch (error) {
+        run.interrupted(error);
+      }
+    }
+    charge(bytes);
+    if (overflow !== undefined) await overflow.flush();
+  };
   try {
     for await (const batch of input) {
-      for (let i = 0; i < batch.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
-        const row = batch[i]!;
-        try {
-          readInputs(row, deps, pausable, inputs);
-          let group = groups.whole;
-          let values = group?.values;
-          if (values === undefined) {
-            values = groupValues(row, deps, pausable);
-            const key = valuesKey(values, pausable);
-            group = groups.table.get(key);
-            if (group === undefined && overflow === undefined) {
-              groups.add(key, (group = startGroup(values, deps)));
-              bytes += groupBytes(group);
-            }
-          }
-          if (overflow === undefined) bytes += addRow(inputs, group!, deps, pausable);
-          else bytes += overflow.add(values, inputs, group);
-          if (bytes >= blockBytes) charge();
-        } catch (error) {
-          run.interrupted(error);
-        }
-      }
-      charge();
-      if (overflow !== undefined) await overflow.flush();
-      if (emitsEarly && (held.bytes > partialBytesMax || !held.fits(3 * held.bytes))) {
-        for (const part of rebatch(groups.list, run))
+      const takesColumns =
+        overflow === undefined && (batch instanceof Columns || groups.hasColumns);
+      for (const rows of takesColumns && (await groups.tryAdd(asColumns(batch), held))
+        ? [undefined]
+        : rowsOf(batch, run)) {
+        if (rows === undefined) charge(groups.takeBytes());
+        else await addRows(rows);
+        if (run.checkpoint()) await run.pause();
+        if (!emitsEarly || (held.bytes <= partialBytesMax && held.fits(3 * held.bytes))) continue;
+        for (const part of rebatch(await groups.list(), run))
           yield await finishGroups(part, deps, run, origin);
-        groups = new Groups(deps);
+        groups = new Groups(deps, run);
         held.release();
       }
     }
-    let { list } = groups;
+    const finished = overflow === undefined ? groups.tryColumns(origin) : undefined;
+    if (finished !== undefined) return yield* finished;
+    let list = await groups.list();
     if (overflow !== undefined) {
-      groups = new Groups(deps);
+      groups = new Groups(deps, run);
       return yield* overflow.finish(list, held, origin);
     }
-    if (deps.ordered && list.length > 1) list = await run.finish(groups.sorter!.finish(pausable));
+    if (deps.ordered && list.length > 1) list = await sorted(list, run);
     for (const batch of rebatch(list, run)) yield await finishGroups(batch, deps, run, origin);
   } finally {
     held.release();
@@ -95,26 +113,13 @@ async function* hashGroups(input: Batches, deps: CollectDeps, run: Run, origin: 
   }
 }
 
-/** The groups in memory. */
-class Groups {
-  readonly table = new KeyTable<Group>();
-  /** In the order of their first rows. */
-  readonly list: Group[] = [];
-  /** The only group of a COLLECT without group expressions. */
-  readonly whole: Group | undefined;
-
-  readonly sorter: MergeSorter<Group> | undefined;
-
-  constructor(deps: CollectDeps) {
-    if (deps.ordered) this.sorter = new MergeSorter(byValues);
-    if (deps.groups.length === 0) this.list.push((this.whole = startGroup([], deps)));
+async function sorted(groups: readonly Group[], run: Run): Promise<Group[]> {
+  const sorter = new MergeSorter(byValues);
+  for (const group of groups) {
+    sorter.add(group);
+    if (run.pausable.work(20)) await run.pause();
   }
-
-  add(key: ValueKey, group: Group): void {
-    this.table.set(key, group);
-    this.list.push(group);
-    this.sorter?.add(group);
-  }
+  return await run.finish(sorter.finish(run.pausable));
 }
 
 function byValues(a: Group, b: Group): number {
@@ -126,8 +131,8 @@ function byValues(a: Group, b: Group): number {
 }
 
 function groupValues(row: Row, { groups }: CollectDeps, context: EvaluationContext): Value[] {
-  if (groups.length === 1) return [groups[0]!.value(row, context)];
-  return groups.map((group) => group.value(row, context));
+  if (groups.length === 1) return [groups[0]!.input.value(row, context)];
+  return groups.map((group) => group.input.value(row, context));
 }
 
 /** Streaming aggregation for COLLECT over grouped input. It holds one group at a time. */
@@ -194,11 +199,15 @@ function isGroupOf(
 }
 
 /** COLLECT WITH COUNT INTO, without groups. */
-export function makeCountCollect(nodeId: number, register: number): Operator {
-  return { nodeId, open: (input, _run, origin) => countRows(input, register, origin) };
+export function makeCountCollect(nodeId: number, register: number): ColumnOperator {
+  return {
+    nodeId,
+    columns: 'takes',
+    open: (input, _run, origin) => countRows(input, register, origin),
+  };
 }
 
-async function* countRows(input: Batches, register: number, origin: Origin): Batches {
+async function* countRows(input: AnyBatches, register: number, origin: Origin): Batches {
   let count = 0;
   for await (const batch of input) count += batch.length;
   const row = origin.row.slice();

@@ -1,13 +1,15 @@
+import { Columns } from '@themisdb/columnar';
 import type { Value } from '@themisdb/base';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { KeySet } from '../runtime/key-table.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import { keyOf } from '../runtime/value-key.ts';
-import { openResults, type Chain } from './chain.ts';
+import { openColumns, openResults, streamOf, type Chain } from './chain.ts';
 import { mapRows } from './map-rows.ts';
 import { HeldMemory } from './memory.ts';
-import type { Row, Run } from './operator.ts';
+import type { ColumnOperator, Row, Run } from './operator.ts';
 import type { Reader, Source } from './scan.ts';
+import { asRows } from './batches.ts';
 
 /** Puts each item of a source into one register. */
 export function valueReader(register: number): Reader<Value> {
@@ -15,11 +17,26 @@ export function valueReader(register: number): Reader<Value> {
 }
 
 /** The results of several chains, one after another. */
-export function derivedSource(chains: readonly Chain[]): Source<Value> {
+export function makeDerived(
+  nodeId: number,
+  register: number,
+  chains: readonly Chain[],
+): ColumnOperator {
   return {
-    isEager: true,
-    async *open(outer, run) {
-      for (const chain of chains) yield* openResults(chain, outer.slice(), run);
+    nodeId,
+    columns: 'makes',
+    async *open(input, run) {
+      for await (const outers of asRows(input, run))
+        for (const outer of outers)
+          for (const chain of chains) {
+            const [row, { result }] = [outer.slice(), chain];
+            for await (const batch of openColumns(chain, streamOf([row]), run, { row }, false))
+              if (result !== undefined)
+                yield batch instanceof Columns
+                  ? Columns.of([outer], batch.length).with([register], [batch.column(result)])
+                  : batch.map((inner) => outer.with(register, inner[result]!));
+            if (run.checkpoint()) await run.pause();
+          }
     },
   };
 }

@@ -1,31 +1,64 @@
+import { Columns, type Vector } from '@themisdb/columnar';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import type { Batches, Operator, Row, Run } from './operator.ts';
+import type { AnyBatch, AnyBatches, ColumnOperator, Row, Run } from './operator.ts';
+import { truthy } from '../runtime/convert.ts';
+import { positionsWhere } from './vectors/apply-closure.ts';
+import { rowsOf } from './batches.ts';
+import type { Calculation } from './vectors/calculation.ts';
 
 export type Test = (row: Row, context: EvaluationContext) => boolean;
 
-/** FILTER: keeps the rows for which the condition is truthy. */
-export function makeFilter(nodeId: number, test: Test): Operator {
-  return { nodeId, open: (input, run) => filterRows(input, test, run) };
+/** A row passes if all are truthy. Each is evaluated only for the rows that have passed the earlier ones. */
+export type Conditions = readonly Calculation[];
+
+export function testOf(conditions: Conditions): Test | undefined {
+  const values = conditions.map(({ value }) => value);
+  const [first, second] = values;
+  if (first === undefined) return undefined;
+  if (second === undefined) return (row, context) => truthy(first(row, context));
+  return (row, context) => {
+    for (let i = 0; i < values.length; i++) if (!truthy(values[i]!(row, context))) return false;
+    return true;
+  };
 }
 
-async function* filterRows(input: Batches, test: Test, run: Run): Batches {
+export function makeFilter(nodeId: number, conditions: Conditions): ColumnOperator {
+  return {
+    nodeId,
+    columns: 'passes',
+    async *open(input, run) {
+      for await (const batch of input) yield* filterBatch(batch, conditions, run);
+    },
+  };
+}
+
+/** Yields the rows of a batch that pass. */
+export async function* filterBatch(given: AnyBatch, conditions: Conditions, run: Run): AnyBatches {
+  let batch = given;
+  let done = 0;
+  for (; batch instanceof Columns && done < conditions.length; done++) {
+    const results: Vector | undefined = await conditions[done]!.tryVector(batch, run);
+    if (results === undefined) break;
+    const kept = positionsWhere(results, truthy);
+    run.counters.filtered += batch.length - kept.length;
+    run.memory.takeTransient();
+    if (kept.length === 0) return;
+    if (kept.length < batch.length) batch = batch.select(kept);
+  }
+  const test = testOf(conditions.slice(done));
+  if (test === undefined) return yield batch;
   const { pausable } = run;
-  for await (const batch of input) {
+  for (const rows of rowsOf(batch, run)) {
     let kept = 0;
-    for (
-      let i = 0;
-      i < batch.length;
-      i = pausable.mustPause ? await run.advance(i, false) : i + 1
-    ) {
-      const row = batch[i]!;
+    for (let i = 0; i < rows.length; i = pausable.mustPause ? await run.advance(i, false) : i + 1) {
       try {
-        if (test(row, pausable)) batch[kept++] = row;
+        if (test(rows[i]!, pausable)) rows[kept++] = rows[i]!;
       } catch (error) {
         run.interrupted(error);
       }
     }
-    run.counters.filtered += batch.length - kept;
-    batch.length = kept;
-    if (kept > 0) yield batch;
+    run.counters.filtered += rows.length - kept;
+    rows.length = kept;
+    if (kept > 0) yield rows;
   }
 }

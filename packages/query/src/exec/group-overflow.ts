@@ -177,7 +177,8 @@ export class GroupOverflow {
             if (kind === resident) {
               group = residents[residents.length + position]!;
               residents[residents.length + position] = undefined;
-            } else bytes += groupBytes((group = startGroup(keys.slice(0, width), deps)));
+            } else
+              bytes += groupBytes((group = startGroup(keys.slice(0, width), deps)).values, deps);
             this.#countFromNowOn(group);
             done.push({ group, position });
           }

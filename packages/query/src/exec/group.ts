@@ -6,10 +6,11 @@ import { mustBeComparableAtOnce } from '../runtime/large-value.ts';
 import type { Accumulator, AggregateFunction } from '../functions/index.ts';
 import { mapRows } from './map-rows.ts';
 import type { Origin, Row, Run } from './operator.ts';
+import type { Calculation } from './vectors/calculation.ts';
 
 export interface CollectDeps {
   readonly nodeId: number;
-  readonly groups: readonly { readonly register: number; readonly value: Evaluate }[];
+  readonly groups: readonly { readonly register: number; readonly input: Calculation }[];
   readonly fixedGroups?: CollectNode['fixedGroups'];
   readonly aggregates: readonly AggregateCode[];
   readonly into: { readonly register: number; readonly value: Evaluate } | undefined;
@@ -20,7 +21,7 @@ export interface CollectDeps {
 }
 export interface AggregateCode {
   readonly register: number;
-  readonly value: Evaluate;
+  readonly input: Calculation;
   readonly aggregate: AggregateFunction;
   /** Whether the accumulator's memory must be tracked. */
   readonly grows: boolean;
@@ -54,7 +55,7 @@ export function readInputs(
   inputs: Value[],
 ): void {
   for (let i = 0; i < aggregates.length; i++) {
-    const value = aggregates[i]!.value(row, context);
+    const value = aggregates[i]!.input.value(row, context);
     // In the stage `whole`, the inputs are partial aggregates from the shards. They need no size check,
     // because each shard has already checked the values that it aggregated.
     inputs[i] =
@@ -97,8 +98,8 @@ export function addRow(
   return bytes + 8 + valueBytes(value);
 }
 
-export function groupBytes({ values, accumulators }: Group): number {
-  let bytes = 200 + accumulators.length * 64;
+export function groupBytes(values: readonly Value[], { aggregates }: CollectDeps): number {
+  let bytes = 200 + aggregates.length * 64;
   for (const value of values) bytes += 8 + valueBytes(value);
   return bytes;
 }

@@ -1,32 +1,47 @@
+import { Columns, concat, sequence, vectorOf, type Vector } from '@themisdb/columnar';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import { compareValues, type Value } from '@themisdb/base';
-import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { KeySet, KeyTable } from '../runtime/key-table.ts';
-import { keyOf, valuesKey, type ValueKey } from '../runtime/value-key.ts';
-import type { Test } from './filter.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { valuesKey, type ValueKey } from '../runtime/value-key.ts';
+import { filterBatch, testOf, type Conditions } from './filter.ts';
 import { mapRows } from './map-rows.ts';
-import { estimateBatchBytes, HeldMemory } from './memory.ts';
-import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
-import type { Reader, Source } from './scan.ts';
+import { HeldMemory } from './memory.ts';
+import type {
+  AnyBatch,
+  AnyBatches,
+  AnyOperator,
+  Batches,
+  ColumnOperator,
+  Row,
+  Run,
+} from './operator.ts';
 import { byFirstKey, ExternalSorter, type Entry } from './spill/external-sorter.ts';
 import { concatRows } from './spill/row-file.ts';
 import { countWhile, Spool } from './spill/spool.ts';
+import {
+  asColumns,
+  columnRowsMax,
+  columnRowsMin,
+  keptBytes,
+  ReadAhead,
+  rowsOf,
+} from './batches.ts';
+import { openOperator } from './chain.ts';
+import { HashTable } from './vectors/hash-table.ts';
+import { tryVectors, type Calculation } from './vectors/calculation.ts';
 
-export interface HashJoinDeps<Item> {
+export interface HashJoinDeps {
   readonly nodeId: number;
-  /** The build side, which does not depend on outer rows. */
-  readonly source: Source<Item>;
-  readonly reader: Reader<Item>;
-  /** Registers the reader fills. */
-  readonly registers: readonly number[];
-  /** Conditions on the inner side alone. */
-  readonly buildTest: Test | undefined;
-  readonly innerKeys: readonly Evaluate[];
-  readonly outerKeys: readonly Evaluate[];
-  /** See `HashAccess.isReduced`. */
-  readonly isReduced?: boolean;
+  /** Produces the inner rows, which do not depend on its input row. */
+  readonly build: AnyOperator;
+  /** The registers of the inner rows that are read afterwards. */
+  registers(): readonly number[];
+  readonly innerKeys: readonly Calculation[];
+  readonly outerKeys: readonly Calculation[];
+  /** If the outer rows end within this number, the table gets only the inner rows with their keys. */
+  readonly readAheadRows: number;
   /** Other conditions on joined rows. */
-  readonly test: Test | undefined;
+  readonly conditions: Conditions;
 }
 
 /**
@@ -34,16 +49,23 @@ export interface HashJoinDeps<Item> {
  * output order is that of a nested loop: by outer row, then in the inner side's scan order. A table that outgrows its
  * memory is sorted on disk instead, and the operator becomes a merge join with the same output.
  */
-export function makeHashJoin<Item>(deps: HashJoinDeps<Item>): Operator {
+export function makeHashJoin(deps: HashJoinDeps): ColumnOperator {
   return {
     nodeId: deps.nodeId,
+    columns: 'makes',
     open: (input, run) => joinRows(input, deps, run),
     isOnDisk: (run) => sharedOf(deps.nodeId, run).isOnDisk,
   };
 }
 
-/** Maps a join key to the inner register values of all matching rows, concatenated. */
-type Table = KeyTable<Value[]>;
+interface Table {
+  readonly keys: HashTable;
+  /** The inner rows with the key `id` are `rows[starts[id]]` up to `rows[starts[id + 1]]`. */
+  readonly starts: Int32Array;
+  readonly rows: Int32Array;
+  /** One for each register. */
+  readonly vectors: readonly Vector[];
+}
 
 /** The inner rows on disk, sorted by key and then in scan order. Each row is the key followed by the register values. */
 interface SortedTable {
@@ -63,155 +85,193 @@ function sharedOf(nodeId: number, run: Run): Shared {
   return run.shared<Shared>(nodeId, () => ({ isOpened: false, isOnDisk: false, table: undefined }));
 }
 
-/** Above this number of outer rows, the table is built in full. */
-const readAheadRowsMax = 100_000;
+interface Keyed {
+  readonly batch: AnyBatch;
+  readonly keys: readonly Vector[];
+}
 
-/**
- * A semi-join reduction: holds the outer rows back until they have ended, and reports their keys before it passes
- * them on. If they are too many, they are passed on without a report.
- */
-async function* readAhead(
-  input: Batches,
-  outerKeys: readonly Evaluate[],
+async function* withKeys(
+  input: AnyBatches,
+  keys: readonly Calculation[],
   run: Run,
-  report: (keys: KeySet) => void,
-): Batches {
+): AsyncIterableIterator<Keyed> {
+  for await (const batch of input) {
+    const vectors = batch instanceof Columns ? await tryVectors(keys, batch, run) : undefined;
+    if (vectors !== undefined) yield { batch, keys: vectors };
+    else
+      for (const rows of rowsOf(batch, run)) {
+        const computed: Vector[] = [];
+        for (const { value } of keys) computed.push(vectorOf(await mapRows(rows, run, value)));
+        yield { batch: rows, keys: computed };
+      }
+    if (run.checkpoint()) await run.pause();
+  }
+}
+
+async function* joinRows(input: AnyBatches, deps: HashJoinDeps, run: Run): AnyBatches {
+  const shared = sharedOf(deps.nodeId, run);
   const held = new HeldMemory(run.memory);
-  const batches: Batch[] = [];
-  let [rows, isHolding] = [0, true];
+  const ahead = new ReadAhead(input, new HeldMemory(run.memory));
   try {
-    for await (const batch of input) {
-      batches.push(batch);
-      isHolding &&=
-        (rows += batch.length) <= readAheadRowsMax && held.tryCharge(estimateBatchBytes(batch));
-      if (isHolding) continue;
-      held.release();
-      yield* batches.splice(0);
+    // A reduced table serves only one stream. If the join is opened again, the full table is built and shared.
+    await ahead.fill(shared.isOpened ? 0 : deps.readAheadRows);
+    shared.isOpened = true;
+    if (ahead.batches.length === 0) return;
+    const [row] = asColumns(ahead.batches[0]!).rows(0, 1);
+    let outers: AsyncIterable<Keyed> | Keyed[] = withKeys(ahead.replay(), deps.outerKeys, run);
+    let table: Table | SortedTable;
+    if (ahead.hasEnded) {
+      const [all, wanted] = [[] as Keyed[], new HashTable(deps.outerKeys.length, run)];
+      for await (const each of outers) {
+        all.push(each);
+        await wanted.ids(each.keys, each.batch.length, true, run);
+      }
+      held.charge(all.reduce((sum, { batch }) => sum + keptBytes(batch), 0));
+      [outers, table] = [all, await buildTable(row!, deps, run, held, wanted)];
+    } else table = await (shared.table ??= buildTable(row!, deps, run, new HeldMemory(run.memory)));
+    if ('index' in table) {
+      shared.isOnDisk = true;
+      return yield* mergeRows(outers, table, deps, run);
     }
-    const keys = new KeySet();
-    for (const batch of batches) {
-      await mapRows(batch, run, (row, context) => keys.add(keyOfRow(outerKeys, row, context)));
-      if (run.checkpoint()) await run.pause();
-    }
-    report(keys);
-    yield* batches;
+    for await (const each of outers) yield* probeTable(each, table, deps, run);
   } finally {
     held.release();
+    await ahead.close();
   }
 }
 
-async function* joinRows<Item>(outers: Batches, deps: HashJoinDeps<Item>, run: Run): Batches {
-  const { registers, outerKeys, test } = deps;
-  const shared = sharedOf(deps.nodeId, run);
-  let wanted: KeySet | undefined;
-  // A reduced table serves only one stream. If the join is opened again, the full table is built and shared.
-  const input =
-    deps.isReduced === true && !shared.isOpened
-      ? readAhead(outers, outerKeys, run, (keys) => (wanted = keys))
-      : outers;
-  shared.isOpened = true;
-  let table: Table | SortedTable | undefined;
-  const { pausable } = run;
-  const width = registers.length;
-  let out: Batch = [];
-  for await (const batch of input) {
-    table ??= await (wanted === undefined
-      ? (shared.table ??= buildTable(batch[0]!.slice(), deps, run))
-      : buildTable(batch[0]!.slice(), deps, run, wanted));
-    if (!(table instanceof KeyTable)) {
-      shared.isOnDisk = true;
-      return yield* mergeRows(batch, input, table, deps, run);
-    }
-    const keys = await mapRows(batch, run, (row, context) => keyOfRow(outerKeys, row, context));
-    for (let i = 0; i < batch.length; i++) {
-      const values = table.get(keys[i]!);
-      if (values === undefined) continue;
-      const outer = batch[i]!;
-      const matches = values.length / Math.max(1, width);
-      for (let match = 0; match < matches;) {
-        const row = match === matches - 1 ? outer : outer.slice();
-        for (let w = 0; w < width; w++) row[registers[w]!] = values[match * width + w]!;
-        try {
-          if (test === undefined || test(row, pausable)) out.push(row);
-          else run.counters.filtered++;
-        } catch (error) {
-          run.interrupted(error);
-        }
-        match = pausable.mustPause ? await run.advance(match) : match + 1;
-        if (out.length < run.batchRows) continue;
-        if (run.checkpoint()) await run.pause();
-        yield out;
-        out = [];
-      }
-    }
-    if (run.checkpoint()) await run.pause();
-    if (out.length === 0) continue;
-    yield out;
-    out = [];
-  }
-}
-
-async function buildTable<Item>(
-  row: Row,
-  deps: HashJoinDeps<Item>,
+async function* probeTable(
+  { batch, keys }: Keyed,
+  table: Table,
+  deps: HashJoinDeps,
   run: Run,
-  wanted?: KeySet,
-): Promise<Table | SortedTable> {
-  const { registers, reader, buildTest, innerKeys } = deps;
-  const { pausable } = run;
-  const table = new KeyTable<Value[]>();
-  // The table, in memory or on disk, is kept until the execution ends.
-  const held = new HeldMemory(run.memory);
-  let sorter: ExternalSorter | undefined;
-  for await (const items of deps.source.open(row, run, undefined)) {
-    const entries: Entry[] = [];
-    let bytes = 0;
-    for (let i = 0; i < items.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
-      try {
-        reader.early(items[i]!, row);
-        if (buildTest !== undefined && !buildTest(row, pausable)) {
-          run.counters.filtered++;
-          continue;
-        }
-        // The keys of a reduced table are read early, together with the attributes of the filters.
-        const known = wanted && keyOfRow(innerKeys, row, pausable);
-        if (wanted?.has(known!) === false) continue;
-        reader.late(items[i]!, row);
-        const key = known ?? keyOfRow(innerKeys, row, pausable);
-        let values = sorter === undefined ? table.get(key) : [];
-        if (values === undefined) {
-          table.set(key, (values = []));
-          bytes += 100 + valueBytes(key);
-        }
-        // A match without output registers still needs a placeholder, so that it is counted.
-        if (registers.length === 0) values.push(null);
-        for (const register of registers) values.push(row[register]!);
-        if (sorter !== undefined) entries.push({ row: values, keys: [key] });
-        else for (const register of registers) bytes += 8 + valueBytes(row[register]!);
-      } catch (error) {
-        run.interrupted(error);
-      }
-    }
-    if (sorter !== undefined) await sorter.add(entries);
-    else if (!held.tryCharge(bytes)) {
-      sorter = new ExternalSorter(byFirstKey, run, deps.nodeId);
-      await moveTable(table, Math.max(1, registers.length), sorter);
-      held.release();
-    }
+): AnyBatches {
+  const ids = await table.keys.ids(keys, batch.length, false, run);
+  for (const cursor = { row: 0, match: 0 }; cursor.row < ids.length;) {
+    const [outer, inner] = nextPairs(ids, table, cursor);
+    if (outer.length === 0) return;
+    const joined = asColumns(batch).select(outer).with(deps.registers(), table.vectors, inner);
+    yield* filterBatch(
+      batch instanceof Columns || joined.length >= columnRowsMin ? joined : joined.rows(),
+      deps.conditions,
+      run,
+    );
     if (run.checkpoint()) await run.pause();
   }
-  return sorter === undefined ? table : sortedTable(sorter, deps.nodeId, run);
 }
 
-async function moveTable(table: Table, width: number, sorter: ExternalSorter): Promise<void> {
-  const entries: Entry[] = [];
-  for (const [key, values] of table.drain()) {
-    for (let i = 0; i < values.length; i += width) {
-      entries.push({ row: values.slice(i, i + width), keys: [key] });
-      if (entries.length === 1000) await sorter.add(entries.splice(0));
+const [outerScratch, innerScratch] = [new Int32Array(columnRowsMax), new Int32Array(columnRowsMax)];
+
+/** Returns the positions of the next matching rows on both sides, and advances the cursor. */
+function nextPairs(
+  ids: Int32Array,
+  { starts, rows }: Table,
+  cursor: { row: number; match: number },
+): [Int32Array, Int32Array] {
+  let { row, match } = cursor;
+  let count = 0;
+  for (; row < ids.length; row++, match = 0) {
+    const id = ids[row]!;
+    if (id < 0) continue;
+    const matches = starts[id + 1]! - starts[id]!;
+    for (; match < matches && count < outerScratch.length; match++) {
+      outerScratch[count] = row;
+      innerScratch[count++] = rows[starts[id]! + match]!;
     }
+    if (match < matches) break;
   }
-  await sorter.add(entries);
+  [cursor.row, cursor.match] = [row, match];
+  return [outerScratch.slice(0, count), innerScratch.slice(0, count)];
+}
+
+/** Some inner rows: their keys, and then their registers. */
+interface Part {
+  readonly ids: Int32Array;
+  readonly columns: Columns;
+}
+
+/** @param wanted The keys of all outer rows, if they are known. */
+async function buildTable(
+  row: Row,
+  deps: HashJoinDeps,
+  run: Run,
+  held: HeldMemory,
+  wanted?: HashTable,
+): Promise<Table | SortedTable> {
+  const registers = deps.registers();
+  const width = deps.innerKeys.length;
+  const places = [...sequence(width + registers.length)];
+  const keys = wanted ?? new HashTable(width, run);
+  const parts: Part[] = [];
+  const heldBefore = held.bytes;
+  let tableBytes = 0;
+  let sorter: ExternalSorter | undefined;
+  for await (const each of withKeys(
+    openOperator(deps.build, [row], run, { row }),
+    deps.innerKeys,
+    run,
+  )) {
+    const all = await keys.ids(
+      each.keys,
+      each.batch.length,
+      wanted === undefined && sorter === undefined,
+      run,
+    );
+    const found = wanted && positionsOfKnown(all);
+    if (found?.length === 0) continue;
+    const inner = found === undefined ? asColumns(each.batch) : asColumns(each.batch).select(found);
+    const columns = Columns.of([[]], inner.length)
+      .with(places.slice(0, width), each.keys, found)
+      .with(
+        places.slice(width),
+        registers.map((register) => inner.column(register)),
+      );
+    parts.push({ ids: found?.map((at) => all[at]!) ?? all, columns });
+    // The parts are copied once more at the end.
+    if (
+      sorter === undefined &&
+      held.tryCharge(
+        1.5 * columns.compact() + 12 * columns.length - tableBytes + (tableBytes = keys.bytes),
+      )
+    )
+      continue;
+    sorter ??= new ExternalSorter(byFirstKey, run, deps.nodeId);
+    for (const part of parts.splice(0))
+      for (const rows of rowsOf(part.columns, run))
+        await sorter.add(
+          await mapRows(rows, run, (values, context) => ({
+            keys: [valuesKey(values.slice(0, width), context)],
+            row: [...values.slice(width), null],
+          })),
+        );
+    held.release(held.bytes - heldBefore);
+  }
+  if (sorter !== undefined) return sortedTable(sorter, deps.nodeId, run);
+  const vectors: Vector[] = [];
+  for (const place of parts.length === 0 ? [] : places.slice(width)) {
+    vectors.push(concat(parts.map(({ columns }) => columns.column(place))));
+    if (run.checkpoint()) await run.pause();
+  }
+  return { keys, vectors, ...groupByKey(parts, keys.size) };
+}
+
+function positionsOfKnown(ids: Int32Array): Int32Array {
+  const out = new Int32Array(ids.length);
+  let count = 0;
+  for (let i = 0; i < ids.length; i++) if (ids[i]! >= 0) out[count++] = i;
+  return out.subarray(0, count);
+}
+
+/** A counting sort, which keeps the scan order within each key. */
+function groupByKey(parts: readonly Part[], keys: number): Pick<Table, 'starts' | 'rows'> {
+  const starts = new Int32Array(keys + 2);
+  for (const { ids } of parts) for (let i = 0; i < ids.length; i++) starts[ids[i]! + 2]!++;
+  for (let id = 2; id < starts.length; id++) starts[id]! += starts[id - 1]!;
+  const rows = new Int32Array(starts.at(-1)!);
+  let row = 0;
+  for (const { ids } of parts)
+    for (let i = 0; i < ids.length; i++) rows[starts[ids[i]! + 1]!++] = row++;
+  return { starts, rows };
 }
 
 /** Blocks are small, because a subquery reads one for each of its outer rows. */
@@ -241,25 +301,33 @@ async function sortedTable(sorter: ExternalSorter, nodeId: number, run: Run): Pr
 }
 
 /** Sorts the outer rows by key, so that each block of the table is read once, and then restores their order. */
-async function* mergeRows<Item>(
-  first: Batch,
-  rest: Batches,
+async function* mergeRows(
+  outers: AsyncIterable<Keyed> | readonly Keyed[],
   table: SortedTable,
-  deps: HashJoinDeps<Item>,
+  deps: HashJoinDeps,
   run: Run,
 ): Batches {
   const byKey = new ExternalSorter(byFirstKey, run, deps.nodeId);
   const byPosition = new ExternalSorter(byFirstKey, run, deps.nodeId);
   let position = 0;
-  const add = async (batch: Batch): Promise<void> => {
-    const keys = await mapRows(batch, run, (row, context) =>
-      keyOfRow(deps.outerKeys, row, context),
-    );
-    await byKey.add(batch.map((row, i) => ({ row, keys: [keys[i]!, position++] })));
-  };
   try {
-    await add(first);
-    for await (const batch of rest) await add(batch);
+    for await (const { batch, keys } of outers) {
+      const first = position;
+      for (const rows of rowsOf(batch, run)) {
+        const keyAt = (at: number, context: EvaluationContext): ValueKey =>
+          valuesKey(
+            keys.map((key) => key.at(at - first)),
+            context,
+          );
+        await byKey.add(
+          await mapRows(rows, run, (row, context, i) => ({
+            row,
+            keys: [keyAt(position + i, context), position + i],
+          })),
+        );
+        position += rows.length;
+      }
+    }
     for await (const entries of await byKey.finish())
       await probe(entries, table, byPosition, deps, run);
     byKey.close();
@@ -271,13 +339,14 @@ async function* mergeRows<Item>(
 }
 
 /** Joins outer entries, whose keys are the join key and the input position, and adds the results to `joined`. */
-async function probe<Item>(
+async function probe(
   outers: readonly Entry[],
   { rows, index }: SortedTable,
   joined: ExternalSorter,
-  { registers, test }: HashJoinDeps<Item>,
+  deps: HashJoinDeps,
   run: Run,
 ): Promise<void> {
+  const [registers, test] = [deps.registers(), testOf(deps.conditions)];
   const out: Entry[] = [];
   // The first inner row whose key is not below the current one.
   let start = 0;
@@ -306,12 +375,4 @@ async function probe<Item>(
     }
   }
   await joined.add(out);
-}
-
-function keyOfRow(keys: readonly Evaluate[], row: Row, context: EvaluationContext): ValueKey {
-  if (keys.length === 1) return keyOf(keys[0]!(row, context), context);
-  return valuesKey(
-    keys.map((key) => key(row, context)),
-    context,
-  );
 }

@@ -1,7 +1,10 @@
+import { Columns, gatherOrNull, Numbers, sequence, type Vector } from '@themisdb/columnar';
 import type { JoinNode } from '../plan/node.ts';
-import { openChainOn, openChainOver, type Chain } from './chain.ts';
-import type { Batch, Batches, Operator, Origin, Run } from './operator.ts';
+import { openChainOver, openColumns, type Chain } from './chain.ts';
+import type { AnyBatches, Batch, Batches, ColumnOperator, Origin, Run } from './operator.ts';
 import { Spool } from './spill/spool.ts';
+import { asColumns, asRows, columnRowsMax, columnRowsMin, ReadAhead } from './batches.ts';
+import { HeldMemory } from './memory.ts';
 
 export interface JoinDeps {
   readonly nodeId: number;
@@ -10,7 +13,7 @@ export interface JoinDeps {
   readonly register: number;
   /** A register for the position of a row in its input batch. */
   readonly position: number;
-  /** Whether the inner join needs all outer rows in one stream. See `HashAccess.isReduced`. */
+  /** Whether the inner join should get as many outer rows in one stream as fit into memory. */
   readonly opensOnce: boolean;
 }
 
@@ -19,11 +22,11 @@ export interface JoinDeps {
  * positions of the results, which ascend, which rows have no match. It therefore uses whichever algorithm the
  * optimizer chose for the inner join.
  */
-export function makeJoin(deps: JoinDeps): Operator {
+export function makeJoin(deps: JoinDeps): ColumnOperator {
   return {
     nodeId: deps.nodeId,
-    open: (input, run, origin) =>
-      (deps.opensOnce ? joinAtOnce : joinRows)(input, deps, run, origin),
+    columns: 'makes',
+    open: (input, run, origin) => joinRows(input, deps, run, origin),
     isOnDisk: (run) => readsDisk(deps.chain, run),
   };
 }
@@ -32,31 +35,90 @@ function readsDisk({ operators }: Chain, run: Run): boolean {
   return operators.some((each) => each.isOnDisk?.(run));
 }
 
-async function* joinRows(input: Batches, deps: JoinDeps, run: Run, origin: Origin): Batches {
-  const { kind, chain, register, position } = deps;
-  for await (const outers of input) {
-    const copies = outers.map((row, i) => row.with(position, i));
-    let next = 0;
-    for await (const matches of openChainOn(chain, copies, run, origin)) {
-      const out: Batch = [];
-      for (const match of matches) {
-        const at = match[position] as number;
-        if (kind === 'semi' && at >= next) out.push(outers[at]!);
-        if (kind !== 'semi') while (next < at) out.push(outers[next++]!);
-        next = at + 1;
-        if (kind !== 'left') continue;
-        match[register] = match[chain.result!]!;
-        out.push(match);
-      }
-      if (out.length > 0) yield out;
-      if (kind !== 'left' && next === outers.length) break;
+const gatheredRowsMax = 1_000_000;
+
+async function* joinRows(input: AnyBatches, deps: JoinDeps, run: Run, origin: Origin): AnyBatches {
+  const ahead = new ReadAhead(input, new HeldMemory(run.memory));
+  try {
+    for (;;) {
+      await ahead.fill(deps.opensOnce ? gatheredRowsMax : 0);
+      const batches = ahead.take();
+      if (batches.length === 0) return;
+      const isSmall =
+        batches.length === 1 &&
+        !(batches[0] instanceof Columns) &&
+        batches[0]!.length < columnRowsMin;
+      for await (const joined of joinGroup(
+        Columns.concat(batches.map(asColumns)),
+        isSmall,
+        deps,
+        run,
+        origin,
+      ))
+        yield isSmall && joined.length < columnRowsMin ? joined.rows() : joined;
+      ahead.release();
+      if (!ahead.hasEnded && readsDisk(deps.chain, run))
+        return yield* joinAtOnce(asRows(input, run), deps, run, origin);
     }
-    if (kind !== 'semi' && next < outers.length) yield outers.slice(next);
-    if (readsDisk(chain, run)) return yield* joinAtOnce(input, deps, run, origin);
+  } finally {
+    await ahead.close();
   }
 }
 
-/** Runs the inner join once on all remaining rows, for a table that is reduced to their keys or is on disk. */
+async function* joinGroup(
+  outers: Columns,
+  isSmall: boolean,
+  { kind, chain, register, position }: JoinDeps,
+  run: Run,
+  origin: Origin,
+): AsyncIterable<Columns> {
+  const partsOf = (positions: Int32Array): Int32Array[] =>
+    Array.from({ length: Math.ceil(positions.length / columnRowsMax) }, (_, n) =>
+      positions.subarray(n * columnRowsMax, (n + 1) * columnRowsMax),
+    );
+  async function* copies(): AnyBatches {
+    for (const part of partsOf(sequence(outers.length))) {
+      const numbered = outers.select(part).with([position], [new Numbers(new Float64Array(part))]);
+      yield isSmall ? numbered.rows() : numbered;
+    }
+  }
+  let next = 0;
+  for await (const batch of openColumns(chain, copies(), run, origin, !isSmall)) {
+    const matches = asColumns(batch);
+    const owners = matches.column(position);
+    const [rows, results] = pairsOf(kind, owners, next).map(partsOf);
+    for (const [n, part] of rows!.entries())
+      yield kind === 'left'
+        ? outers
+            .select(part)
+            .with([register], [gatherOrNull(matches.column(chain.result!), results![n]!)])
+        : outers.select(part);
+    next = (owners.at(owners.length - 1) as number) + 1;
+    if (kind !== 'left' && next === outers.length) break;
+  }
+  if (kind !== 'semi')
+    for (const part of partsOf(sequence(outers.length - next, next))) yield outers.select(part);
+}
+
+/** Returns the outer rows to emit from `first` on, and the match of each, which is `owners.length` if it has none. */
+function pairsOf(kind: JoinDeps['kind'], owners: Vector, first: number): Int32Array[] {
+  const { length } = owners;
+  const rows = new Int32Array(length + (owners.at(length - 1) as number) + 1 - first);
+  const matches = new Int32Array(rows.length).fill(length);
+  let count = 0;
+  for (let i = 0, next = first; i < length; i++) {
+    const owner = owners.at(i) as number;
+    if (kind !== 'semi') while (next < owner) rows[count++] = next++;
+    if (kind === 'left' || (kind === 'semi' && owner >= next)) {
+      matches[count] = i;
+      rows[count++] = owner;
+    }
+    next = owner + 1;
+  }
+  return [rows.subarray(0, count), matches.subarray(0, count)];
+}
+
+/** Runs the inner join once on all remaining rows, for a table that is on disk. */
 async function* joinAtOnce(input: Batches, deps: JoinDeps, run: Run, origin: Origin): Batches {
   const { kind, chain, register, position } = deps;
   const outers = new Spool(run, deps.nodeId);

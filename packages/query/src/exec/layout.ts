@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { CompileScope, Row } from '../runtime/contract.ts';
+import { sameSteps } from '../plan/attribute-access.ts';
 
 export interface ProjectedAttribute {
   readonly variable: string;
@@ -16,6 +17,7 @@ export class Layout implements CompileScope {
   readonly #projections = new Map<string, number>();
   readonly #attributes: ProjectedAttribute[] = [];
   readonly #nulls: Row = [];
+  readonly #read = new Set<number>();
   #width = 0;
 
   get width(): number {
@@ -47,12 +49,41 @@ export class Layout implements CompileScope {
 
   projection(variable: string, steps: readonly string[]): number | undefined {
     if (this.#projections.size === 0) return undefined;
-    return this.#projections.get(projectionKey(variable, steps));
+    const register = this.#projections.get(projectionKey(variable, steps));
+    if (register !== undefined) this.#read.add(register);
+    return register;
   }
 
   /** Returns the attributes of a variable that have registers of their own. */
   projectionsOf(variable: string): readonly ProjectedAttribute[] {
-    return this.#attributes.filter((attribute) => attribute.variable === variable);
+    const found = this.#attributes.filter((attribute) => attribute.variable === variable);
+    for (const { register } of found) this.#read.add(register);
+    return found;
+  }
+
+  /** Forgets the uses of some attributes so far, so that `isRead` reports only later ones. */
+  resetReads(registers: readonly number[]): void {
+    for (const register of registers) this.#read.delete(register);
+  }
+
+  readonly isRead = (register: number): boolean =>
+    this.#read.has(register) || !this.#attributes.some((each) => each.register === register);
+
+  /** Returns the names as they are now, for compiling after the plan is complete. It allocates beyond the plan's rows. */
+  frozen(): CompileScope {
+    const width = this.#width;
+    let next = 0;
+    return {
+      register: (variable) => this.#variables.get(variable),
+      projection: (variable, steps) =>
+        this.#attributes.findLast(
+          (each) =>
+            each.register < width && each.variable === variable && sameSteps(each.steps, steps),
+        )?.register,
+      allocate: () => this.#width + next++,
+      hoisted: () => undefined,
+      bind: () => undefined,
+    };
   }
 
   hoisted(): undefined {

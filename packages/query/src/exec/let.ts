@@ -1,13 +1,22 @@
+import { Columns } from '@themisdb/columnar';
 import { andThen, type Value } from '@themisdb/base';
 import type { Evaluate } from '../runtime/contract.ts';
 import { HeldMemory } from './memory.ts';
-import type { Batches, Operator, Row, Run } from './operator.ts';
+import type { AnyBatches, ColumnOperator, Operator, Row, Run } from './operator.ts';
+import { rowsOf } from './batches.ts';
+import type { Calculation } from './vectors/calculation.ts';
 
 /** LET: puts a value computed from the row into a register. */
-export function makeLet(nodeId: number, register: number, value: Evaluate): Operator {
+export function makeLet(
+  nodeId: number,
+  register: number,
+  calculation: Calculation,
+): ColumnOperator {
+  const { value } = calculation;
   return {
     nodeId,
-    open: (input, run) => computeRows(input, register, value, run),
+    columns: 'passes',
+    open: (input, run) => computeRows(input, register, calculation, run),
     mapRow: (row, run) => andThen(run.evaluateFor(value, row), stored, row, register),
   };
 }
@@ -17,39 +26,59 @@ function stored(value: Value, row: Row, register: number): Row {
   return row;
 }
 
-async function* computeRows(input: Batches, register: number, value: Evaluate, run: Run): Batches {
-  const { pausable } = run;
+async function* computeRows(
+  input: AnyBatches,
+  register: number,
+  calculation: Calculation,
+  run: Run,
+): AnyBatches {
+  // The computed values stay charged until the next operator has consumed their batch. An operator that keeps them
+  // longer must charge for them itself.
   const held = new HeldMemory(run.memory);
   try {
     for await (const batch of input) {
-      held.release();
-      for (let i = 0; i < batch.length; i++) {
-        const row = batch[i]!;
-        try {
-          row[register] = value(row, pausable);
-        } catch (error) {
-          run.interrupted(error);
-        }
-        if (!pausable.mustPause) continue;
-        const isRepeated = (await run.advance(i)) === i;
-        if (isRepeated) i--;
-        else if (i + 1 < batch.length) {
-          // A batch of large values is passed on in parts, so that only one part is in memory.
-          held.charge(run.memory.takeTransient());
-          if (held.bytes < 4 * run.memory.blockBytes) continue;
-          yield batch.splice(0, i + 1);
-          held.release();
-          i = -1;
-        }
+      const vector = batch instanceof Columns ? await calculation.tryVector(batch, run) : undefined;
+      if (vector !== undefined) {
+        held.charge(run.memory.takeTransient());
+        yield (batch as Columns).with([register], [vector]);
+        held.release();
+        continue;
       }
-      // The memory of the computed values stays charged until the next operator has consumed the batch.
-      // An operator that keeps the values longer must charge for them itself.
-      held.charge(run.memory.takeTransient());
-      yield batch;
+      for (const rows of rowsOf(batch, run))
+        while (rows.length > 0) {
+          yield rows.splice(0, await computeSome(rows, register, calculation.value, held, run));
+          held.release();
+        }
     }
   } finally {
     held.release();
   }
+}
+
+/** Returns the number of rows that are done. Large values are passed on in parts, so that only one part is in memory. */
+async function computeSome(
+  rows: readonly Row[],
+  register: number,
+  value: Evaluate,
+  held: HeldMemory,
+  run: Run,
+): Promise<number> {
+  const { pausable } = run;
+  for (let i = 0; i < rows.length; i++) {
+    try {
+      rows[i]![register] = value(rows[i]!, pausable);
+    } catch (error) {
+      run.interrupted(error);
+    }
+    if (!pausable.mustPause) continue;
+    if ((await run.advance(i)) === i) i--;
+    else {
+      held.charge(run.memory.takeTransient());
+      if (held.bytes >= 4 * run.memory.blockBytes) return i + 1;
+    }
+  }
+  held.charge(run.memory.takeTransient());
+  return rows.length;
 }
 
 /** LET with a value that is computed asynchronously, for one row after another. */

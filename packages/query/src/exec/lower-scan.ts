@@ -2,13 +2,13 @@ import type { PlannedIndexKind } from '@themisdb/models';
 import type { Catalog, IndexEntry, SearchHit, StoredRecord, WriteIntent } from '@themisdb/storage';
 import type { Expression } from '../plan/expression.ts';
 import type { Evaluate } from '../runtime/contract.ts';
-import type { Access, IndexAccess, PointsAccess, ScanNode } from '../plan/node.ts';
-import type { Test } from './filter.ts';
+import type { Access, HashAccess, IndexAccess, PointsAccess, ScanNode } from '../plan/node.ts';
+import { testOf, type Test } from './filter.ts';
 import { makeHashJoin } from './hash-join.ts';
 import { entryScan, recordScan, type IndexScanDeps } from './index-scan.ts';
 import { kindScan } from './kind-scan.ts';
 import type { Layout } from './layout.ts';
-import type { Operator } from './operator.ts';
+import type { AnyOperator, Operator } from './operator.ts';
 import { pointsScan } from './points-scan.ts';
 import { makePrimaryScan } from './primary-scan.ts';
 import { entryReader, recordReader, type Field } from './read-record.ts';
@@ -18,6 +18,13 @@ import { routeOf } from '../plan/route.ts';
 import { routedSource } from './routed-source.ts';
 import { makeAdaptiveJoin } from './adaptive-join.ts';
 import { binary } from '../plan/build.ts';
+import { isLocal, keyOf } from '../plan/join-keys.ts';
+import { coveredBy } from '../plan/covering.ts';
+import { sameSteps } from '../plan/attribute-access.ts';
+import type { Calculation } from './vectors/calculation.ts';
+import { tryColumnScan } from './column-scan.ts';
+import { shortestPaths, Usage } from '../plan/usage.ts';
+import { isMovable } from '../expression/movable.ts';
 
 /** The services shared while lowering plan nodes to operators. */
 export interface LoweringTools {
@@ -25,6 +32,7 @@ export interface LoweringTools {
   readonly catalog: Catalog;
   readonly indexKinds: readonly PlannedIndexKind[];
   compile(expression: Expression): Evaluate;
+  calculate(expression: Expression): Calculation;
   maybe(expression: Expression | undefined): Evaluate | undefined;
   /** Compiles the conjunction of the conditions. Undefined if there are none. */
   test(conditions: readonly Expression[]): Test | undefined;
@@ -37,9 +45,17 @@ type Reading =
   | { readonly source: Source<StoredRecord>; readonly reader: Reader<StoredRecord> }
   | { readonly source: Source<IndexEntry>; readonly reader: Reader<IndexEntry> };
 
-export function lowerScan(node: ScanNode, lowering: LoweringTools, lock?: WriteIntent): Operator {
+/** @param isConsumed Whether all rows of the scan are going to be read, in any order. */
+export function lowerScan(
+  node: ScanNode,
+  lowering: LoweringTools,
+  isConsumed: boolean,
+  lock?: WriteIntent,
+): AnyOperator {
   const { access, collection } = node;
-  if (access.type === 'hash') return lowerHashJoin(node, lowering);
+  if (access.type === 'hash') return lowerHashJoin(node, lowering, isConsumed);
+  const hashed = isConsumed ? tryAsHashJoin(node) : undefined;
+  if (hashed !== undefined) return lowerHashJoin(hashed, lowering, true, node);
   if (access.type === 'primary') {
     // Compile the key before the loop variable is declared, because it is computed from the outer row.
     const value = lowering.compile(access.value);
@@ -49,12 +65,98 @@ export function lowerScan(node: ScanNode, lowering: LoweringTools, lock?: WriteI
     return makePrimaryScan(node.id, { collection, attribute, value, many, reader, test, lock });
   }
   const open = routedSourceOf(node, access, lowering);
-  const reading = open(declareFields(node, lowering));
-  const test = lowering.test(node.filters);
-  const limit = lowering.maybe(node.limit);
-  const { firstRows, isFirstMatch } = node;
-  return makeScan(node.id, { ...reading, test, limit, firstRows, isFirstMatch });
+  return scanOf(node, open, declareFields(node, lowering), lowering);
 }
+
+/** Uses the column cache for a scan of everything. One that may end early fills no segment. */
+function scanOf(
+  node: ScanNode,
+  open: (fields: readonly Field[]) => AnyReading,
+  fields: readonly Field[],
+  lowering: LoweringTools,
+  keys: readonly number[] = [],
+): AnyOperator {
+  const { layout } = lowering;
+  const { collection, firstRows, isFirstMatch } = node;
+  const reading = open(fields);
+  const conditions = node.filters.map((filter) => lowering.calculate(filter));
+  const limit = lowering.maybe(node.limit);
+  const byRecords = makeScan(node.id, {
+    ...reading,
+    test: testOf(conditions),
+    limit,
+    firstRows,
+    isFirstMatch,
+  });
+  layout.resetReads(fields.map(({ register }) => register));
+  if (
+    node.access.type !== 'full' ||
+    isFirstMatch === true ||
+    (limit ?? firstRows ?? routeOf(node)) !== undefined
+  )
+    return byRecords;
+  const isRead = (register: number): boolean => keys.includes(register) || layout.isRead(register);
+  return (
+    tryColumnScan({
+      collection,
+      fields,
+      conditions,
+      byRecords,
+      position: layout.allocate(),
+      isRead,
+    }) ?? byRecords
+  );
+}
+
+/** Returns the hash join that can replace a join by lookups, should there be many outer rows. */
+function tryAsHashJoin(node: ScanNode): ScanNode | undefined {
+  const { access, variable, output, collectionRows } = node;
+  const isLookup =
+    access.type === 'primary' ||
+    (access.type === 'index' &&
+      access.order === undefined &&
+      access.ranges.every(({ index }) => index.type === 'persistent'));
+  if (
+    !isLookup ||
+    collectionRows === undefined ||
+    output.document !== 'none' ||
+    (node.limit ?? node.hint ?? node.routes) !== undefined
+  )
+    return undefined;
+  const all = [...node.covered, ...node.filters];
+  const usage = new Usage(variable);
+  for (const condition of all) usage.add(condition);
+  const keys = all.flatMap((condition) => keyOf(condition, variable) ?? []);
+  const others = all.filter((condition) => keyOf(condition, variable) === undefined);
+  // The table must be as selective as the lookup.
+  const isEqui = node.covered.every((each) => !others.includes(each) || isLocal(each, variable));
+  if (
+    usage.whole ||
+    keys.length === 0 ||
+    !isEqui ||
+    !all.every(isMovable) ||
+    (access.type === 'primary' && access.many)
+  )
+    return undefined;
+  // A condition could fail for a row that no lookup would have found, so all are tested after the join.
+  const paths = shortestPaths([...output.projections.map(({ steps }) => steps), ...usage.paths]);
+  return {
+    ...node,
+    access: {
+      type: 'hash',
+      build: { type: 'full' },
+      buildFilters: [],
+      keys,
+      lookup: { access, rowsMax: Infinity },
+    },
+    filters: others,
+    output: { document: 'none', projections: paths.map((steps) => ({ steps, early: true })) },
+  };
+}
+
+/** A lookup takes as long as scanning this many cached rows. Fewer lookups than the minimum are never worth a scan. */
+const cachedRowsPerLookup = { primary: 60, index: 400 };
+const lookupsMin = 500;
 
 // The source and reader of a Reading have the same item type, which the union cannot express.
 interface AnyReading {
@@ -169,47 +271,105 @@ function indexParts(node: ScanNode, access: IndexAccess, lowering: LoweringTools
   };
 }
 
-function lowerHashJoin(node: ScanNode, lowering: LoweringTools): Operator {
-  const access = node.access as Extract<Access, { type: 'hash' }>;
-  const outerKeys = access.keys.map((key) => lowering.compile(key.outer));
-  const open = routedSourceOf(node, access.build, lowering);
+/** @param planned The join by lookups that the planner chose instead, if it did. */
+function lowerHashJoin(
+  node: ScanNode,
+  lowering: LoweringTools,
+  isConsumed: boolean,
+  planned?: ScanNode,
+): AnyOperator {
+  const { layout } = lowering;
+  const { collectionRows = 0 } = node;
+  const access = node.access as HashAccess;
+  const outerKeys = access.keys.map((key) => lowering.calculate(key.outer));
+  const open = routedSourceOf({ ...node, firstRows: undefined }, access.build, lowering);
   const fields = declareFields(node, lowering);
-  const reading = open(fields);
+  const all = fields.map(({ register }) => register);
+  const innerKeys = access.keys.map((key) => lowering.calculate(key.inner));
+  const keyRegisters = all.filter(layout.isRead);
+  const byLookup = access.lookup && lookupOf(node, fields, lowering, planned);
+  const inner = {
+    ...node,
+    access: access.build,
+    filters: access.buildFilters,
+    limit: undefined,
+    firstRows: undefined,
+    isFirstMatch: undefined,
+  };
+  const build = scanOf(inner, open, fields, lowering, keyRegisters);
+  let registers: readonly number[] | undefined;
   const byHash = makeHashJoin({
     nodeId: node.id,
-    ...reading,
-    registers: fields.map((field) => field.register),
-    buildTest: lowering.test(access.buildFilters),
-    innerKeys: access.keys.map((key) => lowering.compile(key.inner)),
+    build,
+    registers: () => (registers ??= all.filter(layout.isRead)),
+    innerKeys,
     outerKeys,
-    isReduced: access.isReduced === true,
-    test: lowering.test(node.filters),
+    readAheadRows: isConsumed || access.isReduced === true ? collectionRows / 2 : 0,
+    conditions: node.filters.map((filter) => lowering.calculate(filter)),
   });
-  if (access.lookup === undefined) return byHash;
-  const { access: path, rowsMax } = access.lookup;
-  const reader = recordReader(fields.map((field) => ({ ...field, early: true })));
-  const test = lowering.test([
-    ...access.keys.map(({ inner, outer }) => binary('==', inner, outer)),
-    ...access.buildFilters,
-    ...node.filters,
-  ]);
-  const byLookup =
-    path.type === 'primary'
-      ? makePrimaryScan(node.id, {
-          ...path,
-          collection: node.collection,
-          value: lowering.compile(path.value),
-          reader,
-          test,
-          lock: undefined,
-        })
-      : makeScan(node.id, {
-          source: recordScan(indexParts(node, path, lowering)),
-          reader,
-          test,
-          limit: undefined,
-        });
-  return makeAdaptiveJoin(byLookup, byHash, rowsMax);
+  if (byLookup === undefined) return byHash;
+  const { access: path, rowsMax } = access.lookup!;
+  const whenCached = Math.min(
+    rowsMax,
+    Math.max(lookupsMin, collectionRows / cachedRowsPerLookup[path.type]),
+  );
+  // A scan would make a transaction that writes conflict with every other writer.
+  return makeAdaptiveJoin(byLookup, byHash, whenCached, async ({ transaction }) =>
+    'columns' in build &&
+    transaction.readOnly &&
+    (await transaction.scanColumns(node.collection, [])) !== undefined
+      ? whenCached
+      : rowsMax,
+  );
+}
+
+function lookupOf(
+  node: ScanNode,
+  all: readonly Field[],
+  lowering: LoweringTools,
+  planned: ScanNode | undefined,
+): Operator {
+  const { keys, buildFilters, lookup } = node.access as HashAccess;
+  const path = lookup!.access;
+  const fields = all.map((field) => ({ ...field, early: true }));
+  const test = lowering.test(
+    planned?.filters ?? [
+      ...keys.map(({ inner, outer }) => binary('==', inner, outer)),
+      ...buildFilters,
+      ...node.filters,
+    ],
+  );
+  const reader = recordReader(fields);
+  if (path.type === 'primary')
+    return makePrimaryScan(node.id, {
+      ...path,
+      collection: node.collection,
+      value: lowering.compile(path.value),
+      reader,
+      test,
+      lock: undefined,
+    });
+  const deps = indexParts(planned ?? node, path, lowering);
+  const { index } = path.ranges[0]!;
+  const covered = fields.filter(({ steps }) => coveredBy(index, steps) !== undefined);
+  const isCovering =
+    planned !== undefined &&
+    path.covering &&
+    planned.output.projections.every(({ steps }) =>
+      covered.some((field) => sameSteps(field.steps, steps)),
+    );
+  const reading = (
+    isCovering
+      ? { source: entryScan(deps), reader: entryReader(covered, index) }
+      : { source: recordScan(deps), reader }
+  ) as AnyReading;
+  return makeScan(node.id, {
+    ...reading,
+    test,
+    limit: undefined,
+    firstRows: planned?.firstRows,
+    isFirstMatch: planned?.isFirstMatch,
+  });
 }
 
 /** The internal variable name for the register that holds a scan's encoded records. */

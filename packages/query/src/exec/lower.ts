@@ -2,7 +2,6 @@ import { assert, type Value } from '@themisdb/base';
 import type { Catalog, WriteIntent } from '@themisdb/storage';
 import type { Expression, FunctionCall } from '../plan/expression.ts';
 import { compileCode } from '../expression/index.ts';
-import { truthy } from '../runtime/convert.ts';
 import type { Evaluate } from '../runtime/contract.ts';
 import { growthOf, mustAggregate } from './aggregate-code.ts';
 import type {
@@ -22,7 +21,7 @@ import type { Chain } from './chain.ts';
 import { makeCountCollect, makeHashCollect, makeSortedCollect } from './collect.ts';
 import { makeCount } from './count.ts';
 import { makeEnumerate, makeRangeEnumerate } from './enumerate.ts';
-import { makeFilter, type Test } from './filter.ts';
+import { makeFilter, testOf, type Test } from './filter.ts';
 import { pipelineValue, type Fragment, type FragmentProgram } from './fragment.ts';
 import { makeGather, readerOf } from './gather.ts';
 import type { CollectDeps } from './group.ts';
@@ -30,8 +29,8 @@ import { Layout } from './layout.ts';
 import { makeLet, makeAwaitingLet } from './let.ts';
 import { makeAnalytic } from './analytic.ts';
 import {
-  derivedSource,
   functionSource,
+  makeDerived,
   recursiveSource,
   spoolSource,
   valueReader,
@@ -46,7 +45,7 @@ import { lowerScan, recordOf, type LoweringTools } from './lower-scan.ts';
 import { lowerPathSearch, lowerTraversal } from './traversal/lower.ts';
 import { makeMaterialize } from './materialize.ts';
 import { isPlainTarget, makeModify } from './modify.ts';
-import type { Operator, Row } from './operator.ts';
+import type { AnyOperator, Batches, Operator, Origin, Row, Run } from './operator.ts';
 import { makeDistinct } from './return.ts';
 import { makeSort, makeTopSort } from './sort.ts';
 import { asStatement } from './statement-writes.ts';
@@ -55,6 +54,9 @@ import { makeUpsert } from './upsert.ts';
 import { makeWindow } from './window.ts';
 import { makeWordCount } from './word-count.ts';
 import { writeByKey, type WriteByKey } from '../plan/by-key.ts';
+import { asRows } from './batches.ts';
+import { Calculation } from './vectors/calculation.ts';
+import { reference } from '../plan/build.ts';
 
 type Schema = Pick<LoweringTools, 'catalog' | 'indexKinds'>;
 
@@ -126,15 +128,17 @@ class Lowering implements LoweringTools {
     this.catalog = catalog;
   }
 
-  chain(pipeline: Pipeline): Chain {
-    const operators: Operator[] = [];
+  /** @param isConsumed Whether all results are going to be read, in any order. */
+  chain(pipeline: Pipeline, isConsumed = false): Chain {
+    const operators: AnyOperator[] = [];
     let result: number | undefined;
-    for (const node of pipeline) {
+    const consumed = consumedIn(pipeline, isConsumed);
+    for (const [i, node] of pipeline.entries()) {
       if (node.type === 'return') {
         const lowered = this.#lowerReturn(node);
         ({ result } = lowered);
         if (lowered.operator !== undefined) operators.push(lowered.operator);
-      } else operators.push(this.#lower(node));
+      } else operators.push(this.#lower(node, consumed[i]!));
     }
     return { operators, result };
   }
@@ -147,36 +151,40 @@ class Lowering implements LoweringTools {
     return expression && this.compile(expression);
   }
 
+  calculate(expression: Expression): Calculation {
+    return new Calculation(expression, this.compile(expression), this.layout.frozen());
+  }
+
   test(conditions: readonly Expression[]): Test | undefined {
-    const tests = conditions.map((condition) => this.#testOf(condition));
-    const [first, second] = tests;
-    if (first === undefined || second === undefined) return first;
-    if (tests.length === 2) return (row, context) => first(row, context) && second(row, context);
-    return (row, context) => tests.every((test) => test(row, context));
+    return testOf(conditions.map((condition) => this.calculate(condition)));
   }
 
-  #testOf(condition: Expression): Test {
-    const value = this.compile(condition);
-    return (row, context) => truthy(value(row, context));
-  }
-
-  #lowerReturn(node: ReturnNode): { operator: Operator | undefined; result: number } {
+  #lowerReturn(node: ReturnNode): { operator: AnyOperator | undefined; result: number } {
     // A variable can be returned directly from its register.
     if (!node.distinct && node.value.type === 'Reference') {
       const register = this.layout.register(node.value.name);
       if (register !== undefined) return { operator: undefined, result: register };
     }
-    const value = this.compile(node.value);
+    const input = this.calculate(node.value);
     const result = this.layout.allocate();
-    const make = node.distinct ? makeDistinct : makeLet;
-    return { operator: make(node.id, result, value), result };
+    return {
+      operator: node.distinct
+        ? makeDistinct(node.id, result, input.value)
+        : makeLet(node.id, result, input),
+      result,
+    };
   }
 
-  #lower(node: Exclude<PlanNode, ReturnNode>): Operator {
+  #lower(node: Exclude<PlanNode, ReturnNode>, isConsumed: boolean): AnyOperator {
     const { layout } = this;
     switch (node.type) {
       case 'scan':
-        return lowerScan(node, this, node === this.#write?.scan ? this.#write : undefined);
+        return lowerScan(
+          node,
+          this,
+          isConsumed,
+          node === this.#write?.scan ? this.#write : undefined,
+        );
       case 'gather':
         return this.#lowerGather(node);
       case 'enumerate': {
@@ -203,29 +211,32 @@ class Lowering implements LoweringTools {
       case 'path-search':
         return lowerPathSearch(node, this);
       case 'filter':
-        return makeFilter(node.id, this.#testOf(node.condition));
+        return makeFilter(node.id, [this.calculate(node.condition)]);
       case 'let': {
-        const value = this.compile(node.value);
-        const make = node.awaits === true ? makeAwaitingLet : makeLet;
-        return make(node.id, layout.declare(node.variable), value);
+        const [input, register] = [this.calculate(node.value), layout.declare(node.variable)];
+        return node.awaits === true
+          ? makeAwaitingLet(node.id, register, input.value)
+          : makeLet(node.id, register, input);
       }
       case 'derived': {
-        const operator = this.#lowerDerived(node);
+        const operator = this.#lowerDerived(node, isConsumed);
         const { statementOn } = node;
         if (statementOn === undefined) return operator;
         return {
-          ...operator,
-          open: (input, run, origin) =>
-            asStatement(operator.open(input, run, origin), statementOn, run),
+          nodeId: node.id,
+          open: (input: Batches, run: Run, origin: Origin) =>
+            asStatement(asRows(operator.open(input, run, origin), run), statementOn, run),
         };
       }
       case 'join': {
-        const chain = this.chain(node.body);
+        const chain = this.chain(node.body, isConsumed);
         const registers = { register: layout.declare(node.variable), position: layout.allocate() };
-        const opensOnce = node.body.some(
-          (each) =>
-            each.type === 'scan' && each.access.type === 'hash' && each.access.isReduced === true,
-        );
+        const opensOnce =
+          isConsumed ||
+          node.body.some(
+            (each) =>
+              each.type === 'scan' && each.access.type === 'hash' && each.access.isReduced === true,
+          );
         return makeJoin({ nodeId: node.id, kind: node.kind, chain, opensOnce, ...registers });
       }
       case 'function-scan': {
@@ -245,10 +256,10 @@ class Lowering implements LoweringTools {
         return makeAnalytic({ ...node, nodeId: node.id, inputs, registers });
       }
       case 'subquery': {
-        const chain = this.chain(node.body);
+        const chain = this.chain(node.body, node.isJoinable === true);
         const register = layout.declare(node.variable);
         const { id: nodeId, once, modifies, isSpooled, isJoinable } = node;
-        const when = node.when && this.#testOf(node.when);
+        const when = node.when && this.test([node.when]);
         if (isJoinable === true) this.joinableSubqueries.push(nodeId);
         return makeSubquery({
           nodeId,
@@ -279,13 +290,14 @@ class Lowering implements LoweringTools {
         return this.#lowerCount(node);
       case 'sort': {
         const keys = node.keys.map(({ expression, descending }) => ({
-          value: this.compile(expression),
+          input: this.calculate(expression),
           descending,
         }));
-        if (node.tieBreaker !== undefined) {
-          const register = layout.register(node.tieBreaker)!;
-          keys.push({ value: (row) => row[register]!, descending: false });
-        }
+        if (node.tieBreaker !== undefined)
+          keys.push({
+            input: this.calculate(reference(node.tieBreaker, node.keys[0]!.expression.span)),
+            descending: false,
+          });
         return node.top === undefined
           ? makeSort(node.id, keys)
           : makeTopSort(node.id, keys, this.compile(node.top), node.presorted);
@@ -347,25 +359,33 @@ class Lowering implements LoweringTools {
     }
   }
 
-  #lowerDerived({ id: nodeId, variable, bodies, keys, recursion }: DerivedNode): Operator {
+  #lowerDerived(
+    { id: nodeId, variable, bodies, keys, recursion }: DerivedNode,
+    isConsumed: boolean,
+  ): AnyOperator {
     const register = this.layout.declare(variable);
     const working = recursion && this.layout.declare(recursion.working);
-    const chains = bodies.map((body) => this.chain(body));
+    const chains = bodies.map((body) => this.chain(body, isConsumed && recursion === undefined));
     const [initial, step] = chains as [Chain, Chain];
     const key = this.maybe(recursion?.key);
-    const source =
+    const build =
       working === undefined
-        ? derivedSource(chains)
-        : recursiveSource({ nodeId, initial, step, working, register, key });
-    const reading = { source, reader: valueReader(register), test: undefined };
-    if (keys === undefined) return makeScan(nodeId, { ...reading, limit: undefined });
+        ? makeDerived(nodeId, register, chains)
+        : makeScan(nodeId, {
+            source: recursiveSource({ nodeId, initial, step, working, register, key }),
+            reader: valueReader(register),
+            test: undefined,
+            limit: undefined,
+          });
+    if (keys === undefined) return build;
     return makeHashJoin({
-      ...reading,
       nodeId,
-      registers: [register],
-      buildTest: undefined,
-      innerKeys: keys.map(({ inner }) => this.compile(inner)),
-      outerKeys: keys.map(({ outer }) => this.compile(outer)),
+      build,
+      registers: () => [register],
+      conditions: [],
+      readAheadRows: 0,
+      innerKeys: keys.map(({ inner }) => this.calculate(inner)),
+      outerKeys: keys.map(({ outer }) => this.calculate(outer)),
     });
   }
 
@@ -410,11 +430,11 @@ class Lowering implements LoweringTools {
     return makeWordCount({ nodeId: id, register, collection, words: compiled, isSame });
   }
 
-  #lowerCollect(node: CollectNode): Operator {
+  #lowerCollect(node: CollectNode): AnyOperator {
     const { layout } = this;
     // Compile all expressions before declaring the new variables, because they are evaluated on the
     // input rows.
-    const values = node.groups.map((group) => this.compile(group.value));
+    const values = node.groups.map((group) => this.calculate(group.value));
     const intoValue = this.maybe(node.into?.value);
     const aggregates = this.#aggregates(node);
     const count = node.count === undefined ? undefined : layout.declare(node.count);
@@ -427,7 +447,7 @@ class Lowering implements LoweringTools {
       nodeId: node.id,
       groups: node.groups.map((group, i) => ({
         register: layout.declare(group.variable),
-        value: values[i]!,
+        input: values[i]!,
       })),
       fixedGroups: node.fixedGroups,
       aggregates,
@@ -440,10 +460,10 @@ class Lowering implements LoweringTools {
   }
 
   #aggregates(node: Pick<CollectNode, 'aggregates'>): CollectDeps['aggregates'] {
-    const values = node.aggregates.map((entry) => this.compile(entry.argument));
+    const values = node.aggregates.map((entry) => this.calculate(entry.argument));
     return node.aggregates.map((entry, i) => ({
       register: this.layout.declare(entry.variable),
-      value: values[i]!,
+      input: values[i]!,
       aggregate: mustAggregate(entry.function),
       ...growthOf(entry.function),
     }));
@@ -466,4 +486,20 @@ function groupingOf(
   return determinedBy !== undefined && body[joined]?.type === 'collect'
     ? { joined, position: layout.allocate() }
     : undefined;
+}
+
+/** Tells for each node whether a later one reads all its rows, and needs them in no particular order. */
+function consumedIn(pipeline: Pipeline, isResultConsumed: boolean): boolean[] {
+  let isConsumed = isResultConsumed;
+  return pipeline
+    .toReversed()
+    .map((node) => {
+      const own = isConsumed;
+      if (node.type === 'sort') isConsumed = node.presorted === undefined;
+      else if (node.type === 'collect') isConsumed = node.method !== 'sorted';
+      else if (['limit', 'window', 'analytic', 'modify', 'upsert'].includes(node.type))
+        isConsumed = false;
+      return own;
+    })
+    .reverse();
 }

@@ -35,6 +35,10 @@ export class Meter implements MemoryMeter {
     return this.#held;
   }
 
+  get transient(): number {
+    return this.#transient;
+  }
+
   get peak(): number {
     return this.#peak;
   }

@@ -1,3 +1,4 @@
+import { Columns } from '@themisdb/columnar';
 import type { Awaitable, Value } from '@themisdb/base';
 import type { Transaction } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
@@ -49,6 +50,16 @@ export interface Origin {
   row: Row;
 }
 
+/** An operator that also takes batches of columns. A chain converts them to rows for all other operators. */
+export interface ColumnOperator extends Omit<Operator, 'open'> {
+  /** Whether it can emit columns in any case, only if it receives them, or never. */
+  readonly columns: 'makes' | 'passes' | 'takes';
+  open(input: AnyBatches, run: Run, origin: Origin): AnyBatches;
+}
+
+export type AnyOperator = Operator | ColumnOperator;
+export type AnyBatch = Batch | Columns;
+export type AnyBatches = AsyncIterableIterator<AnyBatch>;
 export type Batch = Row[];
 export type Batches = AsyncIterableIterator<Batch>;
 
@@ -74,7 +85,7 @@ export interface Run {
   /** Set when the query is profiled. */
   readonly profiler:
     | {
-        measure(nodeId: number, stream: Batches, counters: Counters): Batches;
+        measure(nodeId: number, stream: AnyBatches, counters: Counters): AnyBatches;
         merge(nodes: readonly MeasuredNode[]): void;
         /** Returns counters for the operator to increment. */
         graphReads(nodeId: number): GraphReads;
@@ -127,6 +138,10 @@ export interface Run {
   mayReplan(): boolean;
   /** Creates a temporary file, which is removed with the execution at the latest. See `MemoryMeter.fits`. */
   temporaryFile(): TemporaryFile;
+  /** Counts the rows of a batch of columns for which an operation had no faster way than its closure. */
+  noteRowWise(rows: number): void;
+  /** The warnings that were raised, up to the number that is reported. */
+  readonly warningCount: number;
   /** Counts the bytes that a plan node has written to temporary files. */
   noteSpill(nodeId: number, bytes: number): void;
 }
@@ -146,6 +161,8 @@ export interface ValueSpools {
 export interface MemoryMeter {
   readonly used: number;
   readonly peak: number;
+  /** See `takeTransient`. */
+  readonly transient: number;
   readonly limit: number;
   /** The estimated size of the rows that are written to disk together. */
   readonly blockBytes: number;

@@ -7,7 +7,7 @@ import type {
   ShardWork,
 } from '../contract/query-engine.ts';
 import type { MeasuredNode } from './fragment.ts';
-import type { Batches, Counters } from './operator.ts';
+import type { AnyBatches, Counters } from './operator.ts';
 
 interface Measured {
   calls: number;
@@ -16,6 +16,7 @@ interface Measured {
   rowsRead: number;
   runtimeMs: number;
   spilledBytes?: number;
+  rowWise?: number;
 }
 
 /** Measures the operators of one execution by plan node. Subquery operators are summed over all calls. */
@@ -43,6 +44,10 @@ export class Profiler {
     const known = this.#shards.get(nodeId);
     if (known === undefined) this.#shards.set(nodeId, [work]);
     else known.push(work);
+  }
+
+  noteRowWise(rows: number): void {
+    if (this.#running !== undefined) this.#running.rowWise = (this.#running.rowWise ?? 0) + rows;
   }
 
   noteSpill(nodeId: number, bytes: number): void {
@@ -83,7 +88,7 @@ export class Profiler {
     }
   }
 
-  measure(nodeId: number, stream: Batches, counters: Counters): Batches {
+  measure(nodeId: number, stream: AnyBatches, counters: Counters): AnyBatches {
     const counts = this.#countsOf(nodeId);
     counts.calls++;
     return this.#measure(stream, counts, counters);
@@ -95,7 +100,7 @@ export class Profiler {
     return this.#measured.get(nodeId)!;
   }
 
-  async *#measure(stream: Batches, counts: Measured, counters: Counters): Batches {
+  async *#measure(stream: AnyBatches, counts: Measured, counters: Counters): AnyBatches {
     try {
       for (;;) {
         const startMs = this.#clock.monotonicMs();
@@ -167,7 +172,7 @@ function profileText(nodes: readonly ProfiledNode[]): string {
       cell(node.rows, 12) +
       cell(Math.round(node.estimatedRows), 12) +
       cell(node.runtimeMs.toFixed(3), 12) +
-      `  ${'  '.repeat(node.depth)}${node.text}${node.graph ? graphText(node.graph) : ''}${spillText(node.spilledBytes)}${shardsText(node.shards)}`,
+      `  ${'  '.repeat(node.depth)}${node.text}${node.graph ? graphText(node.graph) : ''}${spillText(node.spilledBytes)}${node.rowWise ? `; ${node.rowWise} values computed row by row` : ''}${shardsText(node.shards)}`,
   );
   return [head, ...lines].join('\n');
 }

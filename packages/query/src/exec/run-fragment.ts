@@ -2,10 +2,10 @@ import { objectFrom, type Env, type Value, type ValueObject } from '@themisdb/ba
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { FragmentSources, Transaction } from '@themisdb/storage';
 import { valueBytes } from '../runtime/value-bytes.ts';
-import { openChain } from './chain.ts';
+import { openChain, openColumns, streamOf } from './chain.ts';
 import { pipelineOf, type Fragment, type FragmentSummary } from './fragment.ts';
 import { lowerFragment } from './lower.ts';
-import type { Operator, Row, Run } from './operator.ts';
+import type { AnyOperator, ColumnOperator, Row, Run } from './operator.ts';
 import { Profiler } from './profile.ts';
 import { Execution, type ExecutionOptions } from './run.ts';
 
@@ -124,17 +124,27 @@ interface PartsDeps extends Pick<FragmentSources, 'parts'> {
 }
 
 /** Runs the fragment's first scan on one shard after another, and concatenates the rows. */
-function onEachPart(scan: Operator, { parts, position, clock, scanned }: PartsDeps): Operator {
+function onEachPart(
+  scan: AnyOperator,
+  { parts, position, clock, scanned }: PartsDeps,
+): ColumnOperator {
   const chain = { operators: [scan], result: undefined };
   return {
     // The scan itself is measured.
     nodeId: -1,
+    columns: 'makes',
     async *open(_input, run, origin) {
       for (const part of parts) {
         const startMs = clock.monotonicMs();
         const row = origin.row.with(position, part.position);
         let rows = 0;
-        for await (const batch of openChain(chain, row, readingFrom(run, part.transaction))) {
+        for await (const batch of openColumns(
+          chain,
+          streamOf([row]),
+          readingFrom(run, part.transaction),
+          { row },
+          false,
+        )) {
           rows += batch.length;
           yield batch;
         }

@@ -140,6 +140,14 @@ export class Execution implements Run, RunServices {
     return this.#files.create();
   }
 
+  get warningCount(): number {
+    return this.warnings.length;
+  }
+
+  noteRowWise(rows: number): void {
+    this.profiler?.noteRowWise(rows);
+  }
+
   noteSpill(nodeId: number, bytes: number): void {
     if (bytes === 0) return;
     this.counters.spilledBytes += bytes;

@@ -1,10 +1,20 @@
-import { compareValues } from '@themisdb/base';
+import { Columns, Numbers, type Vector } from '@themisdb/columnar';
+import { compareValues, type Value } from '@themisdb/base';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { mustBeComparableAtOnce } from '../runtime/large-value.ts';
 import { limitValue } from './limit.ts';
 import { HeldMemory } from './memory.ts';
 import { MergeSorter, type Order } from '../runtime/merge-sort.ts';
-import type { Batch, Batches, Operator, Origin, Row, Run } from './operator.ts';
+import type {
+  AnyBatches,
+  Batch,
+  Batches,
+  ColumnOperator,
+  Operator,
+  Origin,
+  Row,
+  Run,
+} from './operator.ts';
 import { rebatch } from './chain.ts';
 import {
   entriesBytes,
@@ -13,9 +23,11 @@ import {
   weightOf,
   type Entry,
 } from './spill/external-sorter.ts';
+import { asRows, rowsOf } from './batches.ts';
+import { tryVectors, type Calculation } from './vectors/calculation.ts';
 
 export interface SortKeyCode {
-  readonly value: Evaluate;
+  readonly input: Calculation;
   readonly descending: boolean;
 }
 
@@ -69,14 +81,16 @@ export function makeTopSort(
   keys: readonly SortKeyCode[],
   top: Evaluate,
   presorted = 0,
-): Operator {
+): ColumnOperator {
   const deps = { nodeId, keys, order: ledBy(orderOf(keys), 0, keys[0]?.descending) };
   const prefix = keys.slice(0, presorted);
   const sorted = { nodeId, keys: prefix, order: orderOf(prefix) };
   return {
     nodeId,
+    columns: 'takes',
     open(input, run, origin) {
-      const candidates = presorted === 0 ? input : withTies(input, sorted, top, run, origin);
+      const candidates =
+        presorted === 0 ? input : withTies(asRows(input, run), sorted, top, run, origin);
       return topRows(candidates, deps, top, run, origin);
     },
   };
@@ -102,7 +116,7 @@ async function* withTies(
 }
 
 async function* topRows(
-  input: Batches,
+  input: AnyBatches,
   deps: SortDeps,
   top: Evaluate,
   run: Run,
@@ -131,8 +145,7 @@ async function* topRows(
   };
   try {
     const room = Math.max(2 * wanted, wanted + run.batchRows);
-    for await (const batch of input) {
-      const candidates = await entriesOf(batch, deps, run, worst);
+    for await (const candidates of candidatesOf(input, deps, run, () => worst)) {
       if (full !== undefined) {
         await full.add(candidates);
         continue;
@@ -157,10 +170,70 @@ async function* topRows(
   }
 }
 
+/** Yields the entries that precede the current bound. Columns become rows only for those. */
+async function* candidatesOf(
+  input: AnyBatches,
+  deps: SortDeps,
+  run: Run,
+  bound: () => Entry | undefined,
+): AsyncIterable<Entry[]> {
+  for await (const batch of input) {
+    const vectors =
+      batch instanceof Columns
+        ? await tryVectors(
+            deps.keys.map((key) => key.input),
+            batch,
+            run,
+          )
+        : undefined;
+    if (vectors === undefined) {
+      for (const rows of rowsOf(batch, run)) yield await entriesOf(rows, deps, run, bound());
+      continue;
+    }
+    for (let row = 0; row < batch.length;) {
+      const worst = bound()?.keys;
+      const limits = vectors.map((vector, k) =>
+        worst && vector instanceof Numbers ? vector.numberOf(worst[k]!) : Number.NaN,
+      );
+      const found: number[] = [];
+      for (; row < batch.length && found.length < run.batchRows; row++)
+        if (worst === undefined || precedes(vectors, row, worst, limits, deps.keys))
+          found.push(row);
+      const rows = (batch as Columns).select(Int32Array.from(found)).rows();
+      yield found.map((at, i) => ({
+        row: rows[i]!,
+        keys: vectors.map((vector) => mustBeComparableAtOnce(vector.at(at), run.pausable)),
+      }));
+      if (run.checkpoint()) await run.pause();
+    }
+  }
+}
+
+/** @param limits The keys of `worst` as their vectors would hold them, or NaN. */
+function precedes(
+  vectors: readonly Vector[],
+  row: number,
+  worst: readonly Value[],
+  limits: readonly number[],
+  keys: readonly SortKeyCode[],
+): boolean {
+  for (let k = 0; k < vectors.length; k++) {
+    const order = Number.isNaN(limits[k])
+      ? compareValues(vectors[k]!.at(row), worst[k]!)
+      : (vectors[k] as Numbers).data[row]! - limits[k]!;
+    // The difference of two nulls is NaN.
+    if (order < 0 || order > 0) return order > 0 === keys[k]!.descending;
+  }
+  return false;
+}
+
 function entryOf(row: Row, keys: readonly SortKeyCode[], context: EvaluationContext): Entry {
   if (keys.length === 1)
-    return { row, keys: [mustBeComparableAtOnce(keys[0]!.value(row, context), context)] };
-  return { row, keys: keys.map((key) => mustBeComparableAtOnce(key.value(row, context), context)) };
+    return { row, keys: [mustBeComparableAtOnce(keys[0]!.input.value(row, context), context)] };
+  return {
+    row,
+    keys: keys.map((key) => mustBeComparableAtOnce(key.input.value(row, context), context)),
+  };
 }
 
 function orderOf(keys: readonly SortKeyCode[]): Order<Entry> {

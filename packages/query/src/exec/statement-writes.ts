@@ -3,10 +3,14 @@ import { duplicateKey } from '@themisdb/models';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
-import type { Batches, Run } from './operator.ts';
+import type { Run } from './operator.ts';
 
 /** Runs the writes of an SQL statement, and then its deferred checks. See `Transaction.beginStatement`. */
-export async function* asStatement(writes: Batches, collection: CollectionInfo, run: Run): Batches {
+export async function* asStatement<Item>(
+  writes: AsyncIterable<Item>,
+  collection: CollectionInfo,
+  run: Run,
+): AsyncIterableIterator<Item> {
   const statement = run.transaction.beginStatement(collection, run.context.session);
   try {
     yield* writes;

@@ -57,7 +57,7 @@ async function* windowRows(input: Batches, deps: WindowDeps, run: Run, origin: O
         await places.add(await mapRows(batch, run, place));
       }
       const inputs = (row: Row, context: EvaluationContext): Row =>
-        aggregates.map(({ value }) => value(row, context));
+        aggregates.map(({ input }) => input.value(row, context));
       await values.add(await mapRows(batch, run, inputs));
       await rows.add(batch);
     }

@@ -79,6 +79,8 @@ export interface ScanNode extends NodeBase {
   readonly cost?: number | undefined;
   /** Set if probably only this many rows are read before the query ends. The scan then starts with small batches. */
   readonly firstRows?: number | undefined;
+  /** The estimated size of a joined collection. */
+  readonly collectionRows?: number | undefined;
   /** Whether one row for each input row is enough, as in a semi-join. */
   readonly isFirstMatch?: boolean | undefined;
 }

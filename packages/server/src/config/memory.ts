@@ -20,7 +20,7 @@ export interface MemoryPlan {
   /** The engine's cache of keys and short ranges. */
   readonly readCacheBytes: number;
   /** The cache of scanned records. RocksDB's filters and block indexes are deducted from it. */
-  readonly pageCacheBytes: number;
+  readonly columnCacheBytes: number;
   /** Blocks, block indexes and filters of sorted runs. */
   readonly runCacheBytes: number;
   /** Log entries that are kept for followers. */
@@ -62,7 +62,7 @@ export function planMemory(memoryBytes: number, heapBytes: number = oldSpaceByte
     // Garbage and caches need the other half of the heap.
     workingBytes: share(0.25, heapBytes / 2),
     readCacheBytes: share(0.06, heapBytes / 2),
-    pageCacheBytes: share(0.08),
+    columnCacheBytes: share(0.08),
     runCacheBytes: share(0.08),
     logCacheBytes: share(0.02, 64 * MiB),
     pendingBytes: share(0.03, 128 * MiB),

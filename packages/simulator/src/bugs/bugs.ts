@@ -375,7 +375,7 @@ const groupBugs: readonly PlantedBug[] = [
   },
   bug('pages outlive commands of other leaders', [
     replicated,
-    'pages.invalidate(ownerOf(key), key);',
+    'columns.invalidate(ownerOf(key), key);',
     '',
   ]),
   bug('counts ignore commands of other leaders', [

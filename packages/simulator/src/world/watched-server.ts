@@ -178,7 +178,7 @@ export class WatchedServer extends SimServer {
       dataOptions: (options) => ({
         ...options,
         member: { nodeId: id, members, peers: [] },
-        memoryPlan: { logCacheBytes: settings.logCacheKb * 1024, pageCacheBytes: 1024 * 1024 },
+        memoryPlan: { logCacheBytes: settings.logCacheKb * 1024, columnCacheBytes: 1024 * 1024 },
         segmentLimits,
         replication: {
           ...options.replication,

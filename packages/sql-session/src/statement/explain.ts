@@ -88,6 +88,7 @@ function describe(
       'Rows Read': source?.type === 'scan' || source?.rowsRead !== 0 ? source?.rowsRead : undefined,
       'Rows by Shard': source?.shards?.map((each) => `${each.shard}=${each.rows}`),
       'Spilled Bytes': source?.spilledBytes,
+      'Values without Kernel': source?.rowWise,
     }),
   };
   return { fields, children: tree.children.map((child) => describe(child, measured, options)) };

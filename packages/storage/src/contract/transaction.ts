@@ -23,6 +23,7 @@ import type {
 } from './series.ts';
 import type { TransactionConstraints } from './constraints.ts';
 import type { Loader, LoadOptions, RunContent } from './loader.ts';
+import type { ColumnPath, ScannedColumns } from './columns.ts';
 
 /** `read committed` requires `TransactionOptions.lockSession`. */
 export type Isolation = 'serializable' | 'snapshot' | 'read committed';
@@ -288,6 +289,14 @@ export interface Transaction {
    * Reads all entities of a collection in storage order, which is the order of their hashes (ring tokens).
    */
   scan(collection: CollectionInfo, request?: ScanRequest): AsyncIterableIterator<StoredRecord[]>;
+  /**
+   * Like `scan` of the whole collection, through the column cache. Resolves with undefined if the caller has to use
+   * `scan`: for a shard on another node, an earlier time, staged writes, or attributes that the server decrypts.
+   */
+  scanColumns(
+    collection: CollectionInfo,
+    paths: readonly ColumnPath[],
+  ): Promise<AsyncIterable<ScannedColumns<StoredRecord>> | undefined>;
   /** Entries of an index in index order. Not for `asOf` transactions (use `scan`). */
   scanIndex(
     collection: CollectionInfo,

@@ -25,7 +25,7 @@ import {
 import { formatTimestamp } from './timestamp.ts';
 import { decodeBody } from './codec/row-codec.ts';
 import { encodeValue } from './codec/encode.ts';
-import { defaultLimits } from './limits.ts';
+import { defaultLimits, type StoreLimits } from './limits.ts';
 
 const keptBytesMax = 1024 * 1024;
 
@@ -274,7 +274,7 @@ export function writeRecordJson(out: ByteWriter, record: StoredRecord): void {
   writeBodyJson(out, record);
 }
 
-const unlimited = {
+export const unlimited: StoreLimits = {
   ...defaultLimits,
   documentBytesMax: Infinity,
   depthMax: Infinity,

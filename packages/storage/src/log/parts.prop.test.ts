@@ -16,7 +16,7 @@ import { OneShard } from '../testing/one-shard.ts';
 // must contain every acknowledged write.
 const seeds = byEffort(2, 8, 200);
 const terms = 15;
-const options = { partBytesMax: 300, pageCacheBytes: 0 };
+const options = { partBytesMax: 300, columnCacheBytes: 0 };
 
 class Leader {
   readonly #env: SimEnv;

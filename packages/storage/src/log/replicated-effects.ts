@@ -36,7 +36,7 @@ interface Changed {
 }
 
 /**
- * Updates memory (counts, catalog, page cache, statistics and recent writes) from the operations of
+ * Updates memory (counts, catalog, column cache, statistics and recent writes) from the operations of
  * commands that another replica built. Local commands do this while they are built.
  */
 export class ReplicatedEffects {
@@ -48,7 +48,7 @@ export class ReplicatedEffects {
   }
 
   /**
-   * Returns the catalog after the command. The page cache and recent writes are updated now, and the
+   * Returns the catalog after the command. The column cache and recent writes are updated now, and the
    * rest in `publish`.
    */
   note(index: number, operations: readonly LoggedWrite[], catalog: CatalogView): CatalogView {
@@ -73,9 +73,9 @@ export class ReplicatedEffects {
     { gte, lt }: { readonly gte: Uint8Array; readonly lt: Uint8Array },
     ranges: TextRange[],
   ): void {
-    const { pages, statistics } = this.#context;
+    const { columns, statistics } = this.#context;
     const where = spaceOf(gte);
-    if (where === space.record) pages.drop(ownerOf(gte));
+    if (where === space.record) columns.drop(ownerOf(gte));
     if (where === space.index) this.#after.push(() => statistics.drop(ownerOf(gte)));
     if (where === space.record || where === space.index || where === space.placed)
       ranges.push({ gte: keyText(gte), lt: keyText(lt) });
@@ -87,7 +87,7 @@ export class ReplicatedEffects {
     catalog: CatalogView,
   ): CatalogView {
     const { written } = into;
-    const { pages, keyFilters, statistics } = this.#context;
+    const { columns, keyFilters, statistics } = this.#context;
     const { key } = operation;
     const where = spaceOf(key);
     if (where === space.txn) this.#noteTransaction(operation);
@@ -95,7 +95,7 @@ export class ReplicatedEffects {
       return this.#noteMeta(key, operation.value, into, catalog);
     if (where === space.history && operation.type === 'put') statistics.noteReplaced(ownerOf(key));
     if (where === space.record) {
-      pages.invalidate(ownerOf(key), key);
+      columns.invalidate(ownerOf(key), key);
       keyFilters.add(key);
       written.push(new WrittenKey(key));
     } else if (where === space.placed || where === space.dedup) {
@@ -180,7 +180,7 @@ class WrittenKey implements Written {
 
 /** Updates memory for the regions that a batch links, on every replica and before the batch is visible. */
 export function noteLinks(
-  { pages, keyFilters, statistics, counters }: StoreContext,
+  { columns, keyFilters, statistics, counters }: StoreContext,
   batch: KvBatch,
 ): void {
   for (const write of batch) {
@@ -188,7 +188,7 @@ export function noteLinks(
       statistics.merge(idAtEnd(write.key), write.value);
     if (!isBulkWrite(write)) continue;
     keyFilters.drop(spaceOf(write.region), ownerOf(write.region));
-    if (spaceOf(write.region) === space.record) pages.drop(ownerOf(write.region));
+    if (spaceOf(write.region) === space.record) columns.drop(ownerOf(write.region));
     // A statement that was staged may have changed every row.
     if (spaceOf(write.region) === space.history)
       statistics.noteReplaced(ownerOf(write.region), counters.get(ownerOf(write.region)));

@@ -186,6 +186,20 @@ export class RecentWrites {
     return this.#someRange(index, ({ gte, lt }) => range.gte < lt && gte < range.lt);
   }
 
+  /** Returns the keys of a range that were written after `index`, in order. Undefined if they are not all known. */
+  keysSince(range: TextRange, index: number): KeyText[] | undefined {
+    if (this.isForgotten(index)) return undefined;
+    if (index >= this.lastIndex) return [];
+    if (this.#someRange(index, ({ gte, lt }) => range.gte < lt && gte < range.lt)) return undefined;
+    this.#sort();
+    const keys: KeyText[] = [];
+    this.#sorted.some(range.gte, range.lt, (latest, key) => {
+      if (latest > index) keys.push(key);
+      return false;
+    });
+    return keys;
+  }
+
   #someRange(index: number, test: (range: TextRange) => boolean): boolean {
     return this.#withRanges.some((commit) => commit.index > index && commit.ranges.some(test));
   }

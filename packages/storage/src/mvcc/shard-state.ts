@@ -8,7 +8,7 @@ import type { Counters } from '../format/counters.ts';
 import type { KeySpace, TextRange } from '../format/keys.ts';
 import type { Retained } from '../format/retained.ts';
 import type { HybridClock } from '../format/timestamp.ts';
-import type { PageCache } from './page-cache.ts';
+import type { ColumnCache } from './columns/column-cache.ts';
 import type { ReadViews } from './read-views.ts';
 import type { RecentWrites, Written } from './recent-writes.ts';
 import type { Pace } from '../contract/command-log.ts';
@@ -80,7 +80,7 @@ export interface ShardState {
 
   readonly views: ReadViews;
   readonly recent: RecentWrites;
-  readonly pages: PageCache;
+  readonly columns: ColumnCache;
   readonly counters: Counters;
   readonly retention: Retention;
   readonly diskAdmission?: DiskAdmission | undefined;

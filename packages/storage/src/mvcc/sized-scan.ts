@@ -1,7 +1,5 @@
 import { concatBytes } from '@themisdb/base';
 import type { KvEngine, KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
-import { rowsAtFirst, rowsPerRead } from './page-cache.ts';
-import { pageBytesOf } from './record-page.ts';
 
 /** Scans entries of unknown size. A small first batch determines how many entries the later batches have. */
 export async function* sizedScan(
@@ -25,7 +23,17 @@ export async function* sizedScan(
     {
       ...options,
       limit: options.limit && limit - rowsAtFirst,
-      batchEntries: rowsPerRead(pageBytesOf(sample) / rowsAtFirst),
+      batchEntries: rowsPerRead(
+        sample.reduce((sum, { value }) => sum + value.length, 0) / rowsAtFirst,
+      ),
     },
   );
+}
+
+/** Rows to read first in a collection whose record size is not known yet. */
+const rowsAtFirst = 32;
+
+/** Returns how many rows of a size make up a read of about 1 MiB. */
+export function rowsPerRead(rowBytes: number): number {
+  return Math.min(512, Math.max(1, Math.floor(2 ** 20 / rowBytes)));
 }

@@ -61,12 +61,12 @@ export class SortedTexts<V> {
   }
 
   /** Whether an entry of [gte, lt) satisfies `test`. */
-  some(gte: KeyText, lt: KeyText | undefined, test: (value: V) => boolean): boolean {
+  some(gte: KeyText, lt: KeyText | undefined, test: (value: V, key: KeyText) => boolean): boolean {
     for (let c = this.#chunkOf(gte); c < this.#chunks.length; c++) {
       const { keys, values } = this.#chunks[c]!;
       for (let i = lowerBound(keys, gte); i < keys.length; i++) {
         if (lt !== undefined && keys[i]! >= lt) return false;
-        if (test(values[i]!)) return true;
+        if (test(values[i]!, keys[i]!)) return true;
       }
     }
     return false;

@@ -167,10 +167,10 @@ export class SchemaWriter {
     entry: CatalogEntry,
     ranges: TextRange[],
   ): (() => void) | undefined {
-    const { keys, pages } = this.#context;
+    const { keys, columns } = this.#context;
     const { id, model } = entry.info;
     assert(entry.isDropped, 'only a dropped collection loses its rows');
-    pages.drop(id);
+    columns.drop(id);
     ranges.push(textRangeOf(keys.owned(space.record, id)));
     if (model === 'timeseries') this.#clear(command, keys.owned(space.series, id));
     return droppedRowsKeptMs(this.#context, entry) > 0

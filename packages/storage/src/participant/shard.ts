@@ -3,16 +3,17 @@ import type { KvBlock, KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
-import type { CollectionInfo } from '../contract/catalog.ts';
 import { type SearchRequest, type SearchHit } from '../contract/search-index.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { WaitPolicy } from '../contract/locks.ts';
 import type { KeyText, TextRange } from '../format/keys.ts';
 import type { LockModes } from '../transaction/lock-modes.ts';
-import type { PagedBatch } from '../mvcc/paged-scan.ts';
 import type { ShardWriteSet } from './write-set.ts';
 import type { Stager } from '../contract/staging.ts';
+import type { ColumnRows } from '../mvcc/columns/column-rows.ts';
+import type { ColumnSource } from '../mvcc/columns/decode-columns.ts';
+import type { KeyRange } from '../index/range.ts';
 
 /** The version of each collection's definition that a transaction was planned with, by collection id. */
 export type SchemaVersions = ReadonlyMap<number, number>;
@@ -254,7 +255,10 @@ export interface ShardSnapshot extends SnapshotHead {
   /** Like `scan`, in blocks. Available only if the state is on this node. */
   scanBlocks?(range: KvRange): AsyncIterable<KvBlock>;
   /** Scans a whole collection through the page cache. Available only if the state is on this node. */
-  scanPages?(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined>;
+  scanColumns?(
+    range: KeyRange,
+    sources: readonly ColumnSource[],
+  ): Promise<AsyncIterable<ColumnRows> | undefined>;
   /** Like `Transaction.search`, for the index with this id. */
   search(index: number, request: SearchRequest): AsyncGenerator<readonly RecordHit[], void>;
   /** Like `Transaction.edges`, for the collection with this id. */

@@ -11,7 +11,7 @@ import {
 import { uuidFromBytes } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeList, EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
-import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import type { IndexInfo } from '../contract/catalog.ts';
 import type { SearchRequest } from '../contract/search-index.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -21,19 +21,24 @@ import {
   isMeta,
   keyText,
   metaName,
+  ownerOf,
   rangeOf,
   space,
   uuidOffsetInRecordKey,
 } from '../format/keys.ts';
 import { CommittedRecord } from '../format/record.ts';
 import type { EntityChange } from '../index/segments/index-reader.ts';
-import { pagedScan, type PagedBatch } from '../mvcc/paged-scan.ts';
 import { mergeScan } from '../transaction/merge-scan.ts';
 import type { ParticipantContext } from './context.ts';
 import type { PinnedState } from './in-doubt.ts';
 import { ownedIn } from './preconditions.ts';
 import type { Patch } from './recent-states.ts';
 import type { FragmentRequest, RecordHit, SchemaVersions, ShardSnapshot } from './shard.ts';
+import { overlaidRows, overlaidRowsMax, type ColumnRows } from '../mvcc/columns/column-rows.ts';
+import type { ColumnSource } from '../mvcc/columns/decode-columns.ts';
+import type { KeyRange } from '../index/range.ts';
+import { scanSegments } from '../mvcc/segment-scan.ts';
+import { envelopeBytes } from '../format/envelope.ts';
 
 /** Runs query fragments. The caller keeps the snapshots on this node open until the fragment ends. */
 export interface FragmentHost {
@@ -146,16 +151,20 @@ export class StateReader implements ShardSnapshot {
     else for await (const batch of this.scan(range, {})) yield blockOf(batch);
   }
 
-  /**
-   * Scans a collection through the page cache. Cached pages reflect only the base snapshot, so this returns
-   * undefined if later writes to the collection are laid over it.
-   */
-  async scanPages(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined> {
-    await this.#pinned.settle({ collection: collection.id }, this.#schema);
-    const { view } = this.#pinned.state;
-    if (view.catalog.byId(collection.id) === undefined) return undefined;
-    if (this.#changesOf(collection.id).length > 0) return undefined;
-    return pagedScan({ view, snapshot: () => view.snapshot() }, this.#context, collection);
+  async scanColumns(
+    range: KeyRange,
+    sources: readonly ColumnSource[],
+  ): Promise<AsyncIterable<ColumnRows> | undefined> {
+    await this.#pinned.settle({ collection: ownerOf(range.gte) }, this.#schema);
+    const { view, patches } = this.#pinned.state;
+    const later = patches?.slice(keyText(range.gte), keyText(range.lt)) ?? [];
+    if (later.length > overlaidRowsMax) return undefined;
+    const changes = later.map(({ key, value }) => ({
+      key,
+      body: value && { bytes: value, bodyStart: envelopeBytes },
+    }));
+    const scan = scanSegments(this.#context, view, range, sources);
+    return changes.length === 0 ? scan : overlaidRows(scan, sources, changes);
   }
 
   async *search(id: number, request: SearchRequest): AsyncGenerator<readonly RecordHit[], void> {

@@ -250,7 +250,7 @@ export function buildTransfer(
   { version, catalog }: { readonly version: Timestamp; readonly catalog: CatalogView },
 ): Omit<BuiltCommand, 'command'> {
   const { range, after, operations, counts, addsOwner, split } = transfer;
-  const { keys, pages, keyFilters, counters, statistics } = context;
+  const { keys, columns, keyFilters, counters, statistics } = context;
   if (split !== undefined) buildSplit(context, command, transfer, { version, catalog });
   for (const operation of operations) {
     if (operation.type === 'deleteRange') {
@@ -259,7 +259,7 @@ export function buildTransfer(
     }
     const { key } = operation;
     const where = spaceOf(key);
-    if (where === space.record) pages.invalidate(ownerOf(key), key);
+    if (where === space.record) columns.invalidate(ownerOf(key), key);
     if (operation.type === 'delete') command.delete(key);
     else {
       command.put(key, operation.value);
@@ -331,7 +331,7 @@ function isMetadataKey(key: Uint8Array): boolean {
 
 /** Writes the part of a split command that replaces the operations of a range move. */
 function buildSplit(
-  { keys, pages, keyFilters }: ParticipantContext,
+  { keys, columns, keyFilters }: ParticipantContext,
   command: CommandWriter,
   { range, before }: Transfer,
   { version, catalog }: { readonly version: Timestamp; readonly catalog: CatalogView },
@@ -344,7 +344,7 @@ function buildSplit(
     return;
   }
   for (const { gte, lt } of keyRangesOf(keys, catalog, range)) {
-    if (spaceOf(gte) === space.record) pages.drop(ownerOf(gte));
+    if (spaceOf(gte) === space.record) columns.drop(ownerOf(gte));
     command.deleteRange(gte, lt);
   }
   command.put(keys.meta(metaName.disowned), emptyBytes);

@@ -19,7 +19,6 @@ import type { IndexReader } from '../index/segments/index-reader.ts';
 import type { IndexStatisticsCache } from '../index/statistics.ts';
 import type { CollectionVersions } from '../mvcc/collection-versions.ts';
 import type { KeyFilters } from '../mvcc/key-filter.ts';
-import type { PagedBatch } from '../mvcc/paged-scan.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { ShardState } from '../mvcc/shard-state.ts';
 import type { Sealer } from '../series/sealer.ts';
@@ -30,6 +29,9 @@ import type { TransactionState } from './state.ts';
 import type { Effects } from './validation.ts';
 import type { Stager } from '../contract/staging.ts';
 import type { WriteBufferMark } from './write-buffer.ts';
+import type { ColumnRows } from '../mvcc/columns/column-rows.ts';
+import type { ColumnSource } from '../mvcc/columns/decode-columns.ts';
+import type { KeyRange } from '../index/range.ts';
 
 /** The dependencies of a transaction, whether it runs on one shard or across several. */
 export interface TransactionContext {
@@ -69,12 +71,12 @@ export interface TransactionContext {
     fragment: Value,
   ) => Promise<readonly NodeRows[]>;
   collectionVersion(view: TransactionView, collectionId: number): Promise<string | undefined>;
-  /** Scans a whole collection through the page cache, if one local state holds all of it. */
-  scanCached(
+  /** Scans the records of a whole collection through the column cache, if all their states are on this node. */
+  scanColumns(
     view: TransactionView,
-    collection: CollectionInfo,
-    isReadOnly: boolean,
-  ): Promise<AsyncIterable<PagedBatch> | undefined>;
+    range: KeyRange,
+    sources: readonly ColumnSource[],
+  ): Promise<AsyncIterable<ColumnRows> | undefined>;
   /** @throws STORE_FAILED */
   mustBeAlive(): void;
   /** See `CommitPipeline.visibleUpTo`. */

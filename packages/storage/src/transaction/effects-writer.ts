@@ -86,14 +86,14 @@ export class EffectsWriter {
     changes: ChangeRecord[],
   ): void {
     const { version } = at;
-    const { keyFilters, pages, statistics } = this.#context;
+    const { keyFilters, columns, statistics } = this.#context;
     this.#effects.writeBuffer.records.forEach((pending) => {
       const { key, committed } = pending;
       const { body, collection } = pending.parts;
       if (committed === undefined && body === undefined) return;
       written.push(pending);
       if (collection.namespace === systemNamespace) command.isUrgent = true;
-      pages.invalidate(collection.id, key);
+      columns.invalidate(collection.id, key);
       if (committed === undefined) keyFilters.add(key);
       else statistics.noteReplaced(collection.id);
       if (body === undefined) command.delete(key);

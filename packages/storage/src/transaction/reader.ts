@@ -20,8 +20,7 @@ import { CommittedRecord, type AnyRecord } from '../format/record.ts';
 import { keysInRingRange } from '../format/ring-keys.ts';
 import { isKeyEnough, StoredEntry } from '../index/entries.ts';
 import { globalRangeOf, keyRangeOf, readsGlobalEntries, type KeyRange } from '../index/range.ts';
-import type { PagedBatch } from '../mvcc/paged-scan.ts';
-import { sizedScan } from '../mvcc/sized-scan.ts';
+import { rowsPerRead, sizedScan } from '../mvcc/sized-scan.ts';
 import { mergeScan } from './merge-scan.ts';
 import type { TransactionState } from './state.ts';
 import { ringRangesOfEntries } from '../catalog/shard-key.ts';
@@ -133,46 +132,19 @@ async function* scanRingRanges(
   }
 }
 
-async function* scanRecordRange(
+function scanRecordRange(
   state: TransactionState,
   collection: CollectionInfo,
   range: KeyRange,
   request: ScanRequest,
 ): AsyncIterableIterator<StoredRecord[]> {
-  const own = state.writeBuffer.records.slice(keyText(range.gte), keyText(range.lt));
-  const isWhole =
-    request.limit === undefined && request.reverse !== true && request.ringRanges === undefined;
-  const { context } = state;
-  const pages =
-    isWhole && own.length === 0
-      ? await context.scanCached(state.view, collection, state.readOnly)
-      : undefined;
-  if (pages !== undefined) return yield* scanPages(state, pages, range);
-  yield* trackedScan(state, range, request, {
-    own,
-    rowsAtOnce: context.home.pages.rowsAtOnce(collection.id),
+  const rowBytes = state.context.home.columns.rowBytes(collection.id);
+  return trackedScan(state, range, request, {
+    own: state.writeBuffer.records.slice(keyText(range.gte), keyText(range.lt)),
+    rowsAtOnce: rowBytes && rowsPerRead(rowBytes),
     fromEngine: ({ key, value }: KvEntry): AnyRecord => new CommittedRecord(collection, key, value),
     fromOwn: (pending): AnyRecord | undefined => pending.afterIn(collection),
   });
-}
-
-async function* scanPages(
-  state: TransactionState,
-  pages: AsyncIterable<PagedBatch>,
-  range: KeyRange,
-): AsyncIterableIterator<StoredRecord[]> {
-  state.mustBeOpen();
-  const seen = state.reads?.addOpenRange(keyText(range.gte), keyText(range.lt));
-  try {
-    for await (const { rows, reached } of pages) {
-      seen?.reachBefore(keyText(reached));
-      yield rows;
-      state.mustBeOpen();
-    }
-    seen?.reachEnd();
-  } finally {
-    if (seen !== undefined) state.reads?.closeRange(seen);
-  }
 }
 
 export async function* scanEntries(

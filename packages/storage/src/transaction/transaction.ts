@@ -68,6 +68,8 @@ import { BulkLoader, partOf } from './bulk/loader.ts';
 import { isSpillDue, spillStatement } from './bulk/spill.ts';
 import type { LoadOptions, RunContent } from '../contract/loader.ts';
 import { regions, sentFileBytes } from '../format/regions.ts';
+import { scanColumns } from './read-columns.ts';
+import type { ColumnPath } from '../contract/columns.ts';
 
 /** Implements `Transaction` by delegating to the read, write and commit paths. */
 export class StoreTransaction implements Transaction {
@@ -149,6 +151,13 @@ export class StoreTransaction implements Transaction {
     return this.#state.asOf === undefined
       ? reader.scanRecords(this.#state, collection, request)
       : asOf.scanRecords(this.#state, collection, request);
+  }
+
+  scanColumns(
+    collection: CollectionInfo,
+    paths: readonly ColumnPath[],
+  ): ReturnType<Transaction['scanColumns']> {
+    return scanColumns(this.#state, collection, paths);
   }
 
   scanIndex(

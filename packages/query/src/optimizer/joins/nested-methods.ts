@@ -8,7 +8,6 @@ import { estimateNode } from '../cost.ts';
 import { acceptsFilters, withFilters } from '../rules/push-into-derived.ts';
 import { hasNoEffects, isLoop, type ReadyFilters } from './join-graph.ts';
 import {
-  keyOf,
   withEstimate,
   type Demand,
   type Load,
@@ -18,6 +17,7 @@ import {
   type SearchContext,
 } from './method.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
+import { keyOf } from '../../plan/join-keys.ts';
 
 const assumedRounds = 10;
 export const once: Demand = { runs: 1, isOnce: true, wanted: Infinity };

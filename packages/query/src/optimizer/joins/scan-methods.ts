@@ -9,7 +9,8 @@ import { estimateAccess } from '../cost.ts';
 import { cheapest, type AccessPath, type PathRequest } from '../paths/access-path.ts';
 import { accessPaths } from '../paths/index.ts';
 import type { ReadyFilters } from './join-graph.ts';
-import { isLocal, keyOf, withEstimate, type Load, type Method } from './method.ts';
+import { withEstimate, type Load, type Method } from './method.ts';
+import { isLocal, keyOf } from '../../plan/join-keys.ts';
 
 /** The rows that a filter passes are rarely spread evenly, so the first of them may come later than expected. */
 const clusteringFactor = 3;
@@ -162,7 +163,11 @@ export class ScanMethods {
     rows: number,
   ): Pipeline {
     const rest = this.#filters.nodes.filter(({ condition }) => !chosen.covered.includes(condition));
-    return withEstimate({ ...this.#request.scan, ...chosen }, rest, rows);
+    return withEstimate(
+      { ...this.#request.scan, ...chosen, ...(this.#isJoined && { collectionRows: this.#count }) },
+      rest,
+      rows,
+    );
   }
 }
 

@@ -2,8 +2,9 @@ import type { Expression } from '../../plan/expression.ts';
 import type { Pipeline, SubqueryNode } from '../../plan/node.ts';
 import { variablesOfNode } from '../../plan/variables.ts';
 import { hasNoEffects, isRowByRow } from '../joins/join-graph.ts';
-import { keyOf } from '../joins/method.ts';
+import {} from '../joins/method.ts';
 import type { Rule } from '../rule.ts';
+import { keyOf } from '../../plan/join-keys.ts';
 
 const kinds: Readonly<Record<string, 'semi' | 'anti'>> = {
   '> 0': 'semi',

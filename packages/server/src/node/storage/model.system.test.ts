@@ -336,11 +336,11 @@ async function step(world: World, trace: string[]): Promise<void> {
 async function openWorld(random: Prng, shards: number, log: Log): Promise<World> {
   const folder = mkdtempSync(join(tmpdir(), 'themis-model-'));
   const connect: World['connect'] = async () => {
-    const [readCacheBytes, pageCacheBytes] = times(2, () => 2 ** random.pick([17, 20, 24, 24]));
+    const [readCacheBytes, columnCacheBytes] = times(2, () => 2 ** random.pick([17, 20, 24, 24]));
     const sizes: OpenDataOptions = {
       memoryPlan: {
         readCacheBytes: readCacheBytes!,
-        pageCacheBytes: pageCacheBytes!,
+        columnCacheBytes: columnCacheBytes!,
         memtableBytes: 2 ** 20,
       },
       segmentLimits: { memoryEntities: 48 * scale, builtEntities: 96 * scale },

@@ -330,8 +330,8 @@ async function openReplicasOn(
       wal,
       logCacheBytes: memory.logCacheBytes,
       pendingBytesMax: memory.pendingBytes,
-      pageCacheBytes: new MemoryBudget(
-        memory.pageCacheBytes,
+      columnCacheBytes: new MemoryBudget(
+        memory.columnCacheBytes,
         () => engine.stats().files?.indexBytes ?? 0,
       ),
       recentWritesBytes: new MemoryBudget(memory.recentWritesBytes),

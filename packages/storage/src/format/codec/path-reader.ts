@@ -22,13 +22,15 @@ export class PathReader implements AttributeReader {
   #slots: readonly number[] = [];
   #wantsOthers = false;
 
-  constructor(paths: readonly AttributePath[]) {
+  /** @param places If given, `read` puts the offset of each stored value there, and does not decode it. */
+  constructor(paths: readonly AttributePath[], places?: Int32Array) {
     this.paths = paths;
     this.derived = paths.flatMap((path, position) => {
       const name = path.steps[0];
       return isDerived(name) ? [{ position, name }] : [];
     });
     this.#root = buildTree(paths);
+    if (places !== undefined) locateIn(this.#root, places);
   }
 
   /** Sets `target[offset + i]` to the value of `paths[i]`, null where there is none. */
@@ -107,11 +109,19 @@ interface Wanted {
   /** Paths that expand the array found here, with the steps to take in each element. */
   readonly expansions: readonly { readonly position: number; readonly rest: AttributePath }[];
   readonly below: Node | undefined;
+  places: Int32Array | undefined;
 }
 
 interface Pending {
   readonly position: number;
   readonly path: AttributePath;
+}
+
+function locateIn({ wanted }: Node, places: Int32Array): void {
+  for (const each of wanted) {
+    each.places = places;
+    if (each.below !== undefined) locateIn(each.below, places);
+  }
 }
 
 function buildTree(paths: readonly AttributePath[]): Node {
@@ -141,6 +151,7 @@ function buildWanted(name: string, here: readonly Pending[], depth: number): Wan
   const deeper = here.filter((each) => !expands(each) && !ends(each));
   return {
     text: name,
+    places: undefined,
     name: utf8Encode(name),
     ends: here.filter(ends).map(({ position }) => position),
     expansions: here.filter(expands).map(({ position, path }) => ({
@@ -215,8 +226,9 @@ function take(
   target: Value[],
   offset: number,
 ): void {
-  const { ends } = wanted;
-  if (ends.length > 0) {
+  const { ends, places } = wanted;
+  if (places !== undefined) for (let i = 0; i < ends.length; i++) places[ends[i]!] = at;
+  else if (ends.length > 0) {
     const value = decodeField(bytes, at);
     for (let i = 0; i < ends.length; i++) target[offset + ends[i]!] = value;
   }

@@ -149,7 +149,7 @@ export class BulkInsert implements BulkWrites {
   }
 
   #noteRecords(): void {
-    const { keyFilters, pages } = this.#context;
+    const { keyFilters, columns } = this.#context;
     const { id } = this.collection;
     const { keys, accepted } = this.batch;
     const filter = keyFilters.filterOf(space.record, id);
@@ -158,9 +158,9 @@ export class BulkInsert implements BulkWrites {
         filter.add(keys, row * recordKeyBytes, (row + 1) * recordKeyBytes);
       keyFilters.shrink(space.record, id);
     }
-    if (!pages.hasPages(id)) return;
+    if (!columns.has(id)) return;
     for (const row of accepted)
-      pages.invalidate(id, keys.subarray(row * recordKeyBytes, (row + 1) * recordKeyBytes));
+      columns.invalidate(id, keys.subarray(row * recordKeyBytes, (row + 1) * recordKeyBytes));
   }
 
   #written(bytes: Uint8Array, places: Uint32Array): Written {

@@ -91,7 +91,7 @@ export function withStagedReads(
   context: TransactionContext,
   layers: readonly StagedLayer[],
 ): TransactionContext {
-  const { engine, scanCached, runOnShards: _, ...rest } = context;
+  const { engine, runOnShards: _, ...rest } = context;
   const multiGet: Engine['multiGet'] = async (keys, options) =>
     overlaid(layers, keys, await engine.multiGet(keys, options));
   const areasWith = (key: Uint8Array): AreaClient[] =>
@@ -115,10 +115,6 @@ export function withStagedReads(
   }
   return {
     ...rest,
-    scanCached: async (view, collection, isReadOnly) =>
-      layers.some(({ collectionId }) => collectionId === collection.id)
-        ? undefined
-        : await scanCached(view, collection, isReadOnly),
     engine: {
       get: (key, options) =>
         areasWith(key).length === 0

@@ -92,7 +92,7 @@ test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
         await Promise.all(writers);
       },
       // The cache is small enough to evict pages occasionally.
-      { pageCacheBytes: prngBytes(seed) },
+      { columnCacheBytes: prngBytes(seed) },
     ),
 );
 

@@ -1,0 +1,109 @@
+import type { Value } from '@themisdb/base';
+import { Constant, nullNumber, Struct } from '@themisdb/columnar';
+import { types } from '@themisdb/sql';
+import type { Expression } from '@themisdb/aql';
+import { sharedValueOf, type Kernel } from './kernel.ts';
+import { comparisonKernel, membershipKernel } from './comparison.ts';
+import {
+  arithmeticKernel,
+  decimalKernel,
+  keepingKernel,
+  loadDecimalKernel,
+  nearestKernel,
+  roundingKernel,
+} from './numbers.ts';
+import { lengthKernel, matchKernel, substringKernel, unpadKernel } from './texts.ts';
+import { extractKernel, toDateKernel, toTimestampKernel, truncateKernel } from './times.ts';
+import { routineOf, typedCallNames } from '../typed-call.ts';
+
+/** Finds the kernel of an operation. The operands of a typed call exclude the id of its routine. */
+export function kernelOf(node: Expression): Kernel | undefined {
+  if (node.type === 'Array')
+    return (fields) => new Struct(fields, new Constant(true, fields[0]!.length));
+  if (node.type === 'Index') return elementKernel;
+  if (node.type === 'Binary')
+    return comparisonKernel(node.operator, false) ?? ofAql.get(node.operator);
+  if (node.type !== 'FunctionCall') return undefined;
+  const id = routineOf(node);
+  if (id === undefined) return ofAql.get(node.name);
+  const kernel = ofRoutine(id);
+  if (kernel === undefined || node.name === typedCallNames.immutable) return kernel;
+  // In UTC, the two kinds of timestamp are the same.
+  return ([clock, ...operands]) =>
+    (sharedValueOf(clock) as readonly Value[] | undefined)?.[0] === 'UTC'
+      ? kernel(operands)
+      : undefined;
+}
+
+const elementKernel: Kernel = ([arrays, index]) => {
+  const position = sharedValueOf(index);
+  return arrays instanceof Struct && typeof position === 'number'
+    ? arrays.fields[position]
+    : undefined;
+};
+
+const ofAql = new Map<string, Kernel>([
+  ...['+', '-', '*', '/', '%'].map((operator): [string, Kernel] => [
+    operator,
+    arithmeticKernel(operator),
+  ]),
+  ['IN', membershipKernel('IN')],
+  ['NOT IN', membershipKernel('NOT IN')],
+  ['LIKE', matchKernel('like', false)],
+  ['NOT LIKE', matchKernel('like', false, true)],
+  ['CONTAINS', matchKernel('contains', false)],
+  ['STARTS_WITH', matchKernel('prefix', false)],
+  ['LENGTH', lengthKernel(0)],
+  ['SUBSTRING', substringKernel(0, false)],
+  ['LEFT', substringKernel(undefined, false)],
+  ['FLOOR', roundingKernel(Math.floor)],
+  ['CEIL', roundingKernel(Math.ceil)],
+]);
+
+const typeNames = new Map(Object.values(types).map(({ oid, name }) => [oid, name]));
+
+/** Writes the id of a routine as a signature, such as `cast(int4, int8)` or `length(text)`. */
+export function signatureOf(id: string): string {
+  const [, word, first, second] = /^(\w+) \[(\d+)(?:,(-?\d+))?\]$/.exec(id) ?? [];
+  if (word === undefined) return /^call \["(.+?\))"/.exec(id)?.[1] ?? id;
+  return `${word}(${[typeNames.get(Number(first)), ...(word === 'cast' ? [typeNames.get(Number(second))] : [])].join(', ')})`;
+}
+
+const ofSql: readonly (readonly [RegExp, (...groups: string[]) => Kernel])[] = [
+  [/^in$/, () => membershipKernel('in')],
+  [/^([-+*/%])\((int[248]|float8), \2\)/, arithmeticKernel],
+  [/^([-+*])\(numeric, numeric\)/, decimalKernel],
+  [/^cast\((?:int[248]|float8|numeric), (int[248])\)/, keepingKernel],
+  [
+    /^cast\(int[248], float8\)|^(?:load|sortKey|comparable)\(float8\)/,
+    () => keepingKernel('float8'),
+  ],
+  [/^cast\(numeric, float8\)|^comparable\(numeric\)/, () => nearestKernel('number')],
+  [/^sortKey\(numeric\)/, () => nearestKernel('decimal key')],
+  [/^(!?)~~\(text, text\)/, (not) => matchKernel('like', true, not === '!')],
+  [/^starts_with\(text, text\)/, () => matchKernel('prefix', true)],
+  [/^(char_|character_)?length\(text\)/, () => lengthKernel(nullNumber)],
+  [/^substr(ing)?\(text, int4/, () => substringKernel(1, true)],
+  [/^left\(text, int4\)/, () => substringKernel(undefined, true)],
+  [/^sortKey\(bpchar\)|^cast\(bpchar, text\)/, () => unpadKernel],
+  [/^(extract|date_part)\(text, (date|timestamp|timestamptz)\)/, () => extractKernel],
+  [/^date_trunc\(text, timestamp(tz)?\)/, () => truncateKernel],
+  [/^cast\(timestamp(tz)?, date\)/, () => toDateKernel],
+  [/^cast\((date|timestamp|timestamptz), timestamp(tz)?\)/, () => toTimestampKernel],
+];
+
+function ofRoutine(id: string): Kernel | undefined {
+  const signature = signatureOf(id);
+  if (signature === 'load(numeric)') {
+    const limits = Number(/,(-?\d+)/.exec(id)![1]) - 4;
+    const [precision, scale] = [limits >> 16, limits & 0xffff];
+    return limits >= 0 && precision <= 15 && scale <= precision
+      ? loadDecimalKernel(scale)
+      : undefined;
+  }
+  for (const [pattern, make] of ofSql) {
+    const match = pattern.exec(signature);
+    if (match !== null) return make(...match.slice(1));
+  }
+  return comparisonKernel(id, true);
+}

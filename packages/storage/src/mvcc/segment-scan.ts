@@ -1,0 +1,223 @@
+import { assert, compareBytes, concatBytes } from '@themisdb/base';
+import { copyWords, scanBlocks, viewOf, type KvBlock, type KvSnapshot } from '@themisdb/kv';
+import { envelopeBytes } from '../format/envelope.ts';
+import {
+  keyBytes,
+  keyText,
+  ownedPrefixBytes,
+  ownerBytes,
+  ownerOf,
+  type KeyText,
+} from '../format/keys.ts';
+import type { Segment } from './columns/column-cache.ts';
+import { clipped, spliced, type ChangedRow, type ColumnRows } from './columns/column-rows.ts';
+import { decodeColumns, type ColumnSource } from './columns/decode-columns.ts';
+import type { ShardState } from './shard-state.ts';
+
+type Range = Pick<ColumnRows, 'gte' | 'lt'>;
+
+interface View {
+  readonly index: number;
+  snapshot(): KvSnapshot;
+}
+
+/** A segment ends when its records have this size. */
+const segmentBytes = 2 * 2 ** 20;
+const fetchedTogether = 32;
+
+/**
+ * Yields the columns of a range of records in a snapshot, in adjacent parts that cover it.
+ *
+ * - A cached segment differs from the snapshot only in its stale keys and, if it is newer, in the keys that were written
+ *   since the snapshot. The reader takes these keys and the vectors at one moment, fetches the rows, and splices them in.
+ * - Other ranges and missing columns are decoded from the records.
+ * - The result is stored as a segment of the snapshot's index, with the keys that were written since as stale.
+ *
+ * The cache therefore never changes a result, or its order.
+ */
+export async function* scanSegments(
+  shard: ShardState,
+  view: View,
+  { gte, lt }: Range,
+  sources: readonly ColumnSource[],
+): AsyncIterable<ColumnRows> {
+  const scan = new SegmentScan(shard, view, ownerOf(gte), sources);
+  for (let at = gte; compareBytes(at, lt) < 0;) {
+    const segment = shard.columns.seek(ownerOf(gte), at);
+    const isInside = segment !== undefined && compareBytes(segment.gte, at) <= 0;
+    const next = (isInside ? segment.lt : segment?.gte) ?? lt;
+    const end = compareBytes(next, lt) < 0 ? next : lt;
+    const rows = isInside ? await scan.tryRead(segment) : undefined;
+    if (rows === undefined) yield* scan.readGap({ gte: at, lt: end });
+    else yield clipped(rows, at, end);
+    at = end;
+  }
+}
+
+class SegmentScan {
+  readonly #shard: ShardState;
+  readonly #view: View;
+  readonly #id: number;
+  readonly #sources: readonly ColumnSource[];
+  readonly #number: number;
+
+  constructor(shard: ShardState, view: View, id: number, sources: readonly ColumnSource[]) {
+    this.#shard = shard;
+    this.#view = view;
+    this.#id = id;
+    this.#sources = sources;
+    this.#number = shard.columns.beginScan(id, sources);
+  }
+
+  /** Returns undefined if the segment is of no use for this snapshot, or has outgrown its size. */
+  async tryRead(segment: Segment): Promise<ColumnRows | undefined> {
+    const { gte, lt, owners, columns } = segment;
+    const count = owners.length / ownerBytes;
+    const isNewer = segment.index > this.#view.index;
+    const stale = isNewer
+      ? this.#writtenSince(segment)
+      : segment.index === this.#view.index
+        ? []
+        : [...segment.stale].sort();
+    if (
+      stale === undefined ||
+      stale.length > 1 + count / 4 ||
+      count > 2 * this.#shard.columns.segmentRows
+    )
+      return undefined;
+    const missing = this.#sources.filter(({ name }) => !columns.has(name));
+    // Storing has to splice all columns, which pays off once many rows are stale or the writes have paused.
+    const isStored =
+      !isNewer && (missing.length > 0 || stale.length > (segment.isSettled ? 0 : count / 128));
+    const taken = isStored
+      ? [...columns.values()]
+      : this.#sources.flatMap(({ name }) => columns.get(name) ?? []);
+    const sources = [...taken.map(({ source }) => source), ...missing];
+    segment.isSettled = true;
+    const changes: ChangedRow[] = [];
+    let { recordBytes } = segment;
+    while (stale.length > 0) {
+      const keys = stale.splice(0, fetchedTogether).map(keyBytes);
+      for (const [i, bytes] of (
+        await this.#shard.engine.multiGet(keys, { snapshot: this.#view.snapshot() })
+      ).entries()) {
+        changes.push({ key: keys[i]!, body: bytes && { bytes, bodyStart: envelopeBytes } });
+        if ((recordBytes += bytes?.length ?? 0) > 2 * segmentBytes) return undefined;
+      }
+    }
+    let rows = spliced(
+      { gte, lt, owners, vectors: taken.map(({ vector }) => vector) },
+      sources,
+      changes,
+    );
+    if (missing.length > 0) {
+      const blocks: KvBlock[] = [];
+      for await (const block of this.#blocks(segment)) blocks.push(block);
+      const more = decodeRows(segment, blocks, missing);
+      assert(more.owners.length === rows.owners.length, 'a segment has the rows of its snapshot');
+      rows = { ...rows, vectors: [...rows.vectors, ...more.vectors] };
+    }
+    if (isStored) this.#store(rows, sources, recordBytes);
+    return {
+      ...rows,
+      vectors: this.#sources.map(
+        ({ name }) => rows.vectors[sources.findIndex((each) => each.name === name)]!,
+      ),
+    };
+  }
+
+  async *readGap(gap: Range): AsyncIterable<ColumnRows> {
+    const { segmentRows } = this.#shard.columns;
+    const blocks: KvBlock[] = [];
+    const size = { rows: 0, bytes: 0 };
+    let { gte } = gap;
+    const finish = (lt: Uint8Array): ColumnRows => {
+      const rows = decodeRows({ gte, lt }, blocks.splice(0), this.#sources);
+      this.#store(rows, this.#sources, size.bytes);
+      [gte, size.rows, size.bytes] = [lt, 0, 0];
+      return rows;
+    };
+    for await (const { bytes, places } of this.#blocks(gap))
+      for (let start = 0, end; start < places.length; start = end) {
+        end = fill(size, places, start, segmentRows);
+        blocks.push({ bytes, places: places.subarray(start, end) });
+        if (end < places.length)
+          yield finish(concatBytes(bytes.subarray(places[end], places[end + 1])));
+      }
+    yield finish(gap.lt);
+  }
+
+  #blocks({ gte, lt }: Range): AsyncIterable<KvBlock> {
+    return scanBlocks(this.#shard.engine, { gte, lt }, { snapshot: this.#view.snapshot() });
+  }
+
+  #writtenSince({ gte, lt }: Range): KeyText[] | undefined {
+    return this.#shard.recent.keysSince({ gte: keyText(gte), lt: keyText(lt) }, this.#view.index);
+  }
+
+  #store(
+    { vectors, ...rest }: ColumnRows,
+    sources: readonly ColumnSource[],
+    recordBytes: number,
+  ): void {
+    const stale = this.#writtenSince(rest);
+    if (stale === undefined) return;
+    const columns = new Map(
+      sources.map((source, i) => [source.name, { source, vector: vectors[i]! }]),
+    );
+    this.#shard.columns.store(
+      this.#id,
+      {
+        ...rest,
+        index: this.#view.index,
+        recordBytes,
+        columns,
+        stale: new Set(stale),
+        isSettled: false,
+      },
+      this.#number,
+    );
+  }
+}
+
+/** Counts entries until a segment is full, and returns the place of the first that remains. */
+function fill(
+  size: { rows: number; bytes: number },
+  places: Uint32Array,
+  start: number,
+  rowsMax: number,
+): number {
+  let at = start;
+  for (
+    ;
+    at < places.length && size.rows < rowsMax && size.bytes < segmentBytes;
+    at += 4, size.rows++
+  )
+    size.bytes += places[at + 3]! - places[at + 2]!;
+  return at;
+}
+
+function decodeRows(
+  { gte, lt }: Range,
+  blocks: readonly KvBlock[],
+  sources: readonly ColumnSource[],
+): ColumnRows {
+  const count = blocks.reduce((sum, { places }) => sum + places.length / 4, 0);
+  const owners = new Uint8Array(count * ownerBytes);
+  const bodies = { buffers: new Array<Uint8Array>(count), starts: new Int32Array(count) };
+  const target = viewOf(owners);
+  let row = 0;
+  for (const { bytes, places } of blocks)
+    for (let at = 0, view = viewOf(bytes); at < places.length; at += 4, row++) {
+      copyWords(view, places[at]! + ownedPrefixBytes, places[at + 1]!, target, row * ownerBytes);
+      bodies.buffers[row] = bytes;
+      bodies.starts[row] = places[at + 2]! + envelopeBytes;
+    }
+  // Dictionaries are small, so the hash in a uuid is seed enough.
+  return {
+    gte,
+    lt,
+    owners,
+    vectors: decodeColumns(bodies, sources, count === 0 ? 0 : target.getInt32(owners.length - 4)),
+  };
+}

@@ -1,0 +1,108 @@
+import { assert, pooledBytes } from '@themisdb/base';
+import { compareAt, copyBytes, keyAfter } from '@themisdb/kv';
+import type { CollectionInfo } from '../contract/catalog.ts';
+import type { ColumnPath, ScannedColumns } from '../contract/columns.ts';
+import type { StoredRecord } from '../contract/transaction.ts';
+import { keyText, ownerBytes, rangeOf, space, type KeyText } from '../format/keys.ts';
+import { CommittedRecord } from '../format/record.ts';
+import { overlaidRows, overlaidRowsMax, type ColumnRows } from '../mvcc/columns/column-rows.ts';
+import { columnSourceOf } from '../mvcc/columns/decode-columns.ts';
+import type { TransactionState } from './state.ts';
+import { onShard } from '../format/ring-keys.ts';
+
+/** Reading one record by its key costs as much as scanning this many. */
+const lookupCost = 8;
+
+/** Implements `Transaction.scanColumns`. */
+export async function scanColumns(
+  state: TransactionState,
+  collection: CollectionInfo,
+  paths: readonly ColumnPath[],
+): Promise<AsyncIterable<ScannedColumns<StoredRecord>> | undefined> {
+  state.mustBeOpen();
+  const { context } = state;
+  if (
+    state.asOf !== undefined ||
+    state.layers?.some(({ collectionId }) => collectionId === collection.id)
+  )
+    return undefined;
+  const range = rangeOf(context.keys.owned(space.record, collection.id));
+  const pending = state.writeBuffer.records.slice(keyText(range.gte), keyText(range.lt));
+  if (pending.length > overlaidRowsMax) return undefined;
+  const changes = pending.map((each) => ({ key: each.key, body: each.afterIn(collection) }));
+  const own = new Map(pending.map(({ text }, i) => [text, changes[i]!.body]));
+  const sources = paths.map((steps) => columnSourceOf(collection.layout, steps));
+  const stored = await context.scanColumns(state.view, range, sources);
+  async function* tracked(
+    scan: AsyncIterable<ColumnRows>,
+  ): AsyncIterable<ScannedColumns<StoredRecord>> {
+    state.mustBeOpen();
+    const seen = state.reads?.addOpenRange(keyText(range.gte), keyText(range.lt));
+    let total = 0;
+    try {
+      for await (const { lt, owners, vectors } of scan) {
+        const length = owners.length / ownerBytes;
+        seen?.reachBefore(keyText(onShard(lt, context.keys.shard)));
+        const isSmall = (total += length) < context.home.columns.segmentRows / 32;
+        if (length > 0)
+          yield {
+            length,
+            vectors,
+            isSmall,
+            records: (positions) => recordsAt(state, collection, own, owners, positions),
+          };
+        state.mustBeOpen();
+      }
+      seen?.reachEnd();
+    } finally {
+      if (seen !== undefined) state.reads?.closeRange(seen);
+    }
+  }
+  return stored && tracked(changes.length === 0 ? stored : overlaidRows(stored, sources, changes));
+}
+
+async function recordsAt(
+  state: TransactionState,
+  collection: CollectionInfo,
+  own: ReadonlyMap<KeyText, StoredRecord | undefined>,
+  owners: Uint8Array,
+  positions: Int32Array,
+): Promise<StoredRecord[]> {
+  state.mustBeOpen();
+  const { engine } = state.context;
+  const prefix = state.context.keys.owned(space.record, collection.id);
+  const keys = Array.from(positions, (row) => {
+    const key = pooledBytes(prefix.length + ownerBytes);
+    copyBytes(
+      owners,
+      row * ownerBytes,
+      (row + 1) * ownerBytes,
+      key,
+      copyBytes(prefix, 0, prefix.length, key, 0),
+    );
+    return key;
+  });
+  const options = { snapshot: state.snapshot(), batchEntries: 1024 };
+  const isDense =
+    keys.length > lookupCost && lookupCost * keys.length > positions.at(-1)! - positions[0]!;
+  const values = isDense ? [] : await engine.multiGet(keys, options);
+  if (isDense)
+    for await (const batch of engine.scan({ gte: keys[0]!, lt: keyAfter(keys.at(-1)!) }, options))
+      for (const { key, value } of batch)
+        for (let order = -1; order < 0 && values.length < keys.length;) {
+          order = compareAt(
+            keys[values.length]!,
+            prefix.length,
+            key.length,
+            key,
+            prefix.length,
+            key.length,
+          );
+          if (order <= 0) values.push(order === 0 ? value : undefined);
+        }
+  return keys.map((key, i) => {
+    const written = own.size === 0 ? undefined : own.get(keyText(key));
+    assert((written ?? values[i]) !== undefined, 'a segment has the rows of its snapshot');
+    return written ?? new CommittedRecord(collection, key, values[i]!);
+  });
+}

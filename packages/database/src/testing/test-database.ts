@@ -34,8 +34,8 @@ export interface TestDatabaseOptions {
   readonly files?: TestFiles;
   readonly retention?: Partial<Retention>;
   readonly limits?: Partial<StoreLimits>;
-/** With the default of 31, even a few rows are processed as vectors. */
-readonly segmentRows?: number;
+  /** With the default of 31, even a few rows are processed as vectors. */
+  readonly segmentRows?: number;
 }
 
 export interface TestFiles {
@@ -72,7 +72,7 @@ export async function openTestDatabase(
       rules,
       indexKinds,
       limits: options.limits,
-segmentRows: options.segmentRows ?? 31,
+      segmentRows: options.segmentRows ?? 31,
       retention: options.retention,
     },
     shards,

@@ -17,8 +17,8 @@ await loadTokenHash();
 export class TestDatabase {
   /** The limits of every database, unless a test sets its own. */
   static limits: Partial<QueryLimits> = {};
-/** With small segments, even a few rows are processed as vectors. */
-static columns: { segmentRows: number; columnCacheBytes?: number } = { segmentRows: 31 };
+  /** With small segments, even a few rows are processed as vectors. */
+  static columns: { segmentRows: number; columnCacheBytes?: number } = { segmentRows: 31 };
   readonly env: SimEnv;
   readonly store: Store;
   readonly engine: QueryEngine;
@@ -41,7 +41,14 @@ static columns: { segmentRows: number; columnCacheBytes?: number } = { segmentRo
       const wal = await openWal(env, { directory: 'wal' });
       // Text and vector indexes then have segments on disk as well as in memory.
       const segmentLimits = { memoryEntities: 24, builtEntities: 384 };
-      const options = { env, engine: makeMemoryEngine(), wal, indexKinds, segmentLimits, ...TestDatabase.columns };
+      const options = {
+        env,
+        engine: makeMemoryEngine(),
+        wal,
+        indexKinds,
+        segmentLimits,
+        ...TestDatabase.columns,
+      };
       const { store, close } = await openLocalShards(options, shards);
       const engine = makeQueryEngine({
         store,

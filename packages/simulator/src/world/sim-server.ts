@@ -137,7 +137,7 @@ export class SimServer {
         network: network.host(this.host),
         diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
         replicaOptions: {
-segmentRows: 12,
+          segmentRows: 12,
           ...this.#deps.replicaOptions,
           limits: {
             bulkBytesMin: 1024,

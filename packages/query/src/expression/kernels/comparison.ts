@@ -1,5 +1,5 @@
 import { isArray } from '@themisdb/base';
-import { Coded, Encoded, nullNumber, Numbers, NumberTable, truths } from '@themisdb/columnar';
+import { Coded, Encoded, nullNumber, Numbers, NumberTable, truths, type Vector } from '@themisdb/columnar';
 import { doublesOf, isText, sharedValueOf, unknown, type Doubles, type Kernel } from './kernel.ts';
 
 /** The bits 1, 2 and 4 say whether an operator holds for less, equal and greater. */
@@ -21,7 +21,10 @@ export function comparisonKernel(operator: string, isStrict: boolean): Kernel | 
   return ([left, right]) => {
     const codes = new Uint16Array(left!.length);
     const like = [left, right].find((each) => each instanceof Numbers);
-    const [a, b] = like === undefined ? [] : [doublesOf(left!, like), doublesOf(right!, like) ?? betweenKeys(right!, like)];
+    const [a, b] =
+      like === undefined
+        ? []
+        : [doublesOf(left!, like), doublesOf(right!, like) ?? betweenKeys(right!, like)];
     const constant = sharedValueOf(right);
     if (a !== undefined && b !== undefined) compareDoubles(a, b, wanted, isStrict, codes);
     else if (left instanceof Encoded && constant === null && !isStrict)
@@ -50,18 +53,24 @@ function compareDoubles(
   const flip = wanted === 6 || wanted === 5 || wanted === 3 ? 1 : 0;
   const single = flip === 1 ? 7 - wanted : wanted;
   if (maskA === 0 || maskB !== 0)
-    for (let i = 0; i < length; i++) codes[i] = (wanted >> (+(a[i & maskA]! >= b[i & maskB]!) + +(a[i & maskA]! > b[i & maskB]!))) & 1;
+    for (let i = 0; i < length; i++)
+      codes[i] =
+        (wanted >> (+(a[i & maskA]! >= b[i & maskB]!) + +(a[i & maskA]! > b[i & maskB]!))) & 1;
   else if (single === 1) for (let i = 0; i < length; i++) codes[i] = +(a[i]! < y) ^ flip;
   else if (single === 4) for (let i = 0; i < length; i++) codes[i] = +(a[i]! > y) ^ flip;
   else for (let i = 0; i < length; i++) codes[i] = +(a[i] === y) ^ flip;
-  if (isStrict) for (let i = 0; i < length; i++) if (a[i & maskA] === -Infinity || b[i & maskB] === -Infinity) codes[i] = unknown;
+  if (isStrict)
+    for (let i = 0; i < length; i++)
+      if (a[i & maskA] === -Infinity || b[i & maskB] === -Infinity) codes[i] = unknown;
 }
 
 /** The sort key of a decimal with many digits starts with its nearest double, which decides unless a row has it too. */
 function betweenKeys(vector: Vector, like: Numbers): Doubles | undefined {
   const key = sharedValueOf(vector);
   const near = like.kind === 'decimal key' && isArray(key) ? key[0] : undefined;
-  return typeof near === 'number' && !like.data.includes(near) ? { data: Float64Array.of(near), mask: 0 } : undefined;
+  return typeof near === 'number' && !like.data.includes(near)
+    ? { data: Float64Array.of(near), mask: 0 }
+    : undefined;
 }
 
 function compareTexts(

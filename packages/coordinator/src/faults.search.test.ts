@@ -26,7 +26,7 @@ import { checkSettled } from './testing/settled.ts';
 // 5. Each token has one owner, and no shard holds data of a token that it does not own.
 // 6. A change feed consumer that switches between nodes receives each transaction once, as a whole, and
 //    in the order of versions.
-// 7. Query fragments, which scan cached pages, return the same rows as their transaction reads from the engines.
+// 7. Query fragments, which scan cached columns, return the same rows as their transaction reads from the engines.
 
 const nodes = 2;
 const shards = [1, 2, 3];

@@ -44,7 +44,7 @@ export interface Budgets {
   readonly logCache: MemoryBudget;
   /** For commands that are proposed but not yet applied. */
   readonly pending: MemoryBudget;
-  /** For the page cache. */
+  /** For the column cache. */
   readonly pages: MemoryBudget;
 }
 

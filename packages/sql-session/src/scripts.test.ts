@@ -4,7 +4,10 @@ import { describe, expect, test } from 'vitest';
 import { sampleByEffort } from '@themisdb/testing/effort';
 import { runScript, scripts, spilling } from './testing/postgres-reference.ts';
 
-const setups = sampleByEffort([{ shards: 3 }, { shards: 1 }, ...spilling], 1);
+const setups = sampleByEffort(
+  [{ shards: 3 }, { segmentRows: 8192 }, { segmentRows: 3 }, ...spilling],
+  1,
+);
 
 describe.each(scripts)('$name', ({ text }) => {
   test.each(setups)('has the results of PostgreSQL with %j', async (setup) => {

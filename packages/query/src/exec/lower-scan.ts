@@ -154,9 +154,10 @@ function tryAsHashJoin(node: ScanNode): ScanNode | undefined {
   };
 }
 
-/** A lookup takes as long as scanning this many cached rows. Fewer lookups than the minimum are never worth a scan. */
-const cachedRowsPerLookup = { primary: 60, index: 400 };
-const lookupsMin = 500;
+/** The number of cached rows that a scan reads in the time of a seek in an index, and of reading a row by its key. */
+const inCachedRows = { seek: 340, row: 100 };
+/** Lookups that read fewer rows in all are never worth a scan. */
+const lookedUpRowsMin = 500;
 
 // The source and reader of a Reading have the same item type, which the union cannot express.
 interface AnyReading {
@@ -309,10 +310,9 @@ function lowerHashJoin(
   });
   if (byLookup === undefined) return byHash;
   const { access: path, rowsMax } = access.lookup!;
-  const whenCached = Math.min(
-    rowsMax,
-    Math.max(lookupsMin, collectionRows / cachedRowsPerLookup[path.type]),
-  );
+  const rows = Math.max(1, node.lookupRows ?? 1);
+  const cost = (path.type === 'index' ? inCachedRows.seek : 0) + rows * inCachedRows.row;
+  const whenCached = Math.min(rowsMax, Math.max(1, lookedUpRowsMin / rows, collectionRows / cost));
   // A scan would make a transaction that writes conflict with every other writer.
   return makeAdaptiveJoin(byLookup, byHash, whenCached, async ({ transaction }) =>
     'columns' in build &&

@@ -127,7 +127,7 @@ export function fullScan(collection: CollectionInfo, firstRows?: number): Source
   const source: Source<StoredRecord> = {
     async *open(_outer, run, limit, ringRanges) {
       const batchRows = limit === undefined ? firstBatchRows(firstRows) : Math.min(limit, 1000);
-      // A scan with any limit starts on one shard, and reads no whole pages.
+      // A scan with any limit starts on one shard.
       const request = {
         limit: limit ?? (batchRows && Number.MAX_SAFE_INTEGER),
         batchRows,

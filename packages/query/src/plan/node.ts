@@ -81,6 +81,8 @@ export interface ScanNode extends NodeBase {
   readonly firstRows?: number | undefined;
   /** The estimated size of a joined collection. */
   readonly collectionRows?: number | undefined;
+  /** For a join, the estimated number of rows that one lookup reads. */
+  readonly lookupRows?: number | undefined;
   /** Whether one row for each input row is enough, as in a semi-join. */
   readonly isFirstMatch?: boolean | undefined;
 }

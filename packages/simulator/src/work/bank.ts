@@ -103,6 +103,12 @@ async function audit(t: Transaction): Promise<string | undefined> {
   if (sum !== accounts * opening) return `the sum is ${sum}`;
   const count = await t.count(collection);
   if (count !== balances.size) return `the count is ${count}, there are ${balances.size}`;
+  const columns = await t.scanColumns(collection, [['balance']]);
+  const cached: unknown[] = [];
+  for await (const { length, vectors } of columns ?? [])
+    for (let i = 0; i < length; i++) cached.push(vectors[0]!.at(i));
+  if (columns !== undefined && cached.join() !== [...balances.values()].join())
+    return 'the column cache has other balances';
   // Also reads the accounts one by one, which uses another code path.
   for (const [uuid, balance] of balances) {
     const record = await t.get(collection, uuid as never);

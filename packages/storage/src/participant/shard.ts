@@ -254,7 +254,7 @@ export interface ShardSnapshot extends SnapshotHead {
   scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[], void>;
   /** Like `scan`, in blocks. Available only if the state is on this node. */
   scanBlocks?(range: KvRange): AsyncIterable<KvBlock>;
-  /** Scans a whole collection through the page cache. Available only if the state is on this node. */
+  /** Scans a whole collection through the column cache. Available only if the state is on this node. */
   scanColumns?(
     range: KeyRange,
     sources: readonly ColumnSource[],

@@ -1,5 +1,13 @@
 import { isArray } from '@themisdb/base';
-import { Coded, Encoded, nullNumber, Numbers, NumberTable, truths, type Vector } from '@themisdb/columnar';
+import {
+  Coded,
+  Encoded,
+  nullNumber,
+  Numbers,
+  NumberTable,
+  truths,
+  type Vector,
+} from '@themisdb/columnar';
 import { doublesOf, isText, sharedValueOf, unknown, type Doubles, type Kernel } from './kernel.ts';
 
 /** The bits 1, 2 and 4 say whether an operator holds for less, equal and greater. */

@@ -99,7 +99,7 @@ export class ScanMethods {
     const startsSmall =
       load.mayEndEarly && !(isUnique && load.isOnce) && (access.type !== 'full' || load.share < 1);
     const firstRows = startsSmall ? Math.ceil(Math.max(1, path.rows * load.share)) : undefined;
-    const nodes = this.#nodes({ access, covered, firstRows, cost }, rows);
+    const nodes = this.#nodes({ access, covered, firstRows, cost }, rows, path.rows);
     return {
       nodes,
       rows,
@@ -129,7 +129,7 @@ export class ScanMethods {
     const access = { ...table.access, isReduced, lookup: this.#lookupFor(table, lookup) };
     const { totalCost, startupCost, uses } = table.build;
     return {
-      nodes: this.#nodes({ access, covered: table.covered }, rows),
+      nodes: this.#nodes({ access, covered: table.covered }, rows, lookup.rows),
       rows,
       cost: costs.hash,
       setupCost:
@@ -161,10 +161,15 @@ export class ScanMethods {
   #nodes(
     chosen: Pick<ScanNode, 'access' | 'covered' | 'firstRows' | 'cost'>,
     rows: number,
+    lookupRows: number,
   ): Pipeline {
     const rest = this.#filters.nodes.filter(({ condition }) => !chosen.covered.includes(condition));
     return withEstimate(
-      { ...this.#request.scan, ...chosen, ...(this.#isJoined && { collectionRows: this.#count }) },
+      {
+        ...this.#request.scan,
+        ...chosen,
+        ...(this.#isJoined && { collectionRows: this.#count, lookupRows }),
+      },
       rest,
       rows,
     );

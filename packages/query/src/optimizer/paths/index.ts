@@ -75,7 +75,7 @@ function writtenPath(
   };
 }
 
-/** A routed scan bypasses the cache of whole pages. */
+/** A routed scan bypasses the column cache. */
 const routedCostFactor = 3;
 
 function isNamed({ access }: AccessPath, name: string): boolean {

@@ -3,28 +3,39 @@ import { hasCode } from '@themisdb/base';
 import { makeMemoryEngine, withReadCache } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
 import { sampleByEffort } from '@themisdb/testing/effort';
-import type { CollectionInfo } from '../contract/catalog.ts';
-import type { Transaction } from '../contract/transaction.ts';
-import { allOf, doc, idOf, openTestStore, withStore, write } from '../testing/test-store.ts';
+import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { Transaction } from '../../contract/transaction.ts';
+import { allOf, doc, idOf, openTestStore, withStore, write } from '../../testing/test-store.ts';
 
 // Writers modify a collection while readers with snapshots of various ages scan all or part of it. Every
-// full scan must match the point reads of the same transaction, which detects a page served to the wrong
+// full scan must match the point reads of the same transaction, which detects a segment served to the wrong
 // snapshot.
+
+async function scanned(t: Transaction, c: CollectionInfo, names: string[]): Promise<unknown[][]> {
+  const rows: unknown[][] = [];
+  for await (const { length, vectors } of (await t.scanColumns(
+    c,
+    names.map((name) => [name]),
+  ))!)
+    for (let i = 0; i < length; i++) rows.push(vectors.map((vector) => vector.at(i)));
+  return rows;
+}
 
 async function scanEqualsGets(
   t: Transaction,
   c: CollectionInfo,
   keys: readonly string[],
+  name = 'n',
 ): Promise<void> {
-  const scanned = new Map((await allOf(t.scan(c))).map((r) => [r.uuid as string, r.version]));
+  const rows = await scanned(t, c, ['_key', name]);
   const got = await t.getMany(
     c,
     keys.map((key) => idOf(c, key)),
   );
-  const expected = new Map(
-    got.flatMap((r) => (r === undefined ? [] : [[r.uuid as string, r.version]])),
+  const expected = got.flatMap((r, i) =>
+    r === undefined ? [] : [[keys[i], r.document()[name] ?? null]],
   );
-  expect(scanned).toEqual(expected);
+  expect(rows.map(String).sort()).toEqual(expected.map(String).sort());
 }
 
 test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
@@ -60,6 +71,7 @@ test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
                     doc({ n: prng.below(1000), s: 'x'.repeat(prng.below(50)) }),
                   );
               }
+              if (prng.chance(0.1)) await scanEqualsGets(t, c, keys);
               await t.commit();
             } catch (error) {
               t.rollback();
@@ -74,10 +86,11 @@ test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
             const t = store.begin({ readOnly: true });
             await env.timers.sleep(prng.chance(0.5) ? prng.float() * 10 : 0);
             if (prng.chance(0.3)) {
-              // Stop the scan partway, so that only some pages are cached.
-              for await (const rows of t.scan(c)) if (rows.length > 0 && prng.chance(0.4)) break;
+              // Stop the scan partway, so that only some segments are cached.
+              for await (const rows of (await t.scanColumns(c, [['n']]))!)
+                if (rows.length > 0 && prng.chance(0.4)) break;
             }
-            await scanEqualsGets(t, c, keys);
+            await scanEqualsGets(t, c, keys, prng.pick(['n', 's']));
             t.rollback();
           }
         };
@@ -91,8 +104,8 @@ test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
         isOver = true;
         await Promise.all(writers);
       },
-      // The cache is small enough to evict pages occasionally.
-      { columnCacheBytes: prngBytes(seed) },
+      // The cache is small enough to evict columns occasionally.
+      { columnCacheBytes: prngBytes(seed), segmentRows: seed % 3 === 0 ? 3 : 50 },
     ),
 );
 
@@ -100,26 +113,27 @@ function prngBytes(seed: number): number {
   return [0, 20_000, 60_000, 1_000_000][seed % 4]!;
 }
 
-test('a second scan asks the engine for nothing, a write costs one page', () =>
+test('a second scan asks the engine for nothing, and a write costs one record', () =>
   withStore(9, async ({ store, engine }) => {
     const c = await store.createCollection('default', { name: 'c' });
     const rows = Array.from({ length: 3000 }, (_, n) => doc({ _key: `${n}`, n }));
     await write(store, (t) => t.insertMany(c, rows));
-    const scan = async (): Promise<number> => {
+    const reads = async (): Promise<{ scans: number; gets: number }> => {
       const t = store.begin({ readOnly: true });
-      const { scans } = engine.stats();
-      expect((await allOf(t.scan(c))).length).toBe(3000);
+      const { scans, gets } = engine.stats();
+      expect(await scanned(t, c, ['n'])).toHaveLength(3000);
       t.rollback();
-      return engine.stats().scans - scans;
+      return { scans: engine.stats().scans - scans, gets: engine.stats().gets - gets };
     };
-    expect(await scan()).toBeGreaterThan(0);
-    expect(await scan()).toBe(0);
+    expect((await reads()).scans).toBeGreaterThan(0);
+    expect(await reads()).toEqual({ scans: 0, gets: 0 });
     await write(store, (t) => t.update(c, idOf(c, '17'), doc({ n: -1 })));
-    expect(await scan()).toBe(1);
-    expect(await scan()).toBe(0);
-    expect(store.context.pages.bytes).toBeGreaterThan(3000 * 40);
+    expect(await reads()).toEqual({ scans: 0, gets: 1 });
+    await reads();
+    expect(await reads()).toEqual({ scans: 0, gets: 0 });
+    expect(store.context.home.columns.bytes).toBeGreaterThan(3000 * 8);
     await store.dropCollection(c);
-    expect(store.context.pages.bytes).toBe(0);
+    expect(store.context.home.columns.bytes).toBe(0);
   }));
 
 test('large records are read a few at a time', () =>
@@ -128,8 +142,7 @@ test('large records are read a few at a time', () =>
     for (let i = 0; i < 40; i++)
       await write(store, (t) => t.insert(c, doc({ _key: `${i}`, s: 'x'.repeat(300_000) })));
     const t = store.begin({ readOnly: true });
-    await allOf(t.scan(c));
-    expect(store.context.pages.rowsAtOnce(c.id)).toBe(3);
+    await scanned(t, c, ['_key']);
     const sizes = [];
     for await (const batch of t.scan(c, { limit: 20 })) sizes.push(batch.length);
     expect(Math.max(...sizes)).toBeLessThanOrEqual(3);

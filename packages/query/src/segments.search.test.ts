@@ -1,0 +1,19 @@
+import { afterAll, beforeAll, describe, vi } from 'vitest';
+
+// Runs the tests of query results again, with other settings of the column cache.
+describe.each([
+  ['with segments of three rows', { segmentRows: 3 }],
+  ['without a cache', { segmentRows: 31, columnCacheBytes: 0 }],
+  ['without kernels, because every scan counts as small', { segmentRows: 2 ** 30 }],
+])('%s', async (_, columns) => {
+  // A file that this worker has already loaded would not declare its tests again.
+  vi.resetModules();
+  const { TestDatabase } = await import('./testing/test-database.ts');
+  await import('./exec/gather.test.ts');
+  await import('./metamorphic.prop.test.ts');
+  await import('./script.test.ts');
+
+  const usual = TestDatabase.columns;
+  beforeAll(() => void (TestDatabase.columns = columns));
+  afterAll(() => void (TestDatabase.columns = usual));
+});

@@ -1,0 +1,129 @@
+import { expect, test } from 'vitest';
+import { Prng } from '@themisdb/base';
+import { withDatabase } from '@themisdb/database/testing';
+import { sampleByEffort } from '@themisdb/testing/effort';
+import { TestConnection } from './testing/sql-connection.ts';
+
+// Every operation that has a kernel must give the same results and errors for vectors as for rows.
+
+interface Family {
+  readonly types: readonly string[];
+  readonly common: (prng: Prng) => string | number;
+  readonly edges: readonly string[];
+  /** Over the columns `a` and `b`, and the constant `$`. */
+  readonly expressions: string;
+  readonly aggregates?: string;
+}
+
+const arithmetic = 'a + b; a - $; a * b; a / nullif(b, 0); $ / a; a::int2; a::int8; a::float8';
+const dateOf = (prng: Prng): string =>
+  `${prng.between(1890, 2110)}-${prng.between(1, 12)}-${prng.between(1, 28)}`;
+const each = (words: string, pattern: string): string =>
+  words
+    .split(' ')
+    .map((word) => pattern.replace('#', word))
+    .join('; ');
+
+const families: readonly Family[] = [
+  {
+    types: ['int4', 'int8'],
+    common: (prng) => prng.between(-50, 50),
+    edges: ['2147483647', '-2147483648', '0'],
+    expressions: `${arithmetic}; a % 7; a % -3; a::int8 * b * 3; a * 1.5; a < 2.5`,
+    aggregates: 'sum(a), avg(a), sum(a::int8 * b)',
+  },
+  {
+    types: ['float8'],
+    common: (prng) => prng.between(-500, 500) / 10,
+    edges: ['NaN', 'Infinity', '-Infinity', '-0', '0', '1e308', '1e-300'],
+    expressions: arithmetic,
+    aggregates: 'round(sum(a)::numeric, 6), round(avg(a)::numeric, 6)',
+  },
+  {
+    types: ['numeric(15,2)', 'numeric(30,4)', 'numeric'],
+    common: (prng) => prng.between(-5000, 5000) / 100,
+    edges: ['NaN', '9999999999999.99', '-9999999999999.99', '0', '1.50'],
+    expressions: `${arithmetic}; a * (1 - b) * (1.001 + a); a > 1.50000000000000000001; a * b < 3`,
+    aggregates: 'sum(a), avg(a), sum(a * b), max(a * b)',
+  },
+  {
+    types: ['text', 'char(6)'],
+    common: (prng) =>
+      Array.from({ length: prng.below(6) }, () => prng.pick(['a', 'b', 'B', ' ', 'é', '😀'])).join(
+        '',
+      ),
+    edges: ['', '%', '_', '\uffff'],
+    expressions: `${each('a% %a %a%b% a%a %é% %% _a%', "a LIKE '#'")}; a NOT LIKE '%b%'; starts_with(a, 'a'); length(a); substr(a, 2); substr(a, 0, 3); substring(a, 2, 2); left(a, 2); left(a, -1); a::text`,
+  },
+  {
+    types: ['date', 'timestamp', 'timestamptz'],
+    common: (prng) =>
+      `${dateOf(prng)} ${prng.below(24)}:${prng.below(60)}:${prng.below(60e6) / 1e6}`,
+    edges: [
+      'infinity',
+      '-infinity',
+      '0001-01-01 BC',
+      '9999-12-31',
+      '1799-12-31',
+      '2000-02-29 23:59:59.999999',
+    ],
+    expressions: `${each('year quarter month day dow isodow hour minute', 'extract(# FROM a)')}; ${each('year quarter month day hour minute second', "date_trunc('#', a)")}; date_part('hour', a); a::date; a::timestamp; a::timestamptz`,
+  },
+];
+
+const forAll = `${each('< <= = <> >= >', 'a # $')}; a < b; $ >= a; a IN ($, $); a NOT IN ($, NULL); a IS NULL; coalesce(a, b); a < $ AND b > $; a < $ OR b > $; CASE WHEN a < $ THEN b WHEN b < $ THEN $ END`;
+
+function statementsOf(prng: Prng, family: Family, type: string): string[] {
+  const constant = (): string => `'${family.common(prng)}'::${type}`;
+  const value = (id: number): string =>
+    prng.chance(0.1)
+      ? 'NULL'
+      : id >= 85 && prng.chance(0.3)
+        ? `'${prng.pick(family.edges)}'`
+        : constant();
+  const rows = Array.from({ length: 90 }, (_, id) => `(${id}, ${value(id)}, ${value(id)})`);
+  return [
+    `CREATE TABLE t (id int PRIMARY KEY, a ${type}, b ${type}); INSERT INTO t VALUES ${rows.join()}`,
+    // As keys of groups, the expressions are computed before the vectors become rows.
+    ...`${forAll}; ${family.expressions}`
+      .split('; ')
+      .map(
+        (text) => `SELECT id + 0, ${text.replaceAll('$', constant)}, count(*) FROM t GROUP BY 1, 2`,
+      ),
+    `SELECT id % 3, count(a), min(a), max(a), count(DISTINCT a), ${family.aggregates ?? 0} FROM t GROUP BY 1`,
+    'SELECT min(id), count(*) FROM t GROUP BY a',
+    'SELECT id FROM t ORDER BY a DESC, id LIMIT 15',
+    'SELECT x.id, y.id FROM t x LEFT JOIN t y ON x.a = y.b',
+    'SELECT x.id, y.b FROM t x JOIN t y ON x.a = y.a AND x.id <= y.id',
+    'SELECT id FROM t x WHERE NOT EXISTS (SELECT FROM t y WHERE x.a = y.a AND x.id <> y.id)',
+  ];
+}
+
+async function outcomesOf(
+  [setup, ...queries]: readonly string[],
+  segmentRows: number,
+): Promise<Record<string, string>> {
+  const outcomes: Record<string, string> = {};
+  await withDatabase({ segmentRows }, async ({ open }) => {
+    const connection = new TestConnection(open);
+    await connection.must(setup!);
+    // If several rows fail, any of their errors may be reported.
+    for (const query of queries)
+      outcomes[query] = (await connection.query(query)).replace(/^ERROR (22|0A).*/, 'invalid');
+  });
+  return outcomes;
+}
+
+const cases = sampleByEffort([1, 2, 3, 4], 1).flatMap((seed) =>
+  families.flatMap((family) => family.types.map((type) => ({ seed, family, type }))),
+);
+
+test.each(cases)(
+  'vectors of $type give the results of rows, seed $seed',
+  async ({ seed, family, type }) => {
+    const statements = statementsOf(new Prng(seed), family, type);
+    const byRows = await outcomesOf(statements, 2 ** 30);
+    expect(Object.entries(byRows).filter(([, outcome]) => outcome.startsWith('ERROR'))).toEqual([]);
+    expect(await outcomesOf(statements, 16)).toEqual(byRows);
+  },
+);

@@ -37,6 +37,7 @@ import { securityDrills } from './security/drills.ts';
 import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates } from './sql/pgbench.ts';
 import { sqlAndAql } from './sql/sql-and-aql.ts';
+import { dashboards } from './sql/dashboards.ts';
 import { tpch } from './sql/tpch.ts';
 import { bulk } from './sql/bulk.ts';
 import { sortedRuns } from './sql/sorted-runs.ts';
@@ -57,6 +58,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     sortedRuns,
     sqlAndAql,
     tpch,
+    dashboards,
     geo,
     recall,
     relevance,

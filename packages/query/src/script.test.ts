@@ -44,12 +44,11 @@ for (const { file, shards } of cases) {
     const url = new URL(file, folder);
     const text = readFileSync(url, 'utf8');
     const isPlain = shards === 1 && TestDatabase.limits.spillThresholdBytes === undefined;
-    const comparable = isPlain ? (given: string): string => given : withoutVersions;
     const outputs = new Map<number, string>();
     await TestDatabase.with(
       async (database) => {
         for (const command of parseScript(text, file)) {
-          outputs.set(command.line, comparable(await runCommand(command, database, shards)));
+          outputs.set(command.line, await runCommand(command, database, shards));
         }
       },
       {},
@@ -59,9 +58,9 @@ for (const { file, shards } of cases) {
     if (process.env['UPDATE_SCRIPTS'] === '1' && isPlain)
       writeFileSync(url, rewriteScript(text, file, replay));
     else {
-      const differences = runScript(parseScript(comparable(text), file), replay).map(
-        describeMismatch,
-      );
+      const differences = runScript(parseScript(withoutVersions(text), file), (command) =>
+        withoutVersions(replay(command)),
+      ).map(describeMismatch);
       expect(differences.join('\n\n')).toBe('');
     }
   });

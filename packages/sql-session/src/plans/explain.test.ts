@@ -61,6 +61,7 @@ test('EXPLAIN ANALYZE shows the whole plan in the terms of SQL', () =>
                     ->  Seq Scan on orders o (actual rows=999 loops=1)
                           Filter: ((o.meta ->> 'k') <> '1')
                           Rows Read: 1000
+                          Values without Kernel: 3994
       Distribution: cross-shard join
 
       UPDATE orders SET status = 'new' WHERE id = (SELECT max(id) FROM users WHERE email LIKE 'u29%')

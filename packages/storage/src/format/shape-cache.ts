@@ -2,6 +2,7 @@ import { isArray, isObject, type Value, type ValueObject } from '@themisdb/base'
 import type { Uuid } from '@themisdb/protocol';
 import { LRUCache } from 'lru-cache';
 import type { CollectionInfo } from '../contract/catalog.ts';
+import { decodeField } from './codec/packed-row.ts';
 
 // Caches the decoded documents of large records that contain coordinates, so that every read of a version
 // returns the same objects. The geo functions cache their preprocessed shapes in a WeakMap keyed by those
@@ -21,8 +22,8 @@ export interface RecordIdentity {
   readonly bytes: number;
 }
 
-/** The cached documents, keyed by the checksum of their record. */
-const documents = new LRUCache<number, { readonly name: string; readonly document: ValueObject }>({
+/** Documents by the checksum of their record, and attributes by their place in the column cache. */
+const decoded = new LRUCache<number | string, { readonly name?: string; readonly value: Value }>({
   maxSize: memoryBytesMax,
 });
 
@@ -36,8 +37,10 @@ export function cachedDocument(
   checksum: number,
   identify: () => RecordIdentity,
 ): ValueObject | undefined {
-  const found = documents.get(checksum);
-  return found !== undefined && found.name === nameOf(identify()) ? found.document : undefined;
+  const found = decoded.get(checksum);
+  return found !== undefined && found.name === nameOf(identify())
+    ? (found.value as ValueObject)
+    : undefined;
 }
 
 /** Caches a document. It is frozen, because all readers share it. */
@@ -47,7 +50,27 @@ export function cacheDocument(
   document: ValueObject,
 ): void {
   freeze(document);
-  documents.set(checksum, { name: nameOf(record), document }, { size: expansion * record.bytes });
+  decoded.set(
+    checksum,
+    { name: nameOf(record), value: document },
+    { size: expansion * record.bytes },
+  );
+}
+
+const bufferIds = new WeakMap<Uint8Array, number>();
+let lastBufferId = 0;
+
+/** Decodes a value from an immutable buffer, and caches it if it is a large shape. */
+export function decodeShared(bytes: Uint8Array, start: number, end: number): Value {
+  if (end - start < cachedBytesMin) return decodeField(bytes, start);
+  if (!bufferIds.has(bytes)) bufferIds.set(bytes, ++lastBufferId);
+  const place = `${bufferIds.get(bytes)}:${start}`;
+  const found = decoded.get(place);
+  const value = found?.value ?? decodeField(bytes, start);
+  if (found !== undefined || !holdsPositions(value)) return value;
+  freeze(value);
+  decoded.set(place, { value }, { size: expansion * (end - start) });
+  return value;
 }
 
 function freeze(value: Value): void {

@@ -17,12 +17,13 @@ export class PathReader implements AttributeReader {
   /** Positions in `paths` that ask for `_id`, `_rev` or `_urn`, which are not stored. */
   readonly derived: readonly { readonly position: number; readonly name: DerivedName }[];
   readonly #root: Node;
+  readonly #places: Int32Array | undefined;
   /** The last layout that was read, and the slot that it gives each of the root's names, or -1. */
   #layout: RowLayout | undefined;
   #slots: readonly number[] = [];
   #wantsOthers = false;
 
-  /** @param places If given, `read` puts the offset of each stored value there, and does not decode it. */
+  /** @param places If given, `read` puts the offset of each stored value there, in place of -1, and does not decode it. */
   constructor(paths: readonly AttributePath[], places?: Int32Array) {
     this.paths = paths;
     this.derived = paths.flatMap((path, position) => {
@@ -30,6 +31,7 @@ export class PathReader implements AttributeReader {
       return isDerived(name) ? [{ position, name }] : [];
     });
     this.#root = buildTree(paths);
+    this.#places = places;
     if (places !== undefined) locateIn(this.#root, places);
   }
 
@@ -67,7 +69,9 @@ export class PathReader implements AttributeReader {
     if (others >= 0) readNode(bytes, others, this.#root, target, offset);
     for (const { text, ends } of wanted)
       if (text === '_key')
-        for (const position of ends) target[offset + position] ??= derivedKey(layout, bytes, start);
+        for (const position of ends)
+          if ((this.#places?.[position] ?? -1) < 0)
+            target[offset + position] ??= derivedKey(layout, bytes, start);
   }
 
   #bind(layout: RowLayout): void {

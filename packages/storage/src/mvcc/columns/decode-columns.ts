@@ -2,6 +2,7 @@ import { ByteWriter, utf8Encode, type Value } from '@themisdb/base';
 import {
   BytesTable,
   Coded,
+  Constant,
   dayMicros,
   Encoded,
   nullNumber,
@@ -20,6 +21,7 @@ import { skipValue } from '../../format/codec/skip.ts';
 import { encodeValue } from '../../format/codec/encode.ts';
 import { getU16, getU32 } from '../../format/codec/integers.ts';
 import { decodeField, fieldAt, noField } from '../../format/codec/packed-row.ts';
+import { decodeShared } from '../../format/shape-cache.ts';
 import { PathReader } from '../../format/codec/path-reader.ts';
 import { decodeText } from '../../format/codec/text.ts';
 import { unlimited } from '../../format/record.ts';
@@ -117,7 +119,7 @@ function tryNumbers({ buffers, starts }: Places): Vector | undefined {
     else if ((kind ??= own) !== own || Number.isNaN((data[i] = numberAt(bytes, at, type))))
       return undefined;
   }
-  return new Numbers(data, kind);
+  return kind === undefined ? new Constant(null, data.length) : new Numbers(data, kind);
 }
 
 function numberAt(bytes: Uint8Array, at: number, type: number): number {
@@ -173,7 +175,7 @@ const textCodec: Codec = {
 
 const valueCodec: Codec = {
   isText: false,
-  decode: decodeField,
+  decode: decodeShared,
   encode(value) {
     const out = new ByteWriter(64);
     try {

@@ -1,0 +1,86 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import pg from 'pg';
+import { inTurn, sum } from '../../harness/percentiles.ts';
+import { ours, type Result } from '../../harness/workload.ts';
+
+export const analyticSettings: string[] = [
+  'fsync=off',
+  'jit=off',
+  'work_mem=64MB',
+  'max_parallel_workers_per_gather=0',
+];
+
+export interface Side {
+  readonly pid: number;
+  /** Each returns what must be equal on both sides. */
+  readonly queries: readonly (() => Promise<unknown>)[];
+  /** Runs before every query, and is not measured. */
+  readonly write?: () => Promise<unknown>;
+}
+
+/** Opens a connection that leaves values as text and ends with its server. The default process is PostgreSQL's backend. */
+export async function sqlSide(
+  url: string,
+  texts: readonly string[],
+  pid?: number,
+): Promise<Side & { readonly client: pg.Client }> {
+  const client = new pg.Client({ connectionString: url, types: { getTypeParser: () => String } });
+  await client.on('error', () => undefined).connect();
+  const backend = await client.query<{ pid: string }>('SELECT pg_backend_pid() AS pid');
+  const queries = texts.map((text) => async () => {
+    const { fields, rows } = await client.query({ text, rowMode: 'array' });
+    return [fields.map(({ name, dataTypeID }) => [name, dataTypeID]), rows];
+  });
+  return { client, queries, pid: pid ?? Number(backend.rows[0]!.pid) };
+}
+
+/** Measures the CPU time of each query. Its first run compiles code and decodes columns, and is reported apart. */
+export async function* compareQueries(
+  sides: readonly [Side, Side],
+  rounds: number,
+  suffix: string,
+): AsyncIterable<Result> {
+  const [warm, first]: [number[], number[]] = [[], []];
+  for (const n of sides[0].queries.keys()) {
+    const what = `Q${n + 1}${suffix}`;
+    const [responses, times]: [string[], number[]] = [[], []];
+    const [own, peer] = await inTurn(sides, rounds, async ({ pid, queries, write }) => {
+      await write?.();
+      const before = cpuMs(pid);
+      const response = await queries[n]!();
+      times.push(cpuMs(pid) - before);
+      if (
+        responses.push(JSON.stringify(response)) % 2 === 0 &&
+        responses.at(-1) !== responses.at(-2)
+      )
+        throw new Error(
+          `${what}: results differ: ${responses
+            .slice(-2)
+            .map((each) => each.slice(0, 500))
+            .join(' and ')}`,
+        );
+      return times.at(-1)!;
+    });
+    warm.push(own! / peer!);
+    first.push(times[0]! / times[1]!);
+    yield ours(what, own!, 'ms');
+    yield { system: 'PostgreSQL', what, value: peer!, unit: 'ms' };
+  }
+  const mean = (ratios: number[]): number => Math.exp(sum(ratios.map(Math.log)) / ratios.length);
+  const summary = {
+    'geometric mean': mean(warm),
+    'worst query': Math.max(...warm),
+    'first runs': mean(first),
+  };
+  for (const [name, value] of Object.entries(summary)) {
+    yield ours(name + suffix, value, '× CPU');
+    yield { system: 'PostgreSQL', what: name + suffix, value: 1, unit: '× CPU' };
+  }
+}
+
+/** The CPU time of all threads of a process, at the scheduler's resolution. */
+function cpuMs(pid: number): number {
+  const nanos = (task: string): number =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'));
+  return sum(readdirSync(`/proc/${pid}/task`).map(nanos)) / 1e6;
+}

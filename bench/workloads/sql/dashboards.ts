@@ -1,0 +1,159 @@
+import { createReadStream } from 'node:fs';
+import { join } from 'node:path';
+import { psql, sqlUrlOf } from '../../harness/programs.ts';
+import { startThemis } from '../../harness/themis.ts';
+import type { Workload } from '../../harness/workload.ts';
+import { mustStartPostgres } from '../../peers/postgres.ts';
+import { analyticSettings, compareQueries, sqlSide, type Side } from './compare-queries.ts';
+
+/** An integer below `range`, most often a small one. */
+const skewed = (range: number): string => `floor(random() ^ 3 * ${range})::int`;
+
+const columns: readonly (readonly [string, string])[] = [
+  ['id int PRIMARY KEY', 'i'],
+  ['at timestamp', "timestamp '2025-07-01' + random() * interval '30 days'"],
+  ['visitor bigint', `${skewed(100_000)} * 1000003::bigint`],
+  ['site int', skewed(500)],
+  ['region int', skewed(200)],
+  ['width smallint', `320 + 16 * ${skewed(100)}`],
+  ['is_mobile boolean', 'random() < 0.3'],
+  [
+    'url text',
+    `'https://site' || ${skewed(50)} || '.example/articles/' || md5(${skewed(4000)}::text)`,
+  ],
+  [
+    'phrase text',
+    `CASE WHEN random() < 0.15 THEN 'how to ' || md5(${skewed(20_000)}::text) ELSE '' END`,
+  ],
+  ...Array.from({ length: 30 }, (_, n) => [`m${n} int`, skewed(1000)] as const),
+];
+
+const eventQueries = [
+  'SELECT sum(m1), count(*), avg(width) FROM events WHERE m0 <> 0',
+  'SELECT count(DISTINCT visitor) FROM events',
+  'SELECT min(at), max(at) FROM events',
+  'SELECT region, count(DISTINCT visitor) FROM events GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10',
+  "SELECT phrase, count(*) FROM events WHERE phrase <> '' GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
+  'SELECT visitor, extract(minute FROM at), count(*) FROM events GROUP BY 1, 2 ORDER BY 3 DESC, 1, 2 LIMIT 10',
+  "SELECT * FROM events WHERE url LIKE '%abc%' ORDER BY at, id LIMIT 10",
+  'SELECT site, avg(length(url)) FROM events GROUP BY 1 HAVING count(*) > 1000 ORDER BY 2 DESC, 1 LIMIT 25',
+  'SELECT url, count(*) FROM events GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10',
+  "SELECT split_part(url, '/', 3), count(*) FROM events GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
+  "SELECT date_trunc('hour', at), count(*) FROM events WHERE site < 5 AND NOT is_mobile AND at >= '2025-07-20' GROUP BY 1 ORDER BY 1",
+];
+
+const visit = `jsonb_build_object('_key', id::text, 'at', at, 'url', url, 'user', jsonb_build_object('id', visitor,
+  'place', jsonb_build_object('region', 'r' || region)), 'timing', jsonb_build_object('load', m1, 'paint', m2),
+  'tags', jsonb_build_array('t' || m3 % 20, 't' || m4 % 20))`;
+
+/** What follows `FOR v IN visits` in AQL, and the same query over JSONB. */
+const visitQueries = [
+  [
+    'COLLECT r = v.user.place.region AGGREGATE s = SUM(v.timing.load) RETURN [r, s]',
+    "SELECT doc->'user'->'place'->>'region', sum((doc->'timing'->'load')::int) FROM visits GROUP BY 1 ORDER BY 1",
+  ],
+  [
+    'FILTER v.timing.load > 2 * v.timing.paint COLLECT d = LEFT(v.at, 10) WITH COUNT INTO n RETURN [d, n]',
+    "SELECT left(doc->>'at', 10), count(*) FROM visits WHERE (doc->'timing'->'load')::int > 2 * (doc->'timing'->'paint')::int GROUP BY 1 ORDER BY 1",
+  ],
+  [
+    'COLLECT u = v.user.id WITH COUNT INTO n SORT n DESC, u LIMIT 10 RETURN [u, n]',
+    "SELECT (doc->'user'->'id')::bigint, count(*) FROM visits GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
+  ],
+  [
+    'FOR t IN v.tags COLLECT tag = t WITH COUNT INTO n RETURN [tag, n]',
+    "SELECT t, count(*) FROM visits, jsonb_array_elements_text(doc->'tags') t GROUP BY 1 ORDER BY 1",
+  ],
+  [
+    'FILTER "t7" IN v.tags SORT v.at DESC LIMIT 10 RETURN [v.url]',
+    "SELECT doc->>'url' FROM visits WHERE doc->'tags' ? 't7' ORDER BY doc->>'at' DESC LIMIT 10",
+  ],
+] as const;
+
+/** Returns a function that updates another 100 rows with each call. */
+function writer(rows: number, update: (ids: string[]) => Promise<unknown>): () => Promise<unknown> {
+  let count = 0;
+  return () => update(Array.from({ length: 100 }, () => String(1 + ((count++ * 7919) % rows))));
+}
+
+export const dashboards: Workload = {
+  name: 'dashboards',
+  title:
+    'CPU time for analytic queries on a wide table and on nested documents, each after 100 updates',
+  defaults: { rows: 300_000, rounds: 7 },
+  async *run(context) {
+    const { rows, rounds } = context;
+    const file = join(context.folder, 'rows.txt');
+    const postgres = await mustStartPostgres(context, analyticSettings);
+    const themis = await startThemis(context);
+    try {
+      const create = `CREATE TABLE events (${columns.map(([column]) => column).join()})`;
+      await psql(
+        postgres.url,
+        create,
+        'SELECT setseed(0)',
+        `INSERT INTO events SELECT ${columns.map(([, value]) => value).join()} FROM generate_series(1, ${rows}) i`,
+        `CREATE TABLE visits AS SELECT id, ${visit} AS doc FROM events; CREATE INDEX ON visits (id)`,
+        'VACUUM ANALYZE',
+        `\\copy events TO ${file}`,
+      );
+      await psql(sqlUrlOf(themis), create, `\\copy events FROM ${file}`, 'ANALYZE');
+      const overEvents = async (url: string, pid?: number): ReturnType<typeof sqlSide> => {
+        const side = await sqlSide(url, eventQueries, pid);
+        return {
+          ...side,
+          write: writer(rows, (ids) =>
+            side.client.query(`UPDATE events SET m1 = m1 + 1 WHERE id IN (${ids.join()})`),
+          ),
+        };
+      };
+      const peer = await overEvents(postgres.url);
+      yield* compareQueries(
+        [await overEvents(sqlUrlOf(themis), themis.pid), peer],
+        rounds,
+        ', SQL',
+      );
+
+      const { client } = themis;
+      await psql(postgres.url, `\\copy visits (doc) TO ${file}`);
+      await client.createCollection({ name: 'visits' });
+      await client.collection('visits').import(createReadStream(file));
+      const inAql: Side = {
+        pid: themis.pid,
+        queries: visitQueries.map(
+          ([rest]) =>
+            async () =>
+              JSON.stringify(await client.query(`FOR v IN visits ${rest}`).all()).replaceAll(
+                '"',
+                '',
+              ),
+        ),
+        write: writer(rows, (keys) =>
+          client
+            .query('FOR k IN @keys UPDATE k WITH { timing: { load: 1 } } IN visits', { keys })
+            .all(),
+        ),
+      };
+      const inJsonb: Side = {
+        pid: peer.pid,
+        queries: visitQueries.map(
+          ([, text]) =>
+            async () =>
+              JSON.stringify((await peer.client.query({ text, rowMode: 'array' })).rows).replaceAll(
+                '"',
+                '',
+              ),
+        ),
+        write: writer(rows, (ids) =>
+          peer.client.query(
+            `UPDATE visits SET doc = jsonb_set(doc, '{timing,load}', '1') WHERE id IN (${ids.join()})`,
+          ),
+        ),
+      };
+      yield* compareQueries([inAql, inJsonb], rounds, ', AQL');
+    } finally {
+      await themis.stop();
+      await postgres.stop();
+    }
+  },
+};

@@ -1,19 +1,17 @@
 import type { Value } from '@themisdb/base';
-import { Columns, Constant, sequence, vectorOf, type Vector } from '@themisdb/columnar';
+import { Columns, Constant, vectorOf, type Vector } from '@themisdb/columnar';
 import type { Origin, Run } from './operator.ts';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import type { HeldMemory } from './memory.ts';
 import { HashTable } from './vectors/hash-table.ts';
-import { Extremes, totalRuleOf, Totals } from './vectors/totals.ts';
+import { totalsOf, type Totals } from './vectors/totals.ts';
 import { tryVectors } from './vectors/calculation.ts';
 import { groupBytes, startGroup, type CollectDeps, type Group } from './group.ts';
 import { mustBeComparableAtOnce } from '../runtime/large-value.ts';
 import { columnRowsMax } from './batches.ts';
 
-const countRule = totalRuleOf('COUNT')!;
-
 /**
- * The groups of a COLLECT that are in memory, numbered in the order of their first rows. Sums and counts over columns
+ * The groups of a COLLECT that are in memory, numbered in the order of their first rows. Sums, counts and extremes over columns
  * are kept in `Totals`, so a `Group` with accumulators is created only when something else needs it.
  */
 export class Groups {
@@ -28,7 +26,6 @@ export class Groups {
   readonly #made: (Group | undefined)[] = [];
   /** For each aggregate, and then for WITH COUNT INTO. */
   #totals: (Totals | undefined)[] = [];
-  #extremes: (Extremes | undefined)[] = [];
   #hasRows = false;
   #hasAccumulators = false;
   #newBytes = 0;
@@ -108,7 +105,7 @@ export class Groups {
       this.#hasAccumulators ||
       ordered ||
       stage !== undefined ||
-      !this.#totals.every((each) => each?.rule.isFinal)
+      !this.#totals.every((each) => each?.isFinal === true && !each.isEmpty)
     )
       return undefined;
     const registers = [
@@ -127,17 +124,14 @@ export class Groups {
 
   #beginColumns(): void {
     const { aggregates, count } = this.#deps;
-    const rules = [
-      ...aggregates.map(({ aggregate }) => totalRuleOf(aggregate.name)),
-      ...(count === undefined ? [] : [countRule]),
-    ];
-    this.#totals = rules.map((rule) =>
-      rule === undefined || (this.#hasRows && rule.sums === 'doubles')
-        ? undefined
-        : new Totals(rule),
-    );
-    this.#extremes = aggregates.map(({ aggregate }) => Extremes.of(aggregate.name));
+    const length = aggregates.length + (count === undefined ? 0 : 1);
+    this.#totals = Array.from({ length }, (_, index) => this.#newTotals(index, this.#hasRows));
     this.hasColumns = true;
+  }
+
+  #newTotals(index: number, isContinued: boolean): Totals | undefined {
+    const totals = totalsOf(this.#deps.aggregates[index]?.aggregate.name ?? 'COUNT');
+    return isContinued && totals?.dependsOnOrder === true ? undefined : totals;
   }
 
   #append(values: readonly Value[]): void {
@@ -158,17 +152,16 @@ export class Groups {
     ));
   }
 
-  /** A sum of doubles cannot go on apart from its accumulator, because that would change the rounding. */
   async #merge(index: number): Promise<void> {
     const totals = this.#totals[index];
     if (totals === undefined) return;
-    this.#totals[index] = totals.rule.sums === 'doubles' ? undefined : new Totals(totals.rule);
+    this.#totals[index] = this.#newTotals(index, true);
     if (totals.isEmpty) return;
     await this.#forEach((id) => {
-      const [group, partial] = [this.#at(id), totals.partial(id)];
-      if (partial === undefined) return;
-      if (index === group.accumulators.length) group.rows += partial as number;
-      else group.accumulators[index]!.merge(partial);
+      const group = this.#at(id);
+      const accumulator = group.accumulators[index];
+      if (accumulator !== undefined) totals.mergeInto(accumulator, id, this.#run.pausable);
+      else group.rows += (totals.results(id, id + 1).at(0) ?? 0) as number;
     });
   }
 
@@ -182,10 +175,9 @@ export class Groups {
   async #addEach(index: number, inputs: Vector, ids: Int32Array): Promise<void> {
     const { pausable } = this.#run;
     const { grows, isPlain } = this.#deps.aggregates[index]!;
-    const rows = this.#extremes[index]?.candidates(inputs, ids, this.size) ?? sequence(ids.length);
-    for (let i = 0; i < rows.length; i++) {
-      const accumulator = this.#at(ids[rows[i]!]!).accumulators[index]!;
-      const value = inputs.at(rows[i]!);
+    for (let i = 0; i < ids.length; i++) {
+      const accumulator = this.#at(ids[i]!).accumulators[index]!;
+      const value = inputs.at(i);
       if (grows) this.#newBytes -= accumulator.bytes;
       accumulator.add(isPlain ? value : mustBeComparableAtOnce(value, pausable), pausable);
       if (grows) this.#newBytes += accumulator.bytes;

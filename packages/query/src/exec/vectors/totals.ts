@@ -1,12 +1,42 @@
-import type { Value } from '@themisdb/base';
 import { Encoded, grown, nullNumber, Numbers, Struct, type Vector } from '@themisdb/columnar';
 import { parseSqlAggregate } from '../../functions/sql-aggregates.ts';
 import { signatureOf } from '../../expression/kernels/index.ts';
 import { doublesOf } from '../../expression/kernels/kernel.ts';
 import { unitsOf } from '../../expression/kernels/numbers.ts';
+import type { Accumulator } from '../../functions/aggregates.ts';
+import type { EvaluationContext } from '../../runtime/contract.ts';
+
+/** The part of one aggregate that is kept in typed arrays, until it is merged into the accumulators of the groups. */
+export interface Totals {
+  readonly isEmpty: boolean;
+  /** Whether `results` is available, as long as nothing was merged. */
+  readonly isFinal: boolean;
+  /** A sum of doubles cannot go on apart from its accumulator, because that would change the rounding. */
+  readonly dependsOnOrder: boolean;
+  /** Adds each value to the group with its id. Returns false, and adds nothing, unless it can add all. */
+  tryAdd(values: Vector, ids: Int32Array, groups: number): boolean;
+  mergeInto(accumulator: Accumulator, id: number, context: EvaluationContext): void;
+  results(start: number, end: number): Vector;
+}
+
+/** Returns undefined for an aggregate that needs its accumulators. */
+export function totalsOf(name: string): Totals | undefined {
+  const rule = totalRuleOf(name);
+  if (rule !== undefined) return new Sums(rule);
+  const sql = parseSqlAggregate(name);
+  const word = /^(min|max)($|\((int[248]|float8|numeric|date|timestamp|timestamptz)\))/i.exec(
+    sql === undefined || sql.order !== undefined ? name : signatureOf(sql.id),
+  )?.[1];
+  return word === undefined
+    ? undefined
+    : new Extremes(
+        word.toLowerCase() === 'max' ? 1 : -1,
+        sql !== undefined && sql.isPlain !== true,
+      );
+}
 
 /** How an aggregate is computed from a running sum and a count for each group. */
-export interface TotalRule {
+interface TotalRule {
   /** Doubles must be added in the order of their rows. Decimals are exact in any order. */
   readonly sums: 'nothing' | 'doubles' | 'decimals';
   readonly countsNulls: boolean;
@@ -14,7 +44,7 @@ export interface TotalRule {
   readonly isFinal: boolean;
 }
 
-export function totalRuleOf(name: string): TotalRule | undefined {
+function totalRuleOf(name: string): TotalRule | undefined {
   if (/^(COUNT|LENGTH)$/.test(name)) return { sums: 'nothing', countsNulls: true, isFinal: true };
   if (/^(SUM|AVG|AVERAGE)$/.test(name))
     return { sums: 'doubles', countsNulls: name === 'SUM', isFinal: false };
@@ -29,9 +59,10 @@ export function totalRuleOf(name: string): TotalRule | undefined {
   };
 }
 
-/** The part of one aggregate that is kept in typed arrays, until it is merged into the accumulators of the groups. */
-export class Totals {
-  readonly rule: TotalRule;
+class Sums implements Totals {
+  readonly isFinal: boolean;
+  readonly dependsOnOrder: boolean;
+  readonly #rule: TotalRule;
   #sums = new Float64Array();
   #counts = new Float64Array();
   #scale: number | undefined;
@@ -39,16 +70,17 @@ export class Totals {
   #bound = 0;
 
   constructor(rule: TotalRule) {
-    this.rule = rule;
+    this.#rule = rule;
+    this.isFinal = rule.isFinal;
+    this.dependsOnOrder = rule.sums === 'doubles';
   }
 
   get isEmpty(): boolean {
     return this.#counts.length === 0;
   }
 
-  /** Adds each value to the group with its id. Returns false, and adds nothing, unless it can add all. */
   tryAdd(values: Vector, ids: Int32Array, groups: number): boolean {
-    const { sums, countsNulls } = this.rule;
+    const { sums, countsNulls } = this.#rule;
     const units = sums === 'decimals' ? unitsOf(values) : undefined;
     const doubles = sums === 'doubles' ? doublesOf(values) : units;
     if (sums !== 'nothing') {
@@ -69,16 +101,17 @@ export class Totals {
     return true;
   }
 
-  /** Returns the argument for `Accumulator.merge`, unless the group has had no value. */
-  partial(id: number): Value | undefined {
+  mergeInto(accumulator: Accumulator, id: number): void {
     const count = this.#counts[id];
-    if (!count || this.rule.sums === 'nothing') return count || undefined;
-    return [this.#scale ? [this.#sums[id]!, this.#scale] : this.#sums[id]!, count];
+    if (!count) return;
+    const sum = this.#sums[id]!;
+    accumulator.merge(
+      this.#rule.sums === 'nothing' ? count : [this.#scale ? [sum, this.#scale] : sum, count],
+    );
   }
 
-  /** Returns the results of some groups, if the rule `isFinal` and nothing was merged. */
   results(start: number, end: number): Vector {
-    if (this.rule.sums === 'nothing') return new Numbers(this.#counts.subarray(start, end));
+    if (this.#rule.sums === 'nothing') return new Numbers(this.#counts.subarray(start, end));
     return new Numbers(
       this.#sums
         .subarray(start, end)
@@ -91,7 +124,7 @@ export class Totals {
   #add(data: Float64Array, mask: number, ids: Int32Array): void {
     const sums = this.#sums;
     const counts = this.#counts;
-    const { countsNulls } = this.rule;
+    const { countsNulls } = this.#rule;
     for (let i = 0; i < ids.length; i++) {
       const value = data[i & mask]!;
       const id = ids[i]!;
@@ -117,49 +150,49 @@ function count(values: Vector | undefined, ids: Int32Array, counts: Float64Array
   else for (let i = 0; i < ids.length; i++) counts[ids[i]!]! += +(values.at(i) !== null);
 }
 
-/** Finds the rows that can change a minimum or a maximum. */
-export class Extremes {
+/** A minimum or a maximum of values that are ordered like their doubles. */
+class Extremes implements Totals {
+  readonly isFinal = true;
+  readonly dependsOnOrder = false;
   readonly #sign: number;
-  #best = new Float64Array();
-  #like: Numbers | undefined;
-
   /** SQL passes its arguments in an array. */
-  readonly #isUnwrapped: boolean;
+  readonly #isWrapped: boolean;
+  #best: Numbers | undefined;
 
-  private constructor(sign: number, isUnwrapped: boolean) {
-    this.#isUnwrapped = isUnwrapped;
+  constructor(sign: number, isWrapped: boolean) {
     this.#sign = sign;
+    this.#isWrapped = isWrapped;
   }
 
-  static of(name: string): Extremes | undefined {
-    const sql = parseSqlAggregate(name);
-    const word = /^(min|max)($|\((int|float|numeric|date|timestamp))/i.exec(
-      sql === undefined || sql.order !== undefined ? name : signatureOf(sql.id),
-    )?.[1];
-    return word === undefined
-      ? undefined
-      : new Extremes(word.toLowerCase() === 'max' ? 1 : -1, sql !== undefined);
+  get isEmpty(): boolean {
+    return this.#best === undefined;
   }
 
-  /** Returns undefined if every row has to be looked at. */
-  candidates(inputs: Vector, ids: Int32Array, groups: number): Int32Array | undefined {
-    const values =
-      inputs instanceof Struct && inputs.fields.length === 1 && this.#isUnwrapped
-        ? inputs.fields[0]
-        : inputs;
-    if (
-      !(values instanceof Numbers) ||
-      !(this.#like ??= values.with(new Float64Array())).isLike(values)
-    )
-      return undefined;
-    const best = (this.#best = grown(this.#best, groups, -Infinity));
-    const found: number[] = [];
+  tryAdd(inputs: Vector, ids: Int32Array, groups: number): boolean {
+    const values = !this.#isWrapped
+      ? inputs
+      : inputs instanceof Struct && inputs.fields.length === 1 && inputs.fields[0];
+    if (!(values instanceof Numbers) || this.#best?.isLike(values) === false) return false;
+    const { data } = values;
+    // The accumulator decides between 0 and −0.
+    for (let i = 0; i < data.length; i++) if (Object.is(data[i], -0)) return false;
+    const best = grown(this.#best?.data ?? new Float64Array(), groups, nullNumber);
     for (let i = 0; i < ids.length; i++) {
-      const value = values.data[i]!;
-      if (value === -Infinity || this.#sign * value <= best[ids[i]!]!) continue;
-      best[ids[i]!] = this.#sign * value;
-      found.push(i);
+      const value = data[i]!;
+      const old = best[ids[i]!]!;
+      if (value !== -Infinity && (old === -Infinity || this.#sign * (value - old) > 0))
+        best[ids[i]!] = value;
     }
-    return Int32Array.from(found);
+    this.#best = values.with(best);
+    return true;
+  }
+
+  mergeInto(accumulator: Accumulator, id: number, context: EvaluationContext): void {
+    const value = id < this.#best!.length ? this.#best!.at(id) : null;
+    if (value !== null) accumulator.add(this.#isWrapped ? [value] : value, context);
+  }
+
+  results(start: number, end: number): Vector {
+    return this.#best!.slice(start, end);
   }
 }

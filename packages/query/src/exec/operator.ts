@@ -1,4 +1,4 @@
-import { Columns } from '@themisdb/columnar';
+import type { Columns } from '@themisdb/columnar';
 import type { Awaitable, Value } from '@themisdb/base';
 import type { Transaction } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';

@@ -222,7 +222,7 @@ function precedes(
       ? compareValues(vectors[k]!.at(row), worst[k]!)
       : (vectors[k] as Numbers).data[row]! - limits[k]!;
     // The difference of two nulls is NaN.
-    if (order < 0 || order > 0) return order > 0 === keys[k]!.descending;
+    if (Math.abs(order) > 0) return order > 0 === keys[k]!.descending;
   }
   return false;
 }

@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import { Coded, Columns, concat, Constant, sequence, type Vector } from '@themisdb/columnar';
+import { Coded, type Columns, concat, Constant, sequence, type Vector } from '@themisdb/columnar';
 import type { Expression } from '../../plan/expression.ts';
 import type { Run } from '../operator.ts';
 import { truthy } from '../../runtime/convert.ts';

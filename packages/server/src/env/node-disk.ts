@@ -223,12 +223,14 @@ class NodeFile implements DiskFile {
     const handle = this.#open();
     let position = (await this.#attempt('allocate', handle.stat())).size;
     await this.#mustHaveRoom(length - position);
-    const zeros = new Uint8Array(Math.min(1 << 20, Math.max(length - position, 0)));
-    while (position < length) {
+    // Linux caches a large write in large folios, and each later commit would then walk a whole one.
+    const zeros = new Uint8Array(Math.min(1 << 16, Math.max(length - position, 0)));
+    for (let count = 1; position < length; count++) {
       const part = zeros.subarray(0, Math.min(zeros.length, length - position));
       await this.#writeAll(handle, position, part);
-      await this.#attempt('allocate', handle.datasync());
       position += part.length;
+      if (count % 16 === 0 || position === length)
+        await this.#attempt('allocate', handle.datasync());
     }
   }
 

@@ -71,7 +71,7 @@ import { Fragments, runOnShards } from './read/fragments.ts';
 import { DistributedReader } from './read/reader.ts';
 import { SnapshotProvider } from './read/snapshot-provider.ts';
 import { SnapshotViews } from './read/snapshot-views.ts';
-import { Statistics } from './read/statistics.ts';
+import { sampleShards, Statistics } from './read/statistics.ts';
 import { IndexBuilder } from './schema/index-builder.ts';
 import { SchemaCommitter } from './schema/schema-committer.ts';
 import { stagingKey } from './schema/schema-transaction.ts';
@@ -486,6 +486,15 @@ export class Coordinator implements Store, ChangeFeed {
 
   sample(collection: CollectionInfo, rows: number): ReturnType<Store['sample']> {
     return this.#statistics.sampleOf(collection, rows);
+  }
+
+  lacksShardsOf(collection: CollectionInfo): boolean {
+    return this.#statistics.lacksShardsOf(collection, this.shardMap);
+  }
+
+  sampleAllShards(collection: CollectionInfo, rows: number): ReturnType<Store['sampleAllShards']> {
+    const owners = this.shardMap.shards.flatMap((id) => this.#shards.get(id) ?? []);
+    return sampleShards(this.#options.env, owners, collection, rows);
   }
 
   approximateCount(collection: CollectionInfo): number {

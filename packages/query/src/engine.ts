@@ -305,8 +305,8 @@ class Engine implements QueryEngine {
         const { unsampled = [] } = prepared;
         if (unsampled.length === 0 || round === samplingRoundsMax) return prepared;
         this.#scheduler.end();
-        for (const collection of unsampled) {
-          loaded.push(await this.#planner.samples.load(collection, pause));
+        for (const [collection, scope] of unsampled) {
+          loaded.push(await this.#planner.samples.load(collection, scope, pause));
           check();
         }
       }

@@ -18,7 +18,13 @@ import { indexAdvice, isWorthwhile, routingAdvice } from './optimizer/advice.ts'
 import { optimize } from './optimizer/optimize.ts';
 import type { Statistics } from './optimizer/rule.ts';
 import { Parameters, type Assumption, type Params } from './optimizer/statistics/parameters.ts';
-import { Samples, type Sample, type SampleStamp } from './optimizer/statistics/samples.ts';
+import { scannedOnAllShards } from './plan/strategy.ts';
+import {
+  Samples,
+  type Sample,
+  type SampleScope,
+  type SampleStamp,
+} from './optimizer/statistics/samples.ts';
 import type { BoundPlan, QueryLimits, QueryRequest } from './contract/query-engine.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
 
@@ -32,7 +38,7 @@ export interface Prepared {
   readonly cached: boolean;
   readonly catalogVersion: number;
   /** The collections of which the optimizer lacked a sample. Such a plan is not cached. */
-  readonly unsampled?: readonly CollectionInfo[];
+  readonly unsampled?: readonly (readonly [CollectionInfo, SampleScope])[];
 }
 
 /** A request for a whole query, or for one step of a write with `commitEvery`. */
@@ -49,7 +55,7 @@ interface CachedPlan {
   readonly applied: readonly string[];
   readonly program: Program;
   readonly catalogVersion: number;
-  readonly unsampled: readonly CollectionInfo[];
+  readonly unsampled: readonly (readonly [CollectionInfo, SampleScope])[];
   /** The number of shards at planning time. */
   readonly shards: number;
   /** Parameters whose values are embedded in the plan. */
@@ -110,7 +116,7 @@ export class Planner {
     this.indexKinds = indexKinds;
     this.#clock = clock;
     this.#store = store;
-    this.samples = new Samples(store);
+    this.samples = new Samples(store, clock);
     this.#limits = limits;
     this.#trees = trees;
     this.#cache = new LRUCache({
@@ -257,20 +263,27 @@ export class Planner {
       request.sql?.bind(catalog, request.joinsSubqueries === true) ??
       (yield* bindAql(ast, catalog, request, params));
     const { literals: found } = bound;
-    const unsampled = new Set<CollectionInfo>();
+    const unsampled = new Map<CollectionInfo, SampleScope>();
     const literals = found.size === 0 ? undefined : Object.fromEntries(found);
     const parameters = new Parameters(params, literals ?? noParams, this.#clock);
     const samples = new Map(loaded.map((sample) => [sample.stamp.collection, sample]));
+    const findSample = (collection: CollectionInfo): Sample | undefined => {
+      const sample = samples.get(collection) ?? this.samples.get(collection);
+      if (sample !== undefined) samples.set(collection, sample);
+      return sample;
+    };
     const statistics: Statistics = {
       ...this.statistics,
+      approximateCount: (collection) =>
+        (this.#store.lacksShardsOf(collection) ? findSample(collection)?.total : undefined) ??
+        this.statistics.approximateCount(collection),
       listLength(name) {
         const value = parameters.get(name);
         return isArray(value) ? value.length : undefined;
       },
       sample: (collection) => {
-        const sample = samples.get(collection) ?? this.samples.get(collection);
-        if (sample === undefined) unsampled.add(collection);
-        else samples.set(collection, sample);
+        const sample = findSample(collection);
+        if (sample === undefined) unsampled.set(collection, 'local');
         return sample;
       },
     };
@@ -287,6 +300,14 @@ export class Planner {
       repeats: 1,
       warn: (code, message) => bound.warn(code, message),
     });
+    // Planning involves only the shards that the query reads anyway. A step is planned without waiting for samples.
+    for (const collection of request.step === undefined ? scannedOnAllShards(plan) : [])
+      if (
+        collection.model !== 'timeseries' &&
+        this.#store.lacksShardsOf(collection) &&
+        findSample(collection)?.total === undefined
+      )
+        unsampled.set(collection, 'all');
     const program = lowerPlan(plan, { catalog, indexKinds: this.indexKinds });
     if (indexesReadable(request)) this.#advice.set(plan, { normalized });
     const counts = plan.reads.map((collection) => ({

@@ -110,7 +110,7 @@ export type { PendingEntry, PendingRecord, WriteBufferMark } from './transaction
 export { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
 export { defaultSegmentLimits } from './index/segments/limits.ts';
 export { definitionsOf } from './catalog/schema-step.ts';
-export { sampleRecords } from './sample.ts';
+export { sampleRecords } from './participant/sample.ts';
 
 export { decodeBody } from './format/codec/row-codec.ts';
 export { definitionAt } from './catalog/layout-history.ts';

@@ -18,6 +18,8 @@ import {
   type ShardWriteSet,
   type SnapshotHead,
   type Timestamp,
+  type SampleRequest,
+  type ShardSample,
   type WaitReport,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
@@ -205,6 +207,10 @@ export class LeaderShard implements Shard {
 
   takeIds(of: 'collection' | 'index', count: number): Promise<number> {
     return this.#participant.takeIds(of, count);
+  }
+
+  sample(request: SampleRequest): Promise<ShardSample> {
+    return this.#participant.sample(request);
   }
 
   forget(ids: readonly string[]): Promise<void> {

@@ -12,6 +12,8 @@ import type {
   ShardSnapshot,
   ShardWriteSet,
   Timestamp,
+  SampleRequest,
+  ShardSample,
   WaitReport,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
@@ -185,6 +187,10 @@ export class ShardClient implements Shard {
 
   takeIds(of: 'collection' | 'index', count: number): Promise<number> {
     return this.#call('takeIds', { of, count }, (shard) => shard.takeIds(of, count), same);
+  }
+
+  sample(request: SampleRequest): Promise<ShardSample> {
+    return this.#call('sample', request, (shard) => shard.sample(request), same);
   }
 
   forget(ids: readonly string[]): Promise<void> {

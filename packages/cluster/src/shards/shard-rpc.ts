@@ -32,6 +32,8 @@ import {
   type ShardWriteSet,
   type SnapshotHead,
   type Timestamp,
+  type SampleRequest,
+  type ShardSample,
   type WaitReport,
 } from '@themisdb/storage';
 import * as c from './codecs.ts';
@@ -112,6 +114,7 @@ export interface ShardMethods {
   unlock: [string, void];
   reportWait: [WaitReport, boolean];
   takeIds: [{ readonly of: 'collection' | 'index'; readonly count: number }, number];
+  sample: [SampleRequest, ShardSample];
 }
 
 export type Method = keyof ShardMethods;
@@ -120,6 +123,13 @@ export type ResultOf<Name extends Method> = ShardMethods[Name][1];
 
 const owned = c.via(c.bytes, encodeOwned, decodeOwned);
 const writeSet = c.via(c.bytes, encodeWriteSet, decodeWriteSet);
+const entries: c.Codec<readonly KvEntry[]> = c.list({
+  write(out, { key, value }) {
+    out.sized(key);
+    out.sized(value);
+  },
+  read: (from) => ({ key: from.sized(), value: from.sized() }),
+});
 const values = c.list(c.optional(c.bytes));
 const schema = c.via<SchemaVersions, readonly (readonly number[])[]>(
   c.list(c.list(c.count)),
@@ -278,6 +288,10 @@ export const methods: {
   unlock: [c.text, c.nothing],
   reportWait: [c.struct({ session: c.text, rank: c.text, blockers: texts }), c.flag],
   takeIds: [c.struct({ of: c.text as c.Codec<'collection' | 'index'>, count: c.count }), c.count],
+  sample: [
+    c.struct({ collection: c.count, rows: c.count, bytesMax: c.count }),
+    c.struct({ count: c.count, entries: c.optional(entries) }),
+  ],
 };
 
 const methodNames = Object.keys(methods) as Method[];
@@ -292,13 +306,7 @@ export const chunks: {
   readonly measure: c.Codec<readonly number[]>;
   readonly run: c.Codec<Value>;
 } = {
-  scan: c.list({
-    write(out, { key, value }) {
-      out.sized(key);
-      out.sized(value);
-    },
-    read: (from) => ({ key: from.sized(), value: from.sized() }),
-  }),
+  scan: entries,
   search: c.list(
     c.struct<Omit<RecordHit, 'local'>>({ key: c.bytes, value: c.bytes, score: c.float }),
   ),

@@ -1,14 +1,26 @@
-import type { Value } from '@themisdb/base';
-import { sizeOf, tokensEnd } from '@themisdb/sharding';
+import { isThemisError, type Env, type Value } from '@themisdb/base';
+import { sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
 import type {
   CollectionInfo,
   IndexInfo,
   IndexStatistics,
   InMemoryStatistics,
   OwnedRanges,
+  Shard,
+  ShardSample,
+  Store,
   StoredRecord,
 } from '@themisdb/storage';
-import { IndexStatisticsCache, sampleRecords, type ShardStore } from '@themisdb/storage/internal';
+import {
+  CommittedRecord,
+  IndexStatisticsCache,
+  sampleRecords,
+  type ShardStore,
+} from '@themisdb/storage/internal';
+
+const sampleWaitMsMax = 1000;
+const sampleBytesMax = 4 * 1024 * 1024;
+const shardSampleBytesMin = 64 * 1024;
 
 /**
  * Estimates the statistics of the whole database from this node's replicas. That is possible because hashing
@@ -43,11 +55,21 @@ export class Statistics {
   /** Each replica contributes in proportion to its size. */
   async *sampleOf(collection: CollectionInfo, rows: number): AsyncGenerator<StoredRecord[], void> {
     const { held } = this;
+    const sampled = { id: collection.id, hasShardKey: collection.shardKey !== undefined };
     const counts = held.map(({ context }) => context.counters.get(collection.id));
     const total = counts.reduce((sum, count) => sum + count, 0);
     for (const [i, { context }] of held.entries())
       if (counts[i]! > 0)
-        yield* sampleRecords(context, collection, Math.ceil((rows * counts[i]!) / total));
+        for await (const batch of sampleRecords(
+          context,
+          sampled,
+          Math.ceil((rows * counts[i]!) / total),
+        ))
+          yield batch.map(({ key, value }) => new CommittedRecord(collection, key, value));
+  }
+
+  lacksShardsOf({ shardKey, colocatedIn }: CollectionInfo, { shards }: ShardMap): boolean {
+    return shardKey !== undefined && colocatedIn === undefined && this.held.length < shards.length;
   }
 
   ofIndex(index: IndexInfo): IndexStatistics {
@@ -86,6 +108,42 @@ export class Statistics {
       if (holdsData(store)) share += ringShareOf(store.participant.owned);
     return share;
   }
+}
+
+/** Implements `Store.sampleAllShards`. The first round of calls counts, so that each shard can contribute its share in the second. */
+export async function sampleShards(
+  { timers }: Env,
+  shards: readonly Shard[],
+  collection: CollectionInfo,
+  rowsMax: number,
+): ReturnType<Store['sampleAllShards']> {
+  const nothing: ShardSample = { count: 0, entries: [] };
+  const ask = (shard: Shard, rows: number, bytesMax: number): Promise<ShardSample> =>
+    Promise.race([
+      shard.sample({ collection: collection.id, rows, bytesMax }),
+      timers.sleep(sampleWaitMsMax).then(() => nothing),
+    ]).catch((error: unknown) => {
+      if (!isThemisError(error)) throw error;
+      return nothing;
+    });
+  const available = shards.filter(({ outage }) => outage === undefined);
+  const counted = await Promise.all(available.map((shard) => ask(shard, 0, 0)));
+  const count = counted.reduce((sum, each) => sum + each.count, 0);
+  for (let rows = Math.min(rowsMax, count); rows > 0; rows >>= 2) {
+    const parts = await Promise.all(
+      available.map(async (shard, i) => {
+        const share = counted[i]!.count / count;
+        const bytesMax = shardSampleBytesMin + Math.ceil(share * sampleBytesMax);
+        return share === 0 ? [] : (await ask(shard, Math.ceil(share * rows), bytesMax)).entries;
+      }),
+    );
+    if (parts.every((part) => part !== undefined))
+      return {
+        count,
+        records: parts.flat().map(({ key, value }) => new CommittedRecord(collection, key, value)),
+      };
+  }
+  return { count, records: [] };
 }
 
 /**

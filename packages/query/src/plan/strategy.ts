@@ -1,4 +1,4 @@
-import { determinesPrefix } from '@themisdb/storage';
+import { determinesPrefix, type CollectionInfo } from '@themisdb/storage';
 import { printExpression } from '@themisdb/aql';
 import type { Pipeline, Plan, PlanNode } from './node.ts';
 import { nestedOf } from './variables.ts';
@@ -31,6 +31,13 @@ export function strategyOf({ root, reads: collections }: Plan): Strategy | undef
   const isOne = first.type === 'scan' && first.access.type === 'primary' && !first.access.many;
   if (isOne) return 'single shard';
   return readsByKey(first) ? 'routed' : 'scatter-gather';
+}
+
+/** The collections for which a plan has a scan that is not routed. */
+export function scannedOnAllShards({ root }: Plan): CollectionInfo[] {
+  return eachNode(root).flatMap((node) =>
+    node.type === 'scan' && !isRouted(node) && !readsByKey(node) ? node.collection : [],
+  );
 }
 
 /** Whether all data that a query reads has the same shard key value. */

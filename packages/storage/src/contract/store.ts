@@ -153,6 +153,13 @@ export interface Store {
   approximateWrites(collection: CollectionInfo): number;
   /** Reads a uniform random sample of about `rows` records from this node's replicas. It asks no other node. */
   sample(collection: CollectionInfo, rows: number): AsyncIterable<readonly StoredRecord[]>;
+  /** Whether this node's replicas are not representative of a collection, because they lack some values of its shard key. */
+  lacksShardsOf(collection: CollectionInfo): boolean;
+  /** Counts and samples such a collection on all shards. It leaves out those that do not respond promptly. */
+  sampleAllShards(
+    collection: CollectionInfo,
+    rows: number,
+  ): Promise<{ readonly count: number; readonly records: readonly StoredRecord[] }>;
   indexStatistics(index: IndexInfo): IndexStatistics;
   /** The last saved progress of an index in state `building`. */
   indexBuildProgress(index: IndexInfo): Promise<IndexBuildProgress>;

@@ -17,6 +17,7 @@ import type { KeyText } from '../format/keys.ts';
 import { isWholeRing, wholeRing } from '../format/owned-ranges.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state.ts';
+import { sampleShard } from './sample.ts';
 import { keysOfRows } from '../transaction/bulk/packed-rows.ts';
 import { TransactionProposal } from '../transaction/commit.ts';
 import type { Effects } from '../transaction/validation.ts';
@@ -56,6 +57,8 @@ import {
   type Shard,
   type ShardSnapshot,
   type SnapshotHead,
+  type SampleRequest,
+  type ShardSample,
   type WaitReport,
 } from './shard.ts';
 import { StateReader, type FragmentHost } from './state-reader.ts';
@@ -454,6 +457,11 @@ export class Participant implements Shard {
   async takeIds(of: 'collection' | 'index', count: number): Promise<number> {
     this.#mustLead();
     return await this.#context.ids.take(of, count);
+  }
+
+  async sample(request: SampleRequest): Promise<ShardSample> {
+    this.#mustLead();
+    return await sampleShard(this.#context, request);
   }
 
   /** Whether some holder has a lock on the key at this replica. */

@@ -104,6 +104,22 @@ export interface Shard extends Stager {
   reportWait(report: WaitReport): Promise<boolean>;
   /** On shard 1: returns the first of `count` unused ids. Only this leader knows that they are taken. */
   takeIds(of: 'collection' | 'index', count: number): Promise<number>;
+  /** Reads a random sample of a collection with a shard key, outside any snapshot. */
+  sample(request: SampleRequest): Promise<ShardSample>;
+}
+
+export interface SampleRequest {
+  readonly collection: number;
+  /** With 0, only the count is returned. */
+  readonly rows: number;
+  readonly bytesMax: number;
+}
+
+export interface ShardSample {
+  /** The number of the collection's records on the shard. */
+  readonly count: number;
+  /** Undefined if they exceed `bytesMax`. */
+  readonly entries: readonly KvEntry[] | undefined;
 }
 
 export interface KeyLock {

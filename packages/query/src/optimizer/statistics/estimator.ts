@@ -275,7 +275,8 @@ export class Estimator {
     const values = this.#onSample(expression)?.map((value, i) =>
       ofElements && isArray(value) ? (value[i % value.length] ?? null) : value,
     );
-    distribution = values && new Distribution(values, Math.max(1, sample.stamp.count));
+    distribution =
+      values && new Distribution(values, Math.max(1, sample.total ?? sample.stamp.count));
     if (variablesOf(expression).size === 1) sample.distributions.set(key, distribution);
     return distribution;
   }

@@ -1,5 +1,11 @@
 import { LRUCache } from 'lru-cache';
-import { isThemisError, makeObject, type Value, type ValueObject } from '@themisdb/base';
+import {
+  isThemisError,
+  makeObject,
+  type Clock,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import { encryptionOf, type CollectionInfo, type Store } from '@themisdb/storage';
 import { valueBytes } from '../../runtime/value-bytes.ts';
 import type { Distribution } from './distribution.ts';
@@ -14,16 +20,22 @@ const cachedBytesMax = 24 * 1024 * 1024;
 const changedShareMax = 0.2;
 const changedRowsMin = 50;
 const writesMin = 2000;
+/** A node does not see the writes to shards that it lacks, so a sample of all shards expires. */
+const allShardsAgeMsMax = 60_000;
 
 /** The state of a collection when it was sampled. */
 export interface SampleStamp {
   readonly collection: CollectionInfo;
   readonly count: number;
   readonly writes: number;
+  /** For a sample of all shards: the monotonic time at which it expires. */
+  readonly expiresAtMs: number | undefined;
 }
 
 export interface Sample {
   readonly stamp: SampleStamp;
+  /** For a sample of all shards: the number of rows that they hold. */
+  readonly total: number | undefined;
   readonly entities: readonly Value[];
   /** The attributes that are missing from the entities, because they are encrypted or large. */
   readonly omitted: ReadonlySet<string>;
@@ -34,16 +46,24 @@ export interface Sample {
   readonly keyShares: Map<string, ReadonlyMap<Value, number>>;
 }
 
+/** The shards that a sample covers: those of which this node has replicas, or all. */
+export type SampleScope = 'local' | 'all';
+
 /** Random samples of collections, from which the optimizer derives its statistics. They exist only in memory. */
 export class Samples {
   readonly #store: Store;
-  readonly #loading = new Map<CollectionInfo, Promise<Sample>>();
+  readonly #clock: Clock;
+  readonly #loading = {
+    local: new Map<CollectionInfo, Promise<Sample>>(),
+    all: new Map<CollectionInfo, Promise<Sample>>(),
+  };
   readonly #cache = new LRUCache<number, Sample>({
     maxSize: cachedBytesMax,
     sizeCalculation: ({ bytes }) => Math.ceil(bytes) + 1000,
   });
 
-  constructor(store: Store) {
+  constructor(store: Store, clock: Clock) {
+    this.#clock = clock;
     this.#store = store;
   }
 
@@ -57,7 +77,8 @@ export class Samples {
       : undefined;
   }
 
-  isCurrent({ collection, count, writes }: SampleStamp): boolean {
+  isCurrent({ collection, count, writes, expiresAtMs }: SampleStamp): boolean {
+    if (expiresAtMs !== undefined && this.#clock.monotonicMs() >= expiresAtMs) return false;
     const changedMax = count * changedShareMax;
     const growth = this.#store.approximateCount(collection) - count;
     return (
@@ -72,31 +93,46 @@ export class Samples {
   }
 
   /** Concurrent queries share one read. `pause` is called between its batches. */
-  load(collection: CollectionInfo, pause: () => Promise<void> | undefined): Promise<Sample> {
-    let loading = this.#loading.get(collection);
+  load(
+    collection: CollectionInfo,
+    scope: SampleScope,
+    pause: () => Promise<void> | undefined,
+  ): Promise<Sample> {
+    let loading = this.#loading[scope].get(collection);
     if (loading === undefined) {
-      loading = this.#read(collection, pause).finally(() => this.#loading.delete(collection));
-      this.#loading.set(collection, loading);
+      loading = this.#read(collection, scope, pause).finally(() =>
+        this.#loading[scope].delete(collection),
+      );
+      this.#loading[scope].set(collection, loading);
     }
     return loading;
   }
 
-  async #read(collection: CollectionInfo, pause: () => Promise<void> | undefined): Promise<Sample> {
+  async #read(
+    collection: CollectionInfo,
+    scope: SampleScope,
+    pause: () => Promise<void> | undefined,
+  ): Promise<Sample> {
     const store = this.#store;
     const stamp = {
       collection,
       count: store.approximateCount(collection),
       writes: store.approximateWrites(collection),
+      expiresAtMs: scope === 'all' ? this.#clock.monotonicMs() + allShardsAgeMsMax : undefined,
     };
     const omitted = new Set<string>();
     let entities: Value[] = [];
     let bytes = 0;
+    let total: number | undefined;
     try {
       // A sample that is cut short is not uniform, so one of large records starts again with fewer.
       for (let rows = sampleRows, isComplete = false; !isComplete && rows > 0; rows >>= 2) {
         let readBytes = 0;
         [entities, bytes, isComplete] = [[], 0, true];
-        for await (const records of store.sample(collection, rows)) {
+        const all = scope === 'all' ? await store.sampleAllShards(collection, rows) : undefined;
+        total = all?.count;
+        for await (const records of all?.records.map((each) => [each]) ??
+          store.sample(collection, rows)) {
           for (const record of records) {
             isComplete &&=
               (readBytes += record.byteLength) <= readBytesMax && bytes <= sampleBytesMax;
@@ -114,6 +150,7 @@ export class Samples {
     }
     const sample = {
       stamp,
+      total,
       entities,
       omitted,
       bytes,

@@ -23,8 +23,9 @@ test('a sample holds neither encrypted nor large values', () =>
       ...plain,
       encryption: { fields: { card: [] } },
     } as unknown as CollectionInfo;
-    const { entities, omitted } = await new Samples(database.store).load(
+    const { entities, omitted } = await new Samples(database.store, database.env.clock).load(
       collection,
+      'local',
       () => undefined,
     );
     expect(entities).toMatchObject([{ n: 1 }]);

@@ -29,6 +29,9 @@ const inSchemas = "IN ('public'::regnamespace, 'app'::regnamespace)";
 const inRelations = `IN (SELECT oid FROM pg_class WHERE relnamespace ${inSchemas})`;
 const described = (prefix: string): string =>
   `pg_describe_object(${prefix}classid, ${prefix}objid, ${prefix}objsubid)`;
+/** The objects of extensions are built in, so they have no dependencies or comments. */
+const outsideExtensions = (oid: string): string =>
+  `${oid} NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e')`;
 
 /** For each table of `pg_catalog`, the rows to compare, and further values. */
 const compared: Readonly<Record<string, readonly string[]>> = {
@@ -45,16 +48,18 @@ const compared: Readonly<Record<string, readonly string[]>> = {
   ],
   pg_index: [`indrelid ${inRelations}`, 'pg_get_indexdef(indexrelid, 0, true)'],
   pg_type: [
-    `typnamespace ${inSchemas} OR oid < 9000 AND typtype <> 'c' AND typname !~ '^_pg_' AND typname !~ 'bit$|timetz$|inet$'`,
+    `typnamespace ${inSchemas} AND typname !~ 'citext|hstore|gtrgm' OR oid < 9000 AND typtype <> 'c' AND typname !~ '^_pg_' AND typname !~ 'bit$|timetz$|inet$'`,
   ],
   pg_cast: [
-    "castsource IN (16, 20, 21, 23, 700, 701, 1082, 1114, 1700, 3802) AND casttarget::regtype::text !~ 'money|bit|regconfig'",
+    "castsource IN (16, 20, 21, 23, 700, 701, 1082, 1114, 1700, 3802) AND casttarget::regtype::text !~ 'money|bit|regconfig|citext'",
   ],
   pg_enum: ['true'],
   pg_sequence: ['true'],
   pg_rewrite: [`ev_class ${inRelations}`],
-  pg_description: ['objoid >= 16384'],
-  pg_depend: [`objid >= 16384 AND ${described('')} !~ '^trigger|pg_toast'`],
+  pg_description: [`objoid >= 16384 AND ${outsideExtensions('objoid')}`],
+  pg_depend: [
+    `objid >= 16384 AND ${described('')} !~ '^trigger|pg_toast|^(operator|function) ' AND ${outsideExtensions('objid')} AND ${outsideExtensions('refobjid')} AND refclassid <> 'pg_ts_config'::regclass`,
+  ],
 };
 
 /** Oids are compared by the names of their objects. */
@@ -64,6 +69,10 @@ function shown(table: string, column: string): string {
     return `pg_get_expr(${column}, ${relation})`;
   if (column === 'indclass')
     return 'ARRAY(SELECT opcname FROM unnest(indclass) k JOIN pg_opclass c ON c.oid = k ORDER BY 1)';
+  if (column === 'attcollation')
+    return '(SELECT collname FROM pg_collation c WHERE c.oid = attcollation)';
+  if (column === 'indcollation')
+    return 'ARRAY(SELECT collname FROM unnest(indcollation) WITH ORDINALITY k (id, n) LEFT JOIN pg_collation c ON c.oid = id ORDER BY n)';
   if (column === 'objoid') return 'pg_describe_object(classoid, objoid, objsubid)';
   if (column.endsWith('objid')) return described(column.slice(0, -5));
   if (column === 'constraint_name')
@@ -78,9 +87,11 @@ const queries = [...systemTables()].flatMap(([qualified, { name, columns }]) => 
   const schema = names.find((each) =>
     /^((table|constraint|sequence|object)_schema|schemaname)$/.test(each),
   );
+  // The functions of extensions are in `pg_catalog`.
+  const kinds = names.includes('object_type') ? " AND object_type <> 'ROUTINE'" : '';
   const [condition, ...more] =
     compared[name] ??
-    (schema && !name.startsWith('pg_stat') ? [`${schema} IN ('public', 'app')`] : []);
+    (schema && !name.startsWith('pg_stat') ? [`${schema} IN ('public', 'app')${kinds}`] : []);
   const list = names
     .filter((each) => !exceptions.test(each))
     .map((each) => `${shown(name, each)} AS "${each}"`);

@@ -78,3 +78,25 @@ test('the digits of a jsonb number last until AQL changes the number', () =>
     await database.query('FOR r IN t UPDATE r WITH { j: { p: 5 } } IN t').all();
     expect(await sql.rows("SELECT j->>'p', j->'p' FROM t")).toEqual(['5|5']);
   }));
+
+test('a patch of a jsonb object keeps the digits of its other numbers', () =>
+  withDatabase({}, async ({ open, database }) => {
+    const sql = new TestSql(open);
+    await sql.rows(
+      'CREATE TABLE t (j jsonb)',
+      `INSERT INTO t VALUES ('{"a": 1.0, "b": [2.0], "c": {"d": 3.0}}')`,
+    );
+    await database.query('FOR r IN t UPDATE r WITH { j: { a: 1, c: { e: 4 } } } IN t').all();
+    expect(await sql.rows('SELECT j FROM t')).toEqual([
+      '{"a": 1, "b": [2.0], "c": {"d": 3.0, "e": 4}}',
+    ]);
+  }));
+
+test('a GiST index on network addresses is reported as unsupported', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestSql(open);
+    await sql.rows('CREATE TABLE t (address inet)');
+    expect(await sql.outcome('CREATE INDEX ON t USING gist (address inet_ops)')).toMatchObject({
+      sqlstate: '0A000',
+    });
+  }));

@@ -49,5 +49,10 @@ export { lexemeOfToken, snowballStemmer } from './text-search/configurations.ts'
 export { clausesOfQuery } from './text-search/match.ts';
 export { textTokens } from './text-search/tokens.ts';
 export { eachLexeme, textSearchConfigs } from './types/tsvector.ts';
-export { collationLocale, collationNames, isCollatable } from './types/collations.ts';
+export {
+  collationLocale,
+  collationNames,
+  hasOnlyAsciiLetters,
+  isCollatable,
+} from './types/collations.ts';
 export { toName } from './types/strings.ts';

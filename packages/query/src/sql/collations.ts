@@ -1,6 +1,7 @@
 // Collations (manual, section 24.2). They change only the order of texts, so equality and its indexes ignore them.
 import {
   collationLocale,
+  hasOnlyAsciiLetters,
   isCollatable,
   quoteIdentifier,
   resolveFunction,
@@ -66,7 +67,8 @@ export function bindCollatedCall(
       types.text,
     );
   }
-  if ((name !== 'lower' && name !== 'upper') || localeOf(operands) === undefined) return undefined;
+  if (name !== 'lower' && name !== 'upper') return undefined;
+  if (localeOf(operands) === undefined && !hasOnlyAsciiLetters(collation?.name)) return undefined;
   return invoke(
     resolveFunction(`${name}:collated`, [types.text, types.name]),
     [coerce(operands[0]!, types.text, context), constant(collation!.name, types.name)],

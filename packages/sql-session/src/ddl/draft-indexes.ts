@@ -143,6 +143,15 @@ export function addIndex(
       const column = name ?? namesOf(nodeAs(expr, 'ColumnRef')?.fields).at(-1);
       if (column !== undefined && !draft.columns.some((each) => each.name === column))
         throw sqlError('42703', `column "${column}" does not exist`);
+      const order =
+        ordering !== 'SORTBY_DEFAULT'
+          ? 'ASC/DESC'
+          : nulls_ordering !== 'SORTBY_NULLS_DEFAULT' && 'NULLS FIRST/LAST';
+      if (accessMethod !== 'btree' && order !== false)
+        throw sqlError(
+          '0A000',
+          `access method "${accessMethod}" does not support ${order} options`,
+        );
       const typeOf = (): SqlType =>
         column === undefined
           ? draft.compile(expr!, { kind: 'index expression' }).type

@@ -283,6 +283,9 @@ export abstract class ExpressionPrinter {
 
   #array({ elements = [] }: pg.A_ArrayExpr, type: SqlType, typmod: number = -1): Printed {
     if (elements.length === 0) return atom(`ARRAY[]::${this.context.typeName(type, typmod)}`);
+    const rows = elements.flatMap((each) => nodeAs(each, 'A_ArrayExpr') ?? []);
+    if (rows.length === elements.length)
+      return atom(`ARRAY[${rows.map((row) => this.#array(row, type, typmod).text).join(', ')}]`);
     const isNested = this.typeOf(elements[0]!).category === 'A';
     return atom(`ARRAY[${this.#list(elements, isNested ? type : type.element, typmod)}]`);
   }

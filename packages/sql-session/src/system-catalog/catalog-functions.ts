@@ -18,7 +18,14 @@ import {
   keysAndIncluded,
   viewDefinition,
 } from './definitions.ts';
-import { constraintsAt, firstOidOfBlock, oidOfSchema, ownerOid, tablespaceOid } from './oids.ts';
+import {
+  collationOids,
+  constraintsAt,
+  firstOidOfBlock,
+  oidOfSchema,
+  ownerOid,
+  tablespaceOid,
+} from './oids.ts';
 import { define, mustOid } from './define-function.ts';
 import { descriptionsOf } from './descriptions.ts';
 import { extensionOid, installedExtensions } from './extensions.ts';
@@ -187,6 +194,13 @@ function identify([table, oid, number]: Address, catalog: SessionCatalog): Ident
         catalog.nameOf('regprocedure', oid),
         'pg_catalog',
       );
+    case 'pg_collation': {
+      const [name] =
+        [...relations.memo(collationOids, () => collationOids(relations.all))].find(
+          ([, each]) => each === oid,
+        ) ?? [];
+      return plain('collation', name, name && quoteIdentifier(name), 'pg_catalog');
+    }
     case 'pg_namespace':
       return plain(
         'schema',

@@ -127,8 +127,8 @@ export function keysAndIncluded({ keys, included = [] }: Index): SqlIndexKey[] {
 export function indexColumns(
   index: Index,
   catalog: SessionCatalog,
-): (sqlTree.ModifiedType & { readonly name: string })[] {
-  const all = keysAndIncluded(index).map(
+): (sqlTree.ModifiedType & { readonly name: string; readonly collation?: string | undefined })[] {
+  const all: ReturnType<typeof indexColumns> = keysAndIncluded(index).map(
     ({ column, text }) =>
       tableColumns(index.table.collection).find(({ name }) => name === column) ??
       BoundText.ofExpressions(text, index.table, catalog)?.statement.columns![0] ?? {
@@ -140,6 +140,11 @@ export function indexColumns(
   return distinctNames(all.map(({ name }) => name.replace('?column?', 'expr'))).map((name, i) => ({
     ...all[i]!,
     name,
+    collation:
+      index.keys[i]?.collation ??
+      all[i]!.collation ??
+      index.table.collection.columns?.find((each) => each.name === index.keys[i]?.column)?.sql
+        ?.collation,
   }));
 }
 

@@ -21,7 +21,7 @@ export const availableExtensions: ReadonlyMap<string, Available> = new Map<strin
     {
       version: '1.6',
       comment: 'data type for case-insensitive character strings',
-      uses: /^_?citext$/,
+      uses: /^_?citext$|^citext_pattern_ops$/,
     },
   ],
   [

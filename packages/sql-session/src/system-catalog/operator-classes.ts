@@ -67,7 +67,19 @@ export function operatorClasses(): OperatorClass[] {
     const [method, name] = key.split(' ') as [string, string];
     return { name, method, type, isDefault: name === defaultOperatorClass(type, method) };
   });
-  return [...ordered, ...inverted];
+  // Those of btree_gin.
+  const scalar = ordered
+    .filter(
+      ({ method, name, isDefault }) =>
+        method === 'btree' && isDefault && !(`gin ${name}` in invertedClasses),
+    )
+    .map((each) => ({ ...each, method: 'gin' }));
+  return [
+    ...ordered,
+    { name: 'citext_pattern_ops', method: 'btree', type: types.citext, isDefault: false },
+    ...inverted,
+    ...scalar,
+  ];
 }
 
 /** The methods gin and gist are both served by an inverted index. Each class has its type and its implementation. */
@@ -95,13 +107,25 @@ export function invertedClassOf(method: string, name: string | undefined, type: 
     ];
   if (found !== undefined) return found[1];
   if (method === 'gin' && type.isComparable) return 'scalar_ops';
-  if (name === 'inet_ops' || type === types.tsquery)
+  if (type === types.inet || type === types.cidr || type === types.tsquery)
     throw unsupported(`a GiST index on ${type.displayName}`, 'Use an index of the method btree.');
   throw sqlError(
     '42704',
     `data type ${type.displayName} has no default operator class for access method "${method}"`,
     { hint: 'Name an operator class, or use an index of the method btree.' },
   );
+}
+
+/** Returns the oid of the type that PostgreSQL stores in an index for a key of the given type. */
+export function storedKeyOid(method: string, name: string | undefined, type: SqlType): number {
+  const gtsvector = 3642;
+  if (method === 'hash') return types.int4.oid;
+  if (method === 'gist' && type === types.tsvector) return gtsvector;
+  if (method !== 'gin') return type.oid;
+  if (name === 'jsonb_path_ops' || name === 'gin_trgm_ops') return types.int4.oid;
+  return (
+    [types.jsonb, types.tsvector, types.hstore].includes(type) ? types.text : (type.element ?? type)
+  ).oid;
 }
 
 /** Returns the name to store, which is undefined for the default of the type. @throws 42704, 42804 */

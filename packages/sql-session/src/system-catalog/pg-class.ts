@@ -27,7 +27,12 @@ import {
   referencedBy,
   viewDefinition,
 } from './definitions.ts';
-import { defaultOperatorClass, methodOids, operatorClassOid } from './operator-classes.ts';
+import {
+  defaultOperatorClass,
+  methodOids,
+  operatorClassOid,
+  storedKeyOid,
+} from './operator-classes.ts';
 import { listedType } from './listed-types.ts';
 import { oidOfSchema, ownerOid, rowTypeAt } from './oids.ts';
 
@@ -51,26 +56,33 @@ const systemColumns = {
   tableoid: 'oid',
 };
 
+function attributeType(atttypid: number, { relations }: SessionCatalog): SystemRow {
+  const listed = listedType(atttypid, relations)!;
+  const { byValue, align, storage } = layoutOf(listed);
+  return {
+    atttypid,
+    attlen: listed.length,
+    attbyval: byValue,
+    attalign: align,
+    attstorage: storage,
+  };
+}
+
 function attribute(
   attrelid: number,
   attnum: number,
   attname: string,
   type: SqlType,
-  { relations }: SessionCatalog,
+  catalog: SessionCatalog,
 ): SystemRow {
-  const { byValue, align, storage } = layoutOf(listedType(type.oid, relations)!);
   return {
     attrelid,
     attname,
-    atttypid: type.oid,
-    attlen: type.length,
+    ...attributeType(type.oid, catalog),
     attnum,
     attstattarget: attnum < 0 ? 0 : -1,
     attcacheoff: -1,
     atttypmod: -1,
-    attbyval: byValue,
-    attalign: align,
-    attstorage: storage,
     attislocal: true,
     attcollation: collationOf(type),
   };
@@ -122,12 +134,15 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
     ...(kind === 'v' ? [] : fixed(systemColumns, -1)),
     ...(kind === 'S' ? fixed(sequenceColumns, 1) : own),
     ...indexes.flatMap((index) =>
-      indexColumns(index, catalog).map(({ name, type, typmod }, i) => ({
-        ...attribute(index.oid, i + 1, name, index.method === 'hash' ? types.int4 : type, catalog),
-        ...declared(name, type),
-        atttypmod: index.method === 'hash' ? -1 : typmod,
-        attcollation: i < index.keys.length ? collationOf(type, keyCollation(index, i)) : 0,
-      })),
+      indexColumns(index, catalog).map(({ name, type, typmod, collation }, i) => {
+        const stored = storedKeyOid(index.method, index.keys[i]?.operatorClass, type);
+        return {
+          ...attribute(index.oid, i + 1, name, type, catalog),
+          ...declared(name, type),
+          ...(stored === type.oid ? { atttypmod: typmod } : attributeType(stored, catalog)),
+          attcollation: i < index.keys.length ? collationOf(type, collation) : 0,
+        };
+      }),
     ),
   ];
 }
@@ -275,7 +290,7 @@ function indexRow(index: Index, table: Relation, catalog: SessionCatalog): Syste
     indkey: [...keys.map(({ column }) => column), ...included].map((column) =>
       columnNumber(table, column),
     ),
-    indcollation: keys.map((_, i) => collationOf(columns[i]!.type, keyCollation(index, i))),
+    indcollation: keys.map((_, i) => collationOf(columns[i]!.type, columns[i]!.collation)),
     indclass: keys.map(({ operatorClass }, i) =>
       operatorClassOid(operatorClass ?? defaultOperatorClass(columns[i]!.type, method), method),
     ),
@@ -438,8 +453,3 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
     })),
   ),
 };
-
-function keyCollation({ keys, table }: Index, position: number): string | undefined {
-  const { collation, column } = keys[position]!;
-  return collation ?? table.collection.columns?.find(({ name }) => name === column)?.sql?.collation;
-}

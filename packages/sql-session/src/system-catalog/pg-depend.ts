@@ -5,8 +5,14 @@ import { columnNumber, groupedBy, type Relation } from './relations.ts';
 import { indexed, perRelation, type RowSource, type SystemRow } from './system-row.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import { classOid } from './system-tables.ts';
-import { columnsIn, constrainedColumns, referencedBy, sourcesOf } from './definitions.ts';
-import { constraintsAt, firstOidOfBlock, oidOfSchema, rowTypeAt } from './oids.ts';
+import {
+  columnsIn,
+  constrainedColumns,
+  indexColumns,
+  referencedBy,
+  sourcesOf,
+} from './definitions.ts';
+import { collationOid, constraintsAt, firstOidOfBlock, oidOfSchema, rowTypeAt } from './oids.ts';
 import { descriptionsOf } from './descriptions.ts';
 import { expressionPrefix, referencesIn } from './stored-text.ts';
 import { extensionOid, installedExtensions } from './extensions.ts';
@@ -66,10 +72,20 @@ function enumsIn(bound: BoundText | undefined): Address[] {
   return [...(bound?.literalTypes ?? [])].filter(enumOf).map(({ oid }) => ['pg_type', oid]);
 }
 
+/** PostgreSQL records no dependencies on the collations that cannot be dropped. */
+function collationsAmong(names: readonly (string | undefined)[]): Address[] {
+  return names.flatMap((name): Address[] =>
+    name === undefined || ['default', 'C', 'POSIX'].includes(name)
+      ? []
+      : [['pg_collation', collationOid(name)]],
+  );
+}
+
 function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generator<SystemRow> {
   for (const { name, type, spec } of table.columns) {
     const [column] = columnsOf(table, [name]) as [Address];
     if (enumOf(type) !== undefined) yield* dependencies(column, 'n', ['pg_type', type.oid]);
+    yield* dependencies(column, 'n', ...collationsAmong([spec?.sql?.collation]));
     const text = spec?.sql?.expression;
     if (text === undefined) continue;
     const preset: Address = ['pg_attrdef', table.oid + column[2]!];
@@ -102,6 +118,14 @@ function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generat
     if (target !== undefined)
       yield* dependencies(own, 'n', ...columnsOf(target.table, target.columns));
     if (target?.index !== undefined) yield* dependencies(own, 'n', ['pg_class', target.index.oid]);
+  }
+  for (const index of table.indexes) {
+    const keys = indexColumns(index, catalog).slice(0, index.keys.length);
+    yield* dependencies(
+      ['pg_class', index.oid],
+      'n',
+      ...collationsAmong(keys.map(({ collation }) => collation)),
+    );
   }
   for (const { oid, keys, included = [], predicate } of table.indexes.filter(
     ({ constraint }) => constraint === undefined,

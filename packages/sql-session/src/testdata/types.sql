@@ -291,3 +291,18 @@ SELECT crypt(repeat(p, n), '$2a$04$abcdefghijklmnopqrstuv') FROM unnest('{a,ü�
 --> ["$2a$04$abcdefghijklmnopqrstuuZRGj2NPh1dKGghoFKkC5sY9MPatta0u"]
 --> ["$2a$04$abcdefghijklmnopqrstuuZRGj2NPh1dKGghoFKkC5sY9MPatta0u"]
 --> ["$2a$04$abcdefghijklmnopqrstuuZRGj2NPh1dKGghoFKkC5sY9MPatta0u"]
+SELECT upper('aä' COLLATE "C"), lower('AÄ' COLLATE "POSIX"), upper('aä' COLLATE "de-x-icu");
+--> SELECT 1 (upper 25, lower 25, upper 25)
+--> ["Aä","aÄ","AÄ"]
+CREATE TABLE key_options (n int, tags text[], name citext);
+--> CREATE TABLE
+CREATE INDEX ON key_options USING gin (tags DESC);
+--> ERROR 0A000
+CREATE INDEX ON key_options USING hash (n ASC);
+--> ERROR 0A000
+CREATE INDEX ON key_options USING brin (n NULLS FIRST);
+--> ERROR 0A000
+CREATE UNIQUE INDEX ON key_options (name citext_pattern_ops);
+--> CREATE INDEX
+INSERT INTO key_options (name) VALUES ('a'), ('A');
+--> ERROR 23505: duplicate key value violates unique constraint "key_options_name_idx"

@@ -46,7 +46,32 @@ const samples: Readonly<Record<string, readonly [defaults: string, conditions: s
     `#->>'a' = 'b'; # @> '{}'; (#->'n')::int > 0`,
   ],
   'text[]': ["'{}'; array['a']; array[]::text[]", "'a' = any(#); #[1] <> ''; cardinality(#) < 3"],
+  'text COLLATE "de-x-icu"': ["'a'", `# < 'b'; lower(#) <> ''; # COLLATE "C" > 'a'`],
+  citext: ["'A'", "# <> 'a'; # in ('a', 'b')"],
+  hstore: ["''; 'a=>1'", "# -> 'a' = '1'; # @> 'a=>1'"],
+  inet: ["'10.0.0.1/32'", "# << '10.0.0.0/8'; family(#) = 4"],
+  cidr: ["'10.1/16'", 'masklen(#) > 8'],
+  macaddr: ["'0800.2b01.0203'", "# <> '08-00-2b-01-02-03'"],
+  'bit(3)': ["'101'; B'101'", "# <> B'000'"],
+  'varbit(5)': ["'1'", 'length(#) > 0'],
+  'timetz(2)': ["'10:00+02'", "# > '01:00Z'"],
+  tsvector: [
+    "'b a'; to_tsvector('english', 'cats')",
+    "# @@ 'a & b'; # @@ to_tsquery('simple', 'a')",
+  ],
+  'int[][]': ["'{{1},{2}}'; array[[1], [2]]", "#[1][1] > 0; # && '{1}'"],
   mood: ["'ok'", "# <> 'sad'; # in ('ok', 'sad')"],
+};
+
+/** The keys of GIN and GiST indexes on a column `#`, by its type. */
+const invertedKeys: Readonly<Record<string, string>> = {
+  text: "gin (# gin_trgm_ops); gin (to_tsvector('english', #))",
+  'text COLLATE "de-x-icu"': 'gin (lower(#) gin_trgm_ops); gin (#)',
+  jsonb: "gin (#); gin (# jsonb_path_ops); gin ((#->'a'))",
+  hstore: 'gin (#)',
+  tsvector: 'gin (#); gist (#)',
+  'text[]': 'gin (#); gin (id, #)',
+  'int[][]': 'gin (#) WITH (fastupdate = off)',
 };
 
 /** Queries on the table `@` and its column `#`, with the condition `?`. */
@@ -91,6 +116,8 @@ export function randomDdl(prng: Prng, count: number): string[] {
       .replace('?', condition);
     const alter = `ALTER TABLE ${table}`;
     if (prng.chance(0.3)) return `${alter} ADD ${newColumn(columns)}`;
+    if (type in invertedKeys && prng.chance(0.4))
+      return `CREATE INDEX ON ${table} USING ${either(invertedKeys[type]!).replace('#', column)}`;
     return prng.pick([
       `${alter} ADD CHECK (${condition}) ${either('; NOT VALID; NO INHERIT')}`,
       `${alter} ADD FOREIGN KEY (id) REFERENCES parent ${either('; MATCH FULL; ON DELETE CASCADE; ON UPDATE RESTRICT')} ${deferrable()} ${either('; NOT VALID')}`,
@@ -109,6 +136,7 @@ export function randomDdl(prng: Prng, count: number): string[] {
   };
   return [
     'CREATE SCHEMA app',
+    ...['citext', 'hstore', 'pg_trgm', 'btree_gin'].map((name) => `CREATE EXTENSION ${name}`),
     "CREATE TYPE mood AS ENUM ('sad', 'ok')",
     'CREATE TABLE parent (id int PRIMARY KEY, code text)',
     ...Array.from({ length: count }, draw),

@@ -5,7 +5,7 @@ import type { CallSteps, SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import type { Library } from '../routines/definition.ts';
 import { slow, verySlow, type Body } from '../routines/definition.ts';
-import { collationLocale } from '../types/collations.ts';
+import { collationLocale, hasOnlyAsciiLetters } from '../types/collations.ts';
 import type { List } from '../types/containers.ts';
 import { quoted } from '../types/define.ts';
 import { types } from '../types/registry.ts';
@@ -184,7 +184,10 @@ export function defineSimilarity(library: Library): void {
   ] as const)
     library.define<Pair>(
       `${name}:collated(text, name) → text`,
-      ([text, collation]) => text[method](collationLocale(collation) ?? 'en'),
+      ([text, collation]) =>
+        hasOnlyAsciiLetters(collation)
+          ? text.replace(/[ -~]+/g, (ascii) => ascii[method]('en'))
+          : text[method](collationLocale(collation) ?? 'en'),
       slow,
     );
   library.define<[string, string?]>(

@@ -40,3 +40,8 @@ export function collationNames(): readonly string[] {
   ]);
   return (listed = [...byCodePoints, ...['und', ...tags].map((tag) => `${tag}-x-icu`)]);
 }
+
+/** Whether `lower` and `upper` leave all other letters unchanged under a collation. */
+export function hasOnlyAsciiLetters(name: string | undefined): boolean {
+  return name === 'C' || name === 'POSIX' || name === 'ucs_basic';
+}

@@ -1,8 +1,11 @@
 import { tokenOf, uuidOfKey } from '@themisdb/sharding';
 import type { TransactionState } from './state.ts';
 import {
+  digitsAttribute,
   isObject,
   makeObject,
+  objectFrom,
+  setDigits,
   utf8Encode,
   type Value,
   type ValueObject,
@@ -252,6 +255,15 @@ export function mergePatch(
     if (value === null && options.removeNulls) delete out[name];
     else out[name] = mergedValue(Object.hasOwn(out, name) ? out[name]! : null, value, options);
   }
+  // The numbers that the patch does not mention keep their trailing zeros.
+  const digits = before[digitsAttribute];
+  if (digits !== undefined && isObject(digits) && out[digitsAttribute] === undefined)
+    setDigits(
+      out,
+      objectFrom(
+        Object.fromEntries(Object.entries(digits).filter(([name]) => !Object.hasOwn(patch, name))),
+      ),
+    );
   return out;
 }
 

@@ -232,3 +232,14 @@ test.each([
     }
   }),
 );
+
+test('OWNER TO says that it changes nothing', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must('CREATE TABLE t (n int); ALTER TABLE t OWNER TO CURRENT_USER');
+    await sql.must('ALTER TABLE t OWNER TO ann; ALTER SCHEMA public OWNER TO bob');
+    expect(sql.notices).toEqual([
+      expect.stringContaining('"ann" was not'),
+      expect.stringContaining('"bob" was not'),
+    ]);
+  }));

@@ -23,7 +23,7 @@ import {
 import { addIndex } from './draft-indexes.ts';
 import { checkedOptions, mustBeDefaultStorage, tuningOf, type OptionOwner } from './options.ts';
 import { TableChange } from './table-change.ts';
-import { hasNoEffect } from './table-properties.ts';
+import { hasNoEffect, noteNewOwner } from './table-properties.ts';
 import {
   invertedClassOf,
   isInverted,
@@ -37,7 +37,9 @@ export async function alterTable(
   { relation, cmds, missing_ok, objtype }: pg.AlterTableStmt,
   ddl: Ddl,
 ): Promise<void> {
-  const commands = nodesAs(cmds, 'AlterTableCmd').filter((command) => !hasNoEffect(command));
+  const given = nodesAs(cmds, 'AlterTableCmd');
+  for (const { newowner } of given) noteNewOwner(ddl.scope, newowner);
+  const commands = given.filter((command) => !hasNoEffect(command));
   const tuned = (before: SqlTuning | undefined, owner: OptionOwner): SqlTuning | undefined =>
     commands.reduce((tuning, command) => {
       const after = tuningAfter(tuning, command, owner);

@@ -36,6 +36,7 @@ import {
 } from '../system-catalog/binding-schema.ts';
 import { figuresReadBy, type Figures } from '../system-catalog/monitor.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
+import { noteNewOwner } from '../ddl/table-properties.ts';
 import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
 import { referencesIn, type Reference } from '../system-catalog/stored-text.ts';
 import { explainOptionsOf, explainRows } from './explain.ts';
@@ -521,8 +522,6 @@ async function prepareExplain(
 
 function prepareUtility(scope: StatementScope, statement: ParsedStatement): PreparedStatement {
   const { tree } = statement;
-  const done = (tag: string): PreparedStatement =>
-    withoutRows('utility', () => Promise.resolve(tag));
   if ('VacuumStmt' in tree)
     return withoutRows('utility', () => {
       const { database, caller } = scope.session;
@@ -538,7 +537,11 @@ function prepareUtility(scope: StatementScope, statement: ParsedStatement): Prep
         return 'LOCK TABLE';
       },
     );
-  if ('AlterOwnerStmt' in tree) return done(`ALTER ${objectWord(tree.AlterOwnerStmt.objectType)}`);
+  if ('AlterOwnerStmt' in tree)
+    return withoutRows('utility', () => {
+      noteNewOwner(scope, tree.AlterOwnerStmt.newowner);
+      return Promise.resolve(`ALTER ${objectWord(tree.AlterOwnerStmt.objectType)}`);
+    });
   const drop = absentDropOf(statement);
   if (drop === undefined) throw refusalOf(statement);
   return withoutRows('utility', () => {

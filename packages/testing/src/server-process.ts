@@ -1,7 +1,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { channel } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -175,7 +175,8 @@ export class ServerProcess {
 
   #keep(text: string): void {
     this.#log = (this.#log + text).slice(-65_536);
-    writeFileSync(this.logPath, text, { flag: 'a' });
+    // Output can arrive after the exit, when the test has already removed the folder.
+    if (existsSync(this.#options.folder)) writeFileSync(this.logPath, text, { flag: 'a' });
   }
 }
 

@@ -23,7 +23,7 @@ const versions = (oldest: number, newest: number): Edits[number] => [
 
 /** A release without the log command `deletePrefix`. It fails if it ever has to read that command. */
 const previousEdits: Edits = [
-  ['storage/dist/format/command.js', ', deletePrefix: 5', ''],
+  ['storage/dist/format/command.js', 'deletePrefix: 5,', ''],
   gateDeletePrefix(),
 ];
 /** The release after it, which introduces that command with cluster version 2. */

@@ -57,7 +57,6 @@ export class RunFiles {
   /** In the order of their opening. */
   readonly #handles = new Map<RunFile, Handle>();
   #nextId = 1;
-  #hasFolder = false;
   #isClosed = false;
 
   constructor(disk: Disk, folder: string, cache: BlockCache, openMax: number) {
@@ -73,6 +72,7 @@ export class RunFiles {
    */
   async recover(flush: () => Promise<void>): Promise<void> {
     const names = await this.#disk.list(this.#folder);
+    if (names.length === 0) await this.#makeFolder();
     const ids = new Set(
       names.filter((name) => /^\d+\.run$/.test(name)).map((name) => parseInt(name)),
     );
@@ -87,7 +87,6 @@ export class RunFiles {
     const disk = this.#disk;
     const file = new RunFile(this.#nextId++, describeRun(bytes));
     try {
-      if (!this.#hasFolder) await this.#makeFolder();
       const handle = await disk.open(this.#pathOf(file.id), { create: true });
       try {
         await handle.write(0, bytes);
@@ -219,11 +218,11 @@ export class RunFiles {
       .catch(() => undefined);
   }
 
+  /** Only at the start. Later, this would hide the loss of the parent folder from the inner engine. */
   async #makeFolder(): Promise<void> {
     await this.#disk.makeDirectory(this.#folder);
     const names = this.#folder.split('/');
     while (names.pop() !== undefined) await this.#disk.syncDirectory(names.join('/'));
-    this.#hasFolder = true;
   }
 
   #pathOf(id: number): string {

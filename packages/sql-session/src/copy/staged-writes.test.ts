@@ -1,4 +1,4 @@
-import { beginImport, Session, unrestricted } from '@themisdb/database';
+import { beginImport, embeddedCaller, Session, unrestricted } from '@themisdb/database';
 import { bulkRows, bulkTables, makeDocument } from '@themisdb/testing/bulk-rows';
 import { expect, test } from 'vitest';
 import { Prng, utf8Encode } from '@themisdb/base';
@@ -19,7 +19,10 @@ import { TestConnection } from '../testing/sql-connection.ts';
 /** With these limits, a few dozen rows are a bulk load, and a few hundred outgrow every buffer. */
 const tiny = { bulkBytesMin: 512, sortBytes: 16_384, transactionWritesMax: 1200 };
 
-type Opened = TestDatabase & { readonly sql: TestConnection; readonly inner: KvEngine };
+interface Opened extends TestDatabase {
+  readonly sql: TestConnection;
+  readonly inner: KvEngine;
+}
 
 async function openLayered(env: SimEnv, options: TestDatabaseOptions): Promise<Opened> {
   const inner = makeMemoryEngine();
@@ -275,11 +278,7 @@ test.each([
         if (data === 'documents') {
           await database.createCollection({ name: 't' });
           const importer = await beginImport(
-            new Session(open, {
-              principal: unrestricted,
-              namespace: 'default',
-              checkDeadline() {},
-            }),
+            new Session(open, embeddedCaller('default', unrestricted)),
             't',
             { onDuplicate: 'error', errorsMax: 0 },
           );
@@ -298,12 +297,10 @@ test.each([
         expect((wal.stats().bytes + files.engine.stats().runs!.bytesWritten) / rows).toBeLessThan(
           writtenMax,
         );
-        await database
-          .collection('t')
-          .createIndex({
-            type: 'persistent',
-            fields: [data === 'documents' ? 'amount' : bulkTables[data].indexed],
-          });
+        await database.collection('t').createIndex({
+          type: 'persistent',
+          fields: [data === 'documents' ? 'amount' : bulkTables[data].indexed],
+        });
         await env.timers.sleep(1000);
         await database.checkpoint();
         expect((await files.engine.approximateSize({})) / rows).toBeLessThan(storedMax);

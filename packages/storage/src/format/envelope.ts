@@ -13,7 +13,7 @@ import type { Timestamp } from '../contract/transaction.ts';
  * A record has no checksum, because every block and every log frame that holds one has its own.
  */
 export const envelopeBytes = 9;
-export const versionOffset = 1;
+const versionOffset = 1;
 const flagTombstone = 1;
 const flagStaged = 2;
 

@@ -53,7 +53,7 @@ const drawsMax = 10_000;
  * as the idempotency record, so that the insert can commit in one phase. That shard is itself random, so
  * the keys remain evenly distributed.
  */
-export function generateKey(state: TransactionState, collection: CollectionInfo): string {
+function generateKey(state: TransactionState, collection: CollectionInfo): string {
   const { view, context, preferredToken } = state;
   let key = context.keyMaker.next();
   if (preferredToken === undefined || (collection.shardKey ?? collection.colocatedIn) !== undefined)

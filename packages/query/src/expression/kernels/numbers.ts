@@ -6,7 +6,7 @@ const safeMax = Number.MAX_SAFE_INTEGER;
 const tens = Array.from({ length: 16 }, (_, exponent) => Number(`1e${exponent}`));
 
 /** The largest magnitude of each of SQL's types for which its operations are those of doubles. */
-export const numberLimits: Readonly<Record<string, number>> = {
+const numberLimits: Readonly<Record<string, number>> = {
   int2: 2 ** 15 - 1,
   int4: 2 ** 31 - 1,
   int8: safeMax,

@@ -101,22 +101,22 @@ test(
 );
 
 test(
-  'large transactions are refused, and leave no memory charged',
+  'large statements stage their writes, and leave no memory charged',
   () =>
     withBystander(async () => {
       const run = (query: string): Promise<string> => send(hostileQuery(query, query, 600));
       await server.send('POST', '/collections', { json: { name: 'rows' } });
       const insert = (rows: number): Promise<string> =>
         run(`FOR i IN 1..${rows} INSERT {n: i} INTO rows`);
-      expect(await insert(900_000)).toMatch(/^(TRANSACTION_TOO_LARGE|QUERY_MEMORY)$/);
-      // The budget depends on the version of Node.js, which sizes the young generation differently.
-      for (let i = 0; i < 10; i++) expect(await insert(20_000)).toBe('200');
+      expect(await insert(byEffort(200_000, 200_000, 900_000))).toBe('200');
+      for (let i = 0; i < 3; i++) expect(await insert(20_000)).toBe('200');
       for (const write of [
         'UPDATE d WITH {m: 1} IN rows',
         'REMOVE d IN rows OPTIONS {ignoreErrors: true}',
       ])
-        expect(await run(`FOR d IN rows ${write}`)).toBe('TRANSACTION_TOO_LARGE');
-      expect(await run('FOR d IN rows LIMIT 1000 REMOVE d IN rows')).toBe('200');
+        expect(await run(`FOR d IN rows ${write}`)).toBe('200');
+      expect(await insert(20_000)).toBe('200');
+      expect((await server.aql('RETURN LENGTH(rows)')).json.results).toEqual([20_000]);
     }),
   timeoutMs,
 );

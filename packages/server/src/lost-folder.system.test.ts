@@ -14,10 +14,12 @@ test('a standalone server exits if its folder disappears, and keeps acknowledged
   await server.send('POST', '/collections', { json: { name: 'docs' } });
   rmSync(join(data, 'state'), { recursive: true });
   const headers = { 'content-type': 'application/x-ndjson' };
-  const body = `${JSON.stringify({ pad: 'x'.repeat(100_000) })}\n`.repeat(100);
+  const line = `${JSON.stringify({ pad: 'x'.repeat(100_000) })}\n`;
   let acknowledged = 0;
   const isOver = server.ended.then(() => true);
   for (let isFailed = false; !isFailed;) {
+    // A small import goes to RocksDB's memory, and a large one needs a new file.
+    const body = line.repeat(acknowledged === 0 ? 2 : 100);
     const sent = server.send('POST', '/collections/docs/import', { headers, body }).then(
       ({ json }) => {
         acknowledged += (json?.created as number | undefined) ?? 0;

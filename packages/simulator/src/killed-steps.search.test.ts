@@ -87,6 +87,8 @@ async function killAt(
       if (logged === message && matches?.(fields) !== false) resolve();
     };
   });
+  // A simulated process cannot die in the middle of a turn: its pending promises would set new timers.
+  await cluster.sleep(0);
   const server = victim();
   server.stop(cluster.prng.pick(['kill', 'power failure'] as const));
   await cluster.sleep(cluster.prng.pick([100, 2500]));

@@ -87,9 +87,13 @@ describe('a rolling upgrade under load', () => {
     },
     transfer: () =>
       client.query('FOR a IN accounts UPDATE a WITH { n: a.n + 1 } IN accounts').all(),
-    // Cluster version 2 drops a collection with a log command that version 1 lacks.
+    // Cluster version 2 drops the index of a collection with a log command that version 1 lacks.
     async drop(n) {
-      const scratch = await client.createCollection({ name: `scratch${n}` });
+      const scratch = await client.createCollection({
+        name: `scratch${n}`,
+        model: 'relational',
+        columns: [{ name: 'n', type: 'int', unique: true }],
+      });
       await scratch.put('a', {});
       await scratch.drop();
     },

@@ -169,6 +169,12 @@ async function writeBatch(
   const readsAhead = operation !== 'insert' && deps.isTargetPlain && batch.length > 1;
   let [readEnd, readRows] = [0, readRowsFirst];
   for (const [i, row] of batch.entries()) {
+    // The writes of a single batch can exceed the limits too. A spill discards the records that were read ahead.
+    const spilling = i > 0 ? run.transaction.spill(deps.collection) : undefined;
+    if (spilling !== undefined) {
+      await spilling;
+      readEnd = i;
+    }
     if (readsAhead && i === readEnd) {
       readEnd += readRows;
       readRows = await readTargets(batch.slice(i, readEnd), deps, run);

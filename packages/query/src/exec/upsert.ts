@@ -40,6 +40,7 @@ export function makeUpsert(deps: UpsertDeps): Operator {
 
 async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches {
   const written = deps.options.isStatement === true ? new Set<Value>() : undefined;
+  let rows = 0;
   for await (const batch of readFirst(input, run, deps.nodeId)) {
     const out: Batch = [];
     for (const row of batch) {
@@ -47,9 +48,10 @@ async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches 
       if (outcome !== undefined) out.push(finishRow(row, outcome, deps, run));
       if (outcome !== undefined && 'after' in outcome)
         written?.add(outcome.after!.read({ steps: ['_key'] }));
+      const spilling = ++rows > 1 ? run.transaction.spill(deps.collection) : undefined;
+      if (spilling !== undefined) await spilling;
       if (run.checkpoint()) await run.pause();
     }
-    if (batch.length > 1) await run.transaction.spill(deps.collection);
     if (out.length > 0) yield out;
   }
 }

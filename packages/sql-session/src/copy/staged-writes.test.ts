@@ -254,6 +254,19 @@ test.each([1, 3])(
     }),
 );
 
+test.each([
+  'UPDATE t SET n = 1',
+  'INSERT INTO t SELECT id FROM t ON CONFLICT (id) DO UPDATE SET n = 1',
+])('%s is staged in the middle of a batch of rows', (statement) =>
+  withLayered({ limits: { ...tiny, transactionWritesMax: 20 } }, async ({ sql }) => {
+    await sql.must(
+      'CREATE TABLE t (id int PRIMARY KEY, n int); COPY t FROM STDIN',
+      linesOf(0, 100, (n) => [n, 0]),
+    );
+    expect(await sql.must(`${statement}; SELECT sum(n) FROM t`)).toBe('100');
+  }),
+);
+
 test('CREATE TABLE AS, a rewrite and an index build write sorted runs, and a scan reads only those', () =>
   withLayered({ limits: { bulkBytesMin: 65_536 } }, async ({ sql, inner }) => {
     await sql.must('CREATE TABLE t AS SELECT g AS id, g % 7 AS n FROM generate_series(1, 8000) g');

@@ -10,9 +10,10 @@ import {
   type KvBlock,
   type KvEntry,
   type KvOperation,
+  type KvRange,
   type KvSnapshot,
 } from '@themisdb/kv';
-import type { TokenRange } from '@themisdb/sharding';
+import { sizeOf, type TokenRange } from '@themisdb/sharding';
 import { expiryEntryOf } from '../changes/idempotency-records.ts';
 import {
   idempotencyTag,
@@ -39,8 +40,8 @@ import { getU32 } from '../format/codec/integers.ts';
 
 /** The number of keys per engine call, which takes the event loop a millisecond or two. */
 const batchEntries = 256;
-/** Copying this many bytes of values takes about as long as copying one more key. */
-const bytesPerKeyCost = 1024;
+/** Copying this many bytes takes about as long as reading one more key. */
+const bytesPerKeyCost = 64;
 const shardBytes = 4;
 
 /** One key whose value changes in the copy. An undefined value means that the key is absent. */
@@ -74,6 +75,8 @@ export class SplitCopy {
   /** The sum of the checksums of all copied keys and values. It does not depend on the order of copying. */
   checksum = 0;
   readonly #source: ShardContext;
+  /** All ring ranges of the source. */
+  readonly #owned: readonly TokenRange[];
   readonly #target: Pick<ShardContext, 'keys' | 'statistics'>;
   readonly #pacer: Pacer;
   #writtenKeys = new Set<KeyText>();
@@ -94,8 +97,10 @@ export class SplitCopy {
     source: ShardContext,
     target: Pick<ShardContext, 'keys' | 'statistics'>,
     range: TokenRange,
+    owned: readonly TokenRange[],
   ) {
     this.range = range;
+    this.#owned = owned;
     this.#source = source;
     this.#target = target;
     this.#pacer = new Pacer(source.env);
@@ -195,17 +200,26 @@ export class SplitCopy {
    * batch of a range reaches predicts the size of that range. Old versions can outnumber the records.
    */
   async #estimateCost(ranges: readonly TextRange[], snapshot: KvSnapshot): Promise<number> {
-    const { engine, views, counters } = this.#source;
+    const { engine, views, counters, keys } = this.#source;
     const { start, end } = this.range;
     let cost = 0;
-    for (const { id, indexes } of views.current.catalog.all())
-      cost += counters.get(id) * indexes.length;
-    for (const { gte, lt } of ranges) {
-      const range = { gte: keyBytes(gte), lt: keyBytes(lt) };
-      if (spaceOf(range.gte) === space.index) continue;
+    const sampleOf = async (range: KvRange): Promise<KvEntry[]> => {
       const sample: KvEntry[] = [];
       for await (const batch of engine.scan(range, { snapshot, limit: batchEntries }))
         sample.push(...batch);
+      return sample;
+    };
+    // All index entries are read, but only those of the range are copied.
+    const copiedShare = Number(end - start) / Number(sizeOf(this.#owned));
+    for (const { id, indexes } of views.current.catalog.all())
+      for (const index of counters.get(id) > 0 ? indexes : []) {
+        const sample = await sampleOf(rangeOf(keys.owned(space.index, index.id)));
+        cost += (counters.get(id) * costOf(sample, copiedShare)) / Math.max(1, sample.length);
+      }
+    for (const { gte, lt } of ranges) {
+      const range = { gte: keyBytes(gte), lt: keyBytes(lt) };
+      if (spaceOf(range.gte) === space.index) continue;
+      const sample = await sampleOf(range);
       const reached = sample.length < batchEntries ? end : tokenOfKey(sample.at(-1)!.key)! + 1n;
       cost += (costOf(sample) * Number(end - start)) / Number(reached - start);
     }
@@ -248,9 +262,10 @@ export class SplitCopy {
       yield filterBlock(block, (places, at) => {
         const start = places[at]!;
         const end = places[at + 1]!;
-        this.#cost.spent += 1 + (places[at + 3]! - places[at + 2]!) / bytesPerKeyCost;
+        this.#cost.spent++;
         if (ring.find(bytes, isIndex ? end - ownerBytes : start + ownedPrefixBytes) < 0)
           return false;
+        this.#cost.spent += (end - start + places[at + 3]! - places[at + 2]!) / bytesPerKeyCost;
         this.checksum =
           (this.checksum +
             crc32c(
@@ -355,6 +370,7 @@ function checksumOf(key: Uint8Array, value: Uint8Array): number {
 }
 
 /** The time that copying the entries takes, in units of one key. */
-function costOf(entries: readonly KvEntry[]): number {
-  return entries.reduce((sum, { value }) => sum + 1 + value.length / bytesPerKeyCost, 0);
+function costOf(entries: readonly KvEntry[], copiedShare = 1): number {
+  const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  return entries.length + (copiedShare * bytes) / bytesPerKeyCost;
 }

@@ -241,7 +241,7 @@ export class ShardSplits {
     if (sealFor !== undefined) throw notNow('this node has lost its copy');
     this.#cancel();
     target.#cancel();
-    const copy = new SplitCopy(this.#context, target.#context, range);
+    const copy = new SplitCopy(this.#context, target.#context, range, this.#owned);
     const flags = { isCancelled: false, isFlushed: false, sealedFor: undefined, timer: undefined };
     const staging = (this.#staging = target.#staging = { copy, source: this, target, ...flags });
     await target.#wipe([target.#sealOperation(undefined)]).catch((error: unknown) => {

@@ -10,7 +10,7 @@ import { ours, type Result, type Workload } from '../../harness/workload.ts';
 import { runBackupJob } from './backup.ts';
 
 const budgetMiB = 1024;
-const timeoutMs = 3_600_000;
+const timeoutMs = 3 * 3_600_000;
 
 export const large: Workload = {
   name: 'large',

@@ -34,8 +34,8 @@ export interface KvEngine {
   scanBlocks?(range: KvRange, options?: ReadOptions): AsyncIterable<KvBlock>;
   /** Does the slow part of an `ingest` of this file in advance, so that other writes do not wait for it. */
   prepareIngest?(file: Uint8Array): Promise<void>;
-  /** Whether a region has so many sorted runs that loads should wait for their merge. */
-  isCongested?(region: Uint8Array): boolean;
+  /** The sorted runs of a region, relative to their limit. Above 1, loads should slow down for the merges. */
+  congestion?(region: Uint8Array): number;
   /**
    * Merges the layers of a region, if it has any, and leaves out the entries that `keep` removes from their blocks.
    * This is cheaper than deleting them, but not atomic, and some may remain.

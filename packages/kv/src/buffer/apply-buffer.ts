@@ -198,8 +198,8 @@ class ApplyBuffer implements KvEngine {
     await this.#engine.prune?.(region, keep);
   }
 
-  isCongested(region: Uint8Array): boolean {
-    return this.#engine.isCongested?.(region) ?? false;
+  congestion(region: Uint8Array): number {
+    return this.#engine.congestion?.(region) ?? 0;
   }
 
   write(batch: KvBatch): Awaitable<void> {

@@ -277,3 +277,30 @@ test('few hot keys get no layers, a cached block needs no promise, and pruning w
     expect(engine.stats().operations - operations).toBeLessThan(10);
   });
 });
+
+test('small runs are merged while a large merge is under way', () => {
+  const env = makeSimEnv(1);
+  return env.run(async () => {
+    const engine = await withLayers(makeMemoryEngine(), env, tiny);
+    const model = makeMemoryEngine();
+    const load = async (numbers: readonly number[], value: number): Promise<void> => {
+      for (const each of [engine, model])
+        await each.write([ingest(first, numbers, () => Uint8Array.of(value, 0))]);
+    };
+    for (const n of seeds(4))
+      await load(
+        seeds(2000).map((i) => 4 * i + n),
+        n,
+      );
+    const runs = (): number => Math.round(12 * engine.congestion!(first));
+    while (runs() < 5) await env.timers.sleep(1);
+    for (const n of seeds(8)) await load([0, n + 1, 7000], 10 + n);
+    const before = await contents(model);
+    while (runs() > 8) await env.timers.sleep(1);
+    // The large merge still has its inputs and its output.
+    expect(runs()).toBeGreaterThan(5);
+    while (runs() > 4) await env.timers.sleep(10);
+    expect(await contents(engine)).toBe(before);
+    await engine.close();
+  });
+});

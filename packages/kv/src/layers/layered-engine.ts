@@ -211,9 +211,11 @@ class LayeredEngine implements KvEngine {
       await this.#maintenance.prune(prefix, keep);
   }
 
-  isCongested(prefix: Uint8Array): boolean {
+  congestion(prefix: Uint8Array): number {
     const region = this.#regionOf(this.#store, prefix);
-    return region !== undefined && runsOf(region).length > runsMax && !this.#maintenance.isStalled;
+    return region === undefined || this.#maintenance.isStalled
+      ? 0
+      : runsOf(region).length / runsMax;
   }
 
   async write(batch: KvBatch): Promise<void> {

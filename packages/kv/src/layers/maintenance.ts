@@ -8,7 +8,7 @@ import type { Edit } from './edit.ts';
 import { deltaSpan, keyOfInner, spanOf, type Span } from './inner-keys.ts';
 import type { LayerStore, View } from './layer-store.ts';
 import { Delta, prefixHash, Run, runsOf, type Layer, type Region } from './manifest.ts';
-import { chooseInputs, isSealDue, runsMax } from './merge-policy.ts';
+import { chooseAbove, chooseInputs, isSealDue, runsMax } from './merge-policy.ts';
 import { sourcesOf } from './read.ts';
 import type { RunFile } from './run-files.ts';
 import type { KvBlock } from '../engine.ts';
@@ -29,6 +29,8 @@ interface Job {
   readonly prefix: Uint8Array;
   /** The ids of the layers. */
   readonly inputs: ReadonlySet<number>;
+  /** The size of the inputs of a merge at its start, and 0 for other jobs. */
+  readonly bytes: number;
   /** The run that has the entries below `from`. */
   output: number | undefined;
   from: Uint8Array;
@@ -65,7 +67,7 @@ export class Maintenance {
   readonly #plainPuts = new Map<number, number>();
   /** The prefixes of such regions that may have become large. */
   readonly #candidates: Uint8Array[] = [];
-  /** At most one for each region. They take turns. */
+  /** They take turns. A further job of a region has only layers above those of the others. */
   #jobs: Job[] = [];
   /** The state at the start, whose deltas have no filters yet. */
   #unsurveyed: View | undefined;
@@ -129,7 +131,15 @@ export class Maintenance {
       );
       this.#jobs = this.#jobs.filter((job) => !equalBytes(job.prefix, prefix));
       if (inputs.size > 0)
-        this.#jobs.push({ prefix, inputs, output: undefined, from: prefix, deleted: [], keep });
+        this.#jobs.push({
+          prefix,
+          inputs,
+          bytes: 0,
+          output: undefined,
+          from: prefix,
+          deleted: [],
+          keep,
+        });
     });
     while (this.#jobs.some((job) => job.keep === keep) && this.#store.failure === undefined)
       await this.#store.env.timers.sleep(startMs, this.#closing.signal);
@@ -153,6 +163,18 @@ export class Maintenance {
 
   #isDue(region: Region): boolean {
     return isSealDue(region, this.#options.foldKeys) || chooseInputs(region).length > 0;
+  }
+
+  #inputsOf(region: Region): readonly Layer[] {
+    const jobs = this.#jobs.filter(({ prefix }) => equalBytes(prefix, region.gte));
+    if (jobs.length === 0) return chooseInputs(region);
+    const taken = region.layers.findIndex(({ id }) =>
+      jobs.some(({ inputs, output }) => inputs.has(id) || output === id),
+    );
+    return chooseAbove(
+      region.layers.slice(1, Math.max(1, taken)),
+      Math.min(...jobs.map(({ bytes }) => bytes)),
+    );
   }
 
   #schedule(delayMs: number): void {
@@ -196,7 +218,8 @@ export class Maintenance {
       for (const prefix of this.#candidates.splice(0))
         if (await this.#isLarge(prefix)) await this.#seal(prefix);
       for (const region of store.manifest.regions)
-        if (!this.isRewriting(region.gte) && this.#isDue(region)) await this.#begin(region);
+        if (this.isRewriting(region.gte) ? this.#inputsOf(region).length > 0 : this.#isDue(region))
+          await this.#begin(region);
       const [job] = this.#jobs;
       if (job === undefined) return;
       const isDone = await this.#step(job);
@@ -213,16 +236,17 @@ export class Maintenance {
 
   async #begin(seen: Region): Promise<void> {
     const prefix = seen.gte;
-    if (chooseInputs(seen).length === 0) await this.#seal(prefix);
+    if (this.#inputsOf(seen).length === 0) await this.#seal(prefix);
     // An edit that is in flight could still extend one of the runs.
     await this.#store.edit(({ manifest }) => {
       const region = manifest.regionOf(prefix, prefix.length);
-      const inputs = region === undefined ? [] : chooseInputs(region);
-      if (inputs.length === 0 || this.isRewriting(prefix)) return;
+      const inputs = region === undefined ? [] : this.#inputsOf(region);
+      if (inputs.length === 0) return;
       this.counts[inputs[0] instanceof Delta ? 'folds' : 'merges']++;
       this.#jobs.push({
         prefix,
         inputs: new Set(inputs.map(({ id }) => id)),
+        bytes: inputs.reduce((sum, layer) => sum + (layer instanceof Run ? layer.bytes : 0), 0),
         output: undefined,
         from: prefix,
         deleted: [],

@@ -1,6 +1,6 @@
 import { Delta, runsOf, type Layer, type Region, type Run } from './manifest.ts';
 
-/** Loads wait while their region has more runs. */
+/** Loads slow down while their region has more runs. */
 export const runsMax = 12;
 const mergedMin = 4;
 const mergedMax = 16;
@@ -25,18 +25,36 @@ export function chooseInputs(region: Region): readonly Layer[] {
   if (sealed !== undefined) return [sealed];
   const runs = runsOf(region);
   if (sum(runs, 'tombstones') > sum(runs, 'entries') / 5) return runs;
-  // A merge at least doubles the run of every entry, which bounds how often it is rewritten.
-  const isBalanced = (group: readonly Run[]): boolean =>
-    2 * Math.max(...group.map(({ bytes }) => bytes)) <= sum(group, 'bytes');
-  const groupsOf = (length: number): Run[][] =>
-    runs.slice(length - 1).map((_, first) => runs.slice(first, first + length));
-  for (let length = Math.min(mergedMax, runs.length); length >= mergedMin; length--) {
-    const group = groupsOf(length).find(isBalanced);
-    if (group !== undefined) return group;
-  }
+  const balanced = balancedIn(runs, Infinity);
+  if (balanced.length > 0) return balanced;
   if (runs.length >= runsMax)
-    return groupsOf(mergedMin).sort((a, b) => sum(a, 'bytes') - sum(b, 'bytes'))[0]!;
+    return groupsOf(runs, mergedMin).sort((a, b) => sum(a, 'bytes') - sum(b, 'bytes'))[0]!;
   return runs.filter(isMostlyDeleted).slice(0, 1);
+}
+
+/** Returns newer runs that can be merged while a much larger merge of `bytes` is under way beneath them. */
+export function chooseAbove(layers: readonly Layer[], bytes: number): readonly Layer[] {
+  const sealed = layers.findLast((layer) => layer instanceof Delta);
+  return sealed === undefined
+    ? balancedIn(layers as readonly Run[], bytes / 4)
+    : bytes > 0
+      ? [sealed]
+      : [];
+}
+
+/** A merge at least doubles the run of every entry, which bounds how often it is rewritten. */
+function balancedIn(runs: readonly Run[], bytesMax: number): readonly Run[] {
+  for (let length = Math.min(mergedMax, runs.length); length >= mergedMin; length--)
+    for (const group of groupsOf(runs, length)) {
+      const total = sum(group, 'bytes');
+      if (total <= bytesMax && 2 * Math.max(...group.map(({ bytes }) => bytes)) <= total)
+        return group;
+    }
+  return [];
+}
+
+function groupsOf(runs: readonly Run[], length: number): Run[][] {
+  return runs.slice(length - 1).map((_, first) => runs.slice(first, first + length));
 }
 
 function isMostlyDeleted({ extents, bytes }: Run): boolean {

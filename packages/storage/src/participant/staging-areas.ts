@@ -26,6 +26,7 @@ import { addStatistics } from '../transaction/effects-writer.ts';
 import { sortPiece } from '../transaction/index-build.ts';
 import type { Prepared, PreparedTransactions } from './prepared-transactions.ts';
 
+const throttledBytesPerMs = 40_000;
 type Context = ShardContext & {
   readonly prepared: PreparedTransactions;
   readonly initialRanges: OwnedRanges;
@@ -63,6 +64,7 @@ export class StagingAreas implements Stager {
   readonly #areas = new Map<bigint, Area>();
   /** Set while the command that links an index is built. It adds only current entries, so watches ignore it. */
   #isLinking = false;
+  #throttledUntilMs = 0;
 
   constructor(context: Context) {
     this.#context = context;
@@ -269,7 +271,13 @@ export class StagingAreas implements Stager {
     const area = this.mustHave(id);
     const target = keys.owned(part.space, part.owner);
     const region = keys.staged(id, target);
-    if ([region, target].some((each) => engine.isCongested?.(each))) return false;
+    // A large merge takes minutes, so a load must not stop until its end.
+    const congestion = Math.max(...[region, target].map((each) => engine.congestion?.(each) ?? 0));
+    const nowMs = this.#context.env.clock.monotonicMs();
+    if (congestion > 1) {
+      if (nowMs < this.#throttledUntilMs) return false;
+      this.#throttledUntilMs = nowMs + (congestion ** 2 * file.length) / throttledBytesPerMs;
+    }
     // A file that cannot be applied must not enter the log.
     describeRun(file);
     await mustHaveRoom(this.#context.env.disk, 8 * file.length);

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { readBody, streamBody } from './body.ts';
+import { bodyAwaits, readBody, streamBody } from './body.ts';
 
 /** Returns a fully received request whose client disconnected before the body was read. */
 async function leftRequest(): Promise<IncomingMessage> {
@@ -44,4 +44,15 @@ test('a body that arrives too slowly gets an error before its connection is clos
   nowMs = 2001;
   request.emit('data', Buffer.from('c'));
   expect(socket.destroyed).toBe(true);
+});
+
+test('a client that a slow import holds back does not count as stalled', async () => {
+  const request = Object.assign(new PassThrough(), { socket: {}, complete: false });
+  const chunks = streamBody(request as unknown as IncomingMessage);
+  request.push('a');
+  await chunks.next();
+  request.push('b');
+  expect(bodyAwaits(request.socket)).toBe('server');
+  await chunks.next();
+  expect(bodyAwaits(request.socket)).toBe('client');
 });

@@ -24,9 +24,11 @@ export function expectsContinue(request: IncomingMessage): boolean {
 /** The request whose body is being received, by socket. */
 const receiving = new WeakMap<object, IncomingMessage>();
 
-/** Whether the client has yet to send the rest of a body. */
-export function isReceiving(socket: object): boolean {
-  return receiving.get(socket)?.complete === false;
+/** Returns the side that holds up an incomplete body. That is the server while it has not taken all that has arrived. */
+export function bodyAwaits(socket: object): 'client' | 'server' | undefined {
+  const request = receiving.get(socket);
+  if (request?.complete !== false) return undefined;
+  return request.readableLength > 0 ? 'server' : 'client';
 }
 
 /**

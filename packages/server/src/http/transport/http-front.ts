@@ -8,7 +8,7 @@ import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { PostgresSocket } from '../../contract/sql-connections.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
-import { isReceiving } from './body.ts';
+import { bodyAwaits } from './body.ts';
 import { BrowserPolicy } from './browser-policy.ts';
 import { StaticFiles } from './static-files.ts';
 import { ClientFrames } from './client-frames.ts';
@@ -258,6 +258,8 @@ function shareConnections(server: Server, connectionsMax: number): void {
  */
 function dropStalled(server: Server, idleMs: number): void {
   server.setTimeout(idleMs, (socket: Socket) => {
-    if (socket.writableLength > 0 || isReceiving(socket)) socket.destroy();
+    const side = bodyAwaits(socket);
+    if (socket.writableLength > 0 || side === 'client') socket.destroy();
+    else if (side === 'server') socket.setTimeout(idleMs);
   });
 }

@@ -1,4 +1,5 @@
 import { assert } from './assert.ts';
+import { copyWords } from './copy-words.ts';
 
 const encoder = new TextEncoder();
 /** Up to this length, copying ASCII in a loop is faster than a call of the native encoder. */
@@ -114,6 +115,12 @@ export class ByteWriter {
     this.reserve(source.length);
     this.bytes.set(source, this.length);
     this.length += source.length;
+  }
+
+  /** Like `raw`, but faster for many short ranges of one buffer. */
+  copy(source: DataView, start: number, end: number): void {
+    this.reserve(end - start);
+    this.length = copyWords(source, start, end, this.view, this.length);
   }
 
   /** Writes the length as a varint, followed by the bytes. */

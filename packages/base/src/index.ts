@@ -5,6 +5,7 @@ export * from './byte-writer.ts';
 export * from './bytes.ts';
 export * from './cancellation.ts';
 export * from './cluster-version.ts';
+export { copyWords, viewOf } from './copy-words.ts';
 export * from './crc32c.ts';
 export * from './disk-path.ts';
 export * from './env.ts';

@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import { concat, vectorOf } from './concat.ts';
-import { Constant, Encoded, Struct, type Vector } from './vectors.ts';
+import { Coded, Constant, Encoded, Struct, type Vector } from './vectors.ts';
 
 type Row = readonly Value[];
 
@@ -9,6 +9,8 @@ interface Source {
   vector: Vector;
   positions: Int32Array | undefined;
 }
+
+const noBases = [[]];
 
 /** An immutable batch of rows: a vector for some registers, laid over rows that have the others. */
 export class Columns {
@@ -28,6 +30,11 @@ export class Columns {
   /** @param length May differ from the number of rows if there is only one. */
   static of(rows: readonly Row[], length: number = rows.length): Columns {
     return new Columns(length, rows, new Map());
+  }
+
+  /** Puts vectors into the registers from 0 on. */
+  static ofVectors(vectors: readonly Vector[], length: number): Columns {
+    return Columns.of(noBases, length).with([...vectors.keys()], vectors);
   }
 
   static concat(parts: readonly Columns[]): Columns {
@@ -53,6 +60,11 @@ export class Columns {
     let bytes = 0;
     for (const { vector } of this.#sources.values()) bytes += decodedBytes(vector);
     return bytes;
+  }
+
+  /** The registers that have vectors. Operators use negative ones for columns that they remove again. */
+  get registers(): number[] {
+    return [...this.#sources.keys()];
   }
 
   column(register: number): Vector {
@@ -88,6 +100,22 @@ export class Columns {
     if (this.bases.length === 1) bases.push(this.bases[0]!);
     else for (let i = 0; i < wanted.length; i++) bases.push(this.bases[wanted[i]!]!);
     return new Columns(wanted.length, bases, sources);
+  }
+
+  slice(start: number, end: number): Columns {
+    if (start === 0 && end >= this.length) return this;
+    const stop = Math.min(end, this.length);
+    const sources = new Map<number, Source>();
+    for (const [register, { vector, positions }] of this.#sources)
+      sources.set(register, {
+        vector: positions ? vector : vector.slice(start, stop),
+        positions: positions?.subarray(start, stop),
+      });
+    return new Columns(
+      stop - start,
+      this.bases.length === 1 ? this.bases : this.bases.slice(start, stop),
+      sources,
+    );
   }
 
   /** Lets go of the values that are not selected, and returns the memory of the vectors. */
@@ -128,8 +156,11 @@ function compose(first: Int32Array, second: Int32Array): Int32Array {
   return out;
 }
 
-function compacted(vector: Vector): Vector {
+/** Copies the values of a vector if it keeps much else alive. */
+export function compacted(vector: Vector): Vector {
   if (vector instanceof Struct) return vector.map(compacted);
+  if (vector instanceof Coded && vector.dictionary.length > 64 + vector.length)
+    return concat([vector]);
   return vector instanceof Encoded && 2 * usedBytes(vector, 1) < vector.data.length
     ? concat([vector])
     : vector;
@@ -141,7 +172,8 @@ function usedBytes({ bounds }: Encoded, step: number): number {
   return bytes;
 }
 
-function decodedBytes(vector: Vector): number {
+/** Estimates the memory that reading one value allocates. */
+export function decodedBytes(vector: Vector): number {
   if (vector instanceof Struct)
     return vector.fields.reduce((sum, field) => sum + decodedBytes(field), 0);
   return vector instanceof Encoded

@@ -1,4 +1,4 @@
-import { ByteWriter, type Value } from '@themisdb/base';
+import { ByteWriter, type Value, viewOf } from '@themisdb/base';
 import {
   Coded,
   Constant,
@@ -127,7 +127,8 @@ function asEncoded(
         const value = part.at(i);
         if (value === null) continue;
         const encoded = codec.encode(value);
-        if (encoded === undefined) return undefined;
+        // A large value that many rows share would be copied for each of them.
+        if (encoded === undefined || out.length > 2 * bytes + 2 ** 22) return undefined;
         bounds[to] = out.length;
         out.raw(encoded);
         bounds[to + 1] = out.length;
@@ -138,17 +139,18 @@ function asEncoded(
 
 /** Adjacent values are copied together. */
 function copyEncoded({ data, bounds }: Encoded, out: ByteWriter, target: Int32Array): void {
+  const view = viewOf(data);
   let start = 0;
   let end = 0;
   for (let i = 0; i < bounds.length; i += 2) {
     if (bounds[i]! < 0) continue;
     if (bounds[i] !== end) {
-      out.raw(data.subarray(start, end));
+      out.copy(view, start, end);
       start = bounds[i]!;
     }
     end = bounds[i + 1]!;
     target[i] = out.length + bounds[i]! - start;
     target[i + 1] = out.length + end - start;
   }
-  out.raw(data.subarray(start, end));
+  out.copy(view, start, end);
 }

@@ -56,10 +56,20 @@ const filteredRowsMin = 256;
 const double = new Float64Array(1);
 const halves = new Int32Array(double.buffer);
 
-function mixNumber(hash: number, value: number): number {
+/** Continues a hash with a number. Only the high bits of a hash are well mixed. */
+export function hashNumber(hash: number, value: number): number {
   if ((value | 0) === value) return mix(hash, value | 0);
   double[0] = value;
   return mix(mix(hash, halves[0]!), halves[1]!);
+}
+
+export function hashBytes(seed: number, view: DataView, start: number, end: number): number {
+  let hash = seed + end - start;
+  let i = start;
+  for (; i + 4 <= end; i += 4) hash = mix(hash, view.getInt32(i, true));
+  let rest = 0;
+  for (; i < end; i++) rest = (rest << 8) | view.getUint8(i);
+  return mix(hash, rest);
 }
 
 /** Numbers the distinct tuples of doubles in the order of their arrival. A tuple with NaN is never found. */
@@ -78,10 +88,6 @@ export class NumberTable {
 
   get size(): number {
     return this.#slots.size;
-  }
-
-  get bytes(): number {
-    return this.keys.byteLength + this.#slots.cells.byteLength;
   }
 
   /** Returns the id of each row. That of an unknown tuple is -1, unless it is added. */
@@ -115,7 +121,7 @@ export class NumberTable {
     const width = columns.length;
     const { cells, shift } = this.#slots;
     let hash = this.#seed;
-    for (let k = 0; k < width; k++) hash = mixNumber(hash, columns[k]![row]!);
+    for (let k = 0; k < width; k++) hash = hashNumber(hash, columns[k]![row]!);
     let at = (hash >>> shift) << 1;
     for (let id; (id = cells[at + 1]! - 1) >= 0; at = (at + 2) & (cells.length - 1)) {
       if (cells[at] !== hash) continue;
@@ -147,28 +153,27 @@ export class BytesTable {
     this.#seed = seed | 0;
   }
 
+  /** The memory, averaged over the steps in which the table grows. */
   get bytes(): number {
-    return this.#keys.bytes.length + this.#starts.byteLength + this.#slots.cells.byteLength;
+    return Math.ceil(1.5 * this.#keys.length) + 30 * this.#slots.size;
   }
 
-  add(bytes: Uint8Array, start: number, end: number): number {
+  /** Returns -1 for an unknown string, unless it is added. */
+  idOf(bytes: Uint8Array, start: number, end: number, adds: boolean): number {
     if (bytes !== this.#source)
       this.#view = new DataView((this.#source = bytes).buffer, bytes.byteOffset, bytes.length);
     const view = this.#view!;
-    let hash = this.#seed + end - start;
-    let i = start;
-    for (; i + 4 <= end; i += 4) hash = mix(hash, view.getInt32(i, true));
-    let rest = 0;
-    for (; i < end; i++) rest = (rest << 8) | bytes[i]!;
-    hash = mix(hash, rest);
+    const hash = hashBytes(this.#seed, view, start, end);
     const { cells, shift } = this.#slots;
     let at = (hash >>> shift) << 1;
     for (; cells[at + 1] !== 0; at = (at + 2) & (cells.length - 1))
       if (cells[at] === hash && this.#equals(cells[at + 1]! - 1, view, start, end))
         return cells[at + 1]! - 1;
+    if (!adds) return -1;
     const id = this.#slots.add(at, hash);
-    this.#keys.raw(bytes.subarray(start, end));
-    (this.#starts = grown(this.#starts, id + 2))[id + 1] = this.#keys.length;
+    this.#keys.copy(view, start, end);
+    if (this.#starts.length < id + 2) this.#starts = grown(this.#starts, id + 2);
+    this.#starts[id + 1] = this.#keys.length;
     return id;
   }
 

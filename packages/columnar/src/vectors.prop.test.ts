@@ -58,7 +58,7 @@ test('the hash tables number their keys as a Map does', () => {
     const keys = Array.from(columns[0]!, (first, i) => `${first} ${columns[1]![i]}`);
     for (const key of adds ? keys : []) {
       model.set(key, model.get(key) ?? model.size);
-      expect(texts.add(utf8Encode(`-${key}`), 1, 1 + key.length)).toBe(model.get(key));
+      expect(texts.idOf(utf8Encode(`-${key}`), 1, 1 + key.length, true)).toBe(model.get(key));
     }
     expect([...numbers.ids(columns, adds, new Int32Array(500))]).toEqual(
       keys.map((key) => model.get(key) ?? -1),

@@ -61,7 +61,8 @@ class FaultyNode {
     const coordinator = new FaultyNode(env, isFaulty);
     coordinator.store = await openOverGroups(groups, node, coordinator.#carry);
     coordinator.store.fragments.runner = async function* ({ parts }, id) {
-      for (const { transaction } of parts) yield* versionsIn(transaction, id as number);
+      for (const { transaction } of parts)
+        for await (const message of versionsIn(transaction, id as number)) yield { message };
     };
     return coordinator;
   }
@@ -149,7 +150,7 @@ async function compareFragments(transaction: Transaction): Promise<void> {
     const [whole, parts]: [string[], string[]] = [[], []];
     for await (const batch of versionsIn(transaction, collection.id)) whole.push(...batch);
     for (const { rows } of (await transaction.runOnShards(collection, collection.id))!)
-      for await (const batch of rows) parts.push(...(batch as string[]));
+      for await (const batch of rows) parts.push(...(batch as { message: string[] }).message);
     expect(parts.sort().join()).toBe(whole.sort().join());
   }
 }

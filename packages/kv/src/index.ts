@@ -25,8 +25,6 @@ export {
   blockOf,
   compareAt,
   copyBytes,
-  copyWords,
-  viewOf,
   entriesOfBlock,
   filterBlock,
   keyAfter,
@@ -35,6 +33,13 @@ export {
   scanBlocks,
 } from './runs/block.ts';
 export { liveBlocks } from './runs/merge.ts';
+export { RadixSort } from './runs/radix-sort.ts';
 export { checksumOf, describeRun, readRun, RunWriter } from './runs/run-format.ts';
 export { packEntries, packRuns, type Regions, type PackedRun } from './runs/pack.ts';
-export { mustHaveRoom, removeSortFiles, Sorter } from './runs/sorter.ts';
+export {
+  mustHaveRoom,
+  createTemporaryFile,
+  removeSortFiles,
+  removeTemporaryFile,
+  Sorter,
+} from './runs/sorter.ts';

@@ -3,6 +3,7 @@ import {
   compareStrings,
   fromDouble,
   fromInteger,
+  isArray,
   makeObject,
   type Numeric,
   type Value,
@@ -191,6 +192,31 @@ export class TupleWriter {
         if (value === null || value === undefined) return this.u8(tag.null);
         return Array.isArray(value) ? this.#array(value) : this.#object(value as ValueObject);
     }
+  }
+
+  /**
+   * Like `value`, for a key that is going to be cut at `lengthMax`. It also stops at an object, whose order can depend on a
+   * collation. Returns whether the key is complete.
+   */
+  abbreviated(value: Value, lengthMax: number): boolean {
+    if (typeof value === 'string')
+      this.#string(
+        (value.slice(0, lengthMax) as string & { toWellFormed(): string }).toWellFormed(),
+      );
+    else if (typeof value !== 'object' || value === null) this.value(value);
+    else {
+      this.u8(isArray(value) ? tag.array : tag.object);
+      if (!isArray(value)) return false;
+      const last = value.findLastIndex((item) => item !== null);
+      for (let i = 0; i <= last; i++) if (!this.abbreviated(value[i]!, lengthMax)) return false;
+      this.u8(tag.end);
+    }
+    return this.length < lengthMax;
+  }
+
+  /** Complements the key from an offset on, which reverses the order of the values there. */
+  invert(from: number): void {
+    for (let i = this.#start + from; i < this.#at; i++) this.#bytes[i]! ^= 0xff;
   }
 
   /** Writes a key prefix that matches exactly the encoded strings that begin with `text`. */

@@ -14,7 +14,7 @@ import {
 import { positionAt, type Span } from '@themisdb/aql';
 import { indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import type { FragmentSources, Store, Transaction } from '@themisdb/storage';
+import type { FragmentOutput, FragmentSources, Store, Transaction } from '@themisdb/storage';
 import { ActiveQuery } from './active-query.ts';
 import { writeInBatches } from './batched-write.ts';
 import type { Fragment } from './exec/fragment.ts';
@@ -135,7 +135,7 @@ class Engine implements QueryEngine {
   }
 
   /** Runs a query fragment on behalf of the coordinating node, which may be this node. */
-  #runFragment(sources: FragmentSources, fragment: Value): AsyncGenerator<Value, void> {
+  #runFragment(sources: FragmentSources, fragment: Value): AsyncGenerator<FragmentOutput, void> {
     const { namespace, text } = fragment as unknown as Fragment;
     return runFragment(sources, fragment, {
       env: this.#options.env,

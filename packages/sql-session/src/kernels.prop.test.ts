@@ -53,7 +53,14 @@ const families: readonly Family[] = [
         '',
       ),
     edges: ['', '%', '_', '\uffff'],
-    expressions: `${each('a% %a %a%b% a%a %é% %% _a%', "a LIKE '#'")}; a NOT LIKE '%b%'; starts_with(a, 'a'); length(a); substr(a, 2); substr(a, 0, 3); substring(a, 2, 2); left(a, 2); left(a, -1); a::text`,
+    expressions: `${each('a% %a %a%b% a%a %é% %% _a%', "a LIKE '#'")}; a NOT LIKE '%b%'; starts_with(a, 'a'); length(a); substr(a, 2); substr(a, 0, 3); substring(a, 2, 2); left(a, 2); left(a, -1); a::text; split_part(a, 'é', 2); upper(a); strpos(a, 'b')`,
+  },
+  {
+    types: ['varchar'],
+    common: (prng) =>
+      Array.from({ length: prng.below(9) }, () => prng.pick('aaaAzZ@{'.split(''))).join(''),
+    edges: [''],
+    expressions: `${each('1 2 3 -1', "split_part(a, 'aa', #)")}; lower(a); upper(a); strpos(a, 'aa'); position('z' IN a)`,
   },
   {
     types: ['date', 'timestamp', 'timestamptz'],
@@ -93,6 +100,7 @@ function statementsOf(prng: Prng, family: Family, type: string): string[] {
     `SELECT id % 3, count(a), min(a), max(a), count(DISTINCT a), ${family.aggregates ?? 0} FROM t GROUP BY 1`,
     'SELECT min(id), count(*) FROM t GROUP BY a',
     'SELECT id FROM t ORDER BY a DESC, id LIMIT 15',
+    'SELECT id FROM t ORDER BY a, b DESC, id OFFSET 70',
     'SELECT x.id, y.id FROM t x LEFT JOIN t y ON x.a = y.b',
     'SELECT x.id, y.b FROM t x JOIN t y ON x.a = y.a AND x.id <= y.id',
     'SELECT id FROM t x WHERE NOT EXISTS (SELECT FROM t y WHERE x.a = y.a AND x.id <> y.id)',

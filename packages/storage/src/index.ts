@@ -104,3 +104,4 @@ export type * from './contract/loader.ts';
 export type { StagingCalls } from './contract/staging.ts';
 export { formatVersion } from './format/versions.ts';
 export type * from './contract/columns.ts';
+export { decodeVectors, encodeVectors } from './mvcc/columns/vector-codec.ts';

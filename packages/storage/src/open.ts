@@ -72,6 +72,8 @@ export interface OpenMachineOptions {
   readonly columnCacheBytes?: number | MemoryBudget | undefined;
   /** The rows in a segment of the column cache. Default 8,192. */
   readonly segmentRows?: number | undefined;
+  /** Whether the disk is memory, so that writing evicted columns to it would free nothing. */
+  readonly isInMemory?: boolean;
   /**
    * The memory for search indexes and adjacency lists, or a budget shared with other stores. Default 4 GiB.
    */
@@ -176,7 +178,11 @@ function makeContext(
     statistics: recovered.statistics,
     keyMaker: new KeyMaker(env.random),
     keyFilters: keyFiltersOf(recovered),
-    columns: new ColumnCache(options.columnCacheBytes ?? 512 * 1024 * 1024, options.segmentRows),
+    columns: new ColumnCache(
+      options.columnCacheBytes ?? 512 * 1024 * 1024,
+      options.segmentRows,
+      options.isInMemory === true ? undefined : env,
+    ),
     collectionVersions: new CollectionVersions(),
     ids: new StoredIds(recovered.ids),
     retained: { current: recovered.retained },

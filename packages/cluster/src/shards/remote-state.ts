@@ -5,6 +5,7 @@ import {
   asksCollectionVersion,
   type EdgeLists,
   type EdgeRequest,
+  type FragmentOutput,
   type FragmentRequest,
   type OwnedRanges,
   type ReadRequest,
@@ -143,7 +144,7 @@ export class RemoteState implements ShardSnapshot {
     return [];
   }
 
-  async *run({ states, ...request }: FragmentRequest): AsyncGenerator<Value, void> {
+  async *run({ states, ...request }: FragmentRequest): AsyncGenerator<FragmentOutput, void> {
     const { lender } = this.#pin;
     const own: RunArguments['own'][number][] = [];
     const others: RunArguments['others'][number][] = [];

@@ -9,31 +9,34 @@ import {
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import {
-  decodeOwned,
-  decodeWriteSet,
-  encodeOwned,
-  encodeWriteSet,
-  keyBytes,
-  keyText,
   type DecideRequest,
+  decodeOwned,
+  decodeVectors,
+  decodeWriteSet,
   type EdgeList,
   type EdgeLists,
   type EdgeRequest,
+  encodeOwned,
+  encodeVectors,
+  encodeWriteSet,
+  type FragmentOutput,
   type FragmentRequest,
   type Freshness,
+  keyBytes,
   type KeyLock,
+  keyText,
   type LockRequest,
   type LockResult,
   type Outcome,
   type ReadRequest,
   type RecordHit,
+  type SampleRequest,
   type SchemaVersions,
   type SearchRequest,
+  type ShardSample,
   type ShardWriteSet,
   type SnapshotHead,
   type Timestamp,
-  type SampleRequest,
-  type ShardSample,
   type WaitReport,
 } from '@themisdb/storage';
 import * as c from './codecs.ts';
@@ -304,14 +307,24 @@ export const chunks: {
   readonly scan: c.Codec<readonly KvEntry[]>;
   readonly search: c.Codec<readonly RecordHit[]>;
   readonly measure: c.Codec<readonly number[]>;
-  readonly run: c.Codec<Value>;
+  readonly run: c.Codec<FragmentOutput>;
 } = {
   scan: entries,
   search: c.list(
     c.struct<Omit<RecordHit, 'local'>>({ key: c.bytes, value: c.bytes, score: c.float }),
   ),
   measure: c.list(c.float),
-  run: c.value,
+  run: {
+    write(out, output) {
+      c.flag.write(out, 'vectors' in output);
+      if ('vectors' in output) out.sized(encodeVectors(output.vectors));
+      else c.value.write(out, output.message);
+    },
+    read: (from) =>
+      c.flag.read(from)
+        ? { vectors: decodeVectors(from.sized()) }
+        : { message: c.value.read(from) },
+  },
 };
 
 export function encodeRequest<Name extends Method>(

@@ -5,12 +5,11 @@ import {
   utf8Encode,
   type Awaitable,
   type Env,
-  type Value,
 } from '@themisdb/base';
 import type { CallContext } from '@themisdb/channel';
 import type { KvEntry, KvRange } from '@themisdb/kv';
 import { errorToBody, themisError } from '@themisdb/protocol';
-import type { SchemaVersions, Shard, ShardSnapshot } from '@themisdb/storage';
+import type { FragmentOutput, SchemaVersions, Shard, ShardSnapshot } from '@themisdb/storage';
 import type { ShardService } from '../nodes/shard-calls.ts';
 import type { NodeCalls } from './node-calls.ts';
 import { pinLost, RemoteState, type SnapshotLender } from './remote-state.ts';
@@ -247,7 +246,7 @@ export class ShardServer implements ShardService, SnapshotLender {
   async *#runFragment(
     { own, others, ...request }: RunArguments,
     caller: number,
-  ): AsyncGenerator<Value, void> {
+  ): AsyncGenerator<FragmentOutput, void> {
     const { schema, scanned } = request;
     const states = new Map(own.map(({ shard, state }) => [shard, this.#state({ state, schema })]));
     for (const { shard, node = caller, handle } of others) {

@@ -206,11 +206,11 @@ export async function scanColumns(
   given: TransactionView,
   { gte, lt }: KeyRange,
   sources: readonly ColumnSource[],
-): Promise<AsyncIterable<ColumnRows> | undefined> {
+): Promise<AsyncIterable<ColumnRows> | 'remote' | undefined> {
   const view = viewOf(given.snapshot());
   const states = await coverCollection(view, ownerOf(gte));
   const owners = new Set(ownersOf(states.map, view.ringOf(ownerOf(gte))));
-  if ([...owners].some((shard) => states.at(shard).scanColumns === undefined)) return undefined;
+  if ([...owners].some((shard) => states.at(shard).scanColumns === undefined)) return 'remote';
   const scans: AsyncIterable<ColumnRows>[] = [];
   try {
     for (const { shard, ...range } of partsOfRange(states.map, gte, lt)) {

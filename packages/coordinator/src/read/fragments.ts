@@ -17,11 +17,12 @@ import type { KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { shardName, type ShardMap } from '@themisdb/sharding';
 import {
-  wholeRing,
+  type FragmentOutput,
   type FragmentRequest,
   type FragmentRunner,
   type NodeRows,
   type Transaction,
+  wholeRing,
 } from '@themisdb/storage';
 import { schemaChanged, type CatalogView, type FragmentHost } from '@themisdb/storage/internal';
 import { viewOf } from './distributed-view.ts';
@@ -53,7 +54,10 @@ export class Fragments implements FragmentHost {
     return this.#deps.map().shards.length;
   }
 
-  async *run(request: FragmentRequest, shardCatalog: CatalogView): AsyncGenerator<Value, void> {
+  async *run(
+    request: FragmentRequest,
+    shardCatalog: CatalogView,
+  ): AsyncGenerator<FragmentOutput, void> {
     if (this.runner === undefined)
       throw themisError('NOT_IMPLEMENTED', { message: 'this node does not run queries' });
     const deps = this.#deps;

@@ -27,42 +27,6 @@ export function copyBytes(
   return to + end - start;
 }
 
-export function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, length);
-}
-
-/** Like `copyBytes`, but faster for callers that keep their views. The ranges must not overlap. */
-export function copyWords(
-  source: DataView,
-  start: number,
-  end: number,
-  target: DataView,
-  to: number,
-): number {
-  const length = end - start;
-  if (length > 256) copyLong(source, start, length, target, to);
-  else if (length < 4)
-    for (let i = 0; i < length; i++) target.setUint8(to + i, source.getUint8(start + i));
-  else {
-    for (let i = 0; i < length - 4; i += 4)
-      target.setInt32(to + i, source.getInt32(start + i, true), true);
-    target.setInt32(to + length - 4, source.getInt32(end - 4, true), true);
-  }
-  return to + length;
-}
-
-function copyLong(
-  source: DataView,
-  start: number,
-  length: number,
-  target: DataView,
-  to: number,
-): void {
-  new Uint8Array(target.buffer, target.byteOffset + to, length).set(
-    new Uint8Array(source.buffer, source.byteOffset + start, length),
-  );
-}
-
 /** Compares `a[aStart, aEnd)` with `b[bStart, bEnd)`. */
 // oxlint-disable-next-line max-params -- Views would cost more than the comparison.
 export function compareAt(

@@ -1,13 +1,6 @@
-import type { Awaitable } from '@themisdb/base';
+import { type Awaitable, copyWords, viewOf } from '@themisdb/base';
 import type { KvBlock } from '../engine.ts';
-import {
-  compareAt,
-  copyWords,
-  emptyBlock,
-  isTombstone,
-  viewOf,
-  withoutTombstones,
-} from './block.ts';
+import { compareAt, emptyBlock, isTombstone, withoutTombstones } from './block.ts';
 
 /** Sorted blocks, which may be empty. Synchronous and asynchronous iterators both fit. */
 export interface BlockSource {

@@ -11,11 +11,11 @@
 //   is above all keys of earlier blocks, and not above any key of its own.
 // - The filter is a Bloom filter of the keys, or empty.
 import { crc32 } from 'node:zlib';
-import { assert, ByteReader, ByteWriter, emptyBytes } from '@themisdb/base';
+import { assert, ByteReader, ByteWriter, copyWords, emptyBytes, viewOf } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { KvBlock } from '../engine.ts';
 import { addToFilter, emptyFilter, filterHash } from '../key-filter.ts';
-import { compareAt, copyBytes, copyWords, emptyBlock, isRemovalMarker, viewOf } from './block.ts';
+import { compareAt, copyBytes, emptyBlock, isRemovalMarker } from './block.ts';
 
 const summaryCounts = [
   'entries',

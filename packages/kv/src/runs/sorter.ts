@@ -31,6 +31,20 @@ export async function removeSortFiles(disk: Disk): Promise<void> {
   for (const name of await disk.list(folder)) await disk.remove(`${folder}/${name}`);
 }
 
+/** Creates a file that `removeSortFiles` removes at the latest. */
+export async function createTemporaryFile({
+  disk,
+  random,
+}: Pick<Env, 'disk' | 'random'>): Promise<DiskFile> {
+  await disk.makeDirectory(folder);
+  return await disk.open(`${folder}/${toHex(random.bytes(12))}`, { create: true, isPrivate: true });
+}
+
+export async function removeTemporaryFile(disk: Disk, file: DiskFile): Promise<void> {
+  await file.close().catch(() => undefined);
+  await disk.remove(file.path);
+}
+
 /**
  * An external merge sort of keys and values. Equal keys keep their order. It must be closed.
  *
@@ -120,12 +134,7 @@ export class Sorter {
   }
 
   async #write(blocks: AsyncIterable<KvBlock>, level: number): Promise<void> {
-    const { disk, random } = this.#env;
-    await disk.makeDirectory(folder);
-    const file = await disk.open(`${folder}/${toHex(random.bytes(12))}`, {
-      create: true,
-      isPrivate: true,
-    });
+    const file = await createTemporaryFile(this.#env);
     const lengths: number[] = [];
     this.#spills.push({ file, lengths, level });
     const writer = new RunWriter(false, chunkBytes);
@@ -145,14 +154,7 @@ export class Sorter {
   }
 
   async #remove(spills: readonly Spill[]): Promise<void> {
-    await Promise.allSettled(
-      spills.map(({ file }) =>
-        file
-          .close()
-          .catch(() => undefined)
-          .then(() => this.#env.disk.remove(file.path)),
-      ),
-    );
+    await Promise.allSettled(spills.map(({ file }) => removeTemporaryFile(this.#env.disk, file)));
   }
 }
 

@@ -3,7 +3,27 @@ import { decimalAggregates } from '../functions/decimal.ts';
 import { parseSqlAggregate, sqlAggregate } from '../functions/sql-aggregates.ts';
 import { aggregateTable, type AggregateFunction } from '../functions/index.ts';
 import { routineName } from '../plan/show.ts';
-import type { AggregateCode } from './group.ts';
+import type { Calculation } from './vectors/calculation.ts';
+
+export interface AggregateCode {
+  readonly register: number;
+  readonly input: Calculation;
+  readonly aggregate: AggregateFunction;
+  /** Whether the accumulator's memory must be tracked. */
+  readonly grows: boolean;
+  /** Whether the result is an array of the values. */
+  readonly collects: boolean;
+  readonly countsDistinct: boolean;
+  /** For a `SortingAccumulator`: whether each of its sort keys is descending. */
+  readonly sortsBy: readonly boolean[] | undefined;
+  /** Whether the accumulator never compares or keeps its inputs. */
+  readonly isPlain: boolean;
+}
+
+/** Whether an aggregate keeps its inputs although its result need not contain them. */
+export function keepsInputs({ countsDistinct, sortsBy }: AggregateCode): boolean {
+  return countsDistinct || sortsBy !== undefined;
+}
 
 /** Looks up an aggregate function that the binder has already validated. */
 export function mustAggregate(name: string): AggregateFunction {

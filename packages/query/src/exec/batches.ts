@@ -1,4 +1,4 @@
-import { Columns } from '@themisdb/columnar';
+import { Columns, Numbers } from '@themisdb/columnar';
 import type { AnyBatch, AnyBatches, Batch, Batches, Row, Run } from './operator.ts';
 import { estimateBatchBytes, type HeldMemory } from './memory.ts';
 
@@ -30,10 +30,36 @@ export async function* asRows(input: AnyBatches, run: Run): Batches {
   }
 }
 
-/** Prepares a batch for being kept, and returns its size. */
-export function keptBytes(batch: AnyBatch): number {
+/** Prepares a batch for being kept, and returns its size, without the values that it shares with `counted`. */
+export function keptBytes(batch: AnyBatch, counted?: Columns): number {
   if (!(batch instanceof Columns)) return estimateBatchBytes(batch);
-  return batch.compact() + (batch.bases.length > 1 ? estimateBatchBytes(batch.bases as Row[]) : 0);
+  // Rows that share an encoded value get a copy each when batches are joined.
+  return (
+    Math.ceil(Math.max(batch.compact(), batch.length * batch.rowBytes)) +
+    (batch.bases.length === batch.length || counted !== undefined
+      ? estimateBatchBytes(batch.bases as Row[], counted?.bases[0] as Row | undefined)
+      : 0)
+  );
+}
+
+/** Adds a column with the position of each row, counting from `first`. */
+export function numbered(batch: Columns, register: number, first: number): Columns {
+  const positions = new Float64Array(batch.length);
+  for (let i = 0; i < positions.length; i++) positions[i] = first + i;
+  return batch.with([register], [new Numbers(positions)]);
+}
+
+/** Lets an operator that works on columns emit rows if it has received only rows. */
+export class LikeInput {
+  #hasColumns = false;
+
+  note(input: AnyBatch): void {
+    this.#hasColumns ||= input instanceof Columns;
+  }
+
+  emit(output: Columns, run: Run): Iterable<AnyBatch> {
+    return this.#hasColumns && output.length > 1 ? [output] : rowsOf(output, run);
+  }
 }
 
 /** A stream whose first batches can be read before they are passed on. */

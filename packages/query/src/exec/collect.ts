@@ -1,201 +1,87 @@
-import { Columns } from '@themisdb/columnar';
-import { compareValues, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../runtime/contract.ts';
-import { equal } from '../runtime/large-value.ts';
-import { MergeSorter } from '../runtime/merge-sort.ts';
-import { rebatch } from './chain.ts';
-import { GroupOverflow } from './group-overflow.ts';
-import {
-  addRow,
-  finishGroups,
-  keepsInputs,
-  readInputs,
-  startGroup,
-  type CollectDeps,
-  type Group,
-} from './group.ts';
-import { HeldMemory } from './memory.ts';
-import type {
-  AnyBatches,
-  Batch,
-  Batches,
-  ColumnOperator,
-  Operator,
-  Origin,
-  Row,
-  Run,
-} from './operator.ts';
-import { Groups } from './groups.ts';
-import { asColumns, rowsOf } from './batches.ts';
+import { equalValues, type Value } from '@themisdb/base';
+import type { Vector } from '@themisdb/columnar';
+import { keepsInputs } from './aggregate-code.ts';
+import { columnRowsMin, LikeInput } from './batches.ts';
+import { Groups, type CollectDeps } from './groups.ts';
+import type { AnyBatches, Batches, ColumnOperator, Origin, Run } from './operator.ts';
+import { evaluated, type Evaluated } from './vectors/calculation.ts';
+import { mustBeComparable } from './vectors/hash-table.ts';
 
-/** Hash aggregation for COLLECT. The input may be in any order. */
-export function makeHashCollect(deps: CollectDeps): ColumnOperator {
+/** COLLECT and GROUP BY. If the rows of each group are adjacent, it emits a group as soon as the next one begins. */
+export function makeCollect(deps: CollectDeps): ColumnOperator {
+  const inputs = [...deps.groups, ...deps.aggregates].map(({ input }) => input);
   return {
     nodeId: deps.nodeId,
     columns: 'passes',
-    open: (input, run, origin) => hashGroups(input, deps, run, origin),
+    open: (input, run, origin) => groupRows(evaluated(input, inputs, run), deps, run, origin),
   };
 }
 
 /** A shard sends the inputs that its aggregates keep when they take this much memory, so that they fit into one message. */
 const partialBytesMax = 16 * 1024 * 1024;
 
-async function* hashGroups(
-  input: AnyBatches,
+async function* groupRows(
+  input: AsyncIterable<Evaluated>,
   deps: CollectDeps,
   run: Run,
   origin: Origin,
 ): AnyBatches {
-  const { pausable } = run;
-  const { blockBytes } = run.memory;
-  const held = new HeldMemory(run.memory);
-  const keepsAny = deps.aggregates.some(keepsInputs);
+  const {
+    aggregates,
+    fixedGroups,
+    stage,
+    groups: { length: width },
+  } = deps;
+  const keepsAny = aggregates.some(keepsInputs);
   // The partial state of such an aggregate is a single value, so it is emitted in parts instead of being spilled.
-  const emitsEarly = keepsAny && deps.stage === 'partial';
-  const maySpill = !emitsEarly && (keepsAny || deps.groups.length > 0);
+  const emitsEarly = keepsAny && stage === 'partial';
+  const form = new LikeInput();
   let groups = new Groups(deps, run);
-  for (const values of deps.fixedGroups ?? []) groups.find(values, true, run.context);
-  let overflow = undefined as GroupOverflow | undefined;
-  const charge = (bytes: number): number => {
-    held.charge(bytes);
-    if (maySpill && !held.fits()) overflow ??= new GroupOverflow(deps, run);
-    return 0;
-  };
-  const inputs: Value[] = [];
-  const addRows = async (rows: Batch): Promise<void> => {
-    let bytes = 0;
-    await groups.prepareForRows();
-    for (let i = 0; i < rows.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
-      try {
-        readInputs(rows[i]!, deps, pausable, inputs);
-        const values = groupValues(rows[i]!, deps, pausable);
-        const group = groups.find(values, overflow === undefined, pausable);
-        bytes +=
-          groups.takeBytes() +
-          (overflow?.add(values, inputs, group) ?? addRow(inputs, group!, deps, pausable));
-        if (bytes >= blockBytes) bytes = charge(bytes);
-      } catch (error) {
-        run.interrupted(error);
-      }
-    }
-    charge(bytes);
-    if (overflow !== undefined) await overflow.flush();
-  };
-  try {
-    for await (const batch of input) {
-      const takesColumns =
-        overflow === undefined && (batch instanceof Columns || groups.hasColumns);
-      for (const rows of takesColumns && (await groups.tryAdd(asColumns(batch), held))
-        ? [undefined]
-        : rowsOf(batch, run)) {
-        if (rows === undefined) charge(groups.takeBytes());
-        else await addRows(rows);
-        if (run.checkpoint()) await run.pause();
-        if (!emitsEarly || (held.bytes <= partialBytesMax && held.fits(3 * held.bytes))) continue;
-        for (const part of rebatch(await groups.list(), run))
-          yield await finishGroups(part, deps, run, origin);
-        groups = new Groups(deps, run);
-        held.release();
-      }
-    }
-    const finished = overflow === undefined ? groups.tryColumns(origin) : undefined;
-    if (finished !== undefined) return yield* finished;
-    let list = await groups.list();
-    if (overflow !== undefined) {
-      groups = new Groups(deps, run);
-      return yield* overflow.finish(list, held, origin);
-    }
-    if (deps.ordered && list.length > 1) list = await sorted(list, run);
-    for (const batch of rebatch(list, run)) yield await finishGroups(batch, deps, run, origin);
-  } finally {
-    held.release();
-    overflow?.close();
-  }
-}
-
-async function sorted(groups: readonly Group[], run: Run): Promise<Group[]> {
-  const sorter = new MergeSorter(byValues);
-  for (const group of groups) {
-    sorter.add(group);
-    if (run.pausable.work(20)) await run.pause();
-  }
-  return await run.finish(sorter.finish(run.pausable));
-}
-
-function byValues(a: Group, b: Group): number {
-  for (let i = 0; i < a.values.length; i++) {
-    const order = compareValues(a.values[i]!, b.values[i]!);
-    if (order !== 0) return order;
-  }
-  return 0;
-}
-
-function groupValues(row: Row, { groups }: CollectDeps, context: EvaluationContext): Value[] {
-  if (groups.length === 1) return [groups[0]!.input.value(row, context)];
-  return groups.map((group) => group.input.value(row, context));
-}
-
-/** Streaming aggregation for COLLECT over grouped input. It holds one group at a time. */
-export function makeSortedCollect(deps: CollectDeps): Operator {
-  return {
-    nodeId: deps.nodeId,
-    open: (input, run, origin) => sortedGroups(input, deps, run, origin),
-  };
-}
-
-async function* sortedGroups(input: Batches, deps: CollectDeps, run: Run, origin: Origin): Batches {
-  const { pausable } = run;
-  const held = new HeldMemory(run.memory);
-  const keepsAny = deps.aggregates.some(keepsInputs);
-  const inputs: Value[] = [];
-  let current: Group | undefined;
-  let done: Group[] = [];
-  // Takes the kept inputs of the group that was current at the start of the batch.
-  let overflow: GroupOverflow | undefined;
-  async function* finishDone(): Batches {
-    if (overflow !== undefined)
-      yield* overflow.finish(done.splice(0, 1), new HeldMemory(run.memory), origin);
-    overflow = undefined;
-    if (done.length > 0) yield await finishGroups(done, deps, run, origin);
-    done = [];
+  let last: readonly Value[] | undefined;
+  async function* restart(): AnyBatches {
+    for await (const batch of groups.finish(origin)) yield* form.emit(batch, run);
+    groups.close();
+    groups = new Groups(deps, run);
   }
   try {
-    for await (const batch of input) {
-      for (let i = 0; i < batch.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
-        const row = batch[i]!;
-        try {
-          readInputs(row, deps, pausable, inputs);
-          const values = groupValues(row, deps, pausable);
-          if (!isGroupOf(current, values, pausable)) {
-            if (current !== undefined) done.push(current);
-            held.release();
-            current = startGroup(values, deps);
-          }
-          if (overflow === undefined || done.length > 0)
-            held.charge(addRow(inputs, current, deps, run.pausable));
-          else held.charge(overflow.add(values, inputs, current));
-        } catch (error) {
-          run.interrupted(error);
+    if (fixedGroups?.[0] !== undefined) await groups.declare(fixedGroups);
+    for await (const { batch, vectors } of input) {
+      form.note(batch);
+      // The shards have already checked the values that they aggregated.
+      for (let i = 0; i < aggregates.length && stage !== 'whole'; i++)
+        if (!aggregates[i]!.isPlain) await mustBeComparable(vectors[width + i]!, run);
+      for (let row = 0; row < batch.length;) {
+        let end = batch.length;
+        if (deps.isGrouped) {
+          if (last !== undefined && !hasValues(vectors, row, last)) yield* restart();
+          end = startOfLastGroup(vectors.slice(0, width), row, end);
         }
+        row = await groups.add(vectors, row, end);
+        if (deps.isGrouped) last = vectors.slice(0, width).map((vector) => vector.at(row - 1));
+        const { held } = groups;
+        if (emitsEarly) {
+          if (held.bytes > partialBytesMax || !held.fits(3 * held.bytes)) yield* restart();
+        } else if ((keepsAny || width > 0) && !held.fits()) await groups.spill();
       }
-      if (overflow !== undefined) await overflow.flush();
-      if (done.length > 0) yield* finishDone();
-      if (keepsAny && !held.fits()) overflow ??= new GroupOverflow(deps, run);
     }
-    if (current !== undefined) done.push(current);
-    yield* finishDone();
+    for await (const batch of groups.finish(origin))
+      for (const part of form.emit(batch, run)) yield part;
   } finally {
-    held.release();
-    overflow?.close();
+    groups.close();
   }
 }
 
-function isGroupOf(
-  group: Group | undefined,
-  values: readonly Value[],
-  context: EvaluationContext,
-): group is Group {
-  return group !== undefined && values.every((value, i) => equal(value, group.values[i]!, context));
+function hasValues(vectors: readonly Vector[], row: number, values: readonly Value[]): boolean {
+  return values.every((value, k) => equalValues(value, vectors[k]!.at(row)));
+}
+
+/** Looks at a few hundred rows, which bounds the groups in memory. Returns their end if all belong to one group. */
+function startOfLastGroup(keys: readonly Vector[], start: number, limit: number): number {
+  const end = Math.min(limit, start + 2 * columnRowsMin);
+  const values = keys.map((key) => key.at(end - 1));
+  let first = end - 1;
+  while (first > start && hasValues(keys, first - 1, values)) first--;
+  return first === start ? end : first;
 }
 
 /** COLLECT WITH COUNT INTO, without groups. */

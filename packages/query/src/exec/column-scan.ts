@@ -12,6 +12,8 @@ export interface ColumnScanDeps {
   readonly conditions: Conditions;
   /** The same scan over records. See `Transaction.scanColumns` for its uses. */
   readonly byRecords: Operator;
+  /** Creates the same scan for shards on other nodes. */
+  readonly remote: (() => ColumnOperator) | undefined;
   /** A register for the position of a row in its segment. */
   readonly position: number;
   /** Whether a later operator reads a register. */
@@ -43,6 +45,7 @@ export function tryColumnScan(deps: ColumnScanDeps): ColumnOperator | undefined 
     cached.map(({ register }) => register),
   ];
   const reader = recordReader(late);
+  let remote: ColumnOperator | undefined;
 
   async function* rowsOfPart(part: ScannedColumns<StoredRecord>, outer: Row, run: Run): AnyBatches {
     let all = Columns.of([outer], part.length).with(registers, part.vectors);
@@ -78,8 +81,13 @@ export function tryColumnScan(deps: ColumnScanDeps): ColumnOperator | undefined 
       for await (const outers of asRows(input, run))
         for (const [i, outer] of outers.entries()) {
           const parts = await run.transaction.scanColumns(collection, paths);
-          if (parts === undefined) {
-            yield* openOperator(byRecords, outers.slice(i), run, origin);
+          if (parts === undefined || parts === 'remote') {
+            yield* openOperator(
+              (parts && (remote ??= deps.remote?.())) ?? byRecords,
+              outers.slice(i),
+              run,
+              origin,
+            );
             break;
           }
           for await (const part of parts) {

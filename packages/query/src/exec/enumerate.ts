@@ -1,18 +1,22 @@
 import { isArray, typeRank, type Value } from '@themisdb/base';
+import { Coded, Columns, concat, vectorOf } from '@themisdb/columnar';
 import { themisError } from '@themisdb/protocol';
 import { integersBetween } from '../runtime/range.ts';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { columnRowsMax, rowsOf } from './batches.ts';
 import { HeldMemory } from './memory.ts';
-import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
+import type { AnyBatches, Batch, ColumnOperator, Row, Run } from './operator.ts';
+import type { Calculation } from './vectors/calculation.ts';
 
 /** The operator for a FOR over an array. It fails with AQL_ARRAY_EXPECTED for any other value. */
-export function makeEnumerate(nodeId: number, register: number, list: Evaluate): Operator {
-  const items = (row: Row, context: EvaluationContext): Items => {
-    const value = list(row, context);
-    if (isArray(value)) return { length: value.length, at: (i) => value[i]! };
-    throw arrayExpected(value);
+export function makeEnumerate(nodeId: number, register: number, list: Calculation): ColumnOperator {
+  const items = (row: Row, context: EvaluationContext): Items =>
+    mustBeArray(list.value(row, context));
+  return {
+    nodeId,
+    columns: 'passes',
+    open: (input, run) => enumerateRows(input, register, items, run, list.register),
   };
-  return { nodeId, open: (input, run) => enumerateRows(input, register, items, run) };
 }
 
 /** FOR over `from..to`, without materializing the range. */
@@ -21,46 +25,60 @@ export function makeRangeEnumerate(
   register: number,
   from: Evaluate,
   to: Evaluate,
-): Operator {
+): ColumnOperator {
   const items = (row: Row, context: EvaluationContext): Items =>
     integersBetween(from(row, context), to(row, context));
-  return { nodeId, open: (input, run) => enumerateRows(input, register, items, run) };
+  return {
+    nodeId,
+    columns: 'passes',
+    open: (input, run) => enumerateRows(input, register, items, run),
+  };
 }
 
 interface Items {
   readonly length: number;
-  at(index: number): Value;
+  at(index: number): Value | undefined;
 }
 
 // Batches start small and grow, because a following LIMIT may need only a few rows.
 const firstBatchRows = 64;
 
 async function* enumerateRows(
-  input: Batches,
+  input: AnyBatches,
   register: number,
   items: (row: Row, context: EvaluationContext) => Items,
   run: Run,
-): Batches {
+  column?: number,
+): AnyBatches {
   const held = new HeldMemory(run.memory);
   let out: Batch = [];
   let wanted = Math.min(firstBatchRows, run.batchRows);
   try {
     for await (const batch of input) {
-      for (const outer of batch) {
-        const { length, at } = await run.evaluate((context) => items(outer, context));
-        held.charge(run.memory.takeTransient());
-        for (let i = 0; i < length; i++) {
-          const row = outer.slice();
-          row[register] = at(i);
-          out.push(row);
-          if (out.length < wanted) continue;
+      if (batch instanceof Columns && column !== undefined) {
+        if (out.length > 0) yield out.splice(0);
+        for (const part of unnested(batch, column, register)) {
           if (run.checkpoint()) await run.pause();
-          yield out;
-          out = [];
-          wanted = Math.min(wanted * 2, run.batchRows);
+          yield part;
         }
-        held.release();
+        continue;
       }
+      for (const outers of rowsOf(batch, run))
+        for (const outer of outers) {
+          const list = await run.evaluate((context) => items(outer, context));
+          held.charge(run.memory.takeTransient());
+          for (let i = 0; i < list.length; i++) {
+            const row = outer.slice();
+            row[register] = list.at(i)!;
+            out.push(row);
+            if (out.length < wanted) continue;
+            if (run.checkpoint()) await run.pause();
+            yield out;
+            out = [];
+            wanted = Math.min(wanted * 2, run.batchRows);
+          }
+          held.release();
+        }
     }
     if (out.length > 0) yield out;
   } finally {
@@ -68,11 +86,33 @@ async function* enumerateRows(
   }
 }
 
+/** Yields a row for each element of the arrays in a column. */
+function* unnested(batch: Columns, column: number, register: number): Generator<Columns, void> {
+  const lists = batch.column(column);
+  let [owners, items]: [number[], Value[]] = [[], []];
+  const take = (): Columns => {
+    const [rows, vector] = [batch.select(new Int32Array(owners)), vectorOf(items)];
+    [owners, items] = [[], []];
+    return rows.with([register], [lists instanceof Coded ? concat([vector]) : vector]);
+  };
+  for (let row = 0; row < batch.length; row++) {
+    const list = lists.at(row);
+    // A LIMIT may end the query before this row.
+    if (!isArray(list) && items.length > 0) yield take();
+    for (const item of mustBeArray(list)) {
+      owners.push(row);
+      if (items.push(item) === columnRowsMax) yield take();
+    }
+  }
+  if (items.length > 0) yield take();
+}
+
 const typeNames = ['null', 'bool', 'number', 'string', 'array', 'object'] as const;
 
-function arrayExpected(value: Value): Error {
+function mustBeArray(value: Value): readonly Value[] {
+  if (isArray(value)) return value;
   const type = typeNames[typeRank(value)]!;
-  return themisError('AQL_ARRAY_EXPECTED', {
+  throw themisError('AQL_ARRAY_EXPECTED', {
     message: `FOR requires a collection or an array, but was given a value of type ${type}.`,
     details: { type },
   });

@@ -19,6 +19,11 @@ export interface Fragment {
   /** The output columns, in order: these variables, the projected attributes, and the position. */
   readonly variables: readonly string[];
   readonly projections: readonly { readonly variable: string; readonly steps: readonly string[] }[];
+  /** The variables with the keys of a join, and a `BloomFilter` or null. Rows that fail it are not sent. */
+  readonly keys: readonly string[];
+  readonly wantedKeys: Value;
+  /** Whether all rows are going to be read, in any order. */
+  readonly isConsumed: boolean;
   readonly namespace: string;
   readonly user: string | null;
   /** The full query text, for the list of running queries. */
@@ -44,6 +49,8 @@ export interface FragmentProgram {
   firstRow(inputs: readonly Value[]): Row;
   /** The registers of the output columns. The last one holds the position. */
   readonly outputs: readonly number[];
+  /** The registers of `Fragment.keys`. */
+  readonly keys: readonly number[];
 }
 
 /** The summary that a node sends after its last row. If the query may end earlier, one precedes each batch. */

@@ -1,14 +1,15 @@
-import { isArray, makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { Columns, type Vector } from '@themisdb/columnar';
 import type { CollectionInfo, FragmentReads, NodeRows } from '@themisdb/storage';
-import { openChain } from './chain.ts';
+import { asColumns, asRows, columnRowsMin } from './batches.ts';
+import { openColumns, streamOf } from './chain.ts';
 import type { Fragment, FragmentProgram, FragmentSummary } from './fragment.ts';
 import type { Layout, ProjectedAttribute } from './layout.ts';
-import { HeldMemory, estimateBatchBytes } from './memory.ts';
-import type { Batches, Operator, Row, Run } from './operator.ts';
+import type { AnyBatches, Batches, ColumnOperator, Origin, Row, Run } from './operator.ts';
 
 export interface GatherDeps extends Pick<
   Fragment,
-  'body' | 'position' | 'variables' | 'projections'
+  'body' | 'position' | 'variables' | 'projections' | 'keys' | 'isConsumed'
 > {
   readonly collection: CollectionInfo;
   readonly reads: FragmentReads;
@@ -26,8 +27,12 @@ export interface GatherDeps extends Pick<
  * The scatter-gather operator. It runs a part of the query (a fragment) on every node that leads a shard. Scanned rows
  * are emitted in ring order, so their order does not depend on which node leads which shard.
  */
-export function makeGather(nodeId: number, deps: GatherDeps): Operator {
-  return { nodeId, open: (input, run) => gatherRows(input, nodeId, deps, run) };
+export function makeGather(nodeId: number, deps: GatherDeps): ColumnOperator {
+  return {
+    nodeId,
+    columns: 'makes',
+    open: (input, run, origin) => gatherRows(asRows(input, run), nodeId, deps, run, origin),
+  };
 }
 
 /**
@@ -52,43 +57,42 @@ function assemble(attributes: readonly ProjectedAttribute[], depth: number, row:
   return objectFrom(out);
 }
 
-/** Batches of the fragment's output columns. */
-type Columns = AsyncGenerator<readonly Row[], void>;
+/** Batches of the fragment's output columns. A heartbeat has none. */
+type Outputs = AsyncGenerator<readonly Vector[], void>;
 
-async function* gatherRows(input: Batches, nodeId: number, deps: GatherDeps, run: Run): Batches {
+async function* gatherRows(
+  input: Batches,
+  nodeId: number,
+  deps: GatherDeps,
+  run: Run,
+  { wantedKeys }: Origin,
+): AnyBatches {
   const { collection, reads, registers } = deps;
-  const held = new HeldMemory(run.memory);
-  try {
-    for await (const batch of input) {
-      for (const outer of batch) {
-        const fragment = fragmentFor(outer, deps, run);
-        const nodes = await run.transaction.runOnShards(collection, fragment, reads);
-        const batches =
-          nodes === undefined ? runLocally(outer, deps, run) : fromNodes(nodes, nodeId, deps, run);
-        for await (const rows of batches) {
-          if (run.checkpoint()) await run.pause();
-          if (rows.length === 0) continue;
-          const out = rows.map((values) => {
-            const row = outer.slice();
-            registers.forEach((register, i) => (row[register] = values[i]!));
-            return row;
-          });
-          held.charge(estimateBatchBytes(out));
-          yield out;
-          held.release();
-        }
+  for await (const batch of input)
+    for (const outer of batch) {
+      const fragment = fragmentFor(
+        outer,
+        deps,
+        run,
+        deps.keys.length > 0 && wantedKeys ? await wantedKeys() : null,
+      );
+      const nodes = await run.transaction.runOnShards(collection, fragment, reads);
+      for await (const vectors of nodes === undefined
+        ? runLocally(outer, deps, run)
+        : fromNodes(nodes, nodeId, deps, run)) {
+        if (run.checkpoint()) await run.pause();
+        if (vectors.length === 0) continue;
+        const out = Columns.of([outer], vectors[0]!.length).with(registers, vectors);
+        yield out.length < columnRowsMin ? out.rows() : out;
       }
     }
-  } finally {
-    held.release();
-  }
 }
 
-async function* runLocally(outer: Row, deps: GatherDeps, run: Run): Columns {
+async function* runLocally(outer: Row, deps: GatherDeps, run: Run): Outputs {
   const { chain, firstRow, outputs } = deps.lowerLocally();
-  const first = firstRow(deps.inputs.map(({ read }) => read(outer)));
-  for await (const batch of openChain(chain, first, run))
-    yield batch.map((row) => outputs.map((register) => row[register]!));
+  const row = firstRow(deps.inputs.map(({ read }) => read(outer)));
+  for await (const batch of openColumns(chain, streamOf([row]), run, { row }, false))
+    yield outputs.map((register) => asColumns(batch).column(register));
 }
 
 async function* fromNodes(
@@ -96,7 +100,7 @@ async function* fromNodes(
   nodeId: number,
   { isInScanOrder }: GatherDeps,
   run: Run,
-): Columns {
+): Outputs {
   const readers = nodes.map((node) => new NodeReader(node));
   try {
     if (isInScanOrder) {
@@ -113,7 +117,7 @@ async function* fromNodes(
   }
 }
 
-function fragmentFor(outer: Row, deps: GatherDeps, run: Run): Value {
+function fragmentFor(outer: Row, deps: GatherDeps, run: Run, wantedKeys: Value): Value {
   const { body, position, variables, projections } = deps;
   const inputs = deps.inputs.map(({ name, read }) => [name, read(outer)]);
   const { namespace, user, nowMs } = run.context;
@@ -123,6 +127,9 @@ function fragmentFor(outer: Row, deps: GatherDeps, run: Run): Value {
     position,
     variables,
     projections,
+    keys: deps.keys,
+    isConsumed: deps.isConsumed,
+    wantedKeys,
     namespace,
     user: user ?? null,
     nowMs,
@@ -172,7 +179,7 @@ class NodeReader {
   readonly shards: NodeRows['shards'];
   summary: FragmentSummary | undefined;
   readonly #rows: NodeRows['rows'];
-  readonly #buffered: { rows: readonly Row[]; readonly bytes: number }[] = [];
+  readonly #buffered: { vectors: readonly Vector[]; readonly bytes: number }[] = [];
   #bufferedBytes = 0;
   /** The fetch in flight. It stays here if it fails, so that `upTo` reports the error. */
   #fetching: Promise<void> | undefined;
@@ -188,7 +195,7 @@ class NodeReader {
    * Yields rows until the node ends or sends a row from a shard after `position`. An empty batch is a heartbeat
    * from a busy node.
    */
-  async *upTo(position: number): Columns {
+  async *upTo(position: number): Outputs {
     for (;;) {
       const [first] = this.#buffered;
       if (first === undefined) {
@@ -197,15 +204,17 @@ class NodeReader {
         if (this.#buffered.length === 0) yield [];
         continue;
       }
-      const { rows } = first;
-      const end = rows.findIndex((row) => (row.at(-1) as number) > position);
-      if (end !== -1) {
-        first.rows = rows.slice(end);
-        return yield rows.slice(0, end);
+      const { vectors } = first;
+      const positions = vectors.at(-1)!;
+      if ((positions.at(positions.length - 1) as number) > position) {
+        let end = 0;
+        while ((positions.at(end) as number) <= position) end++;
+        first.vectors = vectors.map((vector) => vector.slice(end, vector.length));
+        return yield end === 0 ? [] : vectors.map((vector) => vector.slice(0, end));
       }
       this.#bufferedBytes -= this.#buffered.shift()!.bytes;
       this.#fetch();
-      yield rows;
+      yield vectors;
     }
   }
 
@@ -220,11 +229,10 @@ class NodeReader {
     this.#fetching = this.#rows.next().then(({ done, value }) => {
       this.#fetching = undefined;
       if (done === true) this.#isDone = true;
-      else if (!isArray(value)) this.summary = value as unknown as FragmentSummary;
-      else if (value.length > 0) {
-        const rows = value as unknown as Row[];
-        const bytes = estimateBatchBytes(rows);
-        this.#buffered.push({ rows, bytes });
+      else if ('message' in value) this.summary = value.message as unknown as FragmentSummary;
+      else if (value.vectors.length > 0) {
+        const bytes = value.vectors.reduce((sum, vector) => sum + vector.bytes, 0);
+        this.#buffered.push({ vectors: value.vectors, bytes });
         this.#bufferedBytes += bytes;
       }
       this.#fetch();

@@ -1,34 +1,23 @@
-import { Columns, concat, sequence, vectorOf, type Vector } from '@themisdb/columnar';
-import { valueBytes } from '../runtime/value-bytes.ts';
-import { compareValues, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../runtime/contract.ts';
-import { valuesKey, type ValueKey } from '../runtime/value-key.ts';
-import { filterBatch, testOf, type Conditions } from './filter.ts';
-import { mapRows } from './map-rows.ts';
-import { HeldMemory } from './memory.ts';
-import type {
-  AnyBatch,
-  AnyBatches,
-  AnyOperator,
-  Batches,
-  ColumnOperator,
-  Row,
-  Run,
-} from './operator.ts';
-import { byFirstKey, ExternalSorter, type Entry } from './spill/external-sorter.ts';
-import { concatRows } from './spill/row-file.ts';
-import { countWhile, Spool } from './spill/spool.ts';
+import type { Value } from '@themisdb/base';
+import { Columns, concat, type Vector } from '@themisdb/columnar';
 import {
   asColumns,
   columnRowsMax,
   columnRowsMin,
   keptBytes,
+  numbered,
   ReadAhead,
-  rowsOf,
 } from './batches.ts';
 import { openOperator } from './chain.ts';
-import { HashTable } from './vectors/hash-table.ts';
-import { tryVectors, type Calculation } from './vectors/calculation.ts';
+import { filterBatch, type Conditions } from './filter.ts';
+import { HeldMemory } from './memory.ts';
+import type { AnyBatches, AnyOperator, ColumnOperator, Origin, Run } from './operator.ts';
+import { BatchFile, type Block } from './spill/batch-file.ts';
+import { groupById, Partitions } from './spill/partitions.ts';
+import { inOrderOf } from './spill/sorter.ts';
+import { BloomFilter } from './vectors/bloom-filter.ts';
+import { evaluated, type Calculation, type Evaluated } from './vectors/calculation.ts';
+import { HashTable, positionsOf } from './vectors/hash-table.ts';
 
 export interface HashJoinDeps {
   readonly nodeId: number;
@@ -42,12 +31,18 @@ export interface HashJoinDeps {
   readonly readAheadRows: number;
   /** Other conditions on joined rows. */
   readonly conditions: Conditions;
+  /** Whether the operators that follow do not depend on the order of the rows. */
+  readonly ignoresOrder: boolean;
+  /** A register for the position of an outer row. */
+  readonly position: number;
 }
 
 /**
  * Hash join: reads the inner collection into a hash table once per execution, and probes it with each outer row. The
- * output order is that of a nested loop: by outer row, then in the inner side's scan order. A table that outgrows its
- * memory is sorted on disk instead, and the operator becomes a merge join with the same output.
+ * output order is that of a nested loop: by outer row, then in the inner side's scan order.
+ *
+ * If the table outgrows its memory, both sides are partitioned on disk, recursively if necessary. A partition that
+ * consists mostly of one key is joined in parts. In the rows of both sides, the keys have the registers -1, -2 and so on.
  */
 export function makeHashJoin(deps: HashJoinDeps): ColumnOperator {
   return {
@@ -67,46 +62,25 @@ interface Table {
   readonly vectors: readonly Vector[];
 }
 
-/** The inner rows on disk, sorted by key and then in scan order. Each row is the key followed by the register values. */
-interface SortedTable {
-  readonly rows: Spool;
-  /** The key and position of each block's first row. */
-  readonly index: readonly { readonly key: Value; readonly position: number }[];
+/** The inner rows on disk. */
+interface Spilled {
+  readonly partitions: Partitions;
+  /** For each partition that has been joined: its subdivision, or null if it has none. */
+  readonly parts: Map<number, Spilled | null>;
 }
 
 /** The state of a join that lasts for the whole execution. */
 interface Shared {
   isOpened: boolean;
   isOnDisk: boolean;
-  table: Promise<Table | SortedTable> | undefined;
+  table: Promise<Table | Spilled> | undefined;
 }
 
 function sharedOf(nodeId: number, run: Run): Shared {
   return run.shared<Shared>(nodeId, () => ({ isOpened: false, isOnDisk: false, table: undefined }));
 }
 
-interface Keyed {
-  readonly batch: AnyBatch;
-  readonly keys: readonly Vector[];
-}
-
-async function* withKeys(
-  input: AnyBatches,
-  keys: readonly Calculation[],
-  run: Run,
-): AsyncIterableIterator<Keyed> {
-  for await (const batch of input) {
-    const vectors = batch instanceof Columns ? await tryVectors(keys, batch, run) : undefined;
-    if (vectors !== undefined) yield { batch, keys: vectors };
-    else
-      for (const rows of rowsOf(batch, run)) {
-        const computed: Vector[] = [];
-        for (const { value } of keys) computed.push(vectorOf(await mapRows(rows, run, value)));
-        yield { batch: rows, keys: computed };
-      }
-    if (run.checkpoint()) await run.pause();
-  }
-}
+const keyRegisters = ({ innerKeys }: HashJoinDeps): number[] => innerKeys.map((_, k) => ~k);
 
 async function* joinRows(input: AnyBatches, deps: HashJoinDeps, run: Run): AnyBatches {
   const shared = sharedOf(deps.nodeId, run);
@@ -118,20 +92,38 @@ async function* joinRows(input: AnyBatches, deps: HashJoinDeps, run: Run): AnyBa
     shared.isOpened = true;
     if (ahead.batches.length === 0) return;
     const [row] = asColumns(ahead.batches[0]!).rows(0, 1);
-    let outers: AsyncIterable<Keyed> | Keyed[] = withKeys(ahead.replay(), deps.outerKeys, run);
-    let table: Table | SortedTable;
+    let outers: AsyncIterable<Evaluated> | Evaluated[] = evaluated(
+      ahead.replay(),
+      deps.outerKeys,
+      run,
+    );
+    let table: Table | Spilled;
     if (ahead.hasEnded) {
-      const [all, wanted] = [[] as Keyed[], new HashTable(deps.outerKeys.length, run)];
+      const [all, wanted] = [[] as Evaluated[], new HashTable(deps.outerKeys.length, run)];
       for await (const each of outers) {
         all.push(each);
-        await wanted.ids(each.keys, each.batch.length, true, run);
+        await wanted.ids(each.vectors, each.batch.length, true, run);
       }
       held.charge(all.reduce((sum, { batch }) => sum + keptBytes(batch), 0));
-      [outers, table] = [all, await buildTable(row!, deps, run, held, wanted)];
-    } else table = await (shared.table ??= buildTable(row!, deps, run, new HeldMemory(run.memory)));
-    if ('index' in table) {
+      const wantedKeys = async (): Promise<Value> => {
+        const filter = BloomFilter.forKeys(wanted.size, run);
+        for (const { batch, vectors } of all) {
+          await filter.add(vectors, batch.length, run);
+          if (run.checkpoint()) await run.pause();
+        }
+        return filter.toValue();
+      };
+      [outers, table] = [all, await buildTable({ row: row!, wantedKeys }, deps, run, held, wanted)];
+    } else
+      table = await (shared.table ??= buildTable(
+        { row: row! },
+        deps,
+        run,
+        new HeldMemory(run.memory),
+      ));
+    if ('partitions' in table) {
       shared.isOnDisk = true;
-      return yield* mergeRows(outers, table, deps, run);
+      return yield* joinOnDisk(outers, table, deps, run);
     }
     for await (const each of outers) yield* probeTable(each, table, deps, run);
   } finally {
@@ -141,7 +133,7 @@ async function* joinRows(input: AnyBatches, deps: HashJoinDeps, run: Run): AnyBa
 }
 
 async function* probeTable(
-  { batch, keys }: Keyed,
+  { batch, vectors: keys }: Evaluated,
   table: Table,
   deps: HashJoinDeps,
   run: Run,
@@ -184,195 +176,182 @@ function nextPairs(
   return [outerScratch.slice(0, count), innerScratch.slice(0, count)];
 }
 
-/** Some inner rows: their keys, and then their registers. */
-interface Part {
-  readonly ids: Int32Array;
-  readonly columns: Columns;
+/** Collects inner rows for a `Table`. */
+class TableBuilder {
+  readonly parts: Columns[] = [];
+  readonly #ids: Int32Array[] = [];
+  readonly #deps: HashJoinDeps;
+  readonly #run: Run;
+  readonly #keys: HashTable;
+  #keyBytes = 0;
+
+  constructor(deps: HashJoinDeps, run: Run, keys = new HashTable(deps.innerKeys.length, run)) {
+    this.#deps = deps;
+    this.#run = run;
+    this.#keys = keys;
+  }
+
+  /** Returns the memory that the rows need. */
+  async add(inner: Columns, ids?: Int32Array): Promise<number> {
+    const keys = keyRegisters(this.#deps).map((key) => inner.column(key));
+    this.#ids.push(ids ?? (await this.#keys.ids(keys, inner.length, true, this.#run)));
+    this.parts.push(inner);
+    // The parts are copied once more at the end.
+    return (
+      Math.ceil(1.5 * inner.compact()) +
+      12 * inner.length -
+      this.#keyBytes +
+      (this.#keyBytes = this.#keys.bytes)
+    );
+  }
+
+  async finish(): Promise<Table> {
+    const vectors: Vector[] = [];
+    for (const place of this.parts.length === 0 ? [] : this.#deps.registers().keys()) {
+      vectors.push(concat(this.parts.map((part) => part.column(place))));
+      if (this.#run.checkpoint()) await this.#run.pause();
+    }
+    this.parts.length = 0;
+    return { keys: this.#keys, vectors, ...groupById(this.#ids, this.#keys.size) };
+  }
 }
 
 /** @param wanted The keys of all outer rows, if they are known. */
 async function buildTable(
-  row: Row,
+  origin: Origin,
   deps: HashJoinDeps,
   run: Run,
   held: HeldMemory,
   wanted?: HashTable,
-): Promise<Table | SortedTable> {
-  const registers = deps.registers();
-  const width = deps.innerKeys.length;
-  const places = [...sequence(width + registers.length)];
-  const keys = wanted ?? new HashTable(width, run);
-  const parts: Part[] = [];
+): Promise<Table | Spilled> {
+  const keys = keyRegisters(deps);
   const heldBefore = held.bytes;
-  let tableBytes = 0;
-  let sorter: ExternalSorter | undefined;
-  for await (const each of withKeys(
-    openOperator(deps.build, [row], run, { row }),
+  let target: TableBuilder | Partitions = new TableBuilder(deps, run, wanted);
+  for await (const { batch, vectors } of evaluated(
+    openOperator(deps.build, [origin.row], run, origin),
     deps.innerKeys,
     run,
   )) {
-    const all = await keys.ids(
-      each.keys,
-      each.batch.length,
-      wanted === undefined && sorter === undefined,
-      run,
-    );
-    const found = wanted && positionsOfKnown(all);
+    const ids = await wanted?.ids(vectors, batch.length, false, run);
+    const found = ids && positionsOf(ids, 'known');
     if (found?.length === 0) continue;
-    const inner = found === undefined ? asColumns(each.batch) : asColumns(each.batch).select(found);
-    const columns = Columns.of([[]], inner.length)
-      .with(places.slice(0, width), each.keys, found)
-      .with(
-        places.slice(width),
-        registers.map((register) => inner.column(register)),
-      );
-    parts.push({ ids: found?.map((at) => all[at]!) ?? all, columns });
-    // The parts are copied once more at the end.
-    if (
-      sorter === undefined &&
-      held.tryCharge(
-        1.5 * columns.compact() + 12 * columns.length - tableBytes + (tableBytes = keys.bytes),
+    const rows = found === undefined ? asColumns(batch) : asColumns(batch).select(found);
+    const inner = Columns.ofVectors(
+      deps.registers().map((register) => rows.column(register)),
+      rows.length,
+    ).with(keys, vectors, found);
+    if (target instanceof Partitions) await target.add(inner);
+    else if (
+      !held.tryCharge(
+        await target.add(
+          inner,
+          found?.map((at) => ids![at]!),
+        ),
       )
-    )
-      continue;
-    sorter ??= new ExternalSorter(byFirstKey, run, deps.nodeId);
-    for (const part of parts.splice(0))
-      for (const rows of rowsOf(part.columns, run))
-        await sorter.add(
-          await mapRows(rows, run, (values, context) => ({
-            keys: [valuesKey(values.slice(0, width), context)],
-            row: [...values.slice(width), null],
-          })),
-        );
-    held.release(held.bytes - heldBefore);
-  }
-  if (sorter !== undefined) return sortedTable(sorter, deps.nodeId, run);
-  const vectors: Vector[] = [];
-  for (const place of parts.length === 0 ? [] : places.slice(width)) {
-    vectors.push(concat(parts.map(({ columns }) => columns.column(place))));
-    if (run.checkpoint()) await run.pause();
-  }
-  return { keys, vectors, ...groupByKey(parts, keys.size) };
-}
-
-function positionsOfKnown(ids: Int32Array): Int32Array {
-  const out = new Int32Array(ids.length);
-  let count = 0;
-  for (let i = 0; i < ids.length; i++) if (ids[i]! >= 0) out[count++] = i;
-  return out.subarray(0, count);
-}
-
-/** A counting sort, which keeps the scan order within each key. */
-function groupByKey(parts: readonly Part[], keys: number): Pick<Table, 'starts' | 'rows'> {
-  const starts = new Int32Array(keys + 2);
-  for (const { ids } of parts) for (let i = 0; i < ids.length; i++) starts[ids[i]! + 2]!++;
-  for (let id = 2; id < starts.length; id++) starts[id]! += starts[id - 1]!;
-  const rows = new Int32Array(starts.at(-1)!);
-  let row = 0;
-  for (const { ids } of parts)
-    for (let i = 0; i < ids.length; i++) rows[starts[ids[i]! + 1]!++] = row++;
-  return { starts, rows };
-}
-
-/** Blocks are small, because a subquery reads one for each of its outer rows. */
-const tableBlockBytes = 32 * 1024;
-
-async function sortedTable(sorter: ExternalSorter, nodeId: number, run: Run): Promise<SortedTable> {
-  const rows = new Spool(run, nodeId);
-  const index: SortedTable['index'][number][] = [];
-  const blockBytes = Math.min(tableBlockBytes, 4 * run.memory.blockBytes);
-  let pending: Row[] = [];
-  const write = async (): Promise<void> => {
-    const start = rows.length;
-    for (const position of await rows.write(pending, blockBytes)) {
-      const key = pending[position - start]![0]!;
-      index.push({ key, position });
-      run.memory.charge(48 + valueBytes(key));
+    ) {
+      const parts: Columns[] = target.parts.reverse();
+      target = new Partitions(keys, run, deps.nodeId);
+      held.release(held.bytes - heldBefore);
+      while (parts.length > 0) await target.add(parts.pop()!);
     }
-    pending = [];
-  };
-  for await (const entries of await sorter.finish()) {
-    for (const { row, keys } of entries) pending.push(concatRows(keys, row));
-    if (pending.length >= 64) await write();
   }
-  await write();
-  sorter.close();
-  return { rows, index };
+  if (target instanceof TableBuilder) return target.finish();
+  await target.flush();
+  return { partitions: target, parts: new Map() };
 }
 
-/** Sorts the outer rows by key, so that each block of the table is read once, and then restores their order. */
-async function* mergeRows(
-  outers: AsyncIterable<Keyed> | readonly Keyed[],
-  table: SortedTable,
+async function* joinOnDisk(
+  outers: AsyncIterable<Evaluated> | readonly Evaluated[],
+  inner: Spilled,
   deps: HashJoinDeps,
   run: Run,
-): Batches {
-  const byKey = new ExternalSorter(byFirstKey, run, deps.nodeId);
-  const byPosition = new ExternalSorter(byFirstKey, run, deps.nodeId);
-  let position = 0;
+): AnyBatches {
+  const { position, ignoresOrder, nodeId } = deps;
+  async function* keyed(): AsyncIterable<Columns> {
+    let count = 0;
+    for await (const { batch, vectors } of outers) {
+      const rows = asColumns(batch).with(keyRegisters(deps), vectors);
+      yield ignoresOrder ? rows : numbered(rows, position, count);
+      count += batch.length;
+    }
+  }
+  const joined = joinPartitions(keyed(), inner, deps, run);
+  yield* ignoresOrder ? joined : inOrderOf(joined, [position], run, nodeId);
+}
+
+async function* joinPartitions(
+  outers: AsyncIterable<Columns>,
+  inner: Spilled,
+  deps: HashJoinDeps,
+  run: Run,
+): AnyBatches {
+  const { file, lists, seed } = inner.partitions;
+  const divided = new Partitions(keyRegisters(deps), run, deps.nodeId, { seed });
   try {
-    for await (const { batch, keys } of outers) {
-      const first = position;
-      for (const rows of rowsOf(batch, run)) {
-        const keyAt = (at: number, context: EvaluationContext): ValueKey =>
-          valuesKey(
-            keys.map((key) => key.at(at - first)),
-            context,
-          );
-        await byKey.add(
-          await mapRows(rows, run, (row, context, i) => ({
-            row,
-            keys: [keyAt(position + i, context), position + i],
-          })),
-        );
-        position += rows.length;
-      }
+    for await (const batch of outers) await divided.add(batch);
+    await divided.flush();
+    for (const [n, blocks] of divided.lists.entries()) {
+      if (blocks.length === 0) continue;
+      const readOuters = (): AsyncIterable<Columns> => divided.file.batches(blocks);
+      const finer = await subdivided(inner, n, deps, run);
+      yield* finer === null
+        ? joinInParts(readOuters, file, lists[n]!, deps, run)
+        : joinPartitions(readOuters(), finer, deps, run);
     }
-    for await (const entries of await byKey.finish())
-      await probe(entries, table, byPosition, deps, run);
-    byKey.close();
-    for await (const entries of await byPosition.finish()) yield entries.map(({ row }) => row);
   } finally {
-    byKey.close();
-    byPosition.close();
+    divided.close();
   }
 }
 
-/** Joins outer entries, whose keys are the join key and the input position, and adds the results to `joined`. */
-async function probe(
-  outers: readonly Entry[],
-  { rows, index }: SortedTable,
-  joined: ExternalSorter,
+/** Divides a partition further if it is too large for the memory, or for being read once for each run of a subquery. */
+async function subdivided(
+  { partitions: { file, lists }, parts }: Spilled,
+  n: number,
   deps: HashJoinDeps,
   run: Run,
-): Promise<void> {
-  const [registers, test] = [deps.registers(), testOf(deps.conditions)];
-  const out: Entry[] = [];
-  // The first inner row whose key is not below the current one.
-  let start = 0;
-  // The number of blocks that begin below the current key.
-  let before = 0;
-  for (const { row: outer, keys } of outers) {
-    const [key, position] = keys as [Value, number];
-    if (before < index.length && compareValues(index[before]!.key, key) < 0)
-      before = countWhile(index, (block) => compareValues(block.key, key) < 0);
-    if (before > 0) start = Math.max(start, index[before - 1]!.position);
-    for (let at = start; at < rows.length; at++) {
-      const inner = rows.at(at) ?? (await rows.load(at));
-      const order = compareValues(inner[0]!, key);
-      if (order > 0) break;
-      if (order < 0) {
-        start = at + 1;
-        continue;
-      }
-      const row = outer.slice();
-      for (let w = 0; w < registers.length; w++) row[registers[w]!] = inner[w + 1]!;
-      const passes = test === undefined || (await run.evaluate((context) => test(row, context)));
-      if (passes) out.push({ row, keys: [position] });
-      else run.counters.filtered++;
-      if (out.length >= 256) await joined.add(out.splice(0));
-      if (run.pausable.work(4)) await run.pause();
-    }
+): Promise<Spilled | null> {
+  const sizes = lists.map((blocks) =>
+    blocks.reduce((sum, { bytes, rows }) => sum + 2 * bytes + 80 * rows, 0),
+  );
+  const isLarge = parts.has(n)
+    ? sizes[n]! > 2 * run.memory.blockBytes
+    : !run.memory.fits(0, sizes[n]!);
+  let finer = parts.get(n) ?? null;
+  if (finer === null && isLarge && sizes[n]! < 0.75 * sizes.reduce((a, b) => a + b)) {
+    const partitions = new Partitions(keyRegisters(deps), run, deps.nodeId, { file });
+    for await (const batch of file.batches(lists[n]!)) await partitions.add(batch);
+    await partitions.flush();
+    finer = { partitions, parts: new Map() };
   }
-  await joined.add(out);
+  parts.set(n, finer);
+  return finer;
+}
+
+/** Builds a table of as many blocks as fit, and reads the outer rows once for each table. */
+async function* joinInParts(
+  readOuters: () => AsyncIterable<Columns>,
+  file: BatchFile,
+  blocks: readonly Block[],
+  deps: HashJoinDeps,
+  run: Run,
+): AnyBatches {
+  const keys = keyRegisters(deps);
+  const held = new HeldMemory(run.memory);
+  try {
+    for (let next = 0; next < blocks.length; held.release()) {
+      const builder = new TableBuilder(deps, run);
+      for (let fits = true; fits && next < blocks.length;)
+        fits = held.tryCharge(await builder.add(await file.read(blocks[next++]!)));
+      const table = await builder.finish();
+      for await (const outer of readOuters())
+        yield* probeTable(
+          { batch: outer.without(keys), vectors: keys.map((key) => outer.column(key)) },
+          table,
+          deps,
+          run,
+        );
+    }
+  } finally {
+    held.release();
+  }
 }

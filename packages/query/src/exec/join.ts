@@ -13,8 +13,8 @@ export interface JoinDeps {
   readonly register: number;
   /** A register for the position of a row in its input batch. */
   readonly position: number;
-  /** Whether the inner join should get as many outer rows in one stream as fit into memory. */
-  readonly opensOnce: boolean;
+  /** The inner join gets up to this many outer rows in one stream, if they fit into memory. */
+  readonly readAheadRows: number;
 }
 
 /**
@@ -41,7 +41,7 @@ async function* joinRows(input: AnyBatches, deps: JoinDeps, run: Run, origin: Or
   const ahead = new ReadAhead(input, new HeldMemory(run.memory));
   try {
     for (;;) {
-      await ahead.fill(deps.opensOnce ? gatheredRowsMax : 0);
+      await ahead.fill(Math.min(deps.readAheadRows, gatheredRowsMax));
       const batches = ahead.take();
       if (batches.length === 0) return;
       const isSmall =

@@ -1,7 +1,7 @@
 import { themisError } from '@themisdb/protocol';
 import { isNumber, type Value } from '@themisdb/base';
 import type { Evaluate } from '../runtime/contract.ts';
-import type { Batches, Operator, Origin, Run } from './operator.ts';
+import type { AnyBatches, ColumnOperator, Origin, Run } from './operator.ts';
 
 export interface LimitDeps {
   readonly offset: Evaluate | undefined;
@@ -13,15 +13,21 @@ export interface LimitDeps {
 }
 
 /** LIMIT: skips `offset` rows, emits the next `count` rows, and then closes its input. */
-export function makeLimit(nodeId: number, deps: LimitDeps): Operator {
+export function makeLimit(nodeId: number, deps: LimitDeps): ColumnOperator {
   return {
     nodeId,
+    columns: 'passes',
     open: (input, run, origin) => limitRows(input, deps, run, origin),
     mapRow: deps.keepsFirst === true ? (row) => row : undefined,
   };
 }
 
-async function* limitRows(input: Batches, deps: LimitDeps, run: Run, origin: Origin): Batches {
+async function* limitRows(
+  input: AnyBatches,
+  deps: LimitDeps,
+  run: Run,
+  origin: Origin,
+): AnyBatches {
   const offset = deps.offset === undefined ? 0 : await limitValue(deps.offset, origin, run);
   const end = offset + (await limitValue(deps.count, origin, run));
   let position = 0;

@@ -8,7 +8,7 @@ import { makeHashJoin } from './hash-join.ts';
 import { entryScan, recordScan, type IndexScanDeps } from './index-scan.ts';
 import { kindScan } from './kind-scan.ts';
 import type { Layout } from './layout.ts';
-import type { AnyOperator, Operator } from './operator.ts';
+import type { AnyOperator, ColumnOperator, Operator } from './operator.ts';
 import { pointsScan } from './points-scan.ts';
 import { makePrimaryScan } from './primary-scan.ts';
 import { entryReader, recordReader, type Field } from './read-record.ts';
@@ -31,6 +31,14 @@ export interface LoweringTools {
   readonly layout: Layout;
   readonly catalog: Catalog;
   readonly indexKinds: readonly PlannedIndexKind[];
+  /** The ids of the plan nodes that may emit their rows in any order. */
+  readonly unordered: ReadonlySet<number>;
+  /** Prepares a full scan for running where its shards are, if it can. `keys` are those of the join that it serves. */
+  remoteScan(
+    scan: ScanNode,
+    fields: readonly Field[],
+    keys: readonly Expression[],
+  ): (() => ColumnOperator) | undefined;
   compile(expression: Expression): Evaluate;
   calculate(expression: Expression): Calculation;
   maybe(expression: Expression | undefined): Evaluate | undefined;
@@ -75,6 +83,7 @@ function scanOf(
   fields: readonly Field[],
   lowering: LoweringTools,
   keys: readonly number[] = [],
+  keyValues: readonly Expression[] = [],
 ): AnyOperator {
   const { layout } = lowering;
   const { collection, firstRows, isFirstMatch } = node;
@@ -102,6 +111,7 @@ function scanOf(
       fields,
       conditions,
       byRecords,
+      remote: lowering.remoteScan(node, fields, keyValues),
       position: layout.allocate(),
       isRead,
     }) ?? byRecords
@@ -272,6 +282,17 @@ function indexParts(node: ScanNode, access: IndexAccess, lowering: LoweringTools
   };
 }
 
+/** Returns how many outer rows a join reads before it hashes. In a query that may end early, the scan has to be worth that. */
+export function readAheadRowsOf(
+  { access, collectionRows = 0 }: ScanNode,
+  isConsumed: boolean,
+): number {
+  return access.type === 'hash' &&
+    (isConsumed || (access.build.type === 'full' && collectionRows >= 1000))
+    ? collectionRows / 2
+    : 0;
+}
+
 /** @param planned The join by lookups that the planner chose instead, if it did. */
 function lowerHashJoin(
   node: ScanNode,
@@ -297,7 +318,14 @@ function lowerHashJoin(
     firstRows: undefined,
     isFirstMatch: undefined,
   };
-  const build = scanOf(inner, open, fields, lowering, keyRegisters);
+  const build = scanOf(
+    inner,
+    open,
+    fields,
+    lowering,
+    keyRegisters,
+    access.keys.map((key) => key.inner),
+  );
   let registers: readonly number[] | undefined;
   const byHash = makeHashJoin({
     nodeId: node.id,
@@ -305,7 +333,9 @@ function lowerHashJoin(
     registers: () => (registers ??= all.filter(layout.isRead)),
     innerKeys,
     outerKeys,
-    readAheadRows: isConsumed || access.isReduced === true ? collectionRows / 2 : 0,
+    ignoresOrder: lowering.unordered.has(node.id),
+    position: layout.allocate(),
+    readAheadRows: readAheadRowsOf(node, isConsumed),
     conditions: node.filters.map((filter) => lowering.calculate(filter)),
   });
   if (byLookup === undefined) return byHash;

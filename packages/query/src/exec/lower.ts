@@ -1,5 +1,6 @@
-import { assert, type Value } from '@themisdb/base';
+import type { Value } from '@themisdb/base';
 import type { Catalog, WriteIntent } from '@themisdb/storage';
+import { canRunOnShard, isEachMovable } from '../optimizer/rules/gather-from-shards.ts';
 import type { Expression, FunctionCall } from '../plan/expression.ts';
 import { compileCode } from '../expression/index.ts';
 import type { Evaluate } from '../runtime/contract.ts';
@@ -13,18 +14,19 @@ import type {
   Plan,
   PlanNode,
   ReturnNode,
+  ScanNode,
   SubqueryNode,
 } from '../plan/node.ts';
 import { variablesOf, variablesOfPipeline } from '../plan/variables.ts';
 import { makeAnalysis } from './analysis/analyse.ts';
 import type { Chain } from './chain.ts';
-import { makeCountCollect, makeHashCollect, makeSortedCollect } from './collect.ts';
+import { makeCountCollect, makeCollect } from './collect.ts';
 import { makeCount } from './count.ts';
 import { makeEnumerate, makeRangeEnumerate } from './enumerate.ts';
 import { makeFilter, testOf, type Test } from './filter.ts';
 import { pipelineValue, type Fragment, type FragmentProgram } from './fragment.ts';
-import { makeGather, readerOf } from './gather.ts';
-import type { CollectDeps } from './group.ts';
+import { type GatherDeps, makeGather, readerOf } from './gather.ts';
+import type { CollectDeps } from './groups.ts';
 import { Layout } from './layout.ts';
 import { makeLet, makeAwaitingLet } from './let.ts';
 import { makeAnalytic } from './analytic.ts';
@@ -37,17 +39,26 @@ import {
 } from './derived.ts';
 import { makeHashJoin } from './hash-join.ts';
 import { makeJoin } from './join.ts';
+import type { Field } from './read-record.ts';
 import { makeScan } from './scan.ts';
 import { compileSetCall } from '../expression/typed-call.ts';
 import { makeLimit } from './limit.ts';
 import { makeLookup } from './lookup.ts';
-import { lowerScan, recordOf, type LoweringTools } from './lower-scan.ts';
+import { type LoweringTools, lowerScan, readAheadRowsOf, recordOf } from './lower-scan.ts';
 import { lowerPathSearch, lowerTraversal } from './traversal/lower.ts';
 import { makeMaterialize } from './materialize.ts';
 import { isPlainTarget, makeModify } from './modify.ts';
-import type { AnyOperator, Batches, Operator, Origin, Row, Run } from './operator.ts';
+import type {
+  AnyOperator,
+  Batches,
+  ColumnOperator,
+  Operator,
+  Origin,
+  Row,
+  Run,
+} from './operator.ts';
 import { makeDistinct } from './return.ts';
-import { makeSort, makeTopSort } from './sort.ts';
+import { makeSort } from './sort.ts';
 import { asStatement } from './statement-writes.ts';
 import { makeSubquery, type SubqueryDeps } from './subquery.ts';
 import { makeUpsert } from './upsert.ts';
@@ -93,14 +104,21 @@ export function lowerPlan(plan: Plan, schema: Schema): Program {
 export function lowerFragment(
   body: Pipeline,
   inputNames: readonly string[],
-  { position, variables, projections }: Pick<Fragment, 'position' | 'variables' | 'projections'>,
+  {
+    position,
+    variables,
+    projections,
+    keys,
+    isConsumed,
+  }: Pick<Fragment, 'position' | 'variables' | 'projections' | 'keys' | 'isConsumed'>,
   schema: Schema,
 ): FragmentProgram {
   const lowering = new Lowering(schema);
+  lowering.ownScan = body[0];
   const { layout } = lowering;
   const inputs = inputNames.map((name) => layout.declare(name));
   const positionRegister = layout.declare(position);
-  const chain = lowering.chain(body);
+  const chain = lowering.chain(body, isConsumed);
   const outputs = [
     ...variables.map((name) => layout.register(name)!),
     ...projections.map(({ variable, steps }) => layout.projection(variable, steps)!),
@@ -112,12 +130,15 @@ export function lowerFragment(
     row[positionRegister] = 0;
     return row;
   };
-  return { chain, firstRow, outputs };
+  return { chain, firstRow, outputs, keys: keys.map((name) => layout.register(name)!) };
 }
 
 class Lowering implements LoweringTools {
   readonly layout: Layout = new Layout();
   readonly joinableSubqueries: number[] = [];
+  readonly unordered = new Set<number>();
+  /** The first node of a fragment, which must not be sent on. */
+  ownScan: PlanNode | undefined;
   readonly catalog: Catalog;
   readonly indexKinds: Schema['indexKinds'];
   readonly #write: WriteByKey | undefined;
@@ -133,6 +154,7 @@ class Lowering implements LoweringTools {
     const operators: AnyOperator[] = [];
     let result: number | undefined;
     const consumed = consumedIn(pipeline, isConsumed);
+    for (const { id } of unorderedIn(pipeline)) this.unordered.add(id);
     for (const [i, node] of pipeline.entries()) {
       if (node.type === 'return') {
         const lowered = this.#lowerReturn(node);
@@ -169,7 +191,7 @@ class Lowering implements LoweringTools {
     const result = this.layout.allocate();
     return {
       operator: node.distinct
-        ? makeDistinct(node.id, result, input.value)
+        ? makeDistinct(node.id, result, input)
         : makeLet(node.id, result, input),
       result,
     };
@@ -186,7 +208,7 @@ class Lowering implements LoweringTools {
           node === this.#write?.scan ? this.#write : undefined,
         );
       case 'gather':
-        return this.#lowerGather(node);
+        return this.#lowerGather(node, isConsumed);
       case 'enumerate': {
         const { list } = node;
         if (list.type === 'Range') {
@@ -194,10 +216,10 @@ class Lowering implements LoweringTools {
           const to = this.compile(list.to);
           return makeRangeEnumerate(node.id, layout.declare(node.variable), from, to);
         }
-        const value = this.compile(list);
+        const value = this.calculate(list);
         const register = layout.declare(node.variable);
         if (node.isSpooled !== true) return makeEnumerate(node.id, register, value);
-        const [source, reader] = [spoolSource(value), valueReader(register)];
+        const [source, reader] = [spoolSource(value.value), valueReader(register)];
         return makeScan(node.id, { source, reader, test: undefined, limit: undefined });
       }
       case 'analysis': {
@@ -231,13 +253,12 @@ class Lowering implements LoweringTools {
       case 'join': {
         const chain = this.chain(node.body, isConsumed);
         const registers = { register: layout.declare(node.variable), position: layout.allocate() };
-        const opensOnce =
-          isConsumed ||
-          node.body.some(
-            (each) =>
-              each.type === 'scan' && each.access.type === 'hash' && each.access.isReduced === true,
-          );
-        return makeJoin({ nodeId: node.id, kind: node.kind, chain, opensOnce, ...registers });
+        const readAheadRows = isConsumed
+          ? Infinity
+          : Math.max(
+              ...node.body.map((each) => (each.type === 'scan' ? readAheadRowsOf(each, false) : 0)),
+            );
+        return makeJoin({ nodeId: node.id, kind: node.kind, chain, readAheadRows, ...registers });
       }
       case 'function-scan': {
         const compile = (operand: Expression): Evaluate => this.compile(operand);
@@ -298,9 +319,12 @@ class Lowering implements LoweringTools {
             input: this.calculate(reference(node.tieBreaker, node.keys[0]!.expression.span)),
             descending: false,
           });
-        return node.top === undefined
-          ? makeSort(node.id, keys)
-          : makeTopSort(node.id, keys, this.compile(node.top), node.presorted);
+        return makeSort({
+          nodeId: node.id,
+          keys,
+          top: this.maybe(node.top),
+          presorted: node.presorted ?? 0,
+        });
       }
       case 'limit': {
         const { fullCount } = node;
@@ -384,21 +408,68 @@ class Lowering implements LoweringTools {
       registers: () => [register],
       conditions: [],
       readAheadRows: 0,
+      ignoresOrder: this.unordered.has(nodeId),
+      position: this.layout.allocate(),
       innerKeys: keys.map(({ inner }) => this.calculate(inner)),
       outerKeys: keys.map(({ outer }) => this.calculate(outer)),
     });
   }
 
-  #lowerGather(node: GatherNode): Operator {
-    const { layout, catalog, indexKinds } = this;
-    const { body, position, variables, projections } = node;
-    const names = [...variablesOfPipeline(body)];
-    const inputs = names.map((name) => ({ name, read: readerOf(layout, name) }));
+  #lowerGather(node: GatherNode, isConsumed: boolean): ColumnOperator {
+    const { layout } = this;
+    const inputs = this.#inputsOf(node.body);
     const registers = [
-      ...variables.map((name) => layout.declare(name)),
-      ...projections.map(({ variable, steps }) => layout.declareProjection(variable, steps)),
-      layout.declare(position),
+      ...node.variables.map((name) => layout.declare(name)),
+      ...node.projections.map(({ variable, steps }) => layout.declareProjection(variable, steps)),
+      layout.declare(node.position),
     ];
+    return this.#gather({ ...node, keys: [], isConsumed }, inputs, registers);
+  }
+
+  remoteScan(
+    scan: ScanNode,
+    fields: readonly Field[],
+    joinKeys: readonly Expression[],
+  ): (() => ColumnOperator) | undefined {
+    const { id, collection, variable } = scan;
+    const keys = joinKeys.map((_, k) => `#key${k}`);
+    // The caller measures the scan.
+    const body: Pipeline = [
+      { ...scan, id: -1, covered: [] },
+      ...joinKeys.map((value, k) => ({ type: 'let' as const, id: -1, variable: keys[k]!, value })),
+    ];
+    if (
+      scan === this.ownScan ||
+      scan.output.document !== 'none' ||
+      !canRunOnShard(scan) ||
+      !body.every(isEachMovable)
+    )
+      return undefined;
+    const [inputs, position] = [this.#inputsOf(body), '#position'];
+    const projections = fields.map(({ steps }) => ({ variable, steps }));
+    return () =>
+      this.#gather(
+        { id, collection, body, position, variables: [], projections, keys, isConsumed: true },
+        inputs,
+        fields.map(({ register }) => register),
+      );
+  }
+
+  #inputsOf(body: Pipeline): GatherDeps['inputs'] {
+    return [...variablesOfPipeline(body)].map((name) => ({
+      name,
+      read: readerOf(this.layout, name),
+    }));
+  }
+
+  #gather(
+    node: Omit<GatherNode, 'type' | 'shards'> & Pick<Fragment, 'keys' | 'isConsumed'>,
+    inputs: GatherDeps['inputs'],
+    registers: readonly number[],
+  ): ColumnOperator {
+    const { catalog, indexKinds } = this;
+    const { body, position, variables, projections, keys, isConsumed } = node;
+    const names = inputs.map(({ name }) => name);
     const [scan, ...joins] = body.filter((each) => each.type === 'scan');
     const last = body.findLast(({ type }) => type !== 'materialize')!;
     let local: FragmentProgram | undefined;
@@ -412,6 +483,8 @@ class Lowering implements LoweringTools {
       position,
       variables,
       projections,
+      keys,
+      isConsumed,
       inputs,
       registers,
       isInScanOrder: last.type !== 'collect' && last.type !== 'sort',
@@ -432,31 +505,39 @@ class Lowering implements LoweringTools {
 
   #lowerCollect(node: CollectNode): AnyOperator {
     const { layout } = this;
+    const { id: nodeId, into, count, stage, fixedGroups, method } = node;
+    if (method === 'count') return makeCountCollect(nodeId, layout.declare(count!));
     // Compile all expressions before declaring the new variables, because they are evaluated on the
     // input rows.
     const values = node.groups.map((group) => this.calculate(group.value));
-    const intoValue = this.maybe(node.into?.value);
-    const aggregates = this.#aggregates(node);
-    const count = node.count === undefined ? undefined : layout.declare(node.count);
-    const { stage } = node;
-    if (node.method === 'count') {
-      assert(count !== undefined, 'counting has a variable to put the count into');
-      return makeCountCollect(node.id, count);
-    }
-    const deps: CollectDeps = {
-      nodeId: node.id,
-      groups: node.groups.map((group, i) => ({
-        register: layout.declare(group.variable),
-        input: values[i]!,
-      })),
-      fixedGroups: node.fixedGroups,
+    const counted: Expression = { type: 'Number', value: 1, span: { start: 0, end: 0 } };
+    const all = [...node.aggregates];
+    if (into !== undefined)
+      all.push({ variable: into.variable, function: 'PUSH', argument: into.value });
+    if (count !== undefined)
+      all.push({
+        variable: count,
+        function: 'COUNT',
+        argument: stage === 'whole' ? reference(count, counted.span) : counted,
+      });
+    const aggregates = this.#aggregates({ aggregates: all }).map((code, i) => ({
+      ...code,
+      isPlain: code.isPlain || i >= node.aggregates.length,
+    }));
+    const groups = node.groups.map((group, i) => ({
+      register: layout.declare(group.variable),
+      input: values[i]!,
+    }));
+    const ordered = node.ordered && !this.unordered.has(nodeId);
+    return makeCollect({
+      nodeId,
+      groups,
+      fixedGroups,
       aggregates,
-      into: node.into && { register: layout.declare(node.into.variable), value: intoValue! },
-      count,
-      ordered: node.ordered,
+      ordered,
+      isGrouped: method === 'sorted',
       stage,
-    };
-    return node.method === 'sorted' ? makeSortedCollect(deps) : makeHashCollect(deps);
+    });
   }
 
   #aggregates(node: Pick<CollectNode, 'aggregates'>): CollectDeps['aggregates'] {
@@ -502,4 +583,22 @@ function consumedIn(pipeline: Pipeline, isResultConsumed: boolean): boolean[] {
       return own;
     })
     .reverse();
+}
+
+/** Returns the nodes whose rows end in aggregates to which their order does not matter. */
+function unorderedIn(pipeline: Pipeline): PlanNode[] {
+  let isIgnored = false;
+  return pipeline.toReversed().filter((node) => {
+    const own = isIgnored;
+    if (node.type === 'collect')
+      isIgnored =
+        node.method !== 'sorted' &&
+        node.into === undefined &&
+        node.aggregates.every(
+          ({ function: name }) =>
+            /^(COUNT\w*|SUM|AVG|MIN|MAX)$/.test(name) || growthOf(name).isPlain,
+        );
+    else isIgnored &&= ['filter', 'let', 'scan', 'join', 'enumerate'].includes(node.type);
+    return own;
+  });
 }

@@ -35,6 +35,6 @@ export function recordValue(record: StoredRecord): Value {
 /** The estimated size of a record, without its encoded document. */
 export const recordBytes = 512;
 
-export function isRecord(value: object): value is StoredRecord {
-  return typeof (value as Partial<StoredRecord>).readPaths === 'function';
+export function isRecord(value: unknown): value is StoredRecord {
+  return typeof (value as Partial<StoredRecord> | null)?.readPaths === 'function';
 }

@@ -138,6 +138,14 @@ export class HeldMemory {
     return true;
   }
 
+  /** Returns how many of some rows may be added before the memory is checked again. Each can take `rowBytes`. */
+  rowsAtOnce(rows: number, rowBytes: number): number {
+    let count = rows;
+    while (count > 1 && count * rowBytes > this.#meter.blockBytes && !this.fits(count * rowBytes))
+      count >>= 1;
+    return count;
+  }
+
   /** Releases everything, or the given part of it. */
   release(bytes: number = this.#bytes): void {
     const whole = Math.round(bytes);

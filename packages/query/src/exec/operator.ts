@@ -25,7 +25,7 @@ import type { GraphReads, ShardWork } from '../contract/query-engine.ts';
  * - **Early termination**: a consumer that needs no more rows calls `return()`, as `break` in `for await` does. The
  *   operator then closes its input and releases its resources in `finally`.
  * - **Memory** held across batches is charged to `run.memory`, and released when it is no longer needed. Rows
- *   that accumulate go into a `Spool` or an `ExternalSorter`, which move them to disk when memory is short.
+ *   that accumulate go into a `Spool` or a `Sorter`, which move them to disk when memory is short.
  * - **Reuse**: `open` may be called many times, even while earlier streams are open (a subquery is opened once per
  *   outer row). All state belongs to the stream, not to the operator.
  */
@@ -48,6 +48,8 @@ export interface Operator {
  */
 export interface Origin {
   row: Row;
+  /** For the inner side of a hash join: returns a `BloomFilter` of the keys that it needs, as a value. */
+  readonly wantedKeys?: () => Promise<Value>;
 }
 
 /** An operator that also takes batches of columns. A chain converts them to rows for all other operators. */

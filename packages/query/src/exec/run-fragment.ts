@@ -1,13 +1,20 @@
 import { objectFrom, type Env, type Value, type ValueObject } from '@themisdb/base';
+import { Columns } from '@themisdb/columnar';
 import type { PlannedIndexKind } from '@themisdb/models';
-import type { FragmentSources, Transaction } from '@themisdb/storage';
-import { valueBytes } from '../runtime/value-bytes.ts';
-import { openChain, openColumns, streamOf } from './chain.ts';
-import { pipelineOf, type Fragment, type FragmentSummary } from './fragment.ts';
+import type { FragmentOutput, FragmentSources, Transaction } from '@themisdb/storage';
+import { asColumns, columnRowsMax, keptBytes } from './batches.ts';
+import { openColumns, streamOf } from './chain.ts';
+import {
+  type Fragment,
+  type FragmentProgram,
+  type FragmentSummary,
+  pipelineOf,
+} from './fragment.ts';
 import { lowerFragment } from './lower.ts';
-import type { AnyOperator, ColumnOperator, Row, Run } from './operator.ts';
+import type { AnyBatches, AnyOperator, ColumnOperator, Run } from './operator.ts';
 import { Profiler } from './profile.ts';
 import { Execution, type ExecutionOptions } from './run.ts';
+import { BloomFilter } from './vectors/bloom-filter.ts';
 
 export interface FragmentServices extends Pick<
   ExecutionOptions,
@@ -20,20 +27,19 @@ export interface FragmentServices extends Pick<
 }
 
 const batchRows = 1000;
-/** A batch is sent when it reaches this row count, this size or this age. */
-const sentRows = 1000;
+/** A batch is sent when it reaches this size or this age. */
 const sentBytes = 256 * 1024;
 const sentAfterMs = 50;
 
 /**
- * Runs a fragment for the coordinating node. Yields batches of rows and finally a `FragmentSummary`. An empty batch is
+ * Runs a fragment for the coordinating node. Yields vectors and finally a `FragmentSummary`. A batch without any is
  * a heartbeat that lets the coordinator check its deadline.
  */
 export async function* runFragment(
   { parts, joins: transaction }: FragmentSources,
   given: Value,
   services: FragmentServices,
-): AsyncGenerator<Value, void> {
+): AsyncGenerator<FragmentOutput, void> {
   const { clock, timers } = services.env;
   const startMs = clock.monotonicMs();
   const fragment = fragmentOf(given as ValueObject);
@@ -66,12 +72,20 @@ export async function* runFragment(
     clock,
     scanned,
   });
-  const batches = openChain(
-    { ...chain, operators: chain.operators.with(0, scan) },
-    program.firstRow(Object.values(fragment.inputs)),
+  const row = program.firstRow(Object.values(fragment.inputs));
+  const batches = outputsOf(
+    openColumns(
+      { ...chain, operators: chain.operators.with(0, scan) },
+      streamOf([row]),
+      execution,
+      { row },
+      false,
+    ),
+    program,
+    fragment,
     execution,
   );
-  const summarize = (): Value => {
+  const summarize = (): FragmentOutput => {
     const { scannedFull, scannedIndex, filtered, spilledBytes } = execution.counters;
     const summary: FragmentSummary = {
       scannedFull,
@@ -82,12 +96,12 @@ export async function* runFragment(
       nodes: execution.profiler?.summary() ?? [],
       warnings: execution.warnings.map(({ code, message }) => objectFrom({ code, message })),
     } as unknown as FragmentSummary;
-    return objectFrom({ ...summary } as unknown as ValueObject);
+    return { message: objectFrom({ ...summary } as unknown as ValueObject) };
   };
   const mayEndEarly =
     body[0]?.type === 'scan' && (body[0].firstRows ?? body[0].limit) !== undefined;
   const out = new Outbox(clock);
-  const flush = (): Value[] =>
+  const flush = (): FragmentOutput[] =>
     mayEndEarly || fragment.isProfiled ? [summarize(), out.take()] : [out.take()];
   let next = batches.next();
   try {
@@ -97,8 +111,8 @@ export async function* runFragment(
       if (done === true) break;
       next = batches.next();
       next.catch(() => undefined);
-      for (const each of batch) out.add(outputs.map((register) => each[register]!));
-      if (out.isDue) yield* flush();
+      out.add(batch);
+      if (out.isDue || (mayEndEarly && out.rows >= batchRows)) yield* flush();
     }
     yield* flush();
     yield summarize();
@@ -108,6 +122,35 @@ export async function* runFragment(
     await batches.return?.();
     execution.close();
     services.scheduler.end();
+  }
+}
+
+/** Yields the output columns of the wanted rows, in parts that fit into a message. */
+async function* outputsOf(
+  input: AnyBatches,
+  { keys, outputs }: FragmentProgram,
+  { wantedKeys }: Fragment,
+  run: Run,
+): AsyncIterableIterator<Columns> {
+  const filter = wantedKeys === null ? undefined : BloomFilter.from(wantedKeys);
+  for await (const batch of input) {
+    const all = asColumns(batch);
+    const rows =
+      filter === undefined
+        ? all
+        : all.select(
+            await filter.passing(
+              keys.map((key) => all.column(key)),
+              all.length,
+              run,
+            ),
+          );
+    const out = Columns.ofVectors(
+      outputs.map((register) => rows.column(register)),
+      rows.length,
+    );
+    const step = Math.ceil((4 * sentBytes * out.length) / keptBytes(out));
+    for (let start = 0; start < out.length; start += step) yield out.slice(start, start + step);
   }
 }
 
@@ -180,8 +223,9 @@ async function isLate(next: Promise<unknown>, timers: Env['timers']): Promise<bo
 }
 
 class Outbox {
+  rows = 0;
   readonly #clock: Env['clock'];
-  #rows: Row[] = [];
+  readonly #parts: Columns[] = [];
   #bytes = 0;
   #sinceMs: number;
 
@@ -191,24 +235,23 @@ class Outbox {
   }
 
   get isDue(): boolean {
-    const { length } = this.#rows;
     return (
-      length >= sentRows ||
+      this.rows >= columnRowsMax / 2 ||
       this.#bytes >= sentBytes ||
       this.#clock.monotonicMs() - this.#sinceMs >= sentAfterMs
     );
   }
 
-  add(row: Row): void {
-    this.#rows.push(row);
-    for (const value of row) this.#bytes += valueBytes(value);
+  add(part: Columns): void {
+    this.#parts.push(part);
+    this.rows += part.length;
+    this.#bytes += keptBytes(part);
   }
 
-  take(): Value {
-    const rows = this.#rows;
-    this.#rows = [];
-    this.#bytes = 0;
+  take(): FragmentOutput {
+    const all = this.rows === 0 ? undefined : Columns.concat(this.#parts.splice(0));
+    this.rows = this.#bytes = 0;
     this.#sinceMs = this.#clock.monotonicMs();
-    return rows;
+    return { vectors: all?.registers.map((register) => all.column(register)) ?? [] };
   }
 }

@@ -3,7 +3,7 @@ import { themisError } from '@themisdb/protocol';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { toInteger } from '../runtime/convert.ts';
 import { add, subtract } from '../runtime/exact.ts';
-import type { AggregateCode } from './group.ts';
+import type { AggregateCode } from './aggregate-code.ts';
 import { finite } from '../functions/define.ts';
 import { functionTable, type Accumulator } from '../functions/index.ts';
 import { HeldMemory } from './memory.ts';

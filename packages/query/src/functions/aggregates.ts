@@ -4,7 +4,7 @@ import { add, divide } from '../runtime/exact.ts';
 import { KeySet } from '../runtime/key-table.ts';
 import { sortInSteps } from '../runtime/merge-sort.ts';
 import { settle } from '../runtime/steps.ts';
-import { valueKey, type ValueKey } from '../runtime/value-key.ts';
+import { valueKey } from '../runtime/value-key.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import { bitOperand } from './bit.ts';
 import { finite } from './define.ts';
@@ -32,8 +32,6 @@ export interface Accumulator {
   merge(partial: Value): void;
   /** The estimated bytes that it holds beyond its fixed size. */
   readonly bytes: number;
-  /** Whether a value with this key was added. Only the aggregates over distinct values can tell. */
-  has?(key: ValueKey): boolean;
 }
 
 class Count implements Accumulator {
@@ -256,9 +254,7 @@ class Distinct implements Accumulator {
   get bytes(): number {
     return this.#bytes;
   }
-  has(key: ValueKey): boolean {
-    return this.#seen.has(key);
-  }
+
   add(value: Value): void {
     const key = valueKey(value);
     if (this.#seen.has(key)) return;

@@ -92,7 +92,7 @@ export type SortedInput = readonly [
 ];
 
 /** Compares the keys of ORDER BY. */
-export function compareOrder(
+function compareOrder(
   a: readonly Value[],
   b: readonly Value[],
   descending: readonly boolean[],

@@ -58,7 +58,7 @@ export function buildCost(rows: number): number {
   return rows * (rows < largeRowsMin ? costs.hash : 1.5);
 }
 
-/** Whether a hash join should read its outer rows first. See `HashAccess.isReduced`. */
+/** Whether a hash join is likely to see all its outer rows first, and to keep only the inner rows with their keys. */
 export function mayReduce(outerRows: number, innerRows: number, repeats: number): boolean {
   return repeats <= 1 && innerRows >= 1000 && outerRows < Math.min(innerRows / 2, 50_000);
 }

@@ -254,8 +254,7 @@ export interface HashAccess {
   /** Conditions on the inner variable only, evaluated while building the table. */
   readonly buildFilters: readonly Expression[];
   readonly keys: readonly { readonly inner: Expression; readonly outer: Expression }[];
-  /** Whether the outer rows are read first, so that the table needs only the rows with their keys. */
-  readonly isReduced?: boolean;
+
   /** If there turn out to be at most `rowsMax` outer rows, each is looked up by this path, and no table is built. */
   readonly lookup?:
     { readonly access: PrimaryAccess | IndexAccess; readonly rowsMax: number } | undefined;

@@ -447,7 +447,11 @@ export class Grouping implements Grouped {
   #countDistinct({ expression, isNullable }: Typed): Expression {
     const count = this.collector.aggregate('COUNT_DISTINCT', expression);
     if (!isNullable) return count;
-    const hasNull = this.collector.aggregate('MAX', isNull(expression));
-    return binary('-', count, form('case', [hasNull, literal(1), literal(0)]));
+    // AQL's arithmetic takes true as 1, and null as 0.
+    return binary(
+      '-',
+      count,
+      this.collector.aggregate('MAX', binary('+', isNull(expression), literal(0))),
+    );
   }
 }

@@ -24,7 +24,7 @@ export const spillQueries: readonly string[] = [
   'FOR d IN docs SORT d.text LIMIT 100, 2500 RETURN d',
   'FOR d IN docs SORT d.many LIMIT 30000 RETURN d',
   'FOR d IN docs COLLECT t = d.text WITH COUNT INTO c RETURN [t, c]',
-  'FOR d IN docs COLLECT m = d.many, f = d.few AGGREGATE s = SUM(d.amount), v = VARIANCE(d.amount), t = MAX(d.text) SORT null RETURN [m, f, s, v, t]',
+  'FOR d IN docs COLLECT m = d.many, f = d.few AGGREGATE s = SUM(d.amount), v = VARIANCE(d.amount), t = MAX(d.text) SORT s RETURN [m, f, s, v, t]',
   'FOR d IN docs COLLECT o = d.odd INTO g = d.n RETURN [o, g]',
   'FOR d IN docs COLLECT m = d.n % 500 AGGREGATE p = PUSH(d.text), u = UNIQUE(d.odd) RETURN [m, p, u]',
   'FOR d IN docs FOR i IN 1..5 COLLECT AGGREGATE c = COUNT_DISTINCT([d.many, i]), s = SUM(d.amount) RETURN [c, ROUND(s * 100)]',

@@ -103,7 +103,8 @@ async function audit(t: Transaction): Promise<string | undefined> {
   if (sum !== accounts * opening) return `the sum is ${sum}`;
   const count = await t.count(collection);
   if (count !== balances.size) return `the count is ${count}, there are ${balances.size}`;
-  const columns = await t.scanColumns(collection, [['balance']]);
+  const scan = await t.scanColumns(collection, [['balance']]);
+  const columns = scan === 'remote' ? undefined : scan;
   const cached: unknown[] = [];
   for await (const { length, vectors } of columns ?? [])
     for (let i = 0; i < length; i++) cached.push(vectors[0]!.at(i));

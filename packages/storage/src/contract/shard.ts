@@ -1,4 +1,5 @@
 import type { Value } from '@themisdb/base';
+import type { Vector } from '@themisdb/columnar';
 import type { TokenRange } from '@themisdb/sharding';
 import type { Transaction } from './transaction.ts';
 
@@ -6,7 +7,10 @@ import type { Transaction } from './transaction.ts';
 export type FragmentRunner = (
   sources: FragmentSources,
   fragment: Value,
-) => AsyncGenerator<Value, void>;
+) => AsyncGenerator<FragmentOutput, void>;
+
+/** Rows as a vector for each column, or a message. */
+export type FragmentOutput = { readonly vectors: readonly Vector[] } | { readonly message: Value };
 
 /** The read-only transactions of a fragment. They all read the snapshot of the query. */
 export interface FragmentSources {

@@ -24,6 +24,7 @@ import type {
 import type { TransactionConstraints } from './constraints.ts';
 import type { Loader, LoadOptions, RunContent } from './loader.ts';
 import type { ColumnPath, ScannedColumns } from './columns.ts';
+import type { FragmentOutput } from './shard.ts';
 
 /** `read committed` requires `TransactionOptions.lockSession`. */
 export type Isolation = 'serializable' | 'snapshot' | 'read committed';
@@ -184,7 +185,7 @@ export interface FragmentReads {
 export interface NodeRows {
   /** The shards that the node scans, in ring order. `name` is like `shard-001`; see `FragmentSources`. */
   readonly shards: readonly { readonly name: string; readonly position: number }[];
-  readonly rows: AsyncGenerator<Value, void>;
+  readonly rows: AsyncGenerator<FragmentOutput, void>;
 }
 
 /** One entry of an index: indexed values in field order, then the stored ones. */
@@ -291,12 +292,13 @@ export interface Transaction {
   scan(collection: CollectionInfo, request?: ScanRequest): AsyncIterableIterator<StoredRecord[]>;
   /**
    * Like `scan` of the whole collection, through the column cache. Resolves with undefined if the caller has to use
-   * `scan`: for a shard on another node, an earlier time, staged writes, or attributes that the server decrypts.
+   * `scan`: for an earlier time, staged writes, or attributes that the server decrypts. With `remote`, some shards are on
+   * other nodes, whose caches `runOnShards` can reach.
    */
   scanColumns(
     collection: CollectionInfo,
     paths: readonly ColumnPath[],
-  ): Promise<AsyncIterable<ScannedColumns<StoredRecord>> | undefined>;
+  ): Promise<AsyncIterable<ScannedColumns<StoredRecord>> | 'remote' | undefined>;
   /** Entries of an index in index order. Not for `asOf` transactions (use `scan`). */
   scanIndex(
     collection: CollectionInfo,

@@ -1,5 +1,6 @@
-import { assert, compareBytes, concatBytes } from '@themisdb/base';
-import { copyWords, scanBlocks, viewOf, type KvBlock, type KvSnapshot } from '@themisdb/kv';
+import { assert, compareBytes, concatBytes, copyWords, viewOf } from '@themisdb/base';
+import { Encoded, type Vector } from '@themisdb/columnar';
+import { scanBlocks, type KvBlock, type KvSnapshot } from '@themisdb/kv';
 import { envelopeBytes } from '../format/envelope.ts';
 import {
   keyBytes,
@@ -9,9 +10,9 @@ import {
   ownerOf,
   type KeyText,
 } from '../format/keys.ts';
-import type { Segment } from './columns/column-cache.ts';
+import type { CachedColumn, Segment } from './columns/column-cache.ts';
 import { clipped, spliced, type ChangedRow, type ColumnRows } from './columns/column-rows.ts';
-import { decodeColumns, type ColumnSource } from './columns/decode-columns.ts';
+import { type ColumnSource, decodeColumns, valueCodec } from './columns/decode-columns.ts';
 import type { ShardState } from './shard-state.ts';
 
 type Range = Pick<ColumnRows, 'gte' | 'lt'>;
@@ -71,8 +72,7 @@ class SegmentScan {
 
   /** Returns undefined if the segment is of no use for this snapshot, or has outgrown its size. */
   async tryRead(segment: Segment): Promise<ColumnRows | undefined> {
-    const { gte, lt, owners, columns } = segment;
-    const count = owners.length / ownerBytes;
+    const { gte, lt, columns, rows: count } = segment;
     const isNewer = segment.index > this.#view.index;
     const stale = isNewer
       ? this.#writtenSince(segment)
@@ -85,15 +85,26 @@ class SegmentScan {
       count > 2 * this.#shard.columns.segmentRows
     )
       return undefined;
-    const missing = this.#sources.filter(({ name }) => !columns.has(name));
+    const isCached = ({ name }: ColumnSource): boolean =>
+      columns.get(name)?.vector !== undefined || columns.get(name)?.extent?.file.isClosed === false;
+    const missing = this.#sources.filter((source) => !isCached(source));
+    const needed = new Set(['', ...this.#sources.filter(isCached).map(({ name }) => name)]);
+    const isUnchanged = stale.length === 0;
     // Storing has to splice all columns, which pays off once many rows are stale or the writes have paused.
     const isStored =
-      !isNewer && (missing.length > 0 || stale.length > (segment.isSettled ? 0 : count / 128));
-    const taken = isStored
-      ? [...columns.values()]
-      : this.#sources.flatMap(({ name }) => columns.get(name) ?? []);
-    const sources = [...taken.map(({ source }) => source), ...missing];
+      !isNewer &&
+      (missing.length > 0 ||
+        stale.length > (segment.isSettled ? 0 : count / 128) ||
+        (isUnchanged && [...needed].some((name) => columns.get(name)!.vector === undefined)));
+    const taken = [...columns].flatMap(([name, column]) =>
+      needed.has(name) || (isStored && column.vector !== undefined) ? { ...column } : [],
+    );
     segment.isSettled = true;
+    for (const column of taken)
+      if ((column.vector ??= await column.extent?.file.tryRead(column.extent)) === undefined)
+        return undefined;
+    const owners = (taken.shift()!.vector as Encoded).data;
+    const sources = [...taken.map(({ source }) => source!), ...missing];
     const changes: ChangedRow[] = [];
     let { recordBytes } = segment;
     while (stale.length > 0) {
@@ -106,7 +117,7 @@ class SegmentScan {
       }
     }
     let rows = spliced(
-      { gte, lt, owners, vectors: taken.map(({ vector }) => vector) },
+      { gte, lt, owners, vectors: taken.map(({ vector }) => vector!) },
       sources,
       changes,
     );
@@ -117,7 +128,7 @@ class SegmentScan {
       assert(more.owners.length === rows.owners.length, 'a segment has the rows of its snapshot');
       rows = { ...rows, vectors: [...rows.vectors, ...more.vectors] };
     }
-    if (isStored) this.#store(rows, sources, recordBytes);
+    if (isStored) await this.#store(rows, sources, recordBytes, isUnchanged ? segment : undefined);
     return {
       ...rows,
       vectors: this.#sources.map(
@@ -131,9 +142,9 @@ class SegmentScan {
     const blocks: KvBlock[] = [];
     const size = { rows: 0, bytes: 0 };
     let { gte } = gap;
-    const finish = (lt: Uint8Array): ColumnRows => {
+    const finish = async (lt: Uint8Array): Promise<ColumnRows> => {
       const rows = decodeRows({ gte, lt }, blocks.splice(0), this.#sources);
-      this.#store(rows, this.#sources, size.bytes);
+      await this.#store(rows, this.#sources, size.bytes);
       [gte, size.rows, size.bytes] = [lt, 0, 0];
       return rows;
     };
@@ -155,28 +166,37 @@ class SegmentScan {
     return this.#shard.recent.keysSince({ gte: keyText(gte), lt: keyText(lt) }, this.#view.index);
   }
 
-  #store(
-    { vectors, ...rest }: ColumnRows,
+  /** @param same A segment with the same rows, whose vectors on disk remain valid. */
+  async #store(
+    { gte, lt, owners, vectors }: ColumnRows,
     sources: readonly ColumnSource[],
     recordBytes: number,
-  ): void {
-    const stale = this.#writtenSince(rest);
+    same?: Segment,
+  ): Promise<void> {
+    const stale = this.#writtenSince({ gte, lt });
     if (stale === undefined) return;
-    const columns = new Map(
-      sources.map((source, i) => [source.name, { source, vector: vectors[i]! }]),
-    );
-    this.#shard.columns.store(
-      this.#id,
-      {
-        ...rest,
-        index: this.#view.index,
-        recordBytes,
-        columns,
-        stale: new Set(stale),
-        isSettled: false,
-      },
-      this.#number,
-    );
+    const columns = new Map<string, CachedColumn>();
+    const put = (
+      source: ColumnSource | undefined,
+      vector: Vector | undefined,
+      name = source?.name ?? '',
+    ): unknown => columns.set(name, { source, vector, extent: same?.columns.get(name)?.extent });
+    // The keys come first, as a single value.
+    put(undefined, new Encoded(owners, Int32Array.of(0, owners.length), valueCodec));
+    for (const { source, extent } of same?.columns.values() ?? [])
+      if (source && extent?.file.isClosed === false) put(source, undefined);
+    sources.forEach((source, i) => put(source, vectors[i]));
+    const segment = {
+      gte,
+      lt,
+      rows: owners.length / ownerBytes,
+      index: this.#view.index,
+      recordBytes,
+      columns,
+      stale: new Set(stale),
+      isSettled: false,
+    };
+    await this.#shard.columns.store(this.#id, segment, this.#number);
   }
 }
 

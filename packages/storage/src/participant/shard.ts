@@ -4,7 +4,7 @@ import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import { type SearchRequest, type SearchHit } from '../contract/search-index.ts';
-import type { OwnedRanges } from '../contract/shard.ts';
+import type { FragmentOutput, OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { WaitPolicy } from '../contract/locks.ts';
 import type { KeyText, TextRange } from '../format/keys.ts';
@@ -282,7 +282,7 @@ export interface ShardSnapshot extends SnapshotHead {
   /** See `Transaction.measure`. */
   measure(index: number, query: Value): AsyncGenerator<void, readonly number[], void>;
   /** Runs a query fragment on the node that holds this snapshot. */
-  run(request: FragmentRequest): AsyncGenerator<Value, void>;
+  run(request: FragmentRequest): AsyncGenerator<FragmentOutput, void>;
   /**
    * Confirms that the replica was the leader when it pinned this state (ReadIndex).
    * @throws WRITE_CONFLICT if it has lost the leadership since.

@@ -13,7 +13,7 @@ import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeList, EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { SearchRequest } from '../contract/search-index.ts';
-import type { OwnedRanges } from '../contract/shard.ts';
+import type { FragmentOutput, OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeCount, encodeCount } from '../format/counters.ts';
 import {
@@ -43,7 +43,7 @@ import { envelopeBytes } from '../format/envelope.ts';
 /** Runs query fragments. The caller keeps the snapshots on this node open until the fragment ends. */
 export interface FragmentHost {
   /** @param catalog The catalog of one scanned shard, which lacks the collections that are empty there. */
-  run(request: FragmentRequest, catalog: CatalogView): AsyncGenerator<Value, void>;
+  run(request: FragmentRequest, catalog: CatalogView): AsyncGenerator<FragmentOutput, void>;
 }
 
 type Values = (Uint8Array | undefined)[];
@@ -198,7 +198,7 @@ export class StateReader implements ShardSnapshot {
     return this.#context.indexReader.edges(view, collection, request, this.#changesOf(collection));
   }
 
-  async *run(request: FragmentRequest): AsyncGenerator<Value, void> {
+  async *run(request: FragmentRequest): AsyncGenerator<FragmentOutput, void> {
     const { collections, schema, states } = request;
     const collection = collections[0]!;
     const pinnedOf = (shard: number): PinnedState => (states.get(shard) as StateReader).#pinned;

@@ -76,7 +76,7 @@ export interface TransactionContext {
     view: TransactionView,
     range: KeyRange,
     sources: readonly ColumnSource[],
-  ): Promise<AsyncIterable<ColumnRows> | undefined>;
+  ): Promise<AsyncIterable<ColumnRows> | 'remote' | undefined>;
   /** @throws STORE_FAILED */
   mustBeAlive(): void;
   /** See `CommitPipeline.visibleUpTo`. */

@@ -18,7 +18,7 @@ export async function scanColumns(
   state: TransactionState,
   collection: CollectionInfo,
   paths: readonly ColumnPath[],
-): Promise<AsyncIterable<ScannedColumns<StoredRecord>> | undefined> {
+): Promise<AsyncIterable<ScannedColumns<StoredRecord>> | 'remote' | undefined> {
   state.mustBeOpen();
   const { context } = state;
   if (
@@ -58,6 +58,7 @@ export async function scanColumns(
       if (seen !== undefined) state.reads?.closeRange(seen);
     }
   }
+  if (stored === 'remote') return stored;
   return stored && tracked(changes.length === 0 ? stored : overlaidRows(stored, sources, changes));
 }
 

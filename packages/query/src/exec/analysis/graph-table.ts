@@ -1,6 +1,5 @@
 import { PathReader, type CollectionInfo } from '@themisdb/storage';
 import type { Awaitable, Value } from '@themisdb/base';
-import { rebatch } from '../chain.ts';
 import { HeldMemory } from '../memory.ts';
 import type { Run } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';
@@ -18,7 +17,7 @@ export interface GraphTable {
 // The estimated memory per vertex, without the characters of its id: the string and the map entry.
 const vertexBytes = 120;
 /** Blocks of ids are small, because connected components read them in random order. */
-const idBlockBytes = 16 * 1024;
+const idsPerBlock = 150;
 
 /** Loads the vertices and then the edges. Dangling edge endpoints also count as vertices. */
 export async function readGraph(
@@ -57,12 +56,11 @@ export async function readGraph(
   if (overflow === undefined)
     return { vertexCount: first.length, edges, idReader: () => (vertex) => first[vertex]! };
   const ids = new Spool(run, nodeId);
-  const addIds = (list: readonly Value[]): Promise<unknown> =>
-    ids.write(
-      list.map((id) => [id]),
-      idBlockBytes,
-    );
-  for (const part of rebatch(first.splice(0), run)) await addIds(part);
+  const addIds = async (list: readonly Value[]): Promise<void> => {
+    for (let i = 0; i < list.length; i += idsPerBlock)
+      await ids.write(list.slice(i, i + idsPerBlock).map((id) => [id]));
+  };
+  await addIds(first.splice(0));
   held.release();
   await overflow.finish(ids.length, addIds, edges);
   return {

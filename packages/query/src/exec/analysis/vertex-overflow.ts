@@ -1,6 +1,7 @@
 import type { Value } from '@themisdb/base';
+import { Columns } from '@themisdb/columnar';
 import type { Run } from '../operator.ts';
-import { byFirstKey, ExternalSorter, type Entry } from '../spill/external-sorter.ts';
+import { ascending, Sorter } from '../spill/sorter.ts';
 import { Spool } from '../spill/spool.ts';
 import type { EdgeList } from './edge-list.ts';
 
@@ -12,7 +13,7 @@ export class VertexOverflow {
   readonly #known: ReadonlyMap<Value, number>;
   readonly #run: Run;
   readonly #nodeId: number;
-  readonly #byId: ExternalSorter;
+  readonly #byId: Sorter;
   /** The endpoints of edges: a vertex number, or null for the next occurrence. */
   readonly #ends: Spool;
   #position = 0;
@@ -23,7 +24,7 @@ export class VertexOverflow {
     this.#known = known;
     this.#run = run;
     this.#nodeId = nodeId;
-    this.#byId = new ExternalSorter(byFirstKey, run, nodeId);
+    this.#byId = new Sorter([ascending(0)], run, nodeId);
     this.#ends = new Spool(run, nodeId);
   }
 
@@ -60,9 +61,9 @@ export class VertexOverflow {
       }
     };
     for await (const entries of await byPosition.finish())
-      for (const { row } of entries) {
+      for (const [, vertex] of entries.rows()) {
         await addKnownEnds();
-        addEnd(row[0] as number);
+        addEnd(vertex as number);
       }
     await addKnownEnds();
     byPosition.close();
@@ -76,46 +77,45 @@ export class VertexOverflow {
 
   #addUnknown(ids: readonly Value[]): Promise<void> {
     const unknown = ids.filter((id) => !this.#known.has(id));
-    return this.#byId.add(unknown.map((id) => ({ row: [this.#position++], keys: [id] })));
+    return this.#byId.add(Columns.of(unknown.map((id) => [id, this.#position++])));
   }
 
-  /** Returns rows `[position, id]`, sorted by the first position of the id. Only the first row of an id contains it. */
-  async #findFirst(): Promise<ExternalSorter> {
-    const byFirst = new ExternalSorter(byFirstKey, this.#run, this.#nodeId);
-    let first: Entry | undefined;
-    for await (const entries of await this.#byId.finish())
-      await byFirst.add(
-        entries.map((entry) => {
-          const id = entry.keys[0]!;
-          if (first?.keys[0] !== id) first = entry;
-          return { row: [entry.row[0]!, first === entry ? id : null], keys: first.row };
-        }),
-      );
+  /** Returns sorted rows `[first position of the id, position, id]`. Only the first row of an id contains it. */
+  async #findFirst(): Promise<Sorter> {
+    const byFirst = new Sorter([ascending(0)], this.#run, this.#nodeId);
+    let first: Value[] | undefined;
+    for await (const entries of await this.#byId.finish()) {
+      const rows = entries.rows().map((row) => {
+        if (first === undefined || first[0] !== row[0]) first = row;
+        return [first[1]!, row[1]!, first === row ? row[0]! : null];
+      });
+      await byFirst.add(Columns.of(rows));
+    }
     this.#byId.close();
     return byFirst;
   }
 
   /** Returns the vertex number of each endpoint, sorted by position. */
   async #assignNumbers(
-    byFirst: ExternalSorter,
+    byFirst: Sorter,
     count: number,
     addIds: (ids: readonly Value[]) => Promise<unknown>,
-  ): Promise<ExternalSorter> {
-    const byPosition = new ExternalSorter(byFirstKey, this.#run, this.#nodeId);
+  ): Promise<Sorter> {
+    const byPosition = new Sorter([ascending(0)], this.#run, this.#nodeId);
     const ids: Value[] = [];
     let vertex = count - 1;
     for await (const entries of await byFirst.finish()) {
-      const ends: Entry[] = [];
-      for (const { row } of entries) {
-        const [position, id] = row as [number, Value];
+      const ends: Value[][] = [];
+      for (const row of entries.rows()) {
+        const [, position, id] = row as [number, number, Value];
         if (id !== null) {
           ids.push(id);
           vertex++;
         }
-        if (position >= this.#firstEnd) ends.push({ row: [vertex], keys: [position] });
+        if (position >= this.#firstEnd) ends.push([position, vertex]);
       }
       if (ids.length >= 1000) await addIds(ids.splice(0));
-      await byPosition.add(ends);
+      await byPosition.add(Columns.of(ends));
     }
     await addIds(ids);
     byFirst.close();

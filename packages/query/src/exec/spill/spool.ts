@@ -1,7 +1,8 @@
+import { Columns } from '@themisdb/columnar';
 import { rebatch } from '../chain.ts';
-import { estimateBatchBytes, HeldMemory } from '../memory.ts';
+import { estimateBatchBytes, HeldMemory, rowHeader } from '../memory.ts';
 import type { Batch, Batches, Row, Run, Value, ValueSpools } from '../operator.ts';
-import { RowFile, type Block } from './row-file.ts';
+import { BatchFile, type Block } from './batch-file.ts';
 
 /** Bounds on the number of decoded blocks that `load` keeps. A window reads at three positions. */
 const cachedBlocksMin = 3;
@@ -36,11 +37,11 @@ export class Spool {
     if (!this.#held.tryCharge(bytes)) await this.#spill();
   }
 
-  /** Adds rows directly to the file, in blocks of the given size. Returns the position at which each block begins. */
-  write(batch: Batch, blockBytes: number): Promise<number[]> {
-    for (const row of batch) this.#rows.push(row);
-    this.length += batch.length;
-    return this.#spill(blockBytes);
+  /** Adds rows directly to the file, where no block combines them with others. */
+  async write(batch: Batch): Promise<void> {
+    if (batch.length === 0) return;
+    await this.add(batch);
+    await this.#spill();
   }
 
   async finish(): Promise<void> {
@@ -50,16 +51,7 @@ export class Spool {
   async *batches(): Batches {
     if (this.#disk === undefined) return yield* rebatch(this.#rows, this.#run);
     const { file, blocks } = this.#disk;
-    const held = new HeldMemory(this.#run.memory);
-    try {
-      for (const block of blocks) {
-        held.charge(block.bytes);
-        yield* rebatch(await file.read(block), this.#run);
-        held.release();
-      }
-    } finally {
-      held.release();
-    }
+    for await (const batch of file.batches(blocks)) yield* rebatch(batch.rows(), this.#run);
   }
 
   /** Returns the row at a position if it is at hand. The row must not be modified. */
@@ -80,7 +72,7 @@ export class Spool {
         this.#held.release(oldest.bytes);
       }
       this.#held.charge(block.bytes);
-      cache.set(block, (rows = await file.read(block)));
+      cache.set(block, (rows = (await file.read(block)).rows()));
     }
     this.#rows = rows;
     this.#start = starts[index]!;
@@ -105,28 +97,26 @@ export class Spool {
     this.#disk?.file.close();
   }
 
-  async #spill(blockBytes?: number): Promise<number[]> {
+  async #spill(): Promise<void> {
     this.#disk ??= {
-      file: new RowFile(this.#run, this.#nodeId),
+      file: new BatchFile(this.#run, this.#nodeId),
       blocks: [],
       starts: [],
       cache: new Map(),
     };
     const { file, blocks, starts } = this.#disk;
-    const known = starts.length;
-    for (const block of await file.append(this.#rows, blockBytes)) {
-      blocks.push(block);
+    await file.append(Columns.of(this.#rows), blocks, rowHeader + 8 * this.#counted!.length);
+    for (const block of blocks.slice(starts.length)) {
       starts.push(this.#start);
       this.#start += block.rows;
     }
     this.#rows = [];
     this.#held.release();
-    return starts.slice(known);
   }
 }
 
 interface OnDisk {
-  readonly file: RowFile;
+  readonly file: BatchFile;
   readonly blocks: Block[];
   /** The position of each block's first row. */
   readonly starts: number[];

@@ -1,7 +1,17 @@
 import type { Value } from '@themisdb/base';
-import { Coded, type Columns, concat, Constant, sequence, type Vector } from '@themisdb/columnar';
+import {
+  Coded,
+  Columns,
+  concat,
+  Constant,
+  sequence,
+  Values,
+  type Vector,
+  vectorOf,
+} from '@themisdb/columnar';
 import type { Expression } from '../../plan/expression.ts';
-import type { Run } from '../operator.ts';
+import { columnRowsMin, rowsOf } from '../batches.ts';
+import type { AnyBatch, Run } from '../operator.ts';
 import { truthy } from '../../runtime/convert.ts';
 import { compileCode } from '../../expression/compile.ts';
 import { isMovable } from '../../expression/movable.ts';
@@ -21,6 +31,8 @@ import { applyClosure, Declined, positionsWhere, type Closure } from './apply-cl
  */
 export class Calculation {
   readonly value: Evaluate;
+  /** Set if the expression only reads a register. */
+  readonly register: number | undefined;
   readonly #expression: Expression;
   readonly #scope: CompileScope;
   #compiled: { readonly node: Node | undefined } | undefined;
@@ -30,6 +42,7 @@ export class Calculation {
     this.value = value;
     this.#expression = expression;
     this.#scope = later;
+    this.register = registerOf(expression, later);
   }
 
   /** Returns undefined if the caller has to use rows, because the expression has side effects or large values. */
@@ -51,7 +64,7 @@ export class Calculation {
 }
 
 /** Evaluates several expressions, or returns undefined as `tryVector` does. */
-export async function tryVectors(
+async function tryVectors(
   all: readonly Calculation[],
   columns: Columns,
   run: Run,
@@ -63,6 +76,54 @@ export async function tryVectors(
     vectors.push(vector);
   }
   return vectors;
+}
+
+export interface Evaluated {
+  readonly batch: AnyBatch;
+  /** One for each expression. */
+  readonly vectors: readonly Vector[];
+}
+
+/** Yields batches with the values of some expressions. */
+export async function* evaluated(
+  input: AsyncIterable<AnyBatch>,
+  all: readonly Calculation[],
+  run: Run,
+): AsyncGenerator<Evaluated, void> {
+  const { pausable } = run;
+  for await (const batch of input) {
+    const vectors = batch instanceof Columns ? await tryVectors(all, batch, run) : undefined;
+    if (vectors !== undefined) yield { batch, vectors };
+    else
+      for (const rows of rowsOf(batch, run)) {
+        const lists = all.map((): Value[] => []);
+        for (let i = 0; i < rows.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
+          try {
+            for (let k = 0; k < all.length; k++) lists[k]![i] = all[k]!.value(rows[i]!, pausable);
+          } catch (error) {
+            run.interrupted(error);
+          }
+        }
+        yield {
+          batch: rows,
+          vectors: lists.map((values) =>
+            values.length < columnRowsMin ? new Values(values) : vectorOf(values),
+          ),
+        };
+        if (run.checkpoint()) await run.pause();
+      }
+    if (vectors !== undefined && run.checkpoint()) await run.pause();
+  }
+}
+
+function registerOf(expression: Expression, scope: CompileScope): number | undefined {
+  const access = asAccess(expression);
+  return (
+    access &&
+    (access.steps.length === 0
+      ? scope.register(access.variable)
+      : scope.projection(access.variable, access.steps))
+  );
 }
 
 interface Node {
@@ -100,12 +161,7 @@ class VectorCompiler {
   }
 
   compile(expression: Expression): Node {
-    const access = asAccess(expression);
-    const register =
-      access &&
-      (access.steps.length === 0
-        ? this.#scope.register(access.variable)
-        : this.#scope.projection(access.variable, access.steps));
+    const register = registerOf(expression, this.#scope);
     if (register !== undefined)
       return { key: `#${register}`, evaluate: (columns) => columns.column(register) };
     const whole = this.#closureOf(expression, new Map());

@@ -1,137 +1,200 @@
-import type { Value } from '@themisdb/base';
+import { ByteWriter, viewOf, type Value } from '@themisdb/base';
 import {
   BytesTable,
   Coded,
   Constant,
-  type Encoded,
+  Encoded,
+  hashBytes,
+  hashNumber,
   nullNumber,
   Numbers,
   NumberTable,
+  Struct,
+  Values,
   type Vector,
 } from '@themisdb/columnar';
+import { isText } from '../../expression/kernels/kernel.ts';
+import type { EvaluationContext } from '../../runtime/contract.ts';
+import { mustBeComparableAtOnce } from '../../runtime/large-value.ts';
 import { keyOf } from '../../runtime/value-key.ts';
 import type { Run } from '../operator.ts';
-import type { EvaluationContext } from '../../runtime/contract.ts';
-import { KeyTable } from '../../runtime/key-table.ts';
 import { firstPositions } from './apply-closure.ts';
-import { isText } from '../../expression/kernels/kernel.ts';
-import { valueBytes } from '../../runtime/value-bytes.ts';
 
 /** Integers from here to 2^63 are `bigint` in the engine, so these doubles are free to stand for other values. */
 const firstCode = 2 ** 54;
 
 /**
- * Numbers distinct tuples of values, in the order of their arrival, for joins and groups. Values are equal as in AQL,
- * whichever kinds of vector hold them: each becomes a double, and a `NumberTable` compares those.
+ * Numbers distinct tuples of values, in the order of their arrival, for joins, groups and DISTINCT. Values are equal as in
+ * AQL, whichever kinds of vector hold them: each becomes a double, and a `NumberTable` compares those.
  */
 export class HashTable {
   readonly #seed: number;
+  readonly #width: number;
   readonly #tuples: NumberTable;
-  readonly #codes = new KeyTable<number>();
-  /** The codes of values that were seen in a compact form, which spares decoding them again. */
-  readonly #memos = new Map<
-    string,
-    { readonly table: NumberTable | BytesTable; readonly codes: number[] }
-  >();
-  readonly #row: Float64Array[];
-  readonly #id = new Int32Array(1);
-  #codeCount = 0;
-  #codeBytes = 0;
+  #texts: BytesTable | undefined;
+  /** The doubles of the dates and decimals that were seen, which spares converting them again. */
+  readonly #memos = new Map<string, { readonly table: NumberTable; readonly doubles: number[] }>();
 
   constructor(width: number, run: Run) {
     this.#seed = run.pausable.random() * 2 ** 32;
+    this.#width = width;
     this.#tuples = new NumberTable(this.#seed);
-    this.#row = Array.from({ length: width }, () => new Float64Array(1));
   }
 
   get size(): number {
     return this.#tuples.size;
   }
 
+  /** The memory, averaged over the steps in which the table grows. */
   get bytes(): number {
-    let bytes = this.#tuples.bytes + this.#codeBytes;
-    for (const { table, codes } of this.#memos.values()) bytes += table.bytes + 8 * codes.length;
+    let bytes = this.size * (24 + 12 * this.#width) + (this.#texts?.bytes ?? 0);
+    for (const { table } of this.#memos.values()) bytes += 44 * table.size;
     return bytes;
   }
 
-  /** Returns the id of a tuple, or -1 if it is unknown and not added. It can be suspended, like an expression. */
-  idOf(values: readonly Value[], adds: boolean, context: EvaluationContext): number {
-    for (let i = 0; i < values.length; i++)
-      this.#row[i]![0] = this.#codeOf(values[i]!, adds, context);
-    return this.#tuples.ids(this.#row, adds, this.#id)[0]!;
-  }
-
-  /** Like `idOf`, for each row of some vectors. */
+  /** Returns the id of each row's tuple, which is -1 if it is unknown and not added. */
   async ids(keys: readonly Vector[], length: number, adds: boolean, run: Run): Promise<Int32Array> {
     const combined = tryCombinedCodes(keys, length);
     const firsts = combined && Int32Array.from(firstPositions(combined, length));
     const columns: Float64Array[] = [];
+    const codeOf: OfBytes = (bytes, start, end) => {
+      const id = (this.#texts ??= new BytesTable(this.#seed)).idOf(bytes, start, end, adds);
+      return id < 0 ? Number.NaN : firstCode + 4 * id;
+    };
     for (const key of keys)
-      columns.push(await this.#codesOf(firsts ? key.gather(firsts) : key, adds, run));
+      columns.push(
+        await doublesOf(firsts ? key.gather(firsts) : key, codeOf, run, this.#knownIn(key, adds)),
+      );
     const ids = this.#tuples.ids(columns, adds, new Int32Array(firsts?.length ?? length));
     return combined === undefined ? ids : spread(combined, firsts!, ids);
   }
 
-  #codeOf(value: Value, adds: boolean, context: EvaluationContext): number {
-    if (value === null) return nullNumber;
-    if (typeof value === 'number' && (value < firstCode || value >= 2 * firstCode)) return value;
-    const key = keyOf(value, context);
-    let code = this.#codes.get(key);
-    if (code === undefined && adds) {
-      this.#codes.set(key, (code = this.#codeCount++));
-      this.#codeBytes += 48 + valueBytes(key);
-    }
-    return firstCode + 4 * (code ?? Number.NaN);
-  }
-
-  async #codesOf(vector: Vector, adds: boolean, run: Run): Promise<Float64Array> {
-    if (vector instanceof Numbers && vector.kind === 'number') return vector.data;
-    const { pausable } = run;
-    const { ids, codes } = this.#distinctIn(vector, adds);
-    const out = new Float64Array(vector.length);
-    for (let i = 0; i < out.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
-      try {
-        const id = ids === undefined ? -1 : ids[i]!;
-        out[i] =
-          id < 0
-            ? this.#codeOf(vector.at(i), adds, pausable)
-            : (codes[id] ??= this.#codeOf(vector.at(i), adds, pausable));
-      } catch (error) {
-        run.interrupted(error);
-      }
-    }
-    return out;
-  }
-
-  /** Returns a number for each value, if equal ones are cheap to find, and the codes that are known for these numbers. */
-  #distinctIn(vector: Vector, adds: boolean): { ids: Int32Array | undefined; codes: number[] } {
-    const { length } = vector;
-    if (vector instanceof Constant) return { ids: new Int32Array(length), codes: [] };
-    if (vector instanceof Coded)
-      return {
-        ids: new Int32Array(vector.codes),
-        codes: new Array<number>(vector.dictionary.length),
-      };
-    if (!(vector instanceof Numbers) && !(adds && isText(vector)))
-      return { ids: undefined, codes: [] };
-    const name = vector instanceof Numbers ? `${vector.kind} ${vector.scale}` : 'text';
+  #knownIn(vector: Vector, adds: boolean): Known | undefined {
+    if (!(vector instanceof Numbers) || vector.kind === 'number') return undefined;
+    const name = `${vector.kind} ${vector.scale}`;
     if (!this.#memos.has(name))
-      this.#memos.set(name, {
-        table: new (name === 'text' ? BytesTable : NumberTable)(this.#seed),
-        codes: [],
-      });
-    const { table, codes } = this.#memos.get(name)!;
-    const ids = new Int32Array(length);
-    if (vector instanceof Numbers)
-      return { ids: (table as NumberTable).ids([vector.data], adds, ids), codes };
-    const { data, bounds } = vector as Encoded;
-    for (let i = 0; i < length; i++)
-      ids[i] =
-        bounds[2 * i]! < 0
-          ? -1
-          : (table as BytesTable).add(data, bounds[2 * i]!, bounds[2 * i + 1]!);
-    return { ids, codes };
+      this.#memos.set(name, { table: new NumberTable(this.#seed), doubles: [] });
+    const { table, doubles } = this.#memos.get(name)!;
+    return { ids: table.ids([vector.data], adds, new Int32Array(vector.length)), doubles };
   }
+}
+
+/** Hashes each row's tuple. Equal tuples have the same hash on every node. Only its high bits are well mixed. */
+export async function hashesOf(
+  keys: readonly Vector[],
+  length: number,
+  seed: number,
+  run: Run,
+): Promise<Int32Array> {
+  const hashes = new Int32Array(length).fill(seed);
+  let source: Uint8Array | undefined;
+  let view: DataView;
+  const hashOf: OfBytes = (bytes, start, end) => {
+    if (bytes !== source) view = viewOf((source = bytes));
+    return hashBytes(seed, view, start, end);
+  };
+  for (const key of keys) mixInto(hashes, await doublesOf(key, hashOf, run));
+  return hashes;
+}
+
+function mixInto(hashes: Int32Array, doubles: Float64Array): void {
+  for (let i = 0; i < hashes.length; i++) hashes[i] = hashNumber(hashes[i]!, doubles[i]!);
+}
+
+/** Returns the rows with an id, those without one, or the first row of each id from a number on. */
+export function positionsOf(ids: Int32Array, which: 'known' | 'unknown' | number): Int32Array {
+  const out = new Int32Array(ids.length);
+  const sign = which === 'unknown' ? 1 : 0;
+  let count = 0;
+  if (typeof which === 'number') {
+    for (let i = 0; i < ids.length; i++) if (ids[i] === which + count) out[count++] = i;
+  } else for (let i = 0; i < ids.length; i++) if (ids[i]! >>> 31 === sign) out[count++] = i;
+  return out.subarray(0, count);
+}
+
+/** Applies `mustBeComparableAtOnce` to the computed values of a vector. Stored ones are within its limit. */
+export async function mustBeComparable(vector: Vector, run: Run): Promise<void> {
+  if (vector instanceof Struct)
+    for (const field of vector.fields) await mustBeComparable(field, run);
+  const values =
+    vector instanceof Values
+      ? vector.values
+      : vector instanceof Coded
+        ? vector.dictionary
+        : vector instanceof Constant
+          ? [vector.value]
+          : [];
+  for (const value of values) {
+    mustBeComparableAtOnce(value, run.pausable);
+    if (run.pausable.mustPause) await run.pause();
+  }
+}
+
+type OfBytes = (bytes: Uint8Array, start: number, end: number) => number;
+
+/** For each row, a number that equal values share, or -1; and the doubles that are known for these numbers. */
+interface Known {
+  readonly ids: Int32Array | Uint16Array;
+  readonly doubles: number[];
+}
+
+/** Numbers and null stand for themselves. The key of any other value is given to `ofBytes`. */
+async function doublesOf(
+  vector: Vector,
+  ofBytes: OfBytes,
+  run: Run,
+  given?: Known,
+): Promise<Float64Array> {
+  if (vector instanceof Numbers && vector.kind === 'number') return vector.data;
+  const { pausable } = run;
+  const out = new Float64Array(vector.length);
+  const known =
+    vector instanceof Constant
+      ? { ids: new Uint16Array(out.length), doubles: [] }
+      : vector instanceof Coded
+        ? { ids: vector.codes, doubles: new Array<number>(vector.dictionary.length) }
+        : given;
+  for (
+    let i = isText(vector) ? ofPlainTexts(vector, ofBytes, out) : 0;
+    i < out.length;
+    i = pausable.mustPause ? await run.advance(i) : i + 1
+  ) {
+    try {
+      const id = known === undefined ? -1 : known.ids[i]!;
+      out[i] =
+        id < 0
+          ? doubleOf(vector.at(i), ofBytes, pausable)
+          : (known!.doubles[id] ??= doubleOf(vector.at(i), ofBytes, pausable));
+    } catch (error) {
+      run.interrupted(error);
+    }
+  }
+  return out;
+}
+
+/** Handles texts as long as each is its own `ValueKey`, and returns their number. */
+function ofPlainTexts({ data, bounds }: Encoded, ofBytes: OfBytes, out: Float64Array): number {
+  for (let i = 0; i < out.length; i++) {
+    const start = bounds[2 * i]!;
+    const end = bounds[2 * i + 1]!;
+    if (end - start > 16_000 || (start < end && data[start] === 0)) return i;
+    out[i] = start < 0 ? nullNumber : ofBytes(data, start, end);
+  }
+  return out.length;
+}
+
+const scratch = new ByteWriter(1024);
+
+function doubleOf(value: Value, ofBytes: OfBytes, context: EvaluationContext): number {
+  if (value === null) return nullNumber;
+  if (typeof value === 'number' && (value < firstCode || value >= 2 * firstCode)) return value;
+  const key = keyOf(value, context);
+  scratch.length = 0;
+  // No text contains this byte.
+  if (typeof key !== 'string') scratch.u8(0xff);
+  scratch.text(String(key));
+  context.work(scratch.length >> 4);
+  return ofBytes(scratch.bytes, 0, scratch.length);
 }
 
 /** Returns one code below `length` for each row, if all keys have small dictionaries. */

@@ -1,7 +1,15 @@
-import { Encoded, grown, nullNumber, Numbers, Struct, type Vector } from '@themisdb/columnar';
+import {
+  Constant,
+  Encoded,
+  grown,
+  nullNumber,
+  Numbers,
+  Struct,
+  type Vector,
+} from '@themisdb/columnar';
 import { parseSqlAggregate } from '../../functions/sql-aggregates.ts';
 import { signatureOf } from '../../expression/kernels/index.ts';
-import { doublesOf } from '../../expression/kernels/kernel.ts';
+import { doublesOf, plainNumbers } from '../../expression/kernels/kernel.ts';
 import { unitsOf } from '../../expression/kernels/numbers.ts';
 import type { Accumulator } from '../../functions/aggregates.ts';
 import type { EvaluationContext } from '../../runtime/contract.ts';
@@ -9,14 +17,17 @@ import type { EvaluationContext } from '../../runtime/contract.ts';
 /** The part of one aggregate that is kept in typed arrays, until it is merged into the accumulators of the groups. */
 export interface Totals {
   readonly isEmpty: boolean;
-  /** Whether `results` is available, as long as nothing was merged. */
-  readonly isFinal: boolean;
   /** A sum of doubles cannot go on apart from its accumulator, because that would change the rounding. */
   readonly dependsOnOrder: boolean;
   /** Adds each value to the group with its id. Returns false, and adds nothing, unless it can add all. */
   tryAdd(values: Vector, ids: Int32Array, groups: number): boolean;
   mergeInto(accumulator: Accumulator, id: number, context: EvaluationContext): void;
-  results(start: number, end: number): Vector;
+  /** Like `tryAdd`, for the states of accumulators. */
+  tryMerge(states: Vector, ids: Int32Array, groups: number): boolean;
+  /** Returns the results of some groups, if that needs no accumulators. */
+  tryResults(ids: Int32Array): Vector | undefined;
+  /** Likewise for their states. */
+  tryPartials(ids: Int32Array): Vector | undefined;
 }
 
 /** Returns undefined for an aggregate that needs its accumulators. */
@@ -47,7 +58,7 @@ interface TotalRule {
 function totalRuleOf(name: string): TotalRule | undefined {
   if (/^(COUNT|LENGTH)$/.test(name)) return { sums: 'nothing', countsNulls: true, isFinal: true };
   if (/^(SUM|AVG|AVERAGE)$/.test(name))
-    return { sums: 'doubles', countsNulls: name === 'SUM', isFinal: false };
+    return { sums: 'doubles', countsNulls: name === 'SUM', isFinal: name === 'SUM' };
   const sql = parseSqlAggregate(name);
   const [, word, type] =
     (sql?.isPlain === true && /^(\w+)\((any|int|numeric|float8)/.exec(signatureOf(sql.id))) || [];
@@ -60,7 +71,6 @@ function totalRuleOf(name: string): TotalRule | undefined {
 }
 
 class Sums implements Totals {
-  readonly isFinal: boolean;
   readonly dependsOnOrder: boolean;
   readonly #rule: TotalRule;
   #sums = new Float64Array();
@@ -71,7 +81,7 @@ class Sums implements Totals {
 
   constructor(rule: TotalRule) {
     this.#rule = rule;
-    this.isFinal = rule.isFinal;
+
     this.dependsOnOrder = rule.sums === 'doubles';
   }
 
@@ -93,7 +103,7 @@ class Sums implements Totals {
       )
         return false;
       [this.#bound, this.#scale] = [bound, units?.scale];
-      this.#sums = grown(this.#sums, groups, sums === 'doubles' ? -0 : 0);
+      this.#sums = grown(this.#sums, groups, sums === 'doubles' && !countsNulls ? -0 : 0);
     }
     this.#counts = grown(this.#counts, groups);
     if (doubles === undefined) count(countsNulls ? undefined : values, ids, this.#counts);
@@ -110,15 +120,41 @@ class Sums implements Totals {
     );
   }
 
-  results(start: number, end: number): Vector {
-    if (this.#rule.sums === 'nothing') return new Numbers(this.#counts.subarray(start, end));
-    return new Numbers(
-      this.#sums
-        .subarray(start, end)
-        .map((sum, i) => (this.#counts[start + i] === 0 ? nullNumber : sum)),
-      'decimal',
-      this.#scale,
-    );
+  tryMerge(states: Vector, ids: Int32Array, groups: number): boolean {
+    const [sums, counted] =
+      this.#rule.sums === 'nothing'
+        ? [states, states]
+        : states instanceof Struct
+          ? states.fields
+          : [];
+    const counts = counted && doublesOf(counted);
+    // Each state has counted as one value.
+    if (counts === undefined || !this.tryAdd(sums!, ids, groups)) return false;
+    for (let i = 0; i < ids.length; i++)
+      this.#counts[ids[i]!]! += counts.data[i & counts.mask]! - 1;
+    return true;
+  }
+
+  tryResults(ids: Int32Array): Vector | undefined {
+    if (!this.#rule.isFinal) return undefined;
+    return this.#rule.sums === 'nothing'
+      ? new Numbers(this.#counts).gather(ids)
+      : this.#sumsOf(ids);
+  }
+
+  tryPartials(ids: Int32Array): Vector | undefined {
+    const counts = new Numbers(this.#counts).gather(ids);
+    if (this.#rule.sums === 'nothing') return counts;
+    return counts.data.includes(0)
+      ? undefined
+      : new Struct([this.#sumsOf(ids), counts], new Constant(true, ids.length));
+  }
+
+  #sumsOf(ids: Int32Array): Vector {
+    const out = new Float64Array(ids.length);
+    for (let i = 0; i < out.length; i++)
+      out[i] = this.#counts[ids[i]!] === 0 ? nullNumber : this.#sums[ids[i]!]!;
+    return new Numbers(out, 'decimal', this.#scale);
   }
 
   #add(data: Float64Array, mask: number, ids: Int32Array): void {
@@ -152,7 +188,6 @@ function count(values: Vector | undefined, ids: Int32Array, counts: Float64Array
 
 /** A minimum or a maximum of values that are ordered like their doubles. */
 class Extremes implements Totals {
-  readonly isFinal = true;
   readonly dependsOnOrder = false;
   readonly #sign: number;
   /** SQL passes its arguments in an array. */
@@ -169,21 +204,23 @@ class Extremes implements Totals {
   }
 
   tryAdd(inputs: Vector, ids: Int32Array, groups: number): boolean {
-    const values = !this.#isWrapped
+    const given = !this.#isWrapped
       ? inputs
       : inputs instanceof Struct && inputs.fields.length === 1 && inputs.fields[0];
-    if (!(values instanceof Numbers) || this.#best?.isLike(values) === false) return false;
-    const { data } = values;
+    const like = this.#best ?? (given instanceof Numbers ? given : plainNumbers);
+    const doubles = given ? doublesOf(given, like) : undefined;
+    if (doubles === undefined) return false;
+    const { data, mask } = doubles;
     // The accumulator decides between 0 and −0.
     for (let i = 0; i < data.length; i++) if (Object.is(data[i], -0)) return false;
     const best = grown(this.#best?.data ?? new Float64Array(), groups, nullNumber);
     for (let i = 0; i < ids.length; i++) {
-      const value = data[i]!;
+      const value = data[i & mask]!;
       const old = best[ids[i]!]!;
       if (value !== -Infinity && (old === -Infinity || this.#sign * (value - old) > 0))
         best[ids[i]!] = value;
     }
-    this.#best = values.with(best);
+    this.#best = like.with(best);
     return true;
   }
 
@@ -192,7 +229,15 @@ class Extremes implements Totals {
     if (value !== null) accumulator.add(this.#isWrapped ? [value] : value, context);
   }
 
-  results(start: number, end: number): Vector {
-    return this.#best!.slice(start, end);
+  tryMerge(states: Vector, ids: Int32Array, groups: number): boolean {
+    return !this.#isWrapped && this.tryAdd(states, ids, groups);
+  }
+
+  tryResults(ids: Int32Array): Vector {
+    return this.#best!.gather(ids);
+  }
+
+  tryPartials(ids: Int32Array): Vector | undefined {
+    return this.#isWrapped ? undefined : this.tryResults(ids);
   }
 }

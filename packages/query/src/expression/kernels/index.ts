@@ -12,7 +12,15 @@ import {
   nearestKernel,
   roundingKernel,
 } from './numbers.ts';
-import { lengthKernel, matchKernel, substringKernel, unpadKernel } from './texts.ts';
+import {
+  caseKernel,
+  lengthKernel,
+  matchKernel,
+  positionKernel,
+  splitPartKernel,
+  substringKernel,
+  unpadKernel,
+} from './texts.ts';
 import { extractKernel, toDateKernel, toTimestampKernel, truncateKernel } from './times.ts';
 import { routineOf, typedCallNames } from '../typed-call.ts';
 
@@ -56,6 +64,8 @@ const ofAql = new Map<string, Kernel>([
   ['LENGTH', lengthKernel(0)],
   ['SUBSTRING', substringKernel(0, false)],
   ['LEFT', substringKernel(undefined, false)],
+  ['LOWER', caseKernel('lower', false)],
+  ['UPPER', caseKernel('upper', false)],
   ['FLOOR', roundingKernel(Math.floor)],
   ['CEIL', roundingKernel(Math.ceil)],
 ]);
@@ -84,6 +94,9 @@ const ofSql: readonly (readonly [RegExp, (...groups: string[]) => Kernel])[] = [
   [/^starts_with\(text, text\)/, () => matchKernel('prefix', true)],
   [/^(char_|character_)?length\(text\)/, () => lengthKernel(nullNumber)],
   [/^substr(ing)?\(text, int4/, () => substringKernel(1, true)],
+  [/^split_part\(text/, () => splitPartKernel],
+  [/^(strpos|position)\(text, text\)/, () => positionKernel],
+  [/^(lower|upper)\(text\)/, (name) => caseKernel(name, true)],
   [/^left\(text, int4\)/, () => substringKernel(undefined, true)],
   [/^sortKey\(bpchar\)|^cast\(bpchar, text\)/, () => unpadKernel],
   [/^(extract|date_part)\(text, (date|timestamp|timestamptz)\)/, () => extractKernel],

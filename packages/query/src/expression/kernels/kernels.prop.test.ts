@@ -13,6 +13,8 @@ const kinds: Record<string, (prng: Prng) => unknown> = {
     Array.from({ length: prng.below(6) }, () => prng.pick(['a', 'b', 'B', '\n', 'é', '😀'])).join(
       '',
     ),
+  words: (prng) =>
+    Array.from({ length: prng.below(6) }, () => prng.pick('@AZ[`az{'.split(''))).join(''),
   categories: (prng) => prng.pick(['a', 'b']),
   mixtures: (prng) => prng.pick<unknown>(strays),
 };
@@ -27,7 +29,7 @@ const expressions = [
   ...'d.a IN [$, $]; d.a NOT IN [$, $]; $ < d.a; d.a ? d.b : $; [d.a, d.b][1]; [d.a, d.b][-1]; LENGTH(d.a)'.split(
     '; ',
   ),
-  ...'FLOOR(d.a); CEIL(d.a); LEFT(d.a, 2); SUBSTRING(d.a, 1, 2); CONTAINS(d.a, "é"); STARTS_WITH(d.a, "a")'.split(
+  ...'LOWER(d.a); UPPER(d.a); FLOOR(d.a); CEIL(d.a); LEFT(d.a, 2); SUBSTRING(d.a, 1, 2); CONTAINS(d.a, "é"); STARTS_WITH(d.a, "a")'.split(
     '; ',
   ),
 ];
@@ -60,6 +62,8 @@ test.each(cases)(
         'COLLECT a = d.a WITH COUNT INTO n RETURN [a, n]',
         'COLLECT g = d.id % 3 AGGREGATE s = SUM(d.a), m = AVG(d.a), l = MIN(d.a), h = MAX(d.a), n = COUNT_DISTINCT(d.a) RETURN [s, m, l, h, n]',
         'SORT d.a DESC, d.id LIMIT 9 RETURN d.id',
+        'SORT d.a, d.b DESC RETURN DISTINCT d.b',
+        'LET l = d.id % 2 ? [d.a, d.b] : [] FOR x IN l RETURN [l, x]',
         'FOR e IN c FILTER d.a == e.b COLLECT id = d.id WITH COUNT INTO n RETURN [id, n]',
       ]) {
         const text = `FOR d IN c ${rest}`;

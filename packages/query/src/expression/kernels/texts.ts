@@ -1,5 +1,13 @@
-import { utf8Encode } from '@themisdb/base';
-import { Coded, Encoded, Numbers, truths, type Vector } from '@themisdb/columnar';
+import { utf8Encode, type Value } from '@themisdb/base';
+import {
+  Coded,
+  concat,
+  Encoded,
+  nullNumber,
+  Numbers,
+  truths,
+  type Vector,
+} from '@themisdb/columnar';
 import { isText, sharedValueOf, unknown, type Kernel } from './kernel.ts';
 
 /** A search takes at most this many steps for each byte. */
@@ -64,14 +72,7 @@ export function matchKernel(
 ): Kernel {
   return ([texts, given, more]) => {
     const pattern = sharedValueOf(given);
-    if (
-      !isText(texts) ||
-      more !== undefined ||
-      typeof pattern !== 'string' ||
-      pattern.length > patternLengthMax ||
-      /^$|\p{Cs}/u.test(pattern)
-    )
-      return undefined;
+    if (!isText(texts) || more !== undefined || !isPattern(pattern)) return undefined;
     if (syntax === 'like' && (!pattern.includes('%') || /[_\\]/.test(pattern))) return undefined;
     return matchParts(
       texts,
@@ -149,3 +150,56 @@ export const unpadKernel: Kernel = ([texts]) => {
     while (bounds[i + 1]! > bounds[i]! && texts.data[bounds[i + 1]! - 1] === 0x20) bounds[i + 1]!--;
   return new Encoded(texts.data, bounds, texts.codec);
 };
+
+/** `split_part` with a field that counts from the left. */
+export const splitPartKernel: Kernel = ([texts, ...rest]) => {
+  const [delimiter, field] = rest.map(sharedValueOf);
+  if (!isText(texts) || !isPattern(delimiter) || typeof field !== 'number' || field < 1)
+    return undefined;
+  const needle = new Needle(delimiter);
+  const bounds = texts.bounds.slice();
+  for (let i = 0; i < bounds.length; i += 2) {
+    const end = bounds[i + 1]!;
+    for (let n = 1; n < field && bounds[i]! < end; n++)
+      bounds[i] = Math.min(end, needle.endIn(texts.data, bounds[i]!, end));
+    const next = needle.endIn(texts.data, bounds[i]!, end);
+    if (next <= end) bounds[i + 1] = next - needle.bytes.length;
+  }
+  return new Encoded(texts.data, bounds, texts.codec);
+};
+
+/** `strpos` in texts of ASCII. */
+export const positionKernel: Kernel = ([texts, given]) => {
+  const pattern = sharedValueOf(given);
+  if (!isText(texts) || !isPattern(pattern) || !isAscii(texts.data)) return undefined;
+  const { data, bounds } = texts;
+  const needle = new Needle(pattern);
+  const out = new Float64Array(texts.length);
+  for (let i = 0; i < out.length; i++) {
+    const end = needle.endIn(data, bounds[2 * i]!, bounds[2 * i + 1]!);
+    out[i] =
+      bounds[2 * i]! < 0
+        ? nullNumber
+        : end > bounds[2 * i + 1]!
+          ? 0
+          : end - pattern.length - bounds[2 * i]! + 1;
+  }
+  return new Numbers(out);
+};
+
+/** Changes the case of texts of ASCII. */
+export function caseKernel(name: string, isStrict: boolean): Kernel {
+  const first = name === 'lower' ? 0x41 : 0x61;
+  return ([texts]) => {
+    if (!isText(texts) || (!isStrict && texts.bounds.includes(-1))) return undefined;
+    const copy = concat([texts]);
+    if (!isText(copy) || !isAscii(texts.data)) return undefined;
+    const { data } = copy;
+    for (let i = 0; i < data.length; i++) data[i]! ^= +((data[i]! - first) >>> 0 < 26) << 5;
+    return copy;
+  };
+}
+
+function isPattern(value: Value | undefined): value is string {
+  return typeof value === 'string' && value.length <= patternLengthMax && !/^$|\p{Cs}/u.test(value);
+}

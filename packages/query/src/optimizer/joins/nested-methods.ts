@@ -3,7 +3,7 @@
 import { operandsOf } from '../../expression/typed-call.ts';
 import type { DerivedNode, JoinNode, PlanNode, SubqueryNode } from '../../plan/node.ts';
 import { isUncorrelated } from '../../plan/variables.ts';
-import { buildCost, costs, mayReduce, shares } from '../cost-factors.ts';
+import { buildCost, costs, shares } from '../cost-factors.ts';
 import { estimateNode } from '../cost.ts';
 import { acceptsFilters, withFilters } from '../rules/push-into-derived.ts';
 import { hasNoEffects, isLoop, type ReadyFilters } from './join-graph.ts';
@@ -16,7 +16,6 @@ import {
   type Planning,
   type SearchContext,
 } from './method.ts';
-import { asAccess } from '../../plan/attribute-access.ts';
 import { keyOf } from '../../plan/join-keys.ts';
 
 const assumedRounds = 10;
@@ -141,8 +140,6 @@ function* planJoin(node: JoinNode, load: Load, context: SearchContext): Planning
   let body = yield* context.plan(node.body, { ...load, wanted: endsAtMatch ? 1 : Infinity });
   if (kind === 'left' && load.share < 1 && !body.isSingle)
     body = yield* context.plan(node.body, { ...load, wanted: Math.max(1, body.rows * load.share) });
-  if (kind !== 'left' && !load.mayEndEarly)
-    body = { ...body, nodes: body.nodes.map((each) => reduced(each, load, context)) };
   const matched = Math.min(1, body.rows);
   const rows = {
     left: Math.max(1, body.rows),
@@ -155,19 +152,6 @@ function* planJoin(node: JoinNode, load: Load, context: SearchContext): Planning
     rows,
     isSingle: kind !== 'left' || body.isSingle,
   };
-}
-
-/** A semi-join or anti-join with few outer rows opens its body once, and hashes only the rows with their keys. */
-function reduced(
-  node: PlanNode,
-  { runs }: Load,
-  { estimator, repeats, isOn }: SearchContext,
-): PlanNode {
-  if (node.type !== 'scan' || node.access.type !== 'hash' || !isOn('order-joins')) return node;
-  const isReduced =
-    node.access.keys.every(({ outer }) => asAccess(outer) !== undefined) &&
-    mayReduce(runs, estimator.count(node), repeats);
-  return { ...node, access: { ...node.access, isReduced } };
 }
 
 function* planSubquery(node: SubqueryNode, load: Load, context: SearchContext): Planning<Planned> {

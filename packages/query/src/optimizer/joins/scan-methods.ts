@@ -1,6 +1,5 @@
 import { determinesPrefix } from '@themisdb/storage';
 import { isMovable } from '../../expression/movable.ts';
-import { asAccess } from '../../plan/attribute-access.ts';
 import type { Expression } from '../../plan/expression.ts';
 import type { HashAccess, Pipeline, ScanNode } from '../../plan/node.ts';
 import { conditionsOf } from '../condition.ts';
@@ -120,13 +119,8 @@ export class ScanMethods {
     if (table === undefined || (table.losesRoute && runs < routedRowsMax)) return undefined;
     if (table.build.rows > spillingRowsMin && lookup.totalCost < cheapLookupMax) return undefined;
     const rows = this.#rowsFor(load);
-    // The outer keys are evaluated twice, which must not repeat a warning.
-    const isReduced =
-      !mayEndEarly &&
-      this.#request.context.isOn('order-joins') &&
-      table.access.keys.every(({ outer }) => asAccess(outer) !== undefined) &&
-      mayReduce(runs, table.rows, this.#request.context.repeats);
-    const access = { ...table.access, isReduced, lookup: this.#lookupFor(table, lookup) };
+    const isFiltered = !mayEndEarly && mayReduce(runs, table.rows, this.#request.context.repeats);
+    const access = { ...table.access, lookup: this.#lookupFor(table, lookup) };
     const { totalCost, startupCost, uses } = table.build;
     return {
       nodes: this.#nodes({ access, covered: table.covered }, rows, lookup.rows),
@@ -135,7 +129,7 @@ export class ScanMethods {
       setupCost:
         totalCost -
         startupCost +
-        buildCost(isReduced ? Math.min(table.rows, runs * rows) : table.rows),
+        buildCost(isFiltered ? Math.min(table.rows, runs * rows) : table.rows),
       isSingle: lookup.isUnique === true,
       sorted: 0,
       uses: [...uses, 'hash-join'],

@@ -139,7 +139,7 @@ function givesOneRow(node: PlanNode): boolean {
   return ['let', 'count', 'lookup', 'subquery', 'filter'].includes(node.type);
 }
 
-function canRunOnShard(scan: ScanNode): boolean {
+export function canRunOnShard(scan: ScanNode): boolean {
   // Do not send the query to all shards if the scan needs only some of them. That is the case if it
   // filters on a shard key, or if its namespace is co-located on one shard.
   if (scan.routes !== undefined || scan.collection.colocatedIn !== undefined) return false;
@@ -162,7 +162,7 @@ function isForEachRow(node: PlanNode | undefined): boolean {
   return (node?.type === 'filter' || node?.type === 'let') && isEachMovable(node);
 }
 
-function isEachMovable(node: PlanNode): boolean {
+export function isEachMovable(node: PlanNode): boolean {
   return expressionsOf(node).every((each) => isMovable(each) && !needsSession(each));
 }
 

@@ -4,6 +4,7 @@ import { makeMemoryEngine, withReadCache } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
 import { sampleByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { ScannedColumns } from '../../contract/columns.ts';
 import type { Transaction } from '../../contract/transaction.ts';
 import { allOf, doc, idOf, openTestStore, withStore, write } from '../../testing/test-store.ts';
 
@@ -11,12 +12,14 @@ import { allOf, doc, idOf, openTestStore, withStore, write } from '../../testing
 // full scan must match the point reads of the same transaction, which detects a segment served to the wrong
 // snapshot.
 
+type Scan = AsyncIterable<ScannedColumns<unknown>>;
+
 async function scanned(t: Transaction, c: CollectionInfo, names: string[]): Promise<unknown[][]> {
   const rows: unknown[][] = [];
   for await (const { length, vectors } of (await t.scanColumns(
     c,
     names.map((name) => [name]),
-  ))!)
+  )) as Scan)
     for (let i = 0; i < length; i++) rows.push(vectors.map((vector) => vector.at(i)));
   return rows;
 }
@@ -87,7 +90,7 @@ test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
             await env.timers.sleep(prng.chance(0.5) ? prng.float() * 10 : 0);
             if (prng.chance(0.3)) {
               // Stop the scan partway, so that only some segments are cached.
-              for await (const rows of (await t.scanColumns(c, [['n']]))!)
+              for await (const rows of (await t.scanColumns(c, [['n']])) as Scan)
                 if (rows.length > 0 && prng.chance(0.4)) break;
             }
             await scanEqualsGets(t, c, keys, prng.pick(['n', 's']));
@@ -135,6 +138,41 @@ test('a second scan asks the engine for nothing, and a write costs one record', 
     await store.dropCollection(c);
     expect(store.context.home.columns.bytes).toBe(0);
   }));
+
+test('columns that do not fit into memory come from a file, or from the records if that is damaged', () =>
+  withStore(
+    11,
+    async ({ store, engine, env }) => {
+      const c = await store.createCollection('default', { name: 'c' });
+      await write(store, (t) =>
+        t.insertMany(
+          c,
+          Array.from({ length: 3000 }, (_, n) => doc({ _key: `${n}`, n, s: `text ${n}` })),
+        ),
+      );
+      const files = (): string[] =>
+        env.disk.files().flatMap(({ path }) => (path.startsWith('sort/') ? path : []));
+      const scansFor = async (name: string): Promise<number> => {
+        const t = store.begin({ readOnly: true });
+        const expected = (await allOf(t.scan(c))).map((record) => record.document()[name]);
+        const { scans } = engine.stats();
+        expect((await scanned(t, c, [name])).flat()).toEqual(expected);
+        t.rollback();
+        expect(store.context.home.columns.bytes).toBeLessThanOrEqual(60_000);
+        return engine.stats().scans - scans;
+      };
+      for (const name of ['n', 's']) expect(await scansFor(name)).toBeGreaterThan(0);
+      await write(store, (t) => t.update(c, idOf(c, '17'), doc({ n: -1 })));
+      expect(await scansFor('n')).toBe(0);
+      for (let at = 0; at < env.disk.peek(files()[0]!).length; at += 3000)
+        env.disk.flipBit(files()[0]!, at, 0);
+      expect(await scansFor('n')).toBeGreaterThan(0);
+      await store.dropCollection(c);
+      await env.timers.sleep(100);
+      expect(files()).toEqual([]);
+    },
+    { columnCacheBytes: 60_000, segmentRows: 1000 },
+  ));
 
 test('large records are read a few at a time', () =>
   withStore(10, async ({ store }) => {

@@ -1,4 +1,4 @@
-import { ByteWriter, utf8Encode, type Value } from '@themisdb/base';
+import { ByteWriter, copyWords, utf8Encode, type Value, viewOf } from '@themisdb/base';
 import {
   BytesTable,
   Coded,
@@ -12,7 +12,6 @@ import {
   type NumberKind,
   type Vector,
 } from '@themisdb/columnar';
-import { copyWords, viewOf } from '@themisdb/kv';
 import { stringifyJson } from '@themisdb/protocol';
 import type { RowLayout } from '../../contract/catalog.ts';
 import type { ColumnPath } from '../../contract/columns.ts';
@@ -158,14 +157,14 @@ function tryCoded({ buffers, starts }: Places, seed: number): Vector | undefined
     if (at < 0) continue;
     const end = endOf(buffers[i]!, at);
     if (end - at > entryBytesMax) return undefined;
-    if ((codes[i] = table.add(buffers[i]!, at, end) + 1) <= firsts.length) continue;
+    if ((codes[i] = table.idOf(buffers[i]!, at, end, true) + 1) <= firsts.length) continue;
     if (firsts.push(i) > 2 + codes.length / 6 || (i > 400 && firsts.length > 0.95 * i))
       return undefined;
   }
   return new Coded(codes, [null, ...firsts.map((i) => decodeField(buffers[i]!, starts[i]!))]);
 }
 
-const textCodec: Codec = {
+export const textCodec: Codec = {
   isText: true,
   decode: (bytes, start, end) => decodeText(bytes, start, end - start),
   // A lone surrogate has no UTF-8.
@@ -173,7 +172,7 @@ const textCodec: Codec = {
     typeof value === 'string' && !/\p{Cs}/u.test(value) ? utf8Encode(value) : undefined,
 };
 
-const valueCodec: Codec = {
+export const valueCodec: Codec = {
   isText: false,
   decode: decodeShared,
   encode(value) {

@@ -1,5 +1,5 @@
-import { emptyBytes, type TimeSlice, type Value } from '@themisdb/base';
-import { copyWords, Sorter, TupleWriter, viewOf, type KvBlock } from '@themisdb/kv';
+import { copyWords, emptyBytes, type TimeSlice, type Value, viewOf } from '@themisdb/base';
+import { Sorter, TupleWriter, type KvBlock } from '@themisdb/kv';
 import { isPersistent } from '../../catalog/persistent-index.ts';
 import type { CollectionInfo, IndexInfo } from '../../contract/catalog.ts';
 import { getU32 } from '../../format/codec/integers.ts';

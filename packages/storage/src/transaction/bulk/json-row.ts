@@ -1,5 +1,4 @@
-import { viewOf } from '@themisdb/kv';
-import type { ByteWriter } from '@themisdb/base';
+import { type ByteWriter, viewOf } from '@themisdb/base';
 import { encodeNumber } from '../../format/codec/encode.ts';
 import { setU32 } from '../../format/codec/integers.ts';
 import { isAt, nameKind, RowNames, type RowName } from './row-names.ts';

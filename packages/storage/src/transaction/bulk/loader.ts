@@ -1,18 +1,20 @@
 import {
   assert,
+  type Awaitable,
   ByteWriter,
   concatBytes,
+  copyWords,
   equalBytes,
   hasCode,
   isThemisError,
   pooledBytes,
   thenReturn,
   utf8Encode,
-  type Awaitable,
   type Value,
   type ValueObject,
+  viewOf,
 } from '@themisdb/base';
-import { copyBytes, copyWords, describeRun, entriesOfBlock, readRun, viewOf } from '@themisdb/kv';
+import { copyBytes, describeRun, entriesOfBlock, readRun } from '@themisdb/kv';
 import { stringifyJson, themisError, writeUuid } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
 import { columnPairsOf, deferrableOn } from '../../catalog/keys.ts';

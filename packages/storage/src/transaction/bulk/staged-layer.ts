@@ -1,13 +1,13 @@
-import { allOrFirstError, ByteWriter, hasCode, type Env, type TimerHandle } from '@themisdb/base';
 import {
-  blockOf,
+  allOrFirstError,
+  ByteWriter,
   copyWords,
-  isRemovalMarker,
-  readRun,
-  RunWriter,
+  type Env,
+  hasCode,
+  type TimerHandle,
   viewOf,
-  type KvBlock,
-} from '@themisdb/kv';
+} from '@themisdb/base';
+import { blockOf, isRemovalMarker, readRun, RunWriter, type KvBlock } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { OwnedRanges } from '../../contract/shard.ts';
 import type { StagedPart, StagedShare, Stager, StagingCalls } from '../../contract/staging.ts';

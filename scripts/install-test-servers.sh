@@ -54,6 +54,13 @@ from_conda /opt/themisdb-helm helm kubernetes-helm
 # The Python clients of SQL.
 from_conda /opt/themisdb-sql-clients alembic 'psycopg=3' 'sqlalchemy=2.0' 'pandas=2' asyncpg alembic
 from_conda /opt/themisdb-django django-admin 'django=5.2' 'psycopg=3'
+# These programs write and read the files in the tests of Parquet and Arrow.
+arrow=/opt/themisdb-arrow
+if [ -e "$arrow/installed" ] || { python3 -m venv "$arrow" && timeout 300 "$arrow/bin/pip" install pyarrow duckdb polars && touch "$arrow/installed"; } >/dev/null 2>&1; then
+  say 'pyarrow, DuckDB and Polars are installed'
+else
+  say "NOT installed: pyarrow, DuckDB and Polars, which need pip and the right to write $arrow"
+fi
 if [ "${1:-}" = --deploy ]; then
   from_conda /opt/themisdb-deploy kube-apiserver kubernetes-server kubernetes-client docker-compose
   wanted+=('buildah buildah building the image' 'debootstrap debootstrap its base image')

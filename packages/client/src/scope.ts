@@ -291,6 +291,31 @@ export class Scope {
   }
 
   /**
+   * Runs an SQL query that does not write, and yields its rows as the bytes of an Apache Arrow stream. If the query fails
+   * after its first rows, the stream ends with an incomplete message, which Arrow's readers refuse.
+   *
+   * @param text - The query.
+   * @param params - The values of `$1`, `$2` and so on.
+   * @param options - The timeout, abort signal and read consistency level.
+   */
+  sqlArrow(
+    text: string,
+    params: readonly unknown[] = [],
+    options?: CallOptions,
+  ): AsyncIterable<Uint8Array> {
+    return this.session.caller.stream(
+      this.session.scoped({
+        ...options,
+        method: 'POST',
+        path: '/query/sql',
+        headers: { accept: 'application/vnd.apache.arrow.stream' },
+        json: { query: text, params },
+        isRepeatable: true,
+      }),
+    );
+  }
+
+  /**
    * Finds the vertices that are reachable from a start vertex.
    *
    * @param start - The URN or `collection/key` of the start vertex. Outside a transaction, the

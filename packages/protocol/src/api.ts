@@ -323,6 +323,8 @@ export interface CollectionBody extends CollectionSpecBody {
   /** An estimate. GET /collections/{name}?count=exact returns the exact count. */
   readonly count: number;
   readonly schemaVersion: number;
+  /** The schema and the name, if SQL has created the collection. */
+  readonly sqlName?: readonly string[];
 }
 
 /** A named graph: edge collections that belong together, each with the collections it connects. */

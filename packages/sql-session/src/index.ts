@@ -4,6 +4,7 @@ export {
   embeddedSql,
   isSchemaChange,
   runJsonStatement,
+  type SqlRequest,
 } from './session/json-statement.ts';
 export type { ResultSink, RowSink } from './session/delivery.ts';
 export { SqlSession } from './session/session.ts';

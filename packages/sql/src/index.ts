@@ -25,6 +25,10 @@ export {
   signatureOf,
 } from './functions/resolve.ts';
 export type { RoutineDefinition } from './routines/definition.ts';
+export { innerArray } from './dimensions.ts';
+export * as calendar from './types/calendar.ts';
+export * as decimals from './types/decimal.ts';
+export { numericLimits } from './types/numeric.ts';
 export { commonType, findCast, listedCasts } from './types/casts.ts';
 export { decodeText } from './types/define.ts';
 export { enumOf, enumType } from './types/enums.ts';

@@ -36,6 +36,7 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   coordinator: { floor: 3 },
   models: { floor: 3 },
   query: { floor: 3, beside: ['models'] },
+  arrow: { floor: 3, beside: ['models'] },
   replication: { floor: 4 },
   cluster: { floor: 4, beside: ['replication'] },
   database: { floor: 4 },

@@ -6,6 +6,7 @@ with ThemisClient("http://127.0.0.1:8080") as client:
 """
 
 from . import errors
+from ._arrow import ArrowResult
 from ._async.client import AsyncThemisClient, AsyncTransaction
 from ._async.collection import AsyncCollection
 from ._async.cursor import AsyncCursor
@@ -38,6 +39,7 @@ from .keys import Urn, parse_urn, token_of_uuid, uuid_of_key
 __version__ = "0.1.0"
 
 __all__ = [
+    "ArrowResult",
     "AsyncCollection",
     "AsyncCursor",
     "AsyncThemisClient",

@@ -21,6 +21,12 @@ class DataFrame(Protocol):
     ) -> Iterable[tuple[Any, ...]]: ...
 
 
+class ArrowTable(Protocol):
+    """A table of pyarrow or Polars."""
+
+    def __arrow_c_stream__(self, requested_schema: Any = ...) -> Any: ...
+
+
 def documents_of(
     given: Iterable[Mapping[str, object]] | DataFrame,
 ) -> Iterable[Mapping[str, object]]:

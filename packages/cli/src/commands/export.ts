@@ -4,7 +4,7 @@ import { themisError, type CollectionBody } from '@themisdb/protocol';
 import { aql, collectionName, type QueryCursor, type ThemisClient } from '@themisdb/client';
 import { connect, withConnection, type ConnectionFlags } from '../connection.ts';
 import { declaredTypes, type CellType } from '../input/csv-cells.ts';
-import { formatOfName, type FileFormat } from '../input/records.ts';
+import { type FileFormat, fileFormats, formatOfName, isColumnar } from '../input/records.ts';
 import { onInterrupt } from '../interrupt.ts';
 import { CsvWriter, jsonlWriter, jsonWriter, type RowWriter } from '../output/row-writers.ts';
 import { fileTarget, streamTarget, type Target } from '../output/target.ts';
@@ -15,15 +15,23 @@ import type { Setup } from './index.ts';
 
 interface ExportFlags extends ConnectionFlags {
   readonly query?: string;
+  readonly sql?: string;
   readonly format?: FileFormat;
   readonly output?: string;
   readonly fields?: readonly string[];
   readonly system: boolean;
 }
 
+const timeoutMs = 3_600_000;
+
 export const setupExport: Setup = (command, terminal, fail) => {
   withConnection(command)
     .option('-q, --query <aql>', 'export the rows of this query instead of a collection')
+    .addOption(
+      new Option('--sql <query>', 'Parquet and Arrow: export the rows of this SQL query').conflicts(
+        ['query', 'fields', 'system'],
+      ),
+    )
     .option(
       '-o, --output <file>',
       'output file, compressed if its name ends in .gz (default: standard output)',
@@ -32,7 +40,7 @@ export const setupExport: Setup = (command, terminal, fail) => {
       new Option(
         '-f, --format <format>',
         'output format (default: from the file extension, or jsonl)',
-      ).choices(['jsonl', 'json', 'csv']),
+      ).choices(fileFormats),
     )
     .option('--fields <names>', 'comma-separated attributes to export (default: all)', namesOf)
     .option('--system', 'include _id, _rev and _urn', false)
@@ -41,23 +49,25 @@ export const setupExport: Setup = (command, terminal, fail) => {
       `
 Examples:
   $ npx themisdb export films > films.jsonl
-  $ npx themisdb export -q 'FOR f IN films FILTER f.year > 2000 RETURN f' -o new.csv`,
+  $ npx themisdb export -q 'FOR f IN films FILTER f.year > 2000 RETURN f' -o new.csv
+  $ npx themisdb export --sql 'SELECT * FROM orders WHERE total > 100' -o large.parquet`,
     )
     .action(async (name: string | undefined, flags: ExportFlags) => {
-      if ((name === undefined) === (flags.query === undefined)) {
-        command.error('error: give either a collection or --query', { exitCode: 2 });
+      if ((name === undefined) === ((flags.query ?? flags.sql) === undefined)) {
+        command.error('error: give either a collection or --query or --sql', { exitCode: 2 });
       }
       const format = formatOf(flags);
+      if (flags.sql !== undefined && !isColumnar(format))
+        command.error('error: --sql writes Parquet or Arrow; for CSV, use \\copy in psql', {
+          exitCode: 2,
+        });
       const client = connect(flags, terminal);
       const stop = new AbortController();
       const release = onInterrupt(() => stop.abort());
       try {
         const info = name === undefined ? undefined : await client.collection(name).info();
-        const types = declaredTypes(info ?? {});
-        const cursor = cursorOf(client, info, flags.query, stop.signal);
         await runExport(
-          cursor,
-          (target) => writerOf(format, target, flags.fields, types),
+          await exporterOf(client, info, { ...flags, format }, stop.signal),
           flags,
           terminal,
         );
@@ -79,6 +89,11 @@ function namesOf(text: string): string[] {
 function formatOf({ format, output }: ExportFlags): FileFormat {
   if (format !== undefined || output === undefined) return format ?? 'jsonl';
   const found = formatOfName(output);
+  if (/\.arrow(\.gz)?$/i.test(output))
+    throw themisError('INVALID_FIELD', {
+      message:
+        "an export has Arrow's stream format, and .arrow stands for its file format; name the file .arrows",
+    });
   if (found !== undefined) return found;
   const ending = extname(output.replace(/\.gz$/i, ''));
   const what =
@@ -86,7 +101,7 @@ function formatOf({ format, output }: ExportFlags): FileFormat {
       ? `cannot infer the format from the name ${output}`
       : `${ending} files cannot be written`;
   throw themisError('INVALID_FIELD', {
-    message: `${what}; name the file .csv, .json or .jsonl, or give --format`,
+    message: `${what}; name the file .csv, .json, .jsonl, .parquet or .arrows, or give --format`,
   });
 }
 
@@ -96,7 +111,7 @@ function cursorOf(
   query: string | undefined,
   signal: AbortSignal,
 ): QueryCursor {
-  const options = { batchSize: 2000, signedZeros: true, signal, timeoutMs: 3_600_000 };
+  const options = { batchSize: 2000, signedZeros: true, signal, timeoutMs };
   if (collection === undefined) return client.query(query!, {}, options);
   const source = collectionName(collection.name);
   if (collection.columns === undefined)
@@ -109,32 +124,63 @@ function cursorOf(
   );
 }
 
+/** Writes all rows, reports their number as it proceeds, and returns notes for the user. */
+type Exporter = (target: Target, onRows: (count: number) => void) => Promise<readonly string[]>;
+
+async function exporterOf(
+  client: ThemisClient,
+  info: CollectionBody | undefined,
+  flags: ExportFlags & { readonly format: FileFormat },
+  signal: AbortSignal,
+): Promise<Exporter> {
+  const { format, fields, system } = flags;
+  const columnar = isColumnar(format) ? await import('../output/columnar.ts') : undefined;
+  const sql = flags.sql ?? (info && columnar?.tableQuery(info, fields));
+  if (sql !== undefined && system)
+    throw themisError('INVALID_FIELD', {
+      message: 'a table is exported with its columns only; omit --system, or use --query',
+    });
+  if (sql !== undefined)
+    return (target, onRows) =>
+      columnar!.writeColumnar(
+        client.sqlArrow(sql, [], { signal, timeoutMs }),
+        format,
+        target,
+        onRows,
+      );
+  return async (target, onRows) => {
+    const cursor = cursorOf(client, info, flags.query, signal);
+    const writer =
+      columnar?.columnarWriter(target, format, fields, info?.columns) ??
+      writerOf(format, target, fields, declaredTypes(info ?? {}));
+    try {
+      for await (const page of cursor.pages()) {
+        await writer.write(page.map((row) => select(row, fields, system)));
+        onRows(page.length);
+      }
+      const warnings = cursor.warnings.map(({ code, message }) => `warning ${code}: ${message}`);
+      return [...warnings, ...(await writer.finish())];
+    } finally {
+      writer.discard();
+    }
+  };
+}
+
 async function runExport(
-  cursor: QueryCursor,
-  openWriter: (target: Target) => RowWriter,
-  flags: ExportFlags,
+  exporter: Exporter,
+  { output }: ExportFlags,
   terminal: Terminal,
 ): Promise<void> {
-  const { output, fields, system } = flags;
   const progress = new Progress(progressSink(terminal), 'rows');
   const target = output === undefined ? streamTarget(terminal.stdout) : await fileTarget(output);
-  const writer = openWriter(target);
   let count = 0;
   try {
-    for await (const page of cursor.pages()) {
-      await writer.write(page.map((row) => select(row, fields, system)));
-      count += page.length;
-      progress.update(count);
-    }
-    const notes = await writer.finish();
+    const notes = await exporter(target, (rows) => progress.update((count += rows)));
     await target.finish();
     progress.end();
-    for (const { code, message } of cursor.warnings)
-      terminal.stderr.write(`warning ${code}: ${message}\n`);
     for (const note of notes) terminal.stderr.write(`${note}\n`);
     if (output !== undefined) terminal.stderr.write(`${plural(count, 'row')} in ${output}\n`);
   } catch (error) {
-    writer.discard();
     target.discard();
     throw error;
   }

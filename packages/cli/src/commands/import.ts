@@ -11,7 +11,7 @@ import {
   type ImportResult,
 } from '../input/import-file.ts';
 import { isSameFile, readState, removeState, type ImportState } from '../input/import-state.ts';
-import { formatOfName, type FileFormat } from '../input/records.ts';
+import { type FileFormat, fileFormats, formatOfName, isColumnar } from '../input/records.ts';
 import { mustBeFile } from '../input/text-source.ts';
 import { onInterrupt } from '../interrupt.ts';
 import { Progress } from '../render/progress.ts';
@@ -48,7 +48,7 @@ export const setupImport: Setup = (command, terminal, fail) => {
       new Option(
         '-f, --format <format>',
         'input format; json is an array or a sequence of objects (default: from the file extension)',
-      ).choices(['jsonl', 'json', 'csv']),
+      ).choices(fileFormats),
     )
     .option(
       '--shard-key <name>',
@@ -118,6 +118,7 @@ continue an interrupted import; every record is stored exactly once.
 
 Examples:
   $ npx themisdb import films.jsonl --create
+  $ npx themisdb import trips.parquet --create
   $ npx themisdb import airports.csv --key iata --create
   $ npx themisdb import flights.csv.gz --null NA --create
   $ npx themisdb import flights.csv.gz --resume`;
@@ -209,7 +210,16 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedI
   const format = flags.format ?? formatOfName(file);
   if (format === undefined)
     throw refuse(
-      `cannot infer the format from the name ${file}; specify --format csv, json or jsonl`,
+      `cannot infer the format from the name ${file}; specify --format csv, json, jsonl, parquet or arrow`,
+    );
+  if (isColumnar(format) && /\.gz$/i.test(file))
+    throw refuse(`decompress ${file} before importing it`);
+  if (
+    isColumnar(format) &&
+    (flags.strings || [...flags.null, ...flags.number, ...flags.text].length > 0)
+  )
+    throw refuse(
+      `${file} declares the types of its columns; omit --null, --number, --text and --strings`,
     );
   const stem = basename(file)
     .replace(/\.gz$/i, '')

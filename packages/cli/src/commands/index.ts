@@ -30,12 +30,12 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   },
   import: {
     usage: 'import <file>',
-    description: 'Import a CSV, JSON or JSONL file, optionally gzipped, into a collection.',
+    description: 'Import a CSV, JSON, JSONL, Parquet or Arrow file into a collection.',
     load: async () => (await import('./import.ts')).setupImport,
   },
   export: {
     usage: 'export [collection]',
-    description: 'Export a collection or a query result as JSONL, JSON or CSV.',
+    description: 'Export a collection or a query result as JSONL, JSON, CSV, Parquet or Arrow.',
     load: async () => (await import('./export.ts')).setupExport,
   },
   types: {

@@ -5,7 +5,7 @@ export interface LineError {
   readonly error: ErrorBody;
 }
 
-/** The position in the text at which the next record starts. */
+/** The position in the text at which the next record starts. In Parquet and Arrow, both numbers count rows. */
 export interface Place {
   readonly bytes: number;
   /** Counted from 1. */

@@ -73,8 +73,10 @@ export async function importFile(
     fraction: source.fractionAt(next.bytes),
   });
   save(true);
+  let isSent = false;
   try {
     for await (const chunk of prefetch(records.read(next))) {
+      isSent = true;
       const response = await send(collection, chunk, {
         ...choices,
         key: records.keyFrom,
@@ -88,7 +90,10 @@ export async function importFile(
       if (isStopping) return { totals, warnings: records.warnings(), isComplete: false };
     }
   } catch (error) {
-    throw withResumeHint(error, totals.lines);
+    if (isSent || before !== undefined) throw withResumeHint(error, totals.lines);
+    // The file cannot be read at all, so there is nothing to resume.
+    removeState(file);
+    throw error;
   }
   removeState(file);
   return { totals, warnings: records.warnings(), isComplete: true };

@@ -10,7 +10,12 @@ import { jsonlChunks } from './jsonl-chunks.ts';
 import { CellWarnings } from './cell-warnings.ts';
 import { openText, type TextSource } from './text-source.ts';
 
-export type FileFormat = 'jsonl' | 'json' | 'csv';
+export const fileFormats = ['jsonl', 'json', 'csv', 'parquet', 'arrow'] as const;
+export type FileFormat = (typeof fileFormats)[number];
+
+export function isColumnar(format: FileFormat): boolean {
+  return format === 'parquet' || format === 'arrow';
+}
 
 /** The options that determine how a file is converted to records. */
 export interface ReadOptions {
@@ -30,7 +35,7 @@ export interface ReadOptions {
 
 /** A file ready to be read into a collection. */
 export interface RecordFile {
-  readonly source: TextSource;
+  readonly source: Pick<TextSource, 'fractionAt'>;
   readonly first: Place;
   /** Notes for the user about decisions that could be surprising, such as generated column names. */
   readonly notes: readonly string[];
@@ -47,6 +52,9 @@ const formats: Readonly<Record<string, FileFormat>> = {
   '.json': 'json',
   '.csv': 'csv',
   '.tsv': 'csv',
+  '.parquet': 'parquet',
+  '.arrow': 'arrow',
+  '.arrows': 'arrow',
 };
 
 /** Infers the format from the file extension, ignoring a trailing `.gz`. */
@@ -59,6 +67,17 @@ export async function openRecords(
   choices: ReadOptions,
   collection: CollectionBody,
 ): Promise<RecordFile> {
+  if (isColumnar(choices.format)) {
+    const { columnarChunks } = await import('./columnar-chunks.ts');
+    const first = { bytes: 0, line: 1 };
+    return {
+      ...columnarChunks(file, choices, collection),
+      first,
+      notes: [],
+      warnings: () => [],
+      keyFrom: choices.key,
+    };
+  }
   const source = await openText(file, choices.encoding);
   return choices.format === 'csv'
     ? openCsv(source, choices, collection)

@@ -5,7 +5,7 @@ import { themisError } from '@themisdb/protocol';
 
 /** The destination of an export. */
 export interface Target {
-  write(text: string): Promise<void>;
+  write(text: string | Uint8Array): Promise<void>;
   /** Completes the output. */
   finish(): Promise<void>;
   /** Abandons the partial output. */

@@ -1,3 +1,4 @@
+import { sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
 import {
   declaredFields,
@@ -43,6 +44,7 @@ export function describeCollection(
     indexes: collection.indexes.map((index) => describeIndex(store, collection, index)),
     count: store.approximateCount(collection),
     schemaVersion: publicVersionOf(collection),
+    ...(collection.sql && { sqlName: [sqlSchemaOf(collection), sqlNameOf(collection)] }),
   } as CollectionBody;
 }
 

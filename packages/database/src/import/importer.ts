@@ -199,6 +199,10 @@ export class Importer implements NdjsonSink {
     this.#encoder = options.store.rowEncoder(options.collection, options.limits);
   }
 
+  get collection(): CollectionInfo {
+    return this.#options.collection;
+  }
+
   /** Counts the lines that earlier requests with the same key committed, and skips them. */
   async skipCommitted(): Promise<void> {
     for await (const batch of this.#options.ledger?.committed() ?? []) {

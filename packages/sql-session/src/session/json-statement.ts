@@ -16,7 +16,7 @@ import {
   type SqlRunner,
   type Written,
 } from '@themisdb/database';
-import { memoryExhausted, stringifyJson, type SqlResponse } from '@themisdb/protocol';
+import { memoryExhausted, type SqlResponse, stringifyJson, themisError } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/query';
 import {
   formatType,
@@ -47,6 +47,11 @@ export interface SqlRequest {
   readonly monitor?: SqlSessionOptions['monitor'];
   readonly audited?: SqlSessionOptions['audited'];
   readonly params?: readonly Value[] | undefined;
+  /** Receives the rows in place of the response. The statement must then be a query that does not write. */
+  readonly stream?: (
+    columns: NonNullable<Portal['columns']>,
+    context: SqlContext,
+  ) => RowSink['rows'];
   /** Default: UTC. */
   readonly timeZone?: string | undefined;
   /** The setting `search_path`. */
@@ -107,7 +112,7 @@ export async function runJsonStatement(
 async function runIn(
   session: SqlSession,
   given: Session,
-  { text, parsing, params: values = [] }: SqlRequest,
+  { text, parsing, params: values = [], stream }: SqlRequest,
   notices: SqlResponse['notices'],
 ): Promise<Written<SqlResponse>> {
   const { caller, joined } = given;
@@ -128,15 +133,20 @@ async function runIn(
     statement = await read(() => session.prepareParsed(text, parsed, []));
     params = paramsOf(statement.prepared, values, session.context);
   } catch (error) {
-    if (isJoined || caller.idempotency === undefined) throw error;
+    if (isJoined || stream || caller.idempotency === undefined) throw error;
     // The schema may have changed since an earlier request with this key. If there was one, its response is replayed.
     return await given.write<SqlResponse>(() => Promise.reject(error as Error));
   }
   const run = async (): Promise<SqlResponse> => ({
-    ...(await execute(session, new Portal(statement, params))),
+    ...(await execute(session, new Portal(statement, params), stream)),
     notices,
   });
-  const { kind } = statement.prepared;
+  const { kind, columns } = statement.prepared;
+  if (stream && (kind === 'write' || columns === undefined))
+    throw themisError('NOT_ACCEPTABLE', {
+      message:
+        'only a query that does not write can be streamed; accept application/json for this statement',
+    });
   if (kind !== 'write') {
     const value = await read(run);
     await session.finish();
@@ -212,11 +222,17 @@ function toJson(type: SqlType, value: Value, context: SqlContext): Value {
   return plainDocument(toDocument(type === types.vector ? types._float4 : type, value, context));
 }
 
-async function execute(session: SqlSession, portal: Portal): Promise<Omit<SqlResponse, 'notices'>> {
+async function execute(
+  session: SqlSession,
+  portal: Portal,
+  stream: SqlRequest['stream'],
+): Promise<Omit<SqlResponse, 'notices'>> {
   const memory = session.lease();
   const rows: Value[][] = [];
+  let streamed: RowSink['rows'] | undefined;
   const collect: RowSink['rows'] = (batch, { columns }) => {
     if (columns === undefined) return;
+    if (stream) return (streamed ??= stream(columns, session.context))(batch, portal);
     // The rows exist twice: as values, and as the text of the response.
     if (!memory.tryAdd(2 * valueBytes(batch))) throw memoryExhausted(memory);
     for (const row of batch)
@@ -226,6 +242,7 @@ async function execute(session: SqlSession, portal: Portal): Promise<Omit<SqlRes
   try {
     const tag = (await session.execute(portal, Infinity, true, { rows: collect }))!;
     const { columns = [] } = portal;
+    if (streamed === undefined) stream?.(columns, session.context);
     return {
       columns: columns.map(({ name, type, typmod }) => ({
         name,

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from .._arrow import ARROW_TYPE
 from .._call import Call, Request
 from .._deadline import Deadline
 from .._endpoints import Endpoints
@@ -258,6 +259,8 @@ class AsyncCaller:
                     "the response has no header X-Themis-Transaction; "
                     "a proxy must pass it on in both directions"
                 )
+            if headers.get("content-type") == ARROW_TYPE:
+                return body
             return decode_response(status, body)
         if status == 503:
             self._endpoints.failed(origin)

@@ -4,11 +4,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal, cast
 from urllib.parse import quote, urlencode
 
+from .._arrow import ARROW_TYPE, stream_of
 from .._call import Call
 from .._columns import Converters, converters_of
 from .._json import encode
 from .._responses import error_from_body
-from .._tables import DataFrame, documents_of, frame_of
+from .._tables import ArrowTable, DataFrame, documents_of, frame_of
 from .._types import BatchResult, Document, ImportResult, WriteResult
 from ..errors import InvalidField
 
@@ -273,7 +274,7 @@ class AsyncCollection:
 
     async def import_documents(
         self,
-        documents: Iterable[Mapping[str, object]] | DataFrame | bytes,
+        documents: Iterable[Mapping[str, object]] | DataFrame | ArrowTable | bytes,
         *,
         on_duplicate: Literal["error", "ignore", "replace", "update"] = "error",
         idempotency_key: str | None = None,
@@ -285,9 +286,9 @@ class AsyncCollection:
         stored only once.
 
         Args:
-            documents: Mappings, newline-delimited JSON as bytes, or a DataFrame. A DataFrame's
-                named index is stored like a column, and its missing values are omitted. The whole
-                input is buffered in memory.
+            documents: Mappings, newline-delimited JSON as bytes, or a table of pandas, Polars or
+                pyarrow. A named index of pandas is stored like a column, and its missing values
+                are omitted. The whole input is buffered in memory.
             on_duplicate: How to handle an existing key: `error`, `ignore`, `replace` or
                 `update`.
             idempotency_key: Calls with the same key take effect once and return the same
@@ -297,15 +298,18 @@ class AsyncCollection:
         Returns:
             The counts of created, updated, ignored and failed lines, and the first errors.
         """
-        lines = (
-            documents
-            if isinstance(documents, bytes)
-            else b"".join(encode(document) + b"\n" for document in documents_of(documents))
-        )
+        content_type = "application/x-ndjson"
+        given: Any = documents
+        if isinstance(documents, bytes):
+            lines = documents
+        elif hasattr(given, "__arrow_c_stream__") and not hasattr(given, "iloc"):
+            content_type, lines = ARROW_TYPE, stream_of(given)
+        else:
+            lines = b"".join(encode(document) + b"\n" for document in documents_of(given))
         call = Call(
             method="POST",
             path=f"{self._path}/import?{urlencode({'on_duplicate': on_duplicate})}",
-            headers={"content-type": "application/x-ndjson"},
+            headers={"content-type": content_type},
             content=lines,
             repeatable=True,
             write=True,

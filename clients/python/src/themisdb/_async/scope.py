@@ -9,6 +9,7 @@ from urllib.parse import quote
 from typing_extensions import Unpack
 
 from .._arguments import bind
+from .._arrow import ARROW_TYPE, ArrowResult
 from .._call import Call
 from .._responses import error_from_body
 from .._series import TagFilter, Tags, Time, Times, times_in_json
@@ -378,6 +379,51 @@ class AsyncScope:
         else:
             response = await self._session.read("POST", "/query/sql", body)
         return cast("SqlResult", {name: response[name] for name in SqlResult.__annotations__})
+
+    async def sql_arrow(
+        self, query: str, params: Sequence[object] = (), /, *, timeout: float | None = None
+    ) -> ArrowResult:
+        """Runs an SQL query that does not write, and returns columns for pandas or Polars.
+
+        Args:
+            query: The query.
+            params: The values of `$1`, `$2` and so on.
+            timeout: The timeout in seconds, including retries.
+
+        Example:
+            result = await client.sql_arrow("SELECT city, count(*) FROM users GROUP BY city")
+            frame = result.to_polars()
+        """
+        return await self._arrow("/query/sql", {"query": query, "params": list(params)}, timeout)
+
+    async def query_arrow(
+        self,
+        query: str,
+        params: Mapping[str, object] | None = None,
+        /,
+        *,
+        columns: Mapping[str, str],
+        timeout: float | None = None,
+    ) -> ArrowResult:
+        """Runs an AQL query that does not write, and returns columns for pandas or Polars.
+
+        Args:
+            query: The AQL query, which returns objects. A warning makes it fail.
+            params: The bind parameters.
+            columns: The attributes to return, with their column types, such as `{"age": "int"}`.
+            timeout: The timeout in seconds, including retries.
+        """
+        body = {
+            "query": query,
+            "params": params or {},
+            "columns": [{"name": name, "type": kind} for name, kind in columns.items()],
+        }
+        return await self._arrow("/query/aql", body, timeout)
+
+    async def _arrow(self, path: str, body: object, timeout: float | None) -> ArrowResult:
+        headers = {"accept": ARROW_TYPE}
+        stream = await self._session.read("POST", path, body, headers=headers, timeout=timeout)
+        return ArrowResult(stream)
 
     async def explain(
         self, query: str, params: Mapping[str, object] | None = None, /, **more_params: object

@@ -8,6 +8,7 @@ from typing import get_args
 import httpcore
 import httpx
 
+from .._arrow import ARROW_TYPE
 from .._call import Protocol, Request, Response
 from .._deadline import Deadline
 from .._error import ThemisError
@@ -45,8 +46,10 @@ class AsyncTransport:
             self._forget_connections()
         self._requests += 1
         is_busy = self._protocol == "auto" and self._requests > _REQUESTS_BEFORE_FRAMES
+        # Frames limit the size of a response.
+        is_stream = request.headers.get("accept") == ARROW_TYPE
         try:
-            if is_busy or self._protocol == "frames":
+            if (is_busy or self._protocol == "frames") and not is_stream:
                 response = await self._by_frames(request, deadline)
                 if response is not None:
                     return response

@@ -10,6 +10,7 @@ from urllib.parse import quote
 from typing_extensions import Unpack
 
 from .._arguments import bind
+from .._arrow import ARROW_TYPE, ArrowResult
 from .._call import Call
 from .._responses import error_from_body
 from .._series import TagFilter, Tags, Time, Times, times_in_json
@@ -379,6 +380,51 @@ class Scope:
         else:
             response = self._session.read("POST", "/query/sql", body)
         return cast("SqlResult", {name: response[name] for name in SqlResult.__annotations__})
+
+    def sql_arrow(
+        self, query: str, params: Sequence[object] = (), /, *, timeout: float | None = None
+    ) -> ArrowResult:
+        """Runs an SQL query that does not write, and returns columns for pandas or Polars.
+
+        Args:
+            query: The query.
+            params: The values of `$1`, `$2` and so on.
+            timeout: The timeout in seconds, including retries.
+
+        Example:
+            result = client.sql_arrow("SELECT city, count(*) FROM users GROUP BY city")
+            frame = result.to_polars()
+        """
+        return self._arrow("/query/sql", {"query": query, "params": list(params)}, timeout)
+
+    def query_arrow(
+        self,
+        query: str,
+        params: Mapping[str, object] | None = None,
+        /,
+        *,
+        columns: Mapping[str, str],
+        timeout: float | None = None,
+    ) -> ArrowResult:
+        """Runs an AQL query that does not write, and returns columns for pandas or Polars.
+
+        Args:
+            query: The AQL query, which returns objects. A warning makes it fail.
+            params: The bind parameters.
+            columns: The attributes to return, with their column types, such as `{"age": "int"}`.
+            timeout: The timeout in seconds, including retries.
+        """
+        body = {
+            "query": query,
+            "params": params or {},
+            "columns": [{"name": name, "type": kind} for name, kind in columns.items()],
+        }
+        return self._arrow("/query/aql", body, timeout)
+
+    def _arrow(self, path: str, body: object, timeout: float | None) -> ArrowResult:
+        headers = {"accept": ARROW_TYPE}
+        stream = self._session.read("POST", path, body, headers=headers, timeout=timeout)
+        return ArrowResult(stream)
 
     def explain(
         self, query: str, params: Mapping[str, object] | None = None, /, **more_params: object

@@ -9,6 +9,7 @@ from typing import get_args
 import httpcore
 import httpx
 
+from .._arrow import ARROW_TYPE
 from .._call import Protocol, Request, Response
 from .._deadline import Deadline
 from .._error import ThemisError
@@ -46,8 +47,10 @@ class Transport:
             self._forget_connections()
         self._requests += 1
         is_busy = self._protocol == "auto" and self._requests > _REQUESTS_BEFORE_FRAMES
+        # Frames limit the size of a response.
+        is_stream = request.headers.get("accept") == ARROW_TYPE
         try:
-            if is_busy or self._protocol == "frames":
+            if (is_busy or self._protocol == "frames") and not is_stream:
                 response = self._by_frames(request, deadline)
                 if response is not None:
                     return response

@@ -273,6 +273,10 @@ export const collectionResponse: z.ZodObject = z
     indexes: z.array(indexResponse),
     count: z.number(),
     schemaVersion: z.int(),
+    sqlName: z
+      .array(z.string())
+      .optional()
+      .meta({ description: 'The schema and the name, if SQL has created the collection.' }),
   })
   .meta({ id: 'Collection' });
 

@@ -16,6 +16,9 @@ export function splitRows(
   shardOf: (token: bigint) => number,
 ): readonly RowPart[] | undefined {
   if (!areRowsIndependent(context, collection)) return undefined;
+  // A primary key determines the shard only after defaults and conversions have been applied.
+  if (collection.sql?.primaryKey !== undefined && collection.shardKey === undefined)
+    return undefined;
   if (rows instanceof RowBatch) {
     const keys = recordKeysOf(context, collection, rows);
     return groupByShard(rows.count, (row) => tokenOfRow(keys, row), shardOf).map((part) => ({

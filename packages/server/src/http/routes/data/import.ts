@@ -4,10 +4,12 @@ import { NdjsonReader, type ImportResponse } from '@themisdb/protocol';
 import { dataWrite } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson, errorBody } from '../../routing/schemas.ts';
-import { ndjsonType } from '../../transport/media-type.ts';
+import { arrowType, checkContentType, ndjsonType } from '../../transport/media-type.ts';
 import { json } from '../../transport/response.ts';
+import { arrowLines } from './arrow-lines.ts';
 
 const errorsDefault = 20;
+const bodyTypes = [ndjsonType, 'application/jsonl', arrowType];
 
 const query = z.strictObject({
   on_duplicate: z.enum(['error', 'ignore', 'replace', 'update']).optional().meta({
@@ -41,13 +43,14 @@ export const importRoutes: readonly Route[] = [
     path: '/collections/{name}/import',
     runs: dataWrite,
     permission: 'entity:write',
-    summary: 'Import any amount of newline-delimited JSON, one entity per line.',
+    summary:
+      'Import any amount of newline-delimited JSON, one entity per line, or an Arrow stream.',
     description:
-      'Lines are committed in batches as they arrive, so an interrupted import keeps the earlier batches. Failed lines are counted and listed, and do not stop the import. If you resend the same lines with the same Idempotency-Key, the import resumes after the last committed line. There is no overall time limit unless X-Request-Timeout sets one, but the import fails with UNKNOWN_OUTCOME if a single commit takes too long.',
+      'Lines are committed in batches as they arrive, so an interrupted import keeps the earlier batches. Failed lines are counted and listed, and do not stop the import. If you resend the same lines with the same Idempotency-Key, the import resumes after the last committed line. There is no overall time limit unless X-Request-Timeout sets one, but the import fails with UNKNOWN_OUTCOME if a single commit takes too long. Each row of an Arrow stream counts as a line, and each record batch must fit into `limits.bodyBytesMax`.',
     params: { name: 'Name of the collection.' },
     query,
     headers: ['Idempotency-Key', 'X-Themis-First-Attempt'],
-    body: { schema: anyJson, mediaTypes: [ndjsonType, 'application/jsonl'], kind: 'stream' },
+    body: { schema: anyJson, mediaTypes: bodyTypes, kind: 'stream' },
     responses: {
       200: { description: 'The numbers of imported and failed lines.', schema: importResponse },
     },
@@ -72,7 +75,9 @@ export const importRoutes: readonly Route[] = [
         let isInterrupted = true;
         try {
           try {
-            for await (const chunk of ctx.stream([ndjsonType, 'application/jsonl'])) {
+            const body = ctx.stream(bodyTypes);
+            const isArrow = checkContentType(ctx.header('content-type'), bodyTypes) === arrowType;
+            for await (const chunk of isArrow ? arrowLines(ctx, body, importer) : body) {
               ctx.checkProgress(describe);
               reader.pushTo(importer, chunk);
               await importer.ready();

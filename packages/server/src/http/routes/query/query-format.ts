@@ -1,14 +1,68 @@
+import type { Value } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import { responseToWrite } from '../../transport/write-response.ts';
+import { arrowResponse } from './arrow-response.ts';
 import { withRoutingParameter } from './query-placement.ts';
-import type { ResultFormat } from '@themisdb/database';
+import { type ResultFormat, runQuery, type SessionQuery } from '@themisdb/database';
 import type { QueryRun } from '@themisdb/query';
 import { withOwner } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import type { HttpResponse } from '../../transport/response.ts';
-import { jsonType, ndjsonType, negotiate } from '../../transport/media-type.ts';
+import { arrowType, jsonType, ndjsonType, negotiate } from '../../transport/media-type.ts';
+import type { QueryBody } from './query-request.ts';
 import { pageResponse, pageText } from './query-response.ts';
 import { streamRun } from './query-stream.ts';
 
-/** Chooses between pages with a cursor and an NDJSON stream, according to the Accept header. */
+/** Runs a query, and returns pages with a cursor, an NDJSON stream or an Arrow stream, according to the Accept header. */
+export async function respondToQuery(
+  ctx: RequestContext,
+  query: SessionQuery,
+  columns: QueryBody['columns'],
+): Promise<HttpResponse> {
+  const type = negotiate(ctx.header('accept'), [jsonType, ndjsonType, arrowType]);
+  if (type === arrowType) return recordBatches(ctx, query, columns);
+  if (columns !== undefined)
+    throw themisError('INVALID_FIELD', {
+      message: `body field columns needs the header Accept: ${arrowType}`,
+      details: { path: ['columns'] },
+    });
+  const written = await runQuery(ctx.session, query, pagesOrStream(ctx));
+  return responseToWrite(written, (response) => response);
+}
+
+async function recordBatches(
+  ctx: RequestContext,
+  query: SessionQuery,
+  columns: QueryBody['columns'],
+): Promise<HttpResponse> {
+  const { queries } = ctx.services.database;
+  await queries.preparse({ text: query.text, namespace: ctx.namespace });
+  // A result might not fit its column, and the request would then fail after its commit.
+  if (queries.modifies(query.text))
+    throw themisError('NOT_ACCEPTABLE', {
+      message:
+        'only a query that does not write can return Arrow; accept application/json for this query',
+    });
+  return arrowResponse<Value>(ctx, ({ documentWriter }, open) => {
+    const add = open(documentWriter(columns));
+    const send = async (run: QueryRun): Promise<string> => {
+      try {
+        for await (const rows of run.batches()) await add(rows);
+        return '';
+      } finally {
+        await run.close();
+      }
+    };
+    // The stream has no place for warnings.
+    const options = { failOnWarning: true, ...query.options };
+    return runQuery(
+      ctx.session,
+      { ...query, options },
+      { begin: send, whole: send, read: (text) => text },
+    );
+  });
+}
+
 export function pagesOrStream(ctx: RequestContext): ResultFormat<HttpResponse> {
   return negotiate(ctx.header('accept'), [jsonType, ndjsonType]) === jsonType
     ? pages(ctx)

@@ -1,5 +1,6 @@
+import type { DocumentColumn } from '@themisdb/arrow';
 import type { ValueObject } from '@themisdb/base';
-import { themisError, type QueryOptionsBody } from '@themisdb/protocol';
+import { columnTypeNames, type QueryOptionsBody, themisError } from '@themisdb/protocol';
 import type { SessionQuery } from '@themisdb/database';
 import { planBytesPerCharacter, type QueryOptions } from '@themisdb/query';
 import { timestampOfMs, tryTimestamp, type Timestamp } from '@themisdb/storage';
@@ -50,8 +51,33 @@ const queryParams: z.ZodOptional<z.ZodType<ValueObject>> = jsonObject.optional()
     'Bind parameters. Use the key `name` for the value `@name`, and the key `@name` for the collection `@@name`.',
 });
 
+const resultColumn = z
+  .strictObject({
+    name: z.string().max(256),
+    type: z.enum(columnTypeNames),
+    precision: z.int().min(1).max(38).optional(),
+    scale: z.int().min(0).optional(),
+  })
+  .refine(
+    ({ type, precision, scale }) =>
+      precision === undefined
+        ? scale === undefined
+        : type === 'decimal' && (scale ?? 0) <= precision,
+    'may have a precision only as a decimal, and a scale only up to its precision',
+  );
+
+const resultColumns = z.array(resultColumn).min(1).max(1_600).optional().meta({
+  description:
+    'For an Arrow stream: the attributes to return, with their types. By default, whole results are in the JSON column `value`.',
+});
+
 export const queryRequest: z.ZodType<QueryBody> = z
-  .strictObject({ query: queryText, params: queryParams, options: queryOptions.optional() })
+  .strictObject({
+    query: queryText,
+    params: queryParams,
+    options: queryOptions.optional(),
+    columns: resultColumns,
+  })
   .meta({ id: 'QueryRequest' });
 
 /** Error codes that a correct client can get when it runs a query. */
@@ -78,6 +104,7 @@ export interface QueryBody {
   readonly query: string;
   readonly params?: ValueObject | undefined;
   readonly options?: object | undefined;
+  readonly columns?: readonly DocumentColumn[] | undefined;
 }
 
 /** Converts a validated body into a request for the query engine. */

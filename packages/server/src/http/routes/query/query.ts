@@ -1,6 +1,5 @@
 import { z } from 'zod';
 import { hideLiterals } from '@themisdb/aql';
-import { runQuery } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { normalizeSql } from '@themisdb/sql';
 import { pidsOf } from '@themisdb/sql-session';
@@ -9,10 +8,9 @@ import { planningCatalog, here, type Placement } from '../../routing/placement.t
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson } from '../../routing/schemas.ts';
-import { jsonType, ndjsonType } from '../../transport/media-type.ts';
+import { arrowType, jsonType, ndjsonType } from '../../transport/media-type.ts';
 import { empty, json, type HttpResponse } from '../../transport/response.ts';
-import { responseToWrite } from '../../transport/write-response.ts';
-import { pagesOrStream } from './query-format.ts';
+import { respondToQuery } from './query-format.ts';
 import { placementOfQuery } from './query-placement.ts';
 import {
   queryErrors,
@@ -54,7 +52,7 @@ export const queryRoutes: readonly Route[] = [
       isInteractive: true,
       summary: 'Run AQL.',
       description:
-        'A query that modifies data runs as one transaction, unless it has the option `commitEvery`, and commits before the response is sent. Results beyond `batchSize` are read with a cursor. With `Accept: application/x-ndjson`, all results are streamed: one `{"row": …}` line per row, then `{"end": {…}}` with statistics or `{"error": {…}}`. A stream that ends with neither is incomplete.',
+        'A query that modifies data runs as one transaction, unless it has the option `commitEvery`, and commits before the response is sent. Results beyond `batchSize` are read with a cursor. With `Accept: application/x-ndjson`, all results are streamed: one `{"row": …}` line per row, then `{"end": {…}}` with statistics or `{"error": {…}}`. A stream that ends with neither is incomplete. With `Accept: application/vnd.apache.arrow.stream`, a query that does not write returns an Arrow stream with the given `columns`.',
       headers: [
         'Accept',
         'Idempotency-Key',
@@ -67,7 +65,7 @@ export const queryRoutes: readonly Route[] = [
         200: {
           description: 'The first page, or the stream.',
           schema: queryResponse,
-          mediaTypes: [jsonType, ndjsonType],
+          mediaTypes: [jsonType, ndjsonType, arrowType],
         },
       },
       errors: [
@@ -234,15 +232,14 @@ function nextPage(method: 'GET' | 'POST', summary: string): Route {
   });
 }
 
-async function run(
+function run(
   ctx: RequestContext,
   body: QueryBody,
   more: { readonly profile?: true },
 ): Promise<HttpResponse> {
   const query = requestOf(body);
   const request = more.profile ? { ...query, options: { ...query.options, ...more } } : query;
-  const written = await runQuery(ctx.session, request, pagesOrStream(ctx));
-  return responseToWrite(written, (response) => response);
+  return respondToQuery(ctx, request, body.columns);
 }
 
 function ofCursor(

@@ -2,15 +2,17 @@ import { z } from 'zod';
 import { isThemisError, type Value } from '@themisdb/base';
 import type { SqlResponse } from '@themisdb/protocol';
 import type { ParsedStatement } from '@themisdb/sql';
-import { isSchemaChange, runJsonStatement } from '@themisdb/sql-session';
+import { isSchemaChange, runJsonStatement, type SqlRequest } from '@themisdb/sql-session';
 import { monitorOf } from '../../../requests/monitoring.ts';
 import { auditErasures } from '../../../requests/sql-requests.ts';
 import { dataWrite, leader, routedByRingToken, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson } from '../../routing/schemas.ts';
+import { arrowType, jsonType, negotiate } from '../../transport/media-type.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
+import { arrowResponse } from './arrow-response.ts';
 
 export interface SqlBody {
   readonly query: string;
@@ -62,12 +64,8 @@ export async function placementOfSql(
   );
 }
 
-export async function respondToSql(
-  ctx: RequestContext,
-  body: SqlBody,
-  bodyOf: (response: SqlResponse) => object,
-): Promise<HttpResponse> {
-  const written = await runJsonStatement(ctx.services.sql, ctx.session, {
+function statementOf(ctx: RequestContext, body: SqlBody): SqlRequest {
+  return {
     text: body.query,
     parsing: parse(ctx, body.query),
     params: body.params as readonly Value[] | undefined,
@@ -75,7 +73,28 @@ export async function respondToSql(
     searchPath: body.search_path,
     audited: auditErasures(ctx),
     monitor: monitorOf(ctx),
-  });
+  };
+}
+
+function wantsArrow(ctx: RequestContext): boolean {
+  return negotiate(ctx.header('accept'), [jsonType, arrowType]) === arrowType;
+}
+
+function recordBatches(ctx: RequestContext, body: SqlBody): Promise<HttpResponse> {
+  return arrowResponse<readonly Value[]>(ctx, ({ ArrowWriter }, open) =>
+    runJsonStatement(ctx.services.sql, ctx.session, {
+      ...statementOf(ctx, body),
+      stream: (columns, context) => open(ArrowWriter.ofSql(columns, context)),
+    }),
+  );
+}
+
+export async function respondToSql(
+  ctx: RequestContext,
+  body: SqlBody,
+  bodyOf: (response: SqlResponse) => object,
+): Promise<HttpResponse> {
+  const written = await runJsonStatement(ctx.services.sql, ctx.session, statementOf(ctx, body));
   return responseToWrite(written, (response) => json(200, bodyOf(response)));
 }
 
@@ -85,12 +104,16 @@ export const sqlRoutes: readonly Route[] = [
     permission: 'query:run',
     method: 'POST',
     path: '/query/sql',
-    runs: (ctx, { body }) => placementOfSql(ctx, body),
+    runs(ctx, { body }) {
+      // As on an SQL connection, only the limits of queries apply to an export.
+      if (wantsArrow(ctx)) ctx.isLongRunning = true;
+      return placementOfSql(ctx, body);
+    },
     isInteractive: true,
     summary: 'Run one SQL statement.',
     description:
-      'Returns all rows in one response. Values of type `numeric` are strings, so that they keep their digits; `bytea` is hexadecimal, and dates and times follow ISO 8601. The `details` of most errors have the PostgreSQL error code as `sqlstate`. If a write fails inside a transaction, the transaction is rolled back. DDL and TRUNCATE cannot join a transaction, and ignore Idempotency-Key. Statements that need a connection, such as BEGIN and SET, are refused.',
-    headers: ['Idempotency-Key', 'X-Themis-First-Attempt', 'X-Themis-Transaction'],
+      'Returns all rows in one response. Values of type `numeric` are strings, so that they keep their digits; `bytea` is hexadecimal, and dates and times follow ISO 8601. The `details` of most errors have the PostgreSQL error code as `sqlstate`. If a write fails inside a transaction, the transaction is rolled back. DDL and TRUNCATE cannot join a transaction, and ignore Idempotency-Key. Statements that need a connection, such as BEGIN and SET, are refused. With `Accept: application/vnd.apache.arrow.stream`, a query that does not write returns an Arrow stream of any length.',
+    headers: ['Accept', 'Idempotency-Key', 'X-Themis-First-Attempt', 'X-Themis-Transaction'],
     body: {
       schema: z
         .strictObject({
@@ -115,6 +138,7 @@ export const sqlRoutes: readonly Route[] = [
     responses: {
       200: {
         description: 'All rows.',
+        mediaTypes: [jsonType, arrowType],
         headers: ['X-Themis-Commit-Token'],
         schema: z
           .object({
@@ -139,6 +163,7 @@ export const sqlRoutes: readonly Route[] = [
       'IDEMPOTENCY_MISMATCH',
       'IDEMPOTENCY_SHARD_DOWN',
     ],
-    handle: (ctx, { body }) => respondToSql(ctx, body, (response) => response),
+    handle: (ctx, { body }) =>
+      wantsArrow(ctx) ? recordBatches(ctx, body) : respondToSql(ctx, body, (response) => response),
   }),
 ];

@@ -1,0 +1,109 @@
+import { once } from 'node:events';
+import { open } from 'node:fs/promises';
+import { Worker } from 'node:worker_threads';
+import { ArrowReader, leavesOf, jsonRows, readArrowFile, type RecordBatch } from '@themisdb/arrow';
+import { itemErrorToBody, themisError, type CollectionBody } from '@themisdb/protocol';
+import type { Chunk, LineError, Place } from './chunk.ts';
+import type { ParquetMessage } from './parquet-worker.ts';
+
+/** Record batches, each with the share of the file that ends with it. */
+type Batches = AsyncIterable<[RecordBatch, number]>;
+
+const rowLengthMax = 128 * 1024 * 1024;
+
+/** Reads a Parquet or Arrow file. */
+export function columnarChunks(
+  path: string,
+  { format, chunkBytes }: { readonly format: string; readonly chunkBytes: number },
+  { columns }: CollectionBody,
+): { source: { fractionAt(rows: number): number }; read(start: Place): AsyncIterable<Chunk> } {
+  let rowsEstimate = Infinity;
+  async function* read(start: Place): AsyncIterable<Chunk> {
+    let [first, rows, text] = [start.bytes, 0, ''];
+    const refused: LineError[] = [];
+    const cut = (end: number): Chunk => {
+      const [before, ndjson] = [first, Buffer.from(text)];
+      [first, text] = [end, ''];
+      return {
+        ndjson,
+        lineOf: (line) => before + line,
+        refused: refused.splice(0),
+        end: { bytes: end, line: end + 1 },
+      };
+    };
+    for await (const [batch, fraction] of format === 'parquet'
+      ? parquetBatches(path)
+      : arrowBatches(path)) {
+      rowsEstimate = (rows + batch.length) / fraction;
+      const rowAt = jsonRows(batch, columns, rowLengthMax);
+      for (let i = Math.max(0, start.bytes - rows); i < batch.length; i++) {
+        const [row, line] = [rowAt(i), rows + i + 1];
+        if (typeof row === 'string') text += row;
+        else refused.push({ line, error: itemErrorToBody(row) });
+        text += '\n';
+        if (text.length + 100 * refused.length >= chunkBytes) yield cut(line);
+      }
+      rows += batch.length;
+    }
+    if (text !== '') yield cut(rows);
+  }
+  return { source: { fractionAt: (rows) => rows / rowsEstimate }, read };
+}
+
+async function* arrowBatches(path: string): Batches {
+  const file = await open(path);
+  try {
+    yield* readArrowFile({
+      size: (await file.stat()).size,
+      read: async (start, length) =>
+        (await file.read(Buffer.alloc(length), 0, length, start)).buffer,
+    });
+  } finally {
+    await file.close();
+  }
+}
+
+/** A damaged file can crash the decoder, which therefore has a thread of its own. */
+async function* parquetBatches(path: string): Batches {
+  // A worker cannot load TypeScript, so the sources use the compiled file too.
+  const script = new URL('../../dist/input/parquet-worker.js', import.meta.url);
+  const worker = new Worker(script, { execArgv: [], workerData: path, stderr: true });
+  const unreadable = (reason: string): Error =>
+    themisError('BAD_REQUEST', {
+      message: `${path} is damaged, or is not a Parquet file (${reason.slice(0, 200)}); write or copy it again`,
+    });
+  let crash: unknown;
+  worker.on('error', (error) => (crash = error));
+  try {
+    for (let rows = 0; ;) {
+      if (crash !== undefined) throw unreadable(String(crash));
+      worker.postMessage('next');
+      const [{ stream, rowsTotal, extensions }] = (await once(worker, 'message').catch(
+        (error: unknown) => {
+          throw unreadable(String(error));
+        },
+      )) as [ParquetMessage];
+      if (stream === undefined) {
+        if (rows === rowsTotal) return;
+        throw unreadable(`it has ${rows} of ${rowsTotal} rows`);
+      }
+      for (const batch of new ArrowReader().push(stream)) {
+        addExtensions(batch, extensions);
+        yield [batch, (rows += batch.length) / rowsTotal];
+      }
+    }
+  } finally {
+    await worker.terminate();
+  }
+}
+
+function addExtensions({ columns }: RecordBatch, extensions: ParquetMessage['extensions']): void {
+  for (const [i, leaf] of columns.flatMap(({ field }) => leavesOf(field)).entries()) {
+    leaf.extension ??= extensions[i];
+    // The decoder drops the months.
+    if (extensions[i] === 'parquet.interval')
+      throw themisError('INVALID_FIELD', {
+        message: `column ${leaf.name} has the Parquet type INTERVAL, which cannot be imported; write it as text`,
+      });
+  }
+}

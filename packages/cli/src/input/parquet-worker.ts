@@ -1,0 +1,47 @@
+// Decodes a Parquet file, and responds to each message with the next record batch. Any failure ends the thread.
+
+import { open } from 'node:fs/promises';
+import { parentPort, workerData } from 'node:worker_threads';
+import { ParquetFile, type RecordBatch } from 'parquet-wasm/node';
+import { leafExtensions } from './parquet-types.ts';
+
+export interface ParquetMessage {
+  /** An Arrow stream of one batch, or undefined after the last. */
+  readonly stream: Uint8Array | undefined;
+  readonly rowsTotal: number;
+  readonly extensions: readonly (string | undefined)[];
+}
+
+const handle = await open(workerData as string);
+const { size } = await handle.stat();
+// The blobs of `fs.openAsBlob` cannot address more than 4 GiB.
+const blob = {
+  size,
+  slice: (start: number, end: number) => ({
+    async arrayBuffer() {
+      if (start < 0 || end > size) throw new Error('an offset points outside the file');
+      const bytes = new Uint8Array(end - start);
+      await handle.read(bytes, 0, bytes.length, start);
+      return bytes.buffer;
+    },
+  }),
+};
+const file = await ParquetFile.fromFile(blob as unknown as Blob);
+const bytesAt = async (start: number, end: number) =>
+  Buffer.from(await blob.slice(start, end).arrayBuffer());
+const footerBytes = (await bytesAt(size - 8, size - 4)).readUInt32LE();
+const extensions = leafExtensions(await bytesAt(size - 8 - footerBytes, size - 8));
+const rowsTotal = file.metadata().fileMetadata().numRows();
+const batches = (
+  (await file.stream({ batchSize: 4_096, concurrency: 1 })) as ReadableStream<RecordBatch>
+).getReader();
+
+parentPort!.on('message', () => {
+  void batches.read().then(({ value }) =>
+    parentPort!.postMessage({
+      stream: value?.intoIPCStream(),
+      extensions,
+      rowsTotal,
+    } satisfies ParquetMessage),
+  );
+});

@@ -50,7 +50,7 @@ export { isFuzziness } from './text/search-words.ts';
 export { bm25, tfidf, type Scoring } from './text/score.ts';
 export { countsOf, scoreTexts, type SearchedText } from './text/score-text.ts';
 export { textIndex } from './text/index/text-index.ts';
-export { likeParts, matchLikeParts, oneCharacter, type LikePart } from './text/wildcard.ts';
+export { likeParts } from './text/wildcard.ts';
 export {
   SeriesAggregate,
   TooManyBuckets,
@@ -96,4 +96,11 @@ export { tryStoredTimestamp } from './relational/timestamps.ts';
 export { schemaRules } from './document/schema-rules.ts';
 export type * from './contract/row-expressions.ts';
 export { tryStored, tryStoredBytes, tryStoredUuid } from './relational/column-types.ts';
-export { Decimal, decimalDigitsMax, decimalSortKey, type Rounding } from './relational/decimal.ts';
+export {
+  decimalDigitsMax,
+  decimalSortKey,
+  divideToDigits,
+  significandOf,
+  tryDecimal,
+  tryExactNumber,
+} from './relational/decimal.ts';

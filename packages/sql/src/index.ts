@@ -60,3 +60,4 @@ export {
   isCollatable,
 } from './types/collations.ts';
 export { toName } from './types/strings.ts';
+export { anyCharacters, characterLength, matchLike, parseLike, type LikePart } from './like.ts';

@@ -1,8 +1,9 @@
 import { isArray, isNumber, isObject, withDigits, type Value } from '@themisdb/base';
 import { doubleDigits, isWideDecimal } from '@themisdb/protocol';
+import { decimals } from '@themisdb/sql';
 import type { ColumnSpec, ColumnType } from '@themisdb/storage';
 import { formatChecks } from '../document/formats.ts';
-import { Decimal } from './decimal.ts';
+import { significandOf, tryDecimal } from './decimal.ts';
 import { tryStoredTimestamp } from './timestamps.ts';
 
 /** The part of a column's declaration that determines its values. */
@@ -98,15 +99,18 @@ export function tryStoredBytes(hex: string): string | undefined {
  * never rounds.
  */
 function tryStoredDecimal(value: Value, column: DeclaredType): Value | undefined {
-  const decimal = Decimal.tryFrom(value);
+  const decimal = tryDecimal(value);
   if (decimal === undefined) return undefined;
+  const { digits, magnitude } = significandOf(decimal);
   // A double with more than 15 digits is rejected, because it may already have been rounded.
   const isDouble = typeof value === 'number' && !Number.isSafeInteger(value);
-  if (isDouble && decimal.significantDigits > doubleDigits) return undefined;
+  if (isDouble && digits.length > doubleDigits) return undefined;
   const { precision, scale = 0 } = column;
-  if (precision === undefined) return decimal.toText();
-  if (decimal.scale > scale || decimal.magnitude > precision - scale) return undefined;
-  return isWideDecimal(column) ? decimal.toText(scale) : Number(decimal.toText());
+  if (precision === undefined) return decimals.decimalText(decimal);
+  if (decimals.scaleOf(decimal) > scale || magnitude > precision - scale) return undefined;
+  return isWideDecimal(column)
+    ? decimals.decimalText(decimals.round(decimal, scale))
+    : decimals.decimalToNumber(decimal);
 }
 
 function decimalRequirement({ precision, scale = 0 }: DeclaredType): string {

@@ -1,7 +1,7 @@
 import { isThemisError, type Value } from '@themisdb/base';
 import { parseJson, stringifyJson } from '@themisdb/protocol';
 import { tryStored, type DeclaredType } from './column-types.ts';
-import { Decimal } from './decimal.ts';
+import { tryDecimal, tryExactNumber } from './decimal.ts';
 import { tryStoredTimestamp } from './timestamps.ts';
 
 /**
@@ -17,8 +17,8 @@ export function convertValue(value: Value, column: DeclaredType): Value {
   if (to === 'int' && typeof value === 'boolean') return Number(value);
   if (to === 'decimal' && typeof value === 'number') return String(value);
   if (typeof value !== 'string' || to === 'decimal' || to === 'bytes') return value;
-  const decimal = to === 'int' ? Decimal.tryFrom(value) : undefined;
-  if (decimal !== undefined) return decimal.tryNumber() ?? value;
+  const decimal = to === 'int' ? tryDecimal(value) : undefined;
+  if (decimal !== undefined) return tryExactNumber(decimal) ?? value;
   if (to === 'timestamp') return tryStoredTimestamp(`${value}T00:00:00Z`) ?? value;
   if (to === 'date') return tryStoredTimestamp(value)?.slice(0, 10) ?? value;
   try {

@@ -1,8 +1,10 @@
 import { compareValues, Prng } from '@themisdb/base';
+import { decimals } from '@themisdb/sql';
 import { expect, test } from 'vitest';
-import { Decimal } from './decimal.ts';
+import { decimalSortKey, divideToDigits, tryDecimal, tryExactNumber } from './decimal.ts';
 
-const of = (text: string): Decimal => Decimal.tryFrom(text)!;
+const of = (text: string) => tryDecimal(text)!;
+const textOf = (value: decimals.Decimal) => decimals.decimalText(decimals.trimScale(value));
 
 test.each([
   ['1', '3', '0.333333333333333'],
@@ -13,7 +15,7 @@ test.each([
   ['0', '7', '0'],
   ['100000000000000000000', '3', '33333333333333333333'],
 ])('%s / %s is %s to 15 digits', (a, b, quotient) => {
-  expect(of(a).dividedBy(of(b), 15).toText()).toBe(quotient);
+  expect(textOf(divideToDigits(of(a), of(b), 15))).toBe(quotient);
 });
 
 test.each([
@@ -24,7 +26,7 @@ test.each([
   ['149', -2, ['100', '100', '200']],
 ])('%s rounded to %i places', (text, places, results) => {
   const modes = ['half', 'floor', 'ceil'] as const;
-  expect(modes.map((mode) => of(text).rounded(places, mode).toText())).toEqual(results);
+  expect(modes.map((mode) => textOf(decimals.round(of(text), places, mode)))).toEqual(results);
 });
 
 test('sort keys, comparison and text agree with doubles on short numbers', () => {
@@ -32,9 +34,19 @@ test('sort keys, comparison and text agree with doubles on short numbers', () =>
   const draw = (): number => Number(`${prng.between(-120, 120)}e${prng.between(-3, 3)}`);
   for (let n = 0; n < 3_000; n++) {
     const [x, y] = [draw(), draw()];
-    const [a, b] = [Decimal.tryFrom(x)!, Decimal.tryFrom(y)!];
-    expect(Math.sign(compareValues(a.sortKey(), b.sortKey()))).toBe(Math.sign(x - y));
-    expect(a.compare(b)).toBe(Math.sign(x - y));
-    expect(a.plus(b).plus(b.negated()).tryNumber()).toBe(x);
+    const [a, b] = [tryDecimal(x)!, tryDecimal(y)!];
+    expect(Math.sign(compareValues(decimalSortKey(x), decimalSortKey(y)))).toBe(Math.sign(x - y));
+    expect(decimals.compareDecimals(a, b)).toBe(Math.sign(x - y));
+    expect(tryExactNumber(decimals.trimScale(decimals.subtract(decimals.add(a, b), b)))).toBe(x);
   }
+});
+
+test('the stored format of sort keys', () => {
+  expect(decimalSortKey(['120.0', '-0.05', '0.00', '+.5e1', '1e30'])).toEqual([
+    '2500312',
+    '050004~',
+    '1',
+    '250015',
+    '250311',
+  ]);
 });

@@ -1,5 +1,5 @@
+import { characterLength } from '@themisdb/sql';
 import type { Token } from './analyzer.ts';
-import { characterLength } from './wildcard.ts';
 
 export interface NgramOptions {
   readonly min: number;

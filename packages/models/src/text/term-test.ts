@@ -1,7 +1,8 @@
+import { matchLike } from '@themisdb/sql';
 import type { Meter, Steps } from '../contract/meter.ts';
 import type { Spelling } from './analyzer.ts';
 import { codePointsOf, isWithinEdits } from './edit-distance.ts';
-import { likeParts, matchLikeParts } from './wildcard.ts';
+import { likeParts } from './wildcard.ts';
 
 /** A predicate on index terms. */
 export interface TermTest {
@@ -56,7 +57,7 @@ export function like(pattern: string): TermTest {
   return {
     terms: undefined,
     prefix,
-    accepts: (term, meter) => term.startsWith(prefix) && matchLikeParts(term, parts, meter),
+    accepts: (term, meter) => term.startsWith(prefix) && matchLike(term, parts, meter),
   };
 }
 

@@ -7,6 +7,7 @@ import type { AggregateFunction } from '../functions/index.ts';
 import type { AnalyticFunction, Frame } from '../plan/relational.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import { mustAggregate } from './aggregate-code.ts';
+import type { HeldMemory } from './memory.ts';
 import type { Row, Run } from './operator.ts';
 import type { Spool } from './spill/spool.ts';
 
@@ -41,6 +42,16 @@ function boundOf(
   const seek = seeker(partition);
   const byGroup = (row: Row, step: number): Promise<number> =>
     seek((other) => groupOf(other) < groupOf(row) + step);
+  const byKey = (row: Row, input: number): Promise<number> => {
+    const limit = inputsOf(row)[input]!;
+    if (limit === null) return byGroup(row, side);
+    return seek((other) => {
+      const value = inputsOf(other)[key!.input]!;
+      if (value === null) return key!.skipsNulls ?? groupOf(other) < groupOf(row);
+      return compareValues(value, limit) * (key!.descending ? -1 : 1) < side;
+    });
+  };
+  if (!('offset' in bound) && 'limit' in bound) return (_, row) => byKey(row, bound.limit);
   if (!('offset' in bound))
     return (position, row) => (mode === 'rows' ? position + side : byGroup(row, side));
   return (position, row) => {
@@ -53,13 +64,7 @@ function boundOf(
     const step = side + (bound.kind === 'preceding' ? -1 : 1) * Number(offset);
     if (mode === 'rows') return Math.min(partition.length, Math.max(0, position + step));
     if (mode === 'groups') return byGroup(row, step);
-    const limit = inputsOf(row)[bound.limit!]!;
-    if (limit === null) return byGroup(row, side);
-    return seek((other) => {
-      const value = inputsOf(other)[key!.input]!;
-      if (value === null) return groupOf(other) < groupOf(row);
-      return compareValues(value, limit) * (key!.descending ? -1 : 1) < side;
-    });
+    return byKey(row, bound.limit!);
   };
 }
 
@@ -171,11 +176,15 @@ const windowFunctions: Readonly<Record<string, Factory>> = {
 };
 
 /** Prepares a window function. For each partition, it gives the function that computes the results of its rows, in order. */
-export function windowFunction(own: AnalyticFunction, run: Run): (partition: Spool) => Compute {
+export function windowFunction(
+  own: AnalyticFunction,
+  run: Run,
+  held: HeldMemory,
+): (partition: Spool) => Compute {
   if (Object.hasOwn(windowFunctions, own.name))
     return (partition) => windowFunctions[own.name]!(own, partition);
   const aggregate = mustAggregate(own.name);
-  return (partition) => aggregated(aggregate, own, partition, run);
+  return (partition) => aggregated(aggregate, own, partition, { run, held });
 }
 
 /** A frame that only grows at its end continues with the accumulator of the row before. */
@@ -183,14 +192,18 @@ function aggregated(
   aggregate: AggregateFunction,
   { argument, frame }: AnalyticFunction,
   partition: Spool,
-  run: Run,
+  { run, held }: { readonly run: Run; readonly held: HeldMemory },
 ): Compute {
   const { pausable } = run;
   const [frameOf, reader] = [framesOf(frame, partition), partition.reader()];
   let accumulator = aggregate.create();
   let covered: Range | undefined;
   let result: Value = null;
+  const { key } = frame;
+  const isSkipped = (row: Row): boolean =>
+    key?.skipsNulls === true && inputsOf(row)[key.input] === null;
   return async (position, row) => {
+    if (isSkipped(row)) return null;
     let ranges = await frameOf(position, row);
     const only = ranges.length === 1 ? ranges[0] : undefined;
     if (only !== undefined && only[0] === covered?.[0] && only[1] >= covered[1]) {
@@ -200,10 +213,12 @@ function aggregated(
     covered = only;
     for (const [start, end] of ranges)
       for (let i = start; i < end; i++) {
-        accumulator.add(inputsOf(reader.at(i) ?? (await reader.load(i)))[argument]!, pausable);
+        const other = reader.at(i) ?? (await reader.load(i));
+        if (!isSkipped(other)) accumulator.add(inputsOf(other)[argument]!, pausable);
+        if (accumulator.bytes > held.bytes) held.charge(accumulator.bytes - held.bytes);
         if (pausable.work(4)) await run.pause();
       }
-    result = accumulator.result(pausable);
+    result = await run.evaluate((context) => accumulator.result(context));
     if (accumulator.bytes > 1024) pausable.charge(valueBytes(result));
     pausable.work(accumulator.bytes >> 4);
     return result;

@@ -1,9 +1,10 @@
 import { compareValues, equalValues, type Value } from '@themisdb/base';
 import { isStreaming, type AnalyticNode } from '../plan/relational.ts';
-import type { Evaluate } from '../runtime/contract.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 import { windowFunction } from './analytic-functions.ts';
 import { mapRows } from './map-rows.ts';
-import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
+import { HeldMemory } from './memory.ts';
+import type { Batches, Operator, Row, Run } from './operator.ts';
 import { Spool } from './spill/spool.ts';
 
 export interface AnalyticDeps extends Pick<
@@ -11,33 +12,46 @@ export interface AnalyticDeps extends Pick<
   'partition' | 'order' | 'functions' | 'limit'
 > {
   readonly nodeId: number;
-  readonly inputs: readonly Evaluate[];
+  /** Returns the function that computes the inputs of a row. `origin` is the row of the enclosing query. */
+  openInputs(origin: Row, context: EvaluationContext): InputsOf;
   /** The register of each function's result. */
   readonly registers: readonly number[];
 }
 
-/** The window functions of SQL. It spools one partition at a time, unless all functions only number the rows. */
+/** Window functions, for SQL and AQL. It spools one partition at a time, unless all functions only number the rows. */
 export function makeAnalytic(deps: AnalyticDeps): Operator {
   const rowsOf = isStreaming(deps) ? numberedRows : analyticRows;
-  return { nodeId: deps.nodeId, open: (input, run) => rowsOf(input, deps, run) };
+  return {
+    nodeId: deps.nodeId,
+    async *open(input, run, origin) {
+      yield* rowsOf(
+        input,
+        deps,
+        run,
+        await run.evaluate((context) => deps.openInputs(origin.row, context)),
+      );
+    },
+  };
 }
 
 type Inputs = readonly Value[];
-
-function computeInputs(batch: Batch, { inputs }: AnalyticDeps, run: Run): Promise<Inputs[]> {
-  return mapRows(batch, run, (row, context) => inputs.map((each) => each(row, context)));
-}
+type InputsOf = (row: Row, context: EvaluationContext) => Inputs;
 
 function areEqual(a: Inputs | undefined, b: Inputs, positions: readonly number[]): boolean {
   return a !== undefined && positions.every((at) => equalValues(a[at]!, b[at]!));
 }
 
-async function* numberedRows(input: Batches, deps: AnalyticDeps, run: Run): Batches {
+async function* numberedRows(
+  input: Batches,
+  deps: AnalyticDeps,
+  run: Run,
+  inputsOf: InputsOf,
+): Batches {
   let last: Inputs | undefined;
   const numbers = { row_number: 0, rank: 0, dense_rank: 0 };
   const names = deps.functions.map(({ name }) => name as keyof typeof numbers);
   for await (const batch of input) {
-    for (const [i, own] of (await computeInputs(batch, deps, run)).entries()) {
+    for (const [i, own] of (await mapRows(batch, run, inputsOf)).entries()) {
       if (!areEqual(last, own, deps.partition)) numbers.row_number = numbers.dense_rank = 0;
       if (++numbers.row_number === 1 || !areEqual(last, own, deps.order)) {
         numbers.rank = numbers.row_number;
@@ -58,8 +72,14 @@ async function* numberedRows(input: Batches, deps: AnalyticDeps, run: Run): Batc
   }
 }
 
-async function* analyticRows(input: Batches, deps: AnalyticDeps, run: Run): Batches {
-  const prepared = deps.functions.map((each) => windowFunction(each, run));
+async function* analyticRows(
+  input: Batches,
+  deps: AnalyticDeps,
+  run: Run,
+  inputsOf: InputsOf,
+): Batches {
+  const held = deps.functions.map(() => new HeldMemory(run.memory));
+  const prepared = deps.functions.map((each, f) => windowFunction(each, run, held[f]!));
   let spool = new Spool(run, deps.nodeId);
   let pending: Row[] = [];
   const done: Row[] = [];
@@ -87,7 +107,7 @@ async function* analyticRows(input: Batches, deps: AnalyticDeps, run: Run): Batc
   }
   try {
     for await (const batch of input) {
-      for (const [i, own] of (await computeInputs(batch, deps, run)).entries()) {
+      for (const [i, own] of (await mapRows(batch, run, inputsOf)).entries()) {
         if (last !== undefined && !areEqual(last, own, deps.partition)) yield* finishPartition();
         else if (last !== undefined && !areEqual(last, own, deps.order))
           [group, firstPeer] = [group + 1, spool.length + pending.length];
@@ -100,6 +120,7 @@ async function* analyticRows(input: Batches, deps: AnalyticDeps, run: Run): Batc
     yield* finishPartition();
     if (done.length > 0) yield done;
   } finally {
+    for (const each of held) each.release();
     spool.close();
   }
 }

@@ -62,7 +62,7 @@ import { makeSort } from './sort.ts';
 import { asStatement } from './statement-writes.ts';
 import { makeSubquery, type SubqueryDeps } from './subquery.ts';
 import { makeUpsert } from './upsert.ts';
-import { makeWindow } from './window.ts';
+import { windowClause } from './window-clause.ts';
 import { makeWordCount } from './word-count.ts';
 import { writeByKey, type WriteByKey } from '../plan/by-key.ts';
 import { asRows } from './batches.ts';
@@ -274,7 +274,12 @@ class Lowering implements LoweringTools {
       case 'analytic': {
         const inputs = node.inputs.map((input) => this.compile(input));
         const registers = node.functions.map(({ variable }) => layout.declare(variable));
-        return makeAnalytic({ ...node, nodeId: node.id, inputs, registers });
+        return makeAnalytic({
+          ...node,
+          nodeId: node.id,
+          openInputs: () => (row, context) => inputs.map((each) => each(row, context)),
+          registers,
+        });
       }
       case 'subquery': {
         const chain = this.chain(node.body, node.isJoinable === true);
@@ -341,16 +346,9 @@ class Lowering implements LoweringTools {
       case 'collect':
         return this.#lowerCollect(node);
       case 'window': {
-        const range = this.maybe(node.range);
-        const preceding = this.compile(node.preceding);
-        const following = this.compile(node.following);
-        return makeWindow({
-          nodeId: node.id,
-          range,
-          preceding,
-          following,
-          aggregates: this.#aggregates(node),
-        });
+        const clause = windowClause(node, (expression) => this.compile(expression));
+        const registers = node.aggregates.map(({ variable }) => layout.declare(variable));
+        return makeAnalytic({ ...clause, nodeId: node.id, registers });
       }
       case 'modify':
         return makeModify({

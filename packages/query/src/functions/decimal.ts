@@ -5,14 +5,17 @@
 
 import { compareValues, isArray, isNumber, type Value } from '@themisdb/base';
 import {
-  Decimal,
+  divideToDigits,
+  significandOf,
+  tryDecimal,
+  tryExactNumber,
   decimalDigitsMax,
   decimalSortKey,
   tryStoredBytes,
   tryStoredUuid,
-  type Rounding,
 } from '@themisdb/models';
 import { doubleDigits } from '@themisdb/protocol';
+import { decimals } from '@themisdb/sql';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toNumeric } from '../runtime/convert.ts';
 import { sortInSteps } from '../runtime/merge-sort.ts';
@@ -31,12 +34,16 @@ import {
   wrongType,
 } from './define.ts';
 
+type Decimal = decimals.Decimal;
+const { add, decimalText, round, signOf } = decimals;
+
 /** The number of significant digits when decimals in string form are divided, as in IEEE 754 decimal128. */
 const wideDigits = 34;
 
-function resultOf(decimal: Decimal, isText: boolean, context: EvaluationContext): Value {
-  if (Math.max(decimal.magnitude, decimal.scale) <= decimalDigitsMax)
-    return (isText ? undefined : decimal.tryNumber()) ?? decimal.toText();
+function resultOf(computed: Decimal, isText: boolean, context: EvaluationContext): Value {
+  const decimal = decimals.trimScale(computed);
+  if (Math.max(significandOf(decimal).magnitude, decimals.scaleOf(decimal)) <= decimalDigitsMax)
+    return (isText ? undefined : tryExactNumber(decimal)) ?? decimalText(decimal);
   const message = `A decimal has more than ${decimalDigitsMax} digits, so the result is null.`;
   context.warn('AQL_NUMBER_OUT_OF_RANGE', message);
   return null;
@@ -49,7 +56,7 @@ function unitsOf(value: Value): number {
 /** Casts a value to a decimal, by the same rules as the ordinary arithmetic operators. */
 function operand(value: Value, context: EvaluationContext): Decimal {
   context.work(unitsOf(value));
-  return Decimal.tryFrom(value) ?? Decimal.tryFrom(toNumeric(value)) ?? Decimal.zero;
+  return tryDecimal(value) ?? tryDecimal(toNumeric(value)) ?? 0;
 }
 
 function operator(
@@ -72,15 +79,15 @@ function unary(name: string, calculate: (value: Decimal) => Decimal): AqlFunctio
   );
 }
 
-function rounding(name: string, mode: Rounding): AqlFunction {
-  return unary(name, (value) => value.rounded(0, mode));
+function rounding(name: string, mode: decimals.Rounding): AqlFunction {
+  return unary(name, (value) => round(value, 0, mode));
 }
 
 /** SUM and AVERAGE. Null is skipped, and any other value that is not a decimal makes the result null. */
 class DecimalSum implements Accumulator {
   readonly bytes = 0;
   readonly #isMean: boolean;
-  #sum = Decimal.zero;
+  #sum: Decimal = 0;
   #rows = 0;
   #count = 0;
   #isText = false;
@@ -98,12 +105,11 @@ class DecimalSum implements Accumulator {
       return wrongType(context, this.#isMean ? 'AVERAGE' : 'SUM', 'a value is not a decimal.');
     if ((this.#isMean ? this.#count : this.#rows) === 0) return null;
     const digits = this.#isText ? wideDigits : doubleDigits;
-    const count = new Decimal(BigInt(this.#count), 0);
-    const result = this.#isMean ? this.#sum.dividedBy(count, digits) : this.#sum;
+    const result = this.#isMean ? divideToDigits(this.#sum, this.#count, digits) : this.#sum;
     return resultOf(result, this.#isText, context);
   }
   partial(): Value {
-    return [this.#isValid && this.#sum.toText(), this.#count, this.#isText, this.#rows];
+    return [this.#isValid && decimalText(this.#sum), this.#count, this.#isText, this.#rows];
   }
   merge(partial: Value): void {
     const [sum, count, isText, rows] = partial as [Value, number, boolean, number];
@@ -111,9 +117,9 @@ class DecimalSum implements Accumulator {
     this.#add(sum, count, isText);
   }
   #add(value: Value, count: number, isText: boolean): void {
-    const decimal = Decimal.tryFrom(value);
+    const decimal = tryDecimal(value);
     this.#isValid &&= decimal !== undefined;
-    this.#sum = this.#sum.plus(decimal ?? Decimal.zero);
+    this.#sum = add(this.#sum, decimal ?? 0);
     this.#count += count;
     this.#isText ||= isText;
   }
@@ -206,10 +212,10 @@ function conversion(name: string, convert: (value: Value) => Value): AqlFunction
  * decimal.
  */
 function comparableNumber(value: Value): Value {
-  const decimal = typeof value === 'string' ? Decimal.tryFrom(value) : undefined;
+  const decimal = typeof value === 'string' ? tryDecimal(value) : undefined;
   if (decimal === undefined) return value;
   const near = Math.min(Math.max(Number(value), -Number.MAX_VALUE), Number.MAX_VALUE);
-  const side = decimal.compare(Decimal.tryFrom(near)!);
+  const side = decimals.compareDecimals(decimal, tryDecimal(near)!);
   // If the conversion rounded the value, nudge the double towards the exact value, so that it does not
   // compare as equal to a stored decimal. The nudge cannot skip another stored decimal: it moves by one
   // or two doubles, and decimals of 15 digits are more than four doubles apart.
@@ -220,12 +226,14 @@ function comparableNumber(value: Value): Value {
 /** The functions that the binder substitutes or inserts. Queries cannot name them. */
 export const typedFunctions: ReadonlyMap<string, AqlFunction> = new Map(
   [
-    operator('add', (a, b) => a.plus(b)),
-    operator('subtract', (a, b) => a.plus(b.negated())),
-    operator('multiply', (a, b) => a.times(b)),
-    operator('divide', (a, b, digits) => (b.units === 0n ? undefined : a.dividedBy(b, digits))),
-    operator('modulo', (a, b) => (b.units === 0n ? undefined : a.modulo(b))),
-    unary('abs', (value) => (value.units < 0n ? value.negated() : value)),
+    operator('add', add),
+    operator('subtract', decimals.subtract),
+    operator('multiply', decimals.multiply),
+    operator('divide', (a, b, digits) =>
+      signOf(b) === 0 ? undefined : divideToDigits(a, b, digits),
+    ),
+    operator('modulo', (a, b) => (signOf(b) === 0 ? undefined : decimals.modulo(a, b))),
+    unary('abs', (value) => (signOf(value) < 0 ? decimals.negate(value) : value)),
     rounding('round', 'half'),
     rounding('floor', 'floor'),
     rounding('ceil', 'ceil'),
@@ -248,7 +256,7 @@ export const decimalFunctions: readonly AqlFunction[] = [
     'TO_DECIMAL(value) → any',
     'Marks a number or a string of digits as a decimal, so that arithmetic, comparisons, sorting and aggregates on it are exact. Null stays null.',
     (value, context) =>
-      value === null || isNumber(value) || Decimal.tryFrom(value) !== undefined
+      value === null || isNumber(value) || tryDecimal(value) !== undefined
         ? value
         : wrongType(context, 'TO_DECIMAL', 'expected a number or a string such as "19.99".'),
   ),
@@ -257,14 +265,14 @@ export const decimalFunctions: readonly AqlFunction[] = [
     'Rounds a decimal to a number of places after the point, by default 0. Halves are rounded away from zero. Null stays null.',
     ([value, places = 0], context) => {
       if (value === null) return null;
-      const decimal = Decimal.tryFrom(value!);
+      const decimal = tryDecimal(value!);
       if (decimal === undefined) return wrongType(context, 'DECIMAL_ROUND');
       if (!Number.isInteger(places) || Math.abs(places as number) > decimalDigitsMax) {
         const what = `places must be an integer from -${decimalDigitsMax} to ${decimalDigitsMax}.`;
         return warned(context, 'DECIMAL_ROUND', 'AQL_NUMBER_OUT_OF_RANGE', what);
       }
-      const result = decimal.rounded(places as number, 'half');
-      if (typeof value === 'string') return result.toText(places as number);
+      const result = round(decimal, places as number);
+      if (typeof value === 'string') return decimalText(result);
       return resultOf(result, false, context);
     },
   ),

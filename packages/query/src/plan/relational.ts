@@ -71,10 +71,18 @@ export interface Frame {
   readonly end: FrameBound;
   readonly exclude: 'no others' | 'current row' | 'group' | 'ties';
   /** For RANGE with an offset: the sort key that the bounds are compared with. */
-  readonly key?: { readonly input: number; readonly descending: boolean } | undefined;
+  readonly key?:
+    | {
+        readonly input: number;
+        readonly descending: boolean;
+        /** Whether a row with a null key has no result, and is in no frame. */
+        readonly skipsNulls?: true;
+      }
+    | undefined;
 }
 
 export type FrameBound =
+  | { readonly kind: 'preceding' | 'following'; readonly limit: number }
   | { readonly kind: 'unbounded' | 'current' }
   /** With RANGE, `limit` is the sort key of the bound. */
   | {

@@ -1,4 +1,5 @@
-import { likeParts, matchLikeParts, oneCharacter, type LikePart } from '@themisdb/models';
+import { likeParts } from '@themisdb/models';
+import { anyCharacters, matchLike } from '@themisdb/sql';
 import type { EvaluationContext } from './contract.ts';
 import { findText } from './find-text.ts';
 import { settle } from './steps.ts';
@@ -6,13 +7,14 @@ import { settle } from './steps.ts';
 /** A compiled LIKE pattern. */
 export type TextTest = (text: string, context: EvaluationContext) => boolean;
 
-const shortTextMax = 1_000;
-
 export function compileLike(pattern: string, ignoreCase: boolean): TextTest {
   const parts = likeParts(ignoreCase ? foldCase(pattern) : pattern);
-  const test = parts.includes(oneCharacter)
-    ? generalTest(parts)
-    : (simpleTest(parts) ?? generalTest(parts));
+  const [first, middle, last] = parts;
+  // `%text%` is CONTAINS(), which takes linear time for a text of any length.
+  const test: TextTest =
+    parts.length === 3 && first === anyCharacters && last === first && typeof middle === 'string'
+      ? (text, context) => settle(findText(text, middle, 0, context), context) >= 0
+      : (text, context) => settle(matchLike(text, parts, context), context);
   if (!ignoreCase) return test;
   return (text, context) => {
     context.work(text.length >> 1);
@@ -35,29 +37,4 @@ function foldCase(text: string): string {
     (out, each) => out.replaceAll(each, each.toUpperCase().toLowerCase()),
     lower,
   );
-}
-
-/**
- * Returns a fast test for a pattern whose only wildcards are `%` at its ends, and undefined for other
- * patterns.
- */
-function simpleTest(parts: readonly LikePart[]): TextTest | undefined {
-  const [a, b] = parts;
-  if (parts.length === 0) return (text) => text === '';
-  if (parts.length === 1) return typeof a === 'string' ? (text) => text === a : () => true;
-  if (parts.length === 2) {
-    if (typeof a === 'string') return (text) => text.startsWith(a);
-    if (typeof b === 'string') return (text) => text.endsWith(b);
-  }
-  if (parts.length === 3 && typeof b === 'string' && typeof a !== 'string') {
-    return (text, context) =>
-      text.length < shortTextMax
-        ? text.includes(b)
-        : settle(findText(text, b, 0, context), context) >= 0;
-  }
-  return undefined;
-}
-
-function generalTest(parts: readonly LikePart[]): TextTest {
-  return (text, context) => settle(matchLikeParts(text, parts, context), context);
 }

@@ -75,3 +75,15 @@ export function bindCollatedCall(
     context,
   );
 }
+
+/** If ILIKE has a collation with its own letter case, returns its operands in lower case. */
+export function foldedOperands(
+  operands: readonly Typed[],
+  context: BindContext,
+): Typed[] | undefined {
+  const collation = commonCollation(operands);
+  const folded = operands.map((operand) =>
+    bindCollatedCall('lower', [{ ...operand, type: types.text, collation }], context),
+  );
+  return folded.every((each) => each !== undefined) ? folded : undefined;
+}

@@ -13,7 +13,7 @@ import {
 import { objectWithOnly } from '../expression/typed-call.ts';
 import type { Binary, Expression } from '../plan/expression.ts';
 import { coerce, constantOf, converted, invoke, tryCoerce } from './coerce.ts';
-import { collatedKey, localeOf } from './collations.ts';
+import { collatedKey, foldedOperands, localeOf } from './collations.ts';
 import { keyOfRow } from './collection-table.ts';
 import { shared, type BindContext, type Site } from './context.ts';
 import { bindMatch, bindSimilarity } from './text-search.ts';
@@ -228,6 +228,8 @@ export function applyOperator(
   const routine = resolveOperator(name, left?.type, right.type, location);
   const given = left === undefined ? [right] : [left, right];
   const operands = given.map((operand, i) => coerce(operand, routine.parameterTypes[i]!, context));
+  const folded = /^!?~~\*$/.test(name) ? foldedOperands(operands, context) : undefined;
+  if (folded) return applyOperator(name.slice(0, -1), folded[0], folded[1]!, context, location);
   const [first, second] = operands as [Typed, Typed | undefined];
   const key = second?.constant;
   if (

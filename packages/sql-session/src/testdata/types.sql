@@ -294,6 +294,10 @@ SELECT crypt(repeat(p, n), '$2a$04$abcdefghijklmnopqrstuv') FROM unnest('{a,ü�
 SELECT upper('aä' COLLATE "C"), lower('AÄ' COLLATE "POSIX"), upper('aä' COLLATE "de-x-icu");
 --> SELECT 1 (upper 25, lower 25, upper 25)
 --> ["Aä","aÄ","AÄ"]
+SELECT 'Ä' COLLATE "C" ILIKE 'ä' a, 'Ä' NOT ILIKE 'ä' COLLATE "C" b, 'AÄ' COLLATE "C" ILIKE 'a_' c, 'I' COLLATE "tr-x-icu" ILIKE 'ı' d,
+  'Ä' COLLATE "C" ILIKE ANY (ARRAY['ä']) e, 'A'::char(2) COLLATE "C" ILIKE 'a ' f, 'Ä'::varchar COLLATE "C" ILIKE 'ä' ESCAPE '!' g;
+--> SELECT 1 (a 16, b 16, c 16, d 16, e 16, f 16, g 16)
+--> ["f","t","t","t","f","t","f"]
 CREATE TABLE key_options (n int, tags text[], name citext);
 --> CREATE TABLE
 CREATE INDEX ON key_options USING gin (tags DESC);

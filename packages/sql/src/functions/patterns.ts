@@ -4,6 +4,7 @@ import { LRUCache } from 'lru-cache';
 import { budgetOf, elementUnits, spend, utcContext, withoutPause } from '../budget.ts';
 import type { CallSteps, SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
+import { matchLike, parseLike, type LikePart } from '../like.ts';
 import { slow, type Library } from '../routines/definition.ts';
 import { invalidParameter } from '../types/define.ts';
 import { bytesOf, characterCount, sliceCharacters } from '../types/strings.ts';
@@ -14,16 +15,14 @@ import {
   type Spans,
 } from './backtracking-regex.ts';
 import { linearRegex } from './linear-regex.ts';
-import { findText, joined, lower } from './strings.ts';
+import { joined, lower } from './strings.ts';
 
 const patternLengthMax = 50_000;
 /** The work of compiling a pattern, and that for each of its characters. */
 const compileUnits = { fixed: 20_000, perCharacter: 200 };
 
-type Test = (text: string, context: SqlContext) => boolean;
-
 const regexes = new LRUCache<string, Regex>({ max: 128 });
-const likes = new LRUCache<string, Test>({
+const likes = new LRUCache<string, readonly LikePart[]>({
   max: 256,
   maxSize: 1 << 20,
   sizeCalculation: (_, key) => key.length + 1,
@@ -89,59 +88,13 @@ function compileRegex(pattern: string, flags: string): Regex {
   return regex;
 }
 
-const wildcard = Symbol('_');
-type Segment = readonly (string | typeof wildcard)[];
-
-/** The end of a match of a segment that starts at `at`, or −1. */
-function matchSegment(text: string, at: number, segment: Segment): number {
-  for (const part of segment) {
-    if (part === wildcard ? at >= text.length : !text.startsWith(part, at)) return -1;
-    at += part === wildcard ? (text.codePointAt(at)! > 0xffff ? 2 : 1) : part.length;
-  }
-  return at;
-}
-
-/** Splits a pattern at each `%`. The earliest match of each segment is always the best one. */
-function compileLike(pattern: string): Test {
-  const segments: (string | typeof wildcard)[][] = [[]];
-  for (const [token] of pattern.matchAll(/\\[^]?|[%_]|[^\\%_]+/g)) {
-    if (token === '\\') throw sqlError('22025', 'LIKE pattern must not end with escape character');
-    if (token === '%') segments.push([]);
-    else segments.at(-1)!.push(token === '_' ? wildcard : token.replace('\\', ''));
-  }
-  const last = segments.length - 1;
-  const attemptUnits = segments.map((segment) =>
-    segment.reduce((sum, part) => sum + 1 + (part === wildcard ? 0 : part.length >> 3), 0),
-  );
-  return (text, context) => {
-    let at = matchSegment(text, 0, segments[0]!);
-    for (let i = 1; i <= last && at >= 0; i++) {
-      const segment = segments[i]!;
-      const [first] = segment;
-      if (i === last && first === undefined) return true;
-      if (i === last && segment.length === 1 && first !== wildcard)
-        return text.length - first!.length >= at && text.endsWith(first!);
-      let end = -1;
-      for (; at <= text.length && end < 0; at += (text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1) {
-        if (typeof first === 'string' && (at = findText(text, first, at, context)) < 0)
-          return false;
-        spend(context, attemptUnits[i]!);
-        end = matchSegment(text, at, segment);
-        if (i === last && end !== text.length) end = -1;
-      }
-      at = end;
-    }
-    return at === text.length;
-  };
-}
-
 function like(text: string, pattern: string, context: SqlContext): boolean {
-  let test = likes.get(pattern);
-  if (test === undefined) {
+  let parts = likes.get(pattern);
+  if (parts === undefined) {
     spend(context, elementUnits * pattern.length);
-    likes.set(pattern, (test = compileLike(pattern)));
+    likes.set(pattern, (parts = parseLike(pattern, 'sql')));
   }
-  return test(text, context);
+  return withoutPause(matchLike(text, parts, { work: (units) => spend(context, units) }));
 }
 
 function checkEscape(escape: string): void {

@@ -4,6 +4,7 @@ import { elementUnits, spend } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { parseQualifiedName, quoteIdentifier, quoteLiteral } from '../identifiers.ts';
+import { nativeSearchMax } from '../like.ts';
 import {
   fast,
   shallow,
@@ -56,9 +57,6 @@ export const lower = (text: string, context: SqlContext): string =>
   mapCase(text, (part) => part.toLowerCase(), context);
 const upper = (text: string, context: SqlContext): string =>
   mapCase(text, (part) => part.toUpperCase(), context);
-
-/** The native search takes linear time only for a pattern of at most this length. */
-const nativeSearchMax = 250;
 
 /** Like `indexOf`, within the budget of the call. */
 export function findText(text: string, wanted: string, from: number, context: SqlContext): number {

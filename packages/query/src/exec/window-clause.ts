@@ -1,0 +1,144 @@
+// Expresses AQL's WINDOW as window functions over one partition.
+
+import { isNumber, type Numeric, type Value } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import { finite } from '../functions/define.ts';
+import { functionTable } from '../functions/index.ts';
+import type { WindowNode } from '../plan/node.ts';
+import type { Frame } from '../plan/relational.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { toInteger } from '../runtime/convert.ts';
+import { add, subtract } from '../runtime/exact.ts';
+import type { AnalyticDeps } from './analytic.ts';
+
+// The inputs of a row are those of its frame, and then the arguments of the aggregates.
+const frameInputs = 3;
+const rowsFrame: Frame = {
+  mode: 'rows',
+  start: { kind: 'preceding', offset: 1 },
+  end: { kind: 'following', offset: 2 },
+  exclude: 'no others',
+};
+const rangeFrame: Frame = {
+  mode: 'range',
+  key: { input: 0, descending: false, skipsNulls: true },
+  start: { kind: 'preceding', limit: 1 },
+  end: { kind: 'following', limit: 2 },
+  exclude: 'no others',
+};
+
+export function windowClause(
+  node: WindowNode,
+  compile: (expression: WindowNode['preceding']) => Evaluate,
+): Omit<AnalyticDeps, 'nodeId' | 'registers'> {
+  const range = node.range && compile(node.range);
+  const bounds = [node.preceding, node.following].map(compile);
+  const values = node.aggregates.map(({ argument }) => compile(argument));
+  return {
+    partition: [],
+    order: [],
+    functions: node.aggregates.map(({ variable, function: name }, i) => ({
+      variable,
+      name,
+      argument: frameInputs + i,
+      frame: range ? rangeFrame : rowsFrame,
+    })),
+    openInputs(origin, outer) {
+      const [preceding, following] = bounds.map((bound) => bound(origin, outer)) as [Value, Value];
+      const reach = range && reachOf(preceding, following);
+      const offsets = range ? undefined : [null, rowCount(preceding), rowCount(following)];
+      return (row, context) => [
+        ...(offsets ?? rangeInputs(reach!(range!(row, context), context))),
+        ...values.map((value) => value(row, context)),
+      ];
+    },
+  };
+}
+
+/**
+ * For a range-based window: the value by which a row is ordered, and the lowest and highest value in the
+ * row's frame.
+ */
+interface WindowPosition {
+  readonly at: Numeric;
+  readonly from: Numeric;
+  readonly to: Numeric;
+}
+
+function rangeInputs(place: WindowPosition | undefined): Value[] {
+  if (place === undefined) return [null, null, null];
+  return [place.at, finite(place.from) ?? -Number.MAX_VALUE, finite(place.to) ?? Number.MAX_VALUE];
+}
+
+type Reach = (value: Value, context: EvaluationContext) => WindowPosition | undefined;
+
+/**
+ * Interprets the bounds of a range-based frame. They are numbers, or durations if a bound is an ISO 8601
+ * duration.
+ */
+function reachOf(preceding: Value, following: Value): Reach {
+  if (isDuration(preceding) || isDuration(following)) {
+    return (value, context) => placeInTime(value, preceding, following, context);
+  }
+  const before = distance(preceding);
+  const after = distance(following);
+  return (value, context) => {
+    if (isNumber(value)) return { at: value, from: subtract(value, before), to: add(value, after) };
+    context.warn('AQL_INVALID_ARGUMENT_TYPE', 'WINDOW over a range requires numbers.');
+    return undefined;
+  };
+}
+
+function isDuration(value: Value): value is string {
+  return typeof value === 'string' && value.startsWith('P');
+}
+
+function placeInTime(
+  value: Value,
+  preceding: Value,
+  following: Value,
+  context: EvaluationContext,
+): WindowPosition | undefined {
+  const at = timestamp(value, context);
+  if (at === undefined) return undefined;
+  const from = moved('DATE_SUBTRACT', value, preceding, -Infinity, context);
+  const to = moved('DATE_ADD', value, following, Infinity, context);
+  return from === undefined || to === undefined ? undefined : { at, from, to };
+}
+
+function moved(
+  name: 'DATE_ADD' | 'DATE_SUBTRACT',
+  date: Value,
+  by: Value,
+  unbounded: number,
+  context: EvaluationContext,
+): number | undefined {
+  if (by === 'unbounded') return unbounded;
+  if (by === 0) return timestamp(date, context);
+  if (!isDuration(by)) throw boundsExpected();
+  return timestamp(functionTable.get(name)!.call([date, by], context), context);
+}
+
+function timestamp(date: Value, context: EvaluationContext): number | undefined {
+  const value = functionTable.get('DATE_TIMESTAMP')!.call([date], context);
+  return typeof value === 'number' ? value : undefined;
+}
+
+function rowCount(value: Value): number {
+  if (value === 'unbounded') return Number.MAX_SAFE_INTEGER;
+  if (isNumber(value) && value >= 0) return toInteger(value);
+  throw boundsExpected();
+}
+
+function distance(value: Value): Numeric {
+  if (value === 'unbounded') return Infinity;
+  if (isNumber(value) && value >= 0) return value;
+  throw boundsExpected();
+}
+
+function boundsExpected(): Error {
+  return themisError('AQL_INVALID_ARGUMENT', {
+    message:
+      'WINDOW requires non-negative numbers, ISO durations (over a range of dates), or "unbounded", as bounds.',
+  });
+}

@@ -368,7 +368,7 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
     if (isWhole && shards < 100)
       test('an index build sends no record to another node', () =>
         cluster.run(async () => {
-          const [rows, textBytes] = [40, 20_000];
+          const [rows, textBytes] = [16, 50_000];
           const texts = await client.createCollection({ name: 'texts' });
           await texts.import(`{"n":1,"text":"${'x'.repeat(textBytes)}"}\n`.repeat(rows));
           await untilIdle();

@@ -8,7 +8,7 @@ import {
   type TestDatabase,
   type TestDatabaseOptions,
 } from '@themisdb/database/testing';
-import { makeMemoryEngine, withLayers, type KvEngine } from '@themisdb/kv';
+import { makeMemoryEngine, removeSortFiles, withLayers, type KvEngine } from '@themisdb/kv';
 import { verify } from '@themisdb/storage';
 import { rangeOf, regions, space } from '@themisdb/storage/internal';
 import { allOf, longTime } from '@themisdb/storage/testing';
@@ -24,8 +24,11 @@ interface Opened extends TestDatabase {
   readonly inner: KvEngine;
 }
 
-async function openLayered(env: SimEnv, options: TestDatabaseOptions): Promise<Opened> {
-  const inner = makeMemoryEngine();
+async function openLayered(
+  env: SimEnv,
+  options: TestDatabaseOptions,
+  inner: KvEngine = makeMemoryEngine(),
+): Promise<Opened> {
   const engine = await withLayers(inner, env, {
     ...regions,
     folder: 'runs',
@@ -213,6 +216,37 @@ test('COPY stores, indexes and refuses each spelling as INSERT does', () =>
       }
     }
   }));
+
+test.each(byEffort([3], [1, 3], [1, 3]))(
+  'a power cut at any point of a load keeps all of it or nothing, and no other file, %i shards',
+  async (shards) => {
+    const env = makeSimEnv(shards);
+    const cuts = byEffort(3, 20, 100);
+    const input = linesOf(0, 300, (n) => [n, n]);
+    let inner = makeMemoryEngine({ crashable: true });
+    let loadMs: number | undefined;
+    let possible = ['0'];
+    // The first load ends before its power cut, and measures the time over which the other cuts are spread.
+    for (let life = 0; life <= cuts + 1; life++) {
+      await env.run(async () => {
+        await removeSortFiles(env.disk);
+        const opened = await openLayered(env, { shards, limits: tiny }, inner);
+        const { sql } = opened;
+        if (life === 0) await sql.must(schema);
+        expect(possible).toContain(await sql.must('SELECT count(*) FROM p'));
+        await mustBeTidy(opened);
+        await sql.must('TRUNCATE p CASCADE');
+        possible = ['0', '300'];
+        const startMs = env.clock.monotonicMs();
+        const loading = sql.must('COPY p (id, u) FROM STDIN', input).then(() => possible.shift());
+        await (loadMs === undefined ? loading : env.timers.sleep((loadMs * life) / cuts));
+        loadMs ??= env.clock.monotonicMs() - startMs;
+      }, longTime);
+      env.crash();
+      inner = inner.crash(env.prng);
+    }
+  },
+);
 
 test('a disk that fills at any point of a load fails it, and keeps nothing of it', () =>
   withLayered({ limits: tiny }, async ({ sql, env }) => {

@@ -33,7 +33,7 @@ export interface LoadOptions {
   readonly avoidsLock?: boolean | undefined;
   /** The columns of `addFields`. */
   readonly columns?: readonly TextColumn[] | undefined;
-  /** The longest wait for the table's other writers, after which `finish` fails with 55P03. */
+  /** The longest wait for the table's other writers, after which `finish` fails with 55P03. If set, a shard that is down soon gives NO_LEADER. */
   readonly lockMsMax?: number | undefined;
   /** Returns the error that `finish` throws for a row. `document` is in its stored form. */
   readonly refusal?:

@@ -55,6 +55,8 @@ const newEnvelope = viewOf(stagedEnvelope(0n));
 const breathBytes = 16 * 1024;
 /** A load that fits into the write buffer waits this long for the table's other writers, and then joins them. */
 const patienceMs = 200;
+/** Staging needs every shard, but ordinary writes need only their own. Such a load waits this long for all to respond. */
+const shardsPatienceMs = 2000;
 const checkedValuesMax = 200_000;
 
 export function partOf({ id }: CollectionInfo, content: RunContent): StagedPart {
@@ -233,7 +235,8 @@ export class BulkLoader implements RowLoader {
       this.#options.avoidsLock === true && transaction.schema?.isPrivate(collection.id) !== true;
     if (state.context.bulk === undefined || (fits && (rows.isSmall || isSearched || avoidsLock)))
       return await this.#insert();
-    const layer = (this.#layer ??= await state.openLayer(collection.id));
+    const layer = (this.#layer ??= await this.#openLayer(fits));
+    if (layer === undefined) return await this.#insert();
     try {
       rows.duplicate = undefined;
       await rows.stage(layer);
@@ -283,6 +286,32 @@ export class BulkLoader implements RowLoader {
     if ((this.#sinceBreath += records.out.length - start) < breathBytes) return undefined;
     this.#sinceBreath = 0;
     return this.#rows.breathe();
+  }
+
+  async #openLayer(mayGiveUp: boolean): Promise<StagedLayer | undefined> {
+    const { state } = this.#host;
+    const isImpatient = this.#options.lockMsMax !== undefined;
+    const opening = state.openLayer(this.#collection.id);
+    if (!mayGiveUp && !isImpatient) return await opening;
+    try {
+      return await new Promise((resolve, reject) => {
+        const timer = state.context.env.timers.after(shardsPatienceMs, () =>
+          reject(
+            themisError('NO_LEADER', {
+              message: 'a load needs all shards, and one does not respond',
+            }),
+          ),
+        );
+        void opening.then(resolve, reject).finally(() => timer.cancel());
+      });
+    } catch (error) {
+      opening.then(
+        (late) => late.close(),
+        () => undefined,
+      );
+      if (isImpatient || !hasCode(error, 'NO_LEADER')) throw error;
+      return undefined;
+    }
   }
 
   async #lock(mayGiveUp: boolean): Promise<boolean> {

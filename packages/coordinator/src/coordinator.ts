@@ -3,6 +3,8 @@ import { allOrFirstError, retry, type Env, type Value, type ValueObject } from '
 import { ShardMap } from '@themisdb/sharding';
 import {
   afterConflict,
+  mustBeTruncatable,
+  runSchemaChange,
   runTransaction,
   type AdvisoryLocks,
   type AlterableSpec,
@@ -34,10 +36,10 @@ import {
   type Timestamp,
   type Transaction,
   type TransactionOptions,
+  type SchemaEditor,
 } from '@themisdb/storage';
 import {
   BuildPositions,
-  checkInsert,
   claimOf,
   isFarAhead,
   KeyFilters,
@@ -404,7 +406,7 @@ export class Coordinator implements Store, ChangeFeed {
     spec: CollectionSpec,
     firstDocument?: ValueObject,
   ): Promise<CollectionInfo> {
-    return this.#change((schema) => schema.createCollection(namespace, spec, firstDocument));
+    return this.#transact((schema) => schema.createCollection(namespace, spec, firstDocument));
   }
 
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo> {
@@ -416,7 +418,7 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   dropCollection(collection: CollectionInfo): Promise<void> {
-    return this.#change((schema) => schema.dropCollection(collection));
+    return this.#transact((schema) => schema.dropCollection(collection));
   }
 
   setColocated(namespace: string, isColocated: boolean): Promise<void> {
@@ -428,7 +430,10 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   truncateCollection(collection: CollectionInfo): Promise<CollectionInfo> {
-    return this.#change((schema) => schema.truncateCollection(collection));
+    return this.#transact((schema) => {
+      mustBeTruncatable(schema.catalog(), collection);
+      return schema.truncateCollection(collection);
+    });
   }
 
   createIndex(
@@ -667,7 +672,6 @@ export class Coordinator implements Store, ChangeFeed {
       isLeading: () => context.pipeline.isLeading,
       isInUse: (id) => this.#first.participant.isLocked(stagingKey(id)),
       commit: (step) => committer.commit(step),
-      checkInsert: (collection, document) => checkInsert(context, collection, document),
       fillIndex: (index, onProgress) =>
         this.#indexBuilder.fill(index, (done) =>
           onProgress?.(done, Math.max(done, this.#statistics.countOf(index.collectionId))),
@@ -680,6 +684,10 @@ export class Coordinator implements Store, ChangeFeed {
     await Promise.all(
       this.#statistics.held.map((store) => store.context.searchIndexes.loaded(index)),
     );
+  }
+
+  #transact<Result>(change: (schema: SchemaEditor) => Promise<Result>): Promise<Result> {
+    return this.#change(() => runSchemaChange({ store: this, env: this.#context.env }, {}, change));
   }
 
   /** Runs a schema change. This node must be the leader of shard 1. */

@@ -162,7 +162,7 @@ test('the answer to an idempotency key is not left behind in a range that is lea
     expect((await store.findIdempotencyRecord('order-1')) !== undefined).toBe(isDone);
   }));
 
-test.each(['dropIndex', 'truncateCollection', 'dropCollection'] as const)(
+test.each(['dropIndex', 'dropNamespace', 'truncateCollection', 'dropCollection'] as const)(
   'a shard that has prepared nothing but a unique value can finish although %s comes between',
   (change) =>
     race(async ({ env, store, books, hold }) => {
@@ -171,8 +171,11 @@ test.each(['dropIndex', 'truncateCollection', 'dropCollection'] as const)(
         fields: ['isbn'],
         unique: true,
       });
-      const held = hold('expect');
-      void store[change](books, index);
+      const run = (): Promise<unknown> =>
+        change === 'dropNamespace' ? store.dropNamespace('default') : store[change](books, index);
+      // A change that locks its table cannot begin before the writer.
+      const held = change.endsWith('Collection') ? undefined : hold('expect');
+      let changing = held && run();
       const goOnChanging = await held;
       let goOn: (() => void) | undefined;
       void hold('commitPrepared').then((given) => (goOn = given));
@@ -182,9 +185,11 @@ test.each(['dropIndex', 'truncateCollection', 'dropCollection'] as const)(
         await runTransaction(store, {}, (t) => t.insert(books, doc({ isbn })));
         if (goOn !== undefined) break;
       }
-      goOnChanging();
+      goOnChanging?.();
+      changing ??= run();
       await env.timers.sleep(100);
       goOn();
+      await changing;
     }),
 );
 

@@ -86,7 +86,6 @@ export { withoutAuthorization } from './access/authorized-transaction.ts';
 export { sequenceNamesOf } from './collections/dependents.ts';
 export { mustNotBeAheadOfLog } from './changes/changes.ts';
 export { indexSpecOf, specOf } from './collections/declarations.ts';
-export { inSchemaTransaction } from './lookup/schema-transaction.ts';
 export { inSmallBatches } from './lookup/small-batches.ts';
 export {
   JobRegistry,

@@ -18,9 +18,10 @@
 // R4. Rows come back as they were stored. A hidden collection has no rules, so no default or check applies to them.
 
 import { assert, hasCode, type ValueObject } from '@themisdb/base';
-import { inSchemaTransaction, type OpenDatabase } from '@themisdb/database';
+import type { OpenDatabase } from '@themisdb/database';
 import { systemNamespace, type RestoreRequest } from '@themisdb/protocol';
 import {
+  inSchemaTransaction,
   hasServerKeys,
   runTransaction,
   type EncryptionSpec,

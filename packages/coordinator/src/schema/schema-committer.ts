@@ -100,7 +100,7 @@ export class SchemaCommitter {
       const writeSets = this.#writeSets(step, first.context.views.current.catalog);
       if (grant !== undefined)
         writeSets.set(1, { ...writeSets.get(1)!, locking: { isPessimistic: false, grant } });
-      await this.#mustBeAvailable([...writeSets.keys()].filter((shard) => shard !== 1));
+      await this.mustBeAvailable(writeSets.keys());
       mustBeCurrent();
       isSent = true;
       await twoPhaseCommit.commit(writeSets, 1);
@@ -127,11 +127,11 @@ export class SchemaCommitter {
   }
 
   /**
-   * Checks that the shards are available before any of them prepares. A prepared schema change locks its
+   * Checks that the shards are available before any of them locks or prepares. A schema change excludes the writers of its
    * collections, so it must not be left waiting for an unavailable shard.
    */
-  async #mustBeAvailable(ids: readonly number[]): Promise<void> {
-    const shards = ids.map((id) => this.#deps.shards.get(id)!);
+  async mustBeAvailable(ids: Iterable<number>): Promise<void> {
+    const shards = [...ids].filter((id) => id !== 1).map((id) => this.#deps.shards.get(id)!);
     for (const { outage } of shards) if (outage !== undefined) throw outage;
     await Promise.all(shards.map((shard) => shard.latest()));
   }

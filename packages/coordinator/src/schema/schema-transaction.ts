@@ -1,4 +1,4 @@
-import { assert, hasCode } from '@themisdb/base';
+import { assert, hasCode, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   publicVersionOf,
@@ -20,6 +20,7 @@ import {
   afterInternalStep,
   beingChanged,
   builtUnder,
+  checkInsert,
   entriesOfStep,
   indexOwnRows,
   KeySpace,
@@ -195,8 +196,12 @@ export class SchemaTransaction implements TransactionSchema {
     return this.#host.state.view.catalog;
   }
 
-  createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo> {
-    return this.#editor.createCollection(namespace, spec);
+  createCollection(
+    namespace: string,
+    spec: CollectionSpec,
+    firstDocument?: ValueObject,
+  ): Promise<CollectionInfo> {
+    return this.#editor.createCollection(namespace, spec, firstDocument);
   }
 
   async stageCollections(collections: readonly StagedCollection[]): Promise<CollectionInfo[]> {
@@ -332,7 +337,8 @@ export class SchemaTransaction implements TransactionSchema {
       isLeading: () => false,
       isInUse: () => true,
       commit: (step) => this.#apply(step),
-      checkInsert: () => undefined,
+      checkInsert: (collection, document) =>
+        checkInsert(this.#deps.context.home, collection, document),
       fillIndex: (index) => this.#fill(index),
       indexLoaded: async (index) => {
         if (this.#staged.has(index.collectionId)) await this.#deps.indexLoaded(index);
@@ -377,6 +383,8 @@ export class SchemaTransaction implements TransactionSchema {
     if (known?.original !== undefined) return known.original;
     const original = known === undefined ? seen.entry(id) : undefined;
     if (original !== undefined) {
+      const { schemaCommitter, shards } = this.#deps;
+      if (this.#rechecked.size === 0) await schemaCommitter.mustBeAvailable(shards.keys());
       if (await this.#host.lockTable(id)) this.#rechecked.delete(id);
     } else if (
       isDropped ||

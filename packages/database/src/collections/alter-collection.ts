@@ -12,6 +12,7 @@ import {
   hasServerKeys,
   isKnownToHold,
   oldestKept,
+  OffendingRow,
   runTransaction,
   type CollectionInfo,
   type CollectionRules,
@@ -299,7 +300,7 @@ export class Alteration {
     return themisError(error.code as ErrorCode, {
       message: `${this.#old.name} was not changed, because of the entity with the key ${JSON.stringify(key)}: ${error.message}`,
       details: { ...error.details, key },
-      cause: error,
+      cause: new OffendingRow(document),
     });
   }
 }

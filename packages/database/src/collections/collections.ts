@@ -3,11 +3,14 @@ import { databaseEntryName, isTemporary, mustNotBeMaterialized } from '@themisdb
 import { collectionUuidNamespace, parseUrn, themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
+  mustBeTruncatable,
+  runSchemaChange,
   type CollectionInfo,
   type CollectionSpec,
   type IndexInfo,
   type IndexSpec,
   type Store,
+  type TransactionSchema,
 } from '@themisdb/storage';
 import { isOfOtherSession, mustBeAllowed } from '../access/permission.ts';
 import { encryptedIndex } from '../encryption/encrypted-index.ts';
@@ -22,7 +25,6 @@ import { Alteration } from './alter-collection.ts';
 import type { CollectionChange } from './collection-change.ts';
 import { mustHaveNoDependents, sequenceNamesOf } from './dependents.ts';
 import { impliedCollection } from './implied-collection.ts';
-import { inSchemaTransaction } from '../lookup/schema-transaction.ts';
 
 export interface CreateOptions {
   /**
@@ -94,10 +96,10 @@ export class Collections {
       hasServerKeys(spec) && database.cipher.keyrings.make({ namespace, name: spec.name });
     const keyed = keyring ? { ...spec, encryption: { ...spec.encryption!, keyring } } : spec;
     try {
-      return {
-        collection: await this.#session.schema.createCollection(namespace, keyed),
-        isNew: true,
-      };
+      const made = await this.#inTransaction((_, schema) =>
+        schema.createCollection(namespace, keyed),
+      );
+      return { collection: this.#session.schema.catalog().byId(made.id) ?? made, isNew: true };
     } catch (error) {
       const found = this.#session.schema.catalog().find(namespace, spec.name);
       if (!ifNotExists || !hasCode(error, 'COLLECTION_EXISTS') || found === undefined) throw error;
@@ -127,7 +129,9 @@ export class Collections {
     try {
       const { database } = this.#beginChange();
       database.checkSpec(namespace, spec);
-      await database.store.createCollection(namespace, spec, { _key: urn.uuid, ...document });
+      await this.#inTransaction((_, schema) =>
+        schema.createCollection(namespace, spec, { _key: urn.uuid, ...document }),
+      );
     } catch (error) {
       if (!hasCode(error, 'COLLECTION_EXISTS')) throw error;
     }
@@ -163,30 +167,34 @@ export class Collections {
     await database.store.setColocated(namespace, isColocated);
   }
 
-  /** Drops a collection, and then the sequences of its columns. @throws COLLECTION_IN_USE, FOREIGN_KEY_VIOLATION */
+  /** Drops a collection together with the sequences of its columns. @throws COLLECTION_IN_USE, FOREIGN_KEY_VIOLATION */
   async drop(name: string): Promise<void> {
-    this.#beginChange();
-    const collection = this.get(name);
-    this.#mustHaveNoDependents(name);
-    await this.#session.schema.dropCollection(collection);
-    for (const owned of this.#handlesDependents ? sequenceNamesOf(collection) : []) {
-      const sequence = this.#store.catalog().find(collection.namespace, owned);
-      if (sequence?.sql?.sequence !== undefined)
-        await this.#session.schema.dropCollection(sequence);
-    }
+    await this.#inTransaction(async (own, schema) => {
+      const collection = own.get(name);
+      own.#mustHaveNoDependents(name);
+      await schema.dropCollection(collection);
+      for (const owned of this.#handlesDependents ? sequenceNamesOf(collection) : []) {
+        const sequence = schema.catalog().find(collection.namespace, owned);
+        if (sequence?.sql?.sequence !== undefined) await schema.dropCollection(sequence);
+      }
+    });
   }
 
   /** Removes all entities but keeps the indexes. */
   async truncate(name: string): Promise<void> {
-    this.#beginChange();
-    const collection = this.get(name);
-    if (this.#handlesDependents) mustNotBeMaterialized(collection);
-    await this.#session.schema.truncateCollection(collection);
+    await this.#inTransaction((own, schema) => {
+      const collection = own.get(name);
+      if (this.#handlesDependents) {
+        mustNotBeMaterialized(collection);
+        mustBeTruncatable(schema.catalog(), collection);
+      }
+      return schema.truncateCollection(collection);
+    });
   }
 
   /**
    * Creates an index and builds it from the existing entities. `isNew` is false if an identical index
-   * already existed.
+   * already existed. Outside a transaction, the build is a job that lets writers continue, as with CREATE INDEX CONCURRENTLY.
    */
   async createIndex(
     name: string,
@@ -220,9 +228,10 @@ export class Collections {
 
   /** Drops an index by name or id. @throws INDEX_NOT_FOUND */
   async dropIndex(name: string, nameOrId: string | number): Promise<void> {
-    const { schema } = this.#beginChange();
-    const collection = this.get(name);
-    await schema.dropIndex(collection, mustIndex(collection, nameOrId));
+    await this.#inTransaction((own, schema) => {
+      const collection = own.get(name);
+      return schema.dropIndex(collection, mustIndex(collection, nameOrId));
+    });
   }
 
   get #store(): Store {
@@ -237,17 +246,20 @@ export class Collections {
   }
 
   /** Runs a change in the caller's SQL transaction, or else in a transaction of its own. */
-  #inTransaction<Result>(change: (collections: Collections) => Promise<Result>): Promise<Result> {
+  #inTransaction<Result>(
+    change: (own: Collections, schema: TransactionSchema) => Promise<Result>,
+  ): Promise<Result> {
     const { database, caller, namespace, schemaTransaction } = this.#beginChange();
-    if (schemaTransaction !== undefined) return change(this);
-    return inSchemaTransaction(
+    if (schemaTransaction !== undefined) return change(this, schemaTransaction.schema!);
+    return runSchemaChange(
       database,
       { namespace, signal: caller.signal },
-      (statement, transaction) => {
+      (schema, transaction) => {
         const session = new Session(database, caller);
         session.schemaTransaction = transaction;
-        return statement(() =>
-          change(new Collections(session, { handlesDependents: this.#handlesDependents })),
+        return change(
+          new Collections(session, { handlesDependents: this.#handlesDependents }),
+          schema,
         );
       },
     );

@@ -2,6 +2,7 @@ import { themisError } from '@themisdb/protocol';
 import { objectFrom, type ValueObject } from '@themisdb/base';
 import { databaseEntryName, isTemporary } from '@themisdb/models';
 import {
+  inSchemaTransaction,
   runTransaction,
   type CollectionInfo,
   type StoredRecord,
@@ -11,7 +12,6 @@ import type { Session } from '../session/session.ts';
 import { everyCollection, mustBeAllowed } from '../access/permission.ts';
 import { inSmallBatches } from '../lookup/small-batches.ts';
 import { indexSpecOf, specOf } from './declarations.ts';
-import { inSchemaTransaction } from '../lookup/schema-transaction.ts';
 
 /**
  * Copies one snapshot of a namespace into a new one, on the leader of the catalog shard. The collections are hidden until

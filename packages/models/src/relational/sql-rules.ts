@@ -75,11 +75,15 @@ export function duplicateKey(
   constraint: string,
   columns: readonly (string | undefined)[],
   row: ValueObject,
+  during: 'write' | 'build' = 'write',
 ): Error {
   const detail = columns.every((name): name is string => name !== undefined && name in row)
-    ? `Key (${columns.join(', ')})=(${shownValues(collection, columns, row)}) already exists.`
+    ? `Key (${columns.join(', ')})=(${shownValues(collection, columns, row)}) ${during === 'build' ? 'is duplicated' : 'already exists'}.`
     : undefined;
-  const message = `duplicate key value violates unique constraint "${constraint}"`;
+  const message =
+    during === 'build'
+      ? `could not create unique index "${constraint}"`
+      : `duplicate key value violates unique constraint "${constraint}"`;
   const facts = { sqlstate: '23505', constraint, ...(detail && { detail }) };
   return sqlViolation('UNIQUE_VIOLATION', collection, message, facts);
 }

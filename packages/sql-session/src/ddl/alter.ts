@@ -22,6 +22,7 @@ import {
 } from './ddl-context.ts';
 import { addIndex } from './draft-indexes.ts';
 import { checkedOptions, mustBeDefaultStorage, tuningOf, type OptionOwner } from './options.ts';
+import { failBuild } from './failed-build.ts';
 import { TableChange } from './table-change.ts';
 import { hasNoEffect, noteNewOwner } from './table-properties.ts';
 import {
@@ -126,12 +127,13 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   addIndex(change.draft, create);
   if (concurrent !== true) return change.commit();
   // The online build lets writers continue, and the migration then finds the index ready.
-  const built = change.draft.finish().sql.indexes!.at(-1)!;
+  const { sql } = change.draft.finish();
+  const built = sql.indexes!.at(-1)!;
   await buildIndex(table, indexOfSql(built), ddl, () => {
     const rest = new TableChange(ddl.collections.get(table.name), ddl);
     rest.draft.indexes.push(built);
     return rest.commit();
-  });
+  }).catch((error: unknown) => failBuild(error, { ...table, sql }));
 }
 
 function buildTunedIndex(

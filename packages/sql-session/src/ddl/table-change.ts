@@ -12,6 +12,7 @@ import { foreignKeyName } from '../system-catalog/relations.ts';
 import { optionsOf, type Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, viewsOn } from './dependencies.ts';
 import { dropAll, dropForeignKeys, dropOrphans } from './drop.ts';
+import { failBuild } from './failed-build.ts';
 import { defineSequence } from './sequence-options.ts';
 import { changeSequence } from './sequence-statements.ts';
 import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
@@ -293,7 +294,7 @@ export class TableChange {
     const conversions = [...this.#conversions].filter(([name]) =>
       columns.some((column) => column.name === name),
     );
-    await ddl.collections.alter(old.name, {
+    const altering = ddl.collections.alter(old.name, {
       dropColumns: this.#dropped,
       renameColumns: this.renamed,
       columns,
@@ -306,6 +307,7 @@ export class TableChange {
         origin: this.#origin,
       },
     });
+    await altering.catch((error: unknown) => failBuild(error, { ...old, columns, sql }));
     for (const sequence of sequences) {
       const options = this.#sequenceOptions.get(sqlNameOf(sequence));
       if (options !== undefined) await changeSequence(sequence, options, ddl);

@@ -71,7 +71,8 @@ export class TestConnection {
     } catch (error) {
       session.fail();
       if (!isThemisError(error)) throw new Error(text, { cause: error });
-      const { sqlstate, message } = toSqlError(error);
+      const { sqlstate, message, detail } = toSqlError(error);
+      this.lastDetail = detail;
       this.lastMessage = message;
       return `ERROR ${sqlstate}`;
     }
@@ -79,6 +80,7 @@ export class TestConnection {
 
   /** The message of the last error. */
   lastMessage = '';
+  lastDetail: string | undefined;
 
   /** Like `query`, but throws after an error. */
   async must(text: string, input?: Iterable<string>): Promise<string> {

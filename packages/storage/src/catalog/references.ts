@@ -50,3 +50,15 @@ export function dependency({ from, key }: Reference, why: string, way = ''): Err
     details: { collection: from.name, column: key.column, references: key.references },
   });
 }
+
+/** @throws FOREIGN_KEY_VIOLATION if another collection has a foreign key to this one. */
+export function mustBeTruncatable(catalog: Catalog, collection: CollectionInfo): void {
+  const [reference] = referencesTo(catalog, collection);
+  if (reference === undefined) return;
+  const { name } = collection;
+  throw dependency(
+    reference,
+    `forbids truncating ${name}`,
+    `run FOR row IN ${name} REMOVE row IN ${name} instead, or `,
+  );
+}

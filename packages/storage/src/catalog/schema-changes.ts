@@ -29,7 +29,7 @@ import { defineGraph, isSameGraph } from './graphs.ts';
 import { isBuilding } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
 import { beingChanged, Migrations, mustNotBeMigrating } from './migrations.ts';
-import { dependency, mustHaveTargets, referencesTo } from './references.ts';
+import { mustHaveTargets } from './references.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
 import { afterChange, afterInternalStep } from './schema-version.ts';
 import { nextLayout } from './row-layout.ts';
@@ -58,7 +58,7 @@ export interface SchemaChangesDeps {
   /** Commits a step, atomically on all shards. */
   commit(step: SchemaStep): Promise<unknown>;
   /** Throws if an empty collection would refuse the document. */
-  checkInsert(collection: CollectionInfo, document: ValueObject): void;
+  checkInsert?(collection: CollectionInfo, document: ValueObject): void;
   /** Writes the entries of a new index for the existing records. */
   fillIndex(index: IndexInfo, onProgress: IndexProgress | undefined): Promise<void>;
   /** Resolves when a new search index can be searched. @throws DISK_FULL */
@@ -69,6 +69,9 @@ export interface SchemaChangesDeps {
  * Executes schema changes (DDL), one at a time and each as one command. Every change writes the
  * collection's catalog key, which all writers to that collection validate. No transaction can therefore
  * commit index entries computed from an outdated definition.
+ *
+ * Collections are created, altered and dropped in the private catalog of a `SchemaTransaction`. The leader of the catalog
+ * shard commits only the steps of jobs directly, and the changes of graphs, analyzers and namespaces.
  */
 export class SchemaChanges {
   readonly migrations: Migrations;
@@ -93,7 +96,7 @@ export class SchemaChanges {
   ): Promise<CollectionInfo> {
     return this.#exclusive(async () => {
       const info = await this.#define(namespace, spec);
-      if (firstDocument !== undefined) this.#deps.checkInsert(info, firstDocument);
+      if (firstDocument !== undefined) this.#deps.checkInsert?.(info, firstDocument);
       await this.#put({ info, historyStart: 0n, isDropped: false });
       return info;
     });
@@ -201,8 +204,6 @@ export class SchemaChanges {
   truncateCollection({ id }: CollectionInfo): Promise<CollectionInfo> {
     return this.#exclusive(async () => {
       const entry = this.#mustFind(id);
-      // SQL can truncate the referring tables in the same transaction.
-      if (this.#deps.isInTransaction !== true) this.#mustBeUnreferenced(entry);
       if (entry.info.indexes.some(({ state }) => state === 'building'))
         throw beingChanged(entry.info);
       const info = await defineClone(entry.info, this.#deps.ids);
@@ -215,17 +216,6 @@ export class SchemaChanges {
       });
       return this.#catalog.entry(info.id)!.info;
     });
-  }
-
-  #mustBeUnreferenced(entry: CatalogEntry): void {
-    const [reference] = referencesTo(this.#catalog, entry.info);
-    if (reference === undefined) return;
-    const { name } = entry.info;
-    throw dependency(
-      reference,
-      `forbids truncating ${name}`,
-      `run FOR row IN ${name} REMOVE row IN ${name} instead, or `,
-    );
   }
 
   async createIndex(

@@ -1,4 +1,4 @@
-import type { Abortable, Awaitable } from '@themisdb/base';
+import type { ValueObject, Abortable, Awaitable } from '@themisdb/base';
 import type {
   AlterableSpec,
   Catalog,
@@ -76,7 +76,11 @@ export interface AdvisoryLocks {
 /** The schema changes that can be part of a transaction. See `Store` for their meaning. */
 export interface SchemaEditor {
   catalog(): Catalog;
-  createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo>;
+  createCollection(
+    namespace: string,
+    spec: CollectionSpec,
+    firstDocument?: ValueObject,
+  ): Promise<CollectionInfo>;
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo>;
   dropCollection(collection: CollectionInfo): Promise<void>;
   truncateCollection(collection: CollectionInfo): Promise<CollectionInfo>;
@@ -95,6 +99,8 @@ export interface SchemaEditor {
  */
 export interface TransactionSchema extends SchemaEditor {
   readonly hasChanges: boolean;
+  /** Whether the transaction has begun to validate, index or copy existing rows. */
+  readonly hasStaged: boolean;
   /** The collections that the transaction has dropped or truncated. */
   readonly erasures: readonly Erasure[];
   /**

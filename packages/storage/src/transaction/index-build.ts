@@ -1,5 +1,5 @@
 import type { TokenRange } from '@themisdb/sharding';
-import { isThemisError, TimeSlice, type Value } from '@themisdb/base';
+import { isThemisError, TimeSlice, type Value, type ValueObject } from '@themisdb/base';
 import { RunWriter, scanBlocks, type KvBlock } from '@themisdb/kv';
 import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
 import { declaredFields, encryptionOf } from '../catalog/encryption.ts';
@@ -14,6 +14,7 @@ import { keysInRingRange } from '../format/ring-keys.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import { IndexStatisticsCache } from '../index/statistics.ts';
 import { sentFileBytes } from '../format/regions.ts';
+import { OffendingRow } from './value-taken.ts';
 
 /**
  * Reads the first records of a ring range on this replica, and passes their sorted index entries on as run files. Returns
@@ -102,10 +103,16 @@ export function mustExist(catalog: Catalog, index: IndexInfo): IndexInfo {
   });
 }
 
-export function notUnique(collection: CollectionInfo, index: IndexInfo, document: Value): Error {
+export function notUnique(
+  collection: CollectionInfo,
+  index: IndexInfo,
+  document: ValueObject,
+): Error {
   const { name, paths } = index;
   const fields = declaredFields(collection, index);
-  const values = paths.map(({ steps, expandAfter }) => {
+  const values = paths.map(({ steps, expandAfter, expression }, n) => {
+    if (expression !== undefined)
+      return Object.hasOwn(document, fields[n]!) ? shown(document, [fields[n]!]) : 'computed';
     const text = shown(document, steps.slice(0, expandAfter));
     return text !== 'null' && encryptionOf(collection, steps[0]!) ? 'encrypted' : text;
   });
@@ -115,6 +122,7 @@ export function notUnique(collection: CollectionInfo, index: IndexInfo, document
   return themisError('UNIQUE_VIOLATION', {
     message: `unique index "${name}" cannot be built: the entity with the key ${shown(document, ['_key'])} shares its ${fields.join(', ')} (${values.join(', ')}) with another${hint}`,
     details: { index: name, fields },
+    cause: new OffendingRow(document),
   });
 }
 

@@ -1,9 +1,20 @@
-import { backOff, hasCode, isThemisError, retry, throwIfAborted, toHex, type Env } from '@themisdb/base';
-import type { LockWait, TransactionSchema } from './locks.ts';
-import type { Store } from './store.ts';
-import type { Transaction } from './transaction.ts';
+import {
+  backOff,
+  hasCode,
+  isThemisError,
+  retry,
+  throwIfAborted,
+  toHex,
+  type Env,
+} from '@themisdb/base';
+import type { LockWait, TransactionSchema } from '../contract/locks.ts';
+import type { Store } from '../contract/store.ts';
+import type { Transaction } from '../contract/transaction.ts';
 
-interface SchemaSource { readonly store: Store; readonly env: Env }
+interface SchemaSource {
+  readonly store: Store;
+  readonly env: Env;
+}
 
 type SchemaWait = LockWait & { readonly namespace?: string };
 
@@ -17,7 +28,7 @@ type RunStatement = <Result>(
 /** Runs schema changes in a transaction of their own, as an SQL session does, and commits it. */
 export async function inSchemaTransaction<Result>(
   { store, env }: SchemaSource,
- { namespace, ...wait }: SchemaWait,
+  { namespace, ...wait }: SchemaWait,
   work: (statement: RunStatement, transaction: Transaction) => Promise<Result>,
 ): Promise<Result> {
   const lockSession = `schema-${toHex(env.random.bytes(8))}`;
@@ -56,6 +67,9 @@ export function runSchemaChange<Result>(
       isTransient: (error) => hasCode(error, 'WRITE_CONFLICT') && last?.hasStaged !== true,
       pause: (_, attempt) => backOff(source.env, attempt, { base: 10, max: 250 }),
     },
-    () => inSchemaTransaction(source, wait, (statement, transaction) => statement((schema) => change((last = schema), transaction))),
+    () =>
+      inSchemaTransaction(source, wait, (statement, transaction) =>
+        statement((schema) => change((last = schema), transaction)),
+      ),
   );
 }

@@ -1,4 +1,4 @@
-import { concatBytes, type Value } from '@themisdb/base';
+import { concatBytes, type Value, type ValueObject } from '@themisdb/base';
 import { TupleReader } from '@themisdb/kv';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
@@ -48,7 +48,7 @@ export function valueTaken(
   const { name } = claim.index;
   const fields = declaredFields(collection, claim.index);
   const values = valuesOfClaim(claim.key);
-  const shown = fields
+  const shown = keyNamesOf(collection, claim.index)
     .map((field, i) =>
       encryptionOf(collection, field) || claim.index.paths[i]!.expression !== undefined
         ? `this ${field}`
@@ -60,6 +60,29 @@ export function valueTaken(
     message: `the entity with the key ${show(key)} cannot have ${shown}: ${other} has it already, and index "${name}" is unique`,
     details: { index: name, fields, key, ...(holder === undefined ? {} : { holder }) },
   });
+}
+
+/** Returns the keys of an index as the user wrote them. The fields of an SQL index can be sort keys instead. */
+function keyNamesOf(collection: CollectionInfo, index: IndexInfo): readonly string[] {
+  const keys = collection.sql?.indexes?.find(
+    ({ fields, claimFields = fields }) => claimFields.join() === index.fields.join(),
+  )?.keys;
+  return keys?.length === index.fields.length
+    ? keys.map(({ column, text }) => column ?? text)
+    : declaredFields(collection, index);
+}
+
+/** The cause of an error about an existing row. The row is private, so that it is never logged or sent. */
+export class OffendingRow {
+  readonly #row: ValueObject;
+
+  constructor(row: ValueObject) {
+    this.#row = row;
+  }
+
+  get row(): ValueObject {
+    return this.#row;
+  }
 }
 
 function valuesOfClaim(key: Uint8Array): Value[] {

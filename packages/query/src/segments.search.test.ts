@@ -17,3 +17,6 @@ describe.each([
   beforeAll(() => void (TestDatabase.columns = columns));
   afterAll(() => void (TestDatabase.columns = usual));
 });
+
+// The imported files must declare their tests again if this worker runs them later.
+afterAll(() => void vi.resetModules());

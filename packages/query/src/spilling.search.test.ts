@@ -13,3 +13,6 @@ await import('./script.test.ts');
 
 beforeAll(() => void (TestDatabase.limits = { spillThresholdBytes: 1 }));
 afterAll(() => void (TestDatabase.limits = {}));
+
+// The imported files must declare their tests again if this worker runs them later.
+afterAll(() => void vi.resetModules());

@@ -97,7 +97,7 @@ test.each(seeds(byEffort(2, 10, 100)))(
     const env = makeSimEnv(seed);
     await env.run(async () => {
       const engine = await withLayers(slow(makeMemoryEngine(), env), env, { ...tiny, foldKeys: 2 });
-      await runKvModelCheck(engine, env.prng, 1500);
+      await runKvModelCheck(engine, env.prng, 3000);
       expect(engine.stats().runs!.folds).toBeGreaterThan(0);
       await engine.close();
     });

@@ -1,4 +1,4 @@
-import { equalBytes, hasCode, type TimerHandle } from '@themisdb/base';
+import { ByteWriter, equalBytes, hasCode, type TimerHandle } from '@themisdb/base';
 import { filterHash } from '../key-filter.ts';
 import { keyAfter, keyAt, withoutTombstones } from '../runs/block.ts';
 import { BlockMerge, liveBlocks } from '../runs/merge.ts';
@@ -214,6 +214,8 @@ export class Maintenance {
     const store = this.#store;
     this.#slice.startMs = store.env.clock.monotonicMs();
     await this.#survey();
+    // A new buffer for each file would keep the garbage collector busy.
+    const buffer = new ByteWriter();
     for (;;) {
       for (const prefix of this.#candidates.splice(0))
         if (await this.#isLarge(prefix)) await this.#seal(prefix);
@@ -222,7 +224,7 @@ export class Maintenance {
           await this.#begin(region);
       const [job] = this.#jobs;
       if (job === undefined) return;
-      const isDone = await this.#step(job);
+      const isDone = await this.#step(job, buffer);
       this.isStalled = false;
       if (this.#jobs[0] !== job) continue;
       this.#jobs.shift();
@@ -255,10 +257,10 @@ export class Maintenance {
   }
 
   /** Writes the next file of a job, and returns whether it was the last. */
-  async #step(job: Job): Promise<boolean> {
+  async #step(job: Job, buffer: ByteWriter): Promise<boolean> {
     const store = this.#store;
     const { prefix } = job;
-    const writer = new RunWriter(this.#options.hasFilter(prefix), this.#options.blockBytes);
+    const writer = new RunWriter(this.#options.hasFilter(prefix), this.#options.blockBytes, buffer);
     const view = store.hold();
     job.deleted = [];
     const region = view.manifest.regionOf(prefix, prefix.length)!;

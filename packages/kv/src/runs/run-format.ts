@@ -85,7 +85,7 @@ const trailerBytes = 12;
 export class RunWriter {
   readonly #hasFilter: boolean;
   readonly #blockBytes: number;
-  #out = new ByteWriter(1280);
+  #out: ByteWriter;
   readonly #index = new ByteWriter();
   readonly #separators = new ByteWriter();
   /** The buffer of the last entry, and the place of its key. */
@@ -98,8 +98,12 @@ export class RunWriter {
   #counts = { entries: 0, tombstones: 0, markers: 0, checksum: 0 };
   #block = { start: 0, entries: 0, keyBytes: 0 };
 
-  /** @param hasFilter Whether single keys are going to be looked up. */
-  constructor(hasFilter: boolean, blockBytes = 4096) {
+  /**
+   * @param hasFilter Whether single keys are going to be looked up.
+   * @param out A buffer to reuse. The first file may stay in it.
+   */
+  constructor(hasFilter: boolean, blockBytes = 4096, out: ByteWriter = new ByteWriter(1280)) {
+    (this.#out = out).length = 0;
     this.#hasFilter = hasFilter;
     this.#blockBytes = blockBytes;
     this.#out.expectedBytes = 4.5 * 2 ** 20;

@@ -16,14 +16,12 @@ test.each([
   ['ms', 0.25, true],
   ['rows/s', 4, false],
 ])('four times the value of the peer in %s is a ratio of %d', (unit, ratio, isMissed) => {
-  const result = ours('rows of three columns', 40, unit);
+  const result = ours('select', 40, unit);
   const peer = { ...result, system: 'PostgreSQL', value: 10 };
-  expect(rowsOf('copy', [result, peer])).toMatchObject([{ ratio, isMissed }]);
+  expect(rowsOf('sql-cost', [result, peer], ['tpcb'])).toMatchObject([{ ratio, isMissed }]);
 });
 
 test('a target cannot be hidden by leaving out a result or its peer', () => {
-  expect(() => rowsOf('copy', [])).toThrow('lacks the result');
-  expect(() => rowsOf('copy', [ours('rows of three columns', 1, 'rows/s')])).toThrow(
-    "lacks the peer's",
-  );
+  expect(() => rowsOf('sql-cost', [])).toThrow('lacks the result');
+  expect(() => rowsOf('sql-cost', [ours('select', 1, 'rows/s')])).toThrow("lacks the peer's");
 });

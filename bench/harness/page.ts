@@ -11,7 +11,7 @@ const introduction = `# Performance
 
 A ratio above 1 means that ThemisDB is better than its peer. A target without a unit is a ratio.
 **Missed targets are bold.** Clients and all servers share one small machine, where runs can differ by a third or more.
-Each workload names the commit on which it was last measured.
+The last table names the commit on which each workload was measured.
 
 To repeat a row, run \`npm run bench -- WORKLOAD\` with [the options below](#measurements). This page is generated from
 \`bench/results\`; see [the benchmarks](../bench/README.md).`;
@@ -23,13 +23,9 @@ export function generatedFiles(): Record<string, string> {
     `## ${title}`,
     text,
     table(
-      ['Workload', 'Case', 'ThemisDB', 'Peer', 'Ratio', 'Target', 'Commit'],
-      measured.flatMap(({ name, rows, commit }) =>
-        rows.map((row, n) => [
-          n === 0 ? `\`${name}\`` : '',
-          ...cellsOf(row),
-          n === 0 ? commit : '',
-        ]),
+      ['Workload', 'Case', 'ThemisDB', 'Peer', 'Ratio', 'Target'],
+      measured.flatMap(({ name, rows }) =>
+        rows.map((row, n) => [n === 0 ? `\`${name}\`` : '', ...cellsOf(row, rows[n - 1])]),
       ),
     ),
     ...notMeasuredIn(workloads),
@@ -76,11 +72,12 @@ function notMeasuredIn(workloads: Section['workloads']): string[] {
   return missing.length === 0 ? [] : [`Not measured yet: ${missing.join(', ')}.`];
 }
 
-function cellsOf({ result, peer, ratio, target, isMissed }: Row): string[] {
+function cellsOf({ result, peer, ratio, target, isMissed }: Row, above: Row | undefined): string[] {
   const withUnit = (value: number): string =>
     `${figure(value)} ${result.unit}`.replace(/ \w+s\/s$/, '/s').trim();
   const wanted = target.value === undefined ? String(target.ratio ?? '') : withUnit(target.value);
-  const compared = peer ? [`${peer.system} ${figure(peer.value)}`, ratio!.toFixed(2)] : ['', ''];
+  const system = peer?.system === above?.peer?.system ? '' : `${peer?.system} `;
+  const compared = peer ? [system + figure(peer.value), ratio!.toFixed(2)] : ['', ''];
   return [result.what, withUnit(result.value), ...compared, isMissed ? `**${wanted}**` : wanted];
 }
 

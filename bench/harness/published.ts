@@ -37,10 +37,10 @@ export const published: readonly Section[] = [
       spill: {
         import: { ratio: 0.67 },
         'cold scan': { ratio: 1 },
-        sort: { ratio: 0.5 },
-        group: { ratio: 0.5 },
-        'distinct values': { ratio: 0.5 },
-        'hash join': { ratio: 0.5 },
+        sort: { ratio: 0.7 },
+        group: { ratio: 0.7 },
+        'distinct values': { ratio: 0.7 },
+        'hash join': { ratio: 0.7 },
         'index build': { ratio: 0.33 },
         'scattered reads': { ratio: 0.33 },
         'update in batches': { ratio: 0.33 },
@@ -49,7 +49,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'SQL',
-    text: 'pgbench has 16 clients at scale 1, and TPC-H runs at scale 0.1. `sql-cost` is the CPU time for a transaction, and `hot-rows` its syncs when each takes 5 ms longer.',
+    text: 'pgbench has 16 clients at scale 1, and TPC-H runs at scale 0.1 and 1. The first run of a query finds the column cache cold. `sql-cost` is the CPU time for a transaction, and `hot-rows` its syncs when each takes 5 ms longer.',
     plot: 'performance',
     workloads: {
       pgbench: {
@@ -60,11 +60,26 @@ export const published: readonly Section[] = [
       },
       'sql-cost': { select: { ratio: 0.91 }, tpcb: { ratio: 0.67 } },
       'hot-rows': { 'TPC-B': { value: 0.5 } },
-      copy: { 'rows of three columns': { ratio: 0.5 } },
+      bulk: {
+        'load, narrow rows': { ratio: 0.67 },
+        'load, wide rows': { ratio: 0.83 },
+        'load, documents': { ratio: 1.43 },
+        'index build, wide rows': { ratio: 0.67 },
+      },
       tpch: {
-        'geometric mean': { ratio: 0.5 },
-        'worst query': { ratio: 0.1 },
-        'geometric mean, 8 shards': { ratio: 0.5 },
+        'geometric mean': { ratio: 2.5 },
+        'worst query': { ratio: 0.5 },
+        'first runs': { ratio: 0.5 },
+        'geometric mean, 8 shards': { ratio: 2 },
+        'against DuckDB': {},
+        'cached for a row': { value: 110 },
+      },
+      'tpch-large': { 'geometric mean': { ratio: 2.5 }, 'first runs': {} },
+      dashboards: {
+        'geometric mean, SQL': { ratio: 2 },
+        'first runs, SQL': {},
+        'geometric mean, AQL': { ratio: 2 },
+        'first runs, AQL': {},
       },
       'sql-and-aql': { 'by key': { ratio: 0.91 }, join: { ratio: 0.91 } },
     },
@@ -140,7 +155,11 @@ export const published: readonly Section[] = [
     title: 'Operations',
     text: 'Data moves while clients write. Backups count CPU time, against `pg_basebackup` and `pg_restore`. `restart` follows `kill -9`.',
     workloads: {
-      'replica-move': { rate: { value: 100 }, 'throughput lost': { value: 5 } },
+      'replica-move': {
+        rate: { value: 100 },
+        'throughput lost': { value: 5 },
+        'p99 of writes, against the usual': { value: 2 },
+      },
       split: { rate: { value: 10 }, 'throughput lost': { value: 5 } },
       merge: { rate: {} },
       backup: {

@@ -38,7 +38,7 @@ import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates } from './sql/pgbench.ts';
 import { sqlAndAql } from './sql/sql-and-aql.ts';
 import { dashboards } from './sql/dashboards.ts';
-import { tpch } from './sql/tpch.ts';
+import { tpch, tpchLarge } from './sql/tpch.ts';
 import { bulk } from './sql/bulk.ts';
 import { sortedRuns } from './sql/sorted-runs.ts';
 import { large } from './operations/large.ts';
@@ -58,6 +58,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     sortedRuns,
     sqlAndAql,
     tpch,
+    tpchLarge,
     dashboards,
     geo,
     recall,

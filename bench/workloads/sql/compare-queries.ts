@@ -34,13 +34,13 @@ export async function sqlSide(
   return { client, queries, pid: pid ?? Number(backend.rows[0]!.pid) };
 }
 
-/** Measures the CPU time of each query. Its first run compiles code and decodes columns, and is reported apart. */
+/** Measures the CPU time of each query, and returns ours. Its first run compiles code and decodes columns, and is reported apart. */
 export async function* compareQueries(
   sides: readonly [Side, Side],
   rounds: number,
   suffix: string,
-): AsyncIterable<Result> {
-  const [warm, first]: [number[], number[]] = [[], []];
+): AsyncGenerator<Result, number[]> {
+  const [warm, first, ownMs]: [number[], number[], number[]] = [[], [], []];
   for (const n of sides[0].queries.keys()) {
     const what = `Q${n + 1}${suffix}`;
     const [responses, times]: [string[], number[]] = [[], []];
@@ -61,21 +61,24 @@ export async function* compareQueries(
         );
       return times.at(-1)!;
     });
+    ownMs.push(own!);
     warm.push(own! / peer!);
     first.push(times[0]! / times[1]!);
     yield ours(what, own!, 'ms');
     yield { system: 'PostgreSQL', what, value: peer!, unit: 'ms' };
   }
-  const mean = (ratios: number[]): number => Math.exp(sum(ratios.map(Math.log)) / ratios.length);
-  const summary = {
-    'geometric mean': mean(warm),
-    'worst query': Math.max(...warm),
-    'first runs': mean(first),
-  };
-  for (const [name, value] of Object.entries(summary)) {
-    yield ours(name + suffix, value, '× CPU');
-    yield { system: 'PostgreSQL', what: name + suffix, value: 1, unit: '× CPU' };
-  }
+  yield* relative(`geometric mean${suffix}`, geometricMean(warm));
+  yield* relative(`worst query${suffix}`, Math.max(...warm));
+  yield* relative(`first runs${suffix}`, geometricMean(first));
+  return ownMs;
+}
+
+export function geometricMean(ratios: readonly number[]): number {
+  return Math.exp(sum(ratios.map(Math.log)) / ratios.length);
+}
+
+export function relative(what: string, ratio: number, system = 'PostgreSQL'): Result[] {
+  return [ours(what, ratio, '× CPU'), { system, what, value: 1, unit: '× CPU' }];
 }
 
 /** The CPU time of all threads of a process, at the scheduler's resolution. */

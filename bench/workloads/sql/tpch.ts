@@ -3,9 +3,15 @@ import { join } from 'node:path';
 import { benchPath } from '../../harness/paths.ts';
 import { psql, run, sqlUrlOf } from '../../harness/programs.ts';
 import { startThemis } from '../../harness/themis.ts';
-import type { Context, Workload } from '../../harness/workload.ts';
+import { type Context, ours, type Workload } from '../../harness/workload.ts';
 import { mustStartPostgres } from '../../peers/postgres.ts';
-import { analyticSettings, compareQueries, sqlSide } from './compare-queries.ts';
+import {
+  analyticSettings,
+  compareQueries,
+  geometricMean,
+  relative,
+  sqlSide,
+} from './compare-queries.ts';
 
 const tables = 'region nation part supplier partsupp customer orders lineitem'.split(' ');
 
@@ -15,13 +21,14 @@ const tables = 'region nation part supplier partsupp customer orders lineitem'.s
  */
 export const tpch: Workload = {
   name: 'tpch',
-  title: 'CPU time for the 22 queries of TPC-H, beside PostgreSQL (needs pip)',
+  title: 'CPU time for the 22 queries of TPC-H, beside PostgreSQL and DuckDB (needs pip)',
   defaults: { scale: 0.1, rounds: 7 },
   async *run(context) {
     const { data, queries } = await fetchInputs(context);
     const postgres = await mustStartPostgres(context, analyticSettings);
     try {
       const reference = await sqlSide(await load(context, postgres.url, data), queries);
+      const duckMs = await duckDbTimes(context, data, queries);
       for (const shards of context.shards) {
         const themis = await startThemis(context, { 'cluster.shards': shards });
         try {
@@ -30,11 +37,24 @@ export const tpch: Workload = {
             queries,
             themis.pid,
           );
-          yield* compareQueries(
+          const ownMs = yield* compareQueries(
             [own, reference],
             context.rounds,
             shards === 1 ? '' : `, ${shards} shards`,
           );
+          if (shards > 1) continue;
+          yield* relative(
+            'against DuckDB',
+            geometricMean(ownMs.map((ms, n) => ms / duckMs[n]!)),
+            'DuckDB',
+          );
+          const bytes = /^themis_column_cache_bytes (\S+)/m.exec(
+            await (await fetch(`${themis.url}/metrics`)).text(),
+          )![1];
+          const { rows } = await reference.client.query<{ count: string }>(
+            `SELECT ${tables.map((table) => `(SELECT count(*) FROM ${table})`).join('+')} AS count`,
+          );
+          yield ours('cached for a row', Number(bytes) / Number(rows[0]!.count), 'bytes');
         } finally {
           await themis.stop();
         }
@@ -44,6 +64,51 @@ export const tpch: Workload = {
     }
   },
 };
+
+export const tpchLarge: Workload = {
+  ...tpch,
+  name: 'tpch-large',
+  title: 'the same at scale 1',
+  defaults: { scale: 1, rounds: 3, shards: [1] },
+};
+
+const duckDbScript = `
+import json, re, statistics, sys, time
+packages, schema, data, queries = sys.argv[1:]
+sys.path.insert(0, packages)
+import duckdb
+db = duckdb.connect(config={'threads': 1})
+for create, name in re.findall(r'(CREATE TABLE (\\w+)[^;]*)', open(schema).read()):
+    db.execute(re.sub(r',\\s*PRIMARY KEY \\(.*?\\)|PRIMARY KEY', '', create))
+    db.execute(f"COPY {name} FROM '{data}/{name}.tbl' (DELIMITER '|')")
+def cpu_ms(query):
+    start = time.process_time()
+    db.execute(query).fetchall()
+    return 1000 * (time.process_time() - start)
+print([statistics.median(cpu_ms(query) for _ in range(3)) for query in json.loads(queries)])
+`;
+
+/** Returns the CPU time of each query in DuckDB, with one thread and its tables in memory. */
+async function duckDbTimes(
+  { inputs }: Context,
+  data: string,
+  queries: readonly string[],
+): Promise<number[]> {
+  const packages = join(inputs, 'duckdb');
+  if (!existsSync(packages))
+    await run('pip', 'install', '--quiet', '--no-deps', '--target', packages, 'duckdb==1.5.5');
+  return JSON.parse(
+    await run(
+      'python3',
+      '-c',
+      duckDbScript,
+      packages,
+      benchPath('workloads/sql/tpch.sql'),
+      data,
+      JSON.stringify(queries),
+    ),
+  ) as number[];
+}
 
 /** Fetches the generator and the queries, which are not part of this repository. */
 async function fetchInputs({

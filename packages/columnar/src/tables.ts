@@ -26,13 +26,14 @@ class Slots {
   shift = 29;
   size = 0;
 
-  /** Fills the empty slot at `at`, and returns the new id. */
-  add(at: number, hash: number): number {
+  /** Fills the empty slot at `at`, and returns the id. */
+  add(at: number, hash: number, id: number = this.size): number {
     this.cells[at] = hash;
-    this.cells[at + 1] = ++this.size;
+    this.cells[at + 1] = id + 1;
+    this.size++;
     // A sparse table rejects most absent keys without a second look.
     if (this.size * (this.size < 16_384 ? 16 : 4) > this.cells.length) this.#grow();
-    return this.size - 1;
+    return id;
   }
 
   #grow(): void {
@@ -64,18 +65,35 @@ export function hashNumber(hash: number, value: number): number {
 }
 
 export function hashBytes(seed: number, view: DataView, start: number, end: number): number {
-  let hash = seed + end - start;
-  let i = start;
-  for (; i + 4 <= end; i += 4) hash = mix(hash, view.getInt32(i, true));
-  let rest = 0;
-  for (; i < end; i++) rest = (rest << 8) | view.getUint8(i);
-  return mix(hash, rest);
+  let hash = mix(seed, end - start);
+  // The processor computes the two halves at the same time.
+  let other = ~seed;
+  if (end - start < 8) {
+    for (let i = start; i < end; i++) hash = mix(hash, view.getUint8(i));
+    return hash;
+  }
+  for (let i = start; i < end; i += 8) {
+    const at = Math.min(i, end - 8);
+    hash = mix(hash, view.getInt32(at, true));
+    other = mix(other, view.getInt32(at + 4, true));
+  }
+  return mix(mix(hash, 0), other);
 }
+
+/**
+ * Integers from here to 2^63 are `bigint` in the engine, so these doubles are free to stand for other values. The code
+ * with the number `n` is `firstCode + 4 * n`.
+ */
+export const firstCode: number = 2 ** 54;
+const directMax = 4096;
 
 /** Numbers the distinct tuples of doubles in the order of their arrival. A tuple with NaN is never found. */
 export class NumberTable {
   /** The tuples, one after another. */
   keys: Float64Array = new Float64Array(8);
+  size = 0;
+  /** For single keys: the id plus one of each code at the odd positions, and of each small integer at the even ones. */
+  #direct = noBits;
   readonly #slots = new Slots();
   readonly #seed: number;
   /** A Bloom filter of the first element of the tuples, with one bit for each, and the number of tuples in it. */
@@ -86,35 +104,67 @@ export class NumberTable {
     this.#seed = seed | 0;
   }
 
-  get size(): number {
-    return this.#slots.size;
-  }
-
   /** Returns the id of each row. That of an unknown tuple is -1, unless it is added. */
   ids(columns: readonly Float64Array[], adds: boolean, out: Int32Array): Int32Array {
     const first = columns[0];
     if (adds || first === undefined || out.length < filteredRowsMin) {
-      for (let i = 0; i < out.length; i++) out[i] = this.#idAt(columns, i, adds);
+      if (columns.length === 1)
+        for (let i = 0; i < out.length; i++) out[i] = this.#singleAt(first!, i, adds);
+      else for (let i = 0; i < out.length; i++) out[i] = this.#idAt(columns, i, adds);
       return out;
     }
+    return this.#filteredIds(columns, first, out);
+  }
+
+  #filteredIds(columns: readonly Float64Array[], first: Float64Array, out: Int32Array): Int32Array {
     if (this.#filter.size !== this.size) this.#buildFilter(columns.length);
     const { bits } = this.#filter;
     const mask = bits.length - 1;
     for (let i = 0; i < out.length; i++) {
       const bit = first[i]! | 0;
-      out[i] = (bits[(bit >>> 5) & mask]! & (1 << bit)) === 0 ? -1 : this.#idAt(columns, i, false);
+      out[i] =
+        (bits[(bit >>> 5) & mask]! & (1 << bit)) === 0
+          ? -1
+          : columns.length === 1
+            ? this.#singleAt(first, i, false)
+            : this.#idAt(columns, i, false);
     }
     return out;
   }
 
   /** Small integers index the filter directly. */
   #buildFilter(width: number): void {
-    const bits = new Int32Array(Math.min(2 ** 18, Math.max(256, this.#slots.cells.length / 4)));
+    const bits = new Int32Array(
+      Math.min(2 ** 18, Math.max(256, 4 << (32 - Math.clz32(this.size)))),
+    );
     for (let id = 0; id < this.size; id++) {
       const bit = this.keys[id * width]! | 0;
       bits[(bit >>> 5) & (bits.length - 1)]! |= 1 << bit;
     }
     this.#filter = { bits, size: this.size };
+  }
+
+  #singleAt(column: Float64Array, row: number, adds: boolean): number {
+    const key = column[row]!;
+    const isCode = key >= firstCode && key < firstCode + 2 ** 30;
+    if (isCode || (key >= 0 && key < directMax && (key | 0) === key)) {
+      const place = isCode ? ((key - firstCode) >> 1) + 1 : key << 1;
+      const id = place < this.#direct.length ? this.#direct[place]! - 1 : -1;
+      if (id >= 0 || !adds) return id;
+      if (place >= this.#direct.length) this.#direct = grown(this.#direct, Math.max(16, place + 1));
+      this.#direct[place] = this.size + 1;
+    } else {
+      const { cells, shift } = this.#slots;
+      const hash = hashNumber(this.#seed, key);
+      let at = (hash >>> shift) << 1;
+      for (let id; (id = cells[at + 1]! - 1) >= 0; at = (at + 2) & (cells.length - 1))
+        if (cells[at] === hash && this.keys[id] === key) return id;
+      if (!adds) return -1;
+      this.#slots.add(at, hash, this.size);
+    }
+    if (this.keys.length === this.size) this.keys = grown(this.keys, this.size + 1);
+    this.keys[this.size] = key;
+    return this.size++;
   }
 
   #idAt(columns: readonly Float64Array[], row: number, adds: boolean): number {
@@ -136,7 +186,7 @@ export class NumberTable {
     const width = columns.length;
     if (this.keys.length < (id + 1) * width) this.keys = grown(this.keys, (id + 1) * width);
     for (let k = 0; k < width; k++) this.keys[id * width + k] = columns[k]![row]!;
-    return id;
+    return this.size++;
   }
 }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Prng, utf8Encode, type Value } from '@themisdb/base';
 import { concat, gatherOrNull, vectorOf } from './concat.ts';
-import { BytesTable, NumberTable } from './tables.ts';
+import { BytesTable, firstCode, NumberTable } from './tables.ts';
 import { Coded, Constant, Numbers, Struct, type Vector } from './vectors.ts';
 
 const valuesOf = (vector: Vector): Value[] =>
@@ -36,6 +36,21 @@ test('joining, slicing and gathering vectors of any kinds keeps their values', (
     expect(valuesOf(joined.slice(1, values.length))).toEqual(values.slice(1));
     expect(valuesOf(gatherOrNull(joined, Int32Array.from(positions)))).toEqual(
       positions.map((i) => values[i] ?? null),
+    );
+  }
+});
+
+test('single keys get their ids in order, whether they are hashed or not', () => {
+  const prng = new Prng(2);
+  const [table, model] = [new NumberTable(1), new Map<number, number>()];
+  for (const adds of [true, false, true, false]) {
+    const keys = Float64Array.from(
+      { length: 600 },
+      () => prng.pick([0, -200, 0.5, 3900, firstCode]) + 4 * prng.below(200),
+    );
+    for (const key of adds ? keys : []) model.set(key, model.get(key) ?? model.size);
+    expect([...table.ids([keys], adds, new Int32Array(600))]).toEqual(
+      [...keys].map((key) => model.get(key) ?? -1),
     );
   }
 });

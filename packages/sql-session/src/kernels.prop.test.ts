@@ -29,7 +29,7 @@ const families: readonly Family[] = [
     types: ['int4', 'int8'],
     common: (prng) => prng.between(-50, 50),
     edges: ['2147483647', '-2147483648', '0'],
-    expressions: `${arithmetic}; a % 7; a % -3; a::int8 * b * 3; a * 1.5; a < 2.5`,
+    expressions: `${arithmetic}; a % 7; a % -3; CASE WHEN b % 2 <> 0 THEN 9 / (b % 2) END; a::int8 * b * 3; a * 1.5; a < 2.5`,
     aggregates: 'sum(a), avg(a), sum(a::int8 * b)',
   },
   {

@@ -46,6 +46,7 @@ export interface AggregateStates {
 }
 
 interface Step {
+  readonly groups: readonly unknown[];
   readonly nodeId: number;
   /** The results of `partial` are states, which are the inputs of `whole`. */
   readonly stage?: CollectNode['stage'];
@@ -80,10 +81,10 @@ class DistinctCounts implements AggregateStates {
   readonly #lists: Value[][] = [];
   #listBytes = 0;
 
-  constructor({ nodeId, stage }: Step, run: Run) {
+  constructor({ groups, nodeId, stage }: Step, run: Run) {
     this.#stage = stage;
     this.#run = run;
-    this.#pairs = new DistinctRows([0, 1], run, nodeId);
+    this.#pairs = new DistinctRows(groups.length === 0 ? [1] : [0, 1], run, nodeId);
   }
 
   get bytes(): number {

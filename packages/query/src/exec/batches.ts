@@ -1,3 +1,4 @@
+import type { Value } from '@themisdb/base';
 import { Columns, Numbers } from '@themisdb/columnar';
 import type { AnyBatch, AnyBatches, Batch, Batches, Row, Run } from './operator.ts';
 import { estimateBatchBytes, type HeldMemory } from './memory.ts';
@@ -31,13 +32,13 @@ export async function* asRows(input: AnyBatches, run: Run): Batches {
 }
 
 /** Prepares a batch for being kept, and returns its size, without the values that it shares with `counted`. */
-export function keptBytes(batch: AnyBatch, counted?: Columns): number {
+export function keptBytes(batch: AnyBatch, counted?: readonly Value[]): number {
   if (!(batch instanceof Columns)) return estimateBatchBytes(batch);
   // Rows that share an encoded value get a copy each when batches are joined.
   return (
     Math.ceil(Math.max(batch.compact(), batch.length * batch.rowBytes)) +
     (batch.bases.length === batch.length || counted !== undefined
-      ? estimateBatchBytes(batch.bases as Row[], counted?.bases[0] as Row | undefined)
+      ? estimateBatchBytes(batch.bases as Row[], counted as Row | undefined)
       : 0)
   );
 }

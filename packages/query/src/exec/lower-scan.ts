@@ -33,6 +33,8 @@ export interface LoweringTools {
   readonly indexKinds: readonly PlannedIndexKind[];
   /** The ids of the plan nodes that may emit their rows in any order. */
   readonly unordered: ReadonlySet<number>;
+  /** Restricts the inner scan of a hash join to this node's shards, if no others can have matches. */
+  innerSide(join: ScanNode, scan: AnyOperator): AnyOperator;
   /** Prepares a full scan for running where its shards are, if it can. `keys` are those of the join that it serves. */
   remoteScan(
     scan: ScanNode,
@@ -165,7 +167,7 @@ function tryAsHashJoin(node: ScanNode): ScanNode | undefined {
 }
 
 /** The number of cached rows that a scan reads in the time of a seek in an index, and of reading a row by its key. */
-const inCachedRows = { seek: 340, row: 100 };
+const inCachedRows = { seek: 600, row: 200 };
 /** Lookups that read fewer rows in all are never worth a scan. */
 const lookedUpRowsMin = 500;
 
@@ -329,7 +331,7 @@ function lowerHashJoin(
   let registers: readonly number[] | undefined;
   const byHash = makeHashJoin({
     nodeId: node.id,
-    build,
+    build: lowering.innerSide(node, build),
     registers: () => (registers ??= all.filter(layout.isRead)),
     innerKeys,
     outerKeys,

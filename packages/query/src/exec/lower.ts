@@ -1,6 +1,10 @@
 import type { Value } from '@themisdb/base';
 import type { Catalog, WriteIntent } from '@themisdb/storage';
-import { canRunOnShard, isEachMovable } from '../optimizer/rules/gather-from-shards.ts';
+import {
+  canRunOnShard,
+  isColocatedJoin,
+  isEachMovable,
+} from '../optimizer/rules/gather-from-shards.ts';
 import type { Expression, FunctionCall } from '../plan/expression.ts';
 import { compileCode } from '../expression/index.ts';
 import type { Evaluate } from '../runtime/contract.ts';
@@ -100,6 +104,13 @@ export function lowerPlan(plan: Plan, schema: Schema): Program {
   return { chain, layout, parameters, joinableSubqueries, write };
 }
 
+interface OwnShards {
+  /** The first node of a fragment. */
+  readonly scan: ScanNode;
+  /** Restricts another scan to the shards on which that one runs. */
+  readonly onEach: (scan: AnyOperator) => AnyOperator;
+}
+
 /** Lowers a fragment to operators, and returns its input and output registers. */
 export function lowerFragment(
   body: Pipeline,
@@ -112,9 +123,9 @@ export function lowerFragment(
     isConsumed,
   }: Pick<Fragment, 'position' | 'variables' | 'projections' | 'keys' | 'isConsumed'>,
   schema: Schema,
+  onEach: OwnShards['onEach'] = (scan) => scan,
 ): FragmentProgram {
-  const lowering = new Lowering(schema);
-  lowering.ownScan = body[0];
+  const lowering = new Lowering(schema, undefined, { scan: body[0] as ScanNode, onEach });
   const { layout } = lowering;
   const inputs = inputNames.map((name) => layout.declare(name));
   const positionRegister = layout.declare(position);
@@ -137,24 +148,27 @@ class Lowering implements LoweringTools {
   readonly layout: Layout = new Layout();
   readonly joinableSubqueries: number[] = [];
   readonly unordered = new Set<number>();
-  /** The first node of a fragment, which must not be sent on. */
-  ownScan: PlanNode | undefined;
   readonly catalog: Catalog;
   readonly indexKinds: Schema['indexKinds'];
   readonly #write: WriteByKey | undefined;
+  readonly #fragment: OwnShards | undefined;
 
-  constructor({ catalog, indexKinds }: Schema, write?: WriteByKey) {
+  constructor({ catalog, indexKinds }: Schema, write?: WriteByKey, fragment?: OwnShards) {
+    this.#fragment = fragment;
     this.#write = write;
     this.indexKinds = indexKinds;
     this.catalog = catalog;
   }
 
-  /** @param isConsumed Whether all results are going to be read, in any order. */
-  chain(pipeline: Pipeline, isConsumed = false): Chain {
+  /**
+   * @param isConsumed Whether all results are going to be read, in any order.
+   * @param isShared Whether one stream can serve several outer rows, which are told apart by their order.
+   */
+  chain(pipeline: Pipeline, isConsumed = false, isShared = false): Chain {
     const operators: AnyOperator[] = [];
     let result: number | undefined;
     const consumed = consumedIn(pipeline, isConsumed);
-    for (const { id } of unorderedIn(pipeline)) this.unordered.add(id);
+    if (!isShared) for (const { id } of unorderedIn(pipeline)) this.unordered.add(id);
     for (const [i, node] of pipeline.entries()) {
       if (node.type === 'return') {
         const lowered = this.#lowerReturn(node);
@@ -282,7 +296,11 @@ class Lowering implements LoweringTools {
         });
       }
       case 'subquery': {
-        const chain = this.chain(node.body, node.isJoinable === true);
+        const chain = this.chain(
+          node.body,
+          node.isJoinable === true,
+          node.determinedBy !== undefined,
+        );
         const register = layout.declare(node.variable);
         const { id: nodeId, once, modifies, isSpooled, isJoinable } = node;
         const when = node.when && this.test([node.when]);
@@ -424,6 +442,12 @@ class Lowering implements LoweringTools {
     return this.#gather({ ...node, keys: [], isConsumed }, inputs, registers);
   }
 
+  innerSide(join: ScanNode, scan: AnyOperator): AnyOperator {
+    return this.#fragment && isColocatedJoin(this.#fragment.scan, join)
+      ? this.#fragment.onEach(scan)
+      : scan;
+  }
+
   remoteScan(
     scan: ScanNode,
     fields: readonly Field[],
@@ -437,7 +461,8 @@ class Lowering implements LoweringTools {
       ...joinKeys.map((value, k) => ({ type: 'let' as const, id: -1, variable: keys[k]!, value })),
     ];
     if (
-      scan === this.ownScan ||
+      scan === this.#fragment?.scan ||
+      scan.isSmall === true ||
       scan.output.document !== 'none' ||
       !canRunOnShard(scan) ||
       !body.every(isEachMovable)

@@ -3,7 +3,7 @@ import { Columns } from '@themisdb/columnar';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { FragmentOutput, FragmentSources, Transaction } from '@themisdb/storage';
 import { asColumns, columnRowsMax, keptBytes } from './batches.ts';
-import { openColumns, streamOf } from './chain.ts';
+import { openColumns, openOperator, streamOf } from './chain.ts';
 import {
   type Fragment,
   type FragmentProgram,
@@ -11,7 +11,7 @@ import {
   pipelineOf,
 } from './fragment.ts';
 import { lowerFragment } from './lower.ts';
-import type { AnyBatches, AnyOperator, ColumnOperator, Run } from './operator.ts';
+import type { AnyBatches, AnyOperator, ColumnOperator, Origin, Run } from './operator.ts';
 import { Profiler } from './profile.ts';
 import { Execution, type ExecutionOptions } from './run.ts';
 import { BloomFilter } from './vectors/bloom-filter.ts';
@@ -45,10 +45,28 @@ export async function* runFragment(
   const fragment = fragmentOf(given as ValueObject);
   const { catalog } = transaction;
   const body = pipelineOf(fragment.body, catalog);
-  const program = lowerFragment(body, Object.keys(fragment.inputs), fragment, {
-    catalog,
-    indexKinds: services.indexKinds,
-  });
+  const program = lowerFragment(
+    body,
+    Object.keys(fragment.inputs),
+    fragment,
+    {
+      catalog,
+      indexKinds: services.indexKinds,
+    },
+    (inner) => ({
+      nodeId: inner.nodeId,
+      columns: 'makes',
+      async *open(_input: AnyBatches, run: Run, origin: Origin) {
+        for (const part of parts)
+          yield* openOperator(
+            inner,
+            [origin.row.slice()],
+            readingFrom(run, part.transaction),
+            origin,
+          );
+      },
+    }),
+  );
   const { memoryBytes, runtimeMs } = fragment;
   const execution = new Execution({
     ...services,

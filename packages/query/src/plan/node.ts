@@ -79,6 +79,8 @@ export interface ScanNode extends NodeBase {
   readonly cost?: number | undefined;
   /** Set if probably only this many rows are read before the query ends. The scan then starts with small batches. */
   readonly firstRows?: number | undefined;
+  /** Set if the collection is too small for a scan on another node to be worth a round trip. */
+  readonly isSmall?: boolean | undefined;
   /** The estimated size of a joined collection. */
   readonly collectionRows?: number | undefined;
   /** For a join, the estimated number of rows that one lookup reads. */

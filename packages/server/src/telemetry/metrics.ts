@@ -326,6 +326,15 @@ export class ServerMetrics {
     registry.counted('themis_run_folds_total', 'Deltas turned into sorted runs.', runs('folds'));
     registry.counted('themis_run_merges_total', 'Merges of sorted runs.', runs('merges'));
     this.#askEngine = () => stats.isCompactionPending();
+    registry.gauge(
+      'themis_column_cache_bytes',
+      'Memory of the columns that scans have decoded.',
+      () =>
+        [...parts.data.shards.values()].reduce(
+          (sum, { store }) => sum + store.context.columns.bytes,
+          0,
+        ),
+    );
     watchCaches(registry, {
       entities: () => stats.engine().cache,
       results: () => queries.resultCache,

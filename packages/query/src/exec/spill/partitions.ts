@@ -1,3 +1,4 @@
+import type { Value } from '@themisdb/base';
 import { Columns } from '@themisdb/columnar';
 import { keptBytes } from '../batches.ts';
 import { HeldMemory } from '../memory.ts';
@@ -18,6 +19,7 @@ export class Partitions {
   readonly #keys: readonly number[];
   readonly #run: Run;
   readonly #held: HeldMemory;
+  #first: readonly Value[] | undefined;
   readonly #isOwner: boolean;
   readonly #pending: { readonly batch: Columns; readonly hashes: Int32Array }[] = [];
 
@@ -39,7 +41,8 @@ export class Partitions {
 
   async add(batch: Columns): Promise<void> {
     if (batch.length === 0) return;
-    const bytes = keptBytes(batch, this.#pending[0]?.batch) + 8 * batch.length;
+    const bytes = keptBytes(batch, this.#first) + 8 * batch.length;
+    this.#first ??= batch.bases[0];
     const keys = this.#keys.map((register) => batch.column(register));
     this.#pending.push({ batch, hashes: await hashesOf(keys, batch.length, this.seed, this.#run) });
     if (!this.#held.tryCharge(bytes) || this.#held.bytes > pendingBytesMax) await this.flush();

@@ -1,5 +1,5 @@
 import { ByteWriter, compareValues, type Value } from '@themisdb/base';
-import { Columns, Numbers, sequence, type Vector } from '@themisdb/columnar';
+import { Columns, decodedBytes, Numbers, sequence, type Vector } from '@themisdb/columnar';
 import { compareAt, RadixSort, TupleWriter } from '@themisdb/kv';
 import { isText } from '../../expression/kernels/kernel.ts';
 import { MergeSorter } from '../../runtime/merge-sort.ts';
@@ -130,7 +130,13 @@ export class SortKeys {
 
   async #encode(vectors: readonly Vector[], run: Run): Promise<void> {
     const { length } = this.batch;
-    const out = new ByteWriter(length * Math.min(keyBytesMax, 16 * vectors.length));
+    const out = new ByteWriter(
+      length *
+        Math.min(
+          keyBytesMax,
+          Math.ceil(vectors.reduce((sum, vector) => sum + 1 + decodedBytes(vector), 0)),
+        ),
+    );
     const offsets = (this.#offsets = new Uint32Array(2 * length));
     for (let row = 0; row < length; row++) {
       if (!this.#write(vectors, row)) this.#isCut = true;

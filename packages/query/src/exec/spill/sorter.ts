@@ -1,3 +1,4 @@
+import type { Value } from '@themisdb/base';
 import { Columns } from '@themisdb/columnar';
 import { asColumns, columnRowsMax, keptBytes } from '../batches.ts';
 import { HeldMemory } from '../memory.ts';
@@ -27,6 +28,7 @@ export class Sorter {
   readonly #nodeId: number;
   readonly #wanted: number;
   readonly #held: HeldMemory;
+  #first: readonly Value[] | undefined;
   #pending = { parts: [] as Columns[], rows: 0, bytes: 0 };
   readonly #inMemory: Columns[] = [];
   readonly #onDisk: Block[][] = [];
@@ -100,7 +102,8 @@ export class Sorter {
   #keep(batch: Columns): boolean {
     if (batch.length === 0) return true;
     const pending = this.#pending;
-    const bytes = keptBytes(batch, pending.parts[0]) + rowBytes * batch.length;
+    const bytes = keptBytes(batch, this.#first) + rowBytes * batch.length;
+    this.#first ??= batch.bases[0];
     pending.parts.push(batch);
     pending.rows += batch.length;
     pending.bytes += bytes;

@@ -4,6 +4,7 @@ import {
   Coded,
   Constant,
   Encoded,
+  firstCode,
   hashBytes,
   hashNumber,
   nullNumber,
@@ -19,9 +20,6 @@ import { mustBeComparableAtOnce } from '../../runtime/large-value.ts';
 import { keyOf } from '../../runtime/value-key.ts';
 import type { Run } from '../operator.ts';
 import { firstPositions } from './apply-closure.ts';
-
-/** Integers from here to 2^63 are `bigint` in the engine, so these doubles are free to stand for other values. */
-const firstCode = 2 ** 54;
 
 /**
  * Numbers distinct tuples of values, in the order of their arrival, for joins, groups and DISTINCT. Values are equal as in

@@ -36,8 +36,12 @@ class Needle {
     const last = this.bytes[length - 1];
     const shifts = this.#shifts;
     let at = start + length;
-    while (at <= end && (data[at - 1] !== last || !this.isAt(data, at - length)))
-      at += shifts[data[at - 1]!]!;
+    // A short needle would shift by little, and each shift has to wait for the one before.
+    if (length < 5)
+      while (at <= end && (data[at - 1] !== last || !this.isAt(data, at - length))) at++;
+    else
+      while (at <= end && (data[at - 1] !== last || !this.isAt(data, at - length)))
+        at += shifts[data[at - 1]!]!;
     return at;
   }
 }

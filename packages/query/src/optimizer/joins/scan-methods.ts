@@ -11,6 +11,7 @@ import type { ReadyFilters } from './join-graph.ts';
 import { withEstimate, type Load, type Method } from './method.ts';
 import { isLocal, keyOf } from '../../plan/join-keys.ts';
 
+const smallRowsMax = 1000;
 /** The rows that a filter passes are rarely spread evenly, so the first of them may come later than expected. */
 const clusteringFactor = 3;
 /** Building a hash table reads every shard. For fewer outer rows, lookups that each read one shard are better. */
@@ -162,6 +163,7 @@ export class ScanMethods {
       {
         ...this.#request.scan,
         ...chosen,
+        ...(this.#count < smallRowsMax && { isSmall: true }),
         ...(this.#isJoined && { collectionRows: this.#count, lookupRows }),
       },
       rest,

@@ -1,4 +1,5 @@
 import { hasServerKeys } from '@themisdb/storage';
+import { asAccess } from '../../plan/attribute-access.ts';
 import type { Expression } from '../../plan/expression.ts';
 import { isMovable, needsSession } from '../../expression/movable.ts';
 import type { CollectNode, GatherNode, Pipeline, PlanNode, ScanNode } from '../../plan/node.ts';
@@ -55,17 +56,46 @@ function possibleEnds(nodes: Pipeline, context: RuleContext): readonly number[] 
     const next = nodes[end];
     const outerRows = estimates[end - 1]!.rows;
     if (next?.type === 'enumerate' && isEachMovable(next)) continue;
-    if (next?.type !== 'scan' || !canJoinOnShard(next, outerRows, context)) return ends;
+    if (next?.type !== 'scan' || !canJoinOnShard(nodes[0] as ScanNode, next, outerRows, context))
+      return ends;
   }
 }
 
-function canJoinOnShard(join: ScanNode, outerRows: number, context: RuleContext): boolean {
+function canJoinOnShard(
+  first: ScanNode,
+  join: ScanNode,
+  outerRows: number,
+  context: RuleContext,
+): boolean {
   const { access, collection } = join;
   if (outerRows < joinedRowsPerShardMin * context.shards || !isEachMovable(join)) return false;
   if (hasServerKeys(collection) || collection.colocatedIn !== undefined) return false;
   if (access.type !== 'hash') return access.type === 'primary' || access.type === 'index';
+  if (isColocatedJoin(first, join)) return true;
   const { rows } = estimateAccess(access.build, join, context.statistics);
   return rows <= Math.min(broadcastRowsMax, outerRows);
+}
+
+/** Whether a hash join equates the shard keys of two collections, so that all matches of a row are on its own shard. */
+export function isColocatedJoin(first: ScanNode, join: ScanNode): boolean {
+  const isShardKey = (
+    key: Expression,
+    { variable, collection: { shardKey, colocatedIn } }: ScanNode,
+  ): boolean => {
+    const path = asAccess(key);
+    return (
+      colocatedIn === undefined &&
+      path?.variable === variable &&
+      path.steps.length === 1 &&
+      path.steps[0] === shardKey &&
+      !shardKey!.startsWith('_')
+    );
+  };
+  return (
+    join.access.type === 'hash' &&
+    join.access.build.type === 'full' &&
+    join.access.keys.some(({ inner, outer }) => isShardKey(inner, join) && isShardKey(outer, first))
+  );
 }
 
 function splitAt(

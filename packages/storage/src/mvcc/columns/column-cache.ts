@@ -60,6 +60,8 @@ export class ColumnCache {
   #file: VectorFile | undefined;
   #scans = 0;
   #fileCheckedAt = 0;
+  /** The last scan that has evicted all older columns. */
+  #evictedAllAt = 0;
   #isClosed = false;
 
   /**
@@ -177,10 +179,11 @@ export class ColumnCache {
   /** Yields the columns that were least recently scanned, and at last those of a new segment. */
   *#victims(added: Segment, scan: number): Iterable<Iterable<CachedColumn>> {
     for (const { name, segments } of this.#uses()
-      .filter(({ last }) => last < scan)
+      .filter(({ last }) => last < scan && scan !== this.#evictedAllAt)
       .sort((a, b) => a.last - b.last || b.name.length - a.name.length))
       for (const { columns } of segments)
         if (columns.get(name)?.vector !== undefined) yield [columns.get(name)!];
+    this.#evictedAllAt = scan;
     yield added.columns.values();
   }
 

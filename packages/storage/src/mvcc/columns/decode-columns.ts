@@ -148,6 +148,7 @@ function endOf(bytes: Uint8Array, at: number): number {
 
 const entryBytesMax = 256;
 
+/** Texts need more repetition than other values, because kernels can work on their bytes. */
 function tryCoded({ buffers, starts }: Places, seed: number): Vector | undefined {
   const table = new BytesTable(seed);
   const codes = new Uint16Array(starts.length);
@@ -158,7 +159,10 @@ function tryCoded({ buffers, starts }: Places, seed: number): Vector | undefined
     const end = endOf(buffers[i]!, at);
     if (end - at > entryBytesMax) return undefined;
     if ((codes[i] = table.idOf(buffers[i]!, at, end, true) + 1) <= firsts.length) continue;
-    if (firsts.push(i) > 2 + codes.length / 6 || (i > 400 && firsts.length > 0.95 * i))
+    if (
+      firsts.push(i) > 2 + codes.length / (textHeaderBytes(buffers[i]![at]!) > 0 ? 16 : 6) ||
+      (i > 400 && firsts.length > 0.95 * i)
+    )
       return undefined;
   }
   return new Coded(codes, [null, ...firsts.map((i) => decodeField(buffers[i]!, starts[i]!))]);

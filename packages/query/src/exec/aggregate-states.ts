@@ -19,7 +19,7 @@ import { valueBytes } from '../runtime/value-bytes.ts';
 import type { AggregateCode } from './aggregate-code.ts';
 import { columnRowsMax, rowsOf } from './batches.ts';
 import { mapRows } from './map-rows.ts';
-import { HeldMemory } from './memory.ts';
+import type { HeldMemory } from './memory.ts';
 import type { Row, Run } from './operator.ts';
 import { DistinctRows } from './spill/distinct-rows.ts';
 import { ascending, Sorter } from './spill/sorter.ts';

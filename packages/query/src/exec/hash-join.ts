@@ -12,7 +12,7 @@ import { openOperator } from './chain.ts';
 import { filterBatch, type Conditions } from './filter.ts';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, AnyOperator, ColumnOperator, Origin, Run } from './operator.ts';
-import { BatchFile, type Block } from './spill/batch-file.ts';
+import type { BatchFile, Block } from './spill/batch-file.ts';
 import { groupById, Partitions } from './spill/partitions.ts';
 import { inOrderOf } from './spill/sorter.ts';
 import { BloomFilter } from './vectors/bloom-filter.ts';

@@ -1,4 +1,4 @@
-import { Columns, decodedBytes, Values, type Vector } from '@themisdb/columnar';
+import { type Columns, decodedBytes, Values, type Vector } from '@themisdb/columnar';
 import { HeldMemory } from '../memory.ts';
 import type { Run } from '../operator.ts';
 import { HashTable, positionsOf } from '../vectors/hash-table.ts';

@@ -1,5 +1,5 @@
 import { ByteWriter, compareValues, type Value } from '@themisdb/base';
-import { Columns, decodedBytes, Numbers, sequence, type Vector } from '@themisdb/columnar';
+import { type Columns, decodedBytes, Numbers, sequence, type Vector } from '@themisdb/columnar';
 import { compareAt, RadixSort, TupleWriter } from '@themisdb/kv';
 import { isText } from '../../expression/kernels/kernel.ts';
 import { MergeSorter } from '../../runtime/merge-sort.ts';

@@ -3,7 +3,7 @@ import {
   BytesTable,
   Coded,
   Constant,
-  Encoded,
+  type Encoded,
   firstCode,
   hashBytes,
   hashNumber,

@@ -118,6 +118,20 @@ test('a move takes along the entries of an index that was built after it had rea
     await moving;
   }));
 
+test('an index has the entries of a shard that commits its declaration late', () =>
+  race(async ({ env, store, books, hold }) => {
+    for (const shard of [1, 2, 3])
+      await runTransaction(store, {}, (t) =>
+        t.insert(books, doc({ _key: keysOn(shard, books)[0]!, isbn: shard })),
+      );
+    const held = hold('commitPrepared');
+    const building = store.createIndex(books, { type: 'persistent', fields: ['isbn'] });
+    const goOn = await held;
+    await env.timers.sleep(100);
+    goOn();
+    await building;
+  }));
+
 test('a shard that takes two ranges in the same instant owns both', () =>
   race(async ({ store, hold }) => {
     const tokens = [1, 2].map((shard) => map.rangesOf(shard)[0]!.start);

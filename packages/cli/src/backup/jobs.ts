@@ -12,7 +12,7 @@ const failuresMax = 20;
 const units: Readonly<Record<string, string>> = {
   writing: 'documents written',
   verifying: 'bytes verified',
-  copying: 'records copied',
+  copying: 'records of the backup read',
 };
 
 /**

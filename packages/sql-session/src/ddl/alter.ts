@@ -108,7 +108,7 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   if (!['btree', 'hash', 'brin', 'hnsw', 'ivfflat', 'gin', 'gist'].includes(accessMethod!))
     throw unsupported(
       `the index method "${accessMethod}"`,
-      'Use hnsw for vectors, and gin for texts. Create geospatial indexes with themisdb index create, and query them with aql().',
+      'Use hnsw for vectors, and gin for texts. Create geospatial indexes with POST /collections/{name}/indexes, and query them with aql().',
     );
   checkedOptions(create.options, accessMethod as OptionOwner);
   if (

@@ -35,3 +35,14 @@ test('a load and a write without SQL name the column of a duplicate', () =>
       'cannot have this f:',
     );
   }));
+
+test.each([
+  ['ADD CHECK (n > 2)', 'check constraint "t_n_check" of relation "t" is violated by some row'],
+  ['ADD z int NOT NULL', 'column "z" of relation "t" contains null values'],
+])('%s reports an existing row in the words of PostgreSQL', (command, message) =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.query(`${table}; ALTER TABLE t ${command}`);
+    expect(sql.lastMessage).toBe(message);
+  }),
+);

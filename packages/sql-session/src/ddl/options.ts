@@ -65,7 +65,7 @@ export function checkedOptions(
 
 function hintFor(name: string, names: readonly string[]): string | undefined {
   if (name.startsWith('ttl'))
-    return 'To let rows expire, create a TTL index with themisdb index create.';
+    return 'To let rows expire, create a TTL index with POST /collections/{name}/indexes.';
   const near = suggest(name, names);
   return near && `Perhaps you meant "${near}".`;
 }

@@ -18,7 +18,16 @@ import {
   type StagingCalls,
 } from '../contract/staging.ts';
 import { CommandWriter } from '../format/command.ts';
-import { keyText, ownerOf, rangeOf, space, spaceOf, type KeyText } from '../format/keys.ts';
+import {
+  keyText,
+  ownerOf,
+  rangeOf,
+  space,
+  spaceOf,
+  textRangeOf,
+  type KeyText,
+  type TextRange,
+} from '../format/keys.ts';
 import { writesOfRun } from '../format/regions.ts';
 import { sizedScan } from '../mvcc/sized-scan.ts';
 import type { ShardContext } from '../transaction/context.ts';
@@ -191,7 +200,8 @@ export class StagingAreas implements Stager {
     },
     watchIndex: async ({ id, ...part }) => {
       this.mustHave(id).watch ??= { ...part, writes: new Map() };
-      await this.#settle(() => false);
+      // The schema change that declares the index may still be in its second phase here.
+      await this.#settle(({ writeSet }) => writeSet.schemaStep !== undefined);
     },
     linkIndex: ({ id }) => this.#link(id, undefined),
     watchedKeys: async ({ id, skip }) =>
@@ -254,6 +264,7 @@ export class StagingAreas implements Stager {
     sizeHint: number,
     fill: (command: CommandWriter) => void,
     adds = false,
+    ranges: readonly TextRange[] = [],
   ): Promise<void> {
     await this.#context.pipeline.submit({
       sizeHint,
@@ -261,7 +272,7 @@ export class StagingAreas implements Stager {
       build(timestamp) {
         const command = new CommandWriter(timestamp, sizeHint);
         fill(command);
-        return { command: command.finish(), written: [] };
+        return { command: command.finish(), written: [], ranges };
       },
     });
   }
@@ -310,7 +321,10 @@ export class StagingAreas implements Stager {
     const region = keys.owned(watch.space, watch.owner);
     const fill = (command: CommandWriter): void => {
       this.mustHave(id);
-      if (pipeline.catalog.indexById(watch.owner) === undefined) return;
+      if (pipeline.catalog.indexById(watch.owner) === undefined)
+        throw themisError('INDEX_NOT_FOUND', {
+          message: 'the index was dropped while it was being built',
+        });
       keyFilters.drop(watch.space, watch.owner);
       if (small !== undefined)
         for (const write of writesOfRun({ region, file: small }, limits)) command.write(write);
@@ -319,7 +333,9 @@ export class StagingAreas implements Stager {
       for (const write of watch.writes.values()) command.write(write);
       this.#isLinking = true;
     };
-    await this.#log(2 * (small?.length ?? 0) + 100 * watch.writes.size + 2048, fill, true);
+    // A range move derives index entries from its records, but copies claims and global entries as it has read them.
+    const ranges = watch.space === space.placed ? [textRangeOf(region)] : [];
+    await this.#log(2 * (small?.length ?? 0) + 100 * watch.writes.size + 2048, fill, true, ranges);
     if (!hasRuns && sketch !== undefined) statistics.merge(watch.owner, sketch);
   }
 

@@ -28,13 +28,10 @@ export {
 export { collationFor } from './sql/collations.ts';
 export { boundSettings } from './sql/context.ts';
 export { ginKeysOfField } from './optimizer/paths/gin.ts';
-export {
-  defaultText,
-  nextvalText,
-  parseExpression as parseSqlExpression,
-} from './sql/bind-modify.ts';
+export { defaultText, nextvalText } from './sql/bind-modify.ts';
 export {
   findRelation,
+  hasAttributes,
   mustRelation,
   schemasFor,
   tableColumns,
@@ -48,3 +45,4 @@ export { countWhile } from './exec/spill/spool.ts';
 export { textSearchConfigOf } from './sql/text-search.ts';
 
 export { asSqlViolation } from './exec/statement-writes.ts';
+export { parseExpression as parseSqlExpression } from './sql/context.ts';

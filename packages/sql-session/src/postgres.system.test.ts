@@ -7,6 +7,7 @@ import {
   spilling,
   startReference,
 } from './testing/postgres-reference.ts';
+import { inOtherModels } from './testing/random-sql.ts';
 
 const postgres = await startReference();
 afterAll(() => postgres?.end());
@@ -43,6 +44,18 @@ describe('the same as PostgreSQL', needs('PostgreSQL', postgres !== undefined), 
     async (seed) => {
       const setups = [{ shards: seed % 2 === 0 ? 1 : 3 }, ...spilling];
       expect((await postgres!.differences(randomStatements(seed), setups)).join('\n')).toBe('');
+    },
+  );
+
+  test.each(seedsByEffort(2, 2, 20))(
+    'random queries on documents, edges, vectors and time series, seed %i',
+    async (seed) => {
+      const found = await postgres!.differences(
+        randomStatements(seed),
+        [{ shards: seed % 2 === 0 ? 1 : 3 }],
+        (each) => inOtherModels(each, 2 * seed),
+      );
+      expect(found.join('\n')).toBe('');
     },
   );
 

@@ -12,6 +12,7 @@
  * | text, varchar, bpchar, name, char, unknown, uuid, json | a string |
  * | citext, bit, varbit, inet, cidr, macaddr, timetz, jsonpath, tsvector, tsquery, regconfig | the text form |
  * | hstore | an object |
+ * | geometry, geography | a GeoJSON object |
  * | enums | the label |
  * | bytea | hexadecimal digits in lower case |
  * | date | `2026-01-31`, `infinity` or `-infinity` |

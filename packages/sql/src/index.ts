@@ -61,3 +61,5 @@ export {
 } from './types/collations.ts';
 export { toName } from './types/strings.ts';
 export { anyCharacters, characterLength, matchLike, parseLike, type LikePart } from './like.ts';
+export { untyped } from './types/untyped.ts';
+export { isSpatial, shapeKinds } from './types/shapes.ts';

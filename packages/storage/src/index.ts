@@ -86,7 +86,7 @@ export { idempotencyToken } from './changes/idempotency-records.ts';
 export { isFarAhead } from './format/timestamp.ts';
 export { wholeRing } from './format/owned-ranges.ts';
 export { revealsState } from './contract/errors.ts';
-export { columnIndexes, columnOfFoldedField } from './catalog/definition.ts';
+export { belongsToCollection, columnIndexes, columnOfFoldedField } from './catalog/definition.ts';
 export { isKnownToHold, withRenamedTarget } from './catalog/migrations.ts';
 export { hasTarget, mustBeTruncatable, referencesTo } from './catalog/references.ts';
 export { metadataOf, type MetadataRecords } from './metadata.ts';

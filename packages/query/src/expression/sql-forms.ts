@@ -3,14 +3,19 @@
 
 import {
   crc32c,
+  fromDouble,
   isArray,
+  isNumber,
   isObject,
   localeAttribute,
   makeObject,
   objectFrom,
   Prng,
+  tryParseInteger,
+  typeRank,
   utf8Encode,
   type Value,
+  type ValueObject,
 } from '@themisdb/base';
 import { parseJson, stringifyJson, tryFormatIso } from '@themisdb/protocol';
 import { isJsonObject, sqlError, type KeyQuery } from '@themisdb/sql';
@@ -283,6 +288,49 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
       if (Number(percentage) >= 0 && Number(percentage) <= 100)
         return 100 * (draw as number) < Number(percentage);
       throw sqlError('2202H', 'sample percentage must be between 0 and 100');
+    }),
+  ],
+  [
+    'of same type',
+    eager(([value, other]) => (typeRank(value!) === typeRank(other!) ? value! : null)),
+  ],
+  [
+    // Reads a text as a value of the same JSON type as the second operand.
+    'read like',
+    eager(([text, other]) => {
+      if (typeof text !== 'string' || typeof other === 'string') return text!;
+      if (!isNumber(other) || text.trim() === '' || !Number.isFinite(Number(text))) return null;
+      return (/^-?\d+$/.test(text) ? tryParseInteger(text) : undefined) ?? fromDouble(Number(text));
+    }),
+  ],
+  [
+    'finite',
+    eager(([float]) =>
+      typeof float !== 'string'
+        ? float!
+        : float === '-Infinity'
+          ? -Number.MAX_VALUE
+          : Number.MAX_VALUE,
+    ),
+  ],
+  [
+    'without nulls',
+    eager(([object]) =>
+      objectFrom(
+        Object.fromEntries(
+          Object.entries(object as ValueObject).filter(([, value]) => value !== null),
+        ),
+      ),
+    ),
+  ],
+  [
+    // The geo functions of AQL return null for an invalid shape.
+    'valid shapes',
+    eager(([result, name]) => {
+      if (result !== null) return result!;
+      throw sqlError('22023', `an argument of ${name as string}() is not valid`, {
+        hint: 'A shape is GeoJSON with longitudes and latitudes, and the rings of a polygon must not cross.',
+      });
     }),
   ],
   ['tags', without('time', 'value')],

@@ -86,11 +86,13 @@ function isRouted(node: PlanNode): boolean {
   if (node.type === 'scan') return routeOf(node) !== undefined || usesGlobalIndex(node.access);
   if (node.type !== 'traversal' && node.type !== 'path-search') return false;
   // A path search also walks backwards from its target.
-  return node.graph.edges.every(({ collection, direction }) =>
-    determinesPrefix(
-      collection,
-      direction === 'OUTBOUND' && node.type === 'traversal' ? '_from' : '_to',
-    ),
+  return node.graph.edges.every(
+    ({ collection, direction, link }) =>
+      link === undefined &&
+      determinesPrefix(
+        collection,
+        direction === 'OUTBOUND' && node.type === 'traversal' ? '_from' : '_to',
+      ),
   );
 }
 

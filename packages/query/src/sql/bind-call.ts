@@ -17,6 +17,8 @@ import type { Scope as NameScope } from './scope.ts';
 import { bindSearchCall } from './text-search.ts';
 import { namesOf, nodeAs, walk } from './tree.ts';
 import { constant, form, heldBy, literal, variable, type Typed } from './typed.ts';
+import { attributeAs, overloadFor } from './attributes.ts';
+import { bindSpatialCall } from './spatial.ts';
 
 export const windowFunctionNames: readonly string[] =
   'row_number rank dense_rank percent_rank cume_dist ntile lag lead first_value last_value nth_value'.split(
@@ -38,11 +40,8 @@ export function resolveCall(
   location?: number,
 ): ResolvedCall {
   const { functions } = context.schema;
-  const routine = resolveFunction(
-    name,
-    given.map(({ type }) => type),
-    functions,
-    location,
+  const routine = overloadFor(name, given, (each) =>
+    resolveFunction(name, each, functions, location),
   );
   const operands = given.map((operand, i) => coerce(operand, routine.parameterTypes[i]!, context));
   if (routine.volatility !== 'immutable' && functions.some((each) => each.name === name))
@@ -164,6 +163,14 @@ export function bindFuncCall(
   if (windowFunctionNames.includes(name) && !isHypothetical(call))
     throw sqlError('42809', `window function ${name} requires an OVER clause`, { location });
   if (isAggregateCall(call)) return bindAggregateCall(call, site);
+  if (/^(time_bucket_gapfill|locf|interpolate)$/.test(name)) {
+    if (site.gapFilling !== undefined) return site.gapFilling(name, call, site);
+    throw sqlError(
+      '42803',
+      `${name}() needs a query that is grouped by one call of time_bucket_gapfill()`,
+      { location },
+    );
+  }
   if (call.func_variadic === true && routineKindOf(`${name}_variadic`) !== undefined) {
     const given = call.args!.map((node) => bind(node, site));
     const { type } = given.at(-1)!;
@@ -172,8 +179,11 @@ export function bindFuncCall(
     return callFunction(`${name}_variadic`, given, site, location);
   }
   const operands = bindArguments(call, site);
+  const texts = operands.map((each) => attributeAs(types.text, each, site.context));
   const special =
-    bindSearchCall(name, operands, site) ?? bindCollatedCall(name, operands, site.context);
+    bindSpatialCall(name, operands, site.context, location) ??
+    bindSearchCall(name, texts, site) ??
+    bindCollatedCall(name, texts, site.context);
   if (special !== undefined) return special;
   if (name === 'pg_typeof' && operands.length === 1)
     return constant(operands[0]!.type.oid, types.regtype, location);

@@ -8,6 +8,7 @@ import {
   typeOfNumber,
   types,
   unsupported,
+  untyped,
   type pg,
   type SqlType,
 } from '@themisdb/sql';
@@ -59,6 +60,7 @@ import {
   form,
   isNull,
   literal,
+  member,
   not,
   twoValued,
   typed,
@@ -67,6 +69,7 @@ import {
   type Typed,
 } from './typed.ts';
 import { bindItems, bindSlot, type Items } from './value-lists.ts';
+import { asAttribute, attributeAs } from './attributes.ts';
 
 /** Binds an expression: resolves its names, determines its type, and chooses the routines that compute it. */
 export function bindExpression(node: pg.Node, site: Site): Typed {
@@ -102,7 +105,11 @@ function bindNode(node: pg.Node, site: Site): Typed {
     );
   if ('SQLValueFunction' in node) return bindValueFunction(node.SQLValueFunction, site);
   if ('CollateClause' in node) {
-    const value = bindExpression(node.CollateClause.arg!, site);
+    const value = attributeAs(
+      types.text,
+      bindExpression(node.CollateClause.arg!, site),
+      site.context,
+    );
     return {
       ...value,
       collation: {
@@ -310,8 +317,14 @@ function bindIn({ lexpr, rexpr, location }: pg.A_Expr, site: Site): Typed {
       ),
     );
   }
-  const value = shared(bindExpression(lexpr!, site), site);
+  let value = shared(bindExpression(lexpr!, site), site);
   const { values: items, collect } = bindItems(nodes, site);
+  if (value.type === untyped) {
+    const keys = items.map((item) => asAttribute(item, context));
+    if (keys.every((key) => key !== undefined)) return isInList(value, keys, context, collect);
+    if (items.every(({ type }) => type === types.unknown))
+      value = coerce(value, types.text, context);
+  }
   const type = collect
     ? commonType(
         [value, ...items].map((each) => each.type),
@@ -487,7 +500,11 @@ function bindArray(
   const elementType = target && { type: target.type.element!, typmod: target.typmod };
   const { type, values } = elementType
     ? { ...elementType, values: given.map((each) => cast(each, elementType, context, location)) }
-    : unified(given, 'ARRAY', context);
+    : unified(
+        given.map((each) => attributeAs(types.text, each, context)),
+        'ARRAY',
+        context,
+      );
   if (collect !== undefined)
     return typed(collect(values), arrayTypeOf(type), [], { isNullable: false });
   if (values.every((each) => each.constant !== undefined))
@@ -513,8 +530,10 @@ function bindIndirection({ arg, indirection = [] }: pg.A_Indirection, site: Site
   }
   return steps.reduce<Typed>(
     (value, step) => {
-      if (Array.isArray(step)) return bindSubscripts(value, step, site);
+      if (Array.isArray(step))
+        return bindSubscripts(attributeAs(types.jsonb, value, site.context), step, site);
       const [name] = namesOf([step]);
+      if (value.type === untyped) return typed(member(value.expression, name!), untyped, [value]);
       const { fields, displayName } = value.type;
       if (fields === undefined)
         throw sqlError(

@@ -11,7 +11,13 @@ import { resolved, unified } from './coerce.ts';
 import { mustRelation, tableOver } from './collection-table.ts';
 import type { BindContext, BoundSelect, Relation, Scope, SystemColumn } from './context.ts';
 import { compare } from './operators.ts';
-import { Scope as NameScope, type Column, type Names, type Table } from './scope.ts';
+import {
+  Scope as NameScope,
+  tableWithAttribute,
+  type Column,
+  type Names,
+  type Table,
+} from './scope.ts';
 import { sampled } from './table-sample.ts';
 import { namesOf, nodeAs, typeOfNode } from './tree.ts';
 import {
@@ -184,6 +190,8 @@ class Exports {
       tables: first.tables.map((table, t) => ({
         ...table,
         columns: table.columns.map((_, i) => outer(({ tables }) => tables[t]!.columns[i]!)),
+        attribute:
+          table.attribute && ((name) => outer(({ tables }) => tables[t]!.attribute!(name))),
         match: this.column(
           sources.map(
             (source) => source && { ...present, get: source.tables[t]!.match ?? present.get },
@@ -376,9 +384,11 @@ function bindSides(join: pg.JoinExpr, site: FromSite): Sides {
   return { left, right, test, using };
 }
 
-function usedColumn({ columns }: Names, name: string, side: string): Column {
+function usedColumn({ columns, tables }: Names, name: string, side: string): Column {
   const found = columns.filter((column) => column.name === name);
   if (found.length === 1) return found[0]!;
+  const open = found.length === 0 ? tableWithAttribute(tables, name) : undefined;
+  if (open !== undefined) return open.attribute!(name);
   throw found.length === 0
     ? sqlError(
         '42703',

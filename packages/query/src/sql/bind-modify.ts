@@ -6,10 +6,11 @@ import {
   sqlError,
   types,
   unsupported,
+  untyped,
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import type { CollectionInfo, Deferrable } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/storage';
 import { scanAll } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { ModifyOptions, PlanNode } from '../plan/node.ts';
@@ -19,9 +20,16 @@ import { bindTargets } from './bind-select.ts';
 import { bindCondition, bindRowSubquery } from './bind-subquery.ts';
 import { bindWith } from './bind-with.ts';
 import { asDocument, converted, tryFit } from './coerce.ts';
-import { mustRelation, tableColumns, tableOver, type TableColumn } from './collection-table.ts';
+import {
+  hasAttributes,
+  mustRelation,
+  tableColumns,
+  tableOver,
+  type TableColumn,
+} from './collection-table.ts';
 import {
   bind,
+  parseExpression,
   type BindContext,
   type BoundSelect,
   type BoundWrite,
@@ -49,7 +57,8 @@ import {
 import { mustHaveOneLength, ValuesList } from './value-lists.ts';
 import { scanUnwritten } from './write-queries.ts';
 import { SetCalls } from './set-calls.ts';
-import { isInferred } from './index-inference.ts';
+import { attributeAs } from './attributes.ts';
+import { chooseArbiters } from './arbiters.ts';
 
 export type Assignments = Map<TableColumn, Typed>;
 
@@ -71,6 +80,7 @@ export class Target {
   readonly scope: Scope;
   readonly context: BindContext;
   readonly #name: string;
+  readonly #attributes = new Map<string, TableColumn>();
 
   constructor(
     { relation, withClause }: pg.DeleteStmt,
@@ -118,7 +128,7 @@ export class Target {
   }
 
   mustColumn({ name, indirection, location }: pg.ResTarget): TableColumn {
-    const column = this.columns.find((each) => each.name === name);
+    const column = this.columns.find((each) => each.name === name) ?? this.#attribute(name!);
     if (column === undefined)
       throw sqlError(
         '42703',
@@ -128,11 +138,14 @@ export class Target {
     if (indirection !== undefined)
       throw unsupported('inserting into a part of a column', 'Insert the whole value.', location);
     if (column.isReadOnly === true)
-      throw sqlError('428C9', `column "${name}" cannot be written`, {
-        location,
-        hint: name!.startsWith('_') ? undefined : 'Write the column "doc".',
-      });
+      throw sqlError('428C9', `column "${name}" cannot be written`, { location });
     return column;
+  }
+
+  #attribute(name: string): TableColumn | undefined {
+    if (hasAttributes(this.collection) && name !== '_id' && !this.#attributes.has(name))
+      this.#attributes.set(name, { name, type: untyped, typmod: -1, isNotNull: false });
+    return this.#attributes.get(name);
   }
 
   /** Returns the default of a column, or undefined if the collection's own rules supply the value. */
@@ -164,25 +177,29 @@ export class Target {
 
   /** Builds the document that an INSERT writes, or the patch of an UPDATE. `old` is the row that is updated. */
   documentOf(values: Assignments, old?: string): Expression {
-    const entries = [...values]
-      .filter(([{ rest }]) => rest === undefined)
-      .map(([{ name, storage }, value]): [string, Expression] => {
-        return [
-          name,
-          storage?.storeId === undefined
-            ? value.expression
-            : form(storage.storeId, [value.expression]),
-        ];
-      });
+    const objectWith = (isWanted: (column: TableColumn) => boolean): Expression =>
+      objectOf(
+        [...values]
+          .filter(([column]) => column.rest === undefined && isWanted(column))
+          .map(([{ name, storage }, { expression }]) => [
+            name,
+            storage?.storeId === undefined ? expression : form(storage.storeId, [expression]),
+          ]),
+      );
+    // A new document lacks the attributes that are NULL. A dump has the properties in `doc` too, where they are exact.
+    const isOptional = ({ isProperty, type }: TableColumn): boolean =>
+      old === undefined && (isProperty === true || type === untyped);
     const rest = [...values].find(([column]) => column.rest !== undefined)?.[1];
-    if (rest === undefined) return objectOf(entries);
+    const own = objectWith((column) => !isOptional(column));
+    const hasOptional = [...values.keys()].some(isOptional);
+    if (rest === undefined && !hasOptional) return own;
     const ends = old !== undefined && this.collection.type === 'edge' ? ['_from', '_to'] : [];
     const kept = objectOf(ends.map((name) => [name, member(variable(old!), name)]));
     return aqlCall(
       'MERGE',
-      kept,
-      form('attributes', [asDocument(rest, this.context).expression]),
-      objectOf(entries),
+      hasOptional ? form('without nulls', [objectWith(isOptional)]) : kept,
+      ...(rest ? [form('attributes', [asDocument(rest, this.context).expression])] : []),
+      own,
     );
   }
 
@@ -237,14 +254,6 @@ export function defaultText(collection: CollectionInfo, { spec }: TableColumn): 
 /** The stored text of a default that draws from a sequence. */
 export function nextvalText(sequence: string, schema: string = 'public'): string {
   return `nextval(${quoteLiteral(qualifiedName(sequence, schema === 'public' ? undefined : schema))}::regclass)`;
-}
-
-export function parseExpression(
-  text: string,
-  { schema }: { readonly schema: Pick<BindContext['schema'], 'parse'> },
-): pg.Node {
-  return nodesAs(nodeAs(schema.parse(`SELECT ${text}`), 'SelectStmt')!.targetList, 'ResTarget')[0]!
-    .val!;
 }
 
 /** Converts a value for a column, as an assignment does. @throws 42804 */
@@ -334,7 +343,7 @@ function bindInsertSource(
   const columnsFor = (count: number): readonly TableColumn[] => {
     const columns =
       listed ??
-      target.columns.filter(({ isHidden, isReadOnly }) => isHidden !== true && isReadOnly !== true);
+      target.columns.filter(({ isHidden, isProperty }) => isHidden !== true && isProperty !== true);
     if (count > columns.length)
       throw sqlError('42601', 'INSERT has more expressions than target columns');
     if (count < (listed?.length ?? 0))
@@ -404,89 +413,6 @@ function noDefault({ name, type, spec }: TableColumn): Typed {
   throw unsupported(
     `DEFAULT for column "${name}", whose default is an AQL expression,`,
     'Leave the column out of the INSERT, or give its value.',
-  );
-}
-
-/** A unique constraint or index, in the terms of SQL. */
-interface Arbiter {
-  readonly name: string;
-  readonly keys: readonly pg.Node[];
-  readonly predicate?: pg.Node | undefined;
-  readonly nullsNotDistinct?: boolean | undefined;
-  readonly deferrable?: Deferrable | undefined;
-}
-
-function columnNode(name: string): pg.Node {
-  return { ColumnRef: { fields: [{ String: { sval: name } }] } };
-}
-
-function arbitersOf({ collection, context, columns }: Target): Arbiter[] {
-  const declared = collection.sql?.indexes ?? [];
-  const isColumn = (field: string): boolean =>
-    columns.some(({ name, rest }) => name === field && rest === undefined);
-  const others = collection.indexes.filter(
-    ({ unique, fields }) =>
-      unique && !declared.some((each) => each.fields.join() === fields.join()),
-  );
-  return [
-    ...(columns.some(({ name, isHidden }) => name === '_key' && isHidden !== true)
-      ? [{ name: `${collection.name}_pkey`, keys: [columnNode('_key')] }]
-      : []),
-    ...declared
-      .filter(({ isUnique }) => isUnique)
-      .map(({ name, keys, predicate, nullsNotDistinct, deferrable }) => ({
-        name,
-        deferrable,
-        keys: keys.map(({ text }) => parseExpression(text, context)),
-        predicate: predicate === undefined ? undefined : parseExpression(predicate, context),
-        nullsNotDistinct,
-      })),
-    ...others
-      .filter(({ fields }) => fields.every(isColumn))
-      .map(({ name, fields, sparse }) => ({
-        name,
-        keys: fields.map(columnNode),
-        nullsNotDistinct: !sparse,
-      })),
-  ];
-}
-
-function chooseArbiters(
-  { infer, action, location }: pg.OnConflictClause,
-  target: Target,
-): Arbiter[] {
-  const all = arbitersOf(target);
-  if (infer === undefined) {
-    if (action === 'ONCONFLICT_NOTHING') return all;
-    throw sqlError(
-      '42601',
-      'ON CONFLICT DO UPDATE requires inference specification or constraint name',
-      {
-        location,
-        hint: 'For example, ON CONFLICT (column_name).',
-      },
-    );
-  }
-  if (infer.conname !== undefined) {
-    const named = all.filter(({ name }) => name === infer.conname);
-    if (named.length > 0) return named;
-    throw sqlError(
-      '42704',
-      `constraint "${infer.conname}" for table "${sqlNameOf(target.collection)}" does not exist`,
-    );
-  }
-  const site = target.site('ON CONFLICT', [], relationOf([], target.table('#'), undefined));
-  const keys = nodesAs(infer.indexElems, 'IndexElem').map(
-    ({ name, expr }) => expr ?? columnNode(name!),
-  );
-  for (const key of keys) bind(key, site);
-  const found = all.filter((each) =>
-    isInferred(each, { keys, predicate: infer.whereClause }, site),
-  );
-  if (found.length > 0) return found;
-  throw sqlError(
-    '42P10',
-    'there is no unique or exclusion constraint matching the ON CONFLICT specification',
   );
 }
 
@@ -613,7 +539,11 @@ export function bindAssignments(
       if (part === undefined) throw sqlError('0A000', 'cannot set an array element to DEFAULT');
       const fit = (type: SqlType): Typed => assigned({ ...column, type }, part, site.context);
       value = withPart(
-        values.get(column) ?? bind(target.reference(column), site),
+        attributeAs(
+          types.jsonb,
+          values.get(column) ?? bind(target.reference(column), site),
+          site.context,
+        ),
         indirection,
         fit,
         site,

@@ -35,12 +35,14 @@ import {
   type Typed,
 } from './typed.ts';
 import { fromBody, rowOf } from './value-lists.ts';
+import { GapFilling, isGapFill } from './gap-filling.ts';
 
 /** An item of the select list, or a further expression that ORDER BY or DISTINCT ON needs. */
 interface Target {
   readonly name: string;
   /** See `fingerprint`. */
   readonly print: () => string;
+  readonly node?: pg.Node;
   bind(site: Site): Typed;
 }
 
@@ -120,6 +122,7 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
   const named = new Map<Target, string>();
   const keys = new Map<string, Typed>();
   const prints = new Map<pg.Node, string>();
+  const gaps = new GapFilling(select.whereClause, groupSite);
   const printOf = (item: pg.Node): string => {
     if (prints.has(item)) return prints.get(item)!;
     const found = findTarget(item, targets, scope, 'GROUP BY');
@@ -131,7 +134,12 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
       );
     const print = named.get(target) ?? target.print();
     if (!keys.has(print))
-      keys.set(print, target.bind({ ...groupSite, setCall: (call) => setCalls.add(call) }));
+      keys.set(
+        print,
+        isGapFill(target.node)
+          ? gaps.bucket(target.node.FuncCall, print)
+          : target.bind({ ...groupSite, setCall: (call) => setCalls.add(call) }),
+      );
     prints.set(item, print);
     return print;
   };
@@ -153,11 +161,13 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
     clause: 'HAVING',
     window: undefined,
   });
+  const filled = gaps.fill(grouping, [...keys.keys()], sets.length, after);
+  const groups = (scope.grouped = filled ?? grouping);
   const listed = targets.map((target) =>
-    named.has(target) ? { ...target, bind: () => grouping.key(named.get(target)!) } : target,
+    named.has(target) ? { ...target, bind: () => groups.key(named.get(target)!) } : target,
   );
-  const result = finish(select, listed, { ...site, nodes: after }, false);
-  return { ...result, nodes: [...nodes, ...grouping.nodes(), ...result.nodes] };
+  const result = finish(select, listed, { ...site, nodes: after, gapFilling: filled?.call }, false);
+  return { ...result, nodes: [...nodes, ...groups.nodes(), ...result.nodes] };
 }
 
 function isAggregating(
@@ -190,6 +200,7 @@ function expressionTarget(node: pg.Node, name: string, scope: Scope): Target {
   let print: string | undefined;
   return {
     name,
+    node,
     print: () => (print ??= fingerprint(node, scope)),
     bind: (site) => bind(node, site),
   };
@@ -267,7 +278,7 @@ function findTarget(
   const parts = namesOf(nodeAs(node, 'ColumnRef')?.fields);
   if (
     parts.length !== 1 ||
-    (clause === 'GROUP BY' && scope.findColumn(parts, location)?.scope === scope)
+    (clause === 'GROUP BY' && scope.names.columns.some(({ name }) => name === parts[0]))
   )
     return undefined;
   const named = targets.filter(({ name }) => name === parts[0]);

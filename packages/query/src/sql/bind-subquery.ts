@@ -27,6 +27,7 @@ import {
   type Typed,
 } from './typed.ts';
 import { fromBody, materialized, rowOf } from './value-lists.ts';
+import { attributeAs } from './attributes.ts';
 
 function bindSubselect(
   { subselect, subLinkType }: pg.SubLink,
@@ -104,7 +105,9 @@ export function bindSubLink(link: pg.SubLink, site: Site): Typed {
     return bindQuantified(link, select, site);
   if (select.outputs.length !== 1)
     throw sqlError('42601', 'subquery must return only one column', { location });
-  const { type, typmod, expression, collation } = select.outputs[0]!.value;
+  const { value } = select.outputs[0]!;
+  const { type, typmod, expression, collation } =
+    subLinkType === 'ARRAY_SUBLINK' ? attributeAs(types.text, value, site.context) : value;
   if (subLinkType === 'ARRAY_SUBLINK' && type.element?.array === type)
     return stackedArrays({ ...emitSubquery(select.nodes, expression, site), type }, site.context);
   if (subLinkType === 'ARRAY_SUBLINK')

@@ -21,6 +21,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
+import { attributeAs } from './attributes.ts';
 
 /** The bits of `WindowDef.frameOptions`. Those of the end of a frame are twice those of its start. */
 const bits = {
@@ -320,7 +321,12 @@ function bindFrame(
         'RANGE with offset PRECEDING/FOLLOWING requires exactly one ORDER BY column',
         { location },
       );
-    const [{ value, descending }] = order as [SortedBy];
+    const [{ value: sorted, descending }] = order as [SortedBy];
+    const value = attributeAs(
+      given.type === types.interval ? types.timestamptz : types.numeric,
+      sorted,
+      context,
+    );
     const { category } = value.type;
     if (!'NDT'.includes(category) || value.type === types.time)
       throw unsupported(

@@ -12,6 +12,7 @@ import {
   sqlstateOf,
   stackId,
   types,
+  untyped,
   utcContext,
   type CastContext,
   type SqlType,
@@ -28,6 +29,7 @@ import {
   commonCollation,
   constant,
   dependence,
+  form,
   literal,
   span,
   typed,
@@ -186,10 +188,19 @@ export function tryCoerce(
       ...literalAs(value, type, context),
       collation: isCollatable(type) ? value.collation : undefined,
     };
+  if (value.type === untyped && (type === types.text || type === types.jsonb)) {
+    const { expression, collation } = value;
+    return type === types.jsonb
+      ? typed(expression, type, [value], { path: expression })
+      : typed(form('typed', [expression, literal('string')]), type, [value], {
+          textOf: expression,
+          collation,
+        });
+  }
   const cast = findCast(value.type, type, kind);
   if (cast === undefined) return undefined;
   if (cast.id !== undefined) {
-    const keepsValues = type !== types.time && type !== types.timetz;
+    const keepsValues = type !== types.time && type !== types.timetz && type !== untyped;
     return invoke(
       { ...cast, id: cast.id, resultType: type, isStrict: true, keepsValues },
       [value],

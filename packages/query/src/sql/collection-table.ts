@@ -12,9 +12,11 @@ import {
 } from '@themisdb/models';
 import {
   columnStorage,
+  documentStorage,
   resolveFunction,
   sqlError,
   types,
+  untyped,
   type ColumnStorage,
   type pg,
   type SqlType,
@@ -23,7 +25,7 @@ import { vectorSpecOf, type CollectionInfo, type ColumnSpec } from '@themisdb/st
 import { typedCallNames } from '../expression/typed-call.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { SqlSchema } from './context.ts';
-import type { Table } from './scope.ts';
+import type { Column, Table } from './scope.ts';
 import type { ModifiedType } from './tree.ts';
 import {
   aqlCall,
@@ -41,6 +43,8 @@ export interface TableColumn extends ModifiedType {
   readonly isNotNull: boolean;
   readonly isHidden?: boolean;
   readonly isReadOnly?: boolean;
+  /** Whether a JSON Schema declares it. It is also a part of `doc`, so it is written only if a statement names it. */
+  readonly isProperty?: boolean;
   /** For a column of a relational collection. */
   readonly spec?: ColumnSpec;
   readonly storage?: Pick<ColumnStorage, 'storeId' | 'loadId' | 'comparableId' | 'isOrdered'>;
@@ -92,7 +96,9 @@ function findColumns(collection: CollectionInfo): TableColumn[] {
   }
   const own = columns?.map(declaredColumn) ?? documentColumns(collection);
   if (sqlKindOf(collection) === 'view') return own;
-  const ends = collection.type === 'edge' ? [system('_from'), system('_to')] : [];
+  const ends = (collection.type === 'edge' ? ['_from', '_to'] : [])
+    .filter((end) => own.every(({ name }) => name !== end))
+    .map((end) => system(end));
   const derived = ['_rev', '_urn'].map((name) =>
     system(name, { isHidden: true, isReadOnly: true }),
   );
@@ -129,8 +135,8 @@ function documentColumns(collection: CollectionInfo): TableColumn[] {
       return system(name, {
         type: jsonType ? schemaTypes[jsonType]! : types.jsonb,
         isNotNull: false,
-        isReadOnly: true,
-        ...(jsonType && { jsonType }),
+        isProperty: true,
+        ...(jsonType ? { jsonType } : { storage: documentStorage }),
       });
     });
   if (vector !== undefined && !vector.field!.includes('.')) {
@@ -189,7 +195,13 @@ export function tableOver(
         column.type === types.vector
           ? { attribute, metrics: metricsOf(collection, column.name) }
           : undefined;
-      if (column.rest === undefined) return { ...readAttribute(column, attribute), origin, vector };
+      if (column.rest === undefined)
+        return {
+          ...readAttribute(column, attribute),
+          origin,
+          vector,
+          hasGeoIndex: hasGeoIndex(collection, column.name),
+        };
       return typed(form(column.rest, [row]), column.type, [], {
         isNullable: false,
         origin,
@@ -222,12 +234,29 @@ export function tableOver(
     });
   const key = collection.sql?.primaryKey?.columns ?? ['_key'];
   const primaryKey = key.map((each) => described.findIndex((column) => column.name === each));
+  const attributes = new Map<string, Column>();
+  const attribute = (own: string): Column => {
+    const get = (): Typed =>
+      typed(member(row, own), untyped, [], { hasGeoIndex: hasGeoIndex(collection, own) });
+    if (!attributes.has(own)) attributes.set(own, { name: own, get });
+    return attributes.get(own)!;
+  };
   return {
     name,
     columns,
     collection,
+    attribute: hasAttributes(collection) ? attribute : undefined,
     primaryKey: primaryKey.includes(-1) ? undefined : primaryKey,
   };
+}
+
+/** Whether the entities can have attributes that no column declares. */
+export function hasAttributes({ columns, schema }: CollectionInfo): boolean {
+  return columns === undefined && schema?.rule['additionalProperties'] !== false;
+}
+
+function hasGeoIndex({ indexes }: CollectionInfo, field: string): boolean {
+  return indexes.some(({ type, fields }) => type === 'geo' && fields.join() === field);
 }
 
 function rowIdCall(name: string, tableOid: number, value: Typed, { functions }: SqlSchema): Typed {

@@ -22,7 +22,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
-import type { ModifiedType } from './tree.ts';
+import { nodeAs, nodesAs, type ModifiedType } from './tree.ts';
 
 /** The surroundings in which a statement is bound. */
 export interface SqlSchema {
@@ -131,6 +131,8 @@ export interface Site {
   /** Set where aggregates, window functions and set-returning functions are allowed. */
   readonly allowsAggregates?: boolean | undefined;
   readonly window?: ((call: pg.FuncCall, site: Site) => Typed) | undefined;
+  /** Set in a query that is grouped by `time_bucket_gapfill()`. */
+  readonly gapFilling?: ((name: string, call: pg.FuncCall, site: Site) => Typed) | undefined;
   readonly setCall?: ((call: Typed) => Typed) | undefined;
 }
 
@@ -309,4 +311,12 @@ export function mustNodes(
     'Compute the value in the statement that writes the row.',
     location,
   );
+}
+
+export function parseExpression(
+  text: string,
+  { schema }: { readonly schema: Pick<SqlSchema, 'parse'> },
+): pg.Node {
+  return nodesAs(nodeAs(schema.parse(`SELECT ${text}`), 'SelectStmt')!.targetList, 'ResTarget')[0]!
+    .val!;
 }

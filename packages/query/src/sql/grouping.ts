@@ -1,5 +1,13 @@
 import type { Value } from '@themisdb/base';
-import { isCollatable, resolveFunction, sortKeyId, sqlError, types, type pg } from '@themisdb/sql';
+import {
+  isCollatable,
+  resolveFunction,
+  sortKeyId,
+  sqlError,
+  types,
+  untyped,
+  type pg,
+} from '@themisdb/sql';
 import { sqlAggregateName } from '../functions/sql-aggregates.ts';
 import type { Expression } from '../plan/expression.ts';
 import type {
@@ -31,6 +39,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
+import { attributeAs } from './attributes.ts';
 
 const columnIds = new WeakMap<Column, number>();
 let lastColumnId = 0;
@@ -164,15 +173,29 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
     throw sqlError('0A000', `OVER is not supported for ordered-set aggregate ${name}`, {
       location,
     });
+  const written = [
+    ...bindArguments(call, inner),
+    ...(isOrderedSet ? items.map(({ node }) => resolved(bind(node!, inner), context)) : []),
+  ];
+  // These return one of their values, so an attribute stays an attribute.
+  const isAttribute =
+    /^(min|max|first|last|mode|percentile_disc)$/.test(name) &&
+    written.at(isOrderedSet ? -1 : 0)?.type === untyped;
   const { routine: named, operands: given } = resolveCall(
     name,
-    [
-      ...bindArguments(call, inner),
-      ...(isOrderedSet ? items.map(({ node }) => resolved(bind(node!, inner), context)) : []),
-    ],
+    /^(first|last|mode|percentile_disc)$/.test(name)
+      ? written.map((each) => attributeAs(types.jsonb, each, context))
+      : written,
     context,
     location,
   );
+  if (isAttribute && (name === 'min' || name === 'max')) {
+    const { expression } = written[0]!;
+    const argument = filter
+      ? form('case', [filter.expression, expression, literal(null)])
+      : expression;
+    return { name: name.toUpperCase(), argument, type: untyped, isNullable: true };
+  }
   const isCollated = (name === 'min' || name === 'max') && localeOf(given) !== undefined;
   const routine = isCollated
     ? resolveFunction(`${name}:by`, [named.resultType, types.jsonb])
@@ -188,7 +211,7 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
       location,
     });
   const result = {
-    type: routine.resultType,
+    type: isAttribute && routine.resultType === types.jsonb ? untyped : routine.resultType,
     isNullable: name !== 'count',
     collation: isCollatable(routine.resultType) ? commonCollation(given) : undefined,
   };

@@ -19,6 +19,7 @@ const parametersByFunction = new Map(
       ),
     ),
     parse_ident: 'str strict',
+    time_bucket_gapfill: 'bucket_width ts start finish',
   }),
 );
 

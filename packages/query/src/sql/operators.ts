@@ -9,6 +9,7 @@ import {
   sortKeyId,
   sqlError,
   types,
+  untyped,
 } from '@themisdb/sql';
 import { objectWithOnly } from '../expression/typed-call.ts';
 import type { Binary, Expression } from '../plan/expression.ts';
@@ -37,6 +38,8 @@ import {
   type Typed,
 } from './typed.ts';
 import type { Items } from './value-lists.ts';
+import { attributeAs, attributeKeys, overloadFor } from './attributes.ts';
+import { bindNearness } from './spatial.ts';
 
 /** Each comparison, with the operator of AQL for it and the comparison that is its negation. */
 const comparisons: Readonly<Record<string, readonly [Binary['operator'], string]>> = {
@@ -101,6 +104,20 @@ function comparedKeys(
   context: BindContext,
   location?: number,
 ): readonly [Typed, Typed] {
+  if (left.type === untyped || right.type === untyped) {
+    const [own, other] = left.type === untyped ? [left, right] : [right, left];
+    const keys = attributeKeys(own, other, name === '=' || name === '<>', context);
+    if (keys !== undefined) return own === left ? keys : [keys[1], keys[0]];
+    const type =
+      other.type === types.unknown || other.type === types.varchar ? types.text : other.type;
+    return comparedKeys(
+      name,
+      attributeAs(type, left, context),
+      attributeAs(type, right, context),
+      context,
+      location,
+    );
+  }
   const [leftType, rightType] = resolveOperator(
     name,
     left.type,
@@ -142,6 +159,9 @@ export function compare(
         ? [binary('IN', text, form('values with text', [other.expression]))]
         : [];
     const bounds = [
+      ...((a.unfiltered ?? b.unfiltered)
+        ? [binary(operator, a.unfiltered ?? a.expression, b.unfiltered ?? b.expression)]
+        : []),
       ...localBound(left, operator, right, context),
       ...localBound(right, mirrored(operator), left, context),
     ];
@@ -223,10 +243,21 @@ export function applyOperator(
     return compare(name, left, right, context, location);
   const search =
     left &&
-    (name === '@@' ? bindMatch(left, right, context) : bindSimilarity(name, left, right, context));
+    (name === '@@'
+      ? bindMatch(
+          attributeAs(types.text, left, context),
+          attributeAs(types.text, right, context),
+          context,
+        )
+      : (bindNearness(name, left, right, context) ??
+        (left.type === untyped || right.type === untyped
+          ? undefined
+          : bindSimilarity(name, left, right, context))));
   if (search !== undefined) return search;
-  const routine = resolveOperator(name, left?.type, right.type, location);
   const given = left === undefined ? [right] : [left, right];
+  const routine = overloadFor(name, given, (each) =>
+    resolveOperator(name, each.at(-2), each.at(-1)!, location),
+  );
   const operands = given.map((operand, i) => coerce(operand, routine.parameterTypes[i]!, context));
   const folded = /^!?~~\*$/.test(name) ? foldedOperands(operands, context) : undefined;
   if (folded) return applyOperator(name.slice(0, -1), folded[0], folded[1]!, context, location);
@@ -395,10 +426,13 @@ export function quantified(
   location?: number,
 ): Typed {
   const { context } = site;
-  const elementType = array.type === types.unknown ? types.unknown : array.type.element;
+  const elementType =
+    array.type === types.unknown || array.type === untyped ? types.unknown : array.type.element;
   if (elementType === undefined)
     throw sqlError('42809', 'op ANY/ALL (array) requires array on right side', { location });
-  const { parameterTypes, resultType } = resolveOperator(name, left.type, elementType, location);
+  const { parameterTypes, resultType } = overloadFor(name, [left], ([type]) =>
+    resolveOperator(name, type, elementType, location),
+  );
   if (resultType !== types.bool)
     throw sqlError('42809', 'op ANY/ALL (array) requires operator to yield boolean', { location });
   const value = shared(coerce(left, parameterTypes[0]!, context), site);

@@ -15,6 +15,8 @@ export interface Column {
 export interface Table {
   readonly name: string;
   readonly columns: readonly Column[];
+  /** Set if the rows are documents. Returns the same column for the same name. */
+  readonly attribute?: ((name: string) => Column) | undefined;
   /** Set for a table or collection whose rows are entities, and not for a view. */
   readonly collection?: CollectionInfo | undefined;
   /** Whether the item is a subquery, a view or a WITH query. */
@@ -86,6 +88,13 @@ export class Scope<Cte = unknown> {
 
   /** Resolves `column`, `table.column` or `schema.table.column`. @throws 42702 if it is ambiguous, and 42P01. */
   findColumn(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
+    const found = this.#declared(parts, location) ?? this.#attribute(parts, location);
+    if (found !== undefined && location !== undefined)
+      (parts.length > 1 ? this : found.scope).onColumn?.(found, location);
+    return found;
+  }
+
+  #declared(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
     const [name, qualifier] = parts.toReversed();
     const { table, scope = this } =
       qualifier === undefined ? {} : this.mustTable(qualifier, location);
@@ -93,15 +102,31 @@ export class Scope<Cte = unknown> {
     if (matches.length > 1)
       throw sqlError('42702', `column reference "${name}" is ambiguous`, { location });
     const [column] = matches;
-    if (column === undefined)
-      return table === undefined ? this.parent?.findColumn(parts, location) : undefined;
-    const found = {
-      column,
-      scope,
-      table: table ?? this.names.tables.find(({ columns }) => columns.includes(column)),
-    };
-    if (location !== undefined) this.onColumn?.(found, location);
-    return found;
+    if (column !== undefined)
+      return {
+        column,
+        scope,
+        table: table ?? this.names.tables.find(({ columns }) => columns.includes(column)),
+      };
+    if (table !== undefined || this.parent === undefined) return undefined;
+    const outer = this.parent.#declared(parts, location);
+    // In `id IN (SELECT id FROM documents)`, the outer column would make the condition always true.
+    const open = outer && this.names.tables.find(({ attribute }) => attribute);
+    if (open !== undefined) throw ambiguousAttribute(name!, open, location);
+    return outer;
+  }
+
+  #attribute(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
+    const [name, qualifier] = parts.toReversed() as [string, string?];
+    if (name === '*' || (qualifier === undefined && this.findTable(name) !== undefined))
+      return undefined;
+    const named = qualifier === undefined ? undefined : this.mustTable(qualifier, location);
+    const table = tableWithAttribute(named ? [named.table] : this.names.tables, name, location);
+    if (table !== undefined)
+      return { column: table.attribute!(name), table, scope: named?.scope ?? this };
+    return named === undefined && this.parent !== undefined
+      ? this.parent.#attribute(parts, location)
+      : undefined;
   }
 
   unknownColumn(parts: readonly string[], location: number | undefined): Error {
@@ -131,4 +156,22 @@ export function valueOf(
   location: number | undefined,
 ): Typed {
   return { ...(scope.grouped?.column(column, table, location) ?? column.get()), location };
+}
+
+/** Finds the only table whose rows are documents. @throws 42702 */
+export function tableWithAttribute(
+  tables: readonly Table[],
+  name: string,
+  location?: number,
+): Table | undefined {
+  const [table, other] = tables.filter(({ attribute }) => attribute);
+  if (other !== undefined) throw ambiguousAttribute(name, table!, location);
+  return table;
+}
+
+function ambiguousAttribute(name: string, table: Table, location: number | undefined): Error {
+  return sqlError('42702', `column reference "${name}" is ambiguous`, {
+    location,
+    hint: `The documents of "${table.name}" can have any attribute. Name the table, as in ${table.name}.${name}.`,
+  });
 }

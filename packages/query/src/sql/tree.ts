@@ -1,11 +1,13 @@
 // Helpers for the syntax trees of PostgreSQL's parser, in which a node is an object with one property, named after its type.
 
 import {
+  arrayTypeOf,
+  isSpatial,
+  shapeKinds,
   sqlError,
   typeByName,
   typeModifier,
   unsupported,
-  arrayTypeOf,
   type pg,
   type SqlType,
 } from '@themisdb/sql';
@@ -89,7 +91,7 @@ export function builtInType(name: string, schema: string | undefined): SqlType |
   const isBuiltIn =
     schema === undefined ||
     schema === 'pg_catalog' ||
-    (schema === 'public' && /^_?(vector|hstore|citext)$/.test(name));
+    (schema === 'public' && /^_?(vector|hstore|citext|geometry|geography)$/.test(name));
   return isBuiltIn ? typeByName(name) : undefined;
 }
 
@@ -107,6 +109,9 @@ export function resolveTypeName(
     const { ival, sval } = nodeAs(node, 'A_Const') ?? {};
     if (ival !== undefined || /^-?\d+$/.test(sval?.sval ?? ''))
       return Number(sval?.sval ?? ival!.ival ?? 0);
+    const word = sval?.sval ?? namesOf(nodeAs(node, 'ColumnRef')?.fields).join();
+    if (isSpatial(element))
+      return shapeKinds.findIndex((kind) => kind.toLowerCase() === word.toLowerCase());
     throw sqlError('42601', 'type modifiers must be simple constants or identifiers', { location });
   });
   return {

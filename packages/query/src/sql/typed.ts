@@ -33,6 +33,10 @@ export interface Typed {
   /** For a jsonb value within a document: the attribute that holds it. For its text, `textOf` has that attribute. */
   readonly path?: Expression | undefined;
   readonly textOf?: Expression | undefined;
+  /** For a value that is either an attribute or null: that attribute, on which a condition can use an index. */
+  readonly unfiltered?: Expression | undefined;
+  /** Whether a geo index has the value. */
+  readonly hasGeoIndex?: boolean | undefined;
   /** For a vector column: its attribute, and the metrics of its vector indexes. */
   readonly vector?:
     { readonly attribute: Expression; readonly metrics: readonly string[] } | undefined;

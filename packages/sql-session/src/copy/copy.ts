@@ -79,8 +79,8 @@ export async function copy(
   const columns =
     attlist === undefined
       ? all.filter(
-          ({ isHidden, isReadOnly, spec }) =>
-            isHidden !== true && isReadOnly !== true && spec?.generated === undefined,
+          ({ isHidden, isProperty, spec }) =>
+            isHidden !== true && isProperty !== true && spec?.generated === undefined,
         )
       : sqlTree.namesOf(attlist).map((name) => {
           const column = all.find((each) => each.name === name);

@@ -3,13 +3,20 @@ import { objectFrom } from '@themisdb/base';
 import { collectionNameOf, sqlKindOf, sqlSchemaOf } from '@themisdb/models';
 import {
   compileGinIndex,
+  hasAttributes,
   indexedExpression,
   sqlTree,
   tableColumns,
   type RelationName,
 } from '@themisdb/query';
-import { sqlError, toSqlError, types, unsupported, type pg } from '@themisdb/sql';
-import { indexOfSql, type CollectionInfo, type IndexSpec, type SqlTuning } from '@themisdb/storage';
+import { isSpatial, sqlError, toSqlError, types, unsupported, type pg } from '@themisdb/sql';
+import {
+  belongsToCollection,
+  indexOfSql,
+  type CollectionInfo,
+  type IndexSpec,
+  type SqlTuning,
+} from '@themisdb/storage';
 import type { Index } from '../system-catalog/relations.ts';
 import { textField } from '../system-catalog/text-field.ts';
 import {
@@ -31,6 +38,7 @@ import {
   metricOfOperatorClass,
 } from '../system-catalog/operator-classes.ts';
 import { tuningAfter } from './tuning.ts';
+import { secondsOf, tryAlterModel } from './models.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -76,6 +84,7 @@ export async function alterTable(
         sql: { ...table.sql, skipsForeignKeys },
       }));
   }
+  if (commands.length === 1 && (await tryAlterModel(table, commands[0]!, ddl))) return;
   const change = new TableChange(table, ddl);
   // As in PostgreSQL, removals come first and constraints last.
   const pass = ({ subtype }: pg.AlterTableCmd): number =>
@@ -105,12 +114,24 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   const { relation, idxname, accessMethod, if_not_exists, concurrent } = create;
   const table = ddl.target(relation!, ['table', 'materialized view'])!;
   mustBeDefaultStorage(create.tableSpace);
-  if (!['btree', 'hash', 'brin', 'hnsw', 'ivfflat', 'gin', 'gist'].includes(accessMethod!))
+  if (!['btree', 'hash', 'brin', 'hnsw', 'ivfflat', 'gin', 'gist', 'ttl'].includes(accessMethod!))
     throw unsupported(
       `the index method "${accessMethod}"`,
-      'Use hnsw for vectors, and gin for texts. Create geospatial indexes with POST /collections/{name}/indexes, and query them with aql().',
+      'Use hnsw for vectors, gin for texts, gist for locations, and ttl to let rows expire.',
     );
   checkedOptions(create.options, accessMethod as OptionOwner);
+  // A dump repeats the indexes that are created with their table.
+  const fields = attributePaths(create, table).map((path) => path?.join('.'));
+  if (
+    create.unique !== true &&
+    table.indexes.some(
+      (own) =>
+        belongsToCollection(table, own) &&
+        idxname === `${relation!.relname}_${own.name}` &&
+        own.fields.join() === fields.join(),
+    )
+  )
+    return;
   if (
     idxname !== undefined &&
     !ddl.isNew({ schema: sqlSchemaOf(table), name: idxname }, if_not_exists)
@@ -118,10 +139,28 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
     return;
   if (accessMethod === 'hnsw' || accessMethod === 'ivfflat')
     return buildTunedIndex(table, hnswIndex(create, table, ddl), tuningOf(create.options), ddl);
-  if (isInverted(accessMethod) && table.sql === undefined)
+  const special = accessMethod === 'ttl' ? ttlIndex(create, table) : geoIndex(create, table);
+  if (special !== undefined) {
+    if (create.unique === true || (create.whereClause ?? create.indexIncludingParams) !== undefined)
+      throw unsupported(
+        `UNIQUE, INCLUDE or WHERE in a ${special.type} index`,
+        'Leave the clause out.',
+      );
+    const name = collectionNameOf(
+      idxname ??
+        ddl.freeName(
+          qualifiedNameOf(table),
+          special.fields.map((field) => field.replaceAll('.', '_')),
+          'idx',
+        ),
+    );
+    return buildIndex(table, { ...special, name }, ddl);
+  }
+  const isCollection = table.sql === undefined || table.columns === undefined;
+  if (isInverted(accessMethod) && isCollection)
     return buildIndex(table, ginIndex(create, table, ddl), ddl);
   // A collection that was declared over HTTP stays that way if it can.
-  const plain = table.sql === undefined ? plainIndex(create, table, ddl) : undefined;
+  const plain = isCollection ? plainIndex(create, table, ddl) : undefined;
   if (plain !== undefined) return buildIndex(table, plain, ddl);
   const change = new TableChange(table, ddl);
   addIndex(change.draft, create);
@@ -248,31 +287,85 @@ function ginIndex(
   });
 }
 
-/** Returns the index on attributes that a statement asks for, if its keys are columns, paths such as `doc->>'city'`, or functions of paths. */
-function plainIndex(
-  { idxname, indexParams, unique, whereClause, nulls_not_distinct, options }: pg.IndexStmt,
+/** The attribute that a column or an expression such as `doc->>'city'` reads. */
+function pathOf(node: pg.Node | undefined, table: CollectionInfo): string[] | undefined {
+  const below = (path: string[] | undefined, keys: readonly string[]): string[] | undefined =>
+    path === undefined || /[.[\]()*]/.test(keys.join()) ? undefined : [...path, ...keys];
+  if (node === undefined) return undefined;
+  if ('ColumnRef' in node) {
+    const name = namesOf(node.ColumnRef.fields).at(-1)!;
+    const column = tableColumns(table).find((each) => each.name === name);
+    if (column !== undefined) return column.rest === undefined ? [name] : [];
+    return hasAttributes(table) ? below([], [name]) : undefined;
+  }
+  if ('A_Indirection' in node)
+    return below(pathOf(node.A_Indirection.arg, table), namesOf(node.A_Indirection.indirection));
+  const { name, lexpr, rexpr } = nodeAs(node, 'A_Expr') ?? {};
+  const { arg, typeName } = nodeAs(rexpr, 'TypeCast') ?? {};
+  const key = nodeAs(namesOf(typeName?.names).at(-1) === 'text' ? arg : rexpr, 'A_Const')?.sval
+    ?.sval;
+  return /^->>?$/.test(namesOf(name).join()) && key !== undefined
+    ? below(pathOf(lexpr, table), [key])
+    : undefined;
+}
+
+function attributePaths(
+  { indexParams }: pg.IndexStmt,
   table: CollectionInfo,
-  ddl: Ddl,
-): IndexSpec | undefined {
-  const pathOf = (node: pg.Node | undefined): string[] | undefined => {
-    if (node !== undefined && 'ColumnRef' in node) {
-      const column = tableColumns(table).find(
-        ({ name }) => name === namesOf(node.ColumnRef.fields).at(-1),
-      );
-      return column && (column.rest === undefined ? [column.name] : []);
-    }
-    const { name, lexpr, rexpr } = nodeAs(node, 'A_Expr') ?? {};
-    const key = nodeAs(rexpr, 'A_Const')?.sval?.sval;
-    const before =
-      /^->>?$/.test(namesOf(name).join()) && key !== undefined && !/[.[\]()]/.test(key)
-        ? pathOf(lexpr)
-        : undefined;
-    return before && [...before, key!];
-  };
-  const keys = nodesAs(indexParams, 'IndexElem');
-  const paths = keys.map(({ name, expr }) =>
-    pathOf(expr ?? { ColumnRef: { fields: [{ String: { sval: name! } }] } }),
+): (string[] | undefined)[] {
+  return nodesAs(indexParams, 'IndexElem').map(({ name, expr }) =>
+    pathOf(expr ?? { ColumnRef: { fields: [{ String: { sval: name! } }] } }, table),
   );
+}
+
+function ttlIndex(create: pg.IndexStmt, table: CollectionInfo): IndexSpec {
+  const [path, ...others] = attributePaths(create, table);
+  const after = optionsOf(create.options).get('expire_after');
+  const type = tableColumns(table).find(({ name }) => name === path?.[0])?.type ?? types.jsonb;
+  if (
+    !path?.length ||
+    others.length > 0 ||
+    after === undefined ||
+    !/^(timestamp|date|int[48]|float8|text|jsonb)/.test(type.name)
+  )
+    throw sqlError(
+      '42P17',
+      'a TTL index needs one column that holds a time, and the parameter expire_after',
+      {
+        hint: "For example, CREATE INDEX ON sessions USING ttl (created) WITH (expire_after = '1 day').",
+      },
+    );
+  return {
+    type: 'ttl',
+    fields: [path.join('.')],
+    params: objectFrom({ expireAfter: secondsOf(after) }),
+  };
+}
+
+/** Translates a GiST index on a shape, an attribute, or a point that is made of two of them. */
+function geoIndex(create: pg.IndexStmt, table: CollectionInfo): IndexSpec | undefined {
+  const [key, ...others] = nodesAs(create.indexParams, 'IndexElem');
+  if (create.accessMethod !== 'gist' || others.length > 0 || key!.opclass !== undefined)
+    return undefined;
+  const { funcname, args = [] } = nodeAs(key!.expr, 'FuncCall') ?? {};
+  const paths =
+    namesOf(funcname).at(-1) === 'st_makepoint'
+      ? args.map((node) => pathOf(nodeAs(node, 'TypeCast')?.arg ?? node, table)).reverse()
+      : attributePaths(create, table);
+  const column = tableColumns(table).find(({ name }) => name === key!.name);
+  const isShape = column
+    ? isSpatial(column.type) || (column.type === types.jsonb && !column.spec?.sql)
+    : paths.length === 2 || table.columns === undefined;
+  return isShape && paths.every((path) => path?.length)
+    ? { type: 'geo', fields: paths.map((path) => path!.join('.')) }
+    : undefined;
+}
+
+/** Returns the index on attributes that a statement asks for, if its keys are columns, paths such as `doc->>'city'`, or functions of paths. */
+function plainIndex(create: pg.IndexStmt, table: CollectionInfo, ddl: Ddl): IndexSpec | undefined {
+  const { idxname, indexParams, unique, whereClause, nulls_not_distinct, options } = create;
+  const keys = nodesAs(indexParams, 'IndexElem');
+  const paths = attributePaths(create, table);
   const fields = paths.map((path, i) => {
     const { expr } = keys[i]!;
     if (!path?.length)

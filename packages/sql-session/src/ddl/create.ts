@@ -17,6 +17,8 @@ import { withTimesFixed } from './stored-literals.ts';
 import { createSequencesOf } from './table-change.ts';
 import { columnOfType, TableDraft } from './table-draft.ts';
 import { protectViews, withStarsExpanded } from './view-columns.ts';
+import { declareModel, entityTypeOf, withOptions } from './models.ts';
+import { tableMethods } from '../system-catalog/models.ts';
 
 const { namesOf, nodeAs } = sqlTree;
 
@@ -33,7 +35,8 @@ async function createFrom(
   if (action !== 'ONCOMMIT_NOOP' && !isTemporary(draft.schema))
     throw sqlError('42P16', 'ON COMMIT can only be used on temporary tables');
   // The other storage parameters of PostgreSQL have no effect.
-  const shardKey = (draft.shardKey = checkedOptions(options, 'table').get('shard_key'));
+  const given = checkedOptions(options, 'table');
+  const shardKey = (draft.shardKey = given.get('shard_key'));
   if (shardKey !== undefined) {
     draft.change(shardKey, { notNull: true });
     if (!/^(text|varchar|int[248]|uuid)$/.test(draft.column(shardKey).sql!.type))
@@ -42,14 +45,14 @@ async function createFrom(
         'Choose a column of type text, varchar, uuid or an integer type.',
       );
   }
+  const type = entityTypeOf(draft);
   await createSequencesOf(draft);
   const { sql, ...rest } = draft.finish();
-  return await draft.ddl.create(draft, {
-    model: 'relational',
-    shardKey,
-    ...rest,
-    sql: { ...sql, onCommit: commitActions[action], tuning: tuningOf(options, rel) },
-  });
+  const own = { ...sql, onCommit: commitActions[action], tuning: tuningOf(options, rel) };
+  return await draft.ddl.create(
+    draft,
+    withOptions({ model: 'relational', type, ...rest, sql: own }, given, draft.ddl),
+  );
 }
 
 export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void> {
@@ -70,6 +73,20 @@ export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void
       'Rows are distributed over the shards automatically. Use WITH (shard_key = …) to keep related rows together.',
     );
   if (!ddl.isNew(name, if_not_exists)) return;
+  const method = create.accessMethod ?? ddl.scope.setting('default_table_access_method') ?? 'heap';
+  if (method !== 'heap' && tableMethods.includes(method)) {
+    mustBeDefaultStorage(tablespacename);
+    if (oncommit !== 'ONCOMMIT_NOOP')
+      throw unsupported(`ON COMMIT for a table USING ${method}`, 'Leave the clause out.');
+    const spec = {
+      ...declareModel(method, tableElts, ddl),
+      sql: { tuning: tuningOf(create.options, relation) },
+    };
+    return void (await ddl.create(
+      name,
+      withOptions(spec, checkedOptions(create.options, 'table'), ddl),
+    ));
+  }
   const draft = new TableDraft(ddl, name);
   const constraints = tableElts.flatMap((element): [pg.Constraint, string | undefined][] => {
     if ('Constraint' in element) return [[element.Constraint, undefined]];

@@ -244,7 +244,11 @@ export class Ddl {
 
   async create(object: QualifiedName, spec: Omit<CollectionSpec, 'name'>): Promise<CollectionInfo> {
     const { name, sql } = this.storageNames(object);
-    return (await this.collections.create({ ...spec, name, sql: { ...spec.sql, ...sql } }))
+    const definition = { ...spec.sql, ...sql };
+    // A collection of another model is the same, whichever interface has created it.
+    const isPlain =
+      spec.columns === undefined && Object.values(definition).every((each) => each === undefined);
+    return (await this.collections.create({ ...spec, name, sql: isPlain ? undefined : definition }))
       .collection;
   }
 

@@ -4,13 +4,21 @@
 import type { SqlTuning } from '@themisdb/storage';
 import { suggest } from '@themisdb/base';
 import { sqlTree } from '@themisdb/query';
-import { sqlError, tryParseBoolean, type pg } from '@themisdb/sql';
+import { sqlError, tryParseBoolean, unsupported, type pg } from '@themisdb/sql';
 import { optionsOf } from './ddl-context.ts';
 import { optionPair } from '../system-catalog/databases.ts';
+import { tableMethods } from '../system-catalog/models.ts';
+
+/** The parameters of a table that are a part of its declaration. */
+export const modelOptions: readonly string[] =
+  'shard_key disjoint urn_model retention metric graphs json_schema json_schema_level json_schema_message'.split(
+    ' ',
+  );
 
 /** A question mark follows the name of each boolean. */
 const accepted = {
-  table: `shard_key fillfactor toast_tuple_target parallel_workers oids? user_catalog_table? vacuum_index_cleanup
+  table: `disjoint?
+    fillfactor toast_tuple_target parallel_workers oids? user_catalog_table? vacuum_index_cleanup
     vacuum_truncate? vacuum_max_eager_freeze_failure_rate log_autovacuum_min_duration autovacuum_enabled?
     autovacuum_vacuum_threshold autovacuum_vacuum_max_threshold autovacuum_vacuum_scale_factor
     autovacuum_vacuum_insert_threshold autovacuum_vacuum_insert_scale_factor autovacuum_analyze_threshold
@@ -25,6 +33,7 @@ const accepted = {
   gin: 'fastupdate? gin_pending_list_limit',
   gist: 'fillfactor buffering',
   ivfflat: 'lists',
+  ttl: 'expire_after',
   hnsw: 'm ef_construction',
   'CREATE DATABASE': `colocation? owner template encoding strategy locale lc_collate lc_ctype builtin_locale icu_locale
     icu_rules locale_provider collation_version tablespace allow_connections connection_limit is_template oid`,
@@ -40,7 +49,7 @@ export function checkedOptions(
   nodes: readonly pg.Node[] | undefined,
   owner: OptionOwner,
 ): Map<string, string> {
-  const words = accepted[owner].split(/\s+/);
+  const words = [...accepted[owner].split(/\s+/), ...(owner === 'table' ? modelOptions : [])];
   const names = words.map((word) => word.replace('?', ''));
   const [sqlstate, noun] = /^[A-Z]/.test(owner)
     ? ['42601', `${owner} option`]
@@ -65,7 +74,7 @@ export function checkedOptions(
 
 function hintFor(name: string, names: readonly string[]): string | undefined {
   if (name.startsWith('ttl'))
-    return 'To let rows expire, create a TTL index with POST /collections/{name}/indexes.';
+    return "To let rows expire, use CREATE INDEX ON … USING ttl (column) WITH (expire_after = '1 day').";
   const near = suggest(name, names);
   return near && `Perhaps you meant "${near}".`;
 }
@@ -81,7 +90,7 @@ export function optionsAfter(
   );
   const added = isReset
     ? []
-    : [...given].filter(([name]) => !/^(shard_key|global|oids)$/.test(name));
+    : [...given].filter(([name]) => ![...modelOptions, 'global', 'oids'].includes(name));
   const all = [
     ...before.filter((each) => !given.has(optionPair(each)[0])),
     ...added.map((pair) => pair.join('=')),
@@ -108,5 +117,10 @@ export function mustBeDefaultStorage(
 ): void {
   if (tablespace !== 'pg_default')
     throw sqlError('42704', `tablespace "${tablespace}" does not exist`);
+  if (method !== 'heap' && tableMethods.includes(method))
+    throw unsupported(
+      `the access method "${method}" in this statement`,
+      'Create a table with it, and copy the rows with INSERT … SELECT.',
+    );
   if (method !== 'heap') throw sqlError('42704', `access method "${method}" does not exist`);
 }

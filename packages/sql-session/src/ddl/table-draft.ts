@@ -54,7 +54,7 @@ const serialTypes: Readonly<Record<string, SqlType>> = {
   bigserial: types.int8,
   serial8: types.int8,
 };
-const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
+const systemAttributes = ['_key', '_id', '_rev', '_urn'];
 const columnsMax = 1600;
 
 /** The declaration of a column that holds a type. */
@@ -404,6 +404,17 @@ export class TableDraft {
   finish(): { columns: ColumnSpec[]; foreignKeys: ForeignKeySpec[]; sql: SqlDefinition } {
     this.columns = this.columns.map((column) => compileColumn(this, column));
     const { primaryKey, shardKey, comment, name } = this;
+    const ends = (columns: readonly ColumnSpec[] = []): string =>
+      columns
+        .flatMap((each) =>
+          /^_(from|to)$/.test(each.name) ? `${each.name} ${each.sql?.type} ${each.notNull}` : [],
+        )
+        .join();
+    if (this.old !== undefined && ends(this.old.columns) !== ends(this.columns))
+      throw unsupported(
+        'adding, changing or dropping the columns _from and _to',
+        'Create a new table, and copy the rows with INSERT … SELECT.',
+      );
     if (shardKey !== undefined && primaryKey?.columns.includes(shardKey) === false)
       throw sqlError(
         '42P16',

@@ -2,7 +2,7 @@ import { sqlTree } from '@themisdb/query';
 import { sqlColumnType } from '@themisdb/models';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { ColumnSpec, SqlTuning } from '@themisdb/storage';
-import { checkedOptions, optionsAfter, type OptionOwner } from './options.ts';
+import { checkedOptions, modelOptions, optionsAfter, type OptionOwner } from './options.ts';
 import { optionsOf } from './ddl-context.ts';
 
 // The commands that change `SqlTuning`.
@@ -23,7 +23,7 @@ export function tuningAfter(
     return undefined;
   const isReset = subtype!.includes('Reset');
   const given = isReset ? optionsOf(itemsOf(def)) : checkedOptions(itemsOf(def), owner);
-  const fixed = ['shard_key', 'global', 'check_option'].find((name) => given.has(name));
+  const fixed = [...modelOptions, 'global', 'check_option'].find((name) => given.has(name));
   if (fixed !== undefined)
     throw unsupported(
       `changing the parameter ${fixed}`,

@@ -47,7 +47,7 @@ const supportedValues: Readonly<Record<string, RegExp>> = {
   backslash_quote: /^(on|safe_encoding)$/,
   client_encoding: /^(UTF8|SQL_ASCII)$/,
   DateStyle: /^ISO, MDY$/,
-  default_table_access_method: /^heap$/,
+  default_table_access_method: /^(heap|document|edge|timeseries|vector)$/,
   default_tablespace: /^(pg_default)?$/,
   default_with_oids: /^off$/,
   exit_on_error: /^off$/,

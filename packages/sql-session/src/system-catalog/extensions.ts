@@ -57,6 +57,14 @@ export const availableExtensions: ReadonlyMap<string, Available> = new Map<strin
   ],
   ['plpgsql', { version: '1.0', comment: 'PL/pgSQL procedural language' }],
   [
+    'postgis',
+    {
+      version: '3.3.2',
+      comment: 'PostGIS geometry and geography spatial types and functions',
+      uses: /^_?(geometry|geography)$/,
+    },
+  ],
+  [
     'unaccent',
     {
       version: '1.1',

@@ -14,6 +14,11 @@ export const methodOids: Readonly<Record<string, number>> = {
   spgist: 4000,
   hnsw: 9100,
   ivfflat: 9101,
+  ttl: 9102,
+  document: 9103,
+  edge: 9104,
+  timeseries: 9105,
+  vector: 9106,
 };
 
 export const metricOfOperatorClass: Readonly<Record<string, string>> = {

@@ -35,6 +35,7 @@ import {
 } from './operator-classes.ts';
 import { listedType } from './listed-types.ts';
 import { oidOfSchema, ownerOid, rowTypeAt } from './oids.ts';
+import { tableMethodOf, tableOptions } from './models.ts';
 
 // The rows of the tables in `pg_catalog` that describe relations and their parts.
 
@@ -190,12 +191,9 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       relispopulated: view?.materialized !== 'empty',
       relchecks: constraints.filter((each) => each.kind === 'c').length,
       relhastriggers: hasTriggers(table, catalog),
-      reloptions:
-        collection.shardKey === undefined
-          ? tuning?.options
-          : [`shard_key=${collection.shardKey}`, ...(tuning?.options ?? [])],
+      reloptions: tableOptions(collection, catalog.session.catalog.graphs(collection.namespace)),
       ...('rm'.includes(kind) && {
-        relam: methodOids['heap'],
+        relam: methodOids[tableMethodOf(collection)],
         relreplident: tuning?.replicaIdentity ?? 'd',
         reltuples: Math.fround(catalog.session.database.store.approximateCount(collection)),
       }),

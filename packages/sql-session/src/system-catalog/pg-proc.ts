@@ -8,6 +8,7 @@ import {
 } from './operator-classes.ts';
 import { listedRoutines } from './listed-routines.ts';
 import { oidOfSchema, ownerOid } from './oids.ts';
+import { tableMethods } from './models.ts';
 
 // The rows of the system tables about functions, operators and access methods.
 
@@ -71,7 +72,7 @@ export const routineRows: Readonly<Record<string, RowSource>> = {
     Object.entries(methodOids).map(([amname, oid]) => ({
       oid,
       amname,
-      amtype: amname === 'heap' ? 't' : 'i',
+      amtype: tableMethods.includes(amname) ? 't' : 'i',
     })),
   pg_opclass: indexed(({ relations }) => {
     // Those of enums, arrays and the other methods are listed while an index has them.

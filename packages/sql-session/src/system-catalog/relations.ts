@@ -365,15 +365,27 @@ function indexesOf(
             ? [searchKeyOf(stored)]
             : stored.paths[0]?.expandAfter === 0
               ? ginKeysOfField(stored.fields[0]!, collection)
-              : stored.fields.map(pathOfTextField).map((field) => ({
-                  ...indexKeyOf(field),
-                  operatorClass: Object.keys(metricOfOperatorClass).find(
-                    (each) => metricOfOperatorClass[each] === stored.params['metric'],
-                  ),
-                })),
+              : stored.type === 'geo' && stored.fields.length === 2
+                ? [
+                    {
+                      text: `st_makepoint(${stored.fields
+                        .toReversed()
+                        .map((field) => `(${indexKeyOf(field).text})::float8`)
+                        .join(', ')})`,
+                    },
+                  ]
+                : stored.fields.map(pathOfTextField).map((field) => ({
+                    ...indexKeyOf(field),
+                    operatorClass: Object.keys(metricOfOperatorClass).find(
+                      (each) => metricOfOperatorClass[each] === stored.params['metric'],
+                    ),
+                  })),
         isUnique: stored.unique,
         isGlobal: stored.global,
-        tuning: sql?.tuning?.ofIndexes?.find((each) => each.name === stored.name),
+        tuning:
+          stored.type === 'ttl'
+            ? { options: [`expire_after=${stored.params['expireAfter'] as number} seconds`] }
+            : sql?.tuning?.ofIndexes?.find((each) => each.name === stored.name),
         nullsNotDistinct: stored.unique && !stored.sparse && !hasDistinctNulls(stored),
         method:
           isPersistent(stored) && stored.paths[0]!.expandAfter !== 0
@@ -383,7 +395,7 @@ function indexesOf(
               : stored.type === 'geo'
                 ? 'gist'
                 : stored.type === 'ttl'
-                  ? 'btree'
+                  ? 'ttl'
                   : 'gin',
         stored,
       })),

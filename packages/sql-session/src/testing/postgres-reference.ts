@@ -16,6 +16,8 @@ export interface PostgresReference {
   differences(
     statements: readonly string[],
     setups: readonly TestDatabaseOptions[],
+    /** Returns the statement that ThemisDB runs instead, and others that follow it. */
+    translate?: (statement: string) => string[],
   ): Promise<string[]>;
   /** Runs the statements in a new database. */
   outcomes(statements: readonly string[]): Promise<SqlOutcome[]>;
@@ -35,11 +37,12 @@ export async function startReference(): Promise<PostgresReference | undefined> {
   }
   let databases = 0;
   return {
-    differences: async (statements, setups) =>
+    differences: async (statements, setups, translate) =>
       differences(
         await onPostgres(postgres, `test_${++databases}`, statements),
         statements,
         setups,
+        translate,
       ),
     outcomes: (statements) => onPostgres(postgres, `test_${++databases}`, statements),
     async runScript(script) {
@@ -146,6 +149,7 @@ async function differences(
   expected: readonly SqlOutcome[],
   statements: readonly string[],
   setups: readonly TestDatabaseOptions[],
+  translate = (statement: string): string[] => [statement],
 ): Promise<string[]> {
   // Statements that fail on both sides show little.
   const answered = expected.filter(({ rows }) => rows !== undefined);
@@ -155,11 +159,13 @@ async function differences(
     await withDatabase(setup, async ({ open }) => {
       const sql = new TestSql(open);
       for (const [i, entry] of statements.entries()) {
+        const [own, ...more] = translate(entry);
         const outcome = await sql
-          .outcome(...withParams(entry))
+          .outcome(...withParams(own!))
           .catch((error: Error): SqlOutcome => ({
             sqlstate: (error.cause as Error).stack!.slice(0, 500),
           }));
+        for (const each of more) await sql.rows(each);
         const [ours, theirs] = [outcome, expected[i]!].map((each) =>
           resultLines(each, entry).join(' '),
         );

@@ -21,6 +21,35 @@ export function randomTables(prng: Prng): string[] {
   ];
 }
 
+/** The columns that a row needs in each model, and their values. */
+const models = [
+  ['document', '', '_key', 'id::text'],
+  ['edge', '', '_from, _to', "'v/' || id, 'v/0'"],
+  ['vector', 'embedding vector(2)', 'embedding', 'ARRAY[id, 1]::vector'],
+  ['timeseries', '', 'time, value', 'to_timestamp(id), 0'],
+] as const;
+
+/** Translates a statement of `randomTables`, so that each table is a view of a collection of another model. */
+export function inOtherModels(statement: string, first: number): string[] {
+  const [, verb, t, rest] =
+    /^(CREATE TABLE|INSERT INTO|CREATE INDEX ON) t(\d) (.*)$/.exec(statement) ?? [];
+  if (verb === undefined) return [statement];
+  const [method, declared, own, values] = models[(first + Number(t)) % models.length]!;
+  const isSeries = method === 'timeseries';
+  const names = 'id, i, n, s, b, d';
+  if (verb === 'CREATE INDEX ON') return [`${verb} m${t} ${rest}`];
+  if (verb === 'INSERT INTO')
+    return [
+      `${verb} m${t} (${own}, ${names}) SELECT ${values}, ${isSeries ? names.replace(/\w+/g, '$&::text') : names} FROM (${rest}) v (${names})`,
+    ];
+  // `n` and `s` stay attributes, as that does not change the types of the results.
+  const list = `id::${rest!.split(/\W/)[2]}, i::int, n${isSeries ? '::numeric' : ''}, s, b::bool, d::date`;
+  return [
+    `${verb} m${t} (${declared}) USING ${method}`,
+    `CREATE VIEW t${t} AS SELECT ${list} FROM m${t}`,
+  ];
+}
+
 const words = ['', 'a', 'ab', 'B', 'b', 'é'];
 
 function pick<Item>(prng: Prng, items: readonly Item[]): Item {

@@ -28,6 +28,8 @@ export class Count implements Accumulator {
 export interface Reduction<T extends Value> {
   /** Turns a row without nulls into a state. By default the state is the first argument. */
   readonly lift?: (args: never) => T;
+  /** Whether a row counts even if its first argument is null. */
+  readonly takesNull?: boolean;
   /** An associative operation. */
   readonly combine: (a: T, b: T) => T;
   readonly finish?: (state: T, count: number) => Value;
@@ -47,7 +49,7 @@ export class Reduce<T extends Value> implements Accumulator {
   }
 
   add(args: readonly Value[]): void {
-    if (args[0] === null || args[1] === null) return;
+    if ((args[0] === null && this.#reduction.takesNull !== true) || args[1] === null) return;
     const { lift } = this.#reduction;
     this.#include(lift === undefined ? (args[0] as T) : lift(args as never), 1);
   }

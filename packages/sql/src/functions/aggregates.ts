@@ -194,6 +194,17 @@ export function defineAggregates(library: Library): void {
       combine: (a, b) => (direction * compareValues(a[1]!, b[1]!) > 0 ? a : b),
       finish: ([value]) => value!,
     });
+  // TimescaleDB's aggregates, which return the value of the row with the least or the greatest time.
+  for (const [name, direction] of Object.entries({ first: -1, last: 1 }))
+    library.aggregate(`${name}(anyelement, anycompatible) → anyelement`, ({ parameters }) => {
+      const compare = comparatorOf(parameters[1]!);
+      return new Reduce<List>({
+        takesNull: true,
+        lift: (args: List) => [...args],
+        combine: (a, b) => (direction * compare(a[1]!, b[1]!) >= 0 ? a : b),
+        finish: ([value]) => value!,
+      });
+    });
   reduce<boolean>(library, 'bool_and every(bool) → bool', { combine: (a, b) => a && b });
   reduce<boolean>(library, 'bool_or(bool) → bool', { combine: (a, b) => a || b });
   for (const type of ['int2', 'int4', 'int8']) {

@@ -24,6 +24,7 @@ import { defineSimilarity } from './similarity.ts';
 import { defineStrings } from './strings.ts';
 import { defineTextSearch } from './text-search.ts';
 import { defineVariadicCalls } from './variadic.ts';
+import { defineShapes } from './shapes.ts';
 
 let library: Library | undefined;
 
@@ -53,6 +54,7 @@ export function builtIns(): Library {
     defineNetwork,
     defineBits,
     defineHstore,
+    defineShapes,
     defineCrypto,
     defineSimilarity,
     defineOperatorClasses,

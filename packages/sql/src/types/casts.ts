@@ -1,5 +1,5 @@
 /** The casts between types, as in `pg_cast`, and the choice of a common type. */
-import type { Numeric, Value } from '@themisdb/base';
+import { isArray, type Numeric, type Value } from '@themisdb/base';
 import { itemUnits, spend } from '../budget.ts';
 import type { Cast, CastContext, SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
@@ -31,13 +31,16 @@ import { toFloat, toFloat4, type Float } from './floats.ts';
 import { hstoreJson, hstoreOfArray, type Hstore } from './hstore.ts';
 import { toInt2, toInt4, toInt8 } from './integers.ts';
 import type { Interval } from './interval.ts';
-import { decimalOf, documentText, documentType, fromJsonb } from './json.ts';
+import { decimalOf, documentText, documentType, fromJsonb, storedDocument } from './json.ts';
 import { cidrText, inetText, networkOf, parseAddress } from './network.ts';
 import { allTypes, recordType, typeByName, typeKey, types as t } from './registry.ts';
 import { toName, trimPadding } from './strings.ts';
 import { timeZoneOf } from './time-zones.ts';
 import { zonedTimeOf } from './timetz.ts';
 import { configNamed, textSearchConfigs } from './tsvector.ts';
+import { untyped } from './untyped.ts';
+import { toDocument } from './json-forms.ts';
+import { isSpatial, shapeOfJson } from './shapes.ts';
 
 type Convert = (value: Value, context: SqlContext) => Value;
 
@@ -279,6 +282,12 @@ function defineOtherCasts(): void {
   define<boolean>(t.bool, t.citext, 'assignment', (value) => String(value));
   define<string>(t.cidr, t.inet, 'implicit', (value) => inetText(parseAddress(value)));
   define<string>(t.inet, t.cidr, 'assignment', (value) => cidrText(networkOf(parseAddress(value))));
+  define(t.geometry, t.geography, 'implicit');
+  define(t.geography, t.geometry, 'explicit');
+  for (const type of [t.geometry, t.geography]) {
+    define(type, t.jsonb, 'explicit');
+    define(t.jsonb, type, 'explicit', shapeOfJson);
+  }
   define(t.bit, t.varbit, 'implicit');
   define(t.varbit, t.bit, 'implicit');
   for (const type of [t.int4, t.int8]) {
@@ -319,6 +328,8 @@ const unchanged: Rule = {
 
 function ruleOf(from: SqlType, to: SqlType): Rule | undefined {
   if (from === to) return unchanged;
+  if (from === untyped) return fromUntyped(to);
+  if (to === untyped) return toUntyped(from);
   const listed = rules.get(`${from.oid} ${to.oid}`);
   if (listed !== undefined) return listed;
   if (from.fields !== undefined && to.oid === t.record.oid) return recordRule(from, to);
@@ -343,6 +354,39 @@ function ruleOf(from: SqlType, to: SqlType): Rule | undefined {
     isStable: hasStableText(from),
     canFail: false,
   };
+}
+
+function fromUntyped(to: SqlType): Rule | undefined {
+  if (to === t.jsonb) return unchanged;
+  if (to.category === 'P') return undefined;
+  const read = (type: SqlType, value: Value, context: SqlContext): Value => {
+    if (value === null || type === t.jsonb) return value;
+    if (type === t.json) return documentText(value);
+    if (isSpatial(type)) return shapeOfJson(value, context);
+    if (isArray(value) && type.element?.array === type && type.element.category !== 'U')
+      return value.map((item) => read(type.element!, item, context));
+    const isWhole = Number.isSafeInteger(value);
+    if (type === t.numeric && isWhole) return value;
+    if (typeof value === 'number' && !isWhole && /^int\d$/.test(type.name))
+      return ruleOf(t.numeric, type)!.convert!(read(t.numeric, value, context), context);
+    return type.input(untyped.output(value, context), context);
+  };
+  return {
+    context: 'implicit',
+    convert: (value, context) => read(to, value, context),
+    isStable: hasStableText(to),
+    canFail: true,
+  };
+}
+
+/** Times are written in UTC, so that their strings sort correctly. */
+function toUntyped(from: SqlType): Rule {
+  if (from === t.unknown) return unchanged;
+  const convert: Convert = (value, context) =>
+    from === t.timestamptz
+      ? value
+      : storedDocument(toDocument(from === t.vector ? t._float4 : from, value, context));
+  return { context: 'assignment', convert, isStable: hasStableText(from), canFail: true };
 }
 
 function arrayRule(from: SqlType, to: SqlType): Rule | undefined {
@@ -427,6 +471,16 @@ export function commonType(
   location?: number,
 ): SqlType {
   const known = candidates.filter((type) => type !== t.unknown);
+  if (known.includes(untyped)) {
+    const others = known.filter((type) => type !== untyped);
+    if (others.length === 0) return untyped;
+    // An attribute beside an integer can have a fraction.
+    return commonType(
+      others[0]!.category === 'N' ? [...others, t.numeric] : others,
+      construct,
+      location,
+    );
+  }
   let common = known[0] ?? t.text;
   const { fields } = common;
   if (fields !== undefined && known.every((type) => type.fields?.length === fields.length)) {

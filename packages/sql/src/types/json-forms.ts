@@ -5,8 +5,10 @@ import type { List } from './containers.ts';
 import { isSpecial, parseDecimal, type Decimal } from './decimal.ts';
 import { innerArray } from '../dimensions.ts';
 import { hstoreJson, type Hstore } from './hstore.ts';
-import { exactNumber, fromJsonb, objectOf, parseDocument } from './json.ts';
+import { documentText, exactNumber, fromJsonb, objectOf, parseDocument } from './json.ts';
 import { types } from './registry.ts';
+import { untyped } from './untyped.ts';
+import { isSpatial } from './shapes.ts';
 
 const integers = new Set([types.int2, types.int4, types.int8]);
 const fractions = new Set([types.float4, types.float8, types.numeric]);
@@ -21,6 +23,7 @@ function stringOf(type: SqlType, value: Value, context: SqlContext): string {
 /** The JSON document of a value. NULL becomes null. */
 export function toDocument(type: SqlType, value: Value, context: SqlContext): Value {
   if (value === null || type === types.bool || integers.has(type)) return value;
+  if (type === untyped || isSpatial(type)) return value;
   if (type === types.jsonb || type === types.hstore) return fromJsonb(value);
   if (type === types.json) return parseDocument(value as string, context);
   if (fractions.has(type)) {
@@ -47,6 +50,7 @@ export function toJsonText(
   separator: string = ',',
 ): string {
   if (value === null || type === types.bool || integers.has(type)) return String(value as number);
+  if (type === untyped || isSpatial(type)) return documentText(value);
   if (type === types.hstore) return hstoreJson(value as Hstore);
   if (
     type === types.json ||

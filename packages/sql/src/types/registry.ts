@@ -45,6 +45,8 @@ import {
 import { timetz } from './timetz.ts';
 import { tsquery } from './tsquery.ts';
 import { regconfig, tsvector } from './tsvector.ts';
+import { untyped } from './untyped.ts';
+import { geography, geometry } from './shapes.ts';
 
 type ElementName =
   | 'bool'
@@ -90,6 +92,8 @@ type ElementName =
   | 'regconfig'
   | 'hstore'
   | 'citext'
+  | 'geometry'
+  | 'geography'
   | 'record';
 export type TypeName =
   ElementName | `_${ElementName}` | 'unknown' | 'void' | 'pg_node_tree' | 'tsquery' | 'tsvector';
@@ -141,6 +145,8 @@ const arrayOids: readonly (readonly [SqlType, number])[] = [
   [regconfig, 3735],
   [hstore, 9003],
   [citext, 9005],
+  [geometry, 9007],
+  [geography, 9009],
 ];
 const record = makeRecordType(undefined);
 
@@ -186,6 +192,7 @@ export type TypeKey =
   | { readonly of: TypeKey };
 
 export function typeKey(type: SqlType): TypeKey {
+  if (type === untyped) return 0;
   if (type.fields !== undefined)
     return type.fields.map((field) => [field.name, typeKey(field.type)]);
   if (type.enum !== undefined) return type.enum;
@@ -195,7 +202,7 @@ export function typeKey(type: SqlType): TypeKey {
 }
 
 export function typeByKey(key: TypeKey): SqlType {
-  if (typeof key === 'number') return byOid.get(key)!;
+  if (typeof key === 'number') return key === 0 ? untyped : byOid.get(key)!;
   if ('of' in key) return typeByKey(key.of).array!;
   if ('labels' in key) return enumType(key);
   return recordType(key.map(([field, type]) => ({ name: field, type: typeByKey(type) })));

@@ -36,6 +36,8 @@ const plainColumns: Readonly<Record<string, StoredColumn['type']>> = {
   xid: 'int',
   tid: 'int',
   hstore: 'object',
+  geometry: 'object',
+  geography: 'object',
   regconfig: 'string',
 };
 

@@ -11,6 +11,7 @@ import type {
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { SqlDefinition } from '../contract/sql-definition.ts';
+import { withDeclaredGraphs } from './graphs.ts';
 
 /** The stored record of a collection. It outlives a drop, because the change log may still refer to it. */
 export interface CatalogEntry {
@@ -60,6 +61,7 @@ export class CatalogView implements Catalog {
   readonly #named: NamedEntries;
   /** The collections that are locked or hidden. */
   readonly migrating: readonly CollectionInfo[];
+  #graphs: readonly GraphInfo[] | undefined;
   #indexes: ReadonlyMap<number, IndexInfo> | undefined;
   /**
    * The ranges of the hash ring that this shard owns. This is the only part of the catalog that differs
@@ -114,7 +116,8 @@ export class CatalogView implements Catalog {
   }
 
   graphs(namespace: string): readonly GraphInfo[] {
-    return this.#named.graphs.filter((graph) => graph.namespace === namespace);
+    this.#graphs ??= withDeclaredGraphs(this.#named.graphs, this.#sorted);
+    return this.#graphs.filter((graph) => graph.namespace === namespace);
   }
 
   findGraph(namespace: string, name: string): GraphInfo | undefined {

@@ -2,6 +2,7 @@ import { equalValues, objectFrom, type Value } from '@themisdb/base';
 import { mustName, themisError } from '@themisdb/protocol';
 import type {
   Catalog,
+  CollectionInfo,
   EdgeDefinition,
   GraphInfo,
   GraphOptions,
@@ -51,6 +52,27 @@ function mustExist(
 
 function refuse({ name }: GraphSpec, why: string): never {
   throw themisError('INVALID_GRAPH', { message: `graph ${name} cannot be made: ${why}` });
+}
+
+/** Adds the edge definitions that tables declare to the stored graphs. */
+export function withDeclaredGraphs(
+  stored: readonly GraphInfo[],
+  collections: readonly CollectionInfo[],
+): readonly GraphInfo[] {
+  const graphs = new Map(stored.map((graph) => [`${graph.namespace}/${graph.name}`, graph]));
+  for (const { namespace, name: collection, sql, state } of collections)
+    for (const { name, from, to } of state === 'hidden' ? [] : (sql?.graphs ?? [])) {
+      const { edgeDefinitions = [], orphanCollections = [] } =
+        graphs.get(`${namespace}/${name}`) ?? {};
+      const others = edgeDefinitions.filter((each) => each.collection !== collection);
+      graphs.set(`${namespace}/${name}`, {
+        namespace,
+        name,
+        edgeDefinitions: [...others, { collection, from, to }],
+        orphanCollections,
+      });
+    }
+  return [...graphs.values()];
 }
 
 export function isSameGraph(a: GraphInfo, b: GraphInfo): boolean {

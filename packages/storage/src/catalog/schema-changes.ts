@@ -396,6 +396,10 @@ export class SchemaChanges {
         throw themisError('GRAPH_NOT_FOUND', {
           message: `namespace "${namespace}" has no graph "${name}"`,
         });
+      if (!this.#catalog.named.graphs.includes(graph))
+        throw themisError('INVALID_GRAPH', {
+          message: `graph "${name}" is declared by its tables of edges; remove it with ALTER TABLE … RESET (graphs)`,
+        });
       await this.#putGraphs(
         this.#catalog.named.graphs.filter((other) => other !== graph),
         graph,

@@ -21,6 +21,8 @@ export interface SqlDefinition {
   readonly isSchema?: boolean | undefined;
   /** Set if the collection stands for the schema `pg_catalog`, which has the properties of its database. */
   readonly database?: SqlDatabase | undefined;
+  /** For edges: the named graphs to which they belong. Such a graph exists for as long as a table declares it. */
+  readonly graphs?: readonly SqlGraph[] | undefined;
   /** Set by DISABLE TRIGGER ALL: writes to this table neither check foreign keys nor run their actions. */
   readonly skipsForeignKeys?: boolean | undefined;
   readonly tuning?: SqlTuning | undefined;
@@ -29,6 +31,13 @@ export interface SqlDefinition {
   readonly comment?: string | undefined;
   readonly indexComments?: readonly SqlComment[] | undefined;
   readonly constraintComments?: readonly SqlComment[] | undefined;
+}
+
+export interface SqlGraph {
+  readonly name: string;
+  /** The names of the collections that the edges connect. */
+  readonly from: readonly string[];
+  readonly to: readonly string[];
 }
 
 export interface SqlDatabase {

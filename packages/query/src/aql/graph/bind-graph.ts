@@ -24,6 +24,8 @@ import {
   type StepTest,
   type TraversalNode,
 } from '../../plan/graph/graph-node.ts';
+import { linkOf } from '../../plan/graph/link-table.ts';
+import { hasEdgeIndex } from '../../plan/graph/edge-access.ts';
 
 type Clause = Traversal | PathSearch;
 
@@ -153,7 +155,7 @@ function edgesOf(
   }
   const edges = new Map<string, EdgePlan>();
   for (const { collection: ref, direction = clause.direction, span } of graph.collections) {
-    const collection = mustBeEdges(ref, site);
+    const { collection, link } = mustBeEdges(ref, site);
     const earlier = edges.get(collection.name);
     if (earlier !== undefined && earlier.direction !== direction) {
       throw site.context.error(
@@ -163,7 +165,7 @@ function edgesOf(
         { collection: collection.name },
       );
     }
-    edges.set(collection.name, { collection, direction, known: [], weight });
+    edges.set(collection.name, { collection, link, direction, known: [], weight });
   }
   return [...edges.values()];
 }
@@ -203,13 +205,19 @@ function edgesOfGraph(graph: GraphInfo, span: Span, { context }: BindSite): Coll
   });
 }
 
-function mustBeEdges(ref: CollectionRef, { context }: BindSite): CollectionInfo {
+function mustBeEdges(
+  ref: CollectionRef,
+  { context }: BindSite,
+): Pick<EdgePlan, 'collection' | 'link'> {
   const collection = context.mustCollection(context.collectionName(ref), ref.span);
-  if (collection.type === 'edge') return collection;
+  if (collection.type === 'edge') return { collection };
+  const link = linkOf(collection, (name) => context.findCollection(name));
+  if (link && Object.values(link).every(({ column }) => hasEdgeIndex(collection, column)))
+    return { collection, link };
   throw context.error(
     'AQL_COLLECTION_TYPE',
     ref.span,
-    `Collection ${collection.name} holds documents; a traversal follows the edges of an edge collection.`,
+    `Collection ${collection.name} holds documents; a traversal follows the edges of an edge collection${collection.columns ? ', or the rows of a table with exactly two foreign keys, each to a primary key of one column' : ''}.`,
     { collection: collection.name },
   );
 }

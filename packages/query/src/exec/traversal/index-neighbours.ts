@@ -8,10 +8,12 @@ import {
   type IndexEntry,
   type StoredRecord,
 } from '@themisdb/storage';
-import { edgeSides, type EdgeSide } from '../../plan/graph/edge-access.ts';
+import { uuidOfKey } from '@themisdb/sharding';
+import { edgeSides, endOf, type EdgeSide } from '../../plan/graph/edge-access.ts';
 import type { EdgePlan, KnownAttribute } from '../../plan/graph/graph-node.ts';
 import type { Run } from '../operator.ts';
 import { pageEdges, type Edge, type EdgePage, type Neighbours } from './neighbours.ts';
+import { tryValueOfKey, vertexId, type LinkEnd } from '../../plan/graph/link-table.ts';
 
 /** The cost of opening a range, in work units. */
 const rangeUnits = 500;
@@ -61,7 +63,8 @@ export class IndexNeighbours implements Neighbours {
    * weight.
    */
   async #listsOf(side: EdgeSide, vertices: readonly string[]): Promise<EdgeLists> {
-    if (side.index.paths.length > 1 || side.weightInEntry !== undefined) return [];
+    if (side.link !== undefined || side.index.paths.length > 1 || side.weightInEntry !== undefined)
+      return [];
     return this.#run.transaction.edges(side.collection, { end: side.near, vertices });
   }
 
@@ -102,7 +105,9 @@ export class IndexNeighbours implements Neighbours {
     const { transaction, counters } = this.#run;
     const request = { batchRows: pageEdges };
     for (const side of this.#sides) {
-      for (const equal of combinations([vertex], side.fields)) {
+      const near = side.link ? await this.#valueOf(side.link[side.near], vertex) : vertex;
+      if (near === null) continue;
+      for (const equal of combinations([near], side.fields)) {
         if (side.fields.length > 0 && this.#run.pausable.work(rangeUnits)) await this.#run.pause();
         const range = { equal };
         const { collection, index } = side;
@@ -115,23 +120,39 @@ export class IndexNeighbours implements Neighbours {
     }
   }
 
+  /** The value with which a foreign key refers to a vertex, or null if it cannot. */
+  async #valueOf(end: LinkEnd, vertex: string): Promise<Value> {
+    const { target, referenced } = end;
+    if (!vertex.startsWith(`${target.name}/`)) return null;
+    const key = vertex.slice(target.name.length + 1);
+    return (
+      tryValueOfKey(end, key) ??
+      (await this.#run.transaction.get(target, uuidOfKey(target, key)))?.read({
+        steps: [referenced],
+      }) ??
+      null
+    );
+  }
+
   async #edges(side: EdgeSide, entries: readonly IndexEntry[]): Promise<Edge[]> {
     const { collection, farInEntry, weightInEntry } = side;
     if (farInEntry !== undefined) {
       const { part, position } = farInEntry;
-      return entries.map((entry) => {
-        const target = entry[part][position] as string;
+      const edges: Edge[] = [];
+      for (const entry of entries) {
+        const target = vertexId(side.link?.[side.far], entry[part][position]!);
         const weight = weightInEntry && entry[weightInEntry.part][weightInEntry.position];
-        return new IndexedEdge(collection, entry, target, weight);
-      });
+        if (target !== null) edges.push(new IndexedEdge(collection, entry, target, weight));
+      }
+      return edges;
     }
     const uuids = entries.map(({ uuid }) => uuid);
     const records = await this.#run.transaction.getMany(collection, uuids);
     this.#run.counters.documentLookups += uuids.length;
-    const path = { steps: [side.far] };
     return records.flatMap((record) => {
       if (record === undefined) return [];
-      const target = record.read(path) as string;
+      const target = endOf(record, side.far, side.link);
+      if (target === null) return [];
       return [{ collection, uuid: record.uuid, target, weight: undefined, record }];
     });
   }

@@ -1,5 +1,5 @@
 import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
-import { edgeSides, type EdgeSide } from '../../plan/graph/edge-access.ts';
+import { edgeSides, endOf, type EdgeSide } from '../../plan/graph/edge-access.ts';
 import type { EdgePlan } from '../../plan/graph/graph-node.ts';
 import { recordBytes } from '../materialize.ts';
 import type { Run } from '../operator.ts';
@@ -15,8 +15,7 @@ export class ScanNeighbours implements Neighbours {
 
   constructor(edges: readonly EdgePlan[], run: Run, nodeId: number) {
     this.#sides = edges.flatMap(edgeSides);
-    const collections = edges.map(({ collection }) => collection);
-    this.#tables = run.shared(nodeId, () => readEdges(collections, run));
+    this.#tables = run.shared(nodeId, () => readEdges(edges, run));
   }
 
   async read(vertices: readonly string[]): Promise<readonly EdgePage[]> {
@@ -42,7 +41,7 @@ function edgesAt(vertex: string, side: EdgeSide, tables: Tables): Edge[] {
   const { collection, near, far, skipLoops } = side;
   const records = tables.get(collection)![near].get(vertex) ?? [];
   const edges = records.map((record): Edge => {
-    const target = record.read({ steps: [far] }) as string;
+    const target = endOf(record, far, side.link)!;
     return { collection, uuid: record.uuid, target, weight: undefined, record };
   });
   return skipLoops ? edges.filter(({ target }) => target !== vertex) : edges;
@@ -56,17 +55,19 @@ function pageOf(edges: readonly Edge[], start: number): EdgePage {
   };
 }
 
-async function readEdges(collections: readonly CollectionInfo[], run: Run): Promise<Tables> {
+async function readEdges(edges: readonly EdgePlan[], run: Run): Promise<Tables> {
   const tables = new Map<CollectionInfo, Record<EdgeSide['near'], Table>>();
-  for (const collection of collections) {
+  for (const { collection, link } of edges) {
     const table = { _from: new Map(), _to: new Map() } satisfies Record<string, Table>;
     tables.set(collection, table);
     for await (const records of run.transaction.scan(collection)) {
       run.counters.scannedFull += records.length;
       run.memory.charge(records.length * recordBytes);
       for (const record of records) {
-        enter(record, '_from', table);
-        enter(record, '_to', table);
+        const [from, to] = [endOf(record, '_from', link), endOf(record, '_to', link)];
+        if (from === null || to === null) continue;
+        enter(record, from, table._from);
+        enter(record, to, table._to);
       }
       if (run.checkpoint()) await run.pause();
     }
@@ -74,9 +75,8 @@ async function readEdges(collections: readonly CollectionInfo[], run: Run): Prom
   return tables;
 }
 
-function enter(record: StoredRecord, end: EdgeSide['near'], tables: Record<string, Table>): void {
-  const vertex = record.read({ steps: [end] }) as string;
-  const records = tables[end]!.get(vertex);
-  if (records === undefined) tables[end]!.set(vertex, [record]);
+function enter(record: StoredRecord, vertex: string, table: Table): void {
+  const records = table.get(vertex);
+  if (records === undefined) table.set(vertex, [record]);
   else records.push(record);
 }

@@ -1,14 +1,16 @@
 import { assert } from '@themisdb/base';
-import type { CollectionInfo, IndexInfo } from '@themisdb/storage';
+import type { CollectionInfo, IndexInfo, StoredRecord } from '@themisdb/storage';
 import { sameSteps } from '../attribute-access.ts';
 import { coveredBy, type Covered } from '../covering.ts';
 import type { EdgePlan, KnownAttribute } from './graph-node.ts';
+import { vertexId } from './link-table.ts';
 
 /** One direction of following edges: from the `near` endpoint to the `far` endpoint. */
 export interface EdgeSide {
   readonly collection: CollectionInfo;
   readonly near: '_from' | '_to';
   readonly far: '_from' | '_to';
+  readonly link: EdgePlan['link'];
   /**
    * Whether to skip edges from a vertex to itself. With the direction ANY, both directions would
    * otherwise return such an edge.
@@ -38,13 +40,13 @@ type End = EdgeSide['near'];
  * which is `_from` or `_to`. The best index is the one with the most following fields whose values the
  * query fixes. If there is a tie, an index that also contains the other endpoint and the weight wins.
  */
-function sideOf({ collection, known, weight }: EdgePlan, near: End, far: End): EdgeSide {
+function sideOf({ collection, link, known, weight }: EdgePlan, near: End, far: End): EdgeSide {
   const choices = collection.indexes
-    .filter((index) => isUsable(index, near))
+    .filter((index) => isUsable(index, link?.[near].column ?? near))
     .map((index) => ({
       index,
       known: knownFields(index, known),
-      farInEntry: coveredBy(index, [far]),
+      farInEntry: coveredBy(index, [link?.[far].column ?? far]),
       weightInEntry: weight === undefined ? undefined : coveredBy(index, [weight]),
     }));
   const worth = (choice: (typeof choices)[number]): number =>
@@ -53,7 +55,7 @@ function sideOf({ collection, known, weight }: EdgePlan, near: End, far: End): E
     (choice.weightInEntry === undefined ? 0 : 1);
   const [best] = choices.sort((a, b) => worth(b) - worth(a));
   assert(best !== undefined, 'an edge collection has an index on each end');
-  return { collection, near, far, skipLoops: false, ...best };
+  return { collection, near, far, link, skipLoops: false, ...best };
 }
 
 /** Returns the index fields after the first, up to the first field whose value is not known. */
@@ -65,6 +67,16 @@ function knownFields(index: IndexInfo, known: readonly KnownAttribute[]): KnownA
     fields.push(found);
   }
   return fields;
+}
+
+/** Whether the edges of a vertex can be found by a column. */
+export function hasEdgeIndex({ indexes }: CollectionInfo, column: string): boolean {
+  return indexes.some((index) => isUsable(index, column));
+}
+
+/** The `_id` of the vertex at one end of an edge. It is null if a foreign key is. */
+export function endOf(record: StoredRecord, end: End, link: EdgePlan['link']): string | null {
+  return vertexId(link?.[end], record.read({ steps: [link?.[end].column ?? end] }) ?? null);
 }
 
 /** Whether an index starts with the attribute and has exactly one entry per edge. */

@@ -1,6 +1,7 @@
 import type { Direction, PathKind } from '@themisdb/aql';
 import type { CollectionInfo } from '@themisdb/storage';
 import type { Expression } from '../expression.ts';
+import type { Link } from './link-table.ts';
 
 /** The graph that a traversal or path search operates on. */
 export interface GraphPlan {
@@ -13,6 +14,8 @@ export interface GraphPlan {
 }
 
 export interface EdgePlan {
+  /** Set if the edges are the rows of a table with two foreign keys. */
+  readonly link?: Link | undefined;
   readonly collection: CollectionInfo;
   readonly direction: Direction;
   /**

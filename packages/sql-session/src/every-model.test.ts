@@ -1,0 +1,154 @@
+// SQL declares, writes and queries documents, graphs, places and time series.
+
+import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
+import { withDatabase, type TestDatabase } from '@themisdb/database/testing';
+import { describe, expect, test } from 'vitest';
+import { TestConnection } from './testing/sql-connection.ts';
+import { TestSql } from './testing/sql.ts';
+
+/** Runs one statement for each line. Its outcome follows `→`, or a part of it follows `∋`. */
+async function check({ open }: Pick<TestDatabase, 'open'>, script: string): Promise<void> {
+  const sql = new TestConnection(open);
+  for (const line of script.trim().split('\n')) {
+    const [text, sign, expected] = line.trim().split(/ ([→∋]) ?/) as [string, string?, string?];
+    if (sign === undefined) await sql.must(text);
+    else if (sign === '∋') expect.soft(await sql.must(text), text).toContain(expected);
+    else expect.soft(await sql.query(text), `${text} ${sql.lastMessage}`).toBe(expected);
+  }
+}
+
+describe.each([1, 3])('on %i shards', (shards) => {
+  const run = (script: string, then?: (test: TestDatabase) => Promise<void>): Promise<void> =>
+    withDatabase({ shards }, async (each) => {
+      await check(each, script);
+      await then?.(each);
+    });
+
+  test('a name reads and writes an attribute', () =>
+    run(
+      `
+      CREATE TABLE f () USING document; CREATE TABLE a () USING document; CREATE TABLE t (delay int)
+      INSERT INTO f (_key, origin, delay) VALUES ('1', 'SFO', 9), ('2', 'SFO', 100), ('3', 'LAX', 2.5), ('4', 'JFK', NULL)
+      INSERT INTO a (origin, place, tags, open, since) VALUES ('SFO', '{"city": "SF"}'::jsonb, ARRAY['x', 'y'], true, date '2020-01-02')
+      SELECT doc FROM f WHERE _key > '2' → {"delay": 2.5, "origin": "LAX"}, {"origin": "JFK"}
+      SELECT origin, delay FROM f WHERE delay > 10 → SFO|100
+      SELECT delay FROM f WHERE delay > '10' OR delay IN (2.5, 7) OR delay = '9' → 100, 2.5, 9
+      SELECT string_agg(delay, ' ' ORDER BY delay), max(delay), sum(delay), count(delay) FROM f → 2.5 9 100|100|111.5|3
+      SELECT lower(origin) AS o, round(avg(delay), 1) FROM f WHERE origin LIKE 'S%' GROUP BY o → sfo|54.5
+      SELECT d * 2, coalesce(d, 0) FROM (SELECT delay AS d FROM f ORDER BY delay LIMIT 1) s → 5.0|2.5
+      SELECT (place).city, place->>'city', tags[1], 'x' = ANY (tags), extract(year FROM since) FROM a WHERE open AND since < now() → SF|SF|"y"|t|2020
+      SELECT DISTINCT origin, a.open FROM f LEFT JOIN a USING (origin) → JFK|, LAX|, SFO|true
+      SELECT to_jsonb(s), jsonb_build_object(origin, delay) FROM (SELECT origin, delay FROM f WHERE delay = 9) s → {"delay": 9, "origin": "SFO"}|{"SFO": 9}
+      SELECT origin FROM f, a → ERROR 42702
+      SELECT FROM t WHERE delay IN (SELECT delay FROM f) → ERROR 42702
+      SELECT sum(origin) FROM f → ERROR 22P02
+      SELECT count(*) FROM f WHERE origin > 1 → 0
+      UPDATE f SET delay = delay + 1, late = true WHERE delay = 9 RETURNING doc → {"late": true, "delay": 10, "origin": "SFO"}
+      INSERT INTO t SELECT delay FROM f WHERE origin = 'LAX' RETURNING * → 3
+      CREATE UNIQUE INDEX ON a (origin)
+      INSERT INTO a (origin, n) VALUES ('SFO', 2) ON CONFLICT (origin) DO UPDATE SET n = excluded.n RETURNING n, open → 2|true
+      CREATE INDEX ON f (delay); CREATE INDEX ON f (origin); INSERT INTO f (delay, origin) SELECT -n, 'o' || n FROM generate_series(1, 300) n
+      EXPLAIN SELECT * FROM f WHERE delay > 50 ∋ f_delay_idx
+      EXPLAIN SELECT * FROM f WHERE delay IN (1, 2.5) ∋ f_delay_idx
+      EXPLAIN SELECT * FROM f WHERE origin IN ('SFO', 'LAX') ∋ f_origin_idx
+      CREATE VIEW v AS SELECT origin FROM f WHERE delay > 50; CREATE TABLE c AS SELECT delay FROM f, v WHERE f.origin = v.origin; TABLE c → 10, 100
+      SELECT pg_get_viewdef('v') ∋ (f.delay > 50)`,
+      async ({ open }) => {
+        const { rows } = await new TestSql(open).outcome(
+          'SELECT delay FROM f WHERE delay > $1 AND origin = $2',
+          ['20', 'SFO'],
+        );
+        expect(rows).toEqual([['100']]);
+      },
+    ));
+
+  test('one transaction declares every model', () =>
+    run(
+      `
+      BEGIN; CREATE TABLE p () USING document; CREATE TABLE e () USING edge WITH (graphs = 'gone: p -> p'); ROLLBACK
+      SELECT * FROM traverse('gone', 'p/1') → ERROR 42P01
+      BEGIN
+      CREATE TABLE people (name text NOT NULL) USING document
+      CREATE TABLE knows () USING edge WITH (graphs = 'social: people -> people')
+      CREATE TABLE follows (_from text, _to text, since date, PRIMARY KEY (_from, _to)) WITH (graphs = 'social: people -> people')
+      CREATE TABLE cpu () USING timeseries WITH (retention = '90 days')
+      CREATE TABLE notes (embedding vector(2)) USING vector WITH (metric = l2)
+      CREATE INDEX ON people USING ttl (seen) WITH (expire_after = '1 hour')
+      INSERT INTO people (_key, name) VALUES ('a', 'Ada'), ('b', 'Bob'), ('c', 'Cy')
+      INSERT INTO knows (_from, _to) VALUES ('people/a', 'people/b'); INSERT INTO follows VALUES ('people/b', 'people/c')
+      COMMIT
+      SELECT vertex->>'name' FROM traverse('social', 'people/a', 1, 2) → Bob, Cy
+      INSERT INTO people (age) VALUES (1) → ERROR 23514
+      INSERT INTO follows VALUES ('people/b', 'people/c') → ERROR 23505
+      ALTER TABLE follows ADD note text; ALTER TABLE cpu SET (retention = '1 day')
+      ALTER TABLE follows DROP _to → ERROR 0A000
+      SELECT amname, reloptions FROM pg_class JOIN pg_am a ON a.oid = relam WHERE relname IN ('cpu', 'notes') → timeseries|{retention=P1D}, vector|{metric=l2}
+      SELECT pg_get_indexdef('people_seen_idx'::regclass) ∋ WITH (expire_after='3600 seconds')
+      CREATE TABLE x () USING edge WITH (graphs = 'g: people -> nobody') → ERROR 42P01
+      CREATE TABLE x () USING document WITH (graphs = 'g: people -> people') → ERROR 22023
+      CREATE TABLE x (n int DEFAULT 1) USING document → ERROR 0A000
+      CREATE TABLE x (_from text) → ERROR 42P16
+      CREATE INDEX ON people USING ttl (seen) → ERROR 42P17
+      CREATE SCHEMA s; CREATE TABLE s.d () USING document; CREATE INDEX ON s.d (n); INSERT INTO s.d (n) VALUES (1) RETURNING n → 1`,
+      async (source) => {
+        const restored = await restoreBackup(source.env, await takeBackup(source), { shards: 1 });
+        await check(
+          restored,
+          `
+          ALTER TABLE follows RESET (graphs); SELECT vertex->>'name' FROM traverse('social', 'people/a', 1, 2) → Bob
+          DROP TABLE knows; SELECT * FROM traverse('social', 'people/a') → ERROR 42P01`,
+        );
+        await restored.open.close();
+      },
+    ));
+
+  test('a table with two foreign keys is a graph', () =>
+    run(`
+      CREATE TABLE users (id int PRIMARY KEY); CREATE TABLE pages (url text PRIMARY KEY)
+      CREATE TABLE marks (who int REFERENCES users, page text REFERENCES pages)
+      INSERT INTO users VALUES (1), (2), (3); INSERT INTO pages VALUES ('a'), ('~b')
+      INSERT INTO marks VALUES (1, 'a'), (1, '~b'), (1, NULL), (2, 'a'), (3, '~b')
+      SELECT vertex->>'url' FROM traverse('marks', 'users/1') → a, ~b
+      SELECT vertex->>'id' FROM traverse('marks', 'users/1', 2, 2, 'any') → 2, 3
+      SELECT max(depth) FROM shortest_path('marks', 'users/2', 'users/3', 'any') → 4
+      SELECT count(*) FROM traverse('marks', 'pages/1') → 0`));
+
+  test('the functions of PostGIS', () =>
+    run(`
+      CREATE EXTENSION postgis; CREATE TABLE p (name text, at geography(Point, 4326)); CREATE INDEX ON p USING gist (at)
+      INSERT INTO p VALUES ('a', 'POINT(0 0)'), ('b', ST_MakePoint(1, 0)), ('none', NULL)
+      INSERT INTO p SELECT 'far', ST_Point(n / 10.0, 50, 4326) FROM generate_series(1, 300) n
+      SELECT at, ST_AsText(at), ST_X(at::geometry), ST_AsGeoJSON(at) FROM p WHERE name = 'b' → 0101000020E6100000000000000000F03F0000000000000000|POINT(1 0)|1|{"type":"Point","coordinates":[1,0]}
+      SELECT round(ST_Distance(at, 'POINT(0 0)')), round(at <-> 'POINT(0 0)') FROM p WHERE name IN ('b', 'none') → 111319|111195, |
+      SELECT name FROM p WHERE ST_DWithin(at, ST_MakePoint(0, 0), 111300) → a
+      SELECT name FROM p WHERE ST_DWithin(at, ST_MakePoint(0, 0), 111300, false) → a, b
+      SELECT name FROM p WHERE name <> 'far' AND NOT ST_Intersects(at, ST_MakeEnvelope(0.5, -1, 2, 1, 4326)) → a
+      EXPLAIN SELECT name FROM p WHERE ST_DWithin(at, ST_MakePoint(0, 0), 100) ∋ p_at_idx
+      EXPLAIN SELECT name FROM p ORDER BY at <-> ST_MakePoint(2, 0) LIMIT 1 ∋ p_at_idx
+      SELECT name FROM p ORDER BY at <-> ST_MakePoint(2, 0) LIMIT 1 → b
+      SELECT ST_AsText('MULTIPOLYGON (((0 0, 1 0, 1 1, 0 0)))'::geometry::text::geometry) → MULTIPOLYGON(((0 0,1 0,1 1,0 0)))
+      CREATE TABLE d () USING document; CREATE INDEX ON d USING gist (place); INSERT INTO d (name, place) SELECT * FROM p
+      SELECT name, ST_AsText(place) FROM d WHERE ST_DWithin(place, ST_MakePoint(1, 0), 5) → b|POINT(1 0)
+      EXPLAIN SELECT name FROM d WHERE ST_DWithin(place, ST_MakePoint(1, 0), 5) ∋ d_place_idx
+      SELECT ST_Distance(ST_MakePoint(0, 0), ST_MakePoint(1, 1)) → ERROR 0A000
+      SELECT 'SRID=3857;POINT(1 1)'::geometry → ERROR 0A000
+      SELECT ST_MakePoint(0, 91) → ERROR 22023
+      SELECT 'POINT(1 1))'::geometry → ERROR 22P02
+      INSERT INTO p VALUES ('line', 'LINESTRING(0 0, 1 1)') → ERROR 22023`));
+
+  test('the functions of TimescaleDB', () => {
+    const hour = "extract(hour FROM time_bucket_gapfill('1 hour', time))";
+    const hours = "FROM m WHERE time >= '2026-01-01' AND time < '2026-01-01 05:00'";
+    const bucket = "GROUP BY time_bucket_gapfill('1 hour', time)";
+    return run(`
+      CREATE TABLE m () USING timeseries
+      INSERT INTO m (time, value, host) VALUES ('2026-01-01 01:10', 4, 'a'), ('2026-01-01 01:20', 2, 'a'), ('2026-01-01 03:00', 9, 'a'), ('2026-01-01 04:00', 1, 'b')
+      SELECT host, first(value, time), last(value, time), last(nullif(value, 9), time) FROM m GROUP BY host → a|4|9|, b|1|1|1
+      SELECT ${hour}, count(*), locf(avg(value)), interpolate(avg(value)) ${hours} AND host = 'a' ${bucket} → 0|||, 1|2|3|3, 2||3|6, 3|1|9|9, 4||9|
+      SELECT host, ${hour}, locf(max(value)) ${hours} AND time >= '2026-01-01 03:00' ${bucket}, host → a|3|9, a|4|9, b|3|, b|4|1
+      SELECT ${hour}, count(*) ${hours} AND host = 'c' ${bucket} → 0|, 1|, 2|, 3|, 4|
+      SELECT time_bucket_gapfill('1 day', time::date, '2026-01-03', '2026-01-04') AS day, locf(sum(value)) FROM m GROUP BY day ORDER BY day DESC LIMIT 5 → 2026-01-01|16, 2026-01-03|16
+      SELECT count(*) FROM m ${bucket} → ERROR 22023
+      SELECT locf(value) FROM m → ERROR 42803`);
+  });
+});

@@ -1,0 +1,230 @@
+/**
+ * PostGIS's geography and geometry, in two dimensions and with the SRID 4326. A value is a GeoJSON object, as in AQL.
+ * The text form is hexadecimal EWKB. WKT, EWKT and GeoJSON are accepted too.
+ */
+import { isArray, isObject, objectFrom, type Value } from '@themisdb/base';
+import { budgetOf, elementUnits, utcContext } from '../budget.ts';
+import type { SqlContext, SqlType } from '../contract.ts';
+import { unsupported } from '../errors.ts';
+import { decimalToNumber } from './decimal.ts';
+import {
+  defineType,
+  invalidBinary,
+  invalidInput,
+  invalidParameter,
+  viewOf,
+  written,
+} from './define.ts';
+import { numberSyntax } from './floats.ts';
+import { decimalOf, parseDocument } from './json.ts';
+import { bytea } from './strings.ts';
+
+type List = readonly Value[];
+export type Shape = { readonly type: string; readonly coordinates: List };
+
+/** By their numbers in WKB, which also serve as type modifiers. */
+export const shapeKinds: readonly string[] = [
+  'Geometry',
+  'Point',
+  'LineString',
+  'Polygon',
+  'MultiPoint',
+  'MultiLineString',
+  'MultiPolygon',
+];
+const [point, line, polygon, multiPoint] = [1, 2, 3, 4];
+/** Stands for a ring of a polygon, which has no number in WKB. */
+const ring = -1;
+const hasSrid = 0x20000000;
+export const wgs84 = 4326;
+
+function partOf(kind: number): number {
+  return kind >= multiPoint ? kind - 3 : kind === polygon ? ring : point;
+}
+
+export function mustBeWgs84(srid: number = wgs84): void {
+  if (srid !== wgs84 && srid !== 0)
+    throw unsupported(
+      `the SRID ${srid}`,
+      'Transform the coordinates to longitude and latitude, whose SRID is 4326.',
+    );
+}
+
+function mustBeKind(kind: number): number {
+  if (kind > 0 && kind < shapeKinds.length) return kind;
+  throw unsupported(
+    'this kind of shape',
+    `Use one of ${shapeKinds.slice(1).join(', ')}, in two dimensions and not empty.`,
+  );
+}
+
+/** Validates a GeoJSON object or a pair of longitude and latitude, and leaves out its other members. */
+export function shapeOfJson(value: Value, context: SqlContext): Shape {
+  const { type, coordinates } = isObject(value) ? value : { type: 'Point', coordinates: value };
+  const budget = budgetOf(context);
+  const checked = (kind: number, items: Value | undefined): List => {
+    budget.spend(4 * elementUnits);
+    if (!isArray(items)) throw invalidParameter('the coordinates of a shape must be arrays');
+    if (kind === point) {
+      const [x, y] = items
+        .slice(0, 2)
+        .map((item) =>
+          typeof item === 'number' ? item : decimalToNumber(decimalOf(item) ?? 'NaN'),
+        );
+      if (items.length === 2 && Math.abs(x!) <= 180 && Math.abs(y!) <= 90) return [x! + 0, y! + 0];
+      throw invalidParameter(
+        `a position must be a longitude from -180 to 180 and a latitude from -90 to 90, not (${x} ${y}${items.length > 2 ? ' ...' : ''})`,
+      );
+    }
+    const parts = items.map((item) => checked(partOf(kind), item));
+    if (parts.length < (kind === ring ? 4 : kind === line ? 2 : 1))
+      throw invalidParameter('geometry requires more points');
+    if (kind === ring && parts[0]!.some((each, i) => each !== parts.at(-1)![i]))
+      throw invalidParameter('geometry contains non-closed rings');
+    return parts;
+  };
+  const kind = mustBeKind(shapeKinds.indexOf(type as string));
+  return objectFrom({ type: type!, coordinates: checked(kind, coordinates) }) as Shape;
+}
+
+export function shapeText({ type, coordinates }: Shape): string {
+  const text = (items: List): string =>
+    isArray(items[0])
+      ? `(${items.map((item) => text(item as List)).join(',')})`
+      : (items as number[]).join(' ');
+  return (
+    type.toUpperCase() +
+    text(
+      type === 'Point'
+        ? [coordinates]
+        : type === 'MultiPoint'
+          ? coordinates.map((each) => [each])
+          : coordinates,
+    )
+  );
+}
+
+function parseWkt(text: string, context: SqlContext): Shape {
+  const [, srid = '0', name, body] = /^(?:SRID=(\d+);)?([a-z ]+)(\(.*\))?$/is.exec(text) ?? [];
+  if (name === undefined || (body === undefined && !/EMPTY$/i.test(name)))
+    throw invalidInput('geometry', text);
+  mustBeWgs84(Number(srid));
+  const kind = mustBeKind(
+    shapeKinds.findIndex((each) => each.toUpperCase() === name.trim().toUpperCase()),
+  );
+  const tokens = body!.match(/[(),]|[^(),\s]+/g)!.reverse();
+  const accept = (token: string): boolean => tokens.at(-1) === token && tokens.pop() === token;
+  const read = (own: number): List => {
+    const isEnclosed = accept('(');
+    const items: Value[] = [];
+    if (own === point)
+      while (numberSyntax.test(tokens.at(-1) ?? '')) items.push(Number(tokens.pop()));
+    else
+      do items.push(read(partOf(own)));
+      while (accept(','));
+    if (isEnclosed ? !accept(')') : own !== point) throw invalidInput('geometry', text);
+    return items;
+  };
+  const coordinates = read(kind);
+  if (tokens.length > 0) throw invalidInput('geometry', text);
+  return shapeOfJson(objectFrom({ type: shapeKinds[kind]!, coordinates }), context);
+}
+
+function parseWkb(bytes: Uint8Array, context: SqlContext = utcContext): Shape {
+  budgetOf(context).spend(4 * bytes.length);
+  const view = viewOf(bytes);
+  let [at, isLittle] = [0, true];
+  const take = (length: number): number => {
+    if ((at += length) > bytes.length) throw invalidBinary();
+    return at - length;
+  };
+  const integer = (): number => view.getUint32(take(4), isLittle);
+  const header = (): number => {
+    isLittle = bytes[take(1)] === 1;
+    const flags = integer();
+    if (flags & hasSrid) mustBeWgs84(integer());
+    return mustBeKind(flags & ~hasSrid);
+  };
+  const read = (kind: number): List => {
+    if (kind === point)
+      return [view.getFloat64(take(8), isLittle), view.getFloat64(take(8), isLittle)];
+    const parts: List[] = [];
+    for (let left = integer(); left > 0; left--) {
+      if (kind >= multiPoint && header() !== partOf(kind)) throw invalidBinary();
+      parts.push(read(partOf(kind)));
+    }
+    return parts;
+  };
+  const kind = header();
+  const coordinates = read(kind);
+  if (at < bytes.length) throw invalidBinary();
+  return shapeOfJson(objectFrom({ type: shapeKinds[kind]!, coordinates }), context);
+}
+
+/** WKB, or with the SRID, EWKB. */
+export function shapeBytes({ type, coordinates }: Shape, withSrid: boolean): Uint8Array {
+  const fields: (readonly [length: 1 | 4 | 8, value: number])[] = [];
+  const add = (kind: number, items: List): void => {
+    if (kind === point) return void fields.push([8, items[0] as number], [8, items[1] as number]);
+    fields.push([4, items.length]);
+    for (const item of items) {
+      if (kind >= multiPoint) fields.push([1, 1], [4, partOf(kind)]);
+      add(partOf(kind), item as List);
+    }
+  };
+  const kind = shapeKinds.indexOf(type);
+  fields.push([1, 1], [4, withSrid ? kind | hasSrid : kind]);
+  if (withSrid) fields.push([4, wgs84]);
+  add(kind, coordinates);
+  return written(
+    fields.reduce((sum, [length]) => sum + length, 0),
+    (view) => {
+      let at = 0;
+      for (const [length, value] of fields) {
+        if (length === 8) view.setFloat64(at, value, true);
+        else if (length === 4) view.setUint32(at, value, true);
+        else view.setUint8(at, value);
+        at += length;
+      }
+    },
+  );
+}
+
+function spatialType(name: string, oid: number): SqlType {
+  return defineType<Shape>({
+    oid,
+    name,
+    category: 'U',
+    extension: 'postgis',
+    input(given, context) {
+      budgetOf(context).spend(8 * given.length);
+      const text = given.trim();
+      if (text.startsWith('{')) return shapeOfJson(parseDocument(text, context), context);
+      const isHex = text.startsWith('0') && text.length % 2 === 0 && !/[^\da-f]/i.test(text);
+      return isHex ? parseWkb(bytea.send(text.toLowerCase()), context) : parseWkt(text, context);
+    },
+    output: (shape, context) =>
+      (bytea.receive(shapeBytes(shapeOfJson(shape, context), true)) as string).toUpperCase(),
+    receive: (bytes) => parseWkb(bytes),
+    send: (shape) => shapeBytes(shape, true),
+    applyModifier(shape, kind) {
+      if (kind === 0 || shape.type === shapeKinds[kind]) return shape;
+      throw invalidParameter(
+        `Geometry type (${shape.type}) does not match column type (${shapeKinds[kind]})`,
+      );
+    },
+  });
+}
+
+export const geometry: SqlType = spatialType('geometry', 9006);
+export const geography: SqlType = spatialType('geography', 9008);
+
+export function isSpatial(type: SqlType): boolean {
+  return type === geometry || type === geography;
+}
+
+/** Encodes the arguments of `geography(Point, 4326)`. */
+export function spatialModifier(kind: number, srid: number | undefined): number {
+  mustBeWgs84(srid);
+  return kind === 0 ? kind : mustBeKind(kind);
+}

@@ -5,6 +5,7 @@ import {
   afterConflict,
   mustBeTruncatable,
   runSchemaChange,
+  LeasedSequences,
   runTransaction,
   type AdvisoryLocks,
   type AlterableSpec,
@@ -121,6 +122,7 @@ const backOffMs = { min: 20, max: 500 };
  */
 export class Coordinator implements Store, ChangeFeed {
   readonly fragments: Fragments;
+  readonly sequences: LeasedSequences;
   readonly #options: CoordinatorOptions;
   readonly #shards: Map<number, Shard>;
   readonly #replicas = new Map<number, ShardStore>();
@@ -153,6 +155,7 @@ export class Coordinator implements Store, ChangeFeed {
     const snapshots = (this.#snapshots = new SnapshotProvider({ env, shards, map }));
     const twoPhaseCommit = (this.#twoPhaseCommit = new TwoPhaseCommit({ env, shards }));
     this.#options = options;
+    this.sequences = new LeasedSequences(this, env.clock);
     this.#viewDeps = {
       env,
       shards,
@@ -617,7 +620,7 @@ export class Coordinator implements Store, ChangeFeed {
       keys,
       limits,
       clock,
-
+      sequences: this.sequences,
       retryPriority,
       keyMaker,
       arena,

@@ -1,6 +1,7 @@
 import type { EncryptedSearch } from './encrypted-value.ts';
 import type { TextPosition, Value, ValueObject } from '@themisdb/base';
 import type { Model } from './names.ts';
+import type { SqlColumnBody } from './sql.ts';
 
 // The request and response bodies of the HTTP API. Envelope members use snake_case. Declarations (of
 // collections and indexes), query options and statistics keep ArangoDB's camelCase names. Version
@@ -292,6 +293,8 @@ export interface ColumnBody {
   readonly defaultExpression?: string;
   /** An AQL expression that computes the value from other columns at every write, such as `price * quantity`. */
   readonly generated?: string;
+  /** In a response, for a column that SQL has declared. Its expressions are then in SQL. */
+  readonly sql?: SqlColumnBody;
 }
 
 type Removable = 'precision' | 'scale' | 'defaultExpression' | 'generated';
@@ -323,8 +326,8 @@ export interface CollectionBody extends CollectionSpecBody {
   /** An estimate. GET /collections/{name}?count=exact returns the exact count. */
   readonly count: number;
   readonly schemaVersion: number;
-  /** The schema and the name, if SQL has created the collection. */
-  readonly sqlName?: readonly string[];
+  /** Set if SQL has defined it. `kind` is `table`, `view` or `materialized view`. */
+  readonly sql?: { readonly kind: string; readonly schema: string; readonly name: string };
 }
 
 /** A named graph: edge collections that belong together, each with the collections it connects. */

@@ -36,3 +36,14 @@ const sqlStart = new RegExp(
 export function looksLikeSql(text: string): boolean {
   return sqlStart.test(text.slice(0, 2_000));
 }
+
+export interface SqlColumnBody {
+  /** `pg_type.typname`, such as `int4` or `_text`. */
+  readonly type: string;
+  /** Such as `numeric(6,2)`. */
+  readonly declaredType?: string | undefined;
+  /** The default or the generation expression. */
+  readonly expression?: string | undefined;
+  readonly identity?: 'always' | 'by default' | undefined;
+  readonly enum?: { readonly labels: readonly string[] } | undefined;
+}

@@ -15,6 +15,7 @@ import { positionAt, type Span } from '@themisdb/aql';
 import { indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type { FragmentOutput, FragmentSources, Store, Transaction } from '@themisdb/storage';
+import { loadSqlParser } from '@themisdb/sql';
 import { ActiveQuery } from './active-query.ts';
 import { writeInBatches } from './batched-write.ts';
 import type { Fragment } from './exec/fragment.ts';
@@ -295,6 +296,11 @@ class Engine implements QueryEngine {
         ? undefined
         : this.#scheduler.next().then(() => void (sliceEndMs = clock.monotonicMs() + planSliceMs));
     try {
+      const loading = this.#planner.loadParserFor(
+        request,
+        this.#options.loadSqlParser ?? loadSqlParser,
+      );
+      if (loading !== undefined) await loading;
       const loaded: Sample[] = [];
       for (let round = 0; ; round++) {
         const prepared = await this.#withPauses(

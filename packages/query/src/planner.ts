@@ -1,11 +1,12 @@
 import { LRUCache } from 'lru-cache';
 import { equalValues, isArray, typeRank, type Clock, type Value } from '@themisdb/base';
 import { parse, type Query } from '@themisdb/aql';
-import type { PlannedIndexKind } from '@themisdb/models';
+import { sqlKindOf, type PlannedIndexKind } from '@themisdb/models';
 import { stringifyJson, type QueryAdvice } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, Store } from '@themisdb/storage';
+import type { SqlParser } from '@themisdb/sql';
 import { lowerPlan, type Program } from './exec/lower.ts';
-import { engineValue } from './params.ts';
+import { engineValue } from './runtime/params.ts';
 import type { SyntaxTreeCache } from './parsed-query.ts';
 import { catalogKey } from './results/catalog-key.ts';
 import { bindQuery } from './aql/bind.ts';
@@ -27,6 +28,7 @@ import {
 } from './optimizer/statistics/samples.ts';
 import type { BoundPlan, QueryLimits, QueryRequest } from './contract/query-engine.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
+import { viewBinder } from './sql/view-in-aql.ts';
 
 /** A compiled query together with its parameter values. */
 export interface Prepared {
@@ -104,6 +106,7 @@ export class Planner {
     { readonly normalized: Pipeline; indexes?: readonly QueryAdvice[] }
   >();
   #generation = 0;
+  #sqlParser: SqlParser | undefined;
   #last: { text: string; namespace: string; variant: string | undefined; key: string } | undefined;
 
   constructor(
@@ -133,6 +136,22 @@ export class Planner {
       estimateSearch: (index, query) => store.estimateSearch(index, query),
       listLength: () => undefined,
     };
+  }
+
+  /** Loads the parser of SQL if a query in AQL could read a view. */
+  loadParserFor(
+    { sql, namespace }: QueryRequest,
+    load: () => Promise<SqlParser>,
+  ): Promise<void> | undefined {
+    if ((sql ?? this.#sqlParser) !== undefined) return undefined;
+    if (
+      !this.#store
+        .catalog()
+        .collections(namespace)
+        .some((each) => sqlKindOf(each) === 'view')
+    )
+      return undefined;
+    return load().then((parser) => void (this.#sqlParser = parser));
   }
 
   /** Returns a cached plan for this request, if one is still valid. */
@@ -261,7 +280,7 @@ export class Planner {
     const { options } = request;
     const bound =
       request.sql?.bind(catalog, request.joinsSubqueries === true) ??
-      (yield* bindAql(ast, catalog, request, params));
+      (yield* bindAql(ast, catalog, request, params, this.#sqlParser));
     const { literals: found } = bound;
     const unsampled = new Map<CollectionInfo, SampleScope>();
     const literals = found.size === 0 ? undefined : Object.fromEntries(found);
@@ -373,11 +392,18 @@ function* bindAql(
   catalog: Catalog,
   { text, namespace }: QueryRequest,
   params: Params,
+  parser: SqlParser | undefined,
 ): Generator<void, BoundPlan, void> {
   checkSize(ast, text);
   checkCopies(ast, text);
   yield;
-  const { plan, context } = bindQuery(ast, { text, namespace, catalog, params });
+  const { plan, context } = bindQuery(ast, {
+    text,
+    namespace,
+    catalog,
+    params,
+    bindView: parser && viewBinder(parser),
+  });
   const { literals, structuralParams, runtimeParams } = context;
   const warn: BoundPlan['warn'] = (code, message) => context.warn(code, message);
   return { plan, literals, structuralParams, runtimeParams, id: () => context.id(), warn };

@@ -86,3 +86,66 @@ test('an UPDATE can repeat the value of a shard key, but not change it', () =>
     expect(await sql.query('UPDATE t SET tenant = 1, id = 2')).toBe('UPDATE 1');
     expect(await sql.query('UPDATE t SET tenant = 2')).toBe('ERROR 42P10');
   }));
+
+test.each([1, 3])(
+  'every writer draws serial values from the same sequence, on %i shards',
+  (shards) =>
+    withDatabase({ shards, limits: { bulkBytesMin: 0 } }, async ({ open, database }) => {
+      const sql = new TestConnection(open);
+      await sql.must(`CREATE SCHEMA s; CREATE SEQUENCE s."Q" START 100;
+      CREATE TABLE t (id serial PRIMARY KEY, i int GENERATED ALWAYS AS IDENTITY, q int DEFAULT nextval('s."Q"'), x text);
+      INSERT INTO t (x) VALUES ('sql')`);
+      const table = database.collection('t');
+      await table.insert({ x: 'one' });
+      await table.insertMany([{ x: 'many' }]);
+      await database.query('INSERT {x: "aql"} INTO t').all();
+      await table.put('-7', { x: 'new' });
+      await table.put('2', { x: 'put' });
+      expect(await sql.must('TABLE t')).toBe(
+        '-7|5|104|new, 1|1|100|sql, 2|2|101|put, 3|3|102|many, 4|4|103|aql',
+      );
+      await database.query('FOR n IN 1..50 INSERT {} INTO t').all();
+      expect(await sql.must('INSERT INTO t DEFAULT VALUES RETURNING id')).toBe('55');
+
+      expect(database.collections().map(({ name }) => name)).toEqual(['t']);
+      for (const write of [
+        () => database.query('REMOVE "state" IN t_id_seq').all(),
+        () => database.collection('t_id_seq').delete('state'),
+      ])
+        await expect(write()).rejects.toThrow('t_id_seq is a sequence');
+    }),
+);
+
+test('AQL reads views and schemas, and knows enums and json', () =>
+  withDatabase({ shards: 3 }, async ({ open, database }) => {
+    await new TestConnection(open)
+      .must(`CREATE SCHEMA shop; CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy');
+      CREATE TABLE shop.t (m mood, js json, n numeric(4, 2));
+      INSERT INTO shop.t VALUES ('happy', NULL, 0.1), ('sad', '{"a": 1}', 0.2);
+      CREATE VIEW v AS SELECT max(m), sum(n), now() > '1970-01-01' AND to_tsvector('cats') @@ 'cat' AND 'a' % 'a' AS fine FROM shop.t WHERE m <> 'ok'::mood;
+      CREATE VIEW dice AS SELECT random() FROM shop.t`);
+    const all = (text: string): Promise<unknown[]> => database.query(text).all();
+    await all('INSERT {m: "ok", js: {a: 2}} INTO `shop-t`');
+    expect(await all('FOR r IN shop.t SORT r.m RETURN CONCAT(r.m, r.js.a)')).toEqual([
+      'sad1',
+      'ok2',
+      'happy',
+    ]);
+    expect(await all('FOR r IN shop.t FILTER r.m > "sad" COLLECT m = r.m RETURN m')).toEqual([
+      'ok',
+      'happy',
+    ]);
+    expect(
+      await all(
+        'FOR r IN shop.t COLLECT AGGREGATE a = MIN(r.m), b = SORTED_UNIQUE(r.m) RETURN [a, b, MAX(b)]',
+      ),
+    ).toEqual([['sad', ['sad', 'ok', 'happy'], 'happy']]);
+    expect(await all('FOR a IN v FOR b IN v FILTER a.sum == 0.3 RETURN b')).toEqual([
+      { max: 'happy', sum: '0.30', fine: true },
+    ]);
+    const roll = (): Promise<unknown[]> =>
+      database.query('FOR r IN dice RETURN r', {}, { cache: true }).all();
+    expect(await roll()).not.toEqual(await roll());
+    await expect(all('FOR r IN mood RETURN r')).rejects.toThrow('mood is a type');
+    await expect(all('RETURN LENGTH(v)')).rejects.toThrow('v is a view');
+  }));

@@ -107,3 +107,12 @@ export type * from './contract/columns.ts';
 export { decodeVectors, encodeVectors } from './mvcc/columns/vector-codec.ts';
 export { inSchemaTransaction, runSchemaChange } from './transaction/run-schema-change.ts';
 export { OffendingRow } from './transaction/value-taken.ts';
+export type * from './contract/sequences.ts';
+export {
+  drawValues,
+  incrementOf,
+  LeasedSequences,
+  overwriteSequence,
+  readSequence,
+  type SequenceState,
+} from './transaction/sequences.ts';

@@ -113,6 +113,32 @@ test('a dump of PostgreSQL loads, and its dump from ThemisDB loads into PostgreS
   expect(found).toEqual(expected);
 });
 
+test('a dump recreates every data model', async ({ skip }) => {
+  skip(postgres === undefined, 'PostgreSQL is not installed');
+  const names = ['models', 'models_copy'];
+  const [original, copy] = await Promise.all(names.map((name) => createDatabase(server, name)));
+  await run(`${psql} -f models.sql $DATABASE_URL`, original!);
+  await run(`pg_dump ${original} | ${psql} $DATABASE_URL`, copy!);
+  const state = async (url: string, namespace: string): Promise<unknown[]> => {
+    const declared = ['collections', 'graphs'].map(async (path): Promise<unknown> => {
+      const response = await fetch(`${server.url}/${path}`, {
+        headers: { 'x-themis-namespace': namespace },
+      });
+      return JSON.parse(await response.text(), (name, value: unknown) => {
+        if (name === 'indexes') return new Set(value as unknown[]);
+        return /^(id|namespace|schemaVersion|count|entries|selectivity|inMemory)$/.test(name)
+          ? undefined
+          : value;
+      });
+    });
+    const dump = (await run('pg_dump $DATABASE_URL', url)).replace(/^\\(un)?restrict .*/gm, '');
+    return [dump.split('\n').sort(), ...(await Promise.all(declared))];
+  };
+  const expected = await state(original!, names[0]!);
+  expect(expected[2]).toMatchObject({ graphs: [{ name: 'social' }] });
+  expect(await state(copy!, names[1]!)).toEqual(expected);
+});
+
 test.for(['PostgreSQL', 'ThemisDB'])(
   'the example with Drizzle migrates and passes its tests on %s',
   needs('full effort', runsAll),

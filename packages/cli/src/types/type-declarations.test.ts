@@ -82,3 +82,14 @@ export interface Collections {
 }
 `);
 });
+
+test('a table has the types of SQL, and a separate type for inserts', () => {
+  const columns = [
+    { name: 'id', type: 'int', notNull: true, sql: { type: 'int4', identity: 'always' } },
+    { name: 'v', type: 'array', notNull: true, sql: { type: 'vector' } },
+    { name: 'm', type: 'string', sql: { type: 'mood', enum: { labels: ['sad', 'ok'] } } },
+  ];
+  const text = typeDeclarations([{ name: 'users', columns } as unknown as CollectionBody]);
+  expect(text).toContain('id: number;\n  v: number[];\n  m?: "sad" | "ok" | null;');
+  expect(text).toContain('users: Omit<Users, "id"> & Partial<Users>;');
+});

@@ -11,13 +11,23 @@ export function typeDeclarations(collections: readonly CollectionBody[]): string
     (each) => `export type ${names.get(each.name)} = ${typeOf(each)};\n`,
   );
   const members = [...names].map(([name, type]) => `  ${memberName(name)}: ${type};\n`);
+  const inserts = collections.flatMap(({ name, columns = [] }) => {
+    const filled = columns
+      .filter(isFilledIn)
+      .map((column) => JSON.stringify(column.name))
+      .join(' | ');
+    const type = names.get(name)!;
+    return filled === ''
+      ? []
+      : `  ${memberName(name)}: Omit<${type}, ${filled}> & Partial<${type}>;\n`;
+  });
   return `// Made by \`themisdb types\`. Whole numbers beyond 2^53 - 1 are read as bigint.
 
 ${types.join('\n')}
 /** The documents of each collection. */
 export interface Collections {
 ${members.join('')}}
-`;
+${inserts.length === 0 ? '' : `\n/** The rows to insert, which can lack the columns that the database fills in. */\nexport interface Inserts {\n${inserts.join('')}}\n`}`;
 }
 
 function typeOf({ type, columns, schema }: CollectionBody): string {
@@ -39,8 +49,31 @@ function typeOf({ type, columns, schema }: CollectionBody): string {
 
 function memberOf(column: ColumnBody): Member {
   const { name, type, notNull = false } = column;
-  const known = isWideDecimal(column) ? 'string' : (typeOfColumn[type] ?? 'unknown');
+  const known = isWideDecimal(column)
+    ? 'string'
+    : (typeInSql(column) ?? typeOfColumn[type] ?? 'unknown');
   return { name, type: notNull ? known : `${known} | null`, isRequired: notNull };
+}
+
+function isFilledIn({ default: preset, defaultExpression, generated, sql }: ColumnBody): boolean {
+  return (
+    (preset ?? defaultExpression ?? generated ?? sql?.expression ?? sql?.identity) !== undefined
+  );
+}
+
+/** The type of a column whose SQL type says more than its stored type. */
+function typeInSql({ sql, type }: ColumnBody): string | undefined {
+  if (sql === undefined) return undefined;
+  if (sql.type === 'vector') return 'number[]';
+  const element =
+    sql.enum?.labels.map((label) => JSON.stringify(label)).join(' | ') ??
+    (/^_?(int[24]|float[48])$/.test(sql.type)
+      ? 'number'
+      : /^_(text|varchar|uuid)$/.test(sql.type)
+        ? 'string'
+        : undefined);
+  if (!element) return undefined;
+  return type === 'array' ? `(${element} | null)[]` : element;
 }
 
 const typeOfColumn: Readonly<Record<string, string>> = {

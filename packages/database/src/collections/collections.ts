@@ -1,5 +1,5 @@
 import { hasCode, objectFrom, suggest, type ValueObject } from '@themisdb/base';
-import { databaseEntryName, isTemporary, mustNotBeMaterialized } from '@themisdb/models';
+import { isListed, mustHoldEntities, mustNotBeMaterialized } from '@themisdb/models';
 import { collectionUuidNamespace, parseUrn, themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
@@ -18,7 +18,7 @@ import { tokenKeysOf } from '../encryption/keyrings.ts';
 import { rewriteStale } from '../encryption/rewrite-stale.ts';
 import { Session } from '../session/session.ts';
 import { checkIndexFields } from '../lookup/check-expressions.ts';
-import { mustCollection } from '../lookup/must-collection.ts';
+import { mustCatalogEntry, mustCollection } from '../lookup/must-collection.ts';
 import { mustIndex } from '../lookup/must-index.ts';
 import { checkKeyOf } from '../lookup/reference.ts';
 import { Alteration } from './alter-collection.ts';
@@ -51,11 +51,9 @@ export class Collections {
     this.#session = session;
   }
 
-  /** All collections except the temporary tables of SQL and the entry of the database, sorted by name. */
+  /** The collections, tables and views, sorted by name. */
   list(): readonly CollectionInfo[] {
-    const all = this.#session.catalog
-      .collections(this.#session.namespace)
-      .filter(({ name }) => !isTemporary(name) && name !== databaseEntryName);
+    const all = this.#session.catalog.collections(this.#session.namespace).filter(isListed);
     return all.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
@@ -66,7 +64,7 @@ export class Collections {
       throw themisError('PERMISSION_DENIED', {
         message: `"${name}" is a temporary table, which only its SQL session can use`,
       });
-    return mustCollection(this.#session.catalog, this.#session.namespace, name);
+    return mustCatalogEntry(this.#session.catalog, this.#session.namespace, name);
   }
 
   /** Returns the exact number of entities. */
@@ -185,7 +183,7 @@ export class Collections {
     await this.#inTransaction((own, schema) => {
       const collection = own.get(name);
       if (this.#handlesDependents) {
-        mustNotBeMaterialized(collection);
+        mustNotBeMaterialized(mustHoldEntities(collection));
         mustBeTruncatable(schema.catalog(), collection);
       }
       return schema.truncateCollection(collection);

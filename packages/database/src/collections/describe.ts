@@ -6,9 +6,12 @@ import {
   vectorSpecOf,
   type Catalog,
   type CollectionInfo,
+  type ColumnSpec,
   type IndexInfo,
   type Store,
 } from '@themisdb/storage';
+import { sqlColumnType, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import { formatType } from '@themisdb/sql';
 
 /**
  * The API representation of a collection: its declaration, its indexes, and an approximate count of its
@@ -34,7 +37,14 @@ export function describeCollection(
     model,
     type,
     ...(schema === undefined ? {} : { schema }),
-    ...(columns === undefined ? {} : { columns }),
+    ...(columns === undefined ? {} : { columns: columns.map(describeColumn) }),
+    ...(collection.sql && {
+      sql: {
+        kind: sqlKindOf(collection),
+        schema: sqlSchemaOf(collection),
+        name: sqlNameOf(collection),
+      },
+    }),
     ...(foreignKeys === undefined ? {} : { foreignKeys }),
     ...(vector === undefined ? {} : { vector }),
     ...(retention === undefined ? {} : { retention }),
@@ -46,6 +56,20 @@ export function describeCollection(
     schemaVersion: publicVersionOf(collection),
     ...(collection.sql && { sqlName: [sqlSchemaOf(collection), sqlNameOf(collection)] }),
   } as CollectionBody;
+}
+
+/** A column that SQL has declared shows its expressions as they were written, and not as they were compiled. */
+function describeColumn(column: ColumnSpec): object {
+  const { sql, generated, defaultExpression } = column;
+  if (sql === undefined) return column;
+  const { type, typmod } = sqlColumnType(column);
+  const shown = (compiled: string): string => sql.expression ?? compiled;
+  return {
+    ...column,
+    ...(generated && { generated: shown(generated) }),
+    ...(defaultExpression && { defaultExpression: shown(defaultExpression) }),
+    sql: { ...sql, declaredType: formatType(type, typmod) },
+  };
 }
 
 /** The API representation of an index, with the statistics the planner uses. */

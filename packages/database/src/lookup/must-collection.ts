@@ -1,6 +1,7 @@
 import { suggest } from '@themisdb/base';
 import { defaultNamespace, themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
+import { isListed, mustHoldEntities } from '@themisdb/models';
 
 /**
  * Looks up a collection by name.
@@ -8,9 +9,21 @@ import type { Catalog, CollectionInfo } from '@themisdb/storage';
  * @throws COLLECTION_NOT_FOUND, which suggests a similar name, or NAMESPACE_NOT_FOUND.
  */
 export function mustCollection(catalog: Catalog, namespace: string, name: string): CollectionInfo {
+  return mustHoldEntities(mustCatalogEntry(catalog, namespace, name));
+}
+
+/** Like `mustCollection`, but also finds the views, sequences, types and schemas of SQL. */
+export function mustCatalogEntry(
+  catalog: Catalog,
+  namespace: string,
+  name: string,
+): CollectionInfo {
   const found = catalog.find(namespace, name);
   if (found !== undefined) return found;
-  const names = catalog.collections(namespace).map((collection) => collection.name);
+  const names = catalog
+    .collections(namespace)
+    .filter(isListed)
+    .map((collection) => collection.name);
   if (names.length === 0 && namespace !== defaultNamespace) {
     const isKnown = catalog.namespaces().includes(namespace);
     if (!isKnown) throw namespaceNotFound(catalog, namespace);

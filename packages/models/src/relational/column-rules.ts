@@ -18,6 +18,7 @@ import type { CompileRowExpression, RowExpenses } from '../contract/row-expressi
 import { columnTypes, tryStored } from './column-types.ts';
 import { convertValue } from './convert-value.ts';
 import { sqlRules } from './sql-rules.ts';
+import { valueInKey } from './serial-columns.ts';
 
 const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
 
@@ -65,8 +66,12 @@ export function columnRules(
         if (column.generated !== undefined) row[name] = null;
         else if (Object.hasOwn(document, name) || isOlder)
           row[name] = stored(collection, column, attribute(document, name));
-        else if (needsSession(column)) throw sessionDefault(collection, column);
-        else
+        else if (needsSession(column)) {
+          // A replaced row keeps its value.
+          const value = before?.[name] ?? valueInKey(collection, column, document);
+          if (value === undefined) throw sessionDefault(collection, column);
+          row[name] = value;
+        } else
           row[name] = stored(
             collection,
             column,
@@ -83,7 +88,7 @@ export function columnRules(
   };
 }
 
-/** Whether only an SQL session can compute the default of a column. A statement has then supplied the value. */
+/** Whether the default of a column is not a row expression. A statement or `serialRules` has then supplied the value. */
 function needsSession({ sql }: ColumnSpec): boolean {
   return sql?.needsSession === true || sql?.identity !== undefined;
 }

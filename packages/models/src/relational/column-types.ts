@@ -1,6 +1,6 @@
 import { isArray, isNumber, isObject, withDigits, type Value } from '@themisdb/base';
-import { doubleDigits, isWideDecimal } from '@themisdb/protocol';
 import { decimals } from '@themisdb/sql';
+import { doubleDigits, isWideDecimal, stringifyJson } from '@themisdb/protocol';
 import type { ColumnSpec, ColumnType } from '@themisdb/storage';
 import { formatChecks } from '../document/formats.ts';
 import { significandOf, tryDecimal } from './decimal.ts';
@@ -79,6 +79,8 @@ export function tryStored(value: Value, column: DeclaredType): Value | undefined
     return tryStoredDecimal(value, column);
   if (column.sql !== undefined && nonFinite[column.type]?.includes(value) === true) return value;
   if (value === null) return null;
+  if (column.sql?.type === 'json' && typeof value !== 'string') return stringifyJson(value);
+  if (column.sql !== undefined && column.type === 'float' && value === '-Infinity') return false;
   const stored = columnTypes[column.type].store(value, column);
   if (stored !== undefined || column.sql === undefined || typeof value !== 'string') return stored;
   return distantYears[column.type]?.test(value) === true ? value : undefined;

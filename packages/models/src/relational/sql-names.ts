@@ -1,6 +1,6 @@
 // The names of SQL objects, and those of the collections that store them.
 
-import { defaultNamespace, isName } from '@themisdb/protocol';
+import { defaultNamespace, isName, themisError } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/storage';
 
 type Named = Pick<CollectionInfo, 'name' | 'sql'>;
@@ -69,6 +69,21 @@ export function sqlKindOf({
         : sql?.isSchema
           ? 'schema'
           : 'table';
+}
+
+/** Whether the listings outside SQL show an entry of the catalog. */
+export function isListed(collection: Named): boolean {
+  return /table|view/.test(sqlKindOf(collection)) && !isTemporary(collection.name);
+}
+
+/** @throws COLLECTION_NOT_FOUND for the objects of SQL that have no entities of their own. */
+export function mustHoldEntities(collection: CollectionInfo): CollectionInfo {
+  const kind = sqlKindOf(collection);
+  if (kind === 'table' || kind === 'materialized view') return collection;
+  throw themisError('COLLECTION_NOT_FOUND', {
+    message: `${collection.name} is a ${kind}, not a collection; ${kind === 'view' ? 'read it with FOR or SELECT' : 'use it in SQL'}`,
+    details: { collection: collection.name },
+  });
 }
 
 /** Returns the name of the schema for the temporary objects of a session. `secret` has 16 hexadecimal digits. */

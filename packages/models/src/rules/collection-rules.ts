@@ -7,6 +7,7 @@ import { edgeRules } from '../graph/edge-rules.ts';
 import { columnRules } from '../relational/column-rules.ts';
 import { foreignKeyRules } from '../relational/foreign-keys.ts';
 import { duplicateKey, mustNotBeMaterialized } from '../relational/sql-rules.ts';
+import { serialRules } from '../relational/serial-columns.ts';
 
 /** The rules of a collection for its model, which storage runs on every write. */
 export function collectionRules(
@@ -31,6 +32,7 @@ export function collectionRules(
   if (parts.length === 0) return undefined;
   return {
     ...combine(parts),
+    ...serialRules(collection, catalog),
     duplicate: ({ name, keys }, row) =>
       duplicateKey(
         collection,

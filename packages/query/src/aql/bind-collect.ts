@@ -6,7 +6,7 @@ import { bindCollectMethod } from './bind-options.ts';
 import { declare, type BindSite } from './bind-site.ts';
 import { reference } from '../plan/build.ts';
 import type { CollectNode, NamedExpression, PlanAggregate, PlanNode } from '../plan/node.ts';
-import { arrayOf, call } from './static-types.ts';
+import { arrayOf, call, isEnum } from './static-types.ts';
 
 /**
  * Binds all forms of COLLECT. The expressions inside the clause can use the variables declared before
@@ -24,7 +24,7 @@ export function bindCollect(clause: Collect, site: BindSite): void {
   const groups = clause.groups.map(({ variable: { name, span } }, i): NamedExpression => {
     const variable = declare(name, span, site);
     const value = groupValues[i]!;
-    const key = types.sortKey(value);
+    const key = types.orderKey(value);
     types.declare(variable, types.of(value));
     if (key === value) return { variable, value };
     // The rows are grouped by a sort key, but the variable must hold the original value. All values in
@@ -67,7 +67,19 @@ export function declareAggregates(
   return entries.map(({ variable: { name, span }, call: { name: called } }, i) => {
     const variable = declare(name, span, site);
     const aggregate = context.types.aggregate({ variable, function: called, argument: values[i]! });
-    if (called !== 'SORTED_UNIQUE' || context.types.of(values[i]!) !== 'decimal') return aggregate;
+    const type = context.types.of(values[i]!);
+    if (isEnum(type) && /^(MIN|MAX|SORTED_UNIQUE)$/.test(called)) {
+      const labels = context.names.temporary();
+      context.types.declare(labels, arrayOf(type));
+      after.push({
+        type: 'let',
+        id: context.id(),
+        variable,
+        value: context.types.apply(call(called, reference(labels, span))),
+      });
+      return { ...aggregate, function: 'UNIQUE', variable: labels };
+    }
+    if (called !== 'SORTED_UNIQUE' || type !== 'decimal') return aggregate;
     const unsorted = context.names.temporary();
     const value = call('decimal_sorted', reference(unsorted, span));
     after.push({ type: 'let', id: context.id(), variable, value });

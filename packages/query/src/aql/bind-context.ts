@@ -2,7 +2,8 @@ import { isThemisError, suggest, ThemisError, type TextPosition, type Value } fr
 import { positionAt, type CollectionRef, type Expression, type Span } from '@themisdb/aql';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, GraphInfo } from '@themisdb/storage';
-import type { PlanWarning } from '../plan/node.ts';
+import { isListed, mustHoldEntities } from '@themisdb/models';
+import type { Pipeline, PlanWarning } from '../plan/node.ts';
 import { Names } from './scope.ts';
 import { entityType, StaticTypes, type StaticType } from './static-types.ts';
 import type { Loop } from '../plan/search/search-term.ts';
@@ -14,6 +15,9 @@ export interface BindInput {
   readonly catalog: Catalog;
   readonly params: Readonly<Record<string, Value>>;
   readonly host?: Host;
+  /** Binds the query of an SQL view, whose rows become objects. */
+  readonly bindView?:
+    ((view: CollectionInfo, context: BindContext, span: Span) => Pipeline) | undefined;
 }
 
 /** The SQL statement into whose plan a query is bound. */
@@ -210,9 +214,13 @@ export class BindContext {
 
   mustCollection(name: string, span: Span): CollectionInfo {
     const found = this.findCollection(name);
-    if (found?.sql?.view !== undefined && found.sql.view.materialized !== 'populated')
-      throw this.notImplemented(span, `Using the SQL view ${name} in AQL`);
-    if (found !== undefined) return found;
+    if (found?.sql?.view?.materialized === 'empty')
+      throw this.notImplemented(span, `Reading the materialized view ${name} before its REFRESH`);
+    try {
+      if (found !== undefined) return mustHoldEntities(found);
+    } catch (error) {
+      throw this.positioned(error, span);
+    }
     const near = suggest(name, this.collectionNames());
     const hint = near === undefined ? '' : ` Did you mean ${near}?`;
     throw this.error(
@@ -221,6 +229,17 @@ export class BindContext {
       `There is no collection ${name} in namespace ${this.input.namespace}.${hint}`,
       { collection: name, ...(near === undefined ? {} : { suggestion: near }) },
     );
+  }
+
+  bindView(view: CollectionInfo, span: Span): Pipeline {
+    if (this.input.bindView === undefined)
+      throw this.notImplemented(span, `Reading the view ${view.name} in this place`);
+    this.noteSubquery(span);
+    try {
+      return this.input.bindView(view, this, span);
+    } catch (error) {
+      throw this.positioned(error, span);
+    }
   }
 
   mustGraph(name: string, span: Span): GraphInfo {
@@ -239,7 +258,10 @@ export class BindContext {
   }
 
   collectionNames(): string[] {
-    return this.input.catalog.collections(this.input.namespace).map((info) => info.name);
+    return this.input.catalog
+      .collections(this.input.namespace)
+      .filter(isListed)
+      .map((info) => info.name);
   }
 
   noteRead(collection: CollectionInfo, span: Span): void {

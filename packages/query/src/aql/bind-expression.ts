@@ -14,6 +14,7 @@ import type {
   Ternary,
 } from '@themisdb/aql';
 import type { CollectionInfo, SchemaSpec } from '@themisdb/storage';
+import { isListed } from '@themisdb/models';
 import { mustFindFunction } from '../expression/call.ts';
 import { literalValue } from '../expression/literal-value.ts';
 import { mapOperands } from '../expression/map-node.ts';
@@ -523,7 +524,8 @@ function namedCollection(node: Expression, site: BindSite): CollectionInfo | und
     return context.mustCollection(context.collectionName(node), node.span);
   }
   if (node.type !== 'Reference' || site.inline.has(node.name)) return undefined;
-  return scope.resolve(node.name) === undefined ? context.findCollection(node.name) : undefined;
+  if (scope.resolve(node.name) !== undefined) return undefined;
+  return context.findCollection(node.name) && context.mustCollection(node.name, node.span);
 }
 
 /** Replaces a bare collection in the first argument with its name. */
@@ -649,6 +651,7 @@ function listCollections(node: FunctionCall, site: BindSite): Expression {
   const { input } = site.context;
   const list = input.catalog
     .collections(input.namespace)
+    .filter(isListed)
     .map((info): Value => objectFrom({ _id: String(info.id), name: info.name }));
   return valueToExpression(list, node.span);
 }

@@ -14,6 +14,7 @@ import type {
   Target,
 } from '@themisdb/aql';
 import { isNumber, type Value } from '@themisdb/base';
+import { collectionNamesOf, sqlKindOf, sqlSchemaOf } from '@themisdb/models';
 import { bindCollect } from './bind-collect.ts';
 import { checkedColumn, noteColumnType, noteRows } from './bind-columns.ts';
 import { BindContext, type BindInput } from './bind-context.ts';
@@ -160,6 +161,15 @@ function bindFor(clause: For, site: BindSite): void {
       site.emit({ type: 'enumerate', id: context.id(), variable, list });
     });
   }
+  const view = context.findCollection(name);
+  if (view !== undefined && sqlKindOf(view) === 'view' && clause.search === undefined) {
+    const bodies = [context.bindView(view, source.span)];
+    scope.enterLoop();
+    return bindTarget(clause.target, site, (variable) => {
+      site.emit({ type: 'derived', id: context.id(), variable, bodies });
+      noteRows(variable, view, context);
+    });
+  }
   const collection = context.mustCollection(name, source.span);
   context.noteRead(collection, source.span);
   scope.enterLoop();
@@ -244,6 +254,17 @@ function allOf(tests: readonly Expression[], whole: Expression): Expression {
 /** Returns the collection that the source of a FOR names, or undefined if the source is an expression. */
 function collectionOf(source: Expression, site: BindSite): string | undefined {
   if (source.type === 'CollectionParameter') return site.context.collectionName(source);
+  if (source.type === 'Member' && source.object.type === 'Reference') {
+    // A table in a schema of SQL, such as `shop.orders`.
+    const schema = collectionOf(source.object, site);
+    return (
+      schema &&
+      collectionNamesOf(source.name, schema).find((name) => {
+        const found = site.context.findCollection(name);
+        return found !== undefined && sqlSchemaOf(found) === schema;
+      })
+    );
+  }
   if (source.type !== 'Reference') return undefined;
   return site.scope.resolve(source.name) === undefined ? source.name : undefined;
 }
@@ -274,7 +295,7 @@ function emitLet(variable: string, value: Expression, { context, emit }: BindSit
 
 function bindSort(clause: Sort, site: BindSite): void {
   const keys = clause.keys.map((key): PlanSortKey => ({
-    expression: site.context.types.sortKey(bindExpression(key.expression, site)),
+    expression: site.context.types.orderKey(bindExpression(key.expression, site)),
     descending: isDescending(key, site),
   }));
   site.emit({ type: 'sort', id: site.context.id(), keys, top: undefined });

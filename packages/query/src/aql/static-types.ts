@@ -5,12 +5,17 @@ import type { Expression, FunctionCall, Span } from '@themisdb/aql';
 import { isWideDecimal } from '@themisdb/protocol';
 import type { CollectionInfo, ColumnSpec } from '@themisdb/storage';
 import type { PlanAggregate } from '../plan/node.ts';
+import { valueToExpression } from '../expression/index.ts';
 
 /**
  * A `short-decimal` has at most 15 digits and is always a number. A `decimal` is a number or a string,
  * and is compared through a sort key.
  */
-type Scalar = 'timestamp' | 'bytes' | 'uuid' | 'short-decimal' | 'decimal' | Ambiguous;
+type Scalar =
+  'timestamp' | 'bytes' | 'uuid' | 'short-decimal' | 'decimal' | 'json-text' | Enum | Ambiguous;
+
+/** An enum type of SQL, with its labels as JSON. */
+type Enum = `enum ${string}`;
 
 /**
  * The type of a value that may or may not come from a typed column. Operations on it are not rewritten,
@@ -38,6 +43,11 @@ export function rowType(columns: readonly ColumnSpec[] = []): StaticType {
     columns.map((column) => {
       const { name, type } = column;
       if (type === 'decimal') return [name, isWideDecimal(column) ? type : 'short-decimal'];
+      if (column.sql?.type === 'json') return [name, 'json-text'];
+      if (column.sql?.enum !== undefined) {
+        const own: Enum = `enum ${JSON.stringify(column.sql.enum.labels)}`;
+        return [name, type === 'array' ? arrayOf(own) : own];
+      }
       // SQL's numeric without a precision is stored as text.
       if (column.sql?.type === 'numeric') return [name, 'decimal'];
       return [name, type === 'timestamp' || type === 'bytes' || type === 'uuid' ? type : undefined];
@@ -89,9 +99,25 @@ export function attributesOf(type: StaticType): Composite['attributes'] {
 function eitherScalar(a: StaticType, b?: StaticType): StaticType {
   if (a === b) return a;
   if (isDecimal(a) && isDecimal(b)) return 'decimal';
-  const names = [a, b].filter((type) => typeof type === 'string').join();
+  const names = [a, b]
+    .filter((type) => typeof type === 'string' && !isEnum(type))
+    .map(String)
+    .join();
   if (names.includes('decimal')) return 'maybe-decimal';
   return names.includes('timestamp') ? 'maybe-timestamp' : undefined;
+}
+
+export function isEnum(type: StaticType): type is Enum {
+  return typeof type === 'string' && type.startsWith('enum ');
+}
+
+/** Calls a function that takes a value and the labels of its type. */
+function enumCall(name: string, value: Expression, type: Enum): Expression {
+  return call(
+    name,
+    value,
+    valueToExpression(JSON.parse(type.slice('enum '.length)) as string[], value.span),
+  );
 }
 
 function isDecimal(type: StaticType): boolean {
@@ -116,7 +142,7 @@ const ofDecimal = /^(ABS|ROUND|FLOOR|CEIL)$/;
 const givesDecimal = /^(TO_DECIMAL|DECIMAL_ROUND|decimal_(?!key|number|sorted).*)$/;
 const givesElement = /^(FIRST|LAST|NTH|MIN|MAX)$/;
 const keepsType =
-  /^(UNIQUE|SORTED|SORTED_UNIQUE|decimal_sorted|REVERSE|SLICE|POP|SHIFT|MINUS|REMOVE_(NTH|VALUES?)|(KEEP|UNSET)(_RECURSIVE)?|NOOPT|NOEVAL)$/;
+  /^(UNIQUE|SORTED|SORTED_UNIQUE|(decimal|enum)_sorted|REVERSE|SLICE|POP|SHIFT|MINUS|REMOVE_(NTH|VALUES?)|(KEEP|UNSET)(_RECURSIVE)?|NOOPT|NOEVAL)$/;
 const joinsTypes =
   /^(NOT_NULL|FIRST_(LIST|DOCUMENT)|UNION|UNION_DISTINCT|(INTER|OUTER)SECTION|INTERLEAVE)$/;
 /** The aggregates and functions whose result depends on whether their argument holds decimals. */
@@ -188,6 +214,12 @@ export class StaticTypes {
     return this.#scalarOf(node) === 'decimal' ? call('decimal_key', node) : node;
   }
 
+  /** Like `sortKey`, for a query. An index holds the labels of an enum, but a query sorts them as they were declared. */
+  orderKey(node: Expression): Expression {
+    const type = this.#scalarOf(node);
+    return isEnum(type) ? enumCall('enum_key', node, type) : this.sortKey(node);
+  }
+
   /** Chooses the aggregate function for the type of its argument, and declares the result. */
   aggregate(aggregate: PlanAggregate): PlanAggregate {
     const { variable, function: name, argument } = aggregate;
@@ -203,6 +235,17 @@ export class StaticTypes {
 
   #rewrite(node: Expression): Expression {
     switch (node.type) {
+      case 'Member':
+      case 'Index':
+        return this.of(node.object) === 'json-text'
+          ? {
+              ...node,
+              object: call(
+                'JSON_PARSE',
+                call('NOT_NULL', node.object, valueToExpression('null', node.span)),
+              ),
+            }
+          : node;
       case 'ArrayComparison':
         return this.#comparison(node);
       case 'Binary': {
@@ -234,12 +277,19 @@ export class StaticTypes {
     const { name, arguments: operands } = node;
     const compared = comparedArguments[name];
     if (compared !== undefined) {
-      const converted = this.#comparable(operands.slice(0, compared));
+      const converted = this.#comparable(operands.slice(0, compared), name === 'IN_RANGE');
       return { ...node, arguments: [...converted, ...operands.slice(compared)] };
     }
     const type = operands[0] && this.of(operands[0]);
     if (type !== undefined && dependsOnType.test(name))
       this.#reportIf('maybe-decimal', operands[0]!);
+    const element = elementOf(type);
+    if (isEnum(element) && /^SORTED(_UNIQUE)?$/.test(name))
+      return enumCall('enum_sorted', node, element);
+    if (isEnum(element) && /^(MIN|MAX)$/.test(name)) {
+      const present = call('REMOVE_VALUE', operands[0]!, { type: 'Null', span: node.span });
+      return call(name === 'MIN' ? 'FIRST' : 'LAST', enumCall('enum_sorted', present, element));
+    }
     if (ofDecimal.test(name) && isDecimal(type))
       return { ...node, name: `decimal_${name.toLowerCase()}` };
     if (elementOf(type) === 'decimal' && /^SORTED(_UNIQUE)?$/.test(name))
@@ -249,8 +299,10 @@ export class StaticTypes {
   }
 
   /** Converts the operands of a comparison. Leaves a column as it is where possible, so that its indexes remain usable. */
-  #comparable(operands: readonly Expression[]): readonly Expression[] {
+  #comparable(operands: readonly Expression[], isOrdering: boolean): readonly Expression[] {
     const types = operands.map((node) => this.#scalarOf(node));
+    const ordered = isOrdering ? types.find(isEnum) : undefined;
+    if (ordered !== undefined) return operands.map((node) => enumCall('enum_key', node, ordered));
     for (const [type, name] of Object.entries(conversions)) {
       if (!types.includes(type as Scalar)) continue;
       // An attribute that is compared with a UUID column is not converted, so that a join can still use
@@ -269,8 +321,10 @@ export class StaticTypes {
     return operands;
   }
 
-  #comparison<T extends Record<'left' | 'right', Expression>>(node: T): T {
-    const [left, right] = this.#comparable([node.left, node.right]);
+  #comparison<T extends Record<'left' | 'right', Expression> & { readonly operator: string }>(
+    node: T,
+  ): T {
+    const [left, right] = this.#comparable([node.left, node.right], /^[<>]/.test(node.operator));
     return { ...node, left, right };
   }
 

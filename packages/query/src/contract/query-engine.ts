@@ -13,7 +13,7 @@ import type {
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { QueryAdvice } from '@themisdb/protocol';
-import type { SqlContext } from '@themisdb/sql';
+import type { SqlContext, SqlParser } from '@themisdb/sql';
 import type {
   Catalog,
   Consistency,
@@ -134,6 +134,8 @@ export interface ResultCacheStats {
 }
 
 export interface QueryEngineOptions {
+  /** For the views that AQL reads. Default: `loadSqlParser`. */
+  readonly loadSqlParser?: () => Promise<SqlParser>;
   readonly store: Store;
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
   /** The index kinds that the store was opened with. Defaults to those of `@themisdb/models`. */

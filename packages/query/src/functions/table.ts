@@ -24,6 +24,7 @@ import { stringFunctions } from './string.ts';
 import { stringSearchFunctions } from './string-search.ts';
 import { textFunctions } from './text.ts';
 import { typeFunctions } from './type.ts';
+import { enumFunctions } from './enums.ts';
 
 /** All functions by family, in the order of the reference page. */
 export const functionFamilies: ReadonlyMap<Family, readonly AqlFunction[]> = new Map<
@@ -72,5 +73,10 @@ export const functionTable: ReadonlyMap<string, AqlFunction> = new Map(
 
 /** Looks up a public or internal function. */
 export function findFunction(name: string): AqlFunction | undefined {
-  return functionTable.get(name) ?? plannedFunctions.get(name) ?? typedFunctions.get(name);
+  return (
+    functionTable.get(name) ??
+    plannedFunctions.get(name) ??
+    typedFunctions.get(name) ??
+    enumFunctions.get(name)
+  );
 }

@@ -20,6 +20,7 @@ export function overloadFor<Routine>(
   const given = operands.map(({ type }) => type);
   if (!given.includes(untyped)) return resolve(given);
   const candidates = [
+    ...(/^(to_jsonb?|jsonb?_(build_\w+|(object_)?agg))$/.test(name) ? [untyped] : []),
     ...(/json|^count$/.test(name) ? [types.jsonb] : []),
     ...(/^[-+*/%^]$/.test(name) ? [types.numeric] : []),
     ...[types.text, types.numeric, types.jsonb, types.timestamptz, types.unknown, types._text],

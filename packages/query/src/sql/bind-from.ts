@@ -280,7 +280,7 @@ function bindSequence(sequence: CollectionInfo, context: BindContext): BoundSele
 
 const viewDepthMax = 50;
 
-function bindView(view: CollectionInfo, context: BindContext): BoundSelect {
+export function bindView(view: CollectionInfo, context: BindContext): BoundSelect {
   const { text, outputs: wanted } = view.sql!.view!;
   if (++context.viewDepth > viewDepthMax)
     throw sqlError(

@@ -5,7 +5,7 @@ import { sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/s
 import type { CollectionInfo, ColumnSpec, SqlIndex } from '@themisdb/storage';
 import { rowExpressionText } from '../aql/row-expression.ts';
 import type { BoundPlan } from '../contract/query-engine.ts';
-import { engineValue } from '../params.ts';
+import { engineValue } from '../runtime/params.ts';
 import { asAccess } from '../plan/attribute-access.ts';
 import { callFunction } from './bind-call.ts';
 import { bindExpression } from './bind-expression.ts';
@@ -19,6 +19,7 @@ import {
   clockParameter,
   parameterArray,
   separateParametersMax,
+  type Binders,
   type Scope,
   type Site,
   type SqlSchema,
@@ -31,7 +32,11 @@ import { arrayOf, dependence, form, typedForm, variable, type Typed } from './ty
 import { afterWriteQueries } from './write-queries.ts';
 import { restrictSystemScans } from './system-lookups.ts';
 
-const binders = { expression: bindExpression, select: bindSelect, write: bindWrite };
+export const binders: Binders = {
+  expression: bindExpression,
+  select: bindSelect,
+  write: bindWrite,
+};
 
 export interface ResultColumn {
   readonly name: string;

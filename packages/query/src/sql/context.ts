@@ -143,13 +143,14 @@ export interface Binders {
   write(tree: pg.Node, outer: Scope, context: BindContext): BoundWrite;
 }
 
-/** The settings whose values become part of a plan. */
-export const boundSettings: readonly string[] = [
-  'default_text_search_config',
-  'pg_trgm.similarity_threshold',
-  'pg_trgm.word_similarity_threshold',
-  'pg_trgm.strict_word_similarity_threshold',
-];
+/** The settings whose values become part of a plan, with their defaults. */
+export const boundDefaults: Readonly<Record<string, string>> = {
+  default_text_search_config: 'pg_catalog.english',
+  'pg_trgm.similarity_threshold': '0.3',
+  'pg_trgm.word_similarity_threshold': '0.6',
+  'pg_trgm.strict_word_similarity_threshold': '0.5',
+};
+export const boundSettings: readonly string[] = Object.keys(boundDefaults);
 
 /** The name of the parameter that holds the time zone and the start of the transaction. */
 export const clockParameter = 'clock';

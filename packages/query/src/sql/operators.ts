@@ -232,6 +232,21 @@ export function isDistinct(
   return typedForm('distinct', types.bool, [a, b], { truth, isNullable: false });
 }
 
+/** Binds the operators that a text or geo index can serve. */
+function bindSearch(
+  name: string,
+  left: Typed,
+  right: Typed,
+  context: BindContext,
+): Typed | undefined {
+  const [a, b] = [attributeAs(types.text, left, context), attributeAs(types.text, right, context)];
+  if (name === '@@') return bindMatch(a, b, context);
+  const isArithmetic = [left, right].every(({ type }) => type === untyped || type.category === 'N');
+  return isArithmetic
+    ? undefined
+    : (bindNearness(name, left, right, context) ?? bindSimilarity(name, a, b, context));
+}
+
 export function applyOperator(
   name: string,
   left: Typed | undefined,
@@ -241,18 +256,7 @@ export function applyOperator(
 ): Typed {
   if (left !== undefined && isComparison(name))
     return compare(name, left, right, context, location);
-  const search =
-    left &&
-    (name === '@@'
-      ? bindMatch(
-          attributeAs(types.text, left, context),
-          attributeAs(types.text, right, context),
-          context,
-        )
-      : (bindNearness(name, left, right, context) ??
-        (left.type === untyped || right.type === untyped
-          ? undefined
-          : bindSimilarity(name, left, right, context))));
+  const search = left && bindSearch(name, left, right, context);
   if (search !== undefined) return search;
   const given = left === undefined ? [right] : [left, right];
   const routine = overloadFor(name, given, (each) =>

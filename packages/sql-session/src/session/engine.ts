@@ -1,7 +1,6 @@
 import type { OpenDatabase } from '@themisdb/database';
 import { StatementCache, type ParseSql } from '../statement/statement-cache.ts';
 import type { SharedState } from '../system-catalog/scope.ts';
-import { Sequences } from '../system-catalog/sequences.ts';
 import type { SqlSession } from './session.ts';
 
 /** The services that a server adds. An embedded database needs none of them. */
@@ -18,7 +17,6 @@ export interface SqlHost {
 export class SqlEngine implements SharedState {
   readonly database: OpenDatabase;
   readonly cache: StatementCache;
-  readonly sequences: Sequences;
   readonly sessions: Set<SqlSession> = new Set();
   readonly host: SqlHost;
   readonly startedMs: number;
@@ -27,7 +25,6 @@ export class SqlEngine implements SharedState {
   constructor(database: OpenDatabase, host: SqlHost = {}) {
     this.database = database;
     this.cache = new StatementCache(() => database.sqlParser(), host.parse);
-    this.sequences = new Sequences(database);
     this.host = host;
     this.startedMs = Math.floor(database.env.clock.nowMs());
     database.closing.addEventListener('abort', () => {

@@ -149,7 +149,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     this.statements = new StatementRegistry(this.memory);
     this.portals = new PortalRegistry(this.lease);
     this.catalog = new SessionCatalog(this);
-    this.sequences = new SessionSequences(engine.sequences, this);
+    this.sequences = new SessionSequences(engine.database.store.sequences, this);
     this.advisoryLocks = new SessionAdvisoryLocks(
       () =>
         database.store.openAdvisoryLocks(this.lockSession, () =>

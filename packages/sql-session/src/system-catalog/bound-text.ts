@@ -1,4 +1,4 @@
-import { qualifiedName, quoteIdentifier, type pg, type SqlType } from '@themisdb/sql';
+import { qualifiedName, quoteIdentifier, untyped, type pg, type SqlType } from '@themisdb/sql';
 import { isThemisError } from '@themisdb/base';
 import { bindStatement, sqlTree, type BoundStatement, type SqlSchema } from '@themisdb/query';
 import { expressionPrefix, shapeOf, type QualifiedName } from './stored-text.ts';
@@ -91,6 +91,8 @@ export class BoundText {
 
   /** Prints the whole query with the given names of its results, or else only its expressions. */
   print(isPretty: boolean, names?: readonly string[]): string | undefined {
+    // Explicit casts would change the meaning of an attribute.
+    if ([...this.#types.values()].some(({ type }) => type === untyped)) return undefined;
     const catalog = this.#catalog;
     const printer = new QueryPrinter({
       schema: this.#schema,

@@ -1,7 +1,7 @@
 // The functions that need the session: its catalog, its settings or its sequences.
 
 import { namespaceOfDatabase } from '@themisdb/models';
-import type { Numeric, Value } from '@themisdb/base';
+import { fromInteger, type Numeric, type Value } from '@themisdb/base';
 import { mustBeAllowed } from '@themisdb/database';
 import { tryFormatIso, version } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
@@ -11,7 +11,7 @@ import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
 import { oidOfSchema, tablespaceOid } from './oids.ts';
 import { sizeOfCollection, sizeOfRelation, type RelationSize } from './pg-stat.ts';
 import type { Relation } from './relations.ts';
-import { asInteger, type SessionSequences } from './sequences.ts';
+import type { SessionSequences } from './sequences.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import { define, defineAwaited, definitions, scopeOf } from './define-function.ts';
 import { defineCatalogFunctions } from './catalog-functions.ts';
@@ -88,7 +88,7 @@ for (const [name, type] of [
   ['pg_current_xact_id', 'xid8'],
 ])
   define(`${name} ${name}_if_assigned`, `() → ${type}`, (_, catalog) =>
-    asInteger(scopeOf(catalog).transactionId),
+    fromInteger(scopeOf(catalog).transactionId),
   );
 define('inet_client_addr', '() → inet', (_, catalog) =>
   unlessInvalid(() =>
@@ -302,7 +302,7 @@ define<[string]>('pg_size_bytes', '(text) → int8', ([text]) => {
     throw sqlError('22023', `invalid size: "${text.slice(0, 80)}"`);
   const bytes = Math.round(Number(count) * 1024 ** unit);
   if (Math.abs(bytes) >= 2 ** 63) throw sqlError('22003', 'bigint out of range');
-  return asInteger(BigInt(bytes));
+  return fromInteger(BigInt(bytes));
 });
 
 // Sequences.
@@ -359,14 +359,14 @@ defineAwaited<[number]>('pg_sequence_last_value', '(regclass) → int8', async (
   const { last, isCalled } = await scopeOf(catalog).sequences.state(
     mustSequence(oid, catalog).collection,
   );
-  return isCalled ? asInteger(last) : null;
+  return isCalled ? fromInteger(last) : null;
 });
 // The row of a sequence: its last value, and 1 if that value was used.
 defineAwaited<[number]>('sequence_state', '(oid) → int8[]', async ([oid], catalog) => {
   const { last, isCalled } = await scopeOf(catalog).sequences.state(
     mustSequence(oid, catalog).collection,
   );
-  return [asInteger(last), Number(isCalled)];
+  return [fromInteger(last), Number(isCalled)];
 });
 define<[number]>(
   'currval',

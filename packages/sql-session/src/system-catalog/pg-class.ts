@@ -1,6 +1,7 @@
 import { isTemporary } from '@themisdb/models';
 import { typeByName, types, type SqlType } from '@themisdb/sql';
 import type { ReferentialAction } from '@themisdb/storage';
+import { fromInteger } from '@themisdb/base';
 import {
   attributesOf,
   columnNumber,
@@ -16,7 +17,6 @@ import {
   type SystemRow,
 } from './system-row.ts';
 import type { SessionCatalog } from './session-catalog.ts';
-import { asInteger } from './sequences.ts';
 import { collationOf, layoutOf } from './pg-type.ts';
 import {
   constrainedColumns,
@@ -317,7 +317,7 @@ const sequenceRows = perRelation(
       own.max,
       cached,
       statement!.figures?.sequences?.get(oid),
-    ].map((each) => (each === undefined ? null : asInteger(BigInt(each))));
+    ].map((each) => (each === undefined ? null : fromInteger(BigInt(each))));
     return {
       seqrelid: oid,
       seqtypid: typeByName(type)!.oid,

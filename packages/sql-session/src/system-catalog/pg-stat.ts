@@ -1,9 +1,8 @@
 import { databaseNameOf } from '@themisdb/models';
-import type { Value } from '@themisdb/base';
+import { fromInteger, type Value } from '@themisdb/base';
 import type { CollectionSize } from '@themisdb/protocol';
 import { types } from '@themisdb/sql';
 import { databaseOid, ownerOid } from './oids.ts';
-import { asInteger } from './sequences.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import type { SystemRow } from './system-row.ts';
 
@@ -52,7 +51,7 @@ export function statementRows({ statement }: SessionCatalog): SystemRow[] {
     userid: ownerOid,
     dbid: databaseOid(each.namespace),
     toplevel: true,
-    queryid: asInteger(BigInt.asIntN(64, BigInt(`0x${each.fingerprint}`))),
+    queryid: fromInteger(BigInt.asIntN(64, BigInt(`0x${each.fingerprint}`))),
     query: each.statement,
     calls: each.calls,
     total_exec_time: each.total_ms,

@@ -316,7 +316,7 @@ function indexesOf(
   const { sql, indexes, foreignKeys, shardKey } = collection;
   const implied = [...columnIndexes({ foreignKeys, shardKey }), ...columnIndexes({ sql })];
   const rest = columns.find((column) => column.rest !== undefined)?.name;
-  const indexKeyOf = (field: string): SqlIndex['keys'][number] => {
+  const indexKeyOf = (field: string, operator = '->>'): SqlIndex['keys'][number] => {
     if (columns.some((column) => column.name === field && column.rest === undefined))
       return { column: field, text: quoteIdentifier(field) };
     if (field.startsWith('(PG(')) return { text: sqlTextOfField(field, collection) };
@@ -325,7 +325,7 @@ function indexesOf(
       text:
         rest === undefined || /[([]/.test(field)
           ? field
-          : `${[rest, ...steps.slice(0, -1)].join(' -> ')} ->> ${steps.at(-1)!}`,
+          : `${[rest, ...steps.slice(0, -1)].join(' -> ')} ${operator} ${steps.at(-1)!}`,
     };
   };
   const searchKeyOf = ({ fields, params }: (typeof indexes)[number]): SqlIndex['keys'][number] => {
@@ -375,7 +375,10 @@ function indexesOf(
                     },
                   ]
                 : stored.fields.map(pathOfTextField).map((field) => ({
-                    ...indexKeyOf(field),
+                    ...indexKeyOf(
+                      field,
+                      stored.unique && stored.fields.includes(field) ? '->' : '->>',
+                    ),
                     operatorClass: Object.keys(metricOfOperatorClass).find(
                       (each) => metricOfOperatorClass[each] === stored.params['metric'],
                     ),

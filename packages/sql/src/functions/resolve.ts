@@ -158,7 +158,7 @@ export function resolveOperator(
   const args = left === undefined ? [right] : [left, right];
   const cacheKey = args.some((type) => type.category === 'P' || enumOf(type) !== undefined)
     ? undefined
-    : `${left?.oid} ${name} ${right.oid}`;
+    : `${left?.oid}${left?.category} ${name} ${right.oid}${right.category}`;
   let routine = cacheKey === undefined ? undefined : operators.get(cacheKey);
   if (routine === undefined) {
     routine = chooseOperator(name, args, location);

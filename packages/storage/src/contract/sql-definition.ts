@@ -97,7 +97,7 @@ export interface SqlColumn {
   readonly enum?: SqlEnum | undefined;
   /** The SQL text of the default, or of the generation expression. */
   readonly expression?: string | undefined;
-  /** Whether only an SQL session can compute the default, so that other writers must supply a value. */
+  /** Whether the default needs an SQL session. Unless it is a plain `nextval`, other writers must supply a value. */
   readonly needsSession?: true | undefined;
   readonly identity?: 'always' | 'by default' | undefined;
   /** The SQL name of the sequence that belongs to the column. It is in the schema of the table. */

@@ -31,6 +31,7 @@ import type {
 } from './transaction.ts';
 import type { SqlIndex } from './sql-definition.ts';
 import type { Points } from './series.ts';
+import type { Sequences } from './sequences.ts';
 
 /**
  * A transactional store: catalog, entities, indexes and change log. `Coordinator` implements it
@@ -55,6 +56,7 @@ export interface Store {
    * @param onLost Called if the locks are gone, for example after a change of leader.
    */
   openAdvisoryLocks(session: string, onLost: (error: Error) => void): AdvisoryLocks;
+  readonly sequences: Sequences;
   /** The number of shards that own data, and the query engine's function that runs fragments on them. */
   readonly fragments: { readonly shards: number; runner: FragmentRunner | undefined };
   /**
@@ -289,6 +291,10 @@ export interface StoreStats {
  * them inside the transaction. Throwing rejects that one write.
  */
 export interface CollectionRules {
+  /** Lists the columns that a new row takes from sequences, before `prepare`. */
+  draws?(
+    document: ValueObject,
+  ): readonly { readonly column: string; readonly sequence: CollectionInfo }[];
   /**
    * Validates a document that is about to be written, and fills in its defaults. Apart from using the
    * time and random numbers, this must be a pure function.

@@ -32,6 +32,7 @@ import type { WriteBufferMark } from './write-buffer.ts';
 import type { ColumnRows } from '../mvcc/columns/column-rows.ts';
 import type { ColumnSource } from '../mvcc/columns/decode-columns.ts';
 import type { KeyRange } from '../index/range.ts';
+import type { Sequences } from '../contract/sequences.ts';
 
 /** The dependencies of a transaction, whether it runs on one shard or across several. */
 export interface TransactionContext {
@@ -85,6 +86,8 @@ export interface TransactionContext {
   awaitRemovals?(state: TransactionState, keys: readonly KeyText[]): Promise<void>;
   /** Returns the version of the writes. */
   commit(state: TransactionState): Promise<Timestamp>;
+  /** Only the coordinator provides them. */
+  readonly sequences?: Sequences;
   /** The services for bulk work. Only the coordinator provides them. */
   readonly bulk?: {
     readonly shards: ReadonlyMap<number, Stager>;

@@ -25,6 +25,7 @@ import type { StoreLimits } from '../format/limits.ts';
 import { checkEnds, mustHavePrefix, mustPrefix } from '../catalog/shard-key.ts';
 import { rowCodecOf, type RecordFormat } from '../format/codec/row-codec.ts';
 import type { CollectionRules } from '../contract/store.ts';
+import type { SequenceWaiter } from '../contract/sequences.ts';
 
 /** The derived system attributes. They are never stored, and are ignored in input documents. */
 const derived: ReadonlySet<string> = new Set(['_id', '_rev', '_urn']);
@@ -67,6 +68,30 @@ function generateKey(state: TransactionState, collection: CollectionInfo): strin
   )
     key = context.keyMaker.next();
   return key;
+}
+
+/** How long a writer outside SQL waits for a transaction that alters a sequence. */
+const sequenceLockMsMax = 10_000;
+
+/** Adds the values that a new row takes from sequences. Returns undefined if it needs none. */
+export function tryDraw(
+  { context }: TransactionState,
+  rules: CollectionRules | undefined,
+  given: ValueObject,
+): Promise<ValueObject> | undefined {
+  const draws = rules?.draws?.(given);
+  if (draws === undefined || draws.length === 0) return undefined;
+  const waiter: SequenceWaiter = {
+    lockSession: () => context.keyMaker.next(),
+    lockWait: () => ({ timeoutMs: sequenceLockMsMax }),
+    wait: (renewal) => renewal,
+  };
+  return (async () => {
+    const row = objectFrom(given);
+    for (const { column, sequence } of draws)
+      row[column] = await context.sequences!.next(sequence, waiter);
+    return row;
+  })();
 }
 
 /** Applies the rules to a document that is about to be inserted, and gives it its key. */

@@ -27,7 +27,7 @@ import type {
 import { keyText, type KeyText } from '../format/keys.ts';
 import { CommittedRecord, type AnyRecord } from '../format/record.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
-import { keyExists, mergePatch, mustKey, storedFormOf, toStored } from './document.ts';
+import { keyExists, mergePatch, mustKey, storedFormOf, toStored, tryDraw } from './document.ts';
 import { mustHoldSeries, mustNotHoldSeries } from '../series/check-points.ts';
 import {
   insertPoints,
@@ -114,7 +114,7 @@ const noneStored: StoredValues = new Map();
  * The writing half of a transaction, for every language and route. A write has these steps:
  *
  * 1. Fetch the entity, unless the caller has.
- * 2. Apply the collection's rules, encode the document, and derive its index entries (a draft).
+ * 2. Draw serial values, apply the collection's rules, encode the document, and derive its index entries (a draft).
  * 3. Fetch the unique values that the draft takes or frees.
  * 4. Check them, and buffer the draft.
  * 5. Check foreign keys, at once or at the end of the SQL statement.
@@ -428,6 +428,9 @@ export class TransactionWriter {
     given: ValueObject,
     options: DraftOptions,
   ): Awaitable<Draft> {
+    const drawing = options.isStored === true ? undefined : tryDraw(this.#state, rules, given);
+    if (drawing !== undefined)
+      return drawing.then((row) => this.#draftInsert(collection, rules, row, options));
     const { key, isMade, uuid, document } = storedFormOf(
       this.#state,
       collection,

@@ -273,10 +273,10 @@ export const collectionResponse: z.ZodObject = z
     indexes: z.array(indexResponse),
     count: z.number(),
     schemaVersion: z.int(),
-    sqlName: z
-      .array(z.string())
+    sql: z
+      .object({ kind: z.string(), schema: z.string(), name: z.string() })
       .optional()
-      .meta({ description: 'The schema and the name, if SQL has created the collection.' }),
+      .meta({ description: 'Set for a table, view or materialized view that SQL has defined.' }),
   })
   .meta({ id: 'Collection' });
 

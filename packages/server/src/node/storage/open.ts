@@ -229,7 +229,15 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   };
   if (spill !== undefined) await removeSpillFiles(spill);
   const { onTimeSlice, onFinish } = options;
-  const queries = makeQueryEngine({ store, env, limits, spill, onTimeSlice, onFinish });
+  const queries = makeQueryEngine({
+    store,
+    env,
+    limits,
+    spill,
+    onTimeSlice,
+    onFinish,
+    loadSqlParser: loadPrecompiledParser,
+  });
   await clock.start();
   await reserve?.start(() => engine.approximateSize({}));
   const isLeading = (): boolean => given.isRestoring !== true && replica.status().role === 'leader';

@@ -29,7 +29,7 @@ import { decodeBody } from '../../format/codec/row-codec.ts';
 import { envelopeBytes, stagedEnvelope } from '../../format/envelope.ts';
 import { ownerBytes, space, tokenBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
-import { keyExists, storedFormOf } from '../document.ts';
+import { keyExists, storedFormOf, tryDraw } from '../document.ts';
 import type { TransactionState } from '../state.ts';
 import { valueTaken } from '../value-taken.ts';
 import type { TransactionWriter } from '../writer.ts';
@@ -114,6 +114,8 @@ export class BulkLoader implements RowLoader {
   add(given: ValueObject, line: number): Awaitable<void> {
     const { state } = this.#host;
     const collection = this.#collection;
+    const drawing = tryDraw(state, this.#rules, given);
+    if (drawing !== undefined) return drawing.then((row) => this.add(row, line));
     const { key, uuid, document } = storedFormOf(
       state,
       collection,

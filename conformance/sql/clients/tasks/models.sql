@@ -1,0 +1,21 @@
+-- One migration with every data model. Only ThemisDB runs it.
+BEGIN;
+CREATE TABLE people (name text NOT NULL, age bigint) USING document;
+CREATE TABLE knows () USING edge WITH (graphs = 'social: people -> people');
+CREATE TABLE visits (_from text, _to text, at geography(Point, 4326), PRIMARY KEY (_from, _to));
+CREATE TABLE cpu () USING timeseries WITH (retention = '36500 days', shard_key = host);
+CREATE TABLE notes (embedding vector(2)) USING vector WITH (metric = l2);
+CREATE INDEX ON people (city);
+CREATE UNIQUE INDEX ON people (email);
+CREATE INDEX ON people USING ttl (deleted) WITH (expire_after = '30 days');
+CREATE INDEX ON people USING gist (home);
+CREATE INDEX ON people USING gist (ST_MakePoint(longitude, latitude));
+CREATE INDEX ON notes USING gin (to_tsvector('english', body));
+CREATE INDEX ON visits USING gist (at);
+CREATE VIEW tall AS SELECT name, city FROM people WHERE height > 1.8;
+INSERT INTO people (_key, name, city) VALUES ('ada', 'Ada', 'London'), ('bob', 'Bob', NULL);
+INSERT INTO knows (_from, _to, since) VALUES ('people/ada', 'people/bob', 1833);
+INSERT INTO visits VALUES ('people/ada', 'people/bob', 'POINT(7.1 50.7)');
+INSERT INTO cpu (time, value, host) VALUES ('2026-01-01', 0.5, 'a');
+INSERT INTO notes (embedding, body) VALUES ('[0.1, 1]', 'engines');
+COMMIT;

@@ -1,0 +1,26 @@
+import type { Numeric } from '@themisdb/base';
+import type { CollectionInfo } from './catalog.ts';
+import type { LockWait } from './locks.ts';
+
+export interface SequencePosition {
+  /** The first value that no process has leased. */
+  readonly next: bigint;
+  /** False until the first value is leased, and after `setval(…, false)`. */
+  readonly isCalled: boolean;
+}
+
+/** The way in which a caller waits for a lease. */
+export interface SequenceWaiter {
+  lockSession(): string;
+  /** The limits of a wait for a transaction that changes the sequence. */
+  lockWait(): LockWait;
+  wait(renewal: Promise<boolean>): Promise<boolean>;
+}
+
+/** The sequences of SQL. They change outside the transactions that use them. */
+export interface Sequences {
+  /** @throws 2200H at the end of a sequence that does not cycle. */
+  next(sequence: CollectionInfo, waiter: SequenceWaiter): Promise<Numeric>;
+  position(sequence: CollectionInfo): Promise<SequencePosition>;
+  set(sequence: CollectionInfo, position: SequencePosition, waiter: SequenceWaiter): Promise<void>;
+}

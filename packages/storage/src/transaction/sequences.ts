@@ -1,0 +1,270 @@
+// Sequences. The state of each is the only entity of its collection, and is written outside the caller's transaction.
+// A process leases a block of values at a time. Blocks grow with demand, so that a quiet sequence has no gaps.
+// A block is valid for one definition of its sequence. A restart changes the definition, and so ends all blocks.
+
+import { LRUCache } from 'lru-cache';
+import {
+  fromInteger,
+  hasCode,
+  objectFrom,
+  type Clock,
+  type Numeric,
+  type Value,
+} from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import { uuidOfKey } from '@themisdb/sharding';
+import type { Catalog, CollectionInfo } from '../contract/catalog.ts';
+import type {
+  SequencePosition as Position,
+  Sequences,
+  SequenceWaiter,
+} from '../contract/sequences.ts';
+import type { Store } from '../contract/store.ts';
+import type { Timestamp, Transaction } from '../contract/transaction.ts';
+import { runTransaction, type CommittedRun } from './run.ts';
+
+const stateKey = 'state';
+const entriesMax = 10_000;
+const blockMax = 1024n;
+/** A block that is used up within this time is followed by one of twice the size. */
+const busyMs = 100;
+/** A lease is checked against `setval` in other processes this often. */
+const trustedMs = 1000;
+
+export interface SequenceState extends Position {
+  /** Counts the calls of `setval`. */
+  readonly epoch: number;
+}
+
+interface Lease {
+  readonly sequence: CollectionInfo;
+  next: bigint;
+  left: bigint;
+  readonly size: bigint;
+  readonly epoch: number;
+  /** Undefined until it has been committed. */
+  takenMs: number | undefined;
+  checkedMs: number;
+}
+
+/** A sequence that was renamed or dropped meanwhile makes the statement run again, on the new catalog. */
+function currentIn(catalog: Catalog, { id }: CollectionInfo): CollectionInfo {
+  const sequence = catalog.byId(id);
+  if (sequence !== undefined) return sequence;
+  throw themisError('WRITE_CONFLICT', {
+    message: 'a sequence was changed during the transaction; run it again',
+    details: { stale: 'catalog' },
+  });
+}
+
+export function incrementOf({ sql }: CollectionInfo): bigint {
+  return BigInt(sql!.sequence!.increment);
+}
+
+/** The state of one definition of a sequence in this process. */
+interface Entry {
+  readonly sequence: CollectionInfo;
+  lease: Lease | undefined;
+  /** The commit that has produced `lease`. An older one must not replace it. */
+  version: Timestamp;
+  /** Resolves with false after a conflict. */
+  renewing: Promise<boolean> | undefined;
+}
+
+/**
+ * The leases of a process. Sessions share one attempt to renew a lease, which never waits for a lock. After a
+ * conflict, each session waits separately: within its own limits, and visibly to the deadlock detector.
+ */
+export class LeasedSequences implements Sequences {
+  readonly #store: Store;
+  readonly #clock: Clock;
+  /** By the id and the version of the definition. Evicting an entry only leaves a gap. */
+  readonly #entries = new LRUCache<string, Entry>({
+    maxSize: entriesMax,
+    sizeCalculation: () => 1,
+  });
+
+  constructor(store: Store, clock: Clock) {
+    this.#store = store;
+    this.#clock = clock;
+  }
+
+  /** @throws 2200H at the end of a sequence that does not cycle. */
+  async next(sequence: CollectionInfo, user: SequenceWaiter): Promise<Numeric> {
+    for (;;) {
+      const entry = this.#entryOf(sequence);
+      if (this.#isUsable(entry)) {
+        const lease = entry.lease!;
+        const value = lease.next;
+        lease.next += incrementOf(entry.sequence);
+        lease.left--;
+        return fromInteger(value);
+      }
+      if (!(await user.wait((entry.renewing ??= this.#tryRenew(entry)))))
+        this.#install(await this.#runLocking(sequence, user, (each) => this.#renew(entry, each)));
+    }
+  }
+
+  /** The unused values of the newest lease do not count, if this process holds it. */
+  async position(sequence: CollectionInfo): Promise<Position> {
+    const { result } = await runTransaction(this.#store, { readOnly: true }, (each) =>
+      readSequence(each, sequence),
+    );
+    const { lease } = this.#entryOf(sequence);
+    const isNewest =
+      lease?.epoch === result.epoch &&
+      lease.next + lease.left * incrementOf(sequence) === result.next;
+    return isNewest ? { ...result, next: lease.next } : result;
+  }
+
+  async set(sequence: CollectionInfo, position: Position, user: SequenceWaiter): Promise<void> {
+    const { timestamp } = await this.#runLocking(sequence, user, (each) =>
+      overwriteSequence(each, currentIn(each.catalog, sequence), position),
+    );
+    const entry = this.#entryOf(sequence);
+    if (timestamp > entry.version) [entry.lease, entry.version] = [undefined, timestamp];
+  }
+
+  #entryOf(planned: CollectionInfo): Entry {
+    return this.#entryFor(currentIn(this.#store.catalog(), planned));
+  }
+
+  #entryFor(sequence: CollectionInfo): Entry {
+    const key = `${sequence.id} ${sequence.schemaVersion}`;
+    if (!this.#entries.has(key))
+      this.#entries.set(key, { sequence, lease: undefined, version: 0n, renewing: undefined });
+    return this.#entries.get(key)!;
+  }
+
+  #isUsable({ lease }: Entry): boolean {
+    return lease !== undefined && lease.left > 0n && this.#nowMs() - lease.checkedMs <= trustedMs;
+  }
+
+  async #tryRenew(entry: Entry): Promise<boolean> {
+    try {
+      this.#install(
+        await runTransaction(this.#store, { attemptsMax: 1 }, (each) => this.#renew(entry, each)),
+      );
+      return true;
+    } catch (error) {
+      if (hasCode(error, 'WRITE_CONFLICT', 'UNKNOWN_OUTCOME')) return false;
+      throw error;
+    } finally {
+      entry.renewing = undefined;
+    }
+  }
+
+  /** Returns the present lease if it is still valid, and otherwise takes a new one. */
+  async #renew(entry: Entry, transaction: Transaction): Promise<Lease> {
+    const sequence = currentIn(transaction.catalog, entry.sequence);
+    const state = await readSequence(transaction, sequence);
+    const { lease } = this.#entryFor(sequence);
+    if (lease?.epoch === state.epoch && lease.left > 0n) return lease;
+    const cache = BigInt(sequence.sql!.sequence!.cache ?? 1);
+    const isBusy = lease?.epoch === state.epoch && this.#nowMs() - lease.takenMs! < busyMs;
+    const { first, size, after } = drawValues(
+      sequence,
+      state,
+      isBusy && cache < blockMax ? min(2n * lease.size, blockMax) : cache,
+    );
+    await write(transaction, sequence, after);
+    return {
+      sequence,
+      next: first,
+      left: size,
+      size,
+      epoch: after.epoch,
+      takenMs: undefined,
+      checkedMs: 0,
+    };
+  }
+
+  #install({ result: lease, timestamp }: CommittedRun<Lease>): void {
+    lease.checkedMs = this.#nowMs();
+    if (lease.takenMs !== undefined) return;
+    lease.takenMs = lease.checkedMs;
+    const entry = this.#entryFor(lease.sequence);
+    if (timestamp > entry.version) [entry.lease, entry.version] = [lease, timestamp];
+  }
+
+  async #runLocking<Result>(
+    { namespace }: CollectionInfo,
+    user: SequenceWaiter,
+    work: (transaction: Transaction) => Promise<Result>,
+  ): Promise<CommittedRun<Result>> {
+    const lockSession = user.lockSession();
+    const options = {
+      isolation: 'read committed',
+      lockSession,
+      namespace,
+      attemptsMax: 1,
+    } as const;
+    return await runTransaction(this.#store, options, (each) =>
+      each.locks!.runStatement(() => work(each), user.lockWait()),
+    );
+  }
+
+  #nowMs(): number {
+    return this.#clock.monotonicMs();
+  }
+}
+
+/** Takes up to `wanted` values. @throws 2200H */
+export function drawValues(
+  sequence: CollectionInfo,
+  { next, epoch }: SequenceState,
+  wanted: bigint,
+): { readonly first: bigint; readonly size: bigint; readonly after: SequenceState } {
+  const definition = sequence.sql!.sequence!;
+  const [increment, low, high] = [definition.increment, definition.min, definition.max].map(
+    BigInt,
+  ) as [bigint, bigint, bigint];
+  const [start, last] = increment > 0n ? [low, high] : [high, low];
+  const isOver = next < low || next > high;
+  if (isOver && !definition.cycles)
+    throw themisError('SQL_INVALID_DATA', {
+      message: `nextval: reached ${increment > 0n ? 'maximum' : 'minimum'} value of sequence "${sequence.sql!.name ?? sequence.name}" (${last})`,
+      details: { sqlstate: '2200H' },
+    });
+  const first = isOver ? start : next;
+  const size = min(wanted, (last - first) / increment + 1n);
+  return { first, size, after: { next: first + size * increment, isCalled: true, epoch } };
+}
+
+/** Sets the next value, and invalidates the leases of all processes. */
+export async function overwriteSequence(
+  transaction: Transaction,
+  sequence: CollectionInfo,
+  { next, isCalled }: Position,
+): Promise<void> {
+  await write(transaction, sequence, {
+    next,
+    isCalled,
+    epoch: (await readSequence(transaction, sequence)).epoch + 1,
+  });
+}
+
+function min(a: bigint, b: bigint): bigint {
+  return a < b ? a : b;
+}
+
+export async function readSequence(
+  transaction: Transaction,
+  sequence: CollectionInfo,
+): Promise<SequenceState> {
+  const stored: Record<string, Value> =
+    (await transaction.get(sequence, uuidOfKey(sequence, stateKey)))?.document() ?? {};
+  const { next = sequence.sql!.sequence!.start, isCalled = false, epoch = 0 } = stored;
+  return { next: BigInt(next as string), isCalled: isCalled === true, epoch: Number(epoch) };
+}
+
+async function write(
+  transaction: Transaction,
+  sequence: CollectionInfo,
+  { next, isCalled, epoch }: SequenceState,
+): Promise<void> {
+  await transaction.put(
+    sequence,
+    objectFrom({ _key: stateKey, next: String(next), isCalled, epoch }),
+  );
+}

@@ -22,11 +22,11 @@ const limits = { passwordCost: 10 };
 const dayMs = 86_400_000;
 
 /** One node without authentication. The client keeps working after a test creates the user `root`. */
-export async function oneNode(folder: string): Promise<Servers> {
+export async function oneNode(folder: string, config: object = {}): Promise<Servers> {
   const port = await freePortRange(1);
   writeFiles(folder, { 'field.keys': randomBytes(32).toString('base64') });
   const variables = { THEMIS_ENCRYPTION_KEYS: join(folder, 'field.keys') };
-  const node = new ServerProcess({ folder, port, config: { limits }, variables });
+  const node = new ServerProcess({ folder, port, config: { limits, ...config }, variables });
   const client = new ThemisClient({
     url: node.url,
     namespace: 'demo',

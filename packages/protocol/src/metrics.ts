@@ -18,4 +18,6 @@ export interface MetricsPoint {
   /** Use of one core, in percent. */
   readonly cpu: number;
   readonly memory_bytes: number;
+  /** The bytes that the storage engine still has to compact. */
+  readonly compaction_bytes: number;
 }

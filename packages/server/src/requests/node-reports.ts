@@ -4,6 +4,7 @@ import type { CancelKey } from '@themisdb/pgwire';
 import {
   themisError,
   version,
+  type MetricsPoint,
   type NodeSize,
   type SessionBody,
   type SlowQueryBody,
@@ -40,7 +41,9 @@ const request = z.object({
     'sessions',
     'locks',
     'signalSession',
+    'history',
   ]),
+  period: z.object({ lastMs: z.int(), stepMs: z.int() }).default({ lastMs: 0, stepMs: sampleMs }),
   session: z.object({ id: z.string(), signal: z.enum(['cancel', 'terminate']) }).optional(),
   key: z.object({ processId: z.int(), secret: z.int() }).optional(),
   piece: z.unknown().optional(),
@@ -59,6 +62,7 @@ interface ReportArguments {
   /** The piece of a full backup that the node is to write. */
   readonly piece?: unknown;
   readonly level: LogLevel;
+  readonly period: { readonly lastMs: number; readonly stepMs: number };
   /** The cluster version that the node is to require. */
   readonly version: number;
   /** The step of a recovery that the node is to perform. */
@@ -81,6 +85,7 @@ interface Reports {
   readonly slowQueries: readonly SlowQueryBody[];
   readonly resetStatements: true;
   readonly diagnostics: object;
+  readonly history: readonly MetricsPoint[];
   readonly backupPiece: object;
   /** The ID of the node. */
   readonly setLogLevel: number;
@@ -118,6 +123,7 @@ const reports: {
     };
     return { ...sizes, node };
   },
+  history: ({ metricsHistory }, { period }) => metricsHistory.points(period.lastMs, period.stepMs),
   statements: ({ statements }, { namespace }) => statements.statements(namespace),
   slowQueries: ({ statements }, { namespace }) => statements.slowQueries(namespace),
   async resetStatements({ statements }, { namespace }) {

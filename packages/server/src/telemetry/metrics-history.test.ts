@@ -1,14 +1,21 @@
 import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
 import { makeFakeTime } from '../testing/fake-time.ts';
-import { historyMs, MetricsHistory } from './metrics-history.ts';
+import { historyMs, mergedPoints, MetricsHistory } from './metrics-history.ts';
 
 /** `reads` counts requests of up to 1 ms, up to 100 ms, and slower ones. */
 function start() {
   const time = makeFakeTime(tmpdir());
   const history = new MetricsHistory(time.env, [0.001, 0.1]);
   const reads = [0, 0, 0];
-  const rest = { commits: 0, syncs: 0, errors: 0, cpuSeconds: 0, memoryBytes: 1 };
+  const rest = {
+    commits: 0,
+    syncs: 0,
+    errors: 0,
+    cpuSeconds: 0,
+    memoryBytes: 1,
+    compactionBytes: 0,
+  };
   history.record(
     () => ({ ...rest, durations: { reads: [...reads], writes: [0, 0, 0], queries: [0, 0, 0] } }),
     new AbortController().signal,
@@ -36,4 +43,16 @@ test('an hour is kept in full, a day by the minute, and no more', () => {
   time.advance(historyMs + 3_600_000);
   expect(history.points(3_600_000, 5_000)).toHaveLength(720);
   expect(history.points(Infinity, 5_000)).toHaveLength(720 + 23 * 60);
+});
+
+test('the history of a cluster adds the rates of its nodes, and has the highest latency', () => {
+  const histories = [0, 2].map((bucket) => {
+    const { time, history, reads } = start();
+    reads[bucket] = 50;
+    time.advance(5_000);
+    return history.points(60_000, 5_000).map((point) => ({ ...point, at: 1000 * bucket }));
+  });
+  expect(mergedPoints([[], ...histories], 5_000)).toMatchObject([
+    { rates: { reads: 20 }, p99: { reads: 100, writes: undefined }, memory_bytes: 2 },
+  ]);
 });

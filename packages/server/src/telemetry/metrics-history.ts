@@ -10,6 +10,7 @@ export interface Totals {
   readonly errors: number;
   readonly cpuSeconds: number;
   readonly memoryBytes: number;
+  readonly compactionBytes: number;
 }
 
 interface Sample extends Totals {
@@ -86,8 +87,46 @@ export class MetricsHistory {
       errors: rate(after.errors - before.errors),
       cpu: rate(100 * (after.cpuSeconds - before.cpuSeconds)),
       memory_bytes: after.memoryBytes,
+      compaction_bytes: after.compactionBytes,
     };
   }
+}
+
+/** Adds up the histories of several nodes, at the times of the longest one. A latency is that of the slowest node. */
+export function mergedPoints(
+  histories: readonly (readonly MetricsPoint[])[],
+  stepMs: number,
+): MetricsPoint[] {
+  const [longest = []] = histories.toSorted((a, b) => b.length - a.length);
+  const positions = histories.map(() => 0);
+  return longest.map(({ at }, n) => {
+    const reachMs = Math.max(stepMs, at - (longest[n - 1]?.at ?? at));
+    const near = histories.flatMap((points, i) => {
+      const distance = (position: number): number =>
+        Math.abs((points[position]?.at ?? Infinity) - at);
+      while (distance(positions[i]! + 1) < distance(positions[i]!)) positions[i]!++;
+      return distance(positions[i]!) <= reachMs ? points[positions[i]!]! : [];
+    });
+    const total = (valueOf: (point: MetricsPoint) => number): number =>
+      rounded(sum(near.map(valueOf)));
+    const slowest = (name: 'p50' | 'p95' | 'p99'): Latencies =>
+      byKind(
+        (kind) => Math.max(...near.map((point) => point[name][kind] ?? 0)) || undefined,
+      ) as Latencies;
+    return {
+      at,
+      rates: byKind((kind) => total(({ rates }) => rates[kind])),
+      p50: slowest('p50'),
+      p95: slowest('p95'),
+      p99: slowest('p99'),
+      commits: total(({ commits }) => commits),
+      syncs: total(({ syncs }) => syncs),
+      errors: total(({ errors }) => errors),
+      cpu: total(({ cpu }) => cpu),
+      memory_bytes: total(({ memory_bytes }) => memory_bytes),
+      compaction_bytes: total(({ compaction_bytes }) => compaction_bytes),
+    };
+  });
 }
 
 export function byKind<T>(valueOf: (kind: RequestKind) => T): Record<RequestKind, T> {

@@ -1,6 +1,6 @@
 import type { KvStats } from '@themisdb/kv';
 import { auditEvents, type AuditLog, type AuthState } from '@themisdb/auth';
-import type { BackupStatus } from '@themisdb/protocol';
+import type { BackupStatus, RequestKind } from '@themisdb/protocol';
 import type { Clock } from '@themisdb/base';
 import type { Cluster, ShardAccess } from '@themisdb/cluster';
 import type { OpenDatabase } from '@themisdb/database';
@@ -15,7 +15,12 @@ import { watchCaches } from './cache-metrics.ts';
 import type { DiskGauge } from '../env/disk-space.ts';
 import { watchAvailability, watchSizes } from './cluster-metrics.ts';
 import type { StatementStatistics } from './statement-statistics.ts';
-import { MetricsRegistry, type HistogramSeries, type Reader } from './metrics-registry.ts';
+import {
+  Histogram,
+  MetricsRegistry,
+  type HistogramSeries,
+  type Reader,
+} from './metrics-registry.ts';
 
 // The bucket bounds in seconds. They range from a point read served from memory to a long query.
 const durationBuckets = [
@@ -48,7 +53,9 @@ export class ServerMetrics {
   readonly #errors = this.registry.counter('themis_errors_total', 'Error responses, by code.', [
     'code',
   ]);
-  readonly #durationsByKind = byKind(() => new Set<HistogramSeries>());
+  /** Only for the history. */
+  readonly #kinds = new Histogram(['kind'], durationBuckets);
+  readonly #durationsByKind = byKind((kind) => this.#kinds.series(kind));
   #errorCount = 0;
   #askEngine: (() => Promise<boolean>) | undefined;
   #updateSizes: (() => Promise<void>) | undefined;
@@ -70,12 +77,13 @@ export class ServerMetrics {
   forRoute(method: string, route: string): RouteMetrics {
     const durations = this.#durations.series(method, route);
     const kind = kindOfRoute(method, route);
-    if (kind !== undefined) this.#durationsByKind[kind].add(durations);
     const ofQueries = kind === 'queries' ? this.#queryDurations.series() : undefined;
     const byStatus = new Map<number, { value: number }>();
     return {
       durations,
-      recordResponse: (status, durationMs) => {
+      recordResponse: (status, durationMs, counted = kind) => {
+        if (counted !== undefined)
+          this.#kinds.observe(this.#durationsByKind[counted], durationMs / 1000);
         let series = byStatus.get(status);
         if (series === undefined) {
           series = this.#requests.series(method, route, String(status));
@@ -145,11 +153,8 @@ export class ServerMetrics {
   /** Samples the main metrics into a history until `stopping` aborts. */
   keepHistory({ env, store, stats }: NodeData, stopping: AbortSignal): MetricsHistory {
     const read = (): Totals => ({
-      durations: byKind((kind) =>
-        Array.from({ length: durationBuckets.length + 1 }, (_, bucket) =>
-          [...this.#durationsByKind[kind]].reduce((sum, { counts }) => sum + counts[bucket]!, 0),
-        ),
-      ),
+      durations: byKind((kind) => [...this.#durationsByKind[kind].counts]),
+      compactionBytes: stats.engine().files?.pendingCompactionBytes ?? 0,
       commits: store.stats().commits,
       syncs: stats.wal().syncs,
       errors: this.#errorCount,
@@ -498,5 +503,5 @@ function bySeries<Shard>(
 
 export interface RouteMetrics {
   readonly durations: HistogramSeries;
-  recordResponse(status: number, durationMs: number): void;
+  recordResponse(status: number, durationMs: number, kind?: RequestKind): void;
 }

@@ -1,3 +1,4 @@
+import type { BackupStatus } from '@themisdb/protocol';
 import { useEffect, useState, type ReactElement } from 'react';
 import { Icon } from '../../theme/icon.tsx';
 import { Copyable } from '../../components/copyable.tsx';
@@ -16,6 +17,8 @@ import { caller } from '../../server/session.ts';
 import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
+import { useResponse } from '../../server/api.ts';
+import { ClusterBackups } from './cluster-backups.tsx';
 
 const words = {
   en: {
@@ -37,11 +40,11 @@ const words = {
     took: 'Duration',
     schedule: 'Back up every hour',
     scheduleWhy:
-      'Add this line to the crontab of a machine that can reach this server. The first backup is full; later ones are incremental.',
+      'With the setting backup.target, the cluster schedules its own backups. Otherwise, add this line to the crontab of a machine that can reach this server. The first backup is full; later ones are incremental.',
     folder: 'Backup folder',
     restore: 'Restore',
     restoreWhy:
-      'A restore writes a new data folder and never touches the running database. You can pass a downloaded file instead of the backup folder.',
+      'This command writes a new data folder and does not touch the running database. You can pass a downloaded file instead of the backup folder.',
     pointInTime: 'Point in time (leave empty for the latest state)',
   },
   de: {
@@ -63,7 +66,7 @@ const words = {
     took: 'Dauer',
     schedule: 'Stündlich sichern',
     scheduleWhy:
-      'Diese Zeile gehört in die Crontab eines Rechners, der diese Adresse erreicht. Der erste Lauf kopiert alles, spätere die Änderungen.',
+      'Mit der Einstellung backup.target sichert der Cluster selbst. Sonst gehört diese Zeile in die Crontab eines Rechners, der diese Adresse erreicht. Der erste Lauf kopiert alles, spätere die Änderungen.',
     folder: 'Ordner der Sicherung',
     restore: 'Wiederherstellen',
     restoreWhy:
@@ -79,6 +82,7 @@ export function BackupsPage(): ReactElement {
   const text = useWords(words);
   const backups = useAudit({ event: 'BACKUP_COMPLETED', limit: '10' });
   const { refetch } = backups;
+  const status = useResponse<BackupStatus>('/api/admin/backups/status', { everyMs: 3_000 });
   const [downloads, setDownloads] = useState(0);
   useEffect(() => {
     if (downloads === 0) return undefined;
@@ -101,10 +105,20 @@ export function BackupsPage(): ReactElement {
         </GuardedButton>
       }
     >
-      <Loaded query={backups}>
-        {({ entries }) => <Taken entries={entries} onRenew={() => void refetch()} />}
+      <Loaded query={status}>
+        {(found) =>
+          found.has_target ? (
+            <ClusterBackups status={found} />
+          ) : (
+            <>
+              <Loaded query={backups}>
+                {({ entries }) => <Taken entries={entries} onRenew={() => void refetch()} />}
+              </Loaded>
+              <Commands />
+            </>
+          )
+        }
       </Loaded>
-      <Commands />
     </Page>
   );
 }

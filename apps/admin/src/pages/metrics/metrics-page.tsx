@@ -1,6 +1,8 @@
 import type { MetricsPoint, RequestKind } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
-import { OtherNodes } from '../../components/other-nodes.tsx';
+import { Select } from '../../components/inputs.tsx';
+import { MissingNodes } from '../../components/missing-nodes.tsx';
+import { useTopology } from '../../server/topology.ts';
 import { Loaded } from '../../components/pane.tsx';
 import { Segments } from '../../components/segments.tsx';
 import { Empty } from '../../components/states.tsx';
@@ -14,6 +16,12 @@ const words = {
   en: {
     title: 'Metrics',
     range: 'Range',
+    node: 'Node',
+    all: 'All nodes',
+    merged:
+      'Rates, CPU and memory are the sums of all nodes. Latencies are those of the slowest node.',
+    compaction: 'Compaction',
+    pending: 'pending',
     none: 'The first metrics will appear in a few seconds',
     noneWhy:
       'The node samples its metrics every 5 seconds while it runs, and keeps one day of history.',
@@ -37,6 +45,12 @@ const words = {
   de: {
     title: 'Metriken',
     range: 'Zeitraum',
+    node: 'Knoten',
+    all: 'Alle Knoten',
+    merged:
+      'Raten, Prozessor und Speicher sind Summen aller Knoten. Latenzen sind die des langsamsten Knotens.',
+    compaction: 'Kompaktierung',
+    pending: 'ausstehend',
     none: 'Die ersten Werte kommen in einigen Sekunden',
     noneWhy: 'Der Knoten notiert seine Werte vom Start an alle 5 Sekunden und behält einen Tag.',
     reads: 'Leselatenz',
@@ -66,7 +80,9 @@ export function MetricsPage(): ReactElement {
   const { query } = useAddress();
   const asked = query.get('range') ?? '15m';
   const range: Range = Object.hasOwn(ranges, asked) ? (asked as Range) : '15m';
-  const history = useMetrics(ranges[range]);
+  const ids = useTopology().data?.nodes.map(({ id }) => String(id)) ?? [];
+  const node = ids.find((id) => id === query.get('node')) ?? 'all';
+  const history = useMetrics(ranges[range], node);
   const seen = history.data?.points ?? [];
   const end = seen.at(-1)?.at ?? 0;
   const start = seen[0]?.at ?? end;
@@ -93,7 +109,7 @@ export function MetricsPage(): ReactElement {
         <Segments
           label={text.range}
           value={range}
-          onChange={(next) => go(pathTo(['metrics'], { range: next }), { replace: true })}
+          onChange={(next) => go(pathTo(['metrics'], { range: next, node }), { replace: true })}
           options={[
             ['15m', '15 min'],
             ['1h', '1 h'],
@@ -102,6 +118,23 @@ export function MetricsPage(): ReactElement {
         />
       }
     >
+      {ids.length > 1 && (
+        <div className="pane row wrap">
+          <Select
+            isBare
+            label={text.node}
+            value={node}
+            options={['all', ...ids]}
+            names={{
+              all: text.all,
+              ...Object.fromEntries(ids.map((id) => [id, `${text.node} ${id}`])),
+            }}
+            onChange={(next) => go(pathTo(['metrics'], { range, node: next }), { replace: true })}
+          />
+          {node === 'all' && <span className="dim">{text.merged}</span>}
+        </div>
+      )}
+      <MissingNodes nodes={history.data?.unreachable ?? []} />
       <Loaded query={history}>
         {() =>
           seen.length < 2 ? (
@@ -132,6 +165,13 @@ export function MetricsPage(): ReactElement {
               {chart(text.errors, '/s', [
                 { name: text.errorsShort, color: 'ramp-5', valueOf: ({ errors }) => errors },
               ])}
+              {chart(text.compaction, 'MiB', [
+                {
+                  name: text.pending,
+                  color: 'ramp-5',
+                  valueOf: ({ compaction_bytes }) => compaction_bytes / 2 ** 20,
+                },
+              ])}
               {chart(text.process, '%', [
                 { name: text.cpu, color: 'ramp-5', valueOf: ({ cpu }) => cpu },
               ])}
@@ -146,9 +186,6 @@ export function MetricsPage(): ReactElement {
           )
         }
       </Loaded>
-      <p className="pane dim">
-        <OtherNodes />
-      </p>
     </Page>
   );
 }

@@ -1,4 +1,4 @@
-export type SnippetLanguage = 'TypeScript' | 'Python' | 'Java' | 'Rust' | 'curl' | 'Shell';
+export type SnippetLanguage = 'TypeScript' | 'SQL' | 'Python' | 'Java' | 'Rust' | 'curl' | 'Shell';
 
 /**
  * The quoted package name. The snippets below interpolate it, so that tools that scan this file for imports
@@ -24,6 +24,12 @@ await users.put('ada', { name: 'Ada', born: 1815 });
 for await (const name of client.query(aql\`
   FOR u IN \${users} FILTER u.born < \${1900}
   RETURN u.name\`)) console.log(name);`,
+    SQL: `-- psql postgres://${new URL(origin).host}, or any driver for PostgreSQL
+CREATE TABLE users (id serial PRIMARY KEY, name text, born integer);
+
+INSERT INTO users (name, born) VALUES ('Ada', 1815);
+
+SELECT name FROM users WHERE born < 1900;`,
     Python: `# pip install ./clients/python
 from themisdb import ThemisClient
 

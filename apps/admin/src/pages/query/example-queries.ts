@@ -38,6 +38,15 @@ FOR v, e IN 1..2 OUTBOUND @start routes
   RETURN e`,
   },
   {
+    title: { en: 'The longest delays, in SQL', de: 'Die längsten Verspätungen, in SQL' },
+    needs: ['flights', 'airports'],
+    text: `-- Airports by their average delay
+SELECT a.name, count(*) AS flights, round(avg(f.delay))::integer AS minutes
+FROM flights f JOIN airports a ON a._key = f.origin
+GROUP BY a.name HAVING count(*) >= 50
+ORDER BY minutes DESC LIMIT 20`,
+  },
+  {
     title: { en: 'Flight delays by hour', de: 'Zu welcher Stunde Flüge sich verspäten' },
     needs: ['flights'],
     text: `// Late flights, by hour

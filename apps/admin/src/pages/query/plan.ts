@@ -88,3 +88,69 @@ function missedBy(rows: number, expected: number): number | undefined {
   const times = Math.max(rows, 1) / Math.max(expected, 1);
   return times >= missedMin || times <= 1 / missedMin ? times : undefined;
 }
+
+/** The result of EXPLAIN (FORMAT JSON) in SQL. */
+export interface SqlPlan {
+  readonly Plan: SqlPlanNode;
+  readonly Advice?: readonly string[];
+}
+
+interface SqlPlanNode {
+  readonly 'Node Type': string;
+  readonly 'Relation Name'?: string;
+  readonly 'Plan Rows': number;
+  readonly 'Actual Rows'?: number;
+  readonly 'Actual Loops'?: number;
+  readonly 'Actual Total Time'?: number;
+  readonly Plans?: readonly SqlPlanNode[];
+}
+
+const shownElsewhere = /^(Node Type|Relation Name|Total Cost|Plan Rows|Plans|Actual .*)$/;
+
+/** SQL reports rows and times as averages over the loops of a node. */
+export function stepsOfSql({ Plan: root }: SqlPlan): readonly PlanStep[] {
+  const steps: PlanStep[] = [];
+  const totalMs = (node: SqlPlanNode): number =>
+    (node['Actual Total Time'] ?? 0) * (node['Actual Loops'] ?? 0);
+  const visit = (node: SqlPlanNode, depth: number): void => {
+    const {
+      'Plan Rows': expected,
+      'Actual Loops': calls,
+      'Relation Name': table,
+      Plans: children = [],
+    } = node;
+    const rows = Math.round((node['Actual Rows'] ?? 0) * (calls ?? 0));
+    steps.push({
+      id: steps.length,
+      depth,
+      expected,
+      head: node['Node Type'] + (table === undefined ? '' : ` on ${table}`),
+      rest: Object.entries(node)
+        .filter(([name, value]) => !shownElsewhere.test(name) && value !== table)
+        .map(([name, value]) => `${name}: ${[value].flat().join(', ')}`)
+        .join(' · '),
+      ...(calls !== undefined && {
+        rows,
+        calls,
+        ms: Math.max(
+          0,
+          children.reduce((ms, child) => ms - totalMs(child), totalMs(node)),
+        ),
+        missedBy: missedBy(rows, expected * Math.max(1, calls)),
+      }),
+    });
+    for (const child of children) visit(child, depth + 1);
+  };
+  visit(root, 0);
+  return steps;
+}
+
+export function adviceOfSql({ Advice: lines = [] }: SqlPlan): readonly QueryAdvice[] {
+  return lines.flatMap((statement) => {
+    const [, collection, keys] =
+      /^CREATE INDEX .*?ON (.+?) (?:USING \w+ )?\((.*)\)/.exec(statement) ?? [];
+    return collection === undefined
+      ? []
+      : { type: 'create-index', collection, fields: [keys!], statement };
+  });
+}

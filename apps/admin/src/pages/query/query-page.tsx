@@ -1,5 +1,4 @@
 import { lazy, Suspense, useEffect, useState, type ReactElement } from 'react';
-import { looksLikeSql } from '@themisdb/protocol';
 import { Icon } from '../../theme/icon.tsx';
 import { isRecord } from '../../lib/columns.ts';
 import { factsOf } from '../../i18n/errors.ts';
@@ -55,14 +54,14 @@ export function QueryPage(): ReactElement {
     const query = toRun(options.part);
     if (query.text.trim() === '') return;
     editorHandle.current?.settle();
-    if (options.isProfiled === true && !looksLikeSql(query.text)) setView('plan');
+    if (options.isProfiled === true) setView('plan');
     else if (view === 'plan') setView('table');
     const ended = await runner.run(query, { isProfiled: options.isProfiled === true });
     note(tab, namespace, ended);
   };
   const explain = (): void => {
     if (tab.text.trim() === '') return;
-    setView(looksLikeSql(tab.text) ? 'table' : 'plan');
+    setView('plan');
     void runner.explain(toRun());
   };
   useKeys({
@@ -141,7 +140,7 @@ export function QueryPage(): ReactElement {
                 error={
                   facts?.position && {
                     message: facts.message,
-                    offset: facts.position.offset,
+                    offset: facts.position.offset + (result.offset ?? 0),
                     suggestion: facts.suggestion,
                   }
                 }
@@ -203,7 +202,7 @@ function readTyped(text: string | null): Readonly<Record<string, string>> {
 function note(
   tab: QueryTab,
   namespace: string,
-  { state, stats, commandTag = 'SELECT', ms, startedAt, rows }: Result,
+  { state, stats, statements = [], ms, startedAt, rows }: Result,
 ): void {
   if (state === 'stopped') return;
   const count = state === 'failed' ? undefined : rows.length;
@@ -218,6 +217,9 @@ function note(
       ms,
     }),
   );
-  if ((stats?.writesExecuted ?? 0) > 0 || !commandTag.startsWith('SELECT'))
+  if (
+    (stats?.writesExecuted ?? 0) > 0 ||
+    statements.some(({ commandTag }) => !commandTag!.startsWith('SELECT'))
+  )
     void collectionsChanged(namespace);
 }

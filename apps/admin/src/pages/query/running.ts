@@ -3,10 +3,13 @@ import {
   sqlObjects,
   type QueryStatsBody,
   type QueryWarningBody,
+  type SqlResponse,
 } from '@themisdb/protocol';
 import { makeStore, type Store } from '../../lib/store.ts';
 import { clientOf } from '../../server/client.ts';
-import type { Explanation, Profile } from './plan.ts';
+import type { Explanation, Profile, SqlPlan } from './plan.ts';
+import { statementsOf, type ScriptPart } from './script.ts';
+import { parametersOf } from './parameters.ts';
 
 /** The state of a tab's most recent run. */
 export interface Result {
@@ -22,7 +25,12 @@ export interface Result {
   /** Only for SQL, such as `INSERT 0 2`. */
   readonly commandTag?: string;
   readonly explanation?: Explanation | undefined;
+  readonly sqlPlan?: SqlPlan;
+  /** For SQL, the results of the statements that have succeeded. */
+  readonly statements?: readonly Pick<Result, 'rows' | 'commandTag' | 'warnings'>[];
   readonly error?: unknown;
+  /** The offset in the editor's text from which the position of an error counts. */
+  readonly offset?: number;
   readonly startedAt: number;
   /** The elapsed time as measured in the browser. */
   readonly ms: number;
@@ -49,7 +57,9 @@ export class Runner {
   /** Resolves when the query ends, whether it succeeded, failed or was stopped. */
   async run(query: QueryToRun, options: { readonly isProfiled: boolean }): Promise<Result> {
     if (looksLikeSql(query.text))
-      return this.#sql(query, options.isProfiled ? 'EXPLAIN ANALYZE ' : '');
+      return options.isProfiled
+        ? this.#sqlPlan(query, 'ANALYZE, FORMAT JSON')
+        : this.#script(query);
     return this.#work(async (signal) => {
       const cursor = clientOf(query.namespace).query(query.text, query.params, {
         batchSize: pageRows,
@@ -74,26 +84,52 @@ export class Runner {
     });
   }
 
-  /** The plan of an SQL statement consists of rows too. */
-  #sql({ namespace, text, params }: QueryToRun, prefix: string): Promise<Result> {
+  /** Runs each statement in a transaction of its own, until one fails. */
+  #script(query: QueryToRun): Promise<Result> {
     return this.#work(async (signal) => {
-      const length = Math.max(0, ...Object.keys(params).map((name) => Number(name.slice(1))));
-      const values = Array.from({ length }, (_, i) => params[`$${i + 1}`] ?? null);
-      const response = await clientOf(namespace).sql(prefix + text, values, {
-        consistency: 'strong',
+      const statements: NonNullable<Result['statements']>[number][] = [];
+      for (const part of statementsOf(query.text)) {
+        const response = await this.#sql(query, part, signal);
+        const warnings = response.notices.map(({ sqlstate, message }) => ({
+          code: sqlstate,
+          message,
+        }));
+        statements.push({ rows: sqlObjects(response), commandTag: response.command_tag, warnings });
+        this.#set({ statements: [...statements] });
+      }
+      return { ...statements.at(-1), namespace: query.namespace };
+    });
+  }
+
+  #sqlPlan(query: QueryToRun, options: string): Promise<Result> {
+    const prefix = `EXPLAIN (${options}) `;
+    return this.#work(async (signal) => {
+      const { rows } = await this.#sql(
+        query,
+        { text: prefix + query.text, offset: -prefix.length },
         signal,
-        timeoutMs: queryTimeoutMs,
-      });
-      const warnings = response.notices.map(({ sqlstate, message }) => ({
-        code: sqlstate,
-        message,
-      }));
-      return { rows: sqlObjects(response), commandTag: response.command_tag, warnings, namespace };
+      );
+      return { sqlPlan: (rows[0]![0] as SqlPlan[])[0]!, namespace: query.namespace };
+    });
+  }
+
+  #sql(
+    { namespace, params }: QueryToRun,
+    { text, offset }: ScriptPart,
+    signal: AbortSignal,
+  ): Promise<SqlResponse> {
+    this.#set({ offset });
+    const length = Math.max(0, ...parametersOf(text).map(({ name }) => Number(name.slice(1))));
+    const values = Array.from({ length }, (_, i) => params[`$${i + 1}`] ?? null);
+    return clientOf(namespace).sql(text, values, {
+      consistency: 'strong',
+      signal,
+      timeoutMs: queryTimeoutMs,
     });
   }
 
   explain(query: QueryToRun): Promise<Result> {
-    if (looksLikeSql(query.text)) return this.#sql(query, 'EXPLAIN ');
+    if (looksLikeSql(query.text)) return this.#sqlPlan(query, 'FORMAT JSON');
     return this.#work(async () => {
       const plan = await clientOf(query.namespace).explain(query.text, query.params);
       return { explanation: plan as Explanation };

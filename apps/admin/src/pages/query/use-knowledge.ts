@@ -16,9 +16,20 @@ export function useKnowledge(namespace: string, text: string): void {
   const used = [...new Set(sourcesOf(text).values())].filter((name) => names.includes(name));
   const fields = useQueries({ queries: used.map((name) => fieldsQuery(namespace, name)) });
   const attributes = new Map(
-    used.map((name, i) => [name, fields[i]?.data?.map((field) => field.name) ?? []]),
+    used.map((name, i) => {
+      const declared = collections!.find((each) => each.name === name)!.columns ?? [];
+      return [
+        name,
+        [...new Set([...declared, ...(fields[i]?.data ?? [])].map((field) => field.name))],
+      ];
+    }),
+  );
+  const sqlNames = new Map(
+    collections?.flatMap(({ name, sql }) =>
+      sql ? [[name, sql.schema === 'public' ? [sql.name] : [sql.schema, sql.name]] as const] : [],
+    ),
   );
   useEffect(() => {
-    knowledge.current = { collections: names, attributes, functions };
+    knowledge.current = { collections: names, attributes, functions, sqlNames };
   });
 }

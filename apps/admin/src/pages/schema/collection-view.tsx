@@ -10,6 +10,7 @@ import { DangerZone } from './danger-zone.tsx';
 import { Encryption } from './encryption.tsx';
 import { FieldsPane } from './fields-pane.tsx';
 import { IndexesPane } from './indexes-pane.tsx';
+import { SqlTable } from './sql-table.tsx';
 import { Validation } from './validation.tsx';
 import { words } from './texts.ts';
 
@@ -71,8 +72,14 @@ export function CollectionView({
       </div>
       {tab === 'overview' && (
         <>
-          <IndexesPane collection={collection} />
-          {collection.columns !== undefined && <Columns collection={collection} />}
+          {collection.sql !== undefined && collection.columns !== undefined ? (
+            <SqlTable collection={collection} />
+          ) : (
+            <>
+              <IndexesPane collection={collection} />
+              {collection.columns !== undefined && <Columns collection={collection} />}
+            </>
+          )}
           <FieldsPane
             collection={collection}
             onRule={(rule) => {

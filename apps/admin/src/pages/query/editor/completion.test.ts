@@ -41,3 +41,12 @@ test('nothing is offered in comments and open strings', () => {
   expect(at('RETURN "FOR |')).toEqual([]);
   expect(at('RETURN "a" |')).not.toEqual([]);
 });
+
+test('offers the columns and tables of SQL', () => {
+  expect(at('SELECT a.| FROM routes, airports AS a')).toEqual(['attribute iata', 'attribute city']);
+  expect(at('SELECT * FROM routes WHERE |').slice(0, 2)).toEqual([
+    'attribute flights',
+    'collection airports',
+  ]);
+  expect(at("SELECT 'a.|")).toEqual([]);
+});

@@ -1,5 +1,6 @@
 import { highlight, parseTolerant, reservedWords, visit } from '@themisdb/aql';
-import { sourcesOf } from './sources.ts';
+import { looksLikeSql } from '@themisdb/protocol';
+import { sourcesOf, sqlKeywords } from './sources.ts';
 
 /** An AQL function, as the server defines it. */
 export interface FunctionInfo {
@@ -14,6 +15,8 @@ export interface Known {
   /** Attributes seen in documents, by collection. */
   readonly attributes: ReadonlyMap<string, readonly string[]>;
   readonly functions: readonly FunctionInfo[];
+  /** The schema and the name of each collection that has another name in SQL. */
+  readonly sqlNames?: ReadonlyMap<string, readonly string[]>;
 }
 
 export interface Completion {
@@ -26,6 +29,7 @@ export interface Completion {
 /** Returns the completion candidates at `offset`. The editor filters them by the typed prefix. */
 export function completionsAt(text: string, offset: number, known: Known): readonly Completion[] {
   const before = text.slice(0, offset);
+  if (looksLikeSql(text)) return sqlCompletions(text, before, known);
   const token = highlight(before).at(-1);
   if (
     token?.class === 'comment' ||
@@ -50,6 +54,27 @@ export function completionsAt(text: string, offset: number, known: Known): reado
       documentation: summary,
     })),
     ...reservedWords.map((word): Completion => ({ kind: 'word', text: word })),
+  ];
+}
+
+function sqlCompletions(text: string, before: string, known: Known): readonly Completion[] {
+  if (/'|--/.test(before.replace(/'[^']*'|--.*\n/g, ''))) return [];
+  const quoted = (name: string): string =>
+    /^[a-z_][a-z\d_]*$/.test(name) && !sqlKeywords.includes(name)
+      ? name
+      : `"${name.replaceAll('"', '""')}"`;
+  const owner = /(\w+)\.\w*$/.exec(before)?.[1];
+  const columns = (owner === undefined ? [...sourcesOf(text).keys()] : [owner])
+    .flatMap((each) => attributesOf(each, text, known))
+    .map((column) => ({ ...column, text: quoted(column.text) }));
+  if (owner !== undefined) return columns;
+  return [
+    ...columns,
+    ...known.collections.map((name): Completion => ({
+      kind: 'collection',
+      text: (known.sqlNames?.get(name) ?? [name]).map(quoted).join('.'),
+    })),
+    ...sqlKeywords.map((word): Completion => ({ kind: 'word', text: word.toUpperCase() })),
   ];
 }
 

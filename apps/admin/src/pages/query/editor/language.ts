@@ -55,7 +55,7 @@ monaco.languages.setTokensProvider(languageId, {
     return { tokens: [...tokens], endState: new LineState(end) };
   },
 });
-monaco.languages.registerCompletionItemProvider(languageId, {
+monaco.languages.registerCompletionItemProvider([languageId, sqlLanguageId], {
   triggerCharacters: ['.', '@'],
   provideCompletionItems(model, position) {
     const word = model.getWordUntilPosition(position);

@@ -1,5 +1,15 @@
-/** Maps each loop variable to its collection. Works on incomplete queries. */
+import { looksLikeSql } from '@themisdb/protocol';
+
+export const sqlKeywords: readonly string[] =
+  `add all alter analyze and any array as asc between by case cast check column conflict constraint
+  create cross default delete desc distinct do drop else end except exists explain false filter foreign from full
+  group having if ilike in index inner insert intersect into is join key lateral left like limit not nothing null
+  nulls offset on or order outer over partition primary recursive references returning right select set table then
+  true truncate union unique update using values view when where with`.split(/\s+/);
+
+/** Maps each loop variable or alias to its collection. Works on incomplete queries. */
 export function sourcesOf(text: string): ReadonlyMap<string, string> {
+  if (looksLikeSql(text)) return tablesOf(text);
   const sources = new Map<string, string>();
   // Scan the text instead of the syntax tree, because the clause being typed usually does not parse.
   for (const [, variable, collection] of text.matchAll(
@@ -8,4 +18,23 @@ export function sourcesOf(text: string): ReadonlyMap<string, string> {
     sources.set(variable!, collection!);
   }
   return sources;
+}
+
+function tablesOf(text: string): ReadonlyMap<string, string> {
+  const tables = new Map<string, string>();
+  const nameOf = (word: string): string =>
+    word.startsWith('"') ? word.slice(1, -1) : word.toLowerCase();
+  let isInFrom = false;
+  for (const [, before, schema = 'public', table, alias] of text.matchAll(
+    /(,|\b(?:from|join|update|into|select|where|by|set)\b)(?=\s*(?:(\w+)\.)?(\w+|"[^"]+")?(?:\s+(?:as\s+)?(\w+))?)/gi,
+  )) {
+    if (before !== ',') isInFrom = /^(from|join|update|into)$/i.test(before!);
+    if (!isInFrom || table === undefined) continue;
+    const hasAlias = alias !== undefined && !sqlKeywords.includes(alias.toLowerCase());
+    tables.set(
+      hasAlias ? alias : nameOf(table),
+      schema === 'public' ? nameOf(table) : `${schema}-${nameOf(table)}`,
+    );
+  }
+  return tables;
 }

@@ -4,20 +4,21 @@ import { Advice } from '../../../components/advice.tsx';
 import { Empty, Loading } from '../../../components/states.tsx';
 import { useFormat } from '../../../i18n/format.ts';
 import { useWords } from '../../../i18n/language.ts';
-import { stepsOf, type PlanStep } from '../plan.ts';
+import { adviceOfSql, stepsOf, stepsOfSql, type PlanStep } from '../plan.ts';
 import type { Result } from '../running.ts';
 import { words } from '../texts.ts';
 
 /** Shows a query plan with each step's estimated rows, actual rows and time. */
 export function PlanView({ result }: { readonly result: Result }): ReactElement {
   const text = useWords(words);
-  const plan = result.profile ?? result.explanation;
+  const plan = result.profile ?? result.explanation ?? result.sqlPlan;
   if (plan === undefined) {
     if (result.state === 'running') return <Loading />;
     return <Empty title={text.noPlan} why={text.noPlanWhy} />;
   }
-  const steps = stepsOf(plan);
-  const isMeasured = result.profile !== undefined;
+  const steps = 'Plan' in plan ? stepsOfSql(plan) : stepsOf(plan);
+  const advised = 'Plan' in plan ? adviceOfSql(plan) : result.profile?.advice;
+  const isMeasured = steps.some(({ ms }) => ms !== undefined);
   const slowest = Math.max(0.001, ...steps.map(({ ms = 0 }) => ms));
   const rules = result.explanation?.rules ?? [];
   return (
@@ -37,7 +38,7 @@ export function PlanView({ result }: { readonly result: Result }): ReactElement 
           ))}
         </tbody>
       </table>
-      {result.profile?.advice?.map((advice) => (
+      {advised?.map((advice) => (
         <Advice key={JSON.stringify(advice)} advice={advice} namespace={result.namespace!} />
       ))}
       {rules.length > 0 && (

@@ -2,6 +2,7 @@ import { lazy, Suspense, useEffect, useState, type ReactElement } from 'react';
 import { Icon } from '../../../theme/icon.tsx';
 import { factsOf } from '../../../i18n/errors.ts';
 import { ResultGrid } from '../../../components/grid/result-grid.tsx';
+import { Select } from '../../../components/inputs.tsx';
 import { Segments } from '../../../components/segments.tsx';
 import { Empty, Failure, FailureBar, Loading } from '../../../components/states.tsx';
 import { useFormat } from '../../../i18n/format.ts';
@@ -26,8 +27,16 @@ interface ResultViewProps {
   readonly onView: (view: ResultTab) => void;
 }
 
-export function ResultView({ result, query, view, onView }: ResultViewProps): ReactElement {
+export function ResultView({ result: whole, query, view, onView }: ResultViewProps): ReactElement {
   const text = useWords(words);
+  const { statements = [], state } = whole;
+  const [choice, setChoice] = useState<(typeof statements)[number]>();
+  const labels = [
+    ...statements.map(({ commandTag }) => commandTag),
+    ...(state === 'failed' ? [text.failedStatement] : []),
+  ];
+  const chosen = statements.findIndex((each) => each === choice);
+  const result: Result = chosen < 0 ? whole : { ...whole, ...choice, state: 'done' };
   return (
     <section className="res" aria-label={text.resultAs}>
       <div className="bar">
@@ -43,6 +52,16 @@ export function ResultView({ result, query, view, onView }: ResultViewProps): Re
             ['plan', text.plan, 'schema'],
           ]}
         />
+        {labels.length > 1 && (
+          <Select
+            isBare
+            label={text.statement}
+            value={String(chosen < 0 ? labels.length - 1 : chosen)}
+            options={labels.map((_, i) => String(i))}
+            names={Object.fromEntries(labels.map((label, i) => [i, `${i + 1}: ${label}`]))}
+            onChange={(at) => setChoice(statements[Number(at)])}
+          />
+        )}
         <div className="grow" />
         <Summary result={result} />
         <ExportMenu result={result} query={query} />
@@ -59,7 +78,7 @@ function Summary({ result }: { readonly result: Result }): ReactElement | null {
   const format = useFormat();
   const { state, rows, stats, warnings = [], ms, startedAt } = result;
   const now = useClock(state === 'running');
-  if (state === 'idle') return null;
+  if (state === 'idle' || result.sqlPlan !== undefined) return null;
   const waited = state === 'running' ? now - startedAt : ms;
   const read = (stats?.scannedFull ?? 0) + (stats?.scannedIndex ?? 0);
   const facts = [format.duration(Math.max(0, waited))];
@@ -105,12 +124,14 @@ function Body({
   const text = useWords(words);
   const format = useFormat();
   const { state, rows, error, isCut = false } = result;
-  if (state === 'failed' && rows.length === 0) return <RefusedQuery error={error} />;
+  if (state === 'failed' && rows.length === 0) return <RefusedQuery {...result} />;
   if (view === 'plan') return <PlanView result={result} />;
   if (state === 'idle') return <Examples />;
   if (rows.length === 0) {
     if (state === 'running') return <Loading />;
     if (state === 'stopped') return <Empty title={text.stopped} why="" />;
+    if (result.commandTag?.startsWith('SELECT') === false)
+      return <Empty title={result.commandTag} why="" />;
     return <Empty title={text.empty} why={text.emptyWhy} />;
   }
   return (
@@ -127,13 +148,16 @@ function Body({
   );
 }
 
-function RefusedQuery({ error }: { readonly error: unknown }): ReactElement {
+function RefusedQuery({ error, offset = 0 }: Result): ReactElement {
   const text = useWords(words);
   const { position } = factsOf(error);
   return (
     <Failure error={error}>
       {position !== undefined && (
-        <button className="btn" onClick={() => editorHandle.current?.goTo(position.offset)}>
+        <button
+          className="btn"
+          onClick={() => editorHandle.current?.goTo(offset + position.offset)}
+        >
           {text.goToError}
         </button>
       )}

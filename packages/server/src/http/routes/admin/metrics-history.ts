@@ -1,8 +1,9 @@
 import { z } from 'zod';
-import { byKind, historyMs, sampleMs } from '../../../telemetry/metrics-history.ts';
+import { byKind, historyMs, mergedPoints, sampleMs } from '../../../telemetry/metrics-history.ts';
 import { here } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
+import { fromAllNodes, unreachableSchema } from '../../../requests/node-reports.ts';
 
 const perKind = z.object(byKind(() => z.number()));
 const latencies = perKind.partial().meta({ id: 'Latencies', description: 'Milliseconds.' });
@@ -19,6 +20,7 @@ const point = z
     errors: z.number(),
     cpu: z.number().meta({ description: 'Percent of one core.' }),
     memory_bytes: z.int(),
+    compaction_bytes: z.int().meta({ description: 'The bytes that wait for compaction.' }),
   })
   .meta({ id: 'MetricsPoint' });
 
@@ -71,24 +73,42 @@ export const metricsHistoryRoutes: readonly Route[] = [
     path: '/api/admin/metrics/history',
     permission: 'server:observe',
     runs: here,
-    summary: 'Show the load and latency of the responding node for up to one day.',
+    summary: 'Show the load and latency of a node or the cluster for up to one day.',
     description:
       'The node keeps this history in memory, so it starts empty after a restart. The resolution is 5 seconds for the last hour and one minute before that. Counts are per second.',
     query: z.strictObject({
       last_ms: span.default(hourMs).meta({ description: 'The length of the period, ending now.' }),
       step_ms: span.default(sampleMs).meta({ description: 'The time that one point covers.' }),
+      node: z
+        .string()
+        .regex(/^(all|\d{1,9})$/)
+        .optional()
+        .meta({
+          description:
+            'The id of a node, or `all` for the sums of all nodes and the latencies of the slowest. Default: the responding node.',
+        }),
     }),
     responses: {
       200: {
         description: 'Oldest first.',
-        schema: z.object({ node: z.int(), points: z.array(point) }),
+        schema: z.object({ node: z.int(), points: z.array(point), unreachable: unreachableSchema }),
       },
     },
     errors: [],
-    handle: ({ services }, { query }) =>
-      json(200, {
-        node: services.cluster.nodes.nodeId,
-        points: services.metricsHistory.points(query.last_ms, query.step_ms),
-      }),
+    async handle({ services }, { query: { last_ms: lastMs, step_ms: stepMs, node } }) {
+      const { nodeId } = services.cluster.nodes;
+      const ids = node === 'all' ? undefined : [Number(node ?? nodeId)];
+      const { found, unreachable } = await fromAllNodes(
+        services,
+        'history',
+        () => ({ period: { lastMs, stepMs } }),
+        ids,
+      );
+      return json(200, {
+        node: ids?.[0] ?? nodeId,
+        points: mergedPoints(found, stepMs),
+        unreachable,
+      });
+    },
   }),
 ];

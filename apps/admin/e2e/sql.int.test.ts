@@ -1,0 +1,71 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { button, field, queryPath, see } from './find.ts';
+import { needsChromium, useConsole } from './fixture.ts';
+import { inspect } from './inspect.ts';
+import { oneNode } from './servers.ts';
+
+// Each test builds on the state that the previous one left.
+describe('SQL in the console', needsChromium, () => {
+  const it = useConsole((folder) => {
+    const target = join(folder, 'backups');
+    mkdirSync(target);
+    return oneNode(folder, { backup: { target } });
+  });
+
+  test('a script has a result for each statement, up to the first error', async () => {
+    await it.client.createCollection({ name: 'notes' });
+    const page = await it.open(
+      queryPath(`CREATE TABLE orders (id bigserial PRIMARY KEY, ref int CHECK (ref > 0), at timestamptz DEFAULT now(), v vector(384));
+INSERT INTO orders (ref) SELECT generate_series(1, 12000);
+SELECT 'last; ' || max(ref) AS found FROM orders;
+SELECT nope FROM orders`),
+    );
+    await button(page, /^Run/).click();
+    await see(page, 'column "nope" does not exist');
+    await field(page, 'Statement').selectOption({ label: '3: SELECT 1' });
+    await page.getByRole('gridcell', { name: 'last; 12000' }).waitFor();
+    await inspect(page, 'sql-script');
+  });
+
+  test('columns are completed, and the plan offers an index', async () => {
+    const page = await it.open(queryPath('SELECT * FROM orders o WHERE 7 = o'));
+    await page.locator('.monaco-editor').click();
+    await see(page.locator('.q'), 'notes');
+    await page.keyboard.press('Control+End');
+    await page.keyboard.type('.re');
+    await see(page.locator('.suggest-widget'), /^ref$/);
+    await page.keyboard.type('f ');
+    await button(page, 'Profile').click();
+    await see(page, 'Seq Scan on orders');
+    await inspect(page, 'sql-plan');
+    await button(page, 'Create the index').click();
+    await see(page, 'The index is ready');
+  });
+
+  test('a table is shown and changed in the terms of SQL', async () => {
+    const page = await it.open('/schema/demo/orders');
+    for (const text of ['vector(384)', 'DEFAULT now()', 'PRIMARY KEY (id)']) await see(page, text);
+    await inspect(page, 'sql-schema');
+    const row = page.getByRole('row').filter({ hasText: 'CHECK (ref > 0)' });
+    await button(row, 'Drop').click();
+    await button(page.getByRole('dialog'), 'Run').click();
+    await page.getByText('CHECK (ref > 0)').waitFor({ state: 'detached' });
+  });
+
+  test('a table is backed up and restored', async () => {
+    const page = await it.open('/backups');
+    await button(page, 'Back up now').click();
+    await see(page, 'Last backup of the cluster');
+    await it.client.sql('DROP TABLE orders');
+    await button(page, 'Restore a collection').click();
+    const dialog = page.getByRole('dialog');
+    await field(dialog, 'Namespace').fill('demo');
+    await field(dialog, 'Collection').fill('orders');
+    await button(dialog, 'Restore a collection').click();
+    await page.getByRole('row', { name: /^restore-.* done/ }).waitFor();
+    await inspect(page, 'backups-target');
+    expect((await it.client.sql('SELECT count(*) FROM orders')).rows).toEqual([[12_000]]);
+  });
+});

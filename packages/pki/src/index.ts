@@ -18,7 +18,9 @@ export {
   issue,
   keyText,
   makeAuthority,
+  revocationList,
   type Certified,
+  type RevokedCertificate,
   type ExternalKey,
   type IssueOptions,
 } from './issue.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { identityOf, isIssuedBy, type Identity } from './identity.ts';
-import { decryptKey, encryptKey, issue, makeAuthority } from './issue.ts';
+import { decryptKey, encryptKey, issue, makeAuthority, revocationList } from './issue.ts';
 
 const nowMs = Date.now();
 const root = makeAuthority('shop root', nowMs);
@@ -34,7 +34,7 @@ test('CA certificates and certificates with a foreign URI have no identity', () 
   expect(identityOf(odd.certificate)).toBeUndefined();
 });
 
-test('OpenSSL accepts the chain in its strict mode', (context) => {
+test('OpenSSL accepts the chain in its strict mode, until a revocation list names the certificate', (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-pki-'));
   try {
     for (const [name, { certificate }] of Object.entries({ root, nodes, node })) {
@@ -44,6 +44,21 @@ test('OpenSSL accepts the chain in its strict mode', (context) => {
     const chain = ['-CAfile', file('root'), '-untrusted', file('nodes'), file('node')];
     const strict = ['verify', '-x509_strict', '-purpose', 'sslserver', ...chain];
     expect(execFileSync('openssl', strict).toString()).toMatch(/: OK\n$/);
+    const verifyWith = (...serials: string[]): string => {
+      writeFileSync(
+        file('crl'),
+        revocationList(
+          nodes,
+          serials.map((serial) => ({ serial, revokedMs: nowMs })),
+          nowMs,
+        ),
+      );
+      return execFileSync('openssl', ['verify', '-crl_check', '-CRLfile', file('crl'), ...chain], {
+        stdio: 'pipe',
+      }).toString();
+    };
+    expect(verifyWith()).toMatch(/: OK\n$/);
+    expect(() => verifyWith('F01', node.certificate.serialNumber)).toThrow('certificate revoked');
   } catch (error) {
     if ((error as { code?: string }).code !== 'ENOENT') throw error;
     context.skip('openssl is not installed');

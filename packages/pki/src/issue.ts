@@ -98,6 +98,46 @@ export function issue(issuer: Certified, options: IssueOptions): Certified {
   return { certificate, key };
 }
 
+export interface RevokedCertificate {
+  /** In hexadecimal digits. */
+  readonly serial: string;
+  readonly revokedMs: number;
+}
+
+const revocationListDays = 30;
+
+/** Signs a certificate revocation list (RFC 5280), and returns it as PEM. Its number is the time, so that a later list has a higher one. */
+export function revocationList(
+  { certificate, key }: Certified,
+  revoked: readonly RevokedCertificate[],
+  nowMs: number,
+): string {
+  const integer = (hex: string): der.Der =>
+    der.integer(Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex'));
+  const entries = revoked.map(({ serial, revokedMs }) =>
+    der.sequence(integer(serial), der.time(revokedMs)),
+  );
+  const body = der.sequence(
+    integer('01'),
+    ecdsaWithSha256,
+    distinguishedName(commonNameOf(certificate)),
+    der.time(nowMs - leewayMs),
+    der.time(nowMs + revocationListDays * dayMs),
+    ...(entries.length === 0 ? [] : [der.sequence(...entries)]),
+    der.tagged(
+      0,
+      der.sequence(
+        extension('2.5.29.35', der.sequence(der.element(0x80, keyId(publicKeyOf(key))))),
+        extension('2.5.29.20', integer(nowMs.toString(16))),
+      ),
+    ),
+  );
+  const signed = Buffer.from(
+    der.sequence(body, ecdsaWithSha256, der.bits(sign('sha256', body, key))),
+  );
+  return `-----BEGIN X509 CRL-----\n${signed.toString('base64').replace(/.{1,64}/g, '$&\n')}-----END X509 CRL-----\n`;
+}
+
 /** Exports a private key as PKCS #8 PEM, encrypted with a passphrase. */
 export function encryptKey(key: KeyObject, passphrase: string): string {
   return key.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase }).toString();

@@ -173,6 +173,11 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'Revoke a certificate, for example after a machine was stolen.',
     load: async () => (await import('./revoke.ts')).setupRevoke,
   },
+  crl: {
+    usage: 'crl <folder>',
+    description: 'Publish the revoked certificates as signed revocation lists, for other software.',
+    load: async () => (await import('./crl.ts')).setupCrl,
+  },
   node: {
     signs: true,
     usage: 'node <action> <id>',

@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { afterAll, describe, expect, test } from 'vitest';
 import { ThemisClient } from '@themisdb/client';
 import { freePorts } from '@themisdb/testing/server-process';
+import { readRevokedSerials } from '@themisdb/pki';
 import { until } from '../testing/processes.ts';
 
 const command = fileURLToPath(new URL('../../dist/bin/themis.js', import.meta.url));
@@ -16,6 +17,7 @@ const run = promisify(execFile);
 describe('themisdb secure', () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-secure-'));
   const nodes: ChildProcess[] = [];
+  let passphrase = '';
 
   afterAll(async () => {
     for (const node of nodes) if (node.kill('SIGKILL')) await once(node, 'exit');
@@ -24,7 +26,9 @@ describe('themisdb secure', () => {
 
   async function themis(...args: readonly string[]): Promise<string> {
     const env = { ...process.env, HOME: folder, THEMIS_CERTS: join(folder, 'shop/admin') };
-    return (await run(process.execPath, [command, ...args], { cwd: folder, env })).stdout;
+    const running = run(process.execPath, [command, ...args], { cwd: folder, env });
+    if (args[0] === 'crl') running.child.stdin!.end(`${passphrase}\n`);
+    return (await running).stdout;
   }
 
   /** Runs the commands in docs/how-to/secure.md in order, without editing any file. */
@@ -32,6 +36,7 @@ describe('themisdb secure', () => {
     const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
     const made = await themis('secure', '--cluster', 'shop', ...addresses);
     expect(made).toMatch(/Passphrase of shop\/ca, shown once: {3}(\w{4}-){5}\w{4}\n/);
+    passphrase = /shown once: +(\S+)/.exec(made)![1]!;
     for (const node of ['node1', 'node2', 'node3']) {
       const cwd = join(folder, 'shop', node);
       const args = [command, 'start', '--config', 'themis.yaml'];
@@ -83,6 +88,8 @@ describe('themisdb secure', () => {
     expect(await themis('audit', 'show')).toMatch(
       /"CERTIFICATE_REVOKED","who":"operator admin".*"reason":"stolen"/,
     );
+    expect(await themis('crl', 'shop')).toContain('revoked certificates: 1');
+    expect(readRevokedSerials(readFileSync(join(folder, 'shop/crl.pem'), 'utf8'))).toHaveLength(3);
     const log = await themis('audit', 'verify', 'shop/node2/data/audit');
     expect(log).toMatch(/ entries, hash chain intact\n$/);
   });

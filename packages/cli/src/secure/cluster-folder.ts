@@ -7,11 +7,13 @@ import {
   makeAuthorities,
   nodeFiles,
   openAuthorities,
+  revocationList,
   type Authorities,
   type ExternalKey,
   type Files,
   type Identity,
   type Profile,
+  type RevokedCertificate,
 } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import { urlOfPlace, withPort, type NodePlace } from './addresses.ts';
@@ -92,6 +94,16 @@ export class ClusterFolder {
       readFileSync(join(path, notesFile), 'utf8'),
     ) as SavedClusterDescription;
     return new ClusterFolder(path, authorities, notes);
+  }
+
+  /** Writes `crl.pem`, with one list for each issuing authority. A revocation does not name its issuer, so each list has all. */
+  writeRevocations(revoked: readonly RevokedCertificate[]): void {
+    const { node, operator, user } = this.#authorities;
+    writeFiles(this.path, {
+      'crl.pem': [node, operator, user]
+        .map((each) => revocationList(each, revoked, Date.now()))
+        .join(''),
+    });
   }
 
   get nodes(): readonly SavedNodeDescription[] {

@@ -132,6 +132,13 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Additional claims that every access token must have, as `claim=value`: for example `scope=themisdb`, or `amr=mfa` to require a second factor.',
   },
+  'audit.operations': {
+    type: 'texts',
+    default: [],
+    choices: ['read', 'write', 'schema'],
+    summary:
+      'Kinds of operations of which the audit log records every one. Each such operation waits for a disk sync.',
+  },
   'audit.url': {
     type: 'text',
     default: '',

@@ -37,7 +37,11 @@ export interface ServerConfig {
   readonly hosts: readonly string[];
   readonly origins: readonly string[];
   readonly oidc: OidcConfig;
-  readonly audit: { readonly url: string; readonly authorizationFile: string };
+  readonly audit: {
+    readonly operations: readonly string[];
+    readonly url: string;
+    readonly authorizationFile: string;
+  };
   readonly backup: BackupConfig;
   /** The certificate folder; empty if the server runs without TLS. */
   readonly certs: string;

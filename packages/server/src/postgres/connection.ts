@@ -36,7 +36,12 @@ import {
 } from '../requests/pipeline.ts';
 import { problemOf } from '../requests/problem.ts';
 import type { Services } from '../requests/services.ts';
-import { auditErasures, forwardStatement, sqlOperation } from '../requests/sql-requests.ts';
+import {
+  auditErasures,
+  forwardStatement,
+  observeStatements,
+  sqlOperation,
+} from '../requests/sql-requests.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
 import type { Wire } from './wire.ts';
 
@@ -115,6 +120,7 @@ export class Connection implements ClientRequest {
         forward: (statement, signal) => forwardStatement(this, statement, signal),
       },
       audited: auditErasures(this),
+      beforeStatement: observeStatements(this),
       monitor: monitorOf(this),
       onNotice: (severity, sqlstate, message) => out.report(severity, { sqlstate, message }),
     }));

@@ -143,6 +143,36 @@ describe.each(protocols)('%# $name', ({ name, connect }) => {
     ]);
   });
 
+  test('audit: every read, write and schema change can have an entry, without its values', async () => {
+    const { server, admin, get, audit } = await start({ 'audit-operations': 'read,write,schema' });
+    for (const text of [
+      'INSERT INTO t VALUES (4711)',
+      "SELECT 'secret' FROM t",
+      'ALTER TABLE t ADD n int',
+    ])
+      expect(await admin(text)).toBe('ok');
+    await get('/entity/t/a');
+    await testClient(server.url).send('POST', '/query/aql', {
+      json: { query: 'INSERT { id: 4711 } INTO t' },
+      headers: login('admin'),
+    });
+    const entry = (statement: RegExp): object => ({
+      who: 'user admin',
+      request: name,
+      namespace: 'default',
+      statement: expect.stringMatching(statement),
+    });
+    expect(await audit('DATA_READ')).toMatchObject([
+      entry(/^SELECT \S{1,2} FROM t$/i),
+      { request: 'GET /entity/t/a' },
+    ]);
+    expect(await audit('DATA_WRITTEN')).toMatchObject([
+      entry(/^INSERT INTO t [^4]*$/i),
+      { collections: ['t'], statement: expect.not.stringContaining('4711') },
+    ]);
+    expect((await audit('SCHEMA_CHANGED')).at(-1)).toMatchObject(entry(/^ALTER TABLE t/i));
+  });
+
   test('record: a request is counted, logged and traced', async () => {
     const collector = await startCollector();
     const { server, viewer, lines, get } = await start({

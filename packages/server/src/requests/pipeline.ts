@@ -7,7 +7,7 @@
  *    `takeTurn` then delays a large request until there is memory to receive it.
  * 3. `cluster.requests` chooses the node, runs the operation there, and confirms the leadership. The statements of an
  *    SQL connection stay with their session, except for those of `forwardStatement`.
- * 4. `audited` surrounds a change that the audit log must show.
+ * 4. `audited` surrounds a change that the audit log must show. `auditOperation` precedes reads, writes and schema changes.
  * 5. `recordFailure` and `recordEnd` count, log and trace the outcome.
  *
  * `pipeline.test.ts` checks each step through each protocol.
@@ -15,7 +15,7 @@
 import type { AuditDetails, AuditEvent } from '@themisdb/auth';
 import { hasCode, isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
 import { holderOf, mustBeAllowed, nameOf, type Caller, type Permission } from '@themisdb/database';
-import type { Problem } from '@themisdb/protocol';
+import type { Problem, RequestKind } from '@themisdb/protocol';
 import type { RouteMetrics } from '../telemetry/metrics.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
 import { largeBytesMin } from './large-requests.ts';
@@ -44,6 +44,8 @@ export interface ClientRequest extends Pick<Caller, 'principal' | 'namespace' | 
   readonly arrivedMs: number;
   /** Set if the principal has lost its permission while the request was running. */
   readonly denied?: Error | undefined;
+  /** Set if its statements, and not its route, determine how it is counted. */
+  kind?: RequestKind | undefined;
 }
 
 /** A kind of request, such as an HTTP route. */
@@ -107,21 +109,11 @@ export async function audited<Result>(
   const {
     services: { audit },
     principal,
-    transport,
-    method,
-    path,
     requestId,
   } = request;
   // Anonymous callers cannot change anything, and their attempts must not fill the disk.
   if (principal.type === 'anonymous') return run();
-  const facts = {
-    who: nameOf(principal),
-    ...('certificate' in principal ? { certificate: principal.certificate } : {}),
-    address: transport.address,
-    ...relayOf(transport),
-    request: `${method} ${path}`,
-    request_id: requestId,
-  };
+  const facts = factsOf(request);
   await request.wait(
     Promise.all(
       changes.map((change) => audit.record(event, { ...facts, ...(change && { change }) })),
@@ -136,6 +128,45 @@ export async function audited<Result>(
     await audit.record('REQUEST_FAILED', { request_id: requestId, code });
     throw error;
   }
+}
+
+function factsOf({ principal, transport, method, path, requestId }: ClientRequest): AuditDetails {
+  return {
+    who: nameOf(principal),
+    ...('certificate' in principal ? { certificate: principal.certificate } : {}),
+    address: transport.address,
+    ...relayOf(transport),
+    request: `${method} ${path}`,
+    request_id: requestId,
+  };
+}
+
+const operationEvents = {
+  read: 'DATA_READ',
+  write: 'DATA_WRITTEN',
+  schema: 'SCHEMA_CHANGED',
+} as const;
+export type OperationKind = keyof typeof operationEvents;
+
+/**
+ * Resolves when the entry of an operation is durable. Returns undefined unless `audit.operations` has its kind.
+ * @param details They must contain no values of entities.
+ */
+export function auditOperation(
+  request: ClientRequest,
+  kind: OperationKind,
+  details: () => AuditDetails,
+): Promise<void> | undefined {
+  const {
+    services: { audit, config },
+    namespace,
+  } = request;
+  if (!config.audit.operations.includes(kind)) return undefined;
+  return request
+    .wait(audit.record(operationEvents[kind], { ...factsOf(request), namespace, ...details() }))
+    .then(() => {
+      if (request.denied !== undefined) throw request.denied;
+    });
 }
 
 /** The status of NOT_IMPLEMENTED, which is not a failure of the server. */
@@ -182,7 +213,8 @@ export function recordEnd(
     arrivedMs,
   } = request;
   const endedMs = env.clock.monotonicMs();
-  metrics.recordResponse(status, endedMs - arrivedMs);
+  metrics.recordResponse(status, endedMs - arrivedMs, request.kind);
+  if (request.kind !== undefined) request.kind = undefined;
   if (isInteractive) growth.sharded?.latencies.note(arrivedMs, endedMs);
   if (isInteractive && env.foreground !== undefined) env.foreground.events++;
   report?.({

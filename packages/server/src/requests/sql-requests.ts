@@ -7,8 +7,15 @@ import {
   type ForwardedStatement,
   type SqlSessionOptions,
 } from '@themisdb/sql-session';
+import { normalizeSql } from '@themisdb/sql';
 import { brokenInvariant } from './broken-invariant.ts';
-import { audited, authorize, recordFailure, type ClientRequest } from './pipeline.ts';
+import {
+  audited,
+  auditOperation,
+  authorize,
+  recordFailure,
+  type ClientRequest,
+} from './pipeline.ts';
 import { problemOf } from './problem.ts';
 import type { Services } from './services.ts';
 import { monitorOf } from './monitoring.ts';
@@ -25,6 +32,19 @@ export function auditErasures(request: ClientRequest): NonNullable<SqlSessionOpt
       erased.map((each) => ({ ...each })),
       commit,
     );
+}
+
+/** Counts the request as a read or a write, and audits each of its statements. */
+export function observeStatements(
+  request: ClientRequest,
+): NonNullable<SqlSessionOptions['beforeStatement']> {
+  return (kind, text) => {
+    if (kind === 'write') request.kind = 'writes';
+    else if (kind === 'read') request.kind ??= 'reads';
+    return auditOperation(request, kind, () => ({
+      statement: normalizeSql(text),
+    }));
+  };
 }
 
 /** The message with which a node forwards a statement of one of its connections. */

@@ -46,6 +46,7 @@ export interface SqlRequest {
   readonly parsing?: Promise<readonly ParsedStatement[]>;
   readonly monitor?: SqlSessionOptions['monitor'];
   readonly audited?: SqlSessionOptions['audited'];
+  readonly beforeStatement?: SqlSessionOptions['beforeStatement'];
   readonly params?: readonly Value[] | undefined;
   /** Receives the rows in place of the response. The statement must then be a query that does not write. */
   readonly stream?: (
@@ -92,6 +93,7 @@ export async function runJsonStatement(
     user: 'name' in principal ? principal.name : 'postgres',
     settings,
     request: caller,
+    beforeStatement: request.beforeStatement,
     temporarySchema,
     audited,
     monitor,

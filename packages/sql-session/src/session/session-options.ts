@@ -1,6 +1,7 @@
 import type { Caller, Owner } from '@themisdb/database';
 import type { SqlResponse } from '@themisdb/protocol';
 import type { SqlScope } from '../system-catalog/scope.ts';
+import type { BeforeStatement } from '../statement/executor.ts';
 
 /** A statement that must run on the leader of the catalog shard. See `isImmediate`. */
 export interface ForwardedStatement {
@@ -33,6 +34,7 @@ export interface SqlSessionOptions extends Owner {
   /** Without a connection: the temporary schema of the connection on whose behalf the session runs. */
   readonly temporarySchema?: string | undefined;
   readonly audited?: SqlScope['audited'] | undefined;
+  readonly beforeStatement?: BeforeStatement | undefined;
   readonly monitor?: SqlScope['monitor'] | undefined;
   readonly onNotice: (severity: string, sqlstate: string, message: string) => void;
 }

@@ -99,7 +99,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   readonly portals: PortalRegistry;
   readonly activity: Activity;
   readonly monitor: Monitor;
-  readonly executor: Executor = new Executor(this);
+  readonly executor: Executor;
   copyChannel: CopyChannel | undefined;
   readonly #options: SqlSessionOptions;
   readonly #caller: StatementCaller;
@@ -121,6 +121,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     const { connection } = options;
     this.engine = engine;
     this.#options = options;
+    this.executor = new Executor(this, options.beforeStatement);
     this.backendPid = connection?.backendPid ?? 0;
     this.temporarySchema =
       connection === undefined

@@ -40,6 +40,12 @@ export interface ExecutorOwner extends BlockOwner {
   forward(parsed: ParsedStatement): Promise<StatementResult> | undefined;
 }
 
+/** Called before each attempt of a statement that uses data or changes the schema, also within EXECUTE, DECLARE and COPY. */
+export type BeforeStatement = (
+  kind: 'read' | 'write' | 'schema',
+  text: string,
+) => Promise<void> | undefined;
+
 interface Opening {
   readonly portal: Portal;
   readonly attempt: number;
@@ -62,12 +68,14 @@ const backOffMs = { base: 20, max: 4000 };
  */
 export class Executor {
   readonly #owner: ExecutorOwner;
+  readonly #beforeStatement: BeforeStatement | undefined;
   #hasWritten = false;
   #hasQueried = false;
   #isLast = false;
   #executed = 0;
 
-  constructor(owner: ExecutorOwner) {
+  constructor(owner: ExecutorOwner, beforeStatement?: BeforeStatement) {
+    this.#beforeStatement = beforeStatement;
     this.#owner = owner;
   }
 
@@ -162,6 +170,20 @@ export class Executor {
 
   /** Starts a portal, possibly on behalf of the running one. */
   start(portal: Portal): Awaitable<void> {
+    const {
+      prepared: { kind },
+      parsed,
+      isSessionCommand,
+    } = portal.statement;
+    if (isSessionCommand || kind === 'utility') return this.#start(portal);
+    const waiting = this.#beforeStatement?.(
+      kind === 'ddl' ? 'schema' : kind === 'write' ? kind : 'read',
+      parsed!.text,
+    );
+    return waiting === undefined ? this.#start(portal) : waiting.then(() => this.#start(portal));
+  }
+
+  #start(portal: Portal): Awaitable<void> {
     const owner = this.#owner;
     const { block } = owner;
     const { prepared, parsed, isSessionCommand } = portal.statement;

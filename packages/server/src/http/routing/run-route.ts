@@ -7,10 +7,21 @@ import {
   type ThemisError,
 } from '@themisdb/base';
 import { tokenAhead } from '@themisdb/cluster';
-import { beginTransaction, idempotencyRecordKey, mustBeAllowed } from '@themisdb/database';
+import {
+  beginTransaction,
+  idempotencyRecordKey,
+  mustBeAllowed,
+  type Permission,
+} from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, idempotencyToken, isFarAhead, revealsState } from '@themisdb/storage';
-import { audited, authorize, takeTurn } from '../../requests/pipeline.ts';
+import {
+  audited,
+  auditOperation,
+  authorize,
+  takeTurn,
+  type OperationKind,
+} from '../../requests/pipeline.ts';
 import { withHeaders, type HttpResponse } from '../transport/response.ts';
 import { replayedResponse } from '../transport/write-response.ts';
 import { auditedPart } from './audited-fields.ts';
@@ -176,11 +187,27 @@ async function readLocallyOrForward(
   return await ctx.services.cluster.requests.nearShard(new RoutedRequest(ctx, read), remote);
 }
 
+/** Queries are audited by their statements instead. */
+const operationKinds: Partial<Record<Permission, OperationKind>> = {
+  'entity:read': 'read',
+  'changes:read': 'read',
+  'entity:write': 'write',
+  'collection:manage': 'schema',
+};
+
 function runHandler(route: Route, ctx: RequestContext, input: Input): Awaitable<HttpResponse> {
   // The permission may have been revoked while the body was being received.
   if (ctx.denied !== undefined) throw ctx.denied;
   const { body } = input;
-  const run = (): Awaitable<HttpResponse> => route.handle(ctx, input as never);
+  const kind = operationKinds[route.permission];
+  const run = (): Awaitable<HttpResponse> => {
+    const auditing =
+      kind &&
+      auditOperation(ctx, kind, () => (kind === 'schema' ? { change: auditedPart(body) } : {}));
+    return auditing === undefined
+      ? route.handle(ctx, input as never)
+      : auditing.then(() => route.handle(ctx, input as never));
+  };
   const signed = requiresSignature(route) ? mustBeSigned(route, ctx, body) : undefined;
   return andThen(signed, () =>
     ctx.withCommitTimeout(

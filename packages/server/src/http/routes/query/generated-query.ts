@@ -1,5 +1,4 @@
 import type { Value, ValueObject } from '@themisdb/base';
-import { runQuery } from '@themisdb/database';
 import type { QueryWarningBody } from '@themisdb/protocol';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
@@ -7,6 +6,7 @@ import { responseToWrite } from '../../transport/write-response.ts';
 import { textOrTooLong } from './query-response.ts';
 import { wholeFormat } from './query-format.ts';
 import { requestOf } from './query-request.ts';
+import { runAql } from './run-aql.ts';
 
 /** An AQL query that a route generates from its request. */
 export interface GeneratedQuery {
@@ -40,5 +40,5 @@ export async function runGeneratedQuery(
     const rows = (await run.all()) as readonly ValueObject[];
     return textOrTooLong(run, form(rows, run.warnings as readonly QueryWarningBody[]));
   });
-  return responseToWrite(await runQuery(ctx.session, request, whole), (found) => found);
+  return responseToWrite(await runAql(ctx, request, whole), (found) => found);
 }

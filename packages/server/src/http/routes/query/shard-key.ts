@@ -1,5 +1,4 @@
 import { z } from 'zod';
-import { runQuery } from '@themisdb/database';
 import { looksLikeSql, sqlObjects } from '@themisdb/protocol';
 import { clientMap } from '../../routing/client-map.ts';
 import { consistencyLevels } from '../../routing/consistency.ts';
@@ -16,6 +15,7 @@ import { textOrTooLong } from './query-response.ts';
 import { queryWarning } from './query.ts';
 import { shardOfKey } from './shards.ts';
 import { placementOfSql, respondToSql, sqlColumns, sqlErrors } from './sql.ts';
+import { runAql } from './run-aql.ts';
 
 const shardKey = z.string().min(1).max(2000).meta({
   description:
@@ -131,7 +131,7 @@ export const shardKeyRoutes: readonly Route[] = [
         const { warnings } = run;
         return textOrTooLong(run, { shard_id, rows, row_count: rows.length, latency_ms, warnings });
       });
-      const written = await runQuery(ctx.session, requestOf(body), form);
+      const written = await runAql(ctx, requestOf(body), form);
       return responseToWrite(written, (response) => response);
     },
   }),

@@ -4,7 +4,7 @@ import type { SqlResponse } from '@themisdb/protocol';
 import type { ParsedStatement } from '@themisdb/sql';
 import { isSchemaChange, runJsonStatement, type SqlRequest } from '@themisdb/sql-session';
 import { monitorOf } from '../../../requests/monitoring.ts';
-import { auditErasures } from '../../../requests/sql-requests.ts';
+import { auditErasures, observeStatements } from '../../../requests/sql-requests.ts';
 import { dataWrite, leader, routedByRingToken, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -72,6 +72,7 @@ function statementOf(ctx: RequestContext, body: SqlBody): SqlRequest {
     timeZone: body.time_zone,
     searchPath: body.search_path,
     audited: auditErasures(ctx),
+    beforeStatement: observeStatements(ctx),
     monitor: monitorOf(ctx),
   };
 }

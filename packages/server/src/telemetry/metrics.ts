@@ -15,12 +15,7 @@ import { watchCaches } from './cache-metrics.ts';
 import type { DiskGauge } from '../env/disk-space.ts';
 import { watchAvailability, watchSizes } from './cluster-metrics.ts';
 import type { StatementStatistics } from './statement-statistics.ts';
-import {
-  Histogram,
-  MetricsRegistry,
-  type HistogramSeries,
-  type Reader,
-} from './metrics-registry.ts';
+import { Histogram, MetricsRegistry, type Reader } from './metrics-registry.ts';
 
 // The bucket bounds in seconds. They range from a point read served from memory to a long query.
 const durationBuckets = [
@@ -80,7 +75,6 @@ export class ServerMetrics {
     const ofQueries = kind === 'queries' ? this.#queryDurations.series() : undefined;
     const byStatus = new Map<number, { value: number }>();
     return {
-      durations,
       recordResponse: (status, durationMs, counted = kind) => {
         if (counted !== undefined)
           this.#kinds.observe(this.#durationsByKind[counted], durationMs / 1000);
@@ -502,6 +496,5 @@ function bySeries<Shard>(
 }
 
 export interface RouteMetrics {
-  readonly durations: HistogramSeries;
   recordResponse(status: number, durationMs: number, kind?: RequestKind): void;
 }

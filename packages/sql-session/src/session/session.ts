@@ -57,7 +57,7 @@ import {
   type StatementScope,
 } from '../statement/statement.ts';
 import { TransactionBlock } from '../statement/transaction-block.ts';
-import { SessionAdvisoryLocks } from '../system-catalog/advisory-locks.ts';
+import { advisoryLocksLost, SessionAdvisoryLocks } from '../system-catalog/advisory-locks.ts';
 import { unmonitored, type Monitor } from '../system-catalog/monitor.ts';
 import type { ErasedObject } from '../system-catalog/scope.ts';
 import { SessionSequences } from '../system-catalog/sequences.ts';
@@ -693,10 +693,4 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     this.memory.close();
     this.engine.sessions.delete(this);
   }
-}
-
-function advisoryLocksLost(): Error {
-  return sqlError('57P01', 'terminating connection because its advisory locks were lost', {
-    detail: 'The leader of the catalog shard has changed, or cannot be reached.',
-  });
 }

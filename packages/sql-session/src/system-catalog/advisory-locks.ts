@@ -1,5 +1,5 @@
-import { sqlError } from '@themisdb/sql';
 import type { AdvisoryLocks, LockWait } from '@themisdb/storage';
+import { sqlError } from '@themisdb/sql';
 import type { SessionMemory } from '../settings/session-memory.ts';
 
 export interface AdvisoryLock {
@@ -126,4 +126,10 @@ export class SessionAdvisoryLocks {
 
 function keyOf({ name, mode }: AdvisoryLock): string {
   return `${mode} ${name}`;
+}
+
+export function advisoryLocksLost(): Error {
+  return sqlError('57P01', 'terminating connection because its advisory locks were lost', {
+    detail: 'The leader of the catalog shard has changed, or cannot be reached.',
+  });
 }

@@ -20,7 +20,7 @@ async function audit(ctx: RequestContext, query: Query): Promise<void> {
   await queries.preparse({ text: query.text, namespace: ctx.namespace });
   const { modifies, reads, writes } = queries.access(query);
   await auditOperation(ctx, modifies ? 'write' : 'read', () => ({
-    statement: normalizeStatement(query.text).slice(0, 10_000),
+    statement: normalizeStatement(query.text),
     collections: [...new Set([...reads, ...writes])]
       .slice(0, 100)
       .map((name) => name.slice(0, 256)),

@@ -29,9 +29,10 @@ export function tableQuery(
   collection: CollectionBody,
   fields: readonly string[] | undefined,
 ): string | undefined {
-  if (collection.sqlName === undefined || collection.model !== 'relational') return undefined;
+  const { sql } = collection;
+  if (sql === undefined || collection.model !== 'relational') return undefined;
   const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
-  return `SELECT ${fields?.map(quoted).join(', ') ?? '*'} FROM ${collection.sqlName.map(quoted).join('.')}`;
+  return `SELECT ${fields?.map(quoted).join(', ') ?? '*'} FROM ${quoted(sql.schema)}.${quoted(sql.name)}`;
 }
 
 /** Writes an Arrow stream as it is, or as Parquet. Returns notes for the user. */

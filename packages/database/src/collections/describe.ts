@@ -1,4 +1,3 @@
-import { sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
 import {
   declaredFields,
@@ -54,7 +53,6 @@ export function describeCollection(
     indexes: collection.indexes.map((index) => describeIndex(store, collection, index)),
     count: store.approximateCount(collection),
     schemaVersion: publicVersionOf(collection),
-    ...(collection.sql && { sqlName: [sqlSchemaOf(collection), sqlNameOf(collection)] }),
   } as CollectionBody;
 }
 

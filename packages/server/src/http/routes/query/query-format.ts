@@ -3,7 +3,7 @@ import { themisError } from '@themisdb/protocol';
 import { responseToWrite } from '../../transport/write-response.ts';
 import { arrowResponse } from './arrow-response.ts';
 import { withRoutingParameter } from './query-placement.ts';
-import { type ResultFormat, runQuery, type SessionQuery } from '@themisdb/database';
+import { type ResultFormat, type SessionQuery } from '@themisdb/database';
 import type { QueryRun } from '@themisdb/query';
 import { withOwner } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -12,6 +12,7 @@ import { arrowType, jsonType, ndjsonType, negotiate } from '../../transport/medi
 import type { QueryBody } from './query-request.ts';
 import { pageResponse, pageText } from './query-response.ts';
 import { streamRun } from './query-stream.ts';
+import { runAql } from './run-aql.ts';
 
 /** Runs a query, and returns pages with a cursor, an NDJSON stream or an Arrow stream, according to the Accept header. */
 export async function respondToQuery(
@@ -26,7 +27,7 @@ export async function respondToQuery(
       message: `body field columns needs the header Accept: ${arrowType}`,
       details: { path: ['columns'] },
     });
-  const written = await runQuery(ctx.session, query, pagesOrStream(ctx));
+  const written = await runAql(ctx, query, pagesOrStream(ctx));
   return responseToWrite(written, (response) => response);
 }
 
@@ -55,11 +56,7 @@ async function recordBatches(
     };
     // The stream has no place for warnings.
     const options = { failOnWarning: true, ...query.options };
-    return runQuery(
-      ctx.session,
-      { ...query, options },
-      { begin: send, whole: send, read: (text) => text },
-    );
+    return runAql(ctx, { ...query, options }, { begin: send, whole: send, read: (text) => text });
   });
 }
 

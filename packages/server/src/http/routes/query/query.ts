@@ -20,7 +20,6 @@ import {
   type QueryBody,
 } from './query-request.ts';
 import { pageResponse } from './query-response.ts';
-import { runAql } from './run-aql.ts';
 
 export const queryWarning: z.ZodObject = z.object({
   code: z.string(),

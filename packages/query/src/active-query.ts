@@ -439,7 +439,7 @@ export class ActiveQuery implements QueryRun {
       const leftMs = deadlineMs - env.clock.monotonicMs();
       this.#waiting = new Cancellation().after(env.timers, leftMs, () =>
         themisError('QUERY_TIMEOUT', {
-          message: `The query timed out after ${maxRuntimeMs} ms while waiting for other transactions.`,
+          message: `The query timed out after ${maxRuntimeMs} ms while writing, which includes any waits for other transactions.`,
           details: { maxRuntimeMs },
         }),
       );

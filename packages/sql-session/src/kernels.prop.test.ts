@@ -74,7 +74,7 @@ const families: readonly Family[] = [
       '1799-12-31',
       '2000-02-29 23:59:59.999999',
     ],
-    expressions: `${each('year quarter month day dow isodow hour minute', 'extract(# FROM a)')}; ${each('year quarter month day hour minute second', "date_trunc('#', a)")}; date_part('hour', a); a::date; a::timestamp; a::timestamptz`,
+    expressions: `${each('year quarter month day dow isodow hour minute', 'extract(# FROM a)')}; ${each('year quarter month week day hour minute second', "date_trunc('#', a)")}; date_part('hour', a); a::date; a::timestamp; a::timestamptz`,
   },
 ];
 
@@ -135,3 +135,21 @@ test.each(cases)(
     expect(await outcomesOf(statements, 16)).toEqual(byRows);
   },
 );
+
+test.each([
+  ['Europe/Berlin', '2026-03-28'],
+  ['America/Havana', '2026-10-31'],
+  ['America/Sao_Paulo', '2017-10-14'],
+  ['Australia/Lord_Howe', '2026-04-03'],
+])('times in %s have kernels that agree with rows around the change of %s', async (zone, day) => {
+  const parts =
+    `${each('month week day hour', "date_trunc('#', a)")}; extract(hour FROM a); a::date; a::timestamp`.replaceAll(
+      ';',
+      ',',
+    );
+  const query = `SELECT ${parts}, count(*) FROM t GROUP BY 1, 2, 3, 4, 5, 6, 7`;
+  const setup = `SET timezone = '${zone}'; CREATE TABLE t AS SELECT timestamptz '${day} 09:00' + n * interval '23 min' AS a FROM generate_series(1, 150) n`;
+  const outcomes = await outcomesOf([setup, query, `EXPLAIN ANALYZE ${query}`], 50);
+  expect(outcomes).toMatchObject(await outcomesOf([setup, query], 2 ** 30));
+  expect(Object.values(outcomes).join()).not.toMatch(/without Kernel|ERROR|invalid/);
+});

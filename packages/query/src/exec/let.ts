@@ -70,8 +70,8 @@ async function computeSome(
     } catch (error) {
       run.interrupted(error);
     }
-    if (!pausable.mustPause) continue;
-    if ((await run.advance(i)) === i) i--;
+    if (!pausable.mustPause && run.memory.transient < 4 * run.memory.blockBytes) continue;
+    if (pausable.mustPause && (await run.advance(i)) === i) i--;
     else {
       held.charge(run.memory.takeTransient());
       if (held.bytes >= 4 * run.memory.blockBytes) return i + 1;

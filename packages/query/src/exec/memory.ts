@@ -156,7 +156,7 @@ export class HeldMemory {
 
 export function overLimit(limit: number): Error {
   return themisError('QUERY_MEMORY', {
-    message: `The query needs more than the ${limit} bytes of memory allowed: filter more, limit, or raise memoryLimit.`,
+    message: `The query needs more than the ${limit} bytes of memory allowed: filter more, limit, or raise memoryLimit (in SQL, the setting query.memoryBytesMax).`,
     details: { memoryLimit: limit },
   });
 }

@@ -111,6 +111,7 @@ test.each(byEffort([3], [1, 3]))(
         for (const text of [
           `FOR d IN docs FILTER LAST(${list}) > 0 ${count}`,
           `FOR d IN docs LIMIT 600 FILTER LAST(${list}) > 0 ${count}`,
+          `FOR d IN docs LIMIT 600 COLLECT AGGREGATE n = SUM(LAST(${list}) > 0 ? 1 : 0) RETURN n`,
           `FOR d IN docs LET l = ${list} COLLECT AGGREGATE n = SUM(l[-1] > l[0] ? 1 : 0) RETURN n`,
         ])
           expect(await database.query(text, {}, { memoryLimit: 20_000_000 }), text).toEqual([600]);

@@ -112,13 +112,14 @@ async function callAt(
     } catch (error) {
       run.interrupted(error);
     }
-    if (!pausable.work(2) && !pausable.mustPause) i++;
-    else if (
-      (await run.advance(i)) > i &&
-      ++i < positions.length &&
+    const next = pausable.work(2) || pausable.mustPause ? await run.advance(i) : i + 1;
+    if (
+      next > i &&
+      next < positions.length &&
       (memory.transient > resultBytesMax || !memory.fits(0, memory.transient))
     )
       throw new Declined();
+    i = next;
   }
   return out;
 }

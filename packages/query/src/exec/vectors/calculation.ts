@@ -90,28 +90,36 @@ export async function* evaluated(
   all: readonly Calculation[],
   run: Run,
 ): AsyncGenerator<Evaluated, void> {
-  const { pausable } = run;
+  const { pausable, memory } = run;
   for await (const batch of input) {
     const vectors = batch instanceof Columns ? await tryVectors(all, batch, run) : undefined;
     if (vectors !== undefined) yield { batch, vectors };
     else
-      for (const rows of rowsOf(batch, run)) {
-        const lists = all.map((): Value[] => []);
-        for (let i = 0; i < rows.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
-          try {
-            for (let k = 0; k < all.length; k++) lists[k]![i] = all[k]!.value(rows[i]!, pausable);
-          } catch (error) {
-            run.interrupted(error);
+      for (const rows of rowsOf(batch, run))
+        for (let start = 0, end = 0; end < rows.length; start = end) {
+          const lists = all.map((): Value[] => []);
+          // Large values are passed on in parts, so that only one part is in memory.
+          for (
+            let isFull = false;
+            end < rows.length && !isFull;
+            end = pausable.mustPause ? await run.advance(end) : end + 1
+          ) {
+            try {
+              for (let k = 0; k < all.length; k++)
+                lists[k]![end - start] = all[k]!.value(rows[end]!, pausable);
+              isFull = memory.transient > 4 * memory.blockBytes;
+            } catch (error) {
+              run.interrupted(error);
+            }
           }
+          if (run.checkpoint()) await run.pause();
+          yield {
+            batch: end - start === rows.length ? rows : rows.slice(start, end),
+            vectors: lists.map((values) =>
+              values.length < columnRowsMin ? new Values(values) : vectorOf(values),
+            ),
+          };
         }
-        yield {
-          batch: rows,
-          vectors: lists.map((values) =>
-            values.length < columnRowsMin ? new Values(values) : vectorOf(values),
-          ),
-        };
-        if (run.checkpoint()) await run.pause();
-      }
     if (vectors !== undefined && run.checkpoint()) await run.pause();
   }
 }

@@ -49,3 +49,13 @@ test('a join whose rows all have one key stays within its memory', () =>
     expect(await run.all()).toEqual([1500 * (800 + 1499)]);
     expect(run.stats.spilledBytes).toBeGreaterThan(1500 * 400);
   }));
+
+test('computed texts that are wide do not add up within a batch', () =>
+  TestDatabase.with(async (database) => {
+    await database.load(
+      'c',
+      Array.from({ length: 200 }, (_, n) => ({ s: `${n}` })),
+    );
+    const text = 'FOR d IN c COLLECT AGGREGATE m = MAX(LENGTH(REPEAT(d.s, 10000))) RETURN m';
+    expect(await database.query(text, {}, { memoryLimit: 400_000 })).toEqual([30_000]);
+  }));

@@ -21,7 +21,7 @@ import {
   substringKernel,
   unpadKernel,
 } from './texts.ts';
-import { extractKernel, toDateKernel, toTimestampKernel, truncateKernel } from './times.ts';
+import { extractKernel, inZone, toDateKernel, toTimestampKernel, truncateKernel } from './times.ts';
 import { routineOf, typedCallNames } from '../typed-call.ts';
 
 /** Finds the kernel of an operation. The operands of a typed call exclude the id of its routine. */
@@ -36,11 +36,16 @@ export function kernelOf(node: Expression): Kernel | undefined {
   if (id === undefined) return ofAql.get(node.name);
   const kernel = ofRoutine(id);
   if (kernel === undefined || node.name === typedCallNames.immutable) return kernel;
-  // In UTC, the two kinds of timestamp are the same.
-  return ([clock, ...operands]) =>
-    (sharedValueOf(clock) as readonly Value[] | undefined)?.[0] === 'UTC'
-      ? kernel(operands)
+  const signature = signatureOf(id);
+  const takesInstants = /^\w+\((text, )?timestamptz(, (date|timestamp))?\)/.test(signature);
+  return ([clock, ...operands]) => {
+    const zone = (sharedValueOf(clock) as readonly Value[] | undefined)?.[0];
+    // In UTC, the two kinds of timestamp are the same.
+    if (zone === 'UTC') return kernel(operands);
+    return takesInstants && typeof zone === 'string'
+      ? inZone(kernel, zone, operands, signature.startsWith('date_trunc'))
       : undefined;
+  };
 }
 
 const elementKernel: Kernel = ([arrays, index]) => {

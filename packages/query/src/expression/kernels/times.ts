@@ -7,9 +7,11 @@ import {
   timestampOf,
   type Vector,
 } from '@themisdb/columnar';
+import { civilFromDays, daysFromCivil } from '@themisdb/protocol';
+import { calendar, tryTimeZone } from '@themisdb/sql';
 import { sharedValueOf, type Kernel } from './kernel.ts';
 
-type Part = (date: number, microsecond: number) => number;
+type Part = (date: number, microsecond: number, row: number) => number;
 
 const [minute, hour] = [60e6, 3600e6];
 const quarterOf = (date: number): number => ((((date >> 5) & 15) + 2) / 3) | 0;
@@ -46,6 +48,7 @@ const truncations = new Map<Value | undefined, Part>([
   ['year', (date) => timestampOf((date & ~511) | 33, 0)],
   ['quarter', (date) => timestampOf((date & ~511) | ((3 * quarterOf(date) - 2) << 5) | 1, 0)],
   ['month', (date) => timestampOf((date & ~31) | 1, 0)],
+  ['week', (date) => timeAt(date, -((weekdayOf(date) + 6) % 7) * dayMicros)],
   ...Object.entries({ day: dayMicros, hour, minute, second: 1e6 }).map(
     ([name, unit]): [string, Part] => [
       name,
@@ -74,7 +77,7 @@ function mapTimes(
     // The year 0 is 1 BC.
     if (
       date < 512 ||
-      Number.isNaN((out[i] = part(date, isDate ? 0 : data[i]! - timestampOf(date, 0))))
+      Number.isNaN((out[i] = part(date, isDate ? 0 : data[i]! - timestampOf(date, 0), i)))
     )
       return undefined;
   }
@@ -91,3 +94,71 @@ export const truncateKernel: Kernel = ([field, times]) =>
   mapTimes(times, truncations.get(sharedValueOf(field)), 'timestamp');
 export const toDateKernel: Kernel = ([times]) => mapTimes(times, (date) => date, 'date');
 export const toTimestampKernel: Kernel = ([times]) => mapTimes(times, timestampOf, 'timestamp');
+
+/**
+ * Adapts a kernel for local times to instants, which are its last operand.
+ * @param isTruncation Whether the results are local times that have to become instants again.
+ */
+export function inZone(
+  kernel: Kernel,
+  name: string,
+  operands: readonly Vector[],
+  isTruncation: boolean,
+): Vector | undefined {
+  const zone = tryTimeZone(name);
+  const instants = operands.at(-1);
+  if (zone === undefined || !(instants instanceof Numbers) || instants.kind !== 'timestamp')
+    return undefined;
+  const local = shifted(instants, (time) => calendar.toLocal(time, zone));
+  const result = local && kernel(operands.with(-1, local));
+  if (!isTruncation || result === undefined) return result;
+  // Below a day, a time keeps its offset.
+  if (!['hour', 'minute', 'second'].includes(sharedValueOf(operands[0]) as string))
+    return shifted(result, (time) => calendar.toInstant(time, zone));
+  const [before, after] = [(local as Numbers).data, (result as Numbers).data];
+  return mapTimes(
+    instants,
+    (date, time, row) => timeAt(date, time + after[row]! - before[row]!),
+    'timestamp',
+  );
+}
+
+/** Converts only the start and the end of each day, unless the offset changes between them. */
+function shifted(
+  times: Vector,
+  convert: (time: calendar.DayTime) => calendar.DayTime,
+): Vector | undefined {
+  const shiftAt = (date: number, micros: number): number => {
+    const days = daysOf(date);
+    const other = convert({ days, micros });
+    return (other.days - days) * dayMicros + other.micros - micros;
+  };
+  const shifts = new Map<number, number | null>();
+  return mapTimes(
+    times,
+    (date, time) => {
+      if (!shifts.has(date)) {
+        const first = shiftAt(date, 0);
+        shifts.set(date, first === shiftAt(date, dayMicros - 1) ? first : null);
+      }
+      return shifts.size > shiftedDaysMax
+        ? Number.NaN
+        : timeAt(date, time + (shifts.get(date) ?? shiftAt(date, time)));
+    },
+    'timestamp',
+  );
+}
+
+/** A kernel cannot pause, and looking up an offset can be slow. */
+const shiftedDaysMax = 2000;
+
+const daysOf = (date: number): number =>
+  daysFromCivil({ year: date >> 9, month: (date >> 5) & 15, day: date & 31 });
+
+/** Like `timestampOf`, for a time that may lie outside its day. */
+function timeAt(date: number, microsecond: number): number {
+  const carry = Math.floor(microsecond / dayMicros);
+  if (carry === 0) return timestampOf(date, microsecond);
+  const { year, month, day } = civilFromDays(daysOf(date) + carry);
+  return timestampOf((year << 9) | (month << 5) | day, microsecond - carry * dayMicros);
+}

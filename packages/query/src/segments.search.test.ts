@@ -12,11 +12,10 @@ describe.each([
   await import('./exec/gather.test.ts');
   await import('./metamorphic.prop.test.ts');
   await import('./script.test.ts');
+  // The same holds if this worker runs one of these files later.
+  vi.resetModules();
 
   const usual = TestDatabase.columns;
   beforeAll(() => void (TestDatabase.columns = columns));
   afterAll(() => void (TestDatabase.columns = usual));
 });
-
-// The imported files must declare their tests again if this worker runs them later.
-afterAll(() => void vi.resetModules());

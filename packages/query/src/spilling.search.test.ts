@@ -10,9 +10,8 @@ await import('./exec/analysis/analysis.prop.test.ts');
 await import('./exec/gather.test.ts');
 await import('./metamorphic.prop.test.ts');
 await import('./script.test.ts');
+// The same holds if this worker runs one of these files later.
+vi.resetModules();
 
 beforeAll(() => void (TestDatabase.limits = { spillThresholdBytes: 1 }));
 afterAll(() => void (TestDatabase.limits = {}));
-
-// The imported files must declare their tests again if this worker runs them later.
-afterAll(() => void vi.resetModules());

@@ -45,14 +45,17 @@ type Build = Readonly<Record<string, string>>;
 /** Returns the variables with which Node.js applies the edits while it loads the modules. */
 function edited(edits: Edits): Build {
   const url = (code: string): string => `data:text/javascript,${encodeURIComponent(code)}`;
-  const hooks = `export async function load(url, context, next) {
-    const loaded = await next(url, context);
+  const edit = `function edit(url, loaded) {
     const [, text, replacement, imports = ''] = ${JSON.stringify(edits)}.find(([path]) => url.endsWith(path)) ?? [];
     if (text === undefined) return loaded;
     if (!String(loaded.source).includes(text)) throw new Error(url + ' no longer contains ' + text);
     return { ...loaded, source: imports + String(loaded.source).replace(text, replacement) };
   }`;
-  const main = `import { register } from 'node:module'; register(${JSON.stringify(url(hooks))});`;
+  const hooks = `${edit} export const load = async (url, context, next) => edit(url, await next(url, context));`;
+  // Node.js 20 has only hooks on another thread, which take minutes for all modules on a busy machine.
+  const main = `import module from 'node:module'; ${edit}
+    if (module.registerHooks) module.registerHooks({ load: (url, context, next) => edit(url, next(url, context)) });
+    else module.register(${JSON.stringify(url(hooks))});`;
   return { NODE_OPTIONS: `--no-warnings --conditions=themis-unbundled --import=${url(main)}` };
 }
 

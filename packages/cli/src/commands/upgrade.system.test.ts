@@ -35,8 +35,8 @@ function gateDeletePrefix(): Edits[number] {
     'storage/dist/participant/schema-writer.js',
     'command.deletePrefix(prefix);',
     `if (mayUse(this.#context.env, { introducedIn: 2 })) command.deletePrefix(prefix);
-     else command.deleteRange(rangeOf(prefix).gte, rangeOf(prefix).lt);`,
-    "import { mayUse } from '@themisdb/base';",
+     else command.deleteRange(prefix, endOfPrefix(prefix));`,
+    "import { mayUse, prefixEnd as endOfPrefix } from '@themisdb/base';",
   ];
 }
 

@@ -14,11 +14,11 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/*
 WORKDIR /themisdb
 RUN --mount=type=bind,from=build,source=/package,target=/package \
-    npm install --no-audit --no-fund --ignore-scripts /package/*.tgz \
+    npm install --no-audit --no-fund --ignore-scripts /package/themisdb-[0-9]*.tgz \
  && npm cache clean --force \
  && ln -s /themisdb/node_modules/.bin/themisdb /usr/local/bin/themisdb \
  && useradd --uid 10001 --user-group --no-create-home --home-dir /tmp themisdb \
- && install --directory --owner themisdb --group themisdb /data /certs
+ && install --directory --owner themisdb --group themisdb /data /certs /backups /secrets
 COPY deploy/docker/health-check.mjs ./
 USER 10001:10001
 VOLUME /data

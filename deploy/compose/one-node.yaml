@@ -14,6 +14,8 @@ x-container: &container
 x-node: &node
   <<: *container
   command: [start, --config, /certs/themis.yaml, --certs, /certs]
+  # Settings of the server, as THEMIS_… variables.
+  env_file: [{ path: themisdb.env, required: false }]
   restart: unless-stopped
   stop_grace_period: 2m
   ulimits: { nofile: 65536 }
@@ -35,6 +37,8 @@ services:
     ports: ['127.0.0.1:8080:8080']
     volumes:
       - data1:/data
+      - backups:/backups
+      - secrets:/secrets:ro
       - { type: volume, source: certs, target: /certs, read_only: true, volume: { subpath: themis/node1 } }
 
   # The command line, with the certificate of the administrator.
@@ -45,7 +49,11 @@ services:
     healthcheck: { disable: true }
     volumes:
       - { type: volume, source: certs, target: /certs, read_only: true, volume: { subpath: themis/admin } }
+      - backups:/backups
+      - secrets:/secrets
 
 volumes:
+  backups:
+  secrets:
   certs:
   data1:

@@ -1,19 +1,33 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { loadConfig } from '@themisdb/server';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { loadConfig, startServer } from '@themisdb/server';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { needs } from '@themisdb/testing/needs';
 import { isInstalled, run } from './programs.ts';
 
 interface Manifest {
   readonly kind: string;
+  readonly metadata: { readonly name: string };
   readonly data?: Readonly<Record<string, string>>;
   readonly spec?: { readonly template?: unknown };
 }
 
-async function rendered(...values: readonly string[]): Promise<Record<string, Manifest>> {
+interface Pod {
+  readonly spec: {
+    containers: [
+      {
+        args: string[];
+        env: { name: string; value: string }[];
+        volumeMounts: { name: string; mountPath: string }[];
+      },
+    ];
+    volumes: { name: string; secret?: { defaultMode: number } }[];
+  };
+}
+
+async function manifestsOf(...values: readonly string[]): Promise<Manifest[]> {
   const flags = ['image.repository=themisdb', ...values].map((value) => `--set=${value}`);
   const text = await run(
     'helm',
@@ -24,7 +38,11 @@ async function rendered(...values: readonly string[]): Promise<Record<string, Ma
     '--kube-version=1.30.0',
     ...flags,
   );
-  const manifests = parseAllDocuments(text).map((document) => document.toJS() as Manifest);
+  return parseAllDocuments(text).map((document) => document.toJS() as Manifest);
+}
+
+async function rendered(...values: readonly string[]): Promise<Record<string, Manifest>> {
+  const manifests = await manifestsOf(...values);
   return Object.fromEntries(manifests.map((manifest) => [manifest.kind, manifest]));
 }
 
@@ -50,7 +68,54 @@ describe('the Helm chart', needs('Helm', isInstalled('helm')), () => {
     expect(await pod('settings.logLevel=debug')).not.toEqual(await pod());
   });
 
+  // As in a pod, the files of Secrets belong to root, and their group can read them.
+  test(
+    'gives the nodes their keys, and schedules backups',
+    needs('root', process.getuid?.() === 0),
+    async () => {
+      const folder = mkdtempSync(join(tmpdir(), 'themis-chart-'));
+      onTestFinished(() => rmSync(folder, { recursive: true }));
+      const values =
+        'backup.target=/backups/shop,backup.volumeClaim=nfs,backup.every=45s,secrets.backupPassphrase=a,secrets.encryptionKeys=b';
+      const all = await manifestsOf(values);
+      const podOf = (name: string) =>
+        (
+          all.find(({ metadata, spec }) => metadata.name === name && spec?.template)!.spec!
+            .template as Pod
+        ).spec;
+      const {
+        containers: [node],
+        volumes,
+      } = podOf('shop');
+      for (const { name, mountPath } of node.volumeMounts) {
+        const { secret } = volumes.find((volume) => volume.name === name)!;
+        mkdirSync(join(folder, mountPath), { recursive: true });
+        if (secret)
+          writeFileSync(join(folder, mountPath, 'value'), btoa('k'.repeat(32)), {
+            mode: secret.defaultMode,
+          });
+      }
+      const variables = Object.fromEntries(
+        node.env.map(({ name, value }) => [name, join(folder, value)]),
+      );
+      const { config } = loadConfig({
+        variables,
+        flags: { port: 0, engine: 'memory', 'log-level': 'error' },
+      });
+      expect([config.encryptionKeys, config.backup.passphraseFile]).not.toContain('');
+      const server = await startServer(config);
+      onTestFinished(() => server.stop({ graceMs: 1_000 }));
+      const themisdb = (...args: string[]) =>
+        run(process.execPath, 'packages/cli/dist/bin/themis.js', ...args, '--url', server.url);
+      await themisdb(...podOf('shop-backup-schedule').containers[0].args);
+      await vi.waitFor(() => themisdb('backup', 'verify'), { timeout: 120_000 });
+      expect(await themisdb('backup', 'status')).toMatch(/45 ?s/);
+    },
+  );
+
   test.each([
+    ['backup.target=/tmp/backups', 'backup.volumeClaim'],
+    ['backup.every=30s', 'needs backup.target'],
     ['replicas=2', 'replicas'],
     ['replica=5', 'replica'],
     ['settings.port=9090', 'port is set by the chart'],

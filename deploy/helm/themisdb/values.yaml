@@ -43,7 +43,30 @@ settings:
 # replace a lost volume. A change restarts no node.
 join: false
 
+backup:
+  # s3://bucket/prefix?region=…, or a folder below /backups.
+  target: ''
+  # For a folder: a PersistentVolumeClaim with ReadWriteMany, which every node mounts at /backups.
+  volumeClaim: ''
+  # If `every` is set, as to 30s, a job runs `themisdb backup schedule` after each installation and upgrade.
+  every: ''
+  fullEvery: 1d
+  keep: 7d
+
+# The names of Secrets. The entry `value` of each is the file that the server reads.
+secrets:
+  backupCredentials: ''
+  backupPassphrase: ''
+  encryptionKeys: ''
+  auditAuthorization: ''
+
+# Added to the pods of the nodes.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+
 storage:
+  # To change it later, see "Enlarge the disks" in the guide.
   size: 50Gi
   # Default: the default storage class. Use SSDs.
   className: ''

@@ -86,19 +86,25 @@ timeoutSeconds: 5
 {{- define "themisdb.scaleJob" -}}
 {{- $root := first . -}}
 backoffLimit: 2
+{{ include "themisdb.operatorPod" (concat (list $root "scale" (toString $root.Values.replicas) "--config" "/config/themis.json") (rest .)) }}
+{{- end }}
+
+{{/* The pod of a job that runs a command as the operator. Takes a list of the root context and the arguments. */}}
+{{- define "themisdb.operatorPod" -}}
+{{- $root := first . -}}
 template:
   metadata:
     labels:
       {{- include "themisdb.labels" $root | nindent 6 }}
-      app.kubernetes.io/component: scale
+      app.kubernetes.io/component: {{ index . 1 }}
   spec:
     {{- include "themisdb.pod" $root | nindent 4 }}
     restartPolicy: Never
     containers:
-      - name: scale
+      - name: {{ index . 1 }}
         {{- include "themisdb.container" $root | nindent 8 }}
         {{- include "themisdb.commandResources" $root | nindent 8 }}
-        args: {{ concat (list "scale" (toString $root.Values.replicas) "--config" "/config/themis.json") (rest .) | toJson }}
+        args: {{ rest . | toJson }}
         env:
           - { name: THEMIS_CERTS, value: /certs }
         volumeMounts:

@@ -1,3 +1,26 @@
+{{- $variables := dict
+  "backupCredentials" "THEMIS_BACKUP_CREDENTIALS_FILE"
+  "backupPassphrase" "THEMIS_BACKUP_PASSPHRASE_FILE"
+  "encryptionKeys" "THEMIS_ENCRYPTION_KEYS"
+  "auditAuthorization" "THEMIS_AUDIT_AUTHORIZATION_FILE" }}
+{{- $env := list (dict "name" "NODE_COMPILE_CACHE" "value" "/tmp/compiled") }}
+{{- $volumes := .Values.extraVolumes }}
+{{- $mounts := .Values.extraVolumeMounts }}
+{{- range $purpose, $secret := .Values.secrets }}
+{{- if $secret }}
+{{- $name := kebabcase $purpose }}
+{{- $env = append $env (dict "name" (get $variables $purpose) "value" (printf "/secrets/%s/value" $name)) }}
+{{- $volumes = append $volumes (dict "name" $name "secret" (dict "secretName" $secret "defaultMode" 0440)) }}
+{{- $mounts = append $mounts (dict "name" $name "mountPath" (printf "/secrets/%s" $name) "readOnly" true) }}
+{{- end }}
+{{- end }}
+{{- with .Values.backup.target }}
+{{- $env = append $env (dict "name" "THEMIS_BACKUP_TARGET" "value" .) }}
+{{- end }}
+{{- with .Values.backup.volumeClaim }}
+{{- $volumes = append $volumes (dict "name" "backups" "persistentVolumeClaim" (dict "claimName" .)) }}
+{{- $mounts = append $mounts (dict "name" "backups" "mountPath" "/backups") }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -54,6 +77,7 @@ spec:
         - name: themisdb
           {{- include "themisdb.container" . | nindent 10 }}
           args: [start, --config, /config/themis.json]
+          env: {{ concat $env .Values.extraEnv | toJson }}
           resources: {{ toJson .Values.resources }}
           ports:
             - { name: https, containerPort: 8080 }
@@ -64,6 +88,9 @@ spec:
             - { name: certs, mountPath: /certs, readOnly: true }
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
+            {{- range $mounts }}
+            - {{ toJson . }}
+            {{- end }}
         {{- if .Values.certManager.issuerRef }}
         # The server loads a renewed certificate without a restart.
         - name: renewal
@@ -73,6 +100,9 @@ spec:
         {{- include "themisdb.volumes" . | nindent 8 }}
         - name: tmp
           emptyDir: {}
+        {{- range $volumes }}
+        - {{ toJson . }}
+        {{- end }}
         {{- if .Values.certManager.issuerRef }}
         # The list does not depend on `replicas`, so scaling restarts no node.
         - name: issued

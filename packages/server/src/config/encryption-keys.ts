@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { RootKeys } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
+import { isPrivateFile } from './private-file.ts';
 import type { ServerConfig } from './server-config.ts';
 
 const commandTimeoutMs = 30_000;
@@ -44,8 +45,7 @@ function parsed(setting: string, text: string): RootKeys {
 
 function readPrivate(path: string): string {
   try {
-    if (process.platform === 'win32' || (statSync(path).mode & 0o077) === 0)
-      return readFileSync(path, 'utf8');
+    if (isPrivateFile(path)) return readFileSync(path, 'utf8');
   } catch (error) {
     throw invalid('encryptionKeys', `${path}: ${(error as NodeJS.ErrnoException).code}`);
   }

@@ -11,7 +11,7 @@ import {
   type Identity,
 } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
-import { isPrivateFile } from './private-file.ts';
+import { isPrivateFile } from '../config/private-file.ts';
 
 /** The file of the certificate authority that must have issued each kind of certificate. */
 const authorityFiles: Readonly<Record<Identity['kind'], string>> = {

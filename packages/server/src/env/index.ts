@@ -8,7 +8,7 @@ import { nodeTimers } from './node-timers.ts';
 export { makeNodeDisk } from './node-disk.ts';
 export { makeJsonLog, type JsonLogOptions } from './node-log.ts';
 export { nodeNetwork } from './node-network.ts';
-export { isPrivateFile } from './private-file.ts';
+export { isPrivateFile } from '../config/private-file.ts';
 
 export interface NodeEnvOptions {
   /** The folder to which `Env.disk` is confined. It is created if missing. */

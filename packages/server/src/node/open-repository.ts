@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { parseEnv } from 'node:util';
 import { themisError } from '@themisdb/protocol';
 import type { BackupConfig } from '../config/server-config.ts';
-import { isPrivateFile } from '../env/private-file.ts';
+import { isPrivateFile } from '../config/private-file.ts';
 import { isSafeUrl } from '../config/external-urls.ts';
 
 const passphraseLengthMin = 12;

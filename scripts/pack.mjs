@@ -1,5 +1,6 @@
 // `npm run pack [-- --out FOLDER] [--built]`: creates themisdb-VERSION.tgz, the package that users
-// install. It bundles the workspace packages in its own node_modules; third-party libraries come from the
+// install, and themisdb-client-VERSION.tgz, which has only the client.
+// Each bundles the workspace packages in its own node_modules; third-party libraries come from the
 // registry. `--built` uses the existing build output instead of rebuilding.
 import {
   cpSync,
@@ -11,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, relative, resolve } from 'node:path';
+import { basename, join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build, buildConsole, buildDocs, checkNode, install, root, run } from './lib/prepare.mjs';
 
@@ -40,10 +41,10 @@ const isMissingConsole = (name) =>
   name === '@themisdb/admin' && !existsSync(join(folderOf(name), 'dist'));
 
 /**
- * Collects the runtime dependencies of `themisdb`: workspace packages by name, and libraries with their
+ * Collects the runtime dependencies of a package: workspace packages by name, and libraries with their
  * versions.
  */
-function collect() {
+function collect(main) {
   const ours = new Map();
   const libraries = {};
   const visit = ({ dependencies, optionalDependencies }) => {
@@ -55,7 +56,7 @@ function collect() {
       }
     }
   };
-  visit(manifestOf('themisdb'));
+  visit(main);
   return { ours, libraries };
 }
 
@@ -72,39 +73,43 @@ function copyBuilt(name, target) {
   if (existsSync(site)) cpSync(site, join(target, 'site'), { recursive: true });
 }
 
-/** Writes a minimal manifest. Dependencies are omitted, because `themisdb` declares all of them. */
+/** Writes a minimal manifest. Dependencies are omitted, because the outer package declares all of them. */
 function writeManifest({ name, version, license, type, exports, imports }, target, more = {}) {
   const withoutSources = (key, value) => (key === 'themis-src' ? undefined : value);
   const manifest = { name, version, license, type, exports, imports, ...more };
   writeFileSync(join(target, 'package.json'), JSON.stringify(manifest, withoutSources, 2));
 }
 
-const stage = mkdtempSync(join(tmpdir(), 'themis-pack-'));
-try {
-  const { ours, libraries } = collect();
-  for (const [name, manifest] of ours) {
-    const target = join(stage, 'node_modules', name);
-    mkdirSync(target, { recursive: true });
-    copyBuilt(name, target);
-    writeManifest(manifest, target);
+function pack(main, readme) {
+  const stage = mkdtempSync(join(tmpdir(), 'themis-pack-'));
+  try {
+    const { ours, libraries } = collect(main);
+    for (const [name, manifest] of ours) {
+      const target = join(stage, 'node_modules', name);
+      mkdirSync(target, { recursive: true });
+      copyBuilt(name, target);
+      writeManifest(manifest, target);
+    }
+    copyBuilt(main.name, stage);
+    if (main.bin) cpSync(join(folderOf(main.name), 'bin'), join(stage, 'bin'), { recursive: true });
+    for (const file of [readme, 'LICENSE']) cpSync(join(root, file), join(stage, basename(file)));
+    writeManifest(main, stage, {
+      description: main.description,
+      engines: main.engines,
+      bin: main.bin,
+      dependencies: {
+        ...Object.fromEntries([...ours].map(([name, { version }]) => [name, version])),
+        ...libraries,
+      },
+      bundleDependencies: [...ours.keys()],
+    });
+    mkdirSync(out, { recursive: true });
+    const status = run('npm', ['pack', '--silent', '--pack-destination', out], { cwd: stage });
+    if (status !== 0) process.exit(status);
+  } finally {
+    rmSync(stage, { recursive: true, force: true });
   }
-  const main = manifestOf('themisdb');
-  copyBuilt('themisdb', stage);
-  cpSync(join(folderOf('themisdb'), 'bin'), join(stage, 'bin'), { recursive: true });
-  for (const file of ['README.md', 'LICENSE']) cpSync(join(root, file), join(stage, file));
-  writeManifest(main, stage, {
-    description: main.description,
-    engines: main.engines,
-    bin: main.bin,
-    dependencies: {
-      ...Object.fromEntries([...ours].map(([name, { version }]) => [name, version])),
-      ...libraries,
-    },
-    bundleDependencies: [...ours.keys()],
-  });
-  mkdirSync(out, { recursive: true });
-  const status = run('npm', ['pack', '--silent', '--pack-destination', out], { cwd: stage });
-  if (status !== 0) process.exit(status);
-} finally {
-  rmSync(stage, { recursive: true, force: true });
 }
+
+pack(manifestOf('themisdb'), 'README.md');
+pack(manifestOf('@themisdb/client'), 'packages/client/README.md');

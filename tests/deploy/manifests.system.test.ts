@@ -88,7 +88,7 @@ describe('the Helm chart', needs('Helm', isInstalled('helm')), () => {
         volumes,
       } = podOf('shop');
       for (const { name, mountPath } of node.volumeMounts) {
-        const { secret } = volumes.find((volume) => volume.name === name)!;
+        const secret = volumes.find((volume) => volume.name === name)?.secret;
         mkdirSync(join(folder, mountPath), { recursive: true });
         if (secret)
           writeFileSync(join(folder, mountPath, 'value'), btoa('k'.repeat(32)), {

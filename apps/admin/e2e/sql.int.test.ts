@@ -66,6 +66,6 @@ SELECT nope FROM orders`),
     await button(dialog, 'Restore a collection').click();
     await page.getByRole('row', { name: /^restore-.* done/ }).waitFor();
     await inspect(page, 'backups-target');
-    expect((await it.client.sql('SELECT count(*) FROM orders')).rows).toEqual([[12_000]]);
+    expect((await it.client.sql('SELECT count(*) FROM orders')).rows).toEqual([{ count: 12_000 }]);
   });
 });

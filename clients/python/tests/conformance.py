@@ -208,7 +208,31 @@ class Run:
         return scope.explain(args["query"], args.get("params"))
 
     def do_sql(self, scope: Any, args: Step) -> Any:
-        return scope.sql(args["query"], args.get("arguments", []))
+        result = scope.sql(args["query"], args.get("arguments", []))
+        rows = json.loads(json.dumps(result.rows, default=str))
+        names = ("columns", "row_count", "command_tag")
+        return {"rows": rows, **{name: getattr(result, name) for name in names}}
+
+    def do_create_graph(self, _: Any, args: Step) -> Any:
+        return self.client.create_graph(args["document"])
+
+    def do_create_analyzer(self, _: Any, args: Step) -> Any:
+        return self.client.create_analyzer(args["document"])
+
+    def do_graphs(self, _: Any, args: Step) -> Any:
+        return self.client.graphs()
+
+    def do_drop_graph(self, _: Any, args: Step) -> Any:
+        return self.client.drop_graph(args["key"])
+
+    def do_drop_namespace(self, _: Any, args: Step) -> Any:
+        return self.client.drop_namespace(args["key"])
+
+    def do_has_namespace(self, _: Any, args: Step) -> Any:
+        return args["key"] in self.client.namespaces()
+
+    def do_info(self, _: Any, args: Step) -> Any:
+        return self.client.collection(args["collection"]).info()["type"]
 
     def do_graph_traverse(self, scope: Any, args: Step) -> Any:
         more = {"max_depth": args["max_depth"]} if "max_depth" in args else {}

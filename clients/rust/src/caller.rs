@@ -64,6 +64,8 @@ pub(crate) struct Call {
     pub transaction: Option<Arc<TransactionHandle>>,
     pub timeout: Option<Duration>,
     pub consistency: Option<String>,
+    /// The text of a query whose response may name the bind parameter that selects its shard.
+    pub routed_query: Option<String>,
 }
 
 impl Call {
@@ -80,6 +82,7 @@ impl Call {
             transaction: None,
             timeout: None,
             consistency: None,
+            routed_query: None,
         }
     }
 
@@ -345,6 +348,9 @@ impl Caller {
         self.routes.record_version(index, header("x-themis-shard-map"));
         if let Some(rule) = header("x-themis-placement") {
             self.routes.record_rule(rule, header("x-themis-shard-key").unwrap_or_default());
+        }
+        if let Some(query) = &call.routed_query {
+            self.routes.record_parameter(query, header("x-themis-routing-parameter"));
         }
         if let Some(prefix) = header("x-themis-owner") {
             self.endpoints.record_owner(prefix, index);

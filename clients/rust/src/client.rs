@@ -266,6 +266,46 @@ impl ThemisClient {
         self.call::<Value>(&call.json(&json!({ "colocated": true })).repeatable()).await.map(drop)
     }
 
+    /// Returns the sorted names of all namespaces that have collections.
+    pub async fn namespaces(&self) -> Result<Vec<String>> {
+        #[derive(Deserialize)]
+        struct Response {
+            namespaces: Vec<String>,
+        }
+        Ok(self.call::<Response>(&Call::read(Method::GET, "/namespaces")).await?.namespaces)
+    }
+
+    /// Drops a namespace with all its collections, graphs and analyzers.
+    pub async fn drop_namespace(&self, name: &str) -> Result<()> {
+        self.namespace(name).request("DELETE", &format!("/namespaces/{}", encode(name)), None).await.map(drop)
+    }
+
+    /// Registers a named text analyzer for use in queries and full-text indexes.
+    pub async fn create_analyzer(&self, spec: &Value) -> Result<Value> {
+        self.request("POST", "/analyzers", Some(spec)).await
+    }
+
+    /// Creates a named graph, and any of its collections that do not exist yet.
+    ///
+    /// - `spec`: The definition, as in `POST /graphs`: `name` and `edgeDefinitions`.
+    pub async fn create_graph(&self, spec: &Value) -> Result<Value> {
+        self.request("POST", "/graphs", Some(spec)).await
+    }
+
+    /// Lists the named graphs in the namespace.
+    pub async fn graphs(&self) -> Result<Vec<Value>> {
+        #[derive(Deserialize)]
+        struct Response {
+            graphs: Vec<Value>,
+        }
+        Ok(self.call::<Response>(&Call::read(Method::GET, "/graphs")).await?.graphs)
+    }
+
+    /// Drops a graph but keeps its collections.
+    pub async fn drop_graph(&self, name: &str) -> Result<()> {
+        self.request("DELETE", &format!("/graphs/{}", encode(name)), None).await.map(drop)
+    }
+
     /// Returns the sorted names of the collections in the namespace.
     pub async fn collections(&self) -> Result<Vec<String>> {
         #[derive(Deserialize)]

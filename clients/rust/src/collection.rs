@@ -157,6 +157,17 @@ impl Collection {
         Ok(response.into())
     }
 
+    /// Deletes several documents by key in one transaction.
+    pub async fn batch_delete<K: AsRef<str> + Sync>(&self, keys: &[K]) -> Result<BatchResult> {
+        let references: Vec<String> = keys.iter().map(|key| self.reference(key.as_ref())).collect();
+        self.session.batch_delete(&references).await
+    }
+
+    /// Returns the collection's definition, indexes and estimated size.
+    pub async fn info(&self) -> Result<Value> {
+        self.session.call(&Call::read(Method::GET, self.path.clone())).await
+    }
+
     /// Counts the documents exactly by scanning the collection.
     pub async fn count(&self) -> Result<u64> {
         #[derive(Deserialize)]

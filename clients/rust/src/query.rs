@@ -219,6 +219,11 @@ impl<T: DeserializeOwned> Rows<T> {
         let mut call = Call::read(Method::POST, "/query/aql").json(&body).timeout(query.timeout);
         call.placement = query.session.caller.routes.placement_of_value(query.options.get("shardKey"));
         call.is_write = query.is_modifying();
+        if !call.is_write && query.session.transaction.is_none() && query.options.get("shardKey").is_none() {
+            let Session { caller, namespace, .. } = &query.session;
+            call.placement = caller.routes.placement_of_query(namespace, &query.text, &body["params"]);
+            call.routed_query = Some(query.text.clone());
+        }
         call.consistency = query.consistency.clone();
         let call = query.session.keyed(call, None);
         // Inside a transaction the response has all rows.

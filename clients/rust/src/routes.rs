@@ -13,6 +13,8 @@ use crate::{Urn, lock, token_of_uuid, uuid_of_key};
 
 /// The minimum interval between refreshes. The shard map changes often during a range move.
 const REFRESH: Duration = Duration::from_secs(1);
+const QUERIES_MAX: usize = 1000;
+const QUERY_LENGTH_MAX: usize = 4096;
 const COLLECTIONS_MAX: usize = 1000;
 
 /// The client's cached copy of the shard map, which says which node leads each shard. An outdated copy is
@@ -34,6 +36,8 @@ struct State {
     /// The namespaces that are known to be co-located.
     colocated: HashSet<String>,
     by_uuid: HashSet<String>,
+    /// The `X-Themis-Routing-Parameter` of each query text.
+    parameters: HashMap<String, String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -175,6 +179,31 @@ impl ShardRoutes {
     pub fn placement_of_value(&self, shard_key: Option<&Value>) -> Option<Placement> {
         let value = shard_key?.as_str().filter(|_| self.is_sharded())?;
         Some(Placement::of_prefix(&prefix_of(value)))
+    }
+
+    pub fn record_parameter(&self, query: &str, header: Option<&str>) {
+        let parameters = &mut lock(&self.0).parameters;
+        if parameters.len() >= QUERIES_MAX {
+            parameters.clear();
+        }
+        match header.filter(|_| query.len() <= QUERY_LENGTH_MAX) {
+            Some(header) => parameters.insert(query.to_owned(), header.to_owned()),
+            None => parameters.remove(query),
+        };
+    }
+
+    /// Routes a query by the bind parameter that an earlier response has named.
+    pub fn placement_of_query(&self, namespace: &str, query: &str, params: &Value) -> Option<Placement> {
+        let header = lock(&self.0).parameters.get(query)?.clone();
+        let mut parts = header.split('=');
+        let value = match &params[parts.next()?] {
+            Value::String(text) => text.clone(),
+            other => other.as_i64()?.to_string(),
+        };
+        match parts.next() {
+            Some(collection) => self.placement_of(namespace, &format!("{collection}/{value}")),
+            None => Some(Placement::of_prefix(&prefix_of(&value))),
+        }
     }
 
     pub fn leader_of(&self, placement: Placement) -> Option<String> {

@@ -150,6 +150,15 @@ impl Session {
         self.call::<FoundResponse<T>>(&call).await?.entities()
     }
 
+    /// Creates or replaces entities of any collections in one transaction.
+    ///
+    /// Returns a result or an error for each item, in request order.
+    ///
+    /// - `items`: Each has an `entity`, and its `ref` or its `collection`.
+    pub async fn batch_put<T: Serialize + Sync>(&self, items: &[T]) -> Result<BatchResult> {
+        self.batch("/batch/put", &tree(items)?, None).await
+    }
+
     /// Deletes several entities in one transaction. An item that fails does not prevent the others.
     ///
     /// Returns a result or an error for each item, in request order.

@@ -1,14 +1,16 @@
 use reqwest::Method;
-use serde::de::DeserializeOwned;
+use serde::de::value::MapDeserializer;
+use serde::de::{DeserializeOwned, Deserializer, Visitor};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::Result;
 use crate::body::tree;
 use crate::caller::Call;
 use crate::session::Session;
+use crate::{Error, ErrorCode, Result};
 
-/// The result of an SQL statement. `T` is the type of a row, such as a tuple.
+/// The result of an SQL statement. `T` is the type of a row: a tuple, or a struct whose fields are named like
+/// the columns.
 #[derive(Debug, Clone, Deserialize)]
 #[non_exhaustive]
 pub struct SqlResult<T = Vec<Value>> {
@@ -63,12 +65,56 @@ impl Session {
         let has =
             |wanted: &[&str]| words().any(|word| wanted.iter().any(|each| word.eq_ignore_ascii_case(each)));
         // An idempotency key does not protect DDL, so DDL is never sent twice.
-        if has(&["create", "alter", "drop", "truncate"]) {
-            self.call(&Call::write(Method::POST, "/query/sql").json(&body)).await
-        } else if has(&["insert", "update", "delete"]) {
-            self.write(Call::write(Method::POST, "/query/sql").json(&body), None).await
-        } else {
-            self.call(&Call::read(Method::POST, "/query/sql").json(&body)).await
-        }
+        let SqlResult::<Vec<Value>> { columns, rows, row_count, command_tag } =
+            if has(&["create", "alter", "drop", "truncate"]) {
+                self.call(&Call::write(Method::POST, "/query/sql").json(&body)).await
+            } else if has(&["insert", "update", "delete"]) {
+                self.write(Call::write(Method::POST, "/query/sql").json(&body), None).await
+            } else {
+                self.call(&Call::read(Method::POST, "/query/sql").json(&body)).await
+            }?;
+        let read = |values| {
+            T::deserialize(Row { columns: &columns, values }).map_err(|error| {
+                Error::new(
+                    ErrorCode::InvalidField,
+                    format!("a row does not match the requested type: {error}"),
+                )
+            })
+        };
+        let rows = rows.into_iter().map(read).collect::<Result<_>>()?;
+        Ok(SqlResult { columns, rows, row_count, command_tag })
+    }
+}
+
+/// Fills structs and maps by column name, and all other types by position.
+struct Row<'a> {
+    columns: &'a [SqlColumn],
+    values: Vec<Value>,
+}
+
+impl<'de> Deserializer<'de> for Row<'_> {
+    type Error = serde_json::Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> serde_json::Result<V::Value> {
+        Value::Array(self.values).deserialize_any(visitor)
+    }
+
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> serde_json::Result<V::Value> {
+        let names = self.columns.iter().map(|column| column.name.as_str());
+        visitor.visit_map(MapDeserializer::new(names.zip(self.values)))
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        _: &'static [&'static str],
+        visitor: V,
+    ) -> serde_json::Result<V::Value> {
+        self.deserialize_map(visitor)
+    }
+
+    serde::forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit unit_struct
+        newtype_struct seq tuple tuple_struct enum identifier ignored_any
     }
 }

@@ -25,6 +25,8 @@ export interface ScriptedResponse {
   readonly placement?: string;
   /** The header `X-Themis-Shard-Key`. */
   readonly shard_key?: string;
+  /** The header `X-Themis-Routing-Parameter`. */
+  readonly routing_parameter?: string;
   /** The 1-based number of the node that the header `X-Themis-Leader` names. */
   readonly leader?: number;
 }
@@ -96,6 +98,9 @@ export class Script {
               'x-themis-placement': `${String(request.headers['x-themis-namespace'])}${response.placement}`,
             }),
         ...(response.shard_key === undefined ? {} : { 'x-themis-shard-key': response.shard_key }),
+        ...(response.routing_parameter === undefined
+          ? {}
+          : { 'x-themis-routing-parameter': response.routing_parameter }),
         ...(response.leader === undefined
           ? {}
           : { 'x-themis-leader': this.#urls[response.leader - 1]! }),

@@ -197,6 +197,22 @@ class Run {
       case 'create_collection':
         await client.createCollection(step.spec, { ifNotExists: step.if_not_exists === true });
         return null;
+      case 'create_graph':
+        return client.createGraph(step.document as never);
+      case 'create_analyzer':
+        return client.createAnalyzer(step.document as never);
+      case 'graphs':
+        return client.graphs();
+      case 'drop_graph':
+        await client.dropGraph(step.key);
+        return null;
+      case 'drop_namespace':
+        await client.dropNamespace(step.key);
+        return null;
+      case 'has_namespace':
+        return (await client.namespaces()).includes(step.key);
+      case 'info':
+        return (await client.collection(step.collection).info()).type;
       case 'colocate':
         await client.colocate();
         return null;
@@ -255,7 +271,10 @@ class Run {
       }
       case 'sql': {
         const { notices: _notices, ...result } = await scope.sql(step.query, step.arguments);
-        return result;
+        return {
+          ...result,
+          rows: result.rows.map((row) => result.columns.map(({ name }) => row[name])),
+        };
       }
       case 'explain':
         return scope.explain(step.query, step.params);

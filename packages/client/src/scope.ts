@@ -1,25 +1,26 @@
-import type {
-  BatchPutItem,
-  BatchWriteResponse,
-  SeriesAggregateResponse,
-  SeriesAggregateRequest,
-  SeriesPutResponse,
-  SeriesPutRequest,
-  SeriesQueryResponse,
-  SeriesQueryRequest,
-  HybridSearchResponse,
-  HybridSearchRequest,
-  ShortestPathResponse,
-  ShortestPathRequest,
-  SqlResponse,
-  TraverseResponse,
-  TraverseRequest,
-  FulltextHitBody,
-  FulltextSearchResponse,
-  FulltextSearchRequest,
-  VectorHitBody,
-  VectorSearchResponse,
-  VectorSearchRequest,
+import {
+  type BatchPutItem,
+  type BatchWriteResponse,
+  type FulltextHitBody,
+  type FulltextSearchRequest,
+  type FulltextSearchResponse,
+  type HybridSearchRequest,
+  type HybridSearchResponse,
+  type SeriesAggregateRequest,
+  type SeriesAggregateResponse,
+  type SeriesPutRequest,
+  type SeriesPutResponse,
+  type SeriesQueryRequest,
+  type SeriesQueryResponse,
+  type ShortestPathRequest,
+  type ShortestPathResponse,
+  sqlObjects,
+  type SqlResponse,
+  type TraverseRequest,
+  type TraverseResponse,
+  type VectorHitBody,
+  type VectorSearchRequest,
+  type VectorSearchResponse,
 } from '@themisdb/protocol';
 import { looksLikeUrn, parseUrn } from '@themisdb/protocol';
 import { isAqlQuery, type AqlQuery, type RowsOf } from './aql-tag.ts';
@@ -266,20 +267,21 @@ export class Scope {
   }
 
   /**
-   * Runs one SQL statement in PostgreSQL's dialect, and returns all its rows.
+   * Runs one SQL statement in PostgreSQL's dialect, and returns all its rows. As in node-postgres, they are objects,
+   * unless `rowMode` is `'array'`.
    *
    * @param text - The statement.
    * @param params - The values of `$1`, `$2` and so on.
    * @param options - The timeout, abort signal and read consistency level.
    * @example
    * ```ts
-   * const { rows } = await client.sql<[string]>('SELECT name FROM users WHERE age > $1', [25]);
+   * const { rows } = await client.sql<{ name: string }>('SELECT name FROM users WHERE age > $1', [25]);
    * ```
    */
-  async sql<Row = readonly unknown[]>(
+  async sql<Row = Record<string, unknown>>(
     text: string,
     params: readonly unknown[] = [],
-    options?: CallOptions,
+    { rowMode, ...options }: CallOptions & { readonly rowMode?: 'array' } = {},
   ): Promise<SqlResponse<Row>> {
     const call = { ...options, method: 'POST', path: '/query/sql', json: { query: text, params } };
     // An idempotency key does not protect DDL, so DDL is never sent twice.
@@ -287,7 +289,8 @@ export class Scope {
     const response = await (!isDdl && /\b(insert|update|delete)\b/i.test(text)
       ? this.session.write(call)
       : this.session.call({ ...call, isWrite: isDdl, isRepeatable: !isDdl }));
-    return response.body as SqlResponse<Row>;
+    const body = response.body as SqlResponse;
+    return { ...body, rows: (rowMode === 'array' ? body.rows : sqlObjects(body)) as Row[] };
   }
 
   /**

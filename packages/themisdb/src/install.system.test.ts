@@ -1,6 +1,6 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -10,6 +10,8 @@ const run = promisify(execFile);
 const root = join(import.meta.dirname, '../../..');
 const folder = mkdtempSync(join(tmpdir(), 'themis-install-'));
 const project = join(folder, 'project');
+let url: string;
+const flags = ['--prefer-offline', '--no-audit', '--no-fund'];
 let server: ChildProcess | undefined;
 
 beforeAll(async () => {
@@ -17,8 +19,8 @@ beforeAll(async () => {
   mkdirSync(project);
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
   const tarball = join(folder, 'themisdb-0.1.0.tgz');
-  const flags = ['--prefer-offline', '--no-audit', '--no-fund'];
   await run('npm', ['install', ...flags, tarball], { cwd: project });
+  url = await startServer();
 });
 
 afterAll(async () => {
@@ -56,7 +58,28 @@ test('an empty project installs one package, and has a server, a client, open() 
   await run(process.execPath, [compiler, '-p', project]).catch(({ stdout }: { stdout: string }) =>
     expect.unreachable(stdout),
   );
-  const program = [join(project, 'first-use.js'), await startServer()];
+  const program = [join(project, 'first-use.js'), url];
   const { stdout } = await run(process.execPath, program, { cwd: project });
   expect(stdout).toBe("[ 'Alien' ]\n[ 'Alien' ]\n");
+});
+
+test('the installed command writes and reads Parquet', async () => {
+  const themisdb = (...args: string[]) =>
+    run(join(project, 'node_modules/.bin/themisdb'), [...args, '--url', url], { cwd: project });
+  await themisdb('export', '--sql', 'SELECT generate_series(1, 3) AS n', '-o', 'numbers.parquet');
+  expect((await themisdb('import', 'numbers.parquet', '--create')).stdout).toContain('3 created');
+});
+
+test('the client can be installed without the server', async () => {
+  const cwd = join(folder, 'application');
+  mkdirSync(cwd);
+  writeFileSync(join(cwd, 'package.json'), '{}');
+  await run('npm', ['install', ...flags, join(folder, 'themisdb-client-0.1.0.tgz')], { cwd });
+  expect(existsSync(join(cwd, 'node_modules/rocksdb-native'))).toBe(false);
+  const program = `import { ThemisClient } from '@themisdb/client';
+    const client = new ThemisClient({ url: '${url}' });
+    console.log(JSON.stringify((await client.sql('SELECT 1 AS n')).rows));
+    await client.close();`;
+  const { stdout } = await run(process.execPath, ['--input-type=module', '-e', program], { cwd });
+  expect(stdout).toBe('[{"n":1}]\n');
 });

@@ -10,8 +10,10 @@ from ._arrow import ArrowResult
 from ._async.client import AsyncThemisClient, AsyncTransaction
 from ._async.collection import AsyncCollection
 from ._async.cursor import AsyncCursor
+from ._builder import QueryBuilder, from_
 from ._call import Protocol
 from ._error import TextPosition, ThemisError
+from ._sql import SqlResult, SqlRow
 from ._sync.client import ThemisClient, Transaction
 from ._sync.collection import Collection
 from ._sync.cursor import Cursor
@@ -31,7 +33,6 @@ from ._types import (
     SeriesColumns,
     SeriesPutResult,
     SqlColumn,
-    SqlResult,
     WriteResult,
 )
 from .keys import Urn, parse_urn, token_of_uuid, uuid_of_key
@@ -54,6 +55,7 @@ __all__ = [
     "ImportResult",
     "Path",
     "Protocol",
+    "QueryBuilder",
     "QueryOptions",
     "SearchHit",
     "SearchOptions",
@@ -63,6 +65,7 @@ __all__ = [
     "SeriesPutResult",
     "SqlColumn",
     "SqlResult",
+    "SqlRow",
     "TextPosition",
     "ThemisClient",
     "ThemisError",
@@ -70,6 +73,7 @@ __all__ = [
     "Urn",
     "WriteResult",
     "errors",
+    "from_",
     "parse_urn",
     "token_of_uuid",
     "uuid_of_key",

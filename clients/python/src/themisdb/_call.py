@@ -51,6 +51,8 @@ class Call:
     has_movable_key: bool = False
     #: Whether the call creates an entity that any shard can hold.
     is_anywhere: bool = False
+    #: The text of a query whose response may name the bind parameter that selects its shard.
+    routed_query: str | None = None
 
     @property
     def leads_to_commit(self) -> bool:

@@ -12,6 +12,8 @@ from .keys import token_of_uuid, uuid_of_key
 #: The minimum interval between refreshes, in seconds. The map changes often during a range
 #: move.
 _REFRESH = 1
+_QUERIES_MAX = 1000
+_QUERY_LENGTH_MAX = 4096
 _COLLECTIONS_MAX = 1000
 
 _urn = re.compile(r"urn:themis:.*:(.*):([0-9a-f]{8}-[0-9a-f-]{27})", re.IGNORECASE)
@@ -36,6 +38,8 @@ class ShardRoutes:
         #: The shard key of each collection that is known to have one, by `namespace/collection`.
         self._shard_keys: dict[str, str] = {}
         self._by_uuid: set[str] = set()
+        #: The `X-Themis-Routing-Parameter` of each query text.
+        self._parameters: dict[str, str] = {}
         #: For each namespace that is known to keep all its data on one shard, the ring token (hash)
         #: that selects this shard.
         self.colocated: dict[str | None, str | None] = {}
@@ -143,6 +147,28 @@ class ShardRoutes:
         if not isinstance(shard_key, str) or not self.is_sharded:
             return None
         return _token_of_prefix(_prefix_of(shard_key))
+
+    def record_parameter(self, query: str | None, header: str | None) -> None:
+        if query is None or len(query) > _QUERY_LENGTH_MAX:
+            return
+        if header is None:
+            self._parameters.pop(query, None)
+            return
+        if len(self._parameters) >= _QUERIES_MAX:
+            self._parameters.clear()
+        self._parameters[query] = header
+
+    def placement_of_query(
+        self, namespace: str, query: str, params: Mapping[str, object]
+    ) -> str | None:
+        """Routes a query by the bind parameter that an earlier response has named."""
+        name, _, collection = self._parameters.get(query, "").partition("=")
+        value = params.get(name)
+        if type(value) not in (str, int):
+            return None
+        if collection:
+            return self.placement_of(namespace, f"{collection}/{value}")
+        return self.placement_of_value(str(value))
 
     def leader_of(self, placement: str | None) -> str | None:
         ranges = self._ranges

@@ -69,18 +69,6 @@ class SqlColumn(TypedDict):
     type: str
 
 
-class SqlResult(TypedDict):
-    """The result of an SQL statement."""
-
-    columns: list[SqlColumn]
-    #: Each row has one value for each column.
-    rows: list[list[Any]]
-    #: The number of rows that the statement has returned or changed.
-    row_count: int
-    #: As in PostgreSQL, such as `INSERT 0 2`.
-    command_tag: str
-
-
 class ImportResult(TypedDict):
     """The outcome of an import, as counts of lines."""
 

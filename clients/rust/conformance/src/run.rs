@@ -170,6 +170,13 @@ async fn invoke(client: &ThemisClient, scope: &Session, step: &Step) -> Result<V
             client.create_collection_with(step.value("spec"), *step.value("if_not_exists") == true).await?;
             Value::Null
         }
+        "create_graph" => client.create_graph(step.value("document")).await?,
+        "create_analyzer" => client.create_analyzer(step.value("document")).await?,
+        "graphs" => json!(client.graphs().await?),
+        "drop_graph" => json!(client.drop_graph(step.text("key")).await?),
+        "drop_namespace" => json!(client.drop_namespace(step.text("key")).await?),
+        "has_namespace" => json!(client.namespaces().await?.iter().any(|name| name == step.text("key"))),
+        "info" => client.collection(step.text("collection")).info().await?["type"].take(),
         "colocate" => json!(client.colocate().await?),
         "collections" => json!(client.collections().await?),
         "get" => json!(scope.get::<Value>(reference).await?),

@@ -191,3 +191,19 @@ async fn an_edge_without_the_weight_has_the_default_weight() {
     let paths = client.shortest_path("v/a", "v/b").weight("km").default_weight(4.0).await.unwrap();
     assert_eq!(json!(paths[0].weight), json!(4.0));
 }
+
+#[tokio::test]
+async fn sql_fills_structs_by_name_and_tuples_by_position() {
+    #[derive(Debug, PartialEq, serde::Deserialize)]
+    struct Pair {
+        a: u32,
+        b: u32,
+    }
+    let Some(client) = client(Protocol::Auto) else { return };
+    let items = client.create_collection("items").await.unwrap();
+    client.batch_put(&["items/x", "items/y"].map(|id| json!({ "ref": id, "entity": {} }))).await.unwrap();
+    items.batch_delete(&["x"]).await.unwrap();
+    let text = "SELECT 2 AS b, count(*) AS a FROM items";
+    assert_eq!(client.sql::<Pair, _>(text, &()).await.unwrap().rows, [Pair { a: 1, b: 2 }]);
+    assert_eq!(client.sql::<(u32, u32), _>(text, &()).await.unwrap().rows, [(2, 1)]);
+}

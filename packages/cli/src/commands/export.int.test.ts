@@ -156,7 +156,7 @@ test('CSV preserves the values of a jsonb column', async () => {
 async function sql(...texts: readonly string[]): Promise<unknown> {
   const client = new ThemisClient({ url: cli.url });
   let rows: unknown;
-  for (const text of texts) ({ rows } = await client.sql(text));
+  for (const text of texts) ({ rows } = await client.sql(text, [], { rowMode: 'array' }));
   await client.close();
   return rows;
 }

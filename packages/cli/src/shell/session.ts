@@ -1,5 +1,5 @@
 import { hasCode, isThemisError } from '@themisdb/base';
-import { looksLikeSql, sqlObjects, stringifyJson, themisError } from '@themisdb/protocol';
+import { looksLikeSql, stringifyJson, themisError } from '@themisdb/protocol';
 import type { ThemisClient } from '@themisdb/client';
 import { renderTable } from '../render/table.ts';
 import { plural } from '../render/words.ts';
@@ -108,7 +108,9 @@ export class ShellSession {
 
   async explain(query: string): Promise<void> {
     if (looksLikeSql(query))
-      return this.say((await this.#client.sql(`EXPLAIN ${query}`)).rows.join('\n'));
+      return this.say(
+        (await this.#client.sql(`EXPLAIN ${query}`)).rows.flatMap(Object.values).join('\n'),
+      );
     const plan = (await this.#client.explain(query)) as { planText?: string; plan_text?: string };
     this.say(plan.planText ?? plan.plan_text ?? JSON.stringify(plan, null, 2));
   }
@@ -125,9 +127,9 @@ export class ShellSession {
   async #sql(text: string, signal: AbortSignal): Promise<void> {
     const started = performance.now();
     const response = await this.#client.sql(text, [], { signal, timeoutMs: 3_600_000 });
-    const rows = sqlObjects(response);
+    const { rows } = response;
     if (this.asJson) this.show(rows);
-    else if (response.command_tag === 'EXPLAIN') this.say(response.rows.join('\n'));
+    else if (response.command_tag === 'EXPLAIN') this.say(rows.flatMap(Object.values).join('\n'));
     else await this.#table(rows);
     for (const { severity, message } of response.notices) this.note(`${severity}: ${message}`);
     if (!this.asJson)

@@ -1,5 +1,5 @@
 import { assert, type Value } from '@themisdb/base';
-import { mustName, type SqlResponse } from '@themisdb/protocol';
+import { mustName, sqlObjects, type SqlResponse } from '@themisdb/protocol';
 import type { QueryOptions, QueryRequest } from '@themisdb/query';
 import { runTransaction, type CollectionSpec } from '@themisdb/storage';
 import { unrestricted } from '../access/principal.ts';
@@ -103,7 +103,8 @@ async function startSql(
   assert(runSql !== undefined, 'the database was created without SQL');
   session.database.mustBeOpen();
   const params = given.map((value, i) => toValue(value, `$${i + 1}`));
-  return (await runSql(session, text, params)) as SqlResponse<never>;
+  const response = await runSql(session, text, params);
+  return { ...response, rows: sqlObjects(response) as never[] };
 }
 
 function requestOf(

@@ -59,7 +59,10 @@ export interface Database {
     options?: QueryOptions,
   ): QueryResult<Row>;
   /** Runs one SQL statement, with `params` as `$1`, `$2` and so on, and returns all its rows. */
-  sql<Row = readonly Value[]>(text: string, params?: readonly unknown[]): Promise<SqlResponse<Row>>;
+  sql<Row = Record<string, Value>>(
+    text: string,
+    params?: readonly unknown[],
+  ): Promise<SqlResponse<Row>>;
   /** Returns the plan of a query without running it. */
   explain(query: string | AqlText, params?: Readonly<Record<string, unknown>>): Explanation;
 
@@ -145,7 +148,10 @@ export interface DatabaseTransaction {
     options?: QueryOptions,
   ): QueryResult<Row>;
   /** A write that fails ends the transaction. */
-  sql<Row = readonly Value[]>(text: string, params?: readonly unknown[]): Promise<SqlResponse<Row>>;
+  sql<Row = Record<string, Value>>(
+    text: string,
+    params?: readonly unknown[],
+  ): Promise<SqlResponse<Row>>;
 }
 
 export interface QueryResult<Row extends Value = Value> extends AsyncIterable<Row> {

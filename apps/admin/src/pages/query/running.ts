@@ -121,7 +121,8 @@ export class Runner {
     this.#set({ offset });
     const length = Math.max(0, ...parametersOf(text).map(({ name }) => Number(name.slice(1))));
     const values = Array.from({ length }, (_, i) => params[`$${i + 1}`] ?? null);
-    return clientOf(namespace).sql(text, values, {
+    return clientOf(namespace).sql<readonly unknown[]>(text, values, {
+      rowMode: 'array',
       consistency: 'strong',
       signal,
       timeoutMs: queryTimeoutMs,

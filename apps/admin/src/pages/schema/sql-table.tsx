@@ -42,7 +42,8 @@ const partsQuery = `
 function useParts(namespace: string, table: string): UseQueryResult<readonly Part[]> {
   return useQuery({
     queryKey: ['collections', namespace, table],
-    queryFn: async () => (await clientOf(namespace).sql<Part>(partsQuery, [table])).rows,
+    queryFn: async () =>
+      (await clientOf(namespace).sql<Part>(partsQuery, [table], { rowMode: 'array' })).rows,
   });
 }
 

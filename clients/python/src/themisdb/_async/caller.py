@@ -253,6 +253,9 @@ class AsyncCaller:
         if call.transaction and call.transaction.id is None:
             call.transaction.id = headers.get("x-themis-transaction")
         if 200 <= status < 300:
+            self.routes.record_parameter(
+                call.routed_query, headers.get("x-themis-routing-parameter")
+            )
             # A write that the commit would miss must not look successful.
             if call.write and call.transaction and call.transaction.id is None:
                 raise ProtocolError(

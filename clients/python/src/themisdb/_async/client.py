@@ -305,6 +305,35 @@ class AsyncThemisClient(AsyncScope):
         """Lists the collections in the namespace."""
         return (await self._session.read("GET", "/collections"))["collections"]
 
+    async def namespaces(self) -> list[str]:
+        """Returns the sorted names of all namespaces that have collections."""
+        return (await self.request("GET", "/namespaces"))["namespaces"]
+
+    async def drop_namespace(self, name: str) -> None:
+        """Drops a namespace with all its collections, graphs and analyzers."""
+        path = f"/namespaces/{quote(name, safe='', errors='replace')}"
+        await self.namespace(name).request("DELETE", path)
+
+    async def create_analyzer(self, spec: Mapping[str, object]) -> dict[str, Any]:
+        """Registers a named text analyzer for use in queries and full-text indexes."""
+        return await self.request("POST", "/analyzers", spec)
+
+    async def create_graph(self, spec: Mapping[str, object]) -> dict[str, Any]:
+        """Creates a named graph, and any of its collections that do not exist yet.
+
+        Args:
+            spec: The definition, as in `POST /graphs`: `name` and `edgeDefinitions`.
+        """
+        return await self.request("POST", "/graphs", spec)
+
+    async def graphs(self) -> list[dict[str, Any]]:
+        """Lists the named graphs in the namespace."""
+        return (await self.request("GET", "/graphs"))["graphs"]
+
+    async def drop_graph(self, name: str) -> None:
+        """Drops a graph but keeps its collections."""
+        await self.request("DELETE", f"/graphs/{quote(name, safe='', errors='replace')}")
+
     async def begin(
         self,
         *,

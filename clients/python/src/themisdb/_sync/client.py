@@ -306,6 +306,35 @@ class ThemisClient(Scope):
         """Lists the collections in the namespace."""
         return (self._session.read("GET", "/collections"))["collections"]
 
+    def namespaces(self) -> list[str]:
+        """Returns the sorted names of all namespaces that have collections."""
+        return (self.request("GET", "/namespaces"))["namespaces"]
+
+    def drop_namespace(self, name: str) -> None:
+        """Drops a namespace with all its collections, graphs and analyzers."""
+        path = f"/namespaces/{quote(name, safe='', errors='replace')}"
+        self.namespace(name).request("DELETE", path)
+
+    def create_analyzer(self, spec: Mapping[str, object]) -> dict[str, Any]:
+        """Registers a named text analyzer for use in queries and full-text indexes."""
+        return self.request("POST", "/analyzers", spec)
+
+    def create_graph(self, spec: Mapping[str, object]) -> dict[str, Any]:
+        """Creates a named graph, and any of its collections that do not exist yet.
+
+        Args:
+            spec: The definition, as in `POST /graphs`: `name` and `edgeDefinitions`.
+        """
+        return self.request("POST", "/graphs", spec)
+
+    def graphs(self) -> list[dict[str, Any]]:
+        """Lists the named graphs in the namespace."""
+        return (self.request("GET", "/graphs"))["graphs"]
+
+    def drop_graph(self, name: str) -> None:
+        """Drops a graph but keeps its collections."""
+        self.request("DELETE", f"/graphs/{quote(name, safe='', errors='replace')}")
+
     def begin(
         self,
         *,

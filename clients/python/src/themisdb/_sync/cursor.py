@@ -154,14 +154,22 @@ class Cursor(Startable, ListLike):
         self._page = response["results"]
 
     def _send(self) -> dict[str, Any]:
-        options = self._options
+        options, session = self._options, self._session
+        routes = session.caller.routes
+        is_routed = not self._writes and session.transaction is None and options.shard_key is None
+        placement = (
+            routes.placement_of_query(session.namespace, self._query, self._params)
+            if is_routed
+            else routes.placement_of_value(options.shard_key)
+        )
         call = Call(
             method="POST",
             path="/query/aql",
             json={"query": self._query, "params": self._params, "options": options.body()},
             repeatable=True,
             write=self._writes,
-            placement=self._session.caller.routes.placement_of_value(options.shard_key),
+            placement=placement,
+            routed_query=self._query if is_routed else None,
             consistency=options.consistency,
             timeout=options.timeout,
             # Inside a transaction the response has all rows.

@@ -11,9 +11,11 @@ from typing_extensions import Unpack
 
 from .._arguments import bind
 from .._arrow import ARROW_TYPE, ArrowResult
+from .._builder import QueryBuilder
 from .._call import Call
 from .._responses import error_from_body
 from .._series import TagFilter, Tags, Time, Times, times_in_json
+from .._sql import SqlResult
 from .._types import (
     BatchResult,
     Direction,
@@ -27,7 +29,6 @@ from .._types import (
     Series,
     SeriesColumns,
     SeriesPutResult,
-    SqlResult,
     WriteResult,
 )
 from ..errors import BadUtf8, CollectionNotFound, EntityNotFound, NamespaceNotFound
@@ -331,7 +332,7 @@ class Scope:
 
     def query(
         self,
-        query: str,
+        query: str | QueryBuilder,
         params: Mapping[str, object] | None = None,
         /,
         *,
@@ -357,6 +358,8 @@ class Scope:
             names = client.query(query, age=25).all()
         """
         given = {**(params or {}), **more_params}
+        if isinstance(query, QueryBuilder):
+            query, given = query.query, {**query.params, **given}
         return Cursor(self._session, query, given, options or QueryOptions())
 
     def sql(self, query: str, params: Sequence[object] = (), /) -> SqlResult:
@@ -379,7 +382,7 @@ class Scope:
             response = self._session.write(call)
         else:
             response = self._session.read("POST", "/query/sql", body)
-        return cast("SqlResult", {name: response[name] for name in SqlResult.__annotations__})
+        return SqlResult(response)
 
     def sql_arrow(
         self, query: str, params: Sequence[object] = (), /, *, timeout: float | None = None

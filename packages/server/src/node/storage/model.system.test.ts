@@ -146,7 +146,7 @@ const reads = {
     const text = `SELECT a._key, b._key FROM docs a JOIN docs b ON 'k' || (a.doc->>'n') = b._key || ''`;
     const { rows } = await view.db.sql(`${text} WHERE (a.doc->>'g')::int >= $1`, [g]);
     const docs = docsOf(view).filter((d) => d.g >= g && view.docs.has(`k${d.n}`));
-    expect(sorted(rows)).toEqual(sorted(docs.map((d) => [d._key, `k${d.n}`])));
+    expect(sorted(rows.map(Object.values))).toEqual(sorted(docs.map((d) => [d._key, `k${d.n}`])));
   },
   async text(view, random) {
     const words = times(random.pick([1, 2]), () => wordOf(random));

@@ -46,6 +46,9 @@ final class Call {
   Duration timeout;
   String consistency;
 
+  /** The text of a query whose response may name the bind parameter that selects its shard. */
+  String routedQuery;
+
   private Call(String method, String path) {
     this.method = method;
     this.path = path;

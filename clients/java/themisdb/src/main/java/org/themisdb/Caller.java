@@ -238,7 +238,11 @@ final class Caller {
     saw(response.headers().getOrDefault("x-themis-commit-token", ""));
     recordTransaction(session.transaction(), call, response);
     JsonNode body = parse(response);
-    if (response.status() < 300) return body;
+    if (response.status() < 300) {
+      routes.recordParameter(
+          call.routedQuery, response.headers().get("x-themis-routing-parameter"));
+      return body;
+    }
     if (response.status() == 503) endpoints.failed(origin);
     JsonNode error = body.path("error");
     if (!error.path("code").isTextual()) throw unexpectedResponse(response.status());

@@ -5,8 +5,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 
 /**
  * One committed change. {@code operation} is {@code insert}, {@code update}, {@code remove}, {@code
- * truncate}, {@code drop}, {@code rewrite} or {@code alter}. {@code document} is the entity after the change, or
- * null. For {@code previous}, see {@link ChangeFeed#withPrevious}.
+ * truncate}, {@code drop}, {@code rewrite} or {@code alter}. {@code document} is the entity after
+ * the change, or null. For {@code previous}, see {@link ChangeFeed#withPrevious}.
  */
 public record Change(
     String token,

@@ -91,6 +91,10 @@ final class Pages {
     body.set("options", options.body());
     Call call = isWrite ? Call.write("POST", "/query/aql") : Call.read("POST", "/query/aql");
     call.about(session.caller().routes.placementOfValue(options.body().path("shardKey")));
+    if (!isWrite && session.transaction() == null && !options.body().has("shardKey")) {
+      call.routedQuery = query;
+      call.about(session.caller().routes.placementOfQuery(session.namespace(), query, params));
+    }
     // Inside a transaction the response has all rows.
     if (session.transaction() == null) call.opens = "cursor";
     return session.write(

@@ -183,6 +183,16 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
   }
 
   /**
+   * Creates or replaces entities of any collections in one transaction.
+   *
+   * @param items Each has an {@code entity}, and its {@code ref} or its {@code collection}.
+   * @return A result or an error for each item, in request order.
+   */
+  public BatchResult batchPut(List<?> items) {
+    return batch("/batch/put", Json.tree(items), WriteOptions.none());
+  }
+
+  /**
    * Deletes several entities in one transaction. An item that fails does not prevent the others.
    *
    * @param references URNs or {@code collection/key} references.
@@ -232,6 +242,11 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    */
   public Cursor<JsonNode> query(String query, Map<String, ?> params, QueryOptions options) {
     return new Cursor<>(new Pages(session, query, Json.tree(params), options), JsonNode.class);
+  }
+
+  /** Creates the AQL query of a builder. */
+  public Cursor<JsonNode> query(QueryBuilder builder) {
+    return query(builder.query(), builder.params());
   }
 
   /**

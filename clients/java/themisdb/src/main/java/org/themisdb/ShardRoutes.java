@@ -20,6 +20,9 @@ import java.util.regex.Pattern;
  * its own.
  */
 final class ShardRoutes {
+  private static final int QUERIES_MAX = 1000;
+  private static final int QUERY_LENGTH_MAX = 4096;
+
   /** The minimum interval between refreshes. The shard map changes often during a range move. */
   private static final Duration REFRESH = Duration.ofSeconds(1);
 
@@ -42,6 +45,10 @@ final class ShardRoutes {
   private final Map<String, String> colocated = new ConcurrentHashMap<>();
 
   private final Set<String> byUuid = ConcurrentHashMap.newKeySet();
+
+  /** The {@code X-Themis-Routing-Parameter} of each query text. */
+  private final Map<String, String> parameters = new ConcurrentHashMap<>();
+
   private volatile boolean isSharded;
   private volatile boolean hasResponse;
   private String version;
@@ -170,6 +177,23 @@ final class ShardRoutes {
   String placementOfValue(JsonNode shardKey) {
     if (!isSharded || !shardKey.isTextual()) return null;
     return tokenOfPrefix(prefixOf(shardKey));
+  }
+
+  void recordParameter(String query, String header) {
+    if (query == null || query.length() > QUERY_LENGTH_MAX) return;
+    if (parameters.size() >= QUERIES_MAX) parameters.clear();
+    if (header == null) parameters.remove(query);
+    else parameters.put(query, header);
+  }
+
+  /** Routes a query by the bind parameter that an earlier response has named. */
+  String placementOfQuery(String namespace, String query, JsonNode params) {
+    String[] parts = parameters.getOrDefault(query, "").split("=", 2);
+    JsonNode value = params.path(parts[0]);
+    if (!value.isTextual() && !value.isIntegralNumber()) return null;
+    return parts.length == 1
+        ? tokenOfPrefix(prefixOf(value))
+        : placementOf(namespace, parts[1] + "/" + value.asText());
   }
 
   /** Returns the URL of the leader of the placement's shard, or null if it is unknown. */

@@ -1,6 +1,7 @@
 package org.themisdb;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -8,7 +9,8 @@ import java.util.List;
  * The result of an SQL statement.
  *
  * @param columns The names and SQL types of the columns.
- * @param rows Each row is an array with one value for each column.
+ * @param rows Each row has its values by column name. A repeated name gets a number, as in {@code
+ *     id_2}.
  * @param rowCount The number of rows that the statement has returned or changed.
  * @param commandTag As in PostgreSQL, such as {@code INSERT 0 2}.
  */
@@ -17,13 +19,26 @@ public record SqlResult(
   /** A column of the result. */
   public record Column(String name, String type) {}
 
+  /** Converts the rows to a record or class whose fields are named like the columns. */
+  public <T> List<T> as(Class<T> type) {
+    return rows.stream().map(row -> Json.read(row, type)).toList();
+  }
+
   static SqlResult of(JsonNode response) {
     List<Column> columns = new ArrayList<>();
     for (JsonNode each : response.path("columns")) {
       columns.add(new Column(each.path("name").asText(), each.path("type").asText()));
     }
     List<JsonNode> rows = new ArrayList<>();
-    response.path("rows").forEach(rows::add);
+    for (JsonNode values : response.path("rows")) {
+      ObjectNode row = Json.object();
+      for (int i = 0; i < columns.size(); i++) {
+        String name = columns.get(i).name();
+        for (int n = 2; row.has(name); n++) name = columns.get(i).name() + "_" + n;
+        row.set(name, values.get(i));
+      }
+      rows.add(row);
+    }
     return new SqlResult(
         columns, rows, response.path("row_count").asLong(), response.path("command_tag").asText());
   }

@@ -259,6 +259,42 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     session.call(call.json(Json.object().put("colocated", true)).repeatable());
   }
 
+  /** Returns the sorted names of all namespaces that have collections. */
+  public List<String> namespaces() {
+    return List.of(
+        Json.read(request("GET", "/namespaces", null).path("namespaces"), String[].class));
+  }
+
+  /** Drops a namespace with all its collections, graphs and analyzers. */
+  public void dropNamespace(String name) {
+    namespace(name).request("DELETE", "/namespaces/" + Paths.encode(name), null);
+  }
+
+  /** Registers a named text analyzer for use in queries and full-text indexes. */
+  public JsonNode createAnalyzer(Object spec) {
+    return request("POST", "/analyzers", spec);
+  }
+
+  /**
+   * Creates a named graph, and any of its collections that do not exist yet.
+   *
+   * @param spec The definition, as in {@code POST /graphs}: {@code name} and {@code
+   *     edgeDefinitions}.
+   */
+  public JsonNode createGraph(Object spec) {
+    return request("POST", "/graphs", spec);
+  }
+
+  /** Lists the named graphs in the namespace. */
+  public List<JsonNode> graphs() {
+    return List.of(Json.read(request("GET", "/graphs", null).path("graphs"), JsonNode[].class));
+  }
+
+  /** Drops a graph but keeps its collections. */
+  public void dropGraph(String name) {
+    request("DELETE", "/graphs/" + Paths.encode(name), null);
+  }
+
   /** Returns the sorted names of the collections in the namespace. */
   public List<String> collections() {
     JsonNode response = session.call(Call.read("GET", "/collections")).path("collections");

@@ -195,6 +195,16 @@ public final class ThemisCollection<T> {
     return ImportResult.of(scope.session.write(call, null));
   }
 
+  /** Deletes several documents by key in one transaction. */
+  public BatchResult batchDelete(List<String> keys) {
+    return scope.batchDelete(keys.stream().map(this::reference).toList());
+  }
+
+  /** Returns the collection's definition, indexes and estimated size. */
+  public JsonNode info() {
+    return scope.session.call(Call.read("GET", path));
+  }
+
   /** Counts the documents exactly by scanning the collection. */
   public long count() {
     return scope.session.call(Call.read("GET", path + "?count=exact")).path("count").asLong();

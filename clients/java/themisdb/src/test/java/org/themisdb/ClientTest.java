@@ -23,6 +23,7 @@ import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -55,6 +56,31 @@ class ClientTest {
   @AfterEach
   void close() {
     client.close();
+  }
+
+  record Sale(BigDecimal price, Instant at) {}
+
+  @Test
+  void sqlRowsAreMappedByName() {
+    SqlResult result = client.sql("SELECT 'epoch'::timestamptz AS at, 1.50 AS price, 2 AS price");
+    assertEquals(List.of(new Sale(new BigDecimal("1.50"), Instant.EPOCH)), result.as(Sale.class));
+    assertEquals(2, result.rows().get(0).get("price_2").asInt());
+  }
+
+  @Test
+  void theBuilderQuotesNames() {
+    var items = client.createCollection("items");
+    for (int n = 0; n < 6; n++) {
+      var entity = Map.of("n", n, "a\"]", Map.of("odd", n % 2));
+      client.batchPut(List.of(Map.of("ref", "items/" + n, "entity", entity)));
+    }
+    items.batchDelete(List.of("5"));
+    QueryBuilder some = QueryBuilder.from("items").filter("n", ">", 0);
+    QueryBuilder page = some.sort("a\"].odd").sort("n", "DESC").limit(2, 1).select("n");
+    assertEquals("[{\"n\":2}, {\"n\":3}]", client.query(page).list().toString());
+    assertEquals("[4]", client.query(some.count()).list().toString());
+    assertEquals(2, client.query(some.countBy("a\"].odd")).list().size());
+    assertThrows(ThemisException.class, () -> some.filter("n", "== 1 OR", 1));
   }
 
   @Test

@@ -140,6 +140,19 @@ final class Run implements AutoCloseable {
         client.createCollection(step.value("spec"), step.node("if_not_exists").asBoolean());
         yield null;
       }
+      case "create_graph" -> client.createGraph(step.node("document"));
+      case "create_analyzer" -> client.createAnalyzer(step.node("document"));
+      case "graphs" -> client.graphs();
+      case "drop_graph" -> {
+        client.dropGraph(step.text("key"));
+        yield null;
+      }
+      case "drop_namespace" -> {
+        client.dropNamespace(step.text("key"));
+        yield null;
+      }
+      case "has_namespace" -> client.namespaces().contains(step.text("key"));
+      case "info" -> client.collection(step.text("collection")).info().path("type");
       case "colocate" -> {
         client.colocate();
         yield null;
@@ -189,7 +202,11 @@ final class Run implements AutoCloseable {
         var result = scope.sql(step.text("query"), params.toArray());
         yield Map.of(
             "columns", result.columns(),
-            "rows", result.rows(),
+            "rows",
+                result.rows().stream()
+                    .map(
+                        row -> result.columns().stream().map(each -> row.get(each.name())).toList())
+                    .toList(),
             "row_count", result.rowCount(),
             "command_tag", result.commandTag());
       }

@@ -1,12 +1,20 @@
 // `npm start`: installs missing dependencies, builds changed sources and starts one node with all roles.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { build, buildConsole, checkNode, install, root } from './lib/prepare.mjs';
+import {
+  build,
+  buildConsole,
+  buildDocsInBackground,
+  checkNode,
+  install,
+  root,
+} from './lib/prepare.mjs';
 
 checkNode();
 install();
 build();
 buildConsole();
+buildDocsInBackground();
 const child = spawn(
   process.execPath,
   [

@@ -425,6 +425,23 @@ describe('the demonstration', () => {
     expect(joined).toBeLessThanOrEqual(scanned!);
   });
 
+  test('the SQL in the README finds the worst delays', async () => {
+    const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
+    const cities = new Map(readCsv('airports.csv').map((a) => [a['iata']!, a['city']!]));
+    const reached = new Set(routes().flatMap((r) => (r.from === 'SEA' ? [r.to] : [])));
+    const worst = [
+      ...groupBy(
+        flights().filter((f) => reached.has(f.origin)),
+        (f) => cities.get(f.origin)!,
+      ),
+    ]
+      .map(([city, list]) => ({ city, delay: Math.round(mean(list.map((f) => f.delay))) }))
+      .sort(order(['delay', -1], ['city', 1]));
+    expect((await client.sql(/```sql\n([^]*?)```/.exec(readme)![1]!)).rows).toEqual(
+      worst.slice(0, 3),
+    );
+  });
+
   test('the query in the README returns the rows shown there', async () => {
     const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
     const [, query, shown] = /```aql\n([^]*?)```\s+```json\n([^]*?)\n```/.exec(readme)!;

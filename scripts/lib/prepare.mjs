@@ -1,7 +1,8 @@
 // Prepares a fresh clone for `npm start` and `npm test`: installs dependencies and builds, but only if
 // something has changed since the last run.
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -115,9 +116,27 @@ export function buildConsole() {
   ]);
 }
 
-/** Builds the documentation site. Its generator is installed separately, because `npm start` does not need it. */
+/** Builds the documentation site. Its generator is installed separately, so that `npm start` need not wait for it. */
 export function buildDocs() {
   const cwd = join(root, 'tools/docs-site');
   mustRun('npm ci', 'npm', ['ci', '--ignore-scripts', '--loglevel=error'], { cwd });
   mustRun('The build of the documentation', process.execPath, ['build.mjs'], { cwd });
+}
+
+/** Builds the documentation site if it is missing. The build has a low priority, and ends with this process. */
+export function buildDocsInBackground() {
+  if (existsSync(join(root, 'packages/server/site/index.html'))) return;
+  // The build starts further programs, which a process group lets us stop too.
+  const detached = process.platform !== 'win32';
+  const child = spawn(process.execPath, [join(root, 'scripts/docs.mjs')], {
+    detached,
+    stdio: 'ignore',
+  });
+  setPriority(child.pid, constants.priority.PRIORITY_LOW);
+  const stop = () => process.kill(detached ? -child.pid : child.pid);
+  process.once('exit', stop);
+  child.once('exit', (code) => {
+    process.off('exit', stop);
+    if (code !== 0) console.error('The documentation was not built; "npm run docs" shows why.');
+  });
 }

@@ -71,7 +71,7 @@ const docsSite: Omit<Site, 'folder'> = {
   candidates: (name) => (name === '' ? ['index.html'] : [name, `${name}.html`]),
   noSuchFile: 'The documentation has no such page. Its index is at /docs/.',
   notBuilt:
-    'The documentation site is not part of this installation. In a clone of the repository `npm run docs` builds it from the folder docs.',
+    'The documentation site has not been built yet. The first `npm start` builds it in the background, so reload this page in a few minutes. Otherwise run `npm run docs`, or read the folder docs of the repository.',
 };
 
 /** Serves the web console below `/ui` and the documentation below `/docs`, and redirects browsers from `/` to the console. */

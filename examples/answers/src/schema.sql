@@ -14,7 +14,7 @@ CREATE TABLE IF NOT EXISTS passages (
   embedding vector(384) NOT NULL
 );
 CREATE INDEX IF NOT EXISTS by_meaning ON passages USING hnsw (embedding vector_cosine_ops);
-CREATE INDEX IF NOT EXISTS by_words ON passages USING gin (to_tsvector('english', body));
+CREATE INDEX IF NOT EXISTS by_words ON passages USING gin (to_tsvector('english', heading || ' ' || body));
 
 CREATE TABLE IF NOT EXISTS questions (question text NOT NULL, asked timestamptz DEFAULT now());
 CREATE INDEX IF NOT EXISTS expiry ON questions USING ttl (asked) WITH (expire_after = '30 days');

@@ -1,8 +1,8 @@
 WITH similar_meaning AS (
   SELECT id, embedding <=> $1 AS distance FROM passages ORDER BY embedding <=> $1 LIMIT 20
 ), same_words AS (
-  SELECT id, bm25(to_tsvector('english', body), websearch_to_tsquery('english', $2)) AS score
-  FROM passages WHERE to_tsvector('english', body) @@ websearch_to_tsquery('english', $2)
+  SELECT id, bm25(to_tsvector('english', heading || ' ' || body), websearch_to_tsquery('english', $2)) AS score
+  FROM passages WHERE to_tsvector('english', heading || ' ' || body) @@ websearch_to_tsquery('english', $2)
   ORDER BY score DESC LIMIT 20
 ), ranks AS (
   SELECT id, rank() OVER (ORDER BY distance) FROM similar_meaning

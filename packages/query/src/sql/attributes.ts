@@ -23,7 +23,12 @@ export function overloadFor<Routine>(
     ...(/^(to_jsonb?|jsonb?_(build_\w+|(object_)?agg))$/.test(name) ? [untyped] : []),
     ...(/json|^count$/.test(name) ? [types.jsonb] : []),
     ...(/^[-+*/%^]$/.test(name) ? [types.numeric] : []),
-    ...[types.text, types.numeric, types.jsonb, types.timestamptz, types.unknown, types._text],
+    types.text,
+    types.numeric,
+    types.jsonb,
+    types.timestamptz,
+    types.unknown,
+    types._text,
   ];
   let failure: unknown;
   for (const candidate of candidates) {

@@ -12,7 +12,7 @@ export interface RunServices extends Pick<
 }
 
 /** The work in one expression time slice, in units of `EvaluationContext.work`: about a millisecond. */
-export const sliceUnits = 30_000;
+const sliceUnits = 30_000;
 const overdueUnits = 100 * sliceUnits;
 
 /** Expressions allocate many small values, so their bytes are charged in chunks of this size. */

@@ -72,11 +72,6 @@ export function keyOf(value: Value, context: EvaluationContext): ValueKey {
   return isAtOnce ? valueKey(value) : settle(keyInSteps(value, context), context);
 }
 
-/** A composite key for several values. */
-export function valuesKey(values: readonly Value[], context: EvaluationContext): ValueKey {
-  return values.length === 1 ? keyOf(values[0]!, context) : keyOf(values, context);
-}
-
 /** The work of one access to a large hash table with this key. */
 export function hashUnits(key: ValueKey): number {
   return 15 + 64 * textUnits(key);

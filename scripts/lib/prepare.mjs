@@ -133,7 +133,7 @@ export function buildDocsInBackground() {
     stdio: 'ignore',
   });
   setPriority(child.pid, constants.priority.PRIORITY_LOW);
-  const stop = () => process.kill(detached ? -child.pid : child.pid);
+  const stop = () => process.kill(detached ? -Number(child.pid) : child.pid);
   process.once('exit', stop);
   child.once('exit', (code) => {
     process.off('exit', stop);

@@ -149,12 +149,14 @@ describe('every rule', () => {
       const text = 'FOR a IN few FOR b IN many FILTER b.k == a.k RETURN [a.n, b.n]';
       const run = await database.start(text);
       const rows = await run.all();
-const looped = text.replace('b.k == a.k', '[b.k] IN [[a.k]]');
-expect(rows).toHaveLength(600);
-expect(rows).toEqual(await database.query(looped));
-const full = await database.start(text.replace('IN few', 'IN many').replace('b.k == a.k', 'b.k == a.n'));
-await full.all();
-expect(run.stats.peakMemoryUsage).toBeLessThan(full.stats.peakMemoryUsage / 2);
+      const looped = text.replace('b.k == a.k', '[b.k] IN [[a.k]]');
+      expect(rows).toHaveLength(600);
+      expect(rows).toEqual(await database.query(looped));
+      const full = await database.start(
+        text.replace('IN few', 'IN many').replace('b.k == a.k', 'b.k == a.n'),
+      );
+      await full.all();
+      expect(run.stats.peakMemoryUsage).toBeLessThan(full.stats.peakMemoryUsage / 2);
     });
   });
 

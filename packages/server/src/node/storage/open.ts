@@ -364,7 +364,7 @@ async function openReplicasOn(
       retention,
       indexMemoryBytes,
       segmentLimits,
-isInMemory: options.engine === 'memory',
+      isInMemory: options.engine === 'memory',
     };
     const onDisk = { diskAdmission: reserve, checkpointBytes: reserve?.bufferBytes };
     await held.open(replicas, { ...shared, ...onDisk, ...options.replicaOptions }, env.log);

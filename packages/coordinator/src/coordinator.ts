@@ -65,7 +65,7 @@ import { openAdvisoryLocks } from './locks/advisory-locks.ts';
 import { LockHolder } from './locks/lock-holder.ts';
 import { awaitRemovalsOptimistically } from './locks/await-removals.ts';
 import { queueForLocks, WantedLocks } from './locks/row-locks.ts';
-import { InPlaceSplit, type SplitNodes } from './moves/in-place-split.ts';
+import { InPlaceSplit, type SplitOptions } from './moves/in-place-split.ts';
 import { RangeMover, type MoveStep, type RangeMove } from './moves/range-mover.ts';
 import { PessimisticTransaction, type PessimisticDeps } from './pessimistic-transaction.ts';
 import { DistributedView, viewOf, type DistributedViewDeps } from './read/distributed-view.ts';
@@ -99,14 +99,6 @@ export interface FirstReplica {
   readonly isAlone: boolean;
   /** Waits until the replica has applied `timestamp`, or by default all acknowledged commits. */
   catchUp(timestamp?: Timestamp): Promise<void>;
-}
-
-export interface SplitOptions {
-  readonly nodes: SplitNodes;
-  /** Returns the size of the next step, in bytes, if the range has to be moved. */
-  readonly stepBytes: () => number;
-  /** Returns the size of the next step of a split in place. Default: `stepBytes`. */
-  readonly copyStepBytes?: () => number;
 }
 
 const backOffMs = { min: 20, max: 500 };

@@ -216,3 +216,11 @@ export class InPlaceSplit {
 function changed(why: string): Error {
   return themisError('WRITE_CONFLICT', { message: `the split was not committed, because ${why}` });
 }
+
+export interface SplitOptions {
+  readonly nodes: SplitNodes;
+  /** Returns the size of the next step, in bytes, if the range has to be moved. */
+  readonly stepBytes: () => number;
+  /** Returns the size of the next step of a split in place. Default: `stepBytes`. */
+  readonly copyStepBytes?: () => number;
+}

@@ -96,7 +96,7 @@ export function migrations({
       }
       const table = store.catalog().byId(request.id);
       if (table !== undefined && publicVersionOf(table) === request.version)
-        throw themisError('TRANSACTION_NOT_FOUND', {
+        throw themisError('TRANSACTION_ENDED', {
           message: `the transaction that was changing ${request.name} has been rolled back`,
         });
     },

@@ -40,7 +40,10 @@ function metricsOf(...given: readonly ReplicaStatus[]): Record<string, number> {
     clock: { offsetMs: 0, heldMs: 0, nowMs: () => 0 },
     stats: { wal: () => counts, engine: () => counts },
     shards: new Map(
-      given.map((each, n) => [n + 1, { status: () => each, store: { lastCommit: 0n } }]),
+      given.map((each, n) => [
+        n + 1,
+        { status: () => each, store: { lastCommit: 0n, context: { columns: counts } } },
+      ]),
     ),
   } as unknown as NodeData;
   const cluster = { nodes: { hasOthers: false } } as unknown as Cluster;

@@ -74,10 +74,10 @@ export const sqlBugs: readonly PlantedBug[] = [
     'nextval waits as another session, and without a limit',
     [
       sql('system-catalog/sequences'),
-      "'read committed',\n      lockSession,",
-      "'read committed',\n      lockSession: `${lockSession}-lease`,",
+      '() => user.lockSession',
+      '() => `${user.lockSession}-lease`',
     ],
-    [sql('system-catalog/sequences'), 'work(each), user.lockWait())', 'work(each), {})'],
+    [sql('system-catalog/sequences'), '() => user.lockWait()', '() => ({})'],
   ),
   under({ sqlLoads: 3, sqlLists: 3 }, 'the commit of an expired transaction reports success', [
     sql('statement/transaction-block'),

@@ -110,5 +110,5 @@ test('the embedded database runs SQL, also in a transaction', async () => {
   await database.transaction((transaction) =>
     transaction.sql('insert into items values ($1, $2)', [30, 5n]),
   );
-  expect((await database.sql('select n from items where id = $1', [30])).rows).toEqual([[5]]);
+  expect((await database.sql('select n from items where id = $1', [30])).rows).toEqual([{ n: 5 }]);
 });

@@ -78,6 +78,7 @@ packages, schema, data, queries = sys.argv[1:]
 sys.path.insert(0, packages)
 import duckdb
 db = duckdb.connect(config={'threads': 1})
+db.execute('SET enable_progress_bar = false')
 for create, name in re.findall(r'(CREATE TABLE (\\w+)[^;]*)', open(schema).read()):
     db.execute(re.sub(r',\\s*PRIMARY KEY \\(.*?\\)|PRIMARY KEY', '', create))
     db.execute(f"COPY {name} FROM '{data}/{name}.tbl' (DELIMITER '|')")

@@ -174,6 +174,22 @@ test('columns that do not fit into memory come from a file, or from the records 
     { columnCacheBytes: 60_000, segmentRows: 1000 },
   ));
 
+test('a row of nine numbers and four categories, as in TPC-H, is cached in 110 bytes', () =>
+  withStore(12, async ({ store }) => {
+    const c = await store.createCollection('default', { name: 'c' });
+    const names = Array.from({ length: 13 }, (_, i) => `a${i}`);
+    const rows = Array.from({ length: 3000 }, (_, n) =>
+      doc(
+        Object.fromEntries(names.map((name, i) => [name, i < 9 ? n + i / 4 : `category ${n % 5}`])),
+      ),
+    );
+    await write(store, (t) => t.insertMany(c, rows));
+    const t = store.begin({ readOnly: true });
+    await scanned(t, c, names);
+    t.rollback();
+    expect(store.context.home.columns.bytes / rows.length).toBeLessThanOrEqual(110);
+  }));
+
 test('large records are read a few at a time', () =>
   withStore(10, async ({ store }) => {
     const c = await store.createCollection('default', { name: 'c' });

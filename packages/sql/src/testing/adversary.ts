@@ -20,6 +20,7 @@ import {
 } from '../index.ts';
 import { candidatesOf } from '../routines/overloads.ts';
 import { objectOf } from '../types/json.ts';
+import { geography, geometry } from '../types/shapes.ts';
 import { testContext } from './evaluate.ts';
 import { stacked } from '../dimensions.ts';
 
@@ -174,6 +175,11 @@ export class Adversary {
       texts.map((text) => [text.slice(0, 30), type.input(text, testContext())]);
     const deep = (leaf: string): string => `${'{"a":'.repeat(900)}${leaf}${',"b":0}'.repeat(900)}`;
     switch (type) {
+      case geometry:
+      case geography: {
+        const ring = `0 0,${'1 1,2 1,'.repeat(size / 128)}0 0`;
+        return parsed('POINT(1 2)', `LINESTRING(${ring})`, `MULTIPOLYGON(((${ring})))`);
+      }
       case types.text:
       case types.citext:
         return this.#texts(

@@ -17,7 +17,7 @@ export interface Section {
 export const published: readonly Section[] = [
   {
     title: 'Documents',
-    text: 'One node with a million documents of 250 bytes, through the TypeScript client. `spill` is the CPU time for each of 1.2 million documents, with 32 MiB for a query.',
+    text: 'One node with a million documents of 250 bytes, through the TypeScript client. `spill` is the CPU time for each document, with a cold cache and 32 MiB for a query.',
     plot: 'performance',
     workloads: {
       'point-read': { 'coalesced by the SDK': {}, 'one request each': {} },

@@ -278,7 +278,7 @@ test('few hot keys get no layers, a cached block needs no promise, and pruning w
   });
 });
 
-test('small runs are merged while a large merge is under way', () => {
+test('small runs are merged while a large merge is running', () => {
   const env = makeSimEnv(1);
   return env.run(async () => {
     const engine = await withLayers(makeMemoryEngine(), env, tiny);

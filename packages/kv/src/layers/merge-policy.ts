@@ -32,7 +32,7 @@ export function chooseInputs(region: Region): readonly Layer[] {
   return runs.filter(isMostlyDeleted).slice(0, 1);
 }
 
-/** Returns newer runs that can be merged while a much larger merge of `bytes` is under way beneath them. */
+/** Returns newer runs that can be merged while a much larger merge of `bytes` is running beneath them. */
 export function chooseAbove(layers: readonly Layer[], bytes: number): readonly Layer[] {
   const sealed = layers.findLast((layer) => layer instanceof Delta);
   return sealed === undefined

@@ -1,10 +1,10 @@
-export type * from './api.ts';
+export type * from './api/index.ts';
 export * from './date-math.ts';
 export * from './date-parse.ts';
 export type * from './documents.ts';
 export * from './encrypted-value.ts';
 export * from './entity-id.ts';
-export * from './error-body.ts';
+export * from './api/error-body.ts';
 export * from './errors.ts';
 export * from './health.ts';
 export * from './json.ts';

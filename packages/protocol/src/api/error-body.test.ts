@@ -6,7 +6,7 @@ import {
   errorToBody,
   itemErrorToBody,
 } from './error-body.ts';
-import { themisError } from './errors.ts';
+import { themisError } from '../errors.ts';
 
 test('an error comes back from its wire form as it was', () => {
   const error = themisError('UNIQUE_VIOLATION', {

@@ -1,6 +1,6 @@
 import { isThemisError, ThemisError, type ErrorKind } from '@themisdb/base';
-import type { ErrorBody, Problem } from './api.ts';
-import { errorSpec, isErrorCode, themisError } from './errors.ts';
+import type { ErrorBody, Problem } from './problems.ts';
+import { errorSpec, isErrorCode, themisError } from '../errors.ts';
 
 /** Converts an error to its JSON form, for a problem document or a batch item. */
 export function errorToBody(error: ThemisError): ErrorBody {

@@ -46,6 +46,8 @@ export type CollectionRef = CollectionName | CollectionParameter;
 
 export interface CollectionName extends NodeBase {
   readonly type: 'CollectionName';
+  /** The schema of SQL in `shop.orders`. */
+  readonly schema?: string;
   readonly name: string;
 }
 

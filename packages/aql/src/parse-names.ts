@@ -44,5 +44,14 @@ export function parseCollection(cursor: Cursor): CollectionRef {
     return Object.freeze({ type: 'CollectionParameter', span: cursor.span(start), key });
   }
   const name = cursor.name('a collection');
+  if (cursor.accept(T.Dot)) {
+    const table = cursor.name('a table');
+    return Object.freeze({
+      type: 'CollectionName',
+      span: cursor.span(start),
+      schema: name,
+      name: table,
+    });
+  }
   return Object.freeze({ type: 'CollectionName', span: cursor.span(start), name });
 }

@@ -149,7 +149,9 @@ function target(clause: {
 }
 
 function printCollection(collection: CollectionRef): string {
-  return collection.type === 'CollectionName' ? printName(collection.name) : `@${collection.key}`;
+  if (collection.type !== 'CollectionName') return `@${collection.key}`;
+  const { schema, name } = collection;
+  return schema === undefined ? printName(name) : `${printName(schema)}.${printName(name)}`;
 }
 
 function printTraversal(clause: Traversal): string {

@@ -1,9 +1,17 @@
 // Converts the rows of a record batch to JSON, so that they pass the same checks as every other import.
 
 import { hasCode, isThemisError, toHex } from '@themisdb/base';
-import { sqlColumnType, storedFromText } from '@themisdb/models';
+import { sqlColumnType } from '@themisdb/models';
 import { doubleDigits, parseJson, stringifyLosslessly, type ColumnBody } from '@themisdb/protocol';
-import { calendar, columnStorage, decimals, type SqlType, types, utcContext } from '@themisdb/sql';
+import {
+  calendar,
+  columnStorage,
+  decimals,
+  jsonTextMark,
+  types,
+  utcContext,
+  type SqlType,
+} from '@themisdb/sql';
 import { damaged, integerAt, rangeOf, textOf, viewOf } from './flatbuffer.ts';
 import type { ArrowArray, RecordBatch } from './reader.ts';
 import { columnLabel, invalid, type ArrowType, type Field } from './schema.ts';
@@ -142,8 +150,9 @@ function valueCell(array: ArrowArray, target: Target): Cell {
           `"${toHex(bytesAt(array, i)).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')}"`;
       return (i) => `"${toHex(bytesAt(array, i))}"`;
     case 'text': {
-      const isJson =
-        field.extension === 'arrow.json' && type !== types.json && type?.category !== 'S';
+      if (type === types.json)
+        return (i) => JSON.stringify(jsonTextMark + textOf(bytesAt(array, i)));
+      const isJson = field.extension === 'arrow.json' && type?.category !== 'S';
       return (i) =>
         isJson
           ? embeddedJson(textOf(bytesAt(array, i)), target)
@@ -231,9 +240,7 @@ function floatJson(value: number, { type, column }: Target): string {
     throw invalid(
       `a document cannot hold ${value}; replace it with null, or import into a table with a float8 column`,
     );
-  return JSON.stringify(
-    column.type === 'array' ? String(value) : storedFromText(String(value), column),
-  );
+  return JSON.stringify(String(value));
 }
 
 const storeJsonb = columnStorage(types.jsonb, -1).store!;

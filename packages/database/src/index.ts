@@ -29,8 +29,12 @@ export {
 } from './access/roles.ts';
 export { embeddedCaller, type Caller, type IdempotencyKey } from './access/caller.ts';
 export { readChanges, type ChangesFilter } from './changes/changes.ts';
-export { keepsStoredValues, type CollectionChange } from './collections/collection-change.ts';
-export { Collections } from './collections/collections.ts';
+export {
+  keepsStoredValues,
+  needsSql,
+  type CollectionChange,
+} from './collections/collection-change.ts';
+export { Collections, refuseTransaction } from './collections/collections.ts';
 export { Expiry } from './collections/expiry.ts';
 export { DocumentCipher } from './encryption/document-cipher.ts';
 export { describeCollection, describeIndex } from './collections/describe.ts';

@@ -106,3 +106,13 @@ export {
   tryDecimal,
   tryExactNumber,
 } from './relational/decimal.ts';
+export {
+  encodingOf,
+  externalDocument,
+  externalRow,
+  externalValue,
+  hasEncodings,
+  mustBeExternal,
+  orderedValue,
+  type Encoding,
+} from './relational/external-values.ts';

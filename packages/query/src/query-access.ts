@@ -10,6 +10,7 @@ import {
   type Node,
   type Query,
 } from '@themisdb/aql';
+import { collectionNameOf } from '@themisdb/models';
 import type { QueryAccess, QueryRequest } from './contract/query-engine.ts';
 
 /** One read or write in a query. A field is `undefined` if the query text does not determine it. */
@@ -263,7 +264,8 @@ function collectionOf(source: Expression, names: Names): string | undefined {
 const pseudoVariables: ReadonlySet<string> = new Set(['OLD', 'NEW', 'CURRENT']);
 
 function nameOf(ref: CollectionRef, params: Names['params']): string | undefined {
-  if (ref.type === 'CollectionName') return ref.name;
+  if (ref.type === 'CollectionName')
+    return ref.schema === undefined ? ref.name : collectionNameOf(ref.name, ref.schema);
   const name = params[ref.key];
   return typeof name === 'string' ? name : undefined;
 }

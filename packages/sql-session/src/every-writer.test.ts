@@ -125,7 +125,7 @@ test('AQL reads views and schemas, and knows enums and json', () =>
       CREATE VIEW v AS SELECT max(m), sum(n), now() > '1970-01-01' AND to_tsvector('cats') @@ 'cat' AND 'a' % 'a' AS fine FROM shop.t WHERE m <> 'ok'::mood;
       CREATE VIEW dice AS SELECT random() FROM shop.t`);
     const all = (text: string): Promise<unknown[]> => database.query(text).all();
-    await all('INSERT {m: "ok", js: {a: 2}} INTO `shop-t`');
+    await all('INSERT {m: "ok", js: {a: 2}} INTO shop.t');
     expect(await all('FOR r IN shop.t SORT r.m RETURN CONCAT(r.m, r.js.a)')).toEqual([
       'sad1',
       'ok2',

@@ -1,6 +1,7 @@
 export { SqlEngine } from './session/engine.ts';
 export {
   dropTemporarySchema,
+  alterCollection,
   embeddedSql,
   isSchemaChange,
   runJsonStatement,

@@ -34,7 +34,7 @@ export { decodeText } from './types/define.ts';
 export { enumOf, enumType } from './types/enums.ts';
 export { tryParseBoolean } from './types/integers.ts';
 export { toDocument, toJsonText } from './types/json-forms.ts';
-export { documentText, isJsonObject, plainDocument } from './types/json.ts';
+export { documentText, fromJsonb, isJsonObject, plainDocument } from './types/json.ts';
 export { formatType, typeModifier } from './types/modifiers.ts';
 export {
   allTypes,
@@ -44,7 +44,13 @@ export {
   typeByOid,
   types,
 } from './types/registry.ts';
-export { columnStorage, documentStorage, sqlTypeOfColumn } from './types/storage.ts';
+export {
+  columnStorage,
+  isJsonText,
+  jsonTextMark,
+  documentStorage,
+  sqlTypeOfColumn,
+} from './types/storage.ts';
 export { abbreviations as zoneAbbreviations, offsetText, tryTimeZone } from './types/time-zones.ts';
 export { normalizeSql, sqlTokens, type SqlToken } from './tokens.ts';
 export { omittedBound } from './functions/array-shapes.ts';

@@ -91,6 +91,7 @@ export class CollectionSink implements RowSink {
       authorize: (transaction) => transaction,
       onDuplicate: 'error',
       errorsMax: 1,
+      isStored: true,
     }));
     if (this.#history.hasLastLayoutAt(version) && !hasServerKeys(this.#target) && !this.#hasObjects)
       return importer;

@@ -1,5 +1,5 @@
 import { isThemisError, type Value } from '@themisdb/base';
-import { storedFromText, tryStored } from '@themisdb/models';
+import { encodingOf, externalValue, storedFromText, tryStored } from '@themisdb/models';
 import { parseJson, stringifyJson, type ColumnBody } from '@themisdb/protocol';
 
 /**
@@ -8,6 +8,8 @@ import { parseJson, stringifyJson, type ColumnBody } from '@themisdb/protocol';
  */
 export function cellReaderOf(body: ColumnBody): (text: string, json: string) => string {
   const column = body as Parameters<typeof storedFromText>[1];
+  // The text of json is kept as it is.
+  if (column.sql?.type === 'json') return (text) => stringifyJson(storedFromText(text, column));
   // Only the decimals of SQL are rounded.
   if (
     column.type === 'string' ||
@@ -16,15 +18,16 @@ export function cellReaderOf(body: ColumnBody): (text: string, json: string) => 
     return (_, json) => json;
   // The JSON parser would round long numbers, and would take a JSON null for NULL.
   const isOwn = (json: string): boolean =>
-    column.type === 'json'
-      ? json.includes('\\u0000')
-      : tryStored(tryParse(json) ?? [], column) !== undefined;
+    column.type !== 'json' && tryStored(tryParse(json) ?? [], column) !== undefined;
   return (text, json) => {
     if (isOwn(json)) return json;
     // The server describes an invalid value, and a time such as "now" has no meaning in a file.
     if (/^(now|today|tomorrow|yesterday)/i.test(text.trim())) return json;
     try {
-      return stringifyJson(storedFromText(text, column));
+      const stored = storedFromText(text, column);
+      return stringifyJson(
+        encodingOf(column) === 'float' ? externalValue(stored, 'float') : stored,
+      );
     } catch (error) {
       if (isThemisError(error) && column.type !== 'json') return json;
       throw error;

@@ -117,7 +117,8 @@ export function declaredTypes(
     const type = names.length === 1 ? columnTypes[String(names[0])] : undefined;
     if (type !== undefined) types.set(name, type);
   };
-  for (const { name, type } of collection.columns ?? []) note(name, type);
+  for (const { name, type, sql } of collection.columns ?? [])
+    note(name, sql?.type === 'json' ? 'json' : type);
   const { properties } = (collection.schema?.rule ?? {}) as {
     properties?: Readonly<Record<string, { readonly type?: unknown }>>;
   };

@@ -117,9 +117,7 @@ export class CsvWriter implements RowWriter {
         at = this.#columns.size;
         this.#columns.set(name, at);
       }
-      // That is how the columns of SQL store negative infinity.
-      const isMinusInfinity = attributes[name] === false && this.#types.get(name) === 'float';
-      const value = isMinusInfinity ? '-Infinity' : attributes[name];
+      const value = attributes[name];
       const isJson = this.#types.get(name) === 'json';
       if (!isJson && typeof value === 'object' && value !== null) this.#nested.add(name);
       cells[at] = csvCell(isJson && typeof value === 'string' ? JSON.stringify(value) : value);

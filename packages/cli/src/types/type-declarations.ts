@@ -64,6 +64,7 @@ function isFilledIn({ default: preset, defaultExpression, generated, sql }: Colu
 /** The type of a column whose SQL type says more than its stored type. */
 function typeInSql({ sql, type }: ColumnBody): string | undefined {
   if (sql === undefined) return undefined;
+  if (sql.type === 'json') return 'unknown';
   if (sql.type === 'vector') return 'number[]';
   const element =
     sql.enum?.labels.map((label) => JSON.stringify(label)).join(' | ') ??

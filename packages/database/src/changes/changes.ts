@@ -1,7 +1,8 @@
 import { Cancellation } from '@themisdb/base';
-import { isTemporary } from '@themisdb/models';
+import { externalRow, hasEncodings, isTemporary } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type {
+  Catalog,
   Change,
   ChangeFeed,
   ChangesPage,
@@ -29,7 +30,23 @@ export async function readChanges(
   const { database, namespace } = session;
   const { store } = database;
   if (after !== undefined && after !== 'now') await mustNotBeAheadOfLog(store, after);
-  return onlyVisible(session, await store.readChanges({ ...filter, namespace, after }));
+  const page = onlyVisible(session, await store.readChanges({ ...filter, namespace, after }));
+  return {
+    ...page,
+    changes: page.changes.map((change) => externalChange(change, store.catalog())),
+  };
+}
+
+function externalChange(change: Change, catalog: Catalog): Change {
+  const { namespace, collection, document, previous, primaryKey } = change;
+  const table = catalog.find(namespace, collection);
+  if (!hasEncodings(table)) return change;
+  return {
+    ...change,
+    ...(document && { document: externalRow(table, document) }),
+    ...(previous && { previous: externalRow(table, previous) }),
+    ...(primaryKey && { primaryKey: externalRow(table, primaryKey) }),
+  };
 }
 
 /**

@@ -80,15 +80,21 @@ export interface ChangePlan {
   readonly conversions: SqlChange['conversions'];
 }
 
-/** Applies a change to a definition. @throws UNKNOWN_COLUMN, INVALID_FIELD */
-export function planChange(old: CollectionInfo, change: CollectionChange): ChangePlan {
-  const { name = old.name, schema = old.schema, retention = old.retention } = change;
+/** Whether a change must be translated to ALTER TABLE, because the definition in SQL has to follow it. */
+export function needsSql(old: CollectionInfo, change: CollectionChange): boolean {
   const { schema: _schema, sql, ...others } = change;
-  if (
+  return (
     old.sql !== undefined &&
     sql === undefined &&
     Object.values(others).some((each) => each !== undefined)
-  )
+  );
+}
+
+/** Applies a change to a definition. @throws UNKNOWN_COLUMN, INVALID_FIELD */
+export function planChange(old: CollectionInfo, change: CollectionChange): ChangePlan {
+  const { name = old.name, schema = old.schema, retention = old.retention } = change;
+  const { sql } = change;
+  if (needsSql(old, change))
     throw invalid(`${old.name} was defined in SQL; change it with ALTER TABLE`);
   const { columns, kept } = columnsAfter(old, change);
   const isDropped = (column: string): boolean =>

@@ -9,7 +9,14 @@ import {
   type IndexInfo,
   type Store,
 } from '@themisdb/storage';
-import { sqlColumnType, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import {
+  encodingOf,
+  externalValue,
+  sqlColumnType,
+  sqlKindOf,
+  sqlNameOf,
+  sqlSchemaOf,
+} from '@themisdb/models';
 import { formatType } from '@themisdb/sql';
 
 /**
@@ -62,8 +69,11 @@ function describeColumn(column: ColumnSpec): object {
   if (sql === undefined) return column;
   const { type, typmod } = sqlColumnType(column);
   const shown = (compiled: string): string => sql.expression ?? compiled;
+  const encoding = encodingOf(column);
   return {
     ...column,
+    ...(encoding &&
+      column.default !== undefined && { default: externalValue(column.default, encoding) }),
     ...(generated && { generated: shown(generated) }),
     ...(defaultExpression && { defaultExpression: shown(defaultExpression) }),
     sql: { ...sql, declaredType: formatType(type, typmod) },

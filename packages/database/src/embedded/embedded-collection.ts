@@ -1,5 +1,11 @@
 import type { Entity } from '@themisdb/protocol';
-import { immediateConstraints, type StoredRecord, type WriteOptions } from '@themisdb/storage';
+import {
+  immediateConstraints,
+  type CollectionInfo,
+  type StoredRecord,
+  type WriteOptions,
+} from '@themisdb/storage';
+import { externalDocument, mustBeExternal } from '@themisdb/models';
 import { Collections } from '../collections/collections.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { findEntity, insertEntity, removeEntity, writeEntity } from '../entities/entities.ts';
@@ -8,6 +14,7 @@ import { versionOf, type WriteMode } from '../entities/write-entity.ts';
 import type { Session } from '../session/session.ts';
 import type { Collection, EntityOperations, PatchOptions, VersionOptions } from './types.ts';
 import { toDocument } from './values.ts';
+import type { CollectionChange } from '../collections/collection-change.ts';
 
 /**
  * The operations on the entities of one collection. Nothing checks that the documents have the type
@@ -54,7 +61,18 @@ export function makeEntityOperations<T extends object>(
   };
 }
 
-export function makeCollection<T extends object>(session: Session, name: string): Collection<T> {
+/** Like `Collections.alter`, but also for a table that SQL has defined. */
+export type Alter = (
+  session: Session,
+  name: string,
+  change: CollectionChange,
+) => Promise<CollectionInfo>;
+
+export function makeCollection<T extends object>(
+  session: Session,
+  name: string,
+  alter: Alter | undefined,
+): Collection<T> {
   const collections = new Collections(session);
   return {
     ...makeEntityOperations<T>(session, name),
@@ -65,16 +83,17 @@ export function makeCollection<T extends object>(session: Session, name: string)
       const { value: results } = await session.write(async (transaction) => {
         const collection = mustCollection(transaction.catalog, session.namespace, name);
         if (session.joined === undefined) transaction.constraints.modes = immediateConstraints;
+        for (const value of values) mustBeExternal(collection, value);
         const inserted = await transaction.insertMany(collection, values);
         return () => inserted;
       });
       return results.map((result) =>
-        'error' in result ? result : (result.after!.document() as Entity<T>),
+        'error' in result ? result : (externalDocument(result.after!) as Entity<T>),
       );
     },
     createIndex: async (spec) => (await collections.createIndex(name, spec)).index,
     dropIndex: async (nameOrId) => collections.dropIndex(name, nameOrId),
-    alter: async (change) => collections.alter(name, change),
+    alter: async (change) => alter?.(session, name, change) ?? collections.alter(name, change),
     truncate: async () => collections.truncate(name),
     drop: async () => collections.drop(name),
   };
@@ -85,7 +104,7 @@ export function makeCollection<T extends object>(session: Session, name: string)
  * storage shares it between readers.
  */
 function entityOf<T>(record: StoredRecord | undefined): Entity<T> | undefined {
-  const document = record?.document();
+  const document = record && externalDocument(record);
   return (Object.isFrozen(document) ? structuredClone(document) : document) as
     Entity<T> | undefined;
 }

@@ -10,12 +10,15 @@ import { Graphs } from '../graphs/graphs.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { TimeSeries } from '../series/time-series.ts';
 import { Session } from '../session/session.ts';
-import { makeCollection, makeEntityOperations } from './embedded-collection.ts';
+import { makeCollection, makeEntityOperations, type Alter } from './embedded-collection.ts';
 import { makeQueryResult } from './query-result.ts';
 import type { AqlText, Database, QueryResult } from './types.ts';
 import { toParams, toValue } from './values.ts';
 
-export type SqlRunner = (session: Session, text: string, params: Value[]) => Promise<SqlResponse>;
+export interface SqlRunner {
+  readonly run: (session: Session, text: string, params: Value[]) => Promise<SqlResponse>;
+  readonly alter: Alter;
+}
 
 /**
  * Creates the embedded API for one namespace of an open database. Its operations have every permission.
@@ -34,11 +37,11 @@ export function makeDatabase(open: OpenDatabase, namespace: string, runSql?: Sql
       open.mustBeOpen();
       return open.queries.explain({ ...requestOf(query, params), namespace });
     },
-    collection: <T extends object>(name: string) => makeCollection<T>(session, name),
+    collection: <T extends object>(name: string) => makeCollection<T>(session, name, runSql?.alter),
     collections: () => new Collections(session).list(),
     async createCollection<T extends object>(spec: CollectionSpec, options?: CreateOptions) {
       await new Collections(session).create(spec, options);
-      return makeCollection<T>(session, spec.name);
+      return makeCollection<T>(session, spec.name, runSql?.alter);
     },
     colocate: () => new Collections(session).setColocated(true),
     dropNamespace: () => new Collections(session).dropAll(),
@@ -103,7 +106,7 @@ async function startSql(
   assert(runSql !== undefined, 'the database was created without SQL');
   session.database.mustBeOpen();
   const params = given.map((value, i) => toValue(value, `$${i + 1}`));
-  const response = await runSql(session, text, params);
+  const response = await runSql.run(session, text, params);
   return { ...response, rows: sqlObjects(response) as never[] };
 }
 

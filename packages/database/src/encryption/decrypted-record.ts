@@ -15,13 +15,13 @@ import type { DocumentCipher } from './document-cipher.ts';
 export class DecryptedRecord implements StoredRecord {
   /** The record as it is stored. */
   readonly stored: StoredRecord;
-  readonly #collection: CollectionInfo;
+  readonly collection: CollectionInfo;
   readonly #cipher: DocumentCipher;
   #decrypted: { readonly of: ValueObject; readonly document: ValueObject } | undefined;
 
   constructor(stored: StoredRecord, collection: CollectionInfo, cipher: DocumentCipher) {
     this.stored = stored;
-    this.#collection = collection;
+    this.collection = collection;
     this.#cipher = cipher;
   }
 
@@ -42,23 +42,23 @@ export class DecryptedRecord implements StoredRecord {
     // whenever the object differs from the one that was decrypted last.
     const of = this.stored.document();
     if (this.#decrypted?.of !== of) {
-      this.#decrypted = { of, document: this.#cipher.decrypt(this.#collection, this.uuid, of) };
+      this.#decrypted = { of, document: this.#cipher.decrypt(this.collection, this.uuid, of) };
     }
     return this.#decrypted.document;
   }
 
   read(path: AttributePath): Value {
     const [name] = path.steps;
-    if (encryptionOf(this.#collection, name!) === undefined) return this.stored.read(path);
+    if (encryptionOf(this.collection, name!) === undefined) return this.stored.read(path);
     const stored = this.stored.read({ steps: [name!] });
-    const value = this.#cipher.decryptValue(this.#collection, this.uuid, name!, stored);
+    const value = this.#cipher.decryptValue(this.collection, this.uuid, name!, stored);
     return valueOfPath(objectFrom({ [name!]: value }), path);
   }
 
   readPaths(reader: PathReader, target: Value[], offset = 0): void {
     this.stored.readPaths(reader, target, offset);
     for (const [n, path] of reader.paths.entries()) {
-      const isEncrypted = encryptionOf(this.#collection, path.steps[0]!) !== undefined;
+      const isEncrypted = encryptionOf(this.collection, path.steps[0]!) !== undefined;
       if (isEncrypted) target[offset + n] = this.read(path);
     }
   }

@@ -16,6 +16,7 @@ import {
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
+import { mustBeExternal } from '@themisdb/models';
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { checkKey, resolveReference, targetOfKey, type Target } from '../lookup/reference.ts';
@@ -116,7 +117,10 @@ export function writeEntities(
     const result =
       'uuid' in target
         ? await writeIn(transaction, target, item.entity, { mode: item.mode ?? 'put', ifVersion })
-        : await transaction.insert(target.collection, item.entity);
+        : await transaction.insert(
+            target.collection,
+            mustBeExternal(target.collection, item.entity),
+          );
     const created = result.before === undefined;
     const written = writtenEntity(result);
     return (rev) => Object.assign(written(rev), { created });

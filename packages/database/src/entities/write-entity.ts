@@ -7,6 +7,7 @@ import {
   type WriteOptions,
   type WriteResult,
 } from '@themisdb/storage';
+import { mustBeExternal } from '@themisdb/models';
 import { checkKeyOf, withKeyOf, type Target } from '../lookup/reference.ts';
 
 /**
@@ -32,6 +33,7 @@ export function writeIn(
   { mode, ifVersion, check, removeNulls, mergeObjects }: WriteEntityOptions,
 ): Awaitable<WriteResult> {
   const { collection, uuid, key } = target;
+  mustBeExternal(collection, document);
   const options = { key, ifVersion, check, removeNulls, mergeObjects };
   const isUnnamed = key === undefined && document['_key'] === undefined;
   if (isUnnamed && collection.shardKey !== undefined && (mode === 'insert' || mode === 'put')) {

@@ -6,6 +6,7 @@ import {
   type StoredRecord,
   type WriteResult,
 } from '@themisdb/storage';
+import { externalDocument } from '@themisdb/models';
 
 type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
 
@@ -20,14 +21,14 @@ export function writtenEntity(
   { before, after }: WriteResult,
   returns: Returns = {},
 ): (rev: string) => Writable<WriteResponse> {
-  const old = returns.old === true ? before?.document() : undefined;
+  const old = returns.old === true ? before && externalDocument(before) : undefined;
   const oldRev = before && formatTimestamp(before.version);
   const written = after!;
   const [_key, _id, _urn] = namesOf(written);
   return (_rev) => {
     const response: Writable<WriteResponse> = { _key, _id, _rev, _urn };
     if (oldRev !== undefined) response._old_rev = oldRev;
-    if (returns.new === true) response.new = atVersion(written.document(), _rev);
+    if (returns.new === true) response.new = atVersion(externalDocument(written), _rev);
     if (old !== undefined) response.old = old;
     return response;
   };
@@ -37,7 +38,7 @@ export function writtenEntity(
 export function removedEntity({ before }: WriteResult, returns: Returns): WriteResponse {
   const record = before!;
   const meta = metaOfRecord(record);
-  return returns.old === true ? { ...meta, old: record.document() } : meta;
+  return returns.old === true ? { ...meta, old: externalDocument(record) } : meta;
 }
 
 const namesReader = new PathReader(['_key', '_id', '_urn'].map((name) => ({ steps: [name] })));

@@ -27,6 +27,7 @@ import {
   type Transaction,
 } from '@themisdb/storage';
 import { uuidOfKey } from '@themisdb/sharding';
+import { mustBeExternal } from '@themisdb/models';
 import { mustBeAllowed } from '../access/permission.ts';
 import { refuseTransaction } from '../collections/collections.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
@@ -65,6 +66,8 @@ export interface ImporterOptions {
   readonly onDuplicate: OnDuplicate;
   /** The attribute whose value becomes the `_key`. */
   readonly keyFrom?: string | undefined;
+  /** Whether the documents are in their stored form, as those of a backup are. */
+  readonly isStored?: boolean | undefined;
   /** The limits that the parser of the lines applies. */
   readonly limits?: RowEncoderOptions | undefined;
   /** Set for an import with an idempotency key: lines that are already committed are skipped. */
@@ -330,6 +333,7 @@ export class Importer implements NdjsonSink {
   #addDocument(line: number, given: ValueObject): void {
     try {
       const { collection, keyFrom } = this.#options;
+      if (this.#options.isStored !== true) mustBeExternal(collection, given);
       const document = withKey(given, { collection: collection.name, from: keyFrom });
       if (this.#encoder === undefined) this.#documents.push(document);
       else this.#encoder.addDocument(document);

@@ -19,6 +19,7 @@ import { columnTypes, tryStored } from './column-types.ts';
 import { convertValue } from './convert-value.ts';
 import { sqlRules } from './sql-rules.ts';
 import { valueInKey } from './serial-columns.ts';
+import { encodingOf, overwrittenJson } from './external-values.ts';
 
 const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
 
@@ -64,9 +65,12 @@ export function columnRules(
         // null with the default.
         const isOlder = operation === 'update' && !Object.hasOwn(before!, name);
         if (column.generated !== undefined) row[name] = null;
-        else if (Object.hasOwn(document, name) || isOlder)
-          row[name] = stored(collection, column, attribute(document, name));
-        else if (needsSession(column)) {
+        else if (Object.hasOwn(document, name) || isOlder) {
+          let value = attribute(document, name);
+          if (before !== undefined && context.isStatement !== true && encodingOf(column) === 'json')
+            value = overwrittenJson(attribute(before, name), value);
+          row[name] = stored(collection, column, value);
+        } else if (needsSession(column)) {
           // A replaced row keeps its value.
           const value = before?.[name] ?? valueInKey(collection, column, document);
           if (value === undefined) throw sessionDefault(collection, column);

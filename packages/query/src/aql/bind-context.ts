@@ -2,12 +2,19 @@ import { isThemisError, suggest, ThemisError, type TextPosition, type Value } fr
 import { positionAt, type CollectionRef, type Expression, type Span } from '@themisdb/aql';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, GraphInfo } from '@themisdb/storage';
-import { isListed, mustHoldEntities } from '@themisdb/models';
+import {
+  collectionNamesOf,
+  hasEncodings,
+  isListed,
+  mustHoldEntities,
+  sqlSchemaOf,
+} from '@themisdb/models';
 import type { Pipeline, PlanWarning } from '../plan/node.ts';
 import { Names } from './scope.ts';
 import { entityType, StaticTypes, type StaticType } from './static-types.ts';
 import type { Loop } from '../plan/search/search-term.ts';
 import { isSmall } from '../runtime/large-value.ts';
+import { ExternalValues } from './external-values.ts';
 
 export interface BindInput {
   readonly text: string;
@@ -47,6 +54,14 @@ export class BindContext {
   /** The variables that hold a row of a relational collection. */
   readonly tables: Map<string, CollectionInfo> = new Map();
   readonly types: StaticTypes = new StaticTypes((type, span) => this.#warnAmbiguous(type, span));
+  readonly external: ExternalValues = new ExternalValues(
+    this.types,
+    () =>
+      (this.#hasEncodings ??= this.input.catalog
+        .collections(this.input.namespace)
+        .some(hasEncodings)),
+  );
+  #hasEncodings: boolean | undefined;
   /**
    * The bind parameters whose values are read at run time. The other parameters are called structural:
    * their values are embedded in the plan, so the plan can be reused only with the same values.
@@ -197,7 +212,10 @@ export class BindContext {
   }
 
   collectionName(ref: CollectionRef): string {
-    if (ref.type === 'CollectionName') return ref.name;
+    if (ref.type === 'CollectionName') {
+      const { schema, name } = ref;
+      return schema === undefined ? name : (this.findTable(schema, name) ?? `${schema}.${name}`);
+    }
     const value = this.param(ref.key, ref.span, 'structural');
     if (typeof value === 'string') return value;
     throw this.error(
@@ -206,6 +224,14 @@ export class BindContext {
       `Bind parameter @${ref.key} must be the name of a collection (a string).`,
       { parameter: ref.key },
     );
+  }
+
+  /** Returns the name of the collection for a table in a schema of SQL, such as `shop.orders`. */
+  findTable(schema: string, table: string): string | undefined {
+    return collectionNamesOf(table, schema).find((name) => {
+      const found = this.findCollection(name);
+      return found !== undefined && sqlSchemaOf(found) === schema;
+    });
   }
 
   findCollection(name: string): CollectionInfo | undefined {

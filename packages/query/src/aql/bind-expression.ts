@@ -46,7 +46,8 @@ import {
  * separate plan node, which runs first and stores its result in a variable.
  */
 export function bindExpression(node: Expression, site: BindSite): Expression {
-  return site.context.types.apply(bindUntyped(node, site));
+  const { types, external } = site.context;
+  return types.apply(external.apply(bindUntyped(node, site)));
 }
 
 function bindUntyped(node: Expression, site: BindSite): Expression {

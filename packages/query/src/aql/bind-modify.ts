@@ -28,7 +28,10 @@ export function bindModification(clause: Modification, site: BindSite): void {
     clause.type === 'Insert' || clause.key === undefined
       ? undefined
       : bindExpression(clause.key, site);
-  const document = clause.type === 'Remove' ? undefined : bindExpression(clause.document, site);
+  const document =
+    clause.type === 'Remove'
+      ? undefined
+      : context.external.of(bindExpression(clause.document, site));
   const name = clause.type.toUpperCase();
   const options = bindModifyOptions(clause.options, name, context);
   const collection = bindTarget(clause.collection, site);
@@ -93,7 +96,7 @@ function bindUpsert(clause: Upsert, site: BindSite): void {
   const table = context.findCollection(context.collectionName(clause.collection));
   if (table !== undefined) noteRows(candidate, table, context);
   const conditions = bindSearch(clause, candidate, site);
-  const insert = bindExpression(clause.insert, site);
+  const insert = context.external.of(bindExpression(clause.insert, site));
   const { hint, ...options } = bindModifyOptions(clause.options, 'UPSERT', context);
   const scope = new Scope(site.scope);
   const old = context.names.declare('OLD');
@@ -107,7 +110,7 @@ function bindUpsert(clause: Upsert, site: BindSite): void {
     modify.push(node);
     for (const name of definitionsOf(node)) late.add(name);
   };
-  const change = bindExpression(clause.modify, { ...site, scope, emit });
+  const change = context.external.of(bindExpression(clause.modify, { ...site, scope, emit }));
   modify.push({ type: 'return', id: context.id(), value: change, distinct: false });
   const collection = bindTarget(clause.collection, site);
   if (collection.model === 'timeseries') mustBeSupportedForTimeSeries(clause, options, site);
@@ -153,7 +156,7 @@ function bindSearch(clause: Upsert, candidate: string, site: BindSite): Expressi
     );
   }
   return exampleConditions(example, reference(candidate, search.span), site).map((condition) =>
-    site.context.types.apply(condition),
+    site.context.types.apply(site.context.external.apply(condition)),
   );
 }
 

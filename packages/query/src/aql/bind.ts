@@ -14,7 +14,7 @@ import type {
   Target,
 } from '@themisdb/aql';
 import { isNumber, type Value } from '@themisdb/base';
-import { collectionNamesOf, sqlKindOf, sqlSchemaOf } from '@themisdb/models';
+import { sqlKindOf } from '@themisdb/models';
 import { bindCollect } from './bind-collect.ts';
 import { checkedColumn, noteColumnType, noteRows } from './bind-columns.ts';
 import { BindContext, type BindInput } from './bind-context.ts';
@@ -60,7 +60,9 @@ export function bindQuery(query: Query, input: BindInput): BoundQuery {
   for (const ref of query.withCollections) {
     context.mustCollection(context.collectionName(ref), ref.span);
   }
-  const root = bindPipeline(query.clauses, new Scope(), context);
+  const root = bindPipeline(query.clauses, new Scope(), context).map((node) =>
+    node.type === 'return' ? { ...node, value: context.external.of(node.value) } : node,
+  );
   if (input.host === undefined) refuseUnusedParams(context, query.span);
   return {
     context,
@@ -255,15 +257,8 @@ function allOf(tests: readonly Expression[], whole: Expression): Expression {
 function collectionOf(source: Expression, site: BindSite): string | undefined {
   if (source.type === 'CollectionParameter') return site.context.collectionName(source);
   if (source.type === 'Member' && source.object.type === 'Reference') {
-    // A table in a schema of SQL, such as `shop.orders`.
     const schema = collectionOf(source.object, site);
-    return (
-      schema &&
-      collectionNamesOf(source.name, schema).find((name) => {
-        const found = site.context.findCollection(name);
-        return found !== undefined && sqlSchemaOf(found) === schema;
-      })
-    );
+    return schema && site.context.findTable(schema, source.name);
   }
   if (source.type !== 'Reference') return undefined;
   return site.scope.resolve(source.name) === undefined ? source.name : undefined;

@@ -4,6 +4,7 @@
 import type { Expression, FunctionCall, Span } from '@themisdb/aql';
 import { isWideDecimal } from '@themisdb/protocol';
 import type { CollectionInfo, ColumnSpec } from '@themisdb/storage';
+import { encodingOf } from '@themisdb/models';
 import type { PlanAggregate } from '../plan/node.ts';
 import { valueToExpression } from '../expression/index.ts';
 
@@ -12,7 +13,11 @@ import { valueToExpression } from '../expression/index.ts';
  * and is compared through a sort key.
  */
 type Scalar =
-  'timestamp' | 'bytes' | 'uuid' | 'short-decimal' | 'decimal' | 'json-text' | Enum | Ambiguous;
+  'timestamp' | 'bytes' | 'uuid' | 'short-decimal' | 'decimal' | Encoded | Enum | Ambiguous;
+
+/** See `ExternalValues`. `float of a,b` is an attribute that is a float if its row is from one of these tables. */
+type Encoded =
+  'float' | 'date' | 'json-text' | 'jsonb' | 'maybe-encoded' | 'maybe-json' | `float of ${string}`;
 
 /** An enum type of SQL, with its labels as JSON. */
 type Enum = `enum ${string}`;
@@ -43,7 +48,12 @@ export function rowType(columns: readonly ColumnSpec[] = []): StaticType {
     columns.map((column) => {
       const { name, type } = column;
       if (type === 'decimal') return [name, isWideDecimal(column) ? type : 'short-decimal'];
-      if (column.sql?.type === 'json') return [name, 'json-text'];
+      const encoding = type === 'timestamp' ? undefined : encodingOf(column);
+      if (encoding === 'json') return [name, column.sql!.type === 'jsonb' ? 'jsonb' : 'json-text'];
+      if (encoding !== undefined) {
+        const own = encoding === 'time' ? 'date' : encoding;
+        return [name, type === 'array' ? arrayOf(own) : own];
+      }
       if (column.sql?.enum !== undefined) {
         const own: Enum = `enum ${JSON.stringify(column.sql.enum.labels)}`;
         return [name, type === 'array' ? arrayOf(own) : own];
@@ -73,17 +83,32 @@ export function oneOrMany(row: StaticType): StaticType {
  * Returns the static type of an entity that may come from any of the collections. A column that only
  * some of them have keeps its type, because in the others it reads as null.
  */
-export function entityType(collections: readonly Pick<CollectionInfo, 'columns'>[]): StaticType {
+export function entityType(
+  collections: readonly Pick<CollectionInfo, 'name' | 'columns'>[],
+): StaticType {
   const types = new Map<string, StaticType>();
-  for (const { columns = [] } of collections) {
+  const floats = new Map<string, string[]>();
+  for (const { name: table, columns = [] } of collections) {
     const row = attributesOf(rowType(columns));
     for (const { name } of columns) {
       const type = row?.get(name);
+      if ((elementOf(type) ?? type) === 'float')
+        floats.set(name, [...(floats.get(name) ?? []), table]);
       types.set(name, types.has(name) ? eitherScalar(types.get(name), type) : type);
     }
   }
   const isOpen = collections.some(({ columns }) => columns === undefined);
-  return objectOf([...types].map(([name, type]) => [name, isOpen ? eitherScalar(type) : type]));
+  return objectOf(
+    [...types].map(([name, type]) => [
+      name,
+      (isOpen ? eitherScalar(type) : type) ??
+        (floats.has(name) ? `float of ${floats.get(name)!.join()}` : undefined),
+    ]),
+  );
+}
+
+export function floatTablesOf(type: Scalar): string[] | undefined {
+  return type.startsWith('float of ') ? type.slice('float of '.length).split(',') : undefined;
 }
 
 export function objectOf(entries: readonly (readonly [string, StaticType])[]): StaticType {
@@ -100,11 +125,14 @@ function eitherScalar(a: StaticType, b?: StaticType): StaticType {
   if (a === b) return a;
   if (isDecimal(a) && isDecimal(b)) return 'decimal';
   const names = [a, b]
-    .filter((type) => typeof type === 'string' && !isEnum(type))
+    .map((type) => (elementOf(type) === 'date' ? 'date' : type))
+    .filter((type) => typeof type === 'string' && !isEnum(type) && !floatTablesOf(type))
     .map(String)
     .join();
   if (names.includes('decimal')) return 'maybe-decimal';
-  return names.includes('timestamp') ? 'maybe-timestamp' : undefined;
+  if (names.includes('timestamp')) return 'maybe-timestamp';
+  if (/json-text|maybe-json/.test(names)) return 'maybe-json';
+  return /date|jsonb|encoded/.test(names) ? 'maybe-encoded' : undefined;
 }
 
 export function isEnum(type: StaticType): type is Enum {
@@ -175,6 +203,10 @@ export class StaticTypes {
     this.#onAmbiguous = onAmbiguous;
   }
 
+  get isActive(): boolean {
+    return this.#isActive;
+  }
+
   declare(variable: string, type: StaticType): void {
     this.#isActive ||= type !== undefined;
     if (this.#isActive) this.#variables.set(variable, type);
@@ -240,10 +272,7 @@ export class StaticTypes {
         return this.of(node.object) === 'json-text'
           ? {
               ...node,
-              object: call(
-                'JSON_PARSE',
-                call('NOT_NULL', node.object, valueToExpression('null', node.span)),
-              ),
+              object: call('external', node.object, valueToExpression('json', node.span)),
             }
           : node;
       case 'ArrayComparison':
@@ -380,6 +409,7 @@ export class StaticTypes {
     const [head, added] = operands;
     if (head === undefined) return undefined;
     const first = this.of(head);
+    if (name === 'external') return this.#decoded(first);
     if (name === 'VALUES') return arrayOf(this.#anyAttribute(head));
     if (name === 'TO_ARRAY') return arrayOf(elementOf(first) ?? this.#anyAttribute(head) ?? first);
     if (added !== undefined && /^(APPEND|PUSH|UNSHIFT)$/.test(name)) {
@@ -392,6 +422,17 @@ export class StaticTypes {
     if (name === 'FLATTEN') return arrayOf(elementOf(first, 2));
     if (givesElement.test(name)) return elementOf(first);
     return keepsType.test(name) ? first : undefined;
+  }
+
+  #decoded(type: StaticType): StaticType {
+    if (typeof type !== 'object')
+      return /^(float|date|json|maybe-(json|encoded))/.test(type ?? '') ? undefined : type;
+    if (++this.#merges > mergesMax) return undefined;
+    const object = objectOf(
+      [...(type.attributes ?? [])].map(([name, part]) => [name, this.#decoded(part)]),
+    );
+    const element = this.#decoded(type.element);
+    return element === undefined ? object : { ...(object as Composite | undefined), element };
   }
 
   /** The type of an attribute whose name is computed. */
@@ -451,6 +492,7 @@ export function call(name: string, ...operands: readonly Expression[]): Expressi
  */
 export function withoutConversion(node: Expression): Expression {
   const isConversion =
-    node.type === 'FunctionCall' && /^(decimal_(key|number)|UTC_TIMESTAMP|bytes)$/.test(node.name);
-  return isConversion ? node.arguments[0]! : node;
+    node.type === 'FunctionCall' &&
+    /^(decimal_(key|number)|UTC_TIMESTAMP|bytes|ordered)$/.test(node.name);
+  return isConversion ? withoutConversion(node.arguments[0]!) : node;
 }

@@ -230,17 +230,18 @@ async function insertBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Ba
 /** Computes the documents to insert. Rows whose error is ignored are left out. */
 async function documentsOf(
   batch: Batch,
-  { document: code, options }: ModifyDeps,
+  deps: ModifyDeps,
   run: Run,
 ): Promise<{ readonly rows: Row[]; readonly documents: ValueObject[] }> {
+  const { document: code, options } = deps;
   if (!options.ignoreErrors) {
     const values = await mapRows(batch, run, code!);
-    return { rows: batch, documents: values.map((value) => documentOf(value, 'INSERT')) };
+    return { rows: batch, documents: values.map((value) => documentOf(value, 'INSERT', deps)) };
   }
   const [rows, documents]: [Row[], ValueObject[]] = [[], []];
   for (const row of batch) {
     const document = await ignoring(options, run, async () =>
-      documentOf(await valueOf(code!, row, run), 'INSERT'),
+      documentOf(await valueOf(code!, row, run), 'INSERT', deps),
     );
     if (document === undefined) continue;
     rows.push(row);
@@ -308,7 +309,7 @@ function writeRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
 
 function writeDocument(document: Value, row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
   if (deps.operation === 'insert')
-    return insertOrOverwrite(documentOf(document, 'INSERT'), deps, run);
+    return insertOrOverwrite(documentOf(document, 'INSERT', deps), deps, run);
   return andThen(
     deps.key === undefined ? document : valueOf(deps.key, row, run),
     writeTarget,
@@ -329,7 +330,7 @@ function writeTarget(key: Value, document: Value, deps: ModifyDeps, run: Run): A
     key: target.key,
   };
   return operation === 'update' || operation === 'replace'
-    ? writeChange(operation, target, changesOf(document, clause), writeOptions, deps, run)
+    ? writeChange(operation, target, changesOf(document, clause, deps), writeOptions, deps, run)
     : run.transaction.remove(collection, target.uuid, writeOptions);
 }
 
@@ -397,7 +398,7 @@ function insertOrOverwrite(document: ValueObject, deps: ModifyDeps, run: Run): A
       return await writeChange(
         options.overwriteMode,
         target,
-        changesOf(document, 'INSERT'),
+        changesOf(document, 'INSERT', deps),
         {},
         deps,
         run,

@@ -67,7 +67,7 @@ async function upsertRow(
   const found = (await firstResult(deps.search, row, run)) ?? null;
   row[deps.old] = found;
   if (!isObject(found)) {
-    const document = documentOf(await valueOf(deps.insert, row, run), 'UPSERT');
+    const document = documentOf(await valueOf(deps.insert, row, run), 'UPSERT', deps);
     const inserting = run.transaction.insert(collection, document);
     if (written === undefined || !(inserting instanceof Promise)) return inserting;
     return inserting.catch(async (error: unknown) => {
@@ -86,7 +86,7 @@ async function upsertRow(
   return writeChange(
     deps.modifyKind,
     target,
-    changesOf(result, 'UPSERT'),
+    changesOf(result, 'UPSERT', deps),
     {},
     { collection, options },
     run,

@@ -2,6 +2,7 @@ import { isObject, makeObject, typeRank, type Value, type ValueObject } from '@t
 import { looksLikeUrn, themisError, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, Timestamp } from '@themisdb/storage';
 import { uuidOfKey } from '@themisdb/sharding';
+import { mustBeExternal } from '@themisdb/models';
 import { uuidOfUrn } from './entity-id.ts';
 
 /** The entity that an UPDATE, REPLACE or REMOVE modifies. */
@@ -32,8 +33,18 @@ export function mustTarget(value: Value, collection: CollectionInfo, clause: str
   });
 }
 
-export function documentOf(value: Value, clause: string): ValueObject {
-  if (isObject(value)) return value;
+interface Write {
+  readonly collection: CollectionInfo;
+  readonly options: { readonly isStatement?: boolean };
+}
+
+export function documentOf(
+  value: Value,
+  clause: string,
+  { collection, options }: Write,
+): ValueObject {
+  if (isObject(value))
+    return options.isStatement === true ? value : mustBeExternal(collection, value);
   throw themisError('INVALID_DOCUMENT', {
     message: `${clause} requires a document (an object), and was given a value of type ${typeName(value)}.`,
     details: { clause },
@@ -43,8 +54,8 @@ export function documentOf(value: Value, clause: string): ValueObject {
 const systemAttributes = ['_key', '_id', '_rev', '_urn'] as const;
 
 /** The attributes to change. System attributes are ignored, as in ArangoDB. */
-export function changesOf(value: Value, clause: string): ValueObject {
-  const document = documentOf(value, clause);
+export function changesOf(value: Value, clause: string, write: Write): ValueObject {
+  const document = documentOf(value, clause, write);
   if (!('_key' in document || '_id' in document || '_rev' in document || '_urn' in document))
     return document;
   const out = makeObject();

@@ -25,6 +25,7 @@ import { stringSearchFunctions } from './string-search.ts';
 import { textFunctions } from './text.ts';
 import { typeFunctions } from './type.ts';
 import { enumFunctions } from './enums.ts';
+import { externalFunctions } from './external.ts';
 
 /** All functions by family, in the order of the reference page. */
 export const functionFamilies: ReadonlyMap<Family, readonly AqlFunction[]> = new Map<
@@ -77,6 +78,7 @@ export function findFunction(name: string): AqlFunction | undefined {
     functionTable.get(name) ??
     plannedFunctions.get(name) ??
     typedFunctions.get(name) ??
-    enumFunctions.get(name)
+    enumFunctions.get(name) ??
+    externalFunctions.get(name)
   );
 }

@@ -9,10 +9,14 @@ import {
   type Value,
 } from '@themisdb/base';
 import {
+  Collections,
   embeddedCaller,
+  needsSql,
+  refuseTransaction,
   rollbackTransaction,
   Session,
   unrestricted,
+  type CollectionChange,
   type SqlRunner,
   type Written,
 } from '@themisdb/database';
@@ -30,7 +34,8 @@ import {
   type SqlContext,
   type SqlType,
 } from '@themisdb/sql';
-import type { Transaction } from '@themisdb/storage';
+import type { CollectionInfo, Transaction } from '@themisdb/storage';
+import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import type { PreparedStatement } from '../statement/statement.ts';
@@ -38,7 +43,8 @@ import type { SqlEngine } from './engine.ts';
 import type { SqlSessionOptions } from './session-options.ts';
 import { SqlSession } from './session.ts';
 import { discardTemporary, type TemporarySchema } from './temporary-objects.ts';
-import type { RowSink } from './delivery.ts';
+import type { ResultSink, RowSink } from './delivery.ts';
+import { alterStatements } from '../ddl/alter-statements.ts';
 
 export interface SqlRequest {
   readonly text: string;
@@ -73,11 +79,44 @@ const sessionCommands =
  * Runs a statement in the caller's open transaction, or else in a new one. The response of a write is stored
  * under the caller's idempotency key. A write that fails ends the open transaction, as it does in PostgreSQL.
  */
-export async function runJsonStatement(
+export function runJsonStatement(
   engine: SqlEngine,
   given: Session,
   request: SqlRequest,
 ): Promise<Written<SqlResponse>> {
+  return inSession(engine, given, request, runIn);
+}
+
+/** Like `Collections.alter`, but also for a table that SQL has defined. */
+export async function alterCollection(
+  engine: SqlEngine,
+  given: Session,
+  name: string,
+  change: CollectionChange,
+): Promise<CollectionInfo> {
+  const collections = new Collections(given);
+  const table = given.catalog.find(given.namespace, name);
+  if (table === undefined || !needsSql(table, change)) return await collections.alter(name, change);
+  refuseTransaction(given);
+  const text = alterStatements(collections.get(name), change, given.catalog).join(';');
+  await inSession(engine, given, { text: '' }, (session) => session.query(text, noResults));
+  const isRenamed = (change.name ?? name) !== name;
+  return collections.get(isRenamed ? collectionNameOf(change.name!, sqlSchemaOf(table)) : name);
+}
+
+const noResults: ResultSink = { rows() {}, complete() {} };
+
+async function inSession<Result>(
+  engine: SqlEngine,
+  given: Session,
+  request: SqlRequest,
+  run: (
+    session: SqlSession,
+    given: Session,
+    request: SqlRequest,
+    notices: SqlResponse['notices'],
+  ) => Awaitable<Result>,
+): Promise<Result> {
   const { caller } = given;
   const { namespace, principal } = caller;
   const { timeZone, searchPath, temporarySchema, audited, monitor } = request;
@@ -102,7 +141,7 @@ export async function runJsonStatement(
   const cancel = (): void => session.cancel(signal.reason as Error);
   signal.addEventListener('abort', cancel);
   try {
-    return await session.work(() => runIn(session, given, request, notices));
+    return await session.work(() => run(session, given, request, notices));
   } catch (error) {
     throw withPosition(error, request.text);
   } finally {
@@ -263,7 +302,7 @@ async function execute(
 /** Adds the line and the column to an error that names a place in `text`. */
 function withPosition(error: unknown, text: string): unknown {
   const { position } = toSqlError(error, text);
-  if (position === undefined || !isThemisError(error)) return error;
+  if (text === '' || position === undefined || !isThemisError(error)) return error;
   let offset = 0;
   for (let i = 1; i < position; i++) offset += text.codePointAt(offset)! > 0xffff ? 2 : 1;
   const lines = text.slice(0, offset).split('\n');
@@ -278,10 +317,13 @@ function withPosition(error: unknown, text: string): unknown {
   });
 }
 
-/** Implements `sql` of the embedded API. */
+/** Implements the SQL of the embedded API. */
 export function embeddedSql(engine: SqlEngine): SqlRunner {
-  return async (session, text, params) =>
-    (await runJsonStatement(engine, session, { text, params })).value;
+  return {
+    run: async (session, text, params) =>
+      (await runJsonStatement(engine, session, { text, params })).value,
+    alter: (session, name, change) => alterCollection(engine, session, name, change),
+  };
 }
 
 /** Drops the temporary schema of a session that has ended. */

@@ -45,6 +45,13 @@ const plainColumns: Readonly<Record<string, StoredColumn['type']>> = {
 const storeFloat: Conversion = (value) => (value === '-Infinity' ? false : value);
 const loadFloat: Conversion = (stored) => (stored === false ? '-Infinity' : stored);
 
+/** Precedes the stored text of a json value, to tell it from a string that a client writes as the value. */
+export const jsonTextMark = '\0json ';
+
+export function isJsonText(value: Value): value is string {
+  return typeof value === 'string' && value.startsWith(jsonTextMark);
+}
+
 /** Stores the shortest digits of a real, so that AQL and HTTP see 0.1 where SQL wrote 0.1. */
 const widenReal: Conversion = (value) =>
   typeof value === 'string' ? value : fromDouble(shortestFloat4(Number(value)));
@@ -117,6 +124,13 @@ function conversionsOf(type: SqlType, typmod: number): Conversions {
               store: storedWithDigits,
               load: (stored) => (hasDigits(stored) ? loadedWithDigits(stored) : stored),
             }),
+      };
+    case types.json:
+      return {
+        column: { type: 'string' },
+        isOrdered: false,
+        store: (text) => jsonTextMark + (text as string),
+        load: (stored) => (isJsonText(stored) ? stored.slice(jsonTextMark.length) : stored),
       };
     case types.interval:
       return {

@@ -123,6 +123,8 @@ export type Timestamp = bigint;
  * `_from`, `_to`), without `_id`, `_rev`, `_urn`, which are derived.
  */
 export interface StoredRecord {
+  /** Absent for a point of a time series. */
+  readonly collection?: CollectionInfo;
   readonly uuid: Uuid;
   readonly version: Timestamp;
   /** The size of the encoded document. */

@@ -8,6 +8,7 @@ import {
   type BatchDeleteRequest,
   type BatchPutRequest,
 } from '@themisdb/protocol';
+import { externalDocument, hasEncodings } from '@themisdb/models';
 import { dataRead, writeOf, withPlacementRule } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -228,7 +229,8 @@ async function batchGet(ctx: RequestContext, items: readonly string[]): Promise<
     else {
       found++;
       out.text(',"entity":');
-      if (result.writeJson === undefined) out.text(stringifyJson(result.document()));
+      if (result.writeJson === undefined || hasEncodings(result.collection))
+        out.text(stringifyJson(externalDocument(result)));
       else result.writeJson(out);
     }
     out.text('}');

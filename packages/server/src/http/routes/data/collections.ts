@@ -17,6 +17,7 @@ import {
   type SchemaBody,
 } from '@themisdb/protocol';
 import type { CollectionInfo, CollectionSpec, SchemaSpec } from '@themisdb/storage';
+import { alterCollection } from '@themisdb/sql-session';
 import { currentCatalog, leader } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -423,7 +424,12 @@ function changed(
 }
 
 async function alter(ctx: RequestContext, name: string, change: object): Promise<HttpResponse> {
-  const altered = await collectionsOf(ctx).alter(name, change as CollectionChange);
+  const altered = await alterCollection(
+    ctx.services.sql,
+    ctx.session,
+    name,
+    change as CollectionChange,
+  );
   return changed(ctx, altered, 200);
 }
 

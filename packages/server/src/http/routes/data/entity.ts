@@ -13,6 +13,7 @@ import {
 } from '@themisdb/database';
 import { looksLikeUrn, themisError, type WriteResponse } from '@themisdb/protocol';
 import { formatTimestamp, type WriteCheck } from '@themisdb/storage';
+import { externalDocument } from '@themisdb/models';
 import { dataRead, writeOf, withPlacementRule } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -129,7 +130,7 @@ function getRoute(path: string): Route {
         record.version >= alteredAt(ctx, params['urn']!)
       )
         return empty(304, headers);
-      return withPlacementRule(ctx, params['urn'], json(200, record.document(), headers));
+      return withPlacementRule(ctx, params['urn'], json(200, externalDocument(record), headers));
     },
   });
 }

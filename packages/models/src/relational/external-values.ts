@@ -1,0 +1,162 @@
+// Four kinds of SQL values are stored in an encoding, which preserves their order or their text. AQL, the HTTP API and
+// the change feed use their external form instead:
+//
+//   Value                  Stored                            External
+//   -Infinity              false                             "-Infinity"
+//   44 BC; the year 12345  "/9956-03-15"; ">0012345-01-01"   "-000043-03-15"; "+012345-01-01"
+//   the null of jsonb      {"\0": "null"}                    null
+//   a json value           its text, after `jsonTextMark`    the parsed value
+//
+// `tryStored` accepts both forms, because restores and migrations write stored rows again.
+
+import {
+  equalValues,
+  isArray,
+  isObject,
+  isThemisError,
+  mapChanged,
+  objectFrom,
+  type MutableObject,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
+import { padded, themisError } from '@themisdb/protocol';
+import {
+  fromJsonb,
+  isJsonText,
+  jsonTextMark,
+  plainDocument,
+  toDocument,
+  types,
+  utcContext,
+} from '@themisdb/sql';
+import type { CollectionInfo, ColumnSpec, StoredRecord } from '@themisdb/storage';
+
+export type Encoding = 'float' | 'time' | 'json';
+
+type Table = Pick<CollectionInfo, 'name' | 'columns'>;
+
+/** The encoding of a column's values, or of their elements. */
+export function encodingOf({ sql }: Pick<ColumnSpec, 'sql'>): Encoding | undefined {
+  return sql === undefined || sql.enum !== undefined ? undefined : encodings.get(sql.type);
+}
+
+const encodings = new Map(
+  (
+    [
+      ['float4', 'float'],
+      ['float8', 'float'],
+      ['date', 'time'],
+      ['timestamp', 'time'],
+      ['timestamptz', 'time'],
+      ['json', 'json'],
+      ['jsonb', 'json'],
+    ] as const
+  ).flatMap(([name, encoding]): [string, Encoding][] => [
+    [name, encoding],
+    [`_${name}`, encoding],
+  ]),
+);
+
+/** Decodes a value or the elements of an array. Values that are not encoded are returned unchanged. */
+export function externalValue(stored: Value, encoding: Encoding): Value {
+  if (isArray(stored)) return mapChanged(stored, (item) => externalValue(item, encoding));
+  if (encoding === 'float') return stored === false ? '-Infinity' : stored;
+  if (encoding === 'time') return typeof stored === 'string' ? externalTime(stored) : stored;
+  return isJsonText(stored) ? parsed(stored.slice(jsonTextMark.length)) : fromJsonb(stored);
+}
+
+function parsed(text: string): Value {
+  try {
+    return plainDocument(toDocument(types.json, text, utcContext));
+  } catch (error) {
+    // The type json accepts more than a document can hold, such as an unpaired surrogate.
+    if (isThemisError(error)) return text;
+    throw error;
+  }
+}
+
+/** Uses the expanded years of ISO 8601, in which 1 BC is the year 0. */
+function externalTime(stored: string): string {
+  if (stored[0] !== '/' && stored[0] !== '>') return stored;
+  return stored.replace(/^(?:\/\d{4}|>\d{7})(?=-\d\d-\d\d)/, (text) => {
+    const year = Number(text.slice(1)) - (text[0] === '/' ? 9999 : 0);
+    return (year < 0 ? '-' : '+') + padded(Math.abs(year), 6);
+  });
+}
+
+/** Reverses `externalValue` for the encodings that preserve an order. */
+export function orderedValue(value: Value, encoding: Exclude<Encoding, 'json'>): Value {
+  if (isArray(value)) return mapChanged(value, (item) => orderedValue(item, encoding));
+  if (encoding === 'float') return value === '-Infinity' ? false : value;
+  if (typeof value !== 'string' || (value[0] !== '+' && value[0] !== '-')) return value;
+  return value.replace(/^(?:\+\d{6,7}|-00\d{4})(?=-\d\d-\d\d)/, (text) => {
+    const year = Number(text);
+    return year < 1
+      ? `/${padded(9999 + year, 4)}`
+      : year > 9999
+        ? `>${padded(year, 7)}`
+        : padded(year, 4);
+  });
+}
+
+/** Returns the same object if the row has no encoded value. */
+export function externalRow(table: Table | undefined, row: ValueObject): ValueObject {
+  if (table?.columns === undefined) return row;
+  let copy: MutableObject | undefined;
+  for (const column of table.columns) {
+    const encoding = encodingOf(column);
+    const stored = encoding && row[column.name];
+    if (stored === undefined) continue;
+    const value = externalValue(stored, encoding!);
+    if (value !== stored) (copy ??= objectFrom(row))[column.name] = value;
+  }
+  return copy ?? row;
+}
+
+/** The document that clients see. */
+export function externalDocument(record: StoredRecord): ValueObject {
+  return externalRow(record.collection, record.document());
+}
+
+export function hasEncodings(table: Table | undefined): boolean {
+  return table?.columns?.some(encodingOf) === true;
+}
+
+/**
+ * The value to store when a client writes `given` over `stored` in a column of json or jsonb. Their external form is
+ * lossy, so a value that is written back as it was read stays as it is.
+ */
+export function overwrittenJson(stored: Value, given: Value): Value {
+  if (given === stored) return given;
+  const external = externalValue(stored, 'json');
+  if (external === stored) return given;
+  if (equalValues(external, given)) return stored;
+  if (!isObject(stored) || !isObject(given) || equalValues(stored, given)) return given;
+  // A patch has been merged into the encoding of null.
+  return objectFrom(
+    Object.fromEntries(Object.entries(given).filter(([name]) => !Object.hasOwn(stored, name))),
+  );
+}
+
+/**
+ * Checks a client's document for the one encoding that is also an ordinary value, and returns the document.
+ *
+ * @throws SCHEMA_VIOLATION
+ */
+export function mustBeExternal(
+  { name: table, columns }: Table,
+  document: ValueObject,
+): ValueObject {
+  if (columns === undefined) return document;
+  for (const column of columns) {
+    const { name } = column;
+    const value = encodingOf(column) === 'float' ? document[name] : undefined;
+    if (value !== undefined && externalValue(value, 'float') !== value)
+      throw themisError('SCHEMA_VIOLATION', {
+        message: `column ${name} of ${table} holds numbers, "NaN", "Infinity" and "-Infinity"; the value was false`,
+        details: { collection: table, pointer: `/${name}`, keyword: column.type },
+      });
+  }
+  return document;
+}

@@ -1,0 +1,61 @@
+import {
+  isArray,
+  isObject,
+  mapChanged,
+  objectFrom,
+  type MutableObject,
+  type Value,
+} from '@themisdb/base';
+import { externalValue, orderedValue, type Encoding } from '@themisdb/models';
+import type { AqlFunction } from './contract.ts';
+import { define } from './define.ts';
+
+/**
+ * Locates the encoded values in a value. It applies to each element of an array. An object describes attributes, and a
+ * list names the tables in whose rows an attribute is a float.
+ */
+export type Encodings =
+  Encoding | 'time or json' | readonly string[] | { readonly [name: string]: Encodings };
+
+function decoded(
+  value: Value,
+  encodings: Encodings,
+  id: Value | undefined,
+  context: { work(units: number): void },
+): Value {
+  if (isArray(value)) {
+    context.work(value.length);
+    return mapChanged(value, (item) => decoded(item, encodings, id, context));
+  }
+  if (encodings === 'time or json') return externalValue(externalValue(value, 'time'), 'json');
+  if (typeof encodings === 'string') {
+    if (encodings === 'json' && typeof value === 'string') context.work(value.length);
+    return externalValue(value, encodings);
+  }
+  if (isArray(encodings)) {
+    const isFloat =
+      value === false && typeof id === 'string' && encodings.includes(id.split('/')[0]!);
+    return decoded(value, isFloat ? 'float' : 'time or json', id, context);
+  }
+  if (!isObject(value)) return value;
+  let copy: MutableObject | undefined;
+  for (const name in value) {
+    if (!Object.hasOwn(encodings, name)) continue;
+    const part = decoded(value[name]!, encodings[name]!, value['_id'], context);
+    if (part !== value[name]) (copy ??= objectFrom(value))[name] = part;
+  }
+  return copy ?? value;
+}
+
+/** The binder inserts these for the columns that SQL stores in an encoding. Queries cannot name them. */
+export const externalFunctions: ReadonlyMap<string, AqlFunction> = new Map(
+  [
+    define('external(value, encodings) → any', '', ([value, encodings], context) =>
+      decoded(value!, encodings as Encodings, undefined, context),
+    ),
+    define('ordered(value, encoding) → any', '', ([value, encoding], context) => {
+      if (isArray(value)) context.work(value.length);
+      return orderedValue(value!, encoding as 'float' | 'time');
+    }),
+  ].map((entry) => [entry.name, entry]),
+);

@@ -3,7 +3,7 @@
 // would block publishing. `npm run release -- --set-version 1.2.3` prepares the next release.
 // See docs/internals/releasing.md.
 import { spawnSync } from 'node:child_process';
-import { readFileSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { checkNode, root } from './lib/prepare.mjs';
@@ -23,15 +23,22 @@ const out = join(toolsFolder, 'release');
 const read = (path) => readFileSync(join(root, path), 'utf8');
 const git = (...args) => spawnSync('git', args, { cwd: root, encoding: 'utf8' }).stdout.trim();
 
-/** `build` builds and checks one artifact, and returns the upload command as arguments of `runIn`. */
-const targets = {
-  npm: {
+function npmTarget(name) {
+  const file = join(out, `${name}-${version}.tgz`);
+  return {
     probe: ['npm', '--version'],
     build() {
-      runIn('.', process.execPath, 'scripts/pack.mjs', '--out', out);
-      return ['.', 'npm', 'publish', join(out, `themisdb-${version}.tgz`)];
+      // One run packs both packages.
+      if (!existsSync(file)) runIn('.', process.execPath, 'scripts/pack.mjs', '--out', out);
+      return ['.', 'npm', 'publish', file, '--access', 'public'];
     },
-  },
+  };
+}
+
+/** `build` builds and checks one artifact, and returns the upload command as arguments of `runIn`. */
+const targets = {
+  npm: npmTarget('themisdb'),
+  'npm-client': npmTarget('themisdb-client'),
   pypi: {
     probe: ['python3', '-c', 'import ensurepip'],
     build() {

@@ -46,7 +46,7 @@ jobs:
         run: |
           registry=$(npm config get registry)
           npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
-          npm run release -- --publish npm
+          npm run release -- --publish npm npm-client
       - if: matrix.target == 'pypi'
         env:
           TWINE_USERNAME: __token__

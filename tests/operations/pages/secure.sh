@@ -8,7 +8,7 @@ password=$(secret)
 shows '/ui#code='
 run 4:1 <<<"$passphrase"
 machine 4
-run 4:2-3
+run 4:2
 run 4:1 10.0.0.4 10.0.0.5 <<<"$passphrase"
 machine 5
 kill -9 "${servers[1]}"

@@ -27,12 +27,15 @@ test('the status reports a dead node', () => {
 });
 
 test('the status names the shards that are empty, until they get their share', async () => {
-  for (const id of ['shard-002', 'shard-003']) await cli.run(['add-shard', '--shard-id', id]);
+  for (const id of ['shard-002', 'shard-003'])
+    await cli.run(['add-shard', '--shard-id', id, '--empty']);
   expect((await cli.run(['rebalance-status', '--wait'])).out).toMatch(
     /^Nothing is moving\.\n.*2 empty shards \(shard-002, shard-003\).* run: themisdb rebalance\n/,
   );
   await cli.run(['rebalance']);
   expect((await cli.run(['rebalance-status', '--wait'])).out).toMatch(/^The cluster is balanced/);
+  expect((await cli.run(['add-shard'])).out).toContain('shard-004 was added');
+  expect((await cli.run(['rebalance-status'])).out).toMatch(/^The cluster is balanced/);
 });
 
 test('a node that requires a login is accepted only if it is already a member', async () => {

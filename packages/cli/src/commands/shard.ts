@@ -12,11 +12,13 @@ import { withClient } from '../connection.ts';
 import { peerPortOffset } from '../secure/addresses.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
+import { balancePath, reportBalanced, untilBalanced } from '../balance/until-balanced.ts';
 
 interface Flags extends NodeLocationFlags {
   readonly url?: string;
   readonly shardId?: number;
   readonly peerPort?: number;
+  readonly empty?: boolean;
 }
 
 export const setupInitShard: Setup = (command, terminal) => {
@@ -70,12 +72,17 @@ export const setupAddShard: Setup = (command, terminal) => {
       'id of the new shard, such as shard-002 (default: the next id)',
       shardNumber,
     )
+    .option(
+      '--empty',
+      'move no data to the shard, for example to add several before one "rebalance"',
+    )
     .addHelpText(
       'after',
       `
 If you pass --endpoint, the node at that address is added to the cluster first. That node must already be running
-with --cluster-join true. The new shard stays empty until you run "rebalance". If you pass --shard-id, you can
-safely repeat an interrupted command; without it, each run adds another shard.
+with --cluster-join true. The command then moves the shard's share of the data to it, which continues in the
+background after Ctrl-C. If you pass --shard-id, you can safely repeat an interrupted command; without it,
+each run adds another shard.
 
 Examples:
   $ npx themisdb add-shard --shard-id=shard-002 --endpoint=node2:8080 --datacenter=dc1
@@ -101,7 +108,18 @@ Examples:
           json,
         });
         const done = shardId === next ? 'was added' : 'already exists';
-        terminal.stdout.write(`${shard_id} ${done}. Run themisdb rebalance to move data to it.\n`);
+        if (flags.empty === true)
+          return void terminal.stdout.write(
+            `${shard_id} ${done}. Run themisdb rebalance to move data to it.\n`,
+          );
+        terminal.stdout.write(`${shard_id} ${done}.\n`);
+        // Only one job runs at a time. In a secured cluster, the manager cannot start it without the operator's signature.
+        await untilBalanced(client, terminal);
+        await reportBalanced(
+          client,
+          terminal,
+          await client.request('POST', balancePath, { json: {} }),
+        );
       }),
     );
 };

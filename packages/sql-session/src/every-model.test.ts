@@ -152,3 +152,57 @@ describe.each([1, 3])('on %i shards', (shards) => {
       SELECT locf(value) FROM m → ERROR 42803`);
   });
 });
+
+test('a table with two foreign keys can be part of a named graph', () =>
+  withDatabase({ shards: 3 }, (database) =>
+    check(
+      database,
+      `CREATE TABLE u (id int PRIMARY KEY); CREATE TABLE lone () USING document
+      CREATE TABLE f (a int REFERENCES u, b int REFERENCES u) WITH (graphs = 'g: u -> u + lone')
+      INSERT INTO u VALUES (1), (2), (3); INSERT INTO f VALUES (1, 2), (3, 2), (3, NULL); INSERT INTO lone (n) VALUES (1)
+      SELECT vertex FROM pagerank('g') ORDER BY rank DESC LIMIT 1 → u/2
+      SELECT count(*) FROM pagerank('g') → 4
+      SELECT value FROM aql('FOR v IN 2 ANY "u/1" GRAPH "g" RETURN v.id') → 3
+      SELECT reloptions FROM pg_class WHERE relname = 'f' ∋ g: u -> u + lone
+      CREATE TABLE one (a int REFERENCES u) WITH (graphs = 'g: u -> u') → ERROR 22023`,
+    ),
+  ));
+
+test('gaps are filled in a time zone whose offset changes', () =>
+  withDatabase({}, (database) => {
+    const filled = (width: string, from: string, to: string): string =>
+      `SELECT string_agg(to_char(b, 'DD.HH24') || '=' || coalesce(n, 0), ' ' ORDER BY b) FROM (SELECT time_bucket_gapfill('${width}', at, 'Europe/Berlin') b, count(*) n FROM m WHERE at >= '2026-${from}' AND at < '2026-${to}' GROUP BY b) s`;
+    return check(
+      database,
+      `CREATE TABLE m (at timestamptz); INSERT INTO m VALUES ('2026-03-29 12:00'), ('2026-10-25 00:30'), ('2026-10-25 01:30')
+      ${filled('1 day', '03-28', '03-31')} → 27.23=0 28.23=1 29.22=0 30.22=0
+      ${filled('1 hour', '03-29 00:00', '03-29 03:00')} → 29.00=0 29.01=0 29.02=0
+      ${filled('1 hour', '10-24 23:00', '10-25 03:00')} → 24.23=0 25.00=1 25.01=1 25.02=0`,
+    );
+  }));
+
+test('the definitions that pg_dump reads recreate encryption and the indexes of AQL', () =>
+  withDatabase({}, async ({ open, database }) => {
+    await check(
+      { open },
+      `CREATE TABLE d () USING document WITH (encryption = '{"fields": {"mail": ["equality"]}, "keys": "client"}')
+      SELECT reloptions[1] FROM pg_class WHERE relname = 'd' → encryption={"fields":{"mail":["equality"]},"keys":"client"}
+      CREATE TABLE e () USING document WITH (encryption = '{"fields": 1}') → ERROR 22023
+      CREATE INDEX ON d (a) WITH (definition = '{"type": "persistent"}') → ERROR 22023`,
+    );
+    const [d, sql] = [database.collection('d'), new TestConnection(open)];
+    for (const spec of [
+      { type: 'persistent', fields: ['tags[*]'], unique: true },
+      { type: 'persistent', fields: ['LOWER(name)', 'age'], storedValues: ['city'] },
+      { type: 'persistent', fields: ['mail'] },
+      { type: 'text', fields: ['title', 'body'], params: { analyzer: 'text_de' } },
+    ]) {
+      const { type, fields, unique, storedValues, params } = await d.createIndex({
+        ...spec,
+        name: 'i',
+      });
+      await sql.must(`DROP INDEX i; ${await sql.must("SELECT pg_get_indexdef('i'::regclass)")}`);
+      expect(d.info().indexes).toMatchObject([{ type, fields, unique, storedValues, params }]);
+      await d.dropIndex('i');
+    }
+  }));

@@ -116,3 +116,4 @@ export {
   readSequence,
   type SequenceState,
 } from './transaction/sequences.ts';
+export { mayHoldEdges } from './catalog/graphs.ts';

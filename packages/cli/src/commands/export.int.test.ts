@@ -175,12 +175,16 @@ test("a file of PostgreSQL's COPY loads into a table, whose exports load again",
     'ALTER TABLE copied ADD later boolean',
     'ALTER TABLE copied ALTER later SET DEFAULT true',
   );
-  for (const name of ['again.jsonl', 'again.csv']) {
-    await cli.run(['export', 'copied', '-o', join(cli.folder, name)]);
+  for (const [name, json] of [
+    ['again.csv', 'null'],
+    ['again.jsonl', ''],
+  ] as const) {
+    const { err } = await cli.run(['export', 'copied', '-o', join(cli.folder, name)]);
+    expect(err.includes('a JSON null in j would be imported as NULL')).toBe(json === '');
     await sql('DELETE FROM copied');
     await cli.run(['import', join(cli.folder, name), '-c', 'copied']);
     expect(await sql('SELECT copied::text FROM copied')).toEqual([
-      ['(1,"2026-01-01 09:00:00+00","\\\\x00ff","{a,NULL}",-Infinity,null,"1 day",)'],
+      [`(1,"2026-01-01 09:00:00+00","\\\\x00ff","{a,NULL}",-Infinity,${json},"1 day",)`],
     ]);
   }
 });

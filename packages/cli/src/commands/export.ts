@@ -109,6 +109,7 @@ function cursorOf(
   client: ThemisClient,
   collection: CollectionBody | undefined,
   query: string | undefined,
+  asText: readonly string[],
   signal: AbortSignal,
 ): QueryCursor {
   const options = { batchSize: 2000, signedZeros: true, signal, timeoutMs };
@@ -118,8 +119,12 @@ function cursorOf(
     return client.query(aql`FOR d IN ${source} RETURN d`, options);
   // A row that is older than a column lacks it, and an import would give it the default instead of null.
   const nulls = Object.fromEntries(collection.columns.map(({ name }) => [name, null]));
+  const texts = asText
+    .map((name) => JSON.stringify(name))
+    .map((name) => `${name}: JSON_TEXT(d[${name}])`);
   return client.query(
-    aql`FOR d IN ${source} RETURN MERGE(d, UNSET(${nulls}, ATTRIBUTES(d)))`,
+    `FOR d IN @@source RETURN MERGE(d, UNSET(@nulls, ATTRIBUTES(d)), {${texts.join(', ')}})`,
+    { '@source': collection.name, nulls },
     options,
   );
 }
@@ -148,17 +153,28 @@ async function exporterOf(
         target,
         onRows,
       );
+  const jsonColumns = (info?.columns ?? [])
+    .filter((column) => /^jsonb?$/.test(column.sql?.type ?? ''))
+    .map(({ name }) => name);
   return async (target, onRows) => {
-    const cursor = cursorOf(client, info, flags.query, signal);
+    // CSV can hold the exact text of json, and tells a JSON null from NULL.
+    const asText = format === 'csv' ? jsonColumns : [];
+    const types = new Map(declaredTypes(info ?? {}));
+    for (const name of asText) types.set(name, 'text');
+    const cursor = cursorOf(client, info, flags.query, asText, signal);
     const writer =
       columnar?.columnarWriter(target, format, fields, info?.columns) ??
-      writerOf(format, target, fields, declaredTypes(info ?? {}));
+      writerOf(format, target, fields, types);
     try {
       for await (const page of cursor.pages()) {
         await writer.write(page.map((row) => select(row, fields, system)));
         onRows(page.length);
       }
       const warnings = cursor.warnings.map(({ code, message }) => `warning ${code}: ${message}`);
+      if (asText.length < jsonColumns.length)
+        warnings.push(
+          `a JSON null in ${jsonColumns.join(', ')} would be imported as NULL; CSV and Parquet keep them apart`,
+        );
       return [...warnings, ...(await writer.finish())];
     } finally {
       writer.discard();

@@ -74,6 +74,8 @@ export class ExternalValues {
           ? node
           : mapOperands(node, this.of);
       case 'FunctionCall':
+        if (node.name === 'JSON_TEXT')
+          return mapOperands(node, (each) => (isDecoded(each) ? each.arguments[0]! : each));
         if (revealing.test(node.name)) return mapOperands(node, this.of);
         if (node.name.startsWith('GEO_')) return mapOperands(node, (each) => this.#indexable(each));
         return combining.test(node.name) ? this.#combined(node, node.arguments) : node;

@@ -19,6 +19,8 @@ const cases: Cases = [
   ['JSON_STRINGIFY(true)', 'true'],
   ['JSON_STRINGIFY("abc")', '"abc"'],
   ['JSON_STRINGIFY([1, {"2": .5}])', '[1,{"2":0.5}]'],
+  ['JSON_TEXT([1])', '[1]'],
+  ['JSON_TEXT(null)', null],
   ['JSON_PARSE("123")', 123],
   ['JSON_PARSE("[ true, false, null, -0.5 ]")', [true, false, null, -0.5]],
   ['JSON_PARSE("{\\"a\\": 1}")', { a: 1 }],

@@ -41,10 +41,10 @@ export function estimateNode(node: PlanNode, input: Estimate, statistics: Statis
       return plus(out, out * costs.row);
     }
     case 'analysis': {
-      const count = (collections: typeof node.edges): number =>
+      const count = (collections: typeof node.vertices): number =>
         collections.reduce((sum, each) => sum + statistics.approximateCount(each), 0);
       const found = count(node.vertices);
-      return plus(rows * found, found + count(node.edges));
+      return plus(rows * found, found + count(node.edges.map(({ collection }) => collection)));
     }
     case 'traversal':
     case 'path-search': {

@@ -133,7 +133,7 @@ function nodeText(node: PlanNode): string {
     case 'enumerate':
       return `FOR ${node.variable} IN ${show(node.list)}`;
     case 'analysis':
-      return `FOR ${node.variable} IN ${node.algorithm}("${node.graph}", ${show(node.options)}) over ${node.edges.map(({ name }) => name).join(', ')}`;
+      return `FOR ${node.variable} IN ${node.algorithm}("${node.graph}", ${show(node.options)}) over ${node.edges.map(({ collection }) => collection.name).join(', ')}`;
     case 'traversal':
       return traversalText(node, show);
     case 'path-search':

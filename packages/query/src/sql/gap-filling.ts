@@ -50,6 +50,7 @@ export class GapFilling {
     | {
         readonly print: string;
         readonly width: pg.Node;
+        readonly zone: pg.Node | undefined;
         readonly starts: Bound[];
         readonly ends: Bound[];
       }
@@ -66,11 +67,17 @@ export class GapFilling {
     const site = this.#site;
     if (this.#call !== undefined)
       throw sqlError('0A000', 'multiple time_bucket_gapfill calls not allowed', { location });
-    const [width, time, start, finish] = inPositionalOrder('time_bucket_gapfill', args, location);
-    if (args.length !== 2 && args.length !== 4)
+    const hasZone = args.length % 2 === 1;
+    const [width, time, ...rest] = inPositionalOrder(
+      `time_bucket_gapfill${hasZone ? ' with a time zone' : ''}`,
+      args,
+      location,
+    );
+    const [zone, start, finish] = hasZone ? rest : [undefined, ...rest];
+    if (args.length < 2 || args.length > 5)
       throw unsupported(
         'this form of time_bucket_gapfill()',
-        'Call time_bucket_gapfill(width, time [, start, finish]).',
+        'Call time_bucket_gapfill(width, time [, timezone] [, start, finish]).',
         location,
       );
     const implied = this.#boundsIn(this.#where, fingerprint(time, site.scope));
@@ -91,11 +98,15 @@ export class GapFilling {
     this.#call = {
       print,
       width: width!,
+      zone,
       starts: bounds(start, '>', 'start'),
       ends: bounds(finish, '<', 'finish'),
     };
+    const operands = [bind(width!, site), bind(time!, site)];
+    if (zone !== undefined)
+      operands.push(mustBe(types.text, bind(zone, site), 'time_bucket_gapfill', site.context));
     return {
-      ...callFunction('time_bucket', [bind(width!, site), bind(time!, site)], site, location),
+      ...callFunction('time_bucket', operands, site, location),
       isNullable: true,
     };
   }
@@ -172,33 +183,46 @@ export class GapFilling {
   /** Repeats each group, and returns the bucket of a copy. A group without a time leaves only its copies. */
   #repeat({ expression: own, type }: Typed, series: readonly Expression[], site: Site): Typed {
     const { context } = site;
-    const { width, starts, ends } = this.#call!;
+    const { width, zone, starts, ends } = this.#call!;
     const fixed = (node: pg.Node, wanted = type): Typed =>
       mustBe(wanted, bind(node, site), 'time_bucket_gapfill', context);
     const extreme = (name: string, ...values: Expression[]): Expression =>
       aqlCall(name, arrayOf(values));
     const step = fixed(width, types.interval);
     const latest = typed(extreme('MAX', ...starts.map(({ node }) => fixed(node).expression)), type);
-    const start = callFunction('time_bucket', [step, latest], site).expression;
+    const zones = zone === undefined ? [] : [fixed(zone, types.text)];
+    const start = callFunction('time_bucket', [step, latest, ...zones], site).expression;
     const limits = ends.map(({ node }) => fixed(node).expression);
     const window = new Analytic(series, [{ expression: own, descending: false }], context);
     const next = window.add('lead', arrayOf([own]), context);
     const isFirst = binary('==', window.add('row_number', arrayOf([]), context), literal(1));
     const from = form('case', [isFirst, extreme('MIN', own, start), own]);
     const to = extreme('MAX', own, extreme('MIN', next, ...limits));
-    // Buckets are aligned in UTC, and the values of timestamptz are those of timestamp in that zone.
+    const shifted = (time: Typed): Typed => callFunction('timezone', [...zones, time], site);
+    const localBucket = (time: Expression): Typed =>
+      callFunction('time_bucket', [step, shifted(typed(time, type))], site);
+    // By default, buckets are aligned in UTC, and the values of timestamptz are those of timestamp in that zone.
     const plain = type === types.date ? type : types.timestamp;
     const range = [from, to].map((each) =>
-      mustBe(types.timestamp, typed(each, plain), 'time_bucket_gapfill', context),
+      zone
+        ? localBucket(each)
+        : mustBe(types.timestamp, typed(each, plain), 'time_bucket_gapfill', context),
     );
     const sets = new SetCalls(context);
     const generated = callFunction('generate_series', [...range, step], {
       ...site,
       setCall: (call) => sets.add(call),
     });
-    const bucket = mustBe(plain, generated, 'time_bucket_gapfill', context).expression;
+    const isIn = (time: Expression): Expression =>
+      binary('==', generated.expression, localBucket(time).expression);
+    // A local time can be ambiguous or skipped when the offset changes.
+    const bucket = zone
+      ? form('case', [isIn(own), own, shifted(generated).expression])
+      : mustBe(plain, generated, 'time_bucket_gapfill', context).expression;
     const isGap = joined('&&', [
-      binary('!=', bucket, next),
+      ...(zone
+        ? [isIn(bucket), binary('==', isIn(next), literal(false))]
+        : [binary('!=', bucket, next)]),
       binary('>=', bucket, start),
       ...ends.map(({ operator }, i) => binary(operator as '<' | '<=', bucket, limits[i]!)),
     ]);

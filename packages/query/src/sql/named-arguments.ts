@@ -20,6 +20,7 @@ const parametersByFunction = new Map(
     ),
     parse_ident: 'str strict',
     time_bucket_gapfill: 'bucket_width ts start finish',
+    'time_bucket_gapfill with a time zone': 'bucket_width ts timezone start finish',
   }),
 );
 

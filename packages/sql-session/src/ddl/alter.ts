@@ -39,6 +39,7 @@ import {
 } from '../system-catalog/operator-classes.ts';
 import { tuningAfter } from './tuning.ts';
 import { secondsOf, tryAlterModel } from './models.ts';
+import { definitionOption } from './json-options.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -137,6 +138,15 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
     !ddl.isNew({ schema: sqlSchemaOf(table), name: idxname }, if_not_exists)
   )
     return;
+  const defined = definitionOption(optionsOf(create.options));
+  if (defined !== undefined) {
+    const unique = create.unique ?? defined.unique;
+    return buildIndex(
+      table,
+      { ...defined, unique, name: idxname && collectionNameOf(idxname) },
+      ddl,
+    );
+  }
   if (accessMethod === 'hnsw' || accessMethod === 'ivfflat')
     return buildTunedIndex(table, hnswIndex(create, table, ddl), tuningOf(create.options), ddl);
   const special = accessMethod === 'ttl' ? ttlIndex(create, table) : geoIndex(create, table);

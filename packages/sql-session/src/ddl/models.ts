@@ -1,25 +1,24 @@
 // Declares documents, edges, graphs, vectors and time series. See also system-catalog/models.ts.
 
-import { isObject, objectFrom, type Value } from '@themisdb/base';
+import { objectFrom, type Value } from '@themisdb/base';
 import { sqlColumnType } from '@themisdb/models';
 import { mustName } from '@themisdb/protocol';
 import { sqlTree } from '@themisdb/query';
+import { sqlError, types, unsupported, utcContext, type pg, type SqlType } from '@themisdb/sql';
 import {
-  plainDocument,
-  sqlError,
-  types,
-  unsupported,
-  utcContext,
-  type pg,
-  type SqlType,
-} from '@themisdb/sql';
-import type { CollectionInfo, CollectionSpec, SchemaSpec, SqlGraph } from '@themisdb/storage';
+  mayHoldEdges,
+  type CollectionInfo,
+  type CollectionSpec,
+  type SchemaSpec,
+  type SqlGraph,
+} from '@themisdb/storage';
 import { everyCollection } from '@themisdb/database';
 import { optionPair } from '../system-catalog/databases.ts';
 import { tableOptions } from '../system-catalog/models.ts';
 import { isOn, optionsOf, type Ddl } from './ddl-context.ts';
 import { checkedOptions } from './options.ts';
 import type { TableDraft } from './table-draft.ts';
+import { encryptionOption, objectOption } from './json-options.ts';
 
 type Options = ReadonlyMap<string, string>;
 type Declaration = Omit<CollectionSpec, 'name'>;
@@ -53,13 +52,13 @@ export function secondsOf(interval: string): number {
 /** The parts of a declaration that ALTER TABLE can change too. */
 function alterableParts(
   options: Options,
-  type: Declaration['type'],
+  table: Declaration,
   ddl: Ddl,
 ): Pick<Declaration, 'retention' | 'schema'> & { readonly graphs: SqlGraph[] | undefined } {
   const [retention, graphs] = [options.get('retention'), options.get('graphs')];
-  if (graphs !== undefined && type !== 'edge')
+  if (graphs !== undefined && !mayHoldEdges(table) && !(table.columns !== undefined && isDump(ddl)))
     throw sqlError('22023', 'only a table of edges can have the parameter "graphs"', {
-      hint: 'Add USING edge, or the columns _from and _to.',
+      hint: 'Add USING edge, the columns _from and _to, or exactly two foreign keys.',
     });
   return {
     retention:
@@ -74,15 +73,14 @@ function alterableParts(
 }
 
 function schemaOf(options: Options): SchemaSpec | undefined {
-  if (!options.has('json_schema')) return undefined;
-  const rule = plainDocument(jsonb.input(options.get('json_schema')!, utcContext));
-  if (!isObject(rule)) throw sqlError('22023', 'the parameter "json_schema" must be a JSON object');
+  const rule = objectOption(options, 'json_schema');
+  if (rule === undefined) return undefined;
   const level = (options.get('json_schema_level') ?? 'strict') as SchemaSpec['level'];
   return { rule, level, message: options.get('json_schema_message') };
 }
 
 function graphOf(declaration: string, ddl: Ddl): SqlGraph {
-  const [, name, ...ends] = /^([^:>]+):([^:>]+)->([^:>]+)$/.exec(declaration) ?? [];
+  const [, name, ...ends] = /^([^:>]+):([^:>]+)->([^:>+]+)(?:\+([^:>]+))?$/.exec(declaration) ?? [];
   if (name === undefined)
     throw sqlError(
       '22023',
@@ -92,19 +90,24 @@ function graphOf(declaration: string, ddl: Ddl): SqlGraph {
       },
     );
   mustName(name.trim(), 'graph');
-  const [from, to] = ends.map((list) => list.split(',').map((each) => each.trim()));
-  // A dump switches this setting off, and may create the vertices later.
-  const isChecked = isOn(ddl.scope.setting('check_function_bodies'));
-  for (const each of [...from!, ...to!]) {
+  const [from, to, orphans] = ends.map((list: string | undefined) =>
+    list?.split(',').map((each) => each.trim()),
+  );
+  for (const each of [...from!, ...to!, ...(orphans ?? [])]) {
     mustName(each, 'collection');
-    if (isChecked) ddl.collections.get(each);
+    if (!isDump(ddl)) ddl.collections.get(each);
   }
-  return { name: name.trim(), from: from!, to: to! };
+  return { name: name.trim(), from: from!, to: to!, orphans };
+}
+
+/** A dump switches this setting off, and may create vertices and foreign keys later. */
+function isDump(ddl: Ddl): boolean {
+  return !isOn(ddl.scope.setting('check_function_bodies'));
 }
 
 /** Adds the storage parameters to the declaration of a new table. */
 export function withOptions(spec: Declaration, options: Options, ddl: Ddl): Declaration {
-  const { retention, graphs, schema = spec.schema } = alterableParts(options, spec.type, ddl);
+  const { retention, graphs, schema = spec.schema } = alterableParts(options, spec, ddl);
   const isGraph = options.get('urn_model') === 'graph' && spec.model === 'document';
   const stray = [
     !isGraph && 'urn_model',
@@ -123,6 +126,7 @@ export function withOptions(spec: Declaration, options: Options, ddl: Ddl): Decl
     shardKey: options.get('shard_key'),
     disjoint: isOn(options.get('disjoint')) || undefined,
     vector: spec.vector && { ...spec.vector, metric: options.get('metric') },
+    encryption: encryptionOption(options),
     retention,
     schema,
     sql: { ...spec.sql, graphs },
@@ -219,7 +223,7 @@ export async function tryAlterModel(
     retention = null,
     schema = null,
     graphs,
-  } = alterableParts(new Map([...kept, ...(isReset ? [] : given)]), table.type, ddl);
+  } = alterableParts(new Map([...kept, ...(isReset ? [] : given)]), table, ddl);
   if (given.has('graphs')) ddl.mustManage(everyCollection);
   const definition = given.has('graphs') ? { ...table.sql, graphs } : table.sql;
   await ddl.collections.alter(table.name, {

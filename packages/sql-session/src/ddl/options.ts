@@ -11,7 +11,7 @@ import { tableMethods } from '../system-catalog/models.ts';
 
 /** The parameters of a table that are a part of its declaration. */
 export const modelOptions: readonly string[] =
-  'shard_key disjoint urn_model retention metric graphs json_schema json_schema_level json_schema_message'.split(
+  'shard_key disjoint urn_model retention metric graphs encryption json_schema json_schema_level json_schema_message'.split(
     ' ',
   );
 
@@ -27,10 +27,10 @@ const accepted = {
     autovacuum_multixact_freeze_max_age autovacuum_multixact_freeze_table_age`,
   column: 'n_distinct n_distinct_inherited',
   view: 'check_option security_barrier? security_invoker?',
-  btree: 'global? fillfactor deduplicate_items? vacuum_cleanup_index_scale_factor',
+  btree: 'definition global? fillfactor deduplicate_items? vacuum_cleanup_index_scale_factor',
   hash: 'global? fillfactor',
   brin: 'global? pages_per_range autosummarize?',
-  gin: 'fastupdate? gin_pending_list_limit',
+  gin: 'definition fastupdate? gin_pending_list_limit',
   gist: 'fillfactor buffering',
   ivfflat: 'lists',
   ttl: 'expire_after',

@@ -2,7 +2,14 @@
 // parameters. This file lists them, so that pg_dump writes the statements that ddl/models.ts reads.
 
 import { stringifyJson } from '@themisdb/protocol';
-import { vectorSpecOf, type CollectionInfo, type GraphInfo } from '@themisdb/storage';
+import {
+  declaredFields,
+  isPersistent,
+  vectorSpecOf,
+  type CollectionInfo,
+  type GraphInfo,
+  type IndexInfo,
+} from '@themisdb/storage';
 
 export const tableMethods: readonly string[] = ['heap', 'document', 'edge', 'timeseries', 'vector'];
 
@@ -16,17 +23,21 @@ export function tableOptions(
   collection: CollectionInfo,
   graphs: readonly GraphInfo[],
 ): string[] | undefined {
-  const { shardKey, disjoint, retention, schema, model, sql } = collection;
-  const memberships = graphs.flatMap(({ name, edgeDefinitions }) =>
+  const { shardKey, disjoint, retention, schema, model, sql, encryption } = collection;
+  const memberships = graphs.flatMap(({ name, edgeDefinitions, orphanCollections: orphans }) =>
     edgeDefinitions
       .filter((each) => each.collection === collection.name)
-      .map(({ from, to }) => `${name}: ${from.join(', ')} -> ${to.join(', ')}`),
+      .map(
+        ({ from, to }) =>
+          `${name}: ${from.join(', ')} -> ${to.join(', ')}${orphans.length > 0 ? ` + ${orphans.join(', ')}` : ''}`,
+      ),
   );
   const options = Object.entries({
     shard_key: shardKey,
     disjoint,
     urn_model: model === 'graph' ? model : undefined,
     retention,
+    encryption: encryption && JSON.stringify({ fields: encryption.fields, keys: encryption.keys }),
     metric: vectorSpecOf(collection)?.metric,
     graphs: memberships.join('; ') || undefined,
     json_schema: schema && stringifyJson(schema.rule),
@@ -35,4 +46,27 @@ export function tableOptions(
   }).flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`));
   options.push(...(sql?.tuning?.options ?? []));
   return options.length === 0 ? undefined : options;
+}
+
+/** Whether the field of an index is an expression of AQL, or expands an array. */
+export function isAqlField(field: string): boolean {
+  return /[([]/.test(field) && !/\bPG\w*\(/.test(field);
+}
+
+/** The parameter `definition` of an index that SQL cannot express otherwise. */
+export function indexDefinitionOption(
+  collection: CollectionInfo,
+  index: IndexInfo,
+): string | undefined {
+  const { type, unique, sparse, global = false, deduplicate, storedValues, params } = index;
+  const fields = declaredFields(collection, index);
+  const isNeeded =
+    type === 'text'
+      ? !fields.some((field) => field.includes('PG('))
+      : isPersistent(index) &&
+        (fields.some(isAqlField) ||
+          storedValues.length > 0 ||
+          fields.join() !== index.fields.join());
+  if (!isNeeded) return undefined;
+  return `definition=${stringifyJson({ type, fields, unique, sparse, global, deduplicate, storedValues, params })}`;
 }

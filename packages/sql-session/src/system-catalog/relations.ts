@@ -27,6 +27,7 @@ import { constraintsAt, oidOfCollection, oidOfSchema, rowTypeAt } from './oids.t
 import type { QualifiedName } from './stored-text.ts';
 import { pathOfTextField } from './text-field.ts';
 import { metricOfOperatorClass } from './operator-classes.ts';
+import { indexDefinitionOption, isAqlField } from './models.ts';
 
 export interface Relation extends QualifiedName {
   readonly oid: number;
@@ -320,6 +321,7 @@ function indexesOf(
     if (columns.some((column) => column.name === field && column.rest === undefined))
       return { column: field, text: quoteIdentifier(field) };
     if (field.startsWith('(PG(')) return { text: sqlTextOfField(field, collection) };
+    if (isAqlField(field)) return { text: quoteLiteral(field) };
     const steps = field.split('.').map(quoteLiteral);
     return {
       text:
@@ -333,6 +335,15 @@ function indexesOf(
       .map((field) => `coalesce(${indexKeyOf(field).text}, '')`)
       .join(" || ' ' || ");
     return { text: `to_tsvector('${textSearchConfigOf(params['analyzer']!)}', ${texts})` };
+  };
+  const tuningOf = (stored: (typeof indexes)[number]): Index['tuning'] => {
+    const option =
+      stored.type === 'ttl'
+        ? `expire_after=${stored.params['expireAfter'] as number} seconds`
+        : indexDefinitionOption(collection, stored);
+    return option === undefined
+      ? sql?.tuning?.ofIndexes?.find((each) => each.name === stored.name)
+      : { options: [option] };
   };
   const byKey = {
     name: `${name}_pkey`,
@@ -363,7 +374,7 @@ function indexesOf(
         keys:
           stored.type === 'text'
             ? [searchKeyOf(stored)]
-            : stored.paths[0]?.expandAfter === 0
+            : stored.paths[0]?.expandAfter === 0 && !isAqlField(stored.fields[0]!)
               ? ginKeysOfField(stored.fields[0]!, collection)
               : stored.type === 'geo' && stored.fields.length === 2
                 ? [
@@ -385,10 +396,7 @@ function indexesOf(
                   })),
         isUnique: stored.unique,
         isGlobal: stored.global,
-        tuning:
-          stored.type === 'ttl'
-            ? { options: [`expire_after=${stored.params['expireAfter'] as number} seconds`] }
-            : sql?.tuning?.ofIndexes?.find((each) => each.name === stored.name),
+        tuning: tuningOf(stored),
         nullsNotDistinct: stored.unique && !stored.sparse && !hasDistinctNulls(stored),
         method:
           isPersistent(stored) && stored.paths[0]!.expandAfter !== 0

@@ -3,6 +3,7 @@ import { mustName, themisError } from '@themisdb/protocol';
 import type {
   Catalog,
   CollectionInfo,
+  CollectionSpec,
   EdgeDefinition,
   GraphInfo,
   GraphOptions,
@@ -27,8 +28,8 @@ export function defineGraph(
   for (const { collection, from, to } of edgeDefinitions) {
     if (from.length === 0 || to.length === 0)
       refuse(spec, `from and to of ${collection} each name at least one collection`);
-    if (mustExist(namespace, collection, spec, catalog) !== 'edge')
-      refuse(spec, `${collection} is not an edge collection`);
+    if (!mayHoldEdges(mustExist(namespace, collection, spec, catalog)))
+      refuse(spec, `${collection} is not an edge collection, or a table with two foreign keys`);
   }
   const vertices = edgeDefinitions.flatMap(({ from, to }) => [...from, ...to]);
   for (const name of [...vertices, ...orphanCollections]) mustExist(namespace, name, spec, catalog);
@@ -40,14 +41,21 @@ export function defineGraph(
   return { namespace, name: spec.name, edgeDefinitions: definitions, orphanCollections };
 }
 
+export function mayHoldEdges({
+  type,
+  foreignKeys,
+}: Pick<CollectionSpec, 'type' | 'foreignKeys'>): boolean {
+  return type === 'edge' || foreignKeys?.length === 2;
+}
+
 function mustExist(
   namespace: string,
   name: string,
   spec: GraphSpec,
   catalog: Catalog,
-): 'document' | 'edge' {
+): CollectionInfo {
   const collection = catalog.find(namespace, name);
-  return collection?.type ?? refuse(spec, `there is no collection ${name}`);
+  return collection ?? refuse(spec, `there is no collection ${name}`);
 }
 
 function refuse({ name }: GraphSpec, why: string): never {
@@ -61,7 +69,7 @@ export function withDeclaredGraphs(
 ): readonly GraphInfo[] {
   const graphs = new Map(stored.map((graph) => [`${graph.namespace}/${graph.name}`, graph]));
   for (const { namespace, name: collection, sql, state } of collections)
-    for (const { name, from, to } of state === 'hidden' ? [] : (sql?.graphs ?? [])) {
+    for (const { name, from, to, orphans = [] } of state === 'hidden' ? [] : (sql?.graphs ?? [])) {
       const { edgeDefinitions = [], orphanCollections = [] } =
         graphs.get(`${namespace}/${name}`) ?? {};
       const others = edgeDefinitions.filter((each) => each.collection !== collection);
@@ -69,7 +77,7 @@ export function withDeclaredGraphs(
         namespace,
         name,
         edgeDefinitions: [...others, { collection, from, to }],
-        orphanCollections,
+        orphanCollections: [...new Set([...orphanCollections, ...orphans])],
       });
     }
   return [...graphs.values()];

@@ -38,6 +38,8 @@ export interface SqlGraph {
   /** The names of the collections that the edges connect. */
   readonly from: readonly string[];
   readonly to: readonly string[];
+  /** Further collections of vertices, which no edges connect. */
+  readonly orphans?: readonly string[] | undefined;
 }
 
 export interface SqlDatabase {

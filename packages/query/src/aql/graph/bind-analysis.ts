@@ -4,6 +4,7 @@ import { bindExpression } from '../bind-expression.ts';
 import type { BindSite } from '../bind-site.ts';
 import type { Analysis } from '../../functions/graph-analyses.ts';
 import type { AnalysisNode } from '../../plan/graph/analysis.ts';
+import { edgesOfGraph } from './bind-graph.ts';
 
 /**
  * Binds a graph algorithm call.
@@ -27,13 +28,15 @@ export function bindAnalysis(call: FunctionCall, site: BindSite): Omit<AnalysisN
     context.noteRead(found, name.span);
     return found;
   };
+  const edges = edgesOfGraph(graph, name.span, site);
+  for (const each of edges) context.noteRead(each.collection, name.span);
   const ends = graph.edgeDefinitions.flatMap(({ from, to }) => [...from, ...to]);
   return {
     type: 'analysis',
     id: context.id(),
     algorithm: call.name as Analysis,
     graph: graph.name,
-    edges: graph.edgeDefinitions.map((definition) => collection(definition.collection)),
+    edges,
     vertices: [...new Set([...ends, ...graph.orphanCollections])].map(collection),
     options:
       options === undefined

@@ -24,7 +24,7 @@ import {
   type StepTest,
   type TraversalNode,
 } from '../../plan/graph/graph-node.ts';
-import { linkOf } from '../../plan/graph/link-table.ts';
+import { linkOf, type EdgeSource } from '../../plan/graph/link-table.ts';
 import { hasEdgeIndex } from '../../plan/graph/edge-access.ts';
 
 type Clause = Traversal | PathSearch;
@@ -146,8 +146,8 @@ function edgesOf(
 ): readonly EdgePlan[] {
   if (graph.type === 'NamedGraph') {
     const { direction } = clause;
-    return edgesOfGraph(mustGraph(graph, site), graph.span, site).map((collection) => ({
-      collection,
+    return edgesOfGraph(mustGraph(graph, site), graph.span, site).map((edges) => ({
+      ...edges,
       direction,
       known: [],
       weight,
@@ -192,10 +192,11 @@ function graphParameter(
   );
 }
 
-function edgesOfGraph(graph: GraphInfo, span: Span, { context }: BindSite): CollectionInfo[] {
+export function edgesOfGraph(graph: GraphInfo, span: Span, { context }: BindSite): EdgeSource[] {
   return graph.edgeDefinitions.map(({ collection }) => {
     const found = context.findCollection(collection);
-    if (found?.type === 'edge') return found;
+    if (found?.type === 'edge' || found?.columns !== undefined)
+      return sourceOf(found, span, context);
     throw context.error(
       'COLLECTION_NOT_FOUND',
       span,
@@ -205,18 +206,18 @@ function edgesOfGraph(graph: GraphInfo, span: Span, { context }: BindSite): Coll
   });
 }
 
-function mustBeEdges(
-  ref: CollectionRef,
-  { context }: BindSite,
-): Pick<EdgePlan, 'collection' | 'link'> {
-  const collection = context.mustCollection(context.collectionName(ref), ref.span);
+function mustBeEdges(ref: CollectionRef, { context }: BindSite): EdgeSource {
+  return sourceOf(context.mustCollection(context.collectionName(ref), ref.span), ref.span, context);
+}
+
+function sourceOf(collection: CollectionInfo, span: Span, context: BindContext): EdgeSource {
   if (collection.type === 'edge') return { collection };
   const link = linkOf(collection, (name) => context.findCollection(name));
   if (link && Object.values(link).every(({ column }) => hasEdgeIndex(collection, column)))
     return { collection, link };
   throw context.error(
     'AQL_COLLECTION_TYPE',
-    ref.span,
+    span,
     `Collection ${collection.name} holds documents; a traversal follows the edges of an edge collection${collection.columns ? ', or the rows of a table with exactly two foreign keys, each to a primary key of one column' : ''}.`,
     { collection: collection.name },
   );

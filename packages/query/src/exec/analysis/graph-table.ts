@@ -5,6 +5,7 @@ import type { Run } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';
 import { EdgeList } from './edge-list.ts';
 import { VertexOverflow } from './vertex-overflow.ts';
+import { vertexId, type EdgeSource, type Link } from '../../plan/graph/link-table.ts';
 
 /** A whole graph whose vertices are numbered from 0, in the order of their first occurrence. */
 export interface GraphTable {
@@ -23,7 +24,7 @@ const idsPerBlock = 150;
 export async function readGraph(
   parts: {
     readonly nodeId: number;
-    readonly edges: readonly CollectionInfo[];
+    readonly edges: readonly EdgeSource[];
     readonly vertices: readonly CollectionInfo[];
   },
   run: Run,
@@ -40,7 +41,12 @@ export async function readGraph(
     return numbers.set(id, numbers.size).size - 1;
   };
   const hasRoom = (ids: readonly Value[]): boolean => held.fits(ids.length * 2 * vertexBytes);
-  for await (const ids of read(parts.vertices, ['_id'], run, 'vertices')) {
+  for await (const ids of read(
+    parts.vertices.map((collection) => ({ collection })),
+    ['_id'],
+    run,
+    'vertices',
+  )) {
     if (overflow === undefined && hasRoom(ids)) ids.forEach(numberOf);
     else await (overflow ??= new VertexOverflow(numbers, run, nodeId)).addVertices(ids);
   }
@@ -75,22 +81,32 @@ export async function readGraph(
 
 /** Yields the attributes of each batch of records, concatenated. */
 async function* read(
-  collections: readonly CollectionInfo[],
+  sources: readonly EdgeSource[],
   attributes: readonly string[],
   run: Run,
   what: string,
 ): AsyncGenerator<Value[], void> {
-  const reader = new PathReader(attributes.map((name) => ({ steps: [name] })));
   let count = 0;
-  for (const collection of collections) {
+  for (const { collection, link } of sources) {
+    const names = link ? [link._from.column, link._to.column] : attributes;
+    const reader = new PathReader(names.map((name) => ({ steps: [name] })));
     for await (const records of run.transaction.scan(collection)) {
       const values = new Array<Value>(records.length * attributes.length).fill(null);
       records.forEach((record, i) => record.readPaths(reader, values, i * attributes.length));
-      yield values;
+      yield link ? linkedIds(link, values) : values;
       count += records.length;
       run.counters.scannedFull += records.length;
       run.report(`${count} ${what} read`);
       if (run.checkpoint()) await run.pause();
     }
   }
+}
+
+/** Converts pairs of foreign keys to pairs of ids. A row with a null is not an edge. */
+function linkedIds({ _from, _to }: Link, keys: readonly Value[]): Value[] {
+  const ids: Value[] = [];
+  for (let i = 0; i < keys.length; i += 2)
+    if (keys[i] !== null && keys[i + 1] !== null)
+      ids.push(vertexId(_from, keys[i]!), vertexId(_to, keys[i + 1]!));
+  return ids;
 }

@@ -1,6 +1,7 @@
 import type { CollectionInfo } from '@themisdb/storage';
 import type { Expression } from '../expression.ts';
 import type { Analysis } from '../../functions/graph-analyses.ts';
+import type { EdgeSource } from './link-table.ts';
 
 /** `FOR variable IN PAGERANK(graph, options)`. */
 export interface AnalysisNode {
@@ -8,7 +9,7 @@ export interface AnalysisNode {
   readonly id: number;
   readonly algorithm: Analysis;
   readonly graph: string;
-  readonly edges: readonly CollectionInfo[];
+  readonly edges: readonly EdgeSource[];
   /** Collections whose entities all count as vertices, even if they have no edges. */
   readonly vertices: readonly CollectionInfo[];
   readonly options: Expression;

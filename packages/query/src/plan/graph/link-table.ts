@@ -12,6 +12,12 @@ export interface LinkEnd {
 
 export type Link = Readonly<Record<'_from' | '_to', LinkEnd>>;
 
+/** An edge collection, or a table with its link. */
+export interface EdgeSource {
+  readonly collection: CollectionInfo;
+  readonly link?: Link | undefined;
+}
+
 /** Returns undefined unless the table has exactly two foreign keys, each of one column that determines a `_key`. */
 export function linkOf(
   { foreignKeys = [], columns = [] }: CollectionInfo,

@@ -1,20 +1,28 @@
 import { randomBytes } from 'node:crypto';
 import { retentionNowMs, type Clock } from '@themisdb/base';
 import {
-  denial,
+  allNamespaces,
   anonymous,
-  systemNamespace,
+  denial,
   type Grant,
   type Owner,
-  type Principal,
   type Permission,
+  type Principal,
+  type RoleEdit,
+  type SqlRole,
+  systemNamespace,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { Authenticator } from './authenticator.ts';
 import { unauthenticated } from './methods/method.ts';
 import type { AuthState } from './state/auth-state.ts';
 import type { AuthChange } from './state/auth-store.ts';
-import type { RoleRecord, TokenRecord, UserRecord } from './state/auth-records.ts';
+import {
+  isFullAdmin,
+  type RoleRecord,
+  type TokenRecord,
+  type UserRecord,
+} from './state/auth-records.ts';
 import { mustKnowRoles, putRole, removeRole } from './custom-roles.ts';
 import { hashPassword, makePassword, mustBeUncommon } from './methods/password-hash.ts';
 import { makeVerifier } from './methods/scram.ts';
@@ -169,7 +177,62 @@ export class Users {
     await this.#changeFor(caller, async (change) => {
       await change.remove(mustUser(change, name));
       await removeTokens(change, (token) => token.user === name);
+      for (const { sql, ...member } of change.users())
+        if (sql?.memberOf.includes(name))
+          await change.put({
+            ...member,
+            sql: { ...sql, memberOf: sql.memberOf.filter((each) => each !== name) },
+          });
     });
+  }
+
+  /** See `RoleDirectory.change`. */
+  changeRoles({ principal, namespace }: Owner, edit: RoleEdit): Promise<void> {
+    return this.#changeFor(
+      { principal, namespace, permission: 'access:manage' },
+      async (change) => {
+        const { sqlRoles: before, isOpen } = change.snapshot();
+        const after = new Map(before);
+        edit(after);
+        for (const name of new Set([...before.keys(), ...after.keys()])) {
+          const role = after.get(name);
+          if (role === before.get(name)) continue;
+          if (role === undefined) await change.remove(mustUser(change, name));
+          else await change.put(await this.#recordOf(role, change.user(name), isOpen));
+          if (role === undefined || role.password !== undefined)
+            await removeTokens(
+              change,
+              (token) => token.user === name && (role === undefined || token.kind !== 'key'),
+            );
+        }
+      },
+    );
+  }
+
+  async #recordOf(
+    { name, isSuperuser, password, passwordEndsMs, ...sql }: SqlRole,
+    old: UserRecord | undefined,
+    leavesOpen: boolean,
+  ): Promise<UserRecord> {
+    const record = old ?? {
+      type: 'user',
+      name,
+      grants: [],
+      leavesOpen,
+      createdMs: this.#clock.nowMs(),
+    };
+    const { password: _hash, scram: _scram, ...withoutPassword } = record;
+    if (typeof password === 'string' && !leavesOpen) await mustBeUncommon(password, name);
+    return {
+      ...(password === undefined ? record : withoutPassword),
+      ...(typeof password === 'string' && (await this.#storedForms(password))),
+      passwordEndsMs,
+      grants: [
+        ...record.grants.filter((each) => !isFullAdmin(each)),
+        ...(isSuperuser ? [{ role: 'admin', namespaces: [allNamespaces] }] : []),
+      ],
+      sql,
+    };
   }
 
   /**
@@ -276,7 +339,17 @@ export class Users {
         ...limitsOf(
           principal.type === 'operator'
             ? { ...principal, parent }
-            : { grants: token?.grants, parent },
+            : {
+                grants: token?.grants,
+                parent,
+                identity:
+                  principal.claims === undefined
+                    ? undefined
+                    : {
+                        claims: principal.claims,
+                        ...(principal.subject && { subject: principal.subject }),
+                      },
+              },
         ),
         ...(endsMs === undefined ? {} : { endsMs }),
         expiresMs: this.#clock.nowMs() + codeLifeMs,
@@ -445,12 +518,13 @@ export class Users {
   }
 }
 
-type Limits = Pick<TokenRecord, 'certificate' | 'capabilities' | 'grants' | 'parent'>;
+type Limits = Pick<TokenRecord, 'certificate' | 'capabilities' | 'grants' | 'parent' | 'identity'>;
 
 /** Copies the restrictions of a credential, which a login created from it inherits. */
 function limitsOf(from: { readonly [Name in keyof Limits]?: Limits[Name] | undefined }): Limits {
-  const { certificate, capabilities, grants, parent } = from;
+  const { certificate, capabilities, grants, parent, identity } = from;
   return {
+    ...(identity && { identity }),
     ...(parent === undefined ? {} : { parent }),
     ...(certificate === undefined ? {} : { certificate }),
     ...(capabilities === undefined ? {} : { capabilities }),

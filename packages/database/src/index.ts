@@ -11,6 +11,7 @@ export {
 } from './access/permission.ts';
 export {
   unrestricted,
+  actingAs,
   nameOf,
   holderOf,
   takeSlot,
@@ -99,3 +100,24 @@ export {
 } from './jobs/job-registry.ts';
 export { indexBuilds, migrations } from './jobs/schema-jobs.ts';
 export { StoredState, type StateStore } from './jobs/stored-state.ts';
+export {
+  databaseOwner,
+  everyRole,
+  grantsOf,
+  initialGrants,
+  ownerOf,
+  privilegeKindOf,
+  privilegesOfKind,
+  rolesNamedBy,
+  schemaEntryOf,
+  type Privileges,
+  type Securable,
+} from './access/privileges.ts';
+export {
+  membershipsOf,
+  type RoleDirectory,
+  type RoleEdit,
+  type SqlRole,
+  type SqlRoles,
+} from './access/role-directory.ts';
+export type { PolicyQuery, PolicyRunner } from './access/row-filter.ts';

@@ -632,7 +632,8 @@ export class ActiveQuery implements QueryRun {
     if (this.#link !== undefined) this.#host.running.remove(this.#link);
     const { resultCache } = (this.#finalStats = this.stats);
     if (resultCache !== undefined) this.#host.results.count(resultCache);
-    if (this.#prepared.ast.mode !== 'explain') this.#host.onFinish?.(this.#finished(error));
+    if (this.#prepared.ast.mode !== 'explain' && this.#deps.request.sql?.isPolicy !== true)
+      this.#host.onFinish?.(this.#finished(error));
   }
 
   #finished(thrown: unknown): FinishedQuery {

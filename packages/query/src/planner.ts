@@ -17,7 +17,7 @@ import { withFullCount } from './plan/full-count.ts';
 import type { Pipeline, Plan } from './plan/node.ts';
 import { indexAdvice, isWorthwhile, routingAdvice } from './optimizer/advice.ts';
 import { optimize } from './optimizer/optimize.ts';
-import type { Statistics } from './optimizer/rule.ts';
+import { concealing, type Statistics } from './optimizer/rule.ts';
 import { Parameters, type Assumption, type Params } from './optimizer/statistics/parameters.ts';
 import { scannedOnAllShards } from './plan/strategy.ts';
 import {
@@ -286,7 +286,8 @@ export class Planner {
     const literals = found.size === 0 ? undefined : Object.fromEntries(found);
     const parameters = new Parameters(params, literals ?? noParams, this.#clock);
     const samples = new Map(loaded.map((sample) => [sample.stamp.collection, sample]));
-    const findSample = (collection: CollectionInfo): Sample | undefined => {
+    const findSample = (used: CollectionInfo): Sample | undefined => {
+      const collection = used.use?.collection ?? used;
       const sample = samples.get(collection) ?? this.samples.get(collection);
       if (sample !== undefined) samples.set(collection, sample);
       return sample;
@@ -307,7 +308,11 @@ export class Planner {
       },
     };
     const whole = options?.fullCount === true ? withFullCount(bound.plan) : bound.plan;
-    const start = request.step === undefined ? whole : stepPlan(whole, request.step);
+    const start = withConcealed(
+      request.step === undefined ? whole : stepPlan(whole, request.step),
+      catalog,
+      request,
+    );
     yield;
     const { plan, applied, normalized } = yield* optimize(start, options?.optimizer?.rules ?? [], {
       id: () => bound.id(),
@@ -315,7 +320,7 @@ export class Planner {
       indexKinds: this.indexKinds,
       indexesReadable: indexesReadable(request),
       shards: canRunOnShards(request) && !start.modifies ? statistics.shards : 1,
-      statistics,
+      statistics: concealing(statistics, start.concealed),
       repeats: 1,
       warn: (code, message) => bound.warn(code, message),
     });
@@ -326,9 +331,9 @@ export class Planner {
         this.#store.lacksShardsOf(collection) &&
         findSample(collection)?.total === undefined
       )
-        unsampled.set(collection, 'all');
+        unsampled.set(collection.use?.collection ?? collection, 'all');
     const program = lowerPlan(plan, { catalog, indexKinds: this.indexKinds });
-    if (indexesReadable(request)) this.#advice.set(plan, { normalized });
+    if (indexesReadable(request) && !plan.concealed?.size) this.#advice.set(plan, { normalized });
     const counts = plan.reads.map((collection) => ({
       collection,
       count: this.statistics.approximateCount(collection),
@@ -382,6 +387,16 @@ export class Planner {
     );
     this.#cache.set(key, [entry, ...others].slice(0, variantsMax));
   }
+}
+
+function withConcealed(plan: Plan, { reader }: Catalog, { sql }: QueryRequest): Plan {
+  if (reader === undefined) return plan;
+  // The plan of a policy is never shown.
+  const filtered =
+    sql?.isPolicy === true
+      ? []
+      : [...plan.reads, ...plan.writes].filter((each) => reader.isFiltered(each));
+  return { ...plan, concealed: new Set(filtered.map(({ id }) => id)) };
 }
 
 /** Stands in for the syntax tree of an SQL statement. */

@@ -13,7 +13,7 @@ export type { ForwardedStatement, SqlSessionOptions } from './session/session-op
 export { temporarySchemasOf } from './session/temporary-objects.ts';
 export type { Portal, SessionStatement } from './statement/portal.ts';
 export type { SqlRow } from './statement/statement.ts';
-export type { ErasedObject } from './system-catalog/scope.ts';
+export type { AuditedChange } from './system-catalog/scope.ts';
 export type { Monitor, SessionSignal } from './system-catalog/monitor.ts';
 export { pidsOf } from './session/activity.ts';
 export { lockRows } from './system-catalog/pg-locks.ts';

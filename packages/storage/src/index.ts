@@ -117,3 +117,5 @@ export {
   type SequenceState,
 } from './transaction/sequences.ts';
 export { mayHoldEdges } from './catalog/graphs.ts';
+export type * from './contract/access.ts';
+export { mustMatch, uuidIn } from './transaction/writer.ts';

@@ -18,6 +18,8 @@ export interface VerifiedToken {
   readonly name: string;
   /** The time from which the token is no longer accepted. */
   readonly endsMs: number;
+  /** See `Principal`. */
+  readonly identity: { readonly claims: string; readonly subject?: string };
 }
 
 /** Asymmetric algorithms only: with HMAC, anyone who knows the issuer's public key could forge a token. */
@@ -72,7 +74,9 @@ export class OidcVerifier {
     const missing = this.#config.require.find((one) => !hasClaim(payload, one));
     if (missing !== undefined) throw refused(`it lacks the claim ${missing}`);
     const untilMs = Math.min(payload.exp! * 1000, this.#env.clock.nowMs() + cacheMs);
-    const verified = { name, endsMs: (payload.exp! + clockToleranceSeconds) * 1000 };
+    const { sub: subject = name } = payload;
+    const identity = { claims: JSON.stringify(payload), ...(subject !== name && { subject }) };
+    const verified = { name, identity, endsMs: (payload.exp! + clockToleranceSeconds) * 1000 };
     this.#known.set(token, { ...verified, untilMs });
     return verified;
   }

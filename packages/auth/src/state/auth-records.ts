@@ -1,4 +1,4 @@
-import type { Grant, Role } from '@themisdb/database';
+import { allNamespaces, type Grant, type Role, type SqlRole } from '@themisdb/database';
 import type { TokenKind } from './token.ts';
 
 /** A user as stored, under the key `user:<name>`. */
@@ -15,6 +15,10 @@ export interface UserRecord {
   /** The expiry time of a generated password. Chosen passwords do not expire. */
   readonly passwordEndsMs?: number | undefined;
   readonly grants: readonly Grant[];
+  /** The attributes that SQL has set. */
+  readonly sql?: Omit<SqlRole, 'name' | 'isSuperuser' | 'password' | 'passwordEndsMs'>;
+  /** Whether SQL has created the user on a server without authentication, which that does not turn on. */
+  readonly leavesOpen?: boolean;
   readonly createdMs: number;
 }
 
@@ -33,6 +37,8 @@ export interface TokenRecord {
    * so does this token.
    */
   readonly parent?: string;
+  /** The claims of the OIDC token from which it was derived. See `Principal`. */
+  readonly identity?: { readonly claims: string; readonly subject?: string };
   readonly hash: string;
   readonly label?: string;
   /** Present if the key has fewer permissions than its user. */
@@ -72,3 +78,19 @@ export interface SecretRecord {
 }
 
 export type AuthRecord = SecretRecord | RoleRecord | UserRecord | TokenRecord | RevocationRecord;
+
+export function isFullAdmin({ role, namespaces, collections }: Grant): boolean {
+  return role === 'admin' && collections === undefined && namespaces.includes(allNamespaces);
+}
+
+export function sqlRoleOf({ name, grants, passwordEndsMs, sql }: UserRecord): SqlRole {
+  const plain = {
+    canLogIn: true,
+    inherits: true,
+    bypassesRowSecurity: false,
+    memberOf: [],
+    settings: [],
+    isFromSql: false,
+  };
+  return { name, isSuperuser: grants.some(isFullAdmin), passwordEndsMs, ...(sql ?? plain) };
+}

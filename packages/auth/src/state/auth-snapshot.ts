@@ -1,15 +1,22 @@
 import { createHmac } from 'node:crypto';
 import {
-  allNamespaces,
-  Rights,
-  roles as builtIn,
-  type Role,
-  type Grant,
   type AccessRequest,
+  allNamespaces,
+  type Grant,
   type Principal,
+  Rights,
+  type Role,
   type RoleName,
+  roles as builtIn,
+  type SqlRoles,
 } from '@themisdb/database';
-import type { RevocationRecord, RoleRecord, TokenRecord, UserRecord } from './auth-records.ts';
+import {
+  type RevocationRecord,
+  type RoleRecord,
+  sqlRoleOf,
+  type TokenRecord,
+  type UserRecord,
+} from './auth-records.ts';
 import { routerAllows } from './router-limits.ts';
 import { passwordIdOf } from './token.ts';
 
@@ -55,8 +62,9 @@ export class AuthSnapshot {
   readonly #tokens = new Map<string, KnownToken>();
   readonly #revocations = new Map<string, RevocationRecord>();
 
-  /** True if the server has certificates, in which case it requires authentication even without users. */
-  readonly #isSecured: boolean;
+  /** Whether access is unrestricted, because the server has neither users nor certificates. */
+  readonly isOpen: boolean;
+  readonly sqlRoles: SqlRoles;
   readonly #secret: string | undefined;
 
   constructor(
@@ -75,7 +83,8 @@ export class AuthSnapshot {
       readonly secret?: string | undefined;
     } = { users: [], tokens: [], revocations: [] },
   ) {
-    this.#isSecured = isSecured;
+    this.isOpen = !isSecured && users.every(({ leavesOpen }) => leavesOpen);
+    this.sqlRoles = new Map(users.map((user) => [user.name, sqlRoleOf(user)]));
     this.#secret = secret;
     this.roles = new Map<string, Role>([
       ...Object.entries(builtIn),
@@ -94,11 +103,6 @@ export class AuthSnapshot {
         record.grants === undefined ? undefined : new Rights(record.grants, this.roles);
       this.#tokens.set(record.id, { record, rights });
     }
-  }
-
-  /** Whether access is unrestricted, because the server has neither users nor certificates. */
-  get isOpen(): boolean {
-    return !this.#isSecured && this.#users.size === 0;
   }
 
   /** A secret that is the same on all nodes and rarely changes, from which salts for unknown users are derived. */
@@ -142,6 +146,17 @@ export class AuthSnapshot {
    */
   decide(principal: Principal, accessRequest: AccessRequest): boolean {
     if (accessRequest.permission === 'public') return true;
+    if (
+      principal.type === 'user' &&
+      (principal.login !== undefined ||
+        this.#users.get(principal.name)?.rights.allow(accessRequest) !== true)
+    )
+      return false;
+    return this.isWithinLimits(principal, accessRequest);
+  }
+
+  /** See `RoleDirectory`. */
+  isWithinLimits(principal: Principal, accessRequest: AccessRequest): boolean {
     if (principal.type === 'unrestricted') return this.isOpen;
     if (principal.type === 'anonymous') return false;
     if (principal.via !== undefined && !routerAllows(principal.via, accessRequest.permission))
@@ -152,7 +167,10 @@ export class AuthSnapshot {
       return !hasEnded && roleOf(principal.capabilities).rights.allow(accessRequest);
     }
     const user = this.#users.get(principal.name);
-    if (user?.rights.allow(accessRequest) !== true) return false;
+    if (user === undefined) return false;
+    // A principal without a credential stands for the privileges of a role.
+    if (user.record.sql?.canLogIn === false)
+      return (principal.passwordId ?? principal.token ?? principal.certificate) === undefined;
     if (principal.passwordId !== undefined) return principal.passwordId === user.passwordId;
     if (principal.token === undefined) return true;
     const token = this.#tokens.get(principal.token);

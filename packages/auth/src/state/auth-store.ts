@@ -1,10 +1,8 @@
 import { objectFrom, type ValueObject } from '@themisdb/base';
 import {
-  allNamespaces,
   makeDatabase,
   systemNamespace,
   type Database,
-  type Grant,
   type OpenDatabase,
 } from '@themisdb/database';
 import { parseJson, themisError } from '@themisdb/protocol';
@@ -15,12 +13,13 @@ import {
   type Timestamp,
   type Transaction,
 } from '@themisdb/storage';
-import type {
-  AuthRecord,
-  RevocationRecord,
-  RoleRecord,
-  TokenRecord,
-  UserRecord,
+import {
+  type AuthRecord,
+  isFullAdmin,
+  type RevocationRecord,
+  type RoleRecord,
+  type TokenRecord,
+  type UserRecord,
 } from './auth-records.ts';
 import { AuthSnapshot } from './auth-snapshot.ts';
 import { homeKey, homeTokensEnd } from './home-key.ts';
@@ -146,7 +145,10 @@ export class AuthStore {
             await transaction.remove(collection, homeKey(keyOf(record)));
         },
       });
-      if (!this.#isSecured) mustHaveAdmin([...after.values()]);
+      const staysOpen = [...records, ...after.values()].every(
+        (each) => isUser(each) && each.leavesOpen,
+      );
+      if (!this.#isSecured && !staysOpen) mustHaveAdmin([...after.values()]);
       await transaction.put(collection, objectFrom({ _key: this.#versionKey }));
       return result;
     });
@@ -210,14 +212,15 @@ function keyOf(record: AuthRecord): string {
 }
 
 function mustHaveAdmin(records: readonly AuthRecord[]): void {
-  const users = records.filter(isUser);
+  const users = records
+    .filter(isUser)
+    .filter(
+      ({ leavesOpen, sql, password }) =>
+        !leavesOpen && (sql === undefined || (sql.canLogIn && password !== undefined)),
+    );
   if (users.some(({ grants }) => grants.some(isFullAdmin))) return;
   throw themisError('LAST_ADMIN', {
     message:
       'at least one user must have the role admin for all namespaces, so that users can still be managed',
   });
-}
-
-function isFullAdmin({ role, namespaces, collections }: Grant): boolean {
-  return role === 'admin' && collections === undefined && namespaces.includes(allNamespaces);
 }

@@ -315,7 +315,7 @@ export class BackupService {
       saveIds: (savedIds) => save({ timeMs: plan.timeMs, savedIds }),
       restoreUsers: (records) =>
         this.#deps.users.change(async (change) => {
-          if (change.users().length > 0) return false;
+          if (change.users().some(({ leavesOpen }) => !leavesOpen)) return false;
           for (const record of records) await change.put(record as unknown as AuthRecord);
           return true;
         }),

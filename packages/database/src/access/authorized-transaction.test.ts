@@ -2,9 +2,11 @@ import type { CollectionInfo, Transaction } from '@themisdb/storage';
 import { describe, expect, test } from 'vitest';
 import { DecryptingTransaction } from '../encryption/decrypting-transaction.ts';
 import { DocumentCipher } from '../encryption/document-cipher.ts';
-import { AuthorizedTransaction } from './authorized-transaction.ts';
+import { type Authority, AuthorizedTransaction } from './authorized-transaction.ts';
 import type { Authorizer, Permission } from './permission.ts';
 import { anonymous, type Principal } from './principal.ts';
+import { Privileges } from './privileges.ts';
+import { noRoles } from './role-directory.ts';
 
 /** The permission that each member needs; null if it touches no collection's data. */
 const required: Record<
@@ -77,15 +79,21 @@ const inner = new Proxy({} as Transaction, {
         },
 });
 
+const authority = (principal: Principal, authorizer: Authorizer): Authority => ({
+  caller: { namespace: 'default', principal },
+  privileges: new Privileges(authorizer, noRoles, () => ({ collections: () => [] }) as never),
+  runPolicy: () => expect.unreachable(),
+});
+
 const wrappers = {
   AuthorizedTransaction: (principal: Principal, authorizer: Authorizer) =>
-    new AuthorizedTransaction(inner, { namespace: 'default', principal }, authorizer),
+    new AuthorizedTransaction(inner, authority(principal, authorizer)),
   DecryptingTransaction: (principal: Principal, authorizer: Authorizer) =>
-    new DecryptingTransaction(inner, {
-      owner: { namespace: 'default', principal },
-      authorizer,
-      cipher: new DocumentCipher(undefined),
-    }),
+    new DecryptingTransaction(
+      inner,
+      authority(principal, authorizer),
+      new DocumentCipher(undefined),
+    ),
 };
 
 /** Calls a method on the collection, and starts the iterator if it returns one. */

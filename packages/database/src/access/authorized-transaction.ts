@@ -1,5 +1,7 @@
 import type { Awaitable, Value, ValueObject } from '@themisdb/base';
+import { sqlNameOf } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
+import { sqlError } from '@themisdb/sql';
 import {
   hasServerKeys,
   type Catalog,
@@ -42,12 +44,36 @@ import {
   type WriteStatement,
 } from '@themisdb/storage';
 import { withoutHiddenNames } from './hidden-names.ts';
-import { mustBeAllowed, type Authorizer } from './permission.ts';
-import type { Owner } from './principal.ts';
+import { denial } from './permission.ts';
+import { actingAs, type Owner, type Principal } from './principal.ts';
+import { databaseOwner, everyRole, type Privileges } from './privileges.ts';
+import { cannotFilter, RowFilter, type PolicyRunner } from './row-filter.ts';
 import { visibleCatalog } from './visible-catalog.ts';
 
+/** The part of a `Session` that decides its requests. */
+export interface Authority {
+  readonly caller: Owner;
+  readonly privileges: Privileges;
+  readonly runPolicy: PolicyRunner;
+}
+
+/** For the transaction of a policy's query: the caller, and the conditions that are being evaluated. */
+interface PolicyFrame {
+  readonly caller: Owner;
+  readonly principal: Principal;
+  readonly conditions: readonly string[];
+}
+
+/** A write returns the old row. Only GRANT can make a collection visible to a writer who may not read it. */
+const revealing = ({ access }: CollectionInfo, privileges: string): string =>
+  access === undefined ? privileges : `${privileges}r`;
+
+const entryOf = (collection: CollectionInfo): CollectionInfo =>
+  collection.use?.collection ?? collection;
+
 /**
- * Wraps a transaction and checks the principal's permission on every collection that it reads or writes.
+ * Wraps a transaction and checks the principal's permission on every collection that it reads or writes,
+ * and applies its policies (see row-filter.ts). Under a policy, it withholds the reads that it cannot filter.
  * AQL is authorized here rather than at planning time, because a query can name collections at run time,
  * as in `DOCUMENT(@id)`.
  * Collection rules, such as cascading foreign keys, run below this wrapper and are not checked.
@@ -55,26 +81,79 @@ import { visibleCatalog } from './visible-catalog.ts';
  * Methods that take a collection throw PERMISSION_DENIED (UNAUTHENTICATED for an anonymous principal)
  * before they reach the store.
  */
-export class AuthorizedTransaction implements Transaction {
+export class AuthorizedTransaction implements Transaction, Owner {
   /** The wrapped transaction, which performs no permission checks. */
   readonly inner: Transaction;
-  readonly #owner: Owner;
-  readonly #authorizer: Authorizer;
+  readonly namespace: string;
+  /** The principal of an SQL session can change, but not for a query that has begun. */
+  readonly principal: Principal;
+  readonly #authority: Authority;
+  readonly #frame: PolicyFrame | undefined;
 
-  constructor(inner: Transaction, owner: Owner, authorizer: Authorizer) {
+  constructor(inner: Transaction, authority: Authority, frame?: PolicyFrame) {
     this.inner = inner;
-    this.#owner = owner;
-    this.#authorizer = authorizer;
+    this.namespace = authority.caller.namespace;
+    this.principal = (frame ?? authority.caller).principal;
+    this.#authority = authority;
+    this.#frame = frame;
   }
 
-  #checkRead({ namespace, name }: CollectionInfo): void {
-    const { principal } = this.#owner;
-    mustBeAllowed({ principal, namespace }, 'entity:read', this.#authorizer, name);
+  /**
+   * Checks the privileges for a use of a collection, and returns its filter if policies apply.
+   * @param usual The privileges, unless the plan names them. `?` is any kind of write.
+   */
+  #check(collection: CollectionInfo, usual: string): RowFilter | undefined {
+    const { namespace, name, use } = collection;
+    const wanted = use?.privileges ?? usual;
+    // The server reads its system namespace as the unrestricted principal, even when it has users.
+    if (this.principal.type === 'unrestricted' || wanted === '') return undefined;
+    const { privileges } = this.#authority;
+    const principal =
+      use?.role === undefined ? this.principal : actingAs(this.principal, use.role, namespace);
+    for (let i = 0; i < wanted.length; i++) {
+      const privilege = wanted[i] === '?' ? 'awd' : wanted[i]!;
+      const permission = privilege === 'r' ? 'entity:read' : 'entity:write';
+      const request = { permission, namespace, collection: name, privilege } as const;
+      if (!privileges.isAllowed(principal, request)) throw denial(principal, request);
+    }
+    const table = privileges.filtered(principal, entryOf(collection));
+    return table && this.#filterOf(collection, table, principal);
   }
 
-  #checkWrite({ namespace, name }: CollectionInfo): void {
-    const { principal } = this.#owner;
-    mustBeAllowed({ principal, namespace }, 'entity:write', this.#authorizer, name);
+  #filterOf(collection: CollectionInfo, table: CollectionInfo, principal: Principal): RowFilter {
+    const { inner, namespace } = this;
+    const { privileges, runPolicy } = this.#authority;
+    const { caller = this, conditions = [] } = this.#frame ?? {};
+    const own = [everyRole, ...privileges.rolesOf(principal)];
+    const applies = (role: string): boolean =>
+      role === databaseOwner
+        ? privileges.ownsDatabase({ principal, namespace })
+        : own.includes(role);
+    return new RowFilter({
+      inner,
+      collection,
+      policies: table.access!.policies?.filter(({ roles }) => roles.some(applies)) ?? [],
+      matches: (condition, rows) => {
+        const step = `${table.id} ${condition}`;
+        if (conditions.includes(step))
+          throw sqlError(
+            '42P17',
+            `infinite recursion detected in policy for relation "${sqlNameOf(table)}"`,
+          );
+        const transaction = new AuthorizedTransaction(inner, this.#authority, {
+          caller,
+          principal,
+          conditions: [...conditions, step],
+        });
+        return runPolicy({ caller, table: entryOf(collection), condition, rows, transaction });
+      },
+    });
+  }
+
+  /** Checks the privileges for an operation that no policy can concern. */
+  #checked(collection: CollectionInfo, usual: string): CollectionInfo {
+    this.#check(collection, usual);
+    return entryOf(collection);
   }
 
   #redacted<Write>(collection: CollectionInfo, write: Write): Write {
@@ -111,7 +190,7 @@ export class AuthorizedTransaction implements Transaction {
   }
 
   get catalog(): Catalog {
-    return visibleCatalog(this.inner.catalog, this.#owner, this.#authorizer);
+    return visibleCatalog(this.inner.catalog, this, this.#authority.privileges);
   }
 
   get readOnly(): boolean {
@@ -135,37 +214,36 @@ export class AuthorizedTransaction implements Transaction {
   }
 
   get(collection: CollectionInfo, uuid: Uuid): Awaitable<StoredRecord | undefined> {
-    this.#checkRead(collection);
-    return this.inner.get(collection, uuid);
+    return this.#check(collection, 'r')?.get(uuid) ?? this.inner.get(entryOf(collection), uuid);
   }
 
   getMany(
     collection: CollectionInfo,
     uuids: readonly Uuid[],
   ): Awaitable<(StoredRecord | undefined)[]> {
-    this.#checkRead(collection);
-    return this.inner.getMany(collection, uuids);
+    return (
+      this.#check(collection, 'r')?.getMany(uuids) ?? this.inner.getMany(entryOf(collection), uuids)
+    );
   }
 
   prefetch(collection: CollectionInfo, uuids: readonly Uuid[]): Promise<number> {
-    this.#checkWrite(collection);
-    return this.inner.prefetch(collection, uuids);
+    return this.inner.prefetch(this.#checked(collection, '?'), uuids);
   }
 
   scan(collection: CollectionInfo, request?: ScanRequest): AsyncIterableIterator<StoredRecord[]> {
-    this.#checkRead(collection);
-    return this.inner.scan(collection, request);
+    return (
+      this.#check(collection, 'r')?.scan(request) ?? this.inner.scan(entryOf(collection), request)
+    );
   }
 
   scanColumns(
     collection: CollectionInfo,
     paths: readonly ColumnPath[],
   ): ReturnType<Transaction['scanColumns']> {
-    this.#checkRead(collection);
     // Decrypted values are never cached.
-    return hasServerKeys(collection)
+    return this.#check(collection, 'r') || hasServerKeys(collection)
       ? Promise.resolve(undefined)
-      : this.inner.scanColumns(collection, paths);
+      : this.inner.scanColumns(entryOf(collection), paths);
   }
 
   scanIndex(
@@ -174,13 +252,16 @@ export class AuthorizedTransaction implements Transaction {
     range: IndexRange,
     request?: ScanRequest,
   ): AsyncIterableIterator<IndexEntry[]> {
-    this.#checkRead(collection);
-    return this.inner.scanIndex(collection, index, range, request);
+    return (
+      this.#check(collection, 'r')?.scanIndex(index, range, request) ??
+      this.inner.scanIndex(entryOf(collection), index, range, request)
+    );
   }
 
   edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists> {
-    this.#checkRead(collection);
-    return this.inner.edges(collection, request);
+    return this.#check(collection, 'r')
+      ? Promise.resolve([])
+      : this.inner.edges(entryOf(collection), request);
   }
 
   search(
@@ -188,8 +269,10 @@ export class AuthorizedTransaction implements Transaction {
     index: IndexInfo,
     request: SearchRequest,
   ): AsyncIterableIterator<readonly SearchHit[]> {
-    this.#checkRead(collection);
-    return this.inner.search(collection, index, request);
+    return (
+      this.#check(collection, 'r')?.search(index, request) ??
+      this.inner.search(entryOf(collection), index, request)
+    );
   }
 
   measure(
@@ -197,8 +280,10 @@ export class AuthorizedTransaction implements Transaction {
     index: IndexInfo,
     query: Value,
   ): AsyncGenerator<void, readonly number[], void> {
-    this.#checkRead(collection);
-    return this.inner.measure(collection, index, query);
+    return (
+      this.#check(collection, 'r')?.measure(index, query) ??
+      this.inner.measure(entryOf(collection), index, query)
+    );
   }
 
   runOnShards(
@@ -206,18 +291,23 @@ export class AuthorizedTransaction implements Transaction {
     fragment: Value,
     reads?: FragmentReads,
   ): Promise<readonly NodeRows[] | undefined> {
-    for (const each of [collection, ...(reads?.joined ?? [])]) this.#checkRead(each);
-    return this.inner.runOnShards(collection, fragment, reads);
+    if ([collection, ...(reads?.joined ?? [])].some((each) => this.#check(each, 'r')))
+      return Promise.resolve(undefined);
+    return this.inner.runOnShards(
+      entryOf(collection),
+      fragment,
+      reads && { ...reads, joined: reads.joined?.map(entryOf) },
+    );
   }
 
   count(collection: CollectionInfo): Promise<number> {
-    this.#checkRead(collection);
-    return this.inner.count(collection);
+    return this.#check(collection, 'r')?.count() ?? this.inner.count(entryOf(collection));
   }
 
   collectionVersion(collection: CollectionInfo): Promise<string | undefined> {
-    this.#checkRead(collection);
-    return this.inner.collectionVersion(collection);
+    return this.#check(collection, 'r')
+      ? Promise.resolve(undefined)
+      : this.inner.collectionVersion(entryOf(collection));
   }
 
   insert(
@@ -225,44 +315,51 @@ export class AuthorizedTransaction implements Transaction {
     document: ValueObject,
     options?: InsertOptions,
   ): Awaitable<WriteResult> {
-    this.#checkWrite(collection);
-    return this.#redacted(collection, this.inner.insert(collection, document, options));
+    return this.#redacted(
+      collection,
+      this.#check(collection, 'a')?.insert(document, options) ??
+        this.inner.insert(entryOf(collection), document, options),
+    );
   }
 
   insertMany(
     collection: CollectionInfo,
     documents: readonly ValueObject[],
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
-    this.#checkWrite(collection);
-    return this.#eachRedacted(collection, this.inner.insertMany(collection, documents));
+    return this.#eachRedacted(
+      collection,
+      this.#check(collection, 'a')?.insertMany(documents) ??
+        this.inner.insertMany(entryOf(collection), documents),
+    );
   }
 
   beginStatement(collection: CollectionInfo, clock?: StatementClock): WriteStatement {
-    this.#checkWrite(collection);
-    const { finish, close } = this.inner.beginStatement(collection, clock);
+    const { finish, close } = this.inner.beginStatement(this.#checked(collection, '?'), clock);
     return { finish: () => this.#redacted(collection, finish()), close };
   }
 
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
-    this.#checkWrite(rows.collection);
-    return this.#eachRedacted(rows.collection, this.inner.insertRows(rows));
+    const filtered = this.#check(rows.collection, 'a')
+      ?.insertMany(Array.from({ length: rows.count }, (_, i) => rows.document(i)))
+      .then((results) => results.map((each) => ('error' in each ? each : undefined)));
+    return this.#eachRedacted(rows.collection, filtered ?? this.inner.insertRows(rows));
   }
 
   beginLoad(collection: CollectionInfo, options?: LoadOptions): RowLoader {
-    this.#checkWrite(collection);
-    const loader = this.inner.beginLoad(collection, options);
+    const loader =
+      this.#check(collection, 'a')?.beginLoad(options) ??
+      this.inner.beginLoad(entryOf(collection), options);
     const finish = loader.finish.bind(loader);
     loader.finish = () => this.#redacted(collection, finish());
     return loader;
   }
 
   spill(collection: CollectionInfo): Promise<void> | undefined {
-    this.#checkWrite(collection);
-    return this.#redacted(collection, this.inner.spill(collection));
+    return this.#redacted(collection, this.inner.spill(this.#checked(collection, '?')));
   }
 
   scanRuns(collection: CollectionInfo, content: RunContent): AsyncIterable<Uint8Array> {
-    this.#checkRead(collection);
+    if (this.#check(collection, 'r')) throw cannotFilter(collection, 'a physical copy');
     return this.inner.scanRuns(collection, content);
   }
 
@@ -271,8 +368,11 @@ export class AuthorizedTransaction implements Transaction {
     document: ValueObject,
     options?: PutOptions,
   ): Awaitable<WriteResult> {
-    this.#checkWrite(collection);
-    return this.#redacted(collection, this.inner.put(collection, document, options));
+    return this.#redacted(
+      collection,
+      this.#check(collection, revealing(collection, 'aw'))?.put(document, options) ??
+        this.inner.put(entryOf(collection), document, options),
+    );
   }
 
   replace(
@@ -281,8 +381,14 @@ export class AuthorizedTransaction implements Transaction {
     document: ValueObject,
     options?: WriteOptions,
   ): Awaitable<WriteResult> {
-    this.#checkWrite(collection);
-    return this.#redacted(collection, this.inner.replace(collection, uuid, document, options));
+    const { inner } = this;
+    const filtered = this.#check(collection, revealing(collection, 'w'))
+      ?.change('w', uuid, options)
+      .then(inner.replace.bind(inner, entryOf(collection), uuid, document));
+    return this.#redacted(
+      collection,
+      filtered ?? inner.replace(entryOf(collection), uuid, document, options),
+    );
   }
 
   update(
@@ -291,18 +397,26 @@ export class AuthorizedTransaction implements Transaction {
     patch: ValueObject,
     options?: WriteOptions,
   ): Awaitable<WriteResult> {
-    this.#checkWrite(collection);
-    return this.#redacted(collection, this.inner.update(collection, uuid, patch, options));
+    const { inner } = this;
+    const filtered = this.#check(collection, revealing(collection, 'w'))
+      ?.change('w', uuid, options)
+      .then(inner.update.bind(inner, entryOf(collection), uuid, patch));
+    return this.#redacted(
+      collection,
+      filtered ?? inner.update(entryOf(collection), uuid, patch, options),
+    );
   }
 
   remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Awaitable<WriteResult> {
-    this.#checkWrite(collection);
-    return this.#redacted(collection, this.inner.remove(collection, uuid, options));
+    const { inner } = this;
+    const filtered = this.#check(collection, revealing(collection, 'd'))
+      ?.change('d', uuid, options)
+      .then(inner.remove.bind(inner, entryOf(collection), uuid));
+    return this.#redacted(collection, filtered ?? inner.remove(entryOf(collection), uuid, options));
   }
 
   putPoints(collection: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten> {
-    this.#checkWrite(collection);
-    return this.inner.putPoints(collection, series);
+    return this.inner.putPoints(this.#checked(collection, 'a'), series);
   }
 
   readPoints(
@@ -310,8 +424,7 @@ export class AuthorizedTransaction implements Transaction {
     series: Uuid,
     range?: PointRange,
   ): AsyncIterableIterator<Points> {
-    this.#checkRead(collection);
-    return this.inner.readPoints(collection, series, range);
+    return this.inner.readPoints(this.#checked(collection, 'r'), series, range);
   }
 
   readTotals(
@@ -320,16 +433,14 @@ export class AuthorizedTransaction implements Transaction {
     range: Omit<PointRange, 'reverse'>,
     suffices: (totals: PointTotals) => boolean,
   ): AsyncIterableIterator<PointsOrTotals> {
-    this.#checkRead(collection);
-    return this.inner.readTotals(collection, series, range, suffices);
+    return this.inner.readTotals(this.#checked(collection, 'r'), series, range, suffices);
   }
 
   removePoints(
     collection: CollectionInfo,
     points: readonly Value[],
   ): ReturnType<Transaction['removePoints']> {
-    this.#checkWrite(collection);
-    return this.inner.removePoints(collection, points);
+    return this.inner.removePoints(this.#checked(collection, 'd'), points);
   }
 
   findIdempotencyRecord(key: string): Awaitable<IdempotencyRecord | undefined> {
@@ -354,18 +465,15 @@ export class AuthorizedTransaction implements Transaction {
 
   /** As in PostgreSQL, locking a row requires the permission to write it. */
   lockRow(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
-    this.#checkWrite(collection);
-    this.inner.lockRow(collection, uuid, mode, policy);
+    this.inner.lockRow(this.#checked(collection, 'w'), uuid, mode, policy);
   }
 
   noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {
-    this.#checkWrite(collection);
-    this.inner.noteObstacle(collection, uuid, document);
+    this.inner.noteObstacle(this.#checked(collection, '?'), uuid, document);
   }
 
   lockForWrite(collection: CollectionInfo, uuid: Uuid, intent: WriteIntent): Awaitable<void> {
-    this.#checkWrite(collection);
-    return this.inner.lockForWrite(collection, uuid, intent);
+    return this.inner.lockForWrite(this.#checked(collection, '?'), uuid, intent);
   }
 
   mustSeeCommitted(): void {

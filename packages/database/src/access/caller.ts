@@ -1,6 +1,8 @@
 import type { Abortable } from '@themisdb/base';
 import type { Consistency } from '@themisdb/storage';
 import type { Principal } from './principal.ts';
+import type { Privileges } from './privileges.ts';
+import type { PolicyRunner } from './row-filter.ts';
 
 /**
  * The identity, transaction and deadline of a request, whether it came over HTTP, from another node, or
@@ -11,6 +13,9 @@ export interface Caller {
   readonly principal: Principal;
   /** The open transaction that operations join. If undefined, each operation commits on its own. */
   readonly transactionId: string | undefined;
+  /** An SQL session sees its uncommitted grants, and evaluates policies with its settings. Default: those of the database. */
+  readonly privileges?: Privileges | undefined;
+  readonly runPolicy?: PolicyRunner | undefined;
   /** See `Owner`. */
   readonly callId?: string | undefined;
   /** Set when the request must take effect only once, however often it is sent. */

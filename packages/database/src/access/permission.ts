@@ -49,6 +49,8 @@ export interface AccessRequest {
   readonly namespace: string;
   /** If omitted, the permission on any one collection is enough. The check of an HTTP route omits it. */
   readonly collection?: string;
+  /** For `entity:write`: the letter of INSERT, UPDATE or DELETE. By default, any of them is enough. */
+  readonly privilege?: string;
 }
 
 /** Decides whether a principal is granted an access request. */

@@ -31,6 +31,14 @@ export type Principal =
       readonly via?: readonly string[];
       /** Within an SQL session, the schema of its temporary tables. */
       readonly temporarySchema?: string | undefined;
+      /** The claims of an OIDC token, as JSON. */
+      readonly claims?: string;
+      /** Its claim `sub`, unless that is the user's name. Many people can share one user. */
+      readonly subject?: string;
+      /** After SET ROLE, and in code that runs as its owner: the principal that has authenticated. `name` is the role. */
+      readonly login?: Principal;
+      /** In code that runs as its owner: the only namespace in which it has permissions. */
+      readonly definerIn?: string | undefined;
     }
   /** A cluster operator, authenticated by a certificate or by a login created with one. */
   | {
@@ -59,6 +67,7 @@ export interface Owner {
 
 /** Returns a string that identifies the principal, regardless of the credential it used. */
 export function nameOf(principal: Principal): string {
+  if ('login' in principal) return `${nameOf(principal.login)} as ${principal.name}`;
   return 'name' in principal ? `${principal.type} ${principal.name}` : principal.type;
 }
 
@@ -67,6 +76,7 @@ export function nameOf(principal: Principal): string {
  * on a server without users, which cannot tell its callers apart and so has no per-user quotas.
  */
 export function holderOf(principal: Principal): Holder | undefined {
+  if ('login' in principal) return holderOf(principal.login);
   if (!('name' in principal)) return undefined;
   const { name, token, certificate } = principal;
   return { user: name, credential: token ?? certificate ?? name };
@@ -93,5 +103,26 @@ export function takeSlot(slots: Quota, principal: Principal, what: string, hint:
 }
 
 export function isOwner(owner: Owner, { namespace, principal }: Owner): boolean {
-  return owner.namespace === namespace && nameOf(owner.principal) === nameOf(principal);
+  return owner.namespace === namespace && identityOf(owner.principal) === identityOf(principal);
+}
+
+/** Like `nameOf`, but also tells apart the people who share a user, because policies show them different rows. */
+export function identityOf(principal: Principal): string {
+  return 'subject' in principal
+    ? `${nameOf(principal)} ${JSON.stringify(principal.subject)}`
+    : nameOf(principal);
+}
+
+export function loginOf(principal: Principal): Principal {
+  return 'login' in principal ? principal.login : principal;
+}
+
+/** The principal that has the privileges of a role, within the limits of the credential with which it has logged in. */
+export function actingAs(
+  principal: Principal,
+  role: string,
+  definerIn?: string,
+  temporarySchema: string | undefined = 'name' in principal ? principal.temporarySchema : undefined,
+): Principal {
+  return { type: 'user', name: role, login: loginOf(principal), definerIn, temporarySchema };
 }

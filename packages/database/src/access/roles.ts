@@ -51,7 +51,7 @@ export interface Grant {
 export { systemNamespace };
 
 /** Permissions that affect every namespace, and therefore require a grant for all namespaces. */
-const serverWide: ReadonlySet<Permission> = new Set([
+export const serverWide: ReadonlySet<Permission> = new Set([
   'server:manage',
   'server:backup',
   'access:manage',

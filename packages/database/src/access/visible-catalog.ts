@@ -1,30 +1,90 @@
-import type { AnalyzerInfo, Catalog, CollectionInfo, GraphInfo } from '@themisdb/storage';
-import { everyCollection, type Authorizer } from './permission.ts';
-import type { Owner } from './principal.ts';
+import type {
+  AnalyzerInfo,
+  Catalog,
+  CatalogReader,
+  CollectionInfo,
+  GraphInfo,
+} from '@themisdb/storage';
+import { everyCollection, mustBeAllowed } from './permission.ts';
+import { actingAs, type Owner, type Principal } from './principal.ts';
+import { ownerOf, type Privileges } from './privileges.ts';
 
-/** Returns a view of the catalog that omits the collections that the owner may not read. */
-export function visibleCatalog(catalog: Catalog, owner: Owner, authorizer: Authorizer): Catalog {
+/** Returns a view of the catalog that omits the objects on which the owner has no privilege. */
+export function visibleCatalog(catalog: Catalog, owner: Owner, privileges: Privileges): Catalog {
   const { principal, namespace } = owner;
-  const accessRequest = {
+  if (principal.type === 'unrestricted') return catalog;
+  const isUnlimited =
+    readsAll(owner, privileges) &&
+    (privileges.protectedTables(namespace).length === 0 ||
+      privileges.bypassesRowSecurity(principal));
+  return isUnlimited ? catalog : new VisibleCatalog(catalog, owner, privileges);
+}
+
+function readsAll({ principal, namespace }: Owner, { isAllowed }: Privileges): boolean {
+  return isAllowed(principal, {
     permission: 'entity:read',
     namespace,
     collection: everyCollection,
-  } as const;
-  return principal.type === 'unrestricted' || authorizer(principal, accessRequest)
-    ? catalog
-    : new VisibleCatalog(catalog, owner, authorizer);
+  });
 }
 
-class VisibleCatalog implements Catalog {
+class VisibleCatalog implements Catalog, CatalogReader {
   readonly isPartial = true;
+  readonly role: string | undefined;
   readonly #all: Catalog;
   readonly #owner: Owner;
-  readonly #authorizer: Authorizer;
+  readonly #privileges: Privileges;
+  /** The catalog of the caller, outside all views. */
+  readonly #invoker: VisibleCatalog;
 
-  constructor(all: Catalog, owner: Owner, authorizer: Authorizer) {
+  constructor(
+    all: Catalog,
+    { principal, namespace }: Owner,
+    privileges: Privileges,
+    invoker?: VisibleCatalog,
+  ) {
+    this.role = invoker && (principal as Principal & { name: string }).name;
     this.#all = all;
-    this.#owner = owner;
-    this.#authorizer = authorizer;
+    this.#owner = { principal, namespace };
+    this.#privileges = privileges;
+    this.#invoker = invoker ?? this;
+  }
+
+  get reader(): CatalogReader {
+    return this;
+  }
+
+  get key(): string {
+    const { principal, namespace } = this.#owner;
+    const ids = (objects: readonly CollectionInfo[]): string => objects.map(({ id }) => id).join();
+    const filtered = this.#privileges
+      .protectedTables(namespace)
+      .filter((each) => this.isFiltered(each));
+    const visible = this.collections(namespace);
+    // A plan has expanded its views, with the privileges of the reader or those of their owners.
+    const views = visible
+      .filter(({ sql, access }) => sql?.view && access)
+      .map((view) => this.#privileges.granted(principal, view));
+    return `${ids(visible)}/${ids(filtered)}/${views.join()}`;
+  }
+
+  get disclosed(): Catalog | undefined {
+    return this.#privileges.isSqlRole(this.#invoker.#owner.principal) ? this.#all : undefined;
+  }
+
+  isFiltered(collection: CollectionInfo): boolean {
+    return this.#privileges.filtered(this.#owner.principal, collection) !== undefined;
+  }
+
+  /** A view lends the privileges of its owner only to the roles to which it was granted. */
+  within(view: CollectionInfo): Catalog {
+    const { principal, namespace } = this.#owner;
+    mustBeAllowed(this.#owner, 'entity:read', this.#privileges.isAllowed, view.name);
+    if (view.sql?.tuning?.options?.some((each) => /^security_invoker=(t|y|on|1)/i.test(each)))
+      return this.#invoker;
+    if (!this.#privileges.granted(principal, view).includes('r')) return this;
+    const owner = { principal: actingAs(principal, ownerOf(view), namespace), namespace };
+    return new VisibleCatalog(this.#all, owner, this.#privileges, this.#invoker);
   }
 
   get version(): number {
@@ -40,7 +100,7 @@ class VisibleCatalog implements Catalog {
   }
 
   collections(namespace: string): readonly CollectionInfo[] {
-    return this.#all.collections(namespace).filter((info) => this.#sees(info));
+    return this.#all.collections(namespace).filter((info) => this.#seen(info));
   }
 
   find(namespace: string, name: string): CollectionInfo | undefined {
@@ -72,12 +132,15 @@ class VisibleCatalog implements Catalog {
   }
 
   #seen(info: CollectionInfo | undefined): CollectionInfo | undefined {
-    return info !== undefined && this.#sees(info) ? info : undefined;
+    return info !== undefined &&
+      (this.#sees(info) || this.#privileges.maySee(this.#owner.principal, info))
+      ? info
+      : undefined;
   }
 
   #sees({ namespace, name }: Pick<CollectionInfo, 'namespace' | 'name'>): boolean {
     const accessRequest = { permission: 'entity:read', namespace, collection: name } as const;
-    return this.#authorizer(this.#owner.principal, accessRequest);
+    return this.#privileges.isAllowed(this.#owner.principal, accessRequest);
   }
 
   /** A graph is visible if all of its edge collections are. */

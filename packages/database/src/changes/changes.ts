@@ -9,6 +9,7 @@ import type {
   ChangesRequest,
   ResumeToken,
 } from '@themisdb/storage';
+import { cannotFilter } from '../access/row-filter.ts';
 import type { Session } from '../session/session.ts';
 
 const changesPerRead = 1000;
@@ -29,6 +30,9 @@ export async function readChanges(
 ): Promise<ChangesPage> {
   const { database, namespace } = session;
   const { store } = database;
+  const named = store.catalog().find(namespace, filter.collection ?? '');
+  if (named && session.catalog.byId(named.id) && session.catalog.reader?.isFiltered(named))
+    throw cannotFilter(named, 'the change feed');
   if (after !== undefined && after !== 'now') await mustNotBeAheadOfLog(store, after);
   const page = onlyVisible(session, await store.readChanges({ ...filter, namespace, after }));
   return {
@@ -51,16 +55,28 @@ function externalChange(change: Change, catalog: Catalog): Change {
 
 /**
  * Filters out changes to collections that the caller may not read or follow, including dropped
- * collections, and changes to temporary tables.
+ * collections, and changes to temporary tables and to tables whose policies apply to the caller.
  */
-function onlyVisible({ database, caller }: Session, page: ChangesPage): ChangesPage {
+function onlyVisible({ database, caller, privileges }: Session, page: ChangesPage): ChangesPage {
   const { principal, namespace } = caller;
   const mayFollow = (collection: string): boolean =>
     principal.type === 'unrestricted' ||
     (database.isAllowed(principal, { permission: 'entity:read', namespace, collection }) &&
       database.isAllowed(principal, { permission: 'changes:read', namespace, collection }));
+  const isFiltered = ({ collection, isProtected }: Change): boolean => {
+    const table = database.store.catalog().find(namespace, collection);
+    if (table?.access?.hasRowSecurity === true)
+      return privileges.filtered(principal, table) !== undefined;
+    // The table has been dropped or renamed since.
+    return (
+      isProtected === true &&
+      !privileges.bypassesRowSecurity(principal) &&
+      !privileges.ownsDatabase(caller)
+    );
+  };
   const changes = page.changes.filter(
-    ({ collection }) => !isTemporary(collection) && mayFollow(collection),
+    (change) =>
+      !isTemporary(change.collection) && mayFollow(change.collection) && !isFiltered(change),
   );
   return { ...page, changes };
 }

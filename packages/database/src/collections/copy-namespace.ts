@@ -8,6 +8,7 @@ import {
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
+import { cannotFilter } from '../access/row-filter.ts';
 import type { Session } from '../session/session.ts';
 import { everyCollection, mustBeAllowed } from '../access/permission.ts';
 import { inSmallBatches } from '../lookup/small-batches.ts';
@@ -22,6 +23,9 @@ import { indexSpecOf, specOf } from './declarations.ts';
 export async function copyNamespace(from: Session, to: Session): Promise<void> {
   const { store, isAllowed } = from.database;
   mustBeAllowed(from.caller, 'entity:read', isAllowed, everyCollection);
+  for (const table of from.privileges.protectedTables(from.namespace))
+    if (from.privileges.filtered(from.caller.principal, table))
+      throw cannotFilter(table, 'a copy of the database');
   const snapshot = await store.beginSnapshot({ readOnly: true });
   try {
     const { catalog } = snapshot;

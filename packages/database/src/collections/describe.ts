@@ -57,8 +57,9 @@ export function describeCollection(
     ...(encryption === undefined ? {} : { encryption: declared }),
     ...(shardKey === undefined ? {} : { shardKey }),
     ...(disjoint === undefined ? {} : { disjoint }),
-    indexes: collection.indexes.map((index) => describeIndex(store, collection, index)),
-    count: store.approximateCount(collection),
+    indexes: collection.indexes.map((index) => describeIndex(store, collection, index, visible)),
+    ...(collection.access && { access: collection.access }),
+    count: visible.reader?.isFiltered(collection) ? 0 : store.approximateCount(collection),
     schemaVersion: publicVersionOf(collection),
   } as CollectionBody;
 }
@@ -85,10 +86,13 @@ export function describeIndex(
   store: Store,
   collection: CollectionInfo,
   index: IndexInfo,
+  visible: Catalog,
 ): IndexBody {
   const fields = declaredFields(collection, index);
   const { id, name, type, unique, sparse, deduplicate, storedValues, state } = index;
-  const { entries, selectivity, inMemory } = store.indexStatistics(index);
+  const { entries, selectivity, inMemory } = visible.reader?.isFiltered(collection)
+    ? { entries: 0, selectivity: 1 }
+    : store.indexStatistics(index);
   const { geoJson, analyzer, ...params } = index.params;
   return {
     id,

@@ -22,9 +22,8 @@ import {
   type WriteOptions,
   type WriteResult,
 } from '@themisdb/storage';
-import { AuthorizedTransaction } from '../access/authorized-transaction.ts';
+import { type Authority, AuthorizedTransaction } from '../access/authorized-transaction.ts';
 import { mustBeAllowed, type Authorizer } from '../access/permission.ts';
-import type { Owner } from '../access/principal.ts';
 import { DecryptedRecord } from './decrypted-record.ts';
 import type { DocumentCipher } from './document-cipher.ts';
 import { tokenRanges } from './encrypted-index.ts';
@@ -38,17 +37,13 @@ import { scanUnderKeys } from './mixed-tokens.ts';
  */
 export class DecryptingTransaction extends AuthorizedTransaction {
   readonly #cipher: DocumentCipher;
-  readonly #owner: Owner;
   readonly #authorizer: Authorizer;
 
-  constructor(
-    inner: Transaction,
-    { owner, authorizer, cipher }: { owner: Owner; authorizer: Authorizer; cipher: DocumentCipher },
-  ) {
-    super(inner, owner, authorizer);
+  constructor(inner: Transaction, authority: Authority, cipher: DocumentCipher) {
+    super(inner, authority);
     this.#cipher = cipher;
-    this.#owner = owner;
-    this.#authorizer = authorizer;
+    this.#authorizer =
+      this.principal.type === 'unrestricted' ? () => true : authority.privileges.isAllowed;
   }
 
   override async get(collection: CollectionInfo, uuid: Uuid): Promise<StoredRecord | undefined> {
@@ -198,7 +193,7 @@ export class DecryptingTransaction extends AuthorizedTransaction {
   #decrypts(collection: CollectionInfo): boolean {
     if (!hasServerKeys(collection)) return false;
     const { namespace, name } = collection;
-    return this.#authorizer(this.#owner.principal, {
+    return this.#authorizer(this.principal, {
       permission: 'encrypted:read',
       namespace,
       collection: name,
@@ -213,7 +208,7 @@ export class DecryptingTransaction extends AuthorizedTransaction {
    */
   #mustDecrypt(collection: CollectionInfo): void {
     if (!hasServerKeys(collection)) return;
-    const { principal } = this.#owner;
+    const { principal } = this;
     const { namespace, name } = collection;
     mustBeAllowed({ principal, namespace }, 'encrypted:read', this.#authorizer, name);
   }

@@ -44,7 +44,7 @@ import {
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Authorizer } from '../access/permission.ts';
-import { nameOf, type Owner } from '../access/principal.ts';
+import { identityOf, type Owner } from '../access/principal.ts';
 import { hasReadRights, readRightsOf, type ReadRights } from '../access/read-rights.ts';
 import { encryptedNamespaces } from '../encryption/decrypting-transaction.ts';
 import type { DocumentCipher } from '../encryption/document-cipher.ts';
@@ -54,7 +54,7 @@ import type { DocumentCipher } from '../encryption/document-cipher.ts';
  * each other's responses (I3).
  */
 export function idempotencyRecordKey({ namespace, principal }: Owner, key: string): string {
-  const principalPrefix = principal.type === 'unrestricted' ? '' : `${nameOf(principal)}/`;
+  const principalPrefix = principal.type === 'unrestricted' ? '' : `${identityOf(principal)}/`;
   return `${namespace}/${principalPrefix}${key}`;
 }
 

@@ -4,7 +4,10 @@ import type { QueryEngine } from '@themisdb/query';
 import { loadSqlParser, type SqlParser } from '@themisdb/sql';
 import type { CollectionSpec, ChangeFeed, Store } from '@themisdb/storage';
 import { takeOverRule } from '../access/may-take-over.ts';
-import { isAllowed, withPrivateTables, type Authorizer } from '../access/permission.ts';
+import { isAllowed, type Authorizer } from '../access/permission.ts';
+import { Privileges } from '../access/privileges.ts';
+import { noRoles, type RoleDirectory } from '../access/role-directory.ts';
+import { cannotFilter, type PolicyRunner } from '../access/row-filter.ts';
 import { DocumentCipher } from '../encryption/document-cipher.ts';
 import { Idempotency } from '../idempotency/idempotency.ts';
 import { checkColumnExpressions } from '../lookup/check-expressions.ts';
@@ -44,6 +47,7 @@ export interface DatabaseOptions {
   readonly onFailure: (error: unknown) => void;
   /** Decides what a principal may do. Default: only the unrestricted principal has access. */
   readonly isAllowed?: Authorizer | undefined;
+  readonly roles?: RoleDirectory | undefined;
 }
 
 export interface DatabaseLimits {
@@ -71,7 +75,12 @@ export class OpenDatabase {
     transaction: new AbandonedCalls((matches) => this.transactions.rollbackOf(matches)),
   };
   readonly idempotency: Idempotency;
+  readonly privileges: Privileges;
   readonly isAllowed: Authorizer;
+  /** Policies are written in SQL, so the SQL engine supplies this function. */
+  runPolicy: PolicyRunner = ({ table }) => {
+    throw cannotFilter(table, 'a database without SQL');
+  };
   /** Serialises writes to the same entity, which would otherwise conflict. */
   readonly entityLocks: KeyedLock = new KeyedLock();
   readonly #deps: DatabaseDeps;
@@ -87,7 +96,10 @@ export class OpenDatabase {
     this.queries = queries;
     this.cipher = cipher;
     this.limits = limits;
-    this.isAllowed = withPrivateTables(options.isAllowed ?? isAllowed);
+    this.privileges = new Privileges(options.isAllowed ?? isAllowed, options.roles ?? noRoles, () =>
+      store.catalog(),
+    );
+    this.isAllowed = this.privileges.isAllowed;
     const mayTakeOver = takeOverRule(() => store.catalog(), this.isAllowed);
     this.transactions = new OpenTransactions({
       env,

@@ -24,6 +24,9 @@ import {
 } from '@themisdb/storage';
 import { AuthorizedTransaction, withoutAuthorization } from '../access/authorized-transaction.ts';
 import type { Caller } from '../access/caller.ts';
+import type { Authorizer } from '../access/permission.ts';
+import type { Privileges } from '../access/privileges.ts';
+import type { PolicyRunner } from '../access/row-filter.ts';
 import { visibleCatalog } from '../access/visible-catalog.ts';
 import {
   DecryptingTransaction,
@@ -124,23 +127,28 @@ export class Session implements TransactionSource {
    */
   authorize = (transaction: Transaction): Transaction => {
     const { caller, database } = this;
-    const { isAllowed: authorizer, cipher } = database;
-    const isUnrestricted = caller.principal.type === 'unrestricted';
     // The server's own records, such as logins, must be writable when callers have used up the memory.
     if (!transaction.readOnly && caller.namespace !== systemNamespace)
       transaction.chargeTo?.(database.queries.memory.lease(holderOf(caller.principal)));
     if ('name' in caller.principal) transaction.writeAs?.(caller.principal.name);
-    if (encryptedNamespaces(transaction.catalog).size > 0) {
-      // The server reads its system namespace as the unrestricted principal, even when it has users.
-      return new DecryptingTransaction(transaction, {
-        owner: caller,
-        authorizer: isUnrestricted ? () => true : authorizer,
-        cipher,
-      });
-    }
-    if (isUnrestricted) return transaction;
-    return new AuthorizedTransaction(transaction, caller, authorizer);
+    if (encryptedNamespaces(transaction.catalog).size > 0)
+      return new DecryptingTransaction(transaction, this, database.cipher);
+    return caller.principal.type === 'unrestricted'
+      ? transaction
+      : new AuthorizedTransaction(transaction, this);
   };
+
+  get privileges(): Privileges {
+    return this.caller.privileges ?? this.database.privileges;
+  }
+
+  get isAllowed(): Authorizer {
+    return this.privileges.isAllowed;
+  }
+
+  get runPolicy(): PolicyRunner {
+    return this.caller.runPolicy ?? this.database.runPolicy;
+  }
 
   /** The catalog as the caller may see it. */
   get catalog(): Catalog {
@@ -155,7 +163,7 @@ export class Session implements TransactionSource {
 
   /** Hides the collections of a catalog that the caller may not read. */
   visibleCatalog = (catalog: Catalog): Catalog =>
-    visibleCatalog(catalog, this.caller, this.database.isAllowed);
+    visibleCatalog(catalog, this.caller, this.privileges);
 
   /**
    * Runs `work` in the caller's open transaction, or else in a new read-only transaction. A new

@@ -14,10 +14,12 @@ import type { Retention, StoreLimits } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal, type Wal } from '@themisdb/wal';
 import type { Authorizer } from '../access/permission.ts';
+import type { RoleDirectory } from '../access/role-directory.ts';
 import { makeDatabase } from '../embedded/embedded-database.ts';
 import type { Database } from '../embedded/types.ts';
 import { DocumentCipher } from '../encryption/document-cipher.ts';
 import { OpenDatabase } from '../session/open-database.ts';
+import { rolesInMemory } from './test-users.ts';
 
 // Compiling WebAssembly takes real time, which simulated time does not wait for.
 await loadTokenHash();
@@ -30,6 +32,8 @@ export interface TestDatabaseOptions {
   readonly onFinish?: Parameters<typeof makeQueryEngine>[0]['onFinish'];
   readonly rootKeys?: () => RootKeys;
   readonly isAllowed?: Authorizer;
+  /** Default: without `isAllowed`, roles that last as long as the database is open. */
+  readonly roles?: RoleDirectory;
   /** The files of a database that was closed, to open it again. */
   readonly files?: TestFiles;
   readonly retention?: Partial<Retention>;
@@ -57,7 +61,7 @@ export interface TestDatabase {
 /** Opens a database on the simulated `Env`. Call it inside `env.run`. */
 export async function openTestDatabase(
   env: SimEnv,
-  { shards = 1, rootKeys, isAllowed, ...options }: TestDatabaseOptions = {},
+  { shards = 1, rootKeys, isAllowed, roles, ...options }: TestDatabaseOptions = {},
 ): Promise<TestDatabase> {
   const cipher = new DocumentCipher(rootKeys);
   const { files = { engine: makeMemoryEngine(), directory: `wal-${env.prng.between(0, 1e9)}` } } =
@@ -108,6 +112,7 @@ export async function openTestDatabase(
       makeId: () => `id-${++ids}`,
       onFailure: (error) => env.log.write('error', 'a cursor could not be closed', { error }),
       isAllowed,
+      roles: roles ?? (isAllowed === undefined ? rolesInMemory() : undefined),
     },
   );
   return {

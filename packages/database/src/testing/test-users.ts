@@ -1,5 +1,6 @@
 import { embeddedCaller, type Caller } from '../access/caller.ts';
 import type { Authorizer, Permission } from '../access/permission.ts';
+import type { RoleDirectory, SqlRoles } from '../access/role-directory.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { Session } from '../session/session.ts';
 
@@ -23,4 +24,19 @@ export function sessionWithout(
 ): Session {
   const principal = { type: 'user', name: 'ada', token: denied } as const;
   return new Session(open, { ...embeddedCaller('default', principal), ...caller });
+}
+
+export function rolesInMemory(): RoleDirectory {
+  let roles: SqlRoles = new Map();
+  return {
+    roles: () => roles,
+    isWithinLimits: () => true,
+    catchUp: () => Promise.resolve(),
+    change(_, edit) {
+      const next = new Map(roles);
+      edit(next);
+      roles = next;
+      return Promise.resolve();
+    },
+  };
 }

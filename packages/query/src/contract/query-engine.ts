@@ -237,6 +237,8 @@ export interface SqlSource {
   /** Called unless a plan is cached. See `bindStatement`. */
   bind(catalog: Catalog, joinsSubqueries: boolean): BoundPlan;
   readonly context: SqlContext;
+  /** Whether the query evaluates a policy for another one. Its figures count hidden rows, so they are not reported. */
+  readonly isPolicy?: true;
 }
 
 /** An unoptimized plan, as a front end hands it to the planner. */

@@ -18,7 +18,7 @@ import {
   type Route,
 } from '../plan/node.ts';
 import { planTreeOf } from './sql/plan-tree.ts';
-import type { Statistics } from './rule.ts';
+import { concealing, type Statistics } from './rule.ts';
 import { parseSqlAggregate } from '../functions/sql-aggregates.ts';
 import { routineName, show } from '../plan/show.ts';
 import { strategyOf } from '../plan/strategy.ts';
@@ -33,7 +33,7 @@ export function explainPlan(
 ): Explanation {
   const { plan, applied } = prepared;
   const nodes: ExplainedNode[] = [];
-  const last = explainPipeline(plan.root, 0, nodes, statistics);
+  const last = explainPipeline(plan.root, 0, nodes, concealing(statistics, plan.concealed));
   const access = (kind: 'read' | 'write') => (collection: { readonly name: string }) => ({
     name: collection.name,
     access: kind,

@@ -44,6 +44,8 @@ export interface Statistics {
   listLength(name: string): number | undefined;
   /** A random sample of a collection's entities. If it is undefined, the planner may read one and plan again. */
   sample?(collection: CollectionInfo): Sample | undefined;
+  /** See `Plan.concealed`. */
+  readonly concealed?: ReadonlySet<number>;
 }
 
 /** The pipeline with `change` applied to the pipelines inside its nodes. */
@@ -73,4 +75,30 @@ export function mapNested(
     return { ...node, search, modify };
   });
   return changed ? out : pipeline;
+}
+
+const concealedRows = 10_000;
+
+/** Replaces the statistics of some collections by constants, so that neither a plan nor its estimates depend on their rows. */
+export function concealing(
+  statistics: Statistics,
+  concealed: ReadonlySet<number> | undefined,
+): Statistics {
+  if (concealed === undefined) return statistics;
+  return {
+    ...statistics,
+    concealed,
+    approximateCount: (collection) =>
+      concealed.has(collection.id) ? concealedRows : statistics.approximateCount(collection),
+    indexStatistics: (index) =>
+      concealed.has(index.collectionId)
+        ? { entries: concealedRows, selectivity: index.unique ? 1 : 0.1 }
+        : statistics.indexStatistics(index),
+    estimateSearch: (index, query) =>
+      concealed.has(index.collectionId) ? undefined : statistics.estimateSearch(index, query),
+    sample: (collection) =>
+      concealed.has(collection.id)
+        ? undefined
+        : statistics.sample?.(collection.use?.collection ?? collection),
+  };
 }

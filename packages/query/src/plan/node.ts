@@ -470,6 +470,8 @@ export interface Plan {
   readonly writes: readonly CollectionInfo[];
   /** In SQL, the tables, views and sequences whose definitions the plan relies on. */
   readonly definitions?: readonly CollectionInfo[];
+  /** The ids of the collections whose statistics would reveal rows that the caller may not see. */
+  readonly concealed?: ReadonlySet<number>;
   readonly warnings: readonly PlanWarning[];
 }
 export interface PlanWarning {

@@ -569,7 +569,9 @@ function bindValueFunction({ op, typmod = 0, location }: pg.SQLValueFunction, si
         ? 'current_database'
         : name === 'CURRENT_SCHEMA'
           ? 'current_schema'
-          : 'current_user',
+          : name === 'SESSION_USER'
+            ? 'session_user'
+            : 'current_user',
       [],
       site,
     );

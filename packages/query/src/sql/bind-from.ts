@@ -9,7 +9,14 @@ import { bindFunctions } from './bind-functions.ts';
 import { bindCondition } from './bind-subquery.ts';
 import { resolved, unified } from './coerce.ts';
 import { mustRelation, tableOver } from './collection-table.ts';
-import type { BindContext, BoundSelect, Relation, Scope, SystemColumn } from './context.ts';
+import type {
+  BindContext,
+  BoundSelect,
+  PolicySubject,
+  Relation,
+  Scope,
+  SystemColumn,
+} from './context.ts';
 import { compare } from './operators.ts';
 import {
   Scope as NameScope,
@@ -238,6 +245,7 @@ function fromSelect(
 function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   const { schemaname, relname, alias, location } = range;
   const name = relname!;
+  if (range === context.subject?.range) return fromSubject(context.subject, context);
   const cte = schemaname === undefined ? scope.findCte(name) : undefined;
   if (cte !== undefined) return fromSelect(cte.use(location), name, alias, context);
   const system = context.schema.systemTable(schemaname ?? 'pg_catalog', name);
@@ -264,9 +272,26 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   context.reads.add(collection);
   const row = context.variable(alias?.aliasname ?? name);
   return relationOf(
-    scanSnapshot(row, collection, context),
+    scanSnapshot(
+      row,
+      context.using(collection, context.lockedRanges.has(range) ? 'rw' : 'r'),
+      context,
+    ),
     tableOver(collection, variable(row), name, context.schema),
     alias,
+  );
+}
+
+function fromSubject({ range, table, isGiven }: PolicySubject, context: BindContext): Relation {
+  const row = context.variable(range.relname);
+  context.reads.add(table);
+  const nodes: PlanNode[] = isGiven
+    ? [{ type: 'enumerate', id: context.id(), variable: row, list: variable('@1') }]
+    : scanSnapshot(row, context.using(table, ''), context);
+  return relationOf(
+    nodes,
+    tableOver(table, variable(row), range.relname!, context.schema),
+    undefined,
   );
 }
 
@@ -287,11 +312,15 @@ export function bindView(view: CollectionInfo, context: BindContext): BoundSelec
       '42P17',
       `infinite recursion detected in rules for relation "${sqlNameOf(view)}"`,
     );
+  const { schema } = context;
+  if (schema.catalog.reader !== undefined)
+    context.schema = { ...schema, catalog: schema.catalog.reader.within(view) };
   const select = context.binders.select(
     nodeAs(context.schema.parse(text), 'SelectStmt')!,
     new NameScope(),
     context,
   );
+  context.schema = schema;
   context.viewDepth--;
   const unused = [...select.outputs];
   const outputs = view.columns!.map(({ name }, i) => {

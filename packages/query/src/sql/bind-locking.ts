@@ -6,9 +6,9 @@ import type { LockMode, WaitPolicy } from '@themisdb/storage';
 import type { PlanNode } from '../plan/node.ts';
 import { callFunction } from './bind-call.ts';
 import { tableColumns } from './collection-table.ts';
-import type { Site } from './context.ts';
+import type { BindContext, Site } from './context.ts';
 import type { Table } from './scope.ts';
-import { nodesAs } from './tree.ts';
+import { nodesAs, walk } from './tree.ts';
 import { constant } from './typed.ts';
 
 const modes: Readonly<Partial<Record<pg.LockClauseStrength, LockMode>>> = {
@@ -27,6 +27,24 @@ export function refuseLocking({ lockingClause }: pg.SelectStmt, conflict: string
   const [clause] = nodesAs(lockingClause, 'LockingClause');
   if (clause !== undefined)
     throw sqlError('0A000', `${wordsOf(clause)} is not allowed with ${conflict}`);
+}
+
+/** Rows can be locked only if the policies for UPDATE allow them. */
+export function noteLockedRanges(
+  { lockingClause, fromClause }: pg.SelectStmt,
+  context: BindContext,
+): void {
+  for (const { lockedRels } of nodesAs(lockingClause, 'LockingClause'))
+    walk(fromClause, (node) => {
+      if (!('RangeVar' in node)) return 'JoinExpr' in node;
+      const name = node.RangeVar.alias?.aliasname ?? node.RangeVar.relname;
+      if (
+        lockedRels === undefined ||
+        nodesAs(lockedRels, 'RangeVar').some(({ relname }) => relname === name)
+      )
+        context.lockedRanges.add(node.RangeVar);
+      return false;
+    });
 }
 
 /** Adds the filters for SKIP LOCKED to `site.nodes`, and returns the nodes that follow LIMIT. */

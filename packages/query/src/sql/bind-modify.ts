@@ -55,6 +55,7 @@ import {
   type Typed,
 } from './typed.ts';
 import { mustHaveOneLength, ValuesList } from './value-lists.ts';
+import { privilegesOfWrite } from './write-privileges.ts';
 import { scanUnwritten } from './write-queries.ts';
 import { SetCalls } from './set-calls.ts';
 import { attributeAs } from './attributes.ts';
@@ -79,15 +80,13 @@ export class Target {
   readonly columns: readonly TableColumn[];
   readonly scope: Scope;
   readonly context: BindContext;
+  /** The collection as the nodes that write it name it. */
+  readonly written: CollectionInfo;
   readonly #name: string;
   readonly #attributes = new Map<string, TableColumn>();
 
-  constructor(
-    { relation, withClause }: pg.DeleteStmt,
-    verb: string,
-    outer: Scope,
-    context: BindContext,
-  ) {
+  constructor(statement: pg.DeleteStmt, verb: string, outer: Scope, context: BindContext) {
+    const { relation, withClause } = statement;
     const { relname, schemaname, alias, location } = relation!;
     if (context.schema.systemTable(schemaname ?? 'pg_catalog', relname!) !== undefined)
       throw sqlError('42501', `permission denied for table ${relname}`);
@@ -97,6 +96,10 @@ export class Target {
     mustNotBeMaterialized(this.collection);
     if (view !== undefined)
       throw unsupported(`${verb} on a view`, 'Write to the underlying table.', location);
+    this.written =
+      context.schema.catalog.reader === undefined || verb === 'MERGE'
+        ? this.collection
+        : context.using(this.collection, privilegesOfWrite(statement, verb), verb !== 'INSERT');
     this.columns = tableColumns(this.collection);
     this.context = context;
     this.scope = new NameScope(outer);
@@ -110,11 +113,15 @@ export class Target {
   }
 
   /** Returns the loop over the table's rows, and its variable. */
-  scan(): readonly [Relation, string] {
+  scan(privileges: string = 'r'): readonly [Relation, string] {
     const row = this.context.variable(this.#name);
     this.context.reads.add(this.collection);
     return [
-      relationOf([scanAll(this.context.id(), row, this.collection)], this.table(row), undefined),
+      relationOf(
+        [scanAll(this.context.id(), row, this.context.using(this.collection, privileges))],
+        this.table(row),
+        undefined,
+      ),
       row,
     ];
   }
@@ -224,7 +231,7 @@ export class Target {
     document: Expression | undefined,
     isDistinct = false,
   ): Extract<PlanNode, { type: 'modify' }> {
-    const { context, collection } = this;
+    const { context, written: collection } = this;
     const rows = {
       old: context.variable('old'),
       new: context.variable('new'),
@@ -422,7 +429,7 @@ function bindOnConflict(
   nodes: PlanNode[],
   target: Target,
 ): Extract<PlanNode, { type: 'upsert' }> {
-  const { context, collection } = target;
+  const { context, written: collection } = target;
   if (collection.model === 'timeseries')
     throw unsupported(
       'ON CONFLICT on a time series',
@@ -438,7 +445,8 @@ function bindOnConflict(
           '55000',
           'ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters',
         );
-      const [existing, row] = target.scan();
+      // DO NOTHING also yields to a row that a policy hides.
+      const [existing, row] = target.scan(clause.action === 'ONCONFLICT_NOTHING' ? '' : 'r');
       const body = [...existing.nodes];
       const sites = [existing, relationOf([], excluded, undefined)].map((names) =>
         target.site('ON CONFLICT', body, names),
@@ -575,7 +583,7 @@ function bindAffected(
   where: pg.Node | undefined,
 ): { row: string; site: Site; others: Names } {
   const [own, row] = target.scan();
-  const nodes = scanUnwritten(row, target.collection, target.context);
+  const nodes = scanUnwritten(row, target.written, target.context);
   const all = bindFrom(from, target.scope, target.context, { ...own, nodes });
   const site = target.site('WHERE', [...all.nodes], all);
   bindCondition(where, site);

@@ -4,7 +4,7 @@ import type { PlanNode, PlanSortKey } from '../plan/node.ts';
 import { isAggregateCall, ownerOfAggregate } from './bind-call.ts';
 import { expandStar } from './bind-expression.ts';
 import { bindFrom } from './bind-from.ts';
-import { bindLocking, refuseLocking } from './bind-locking.ts';
+import { bindLocking, noteLockedRanges, refuseLocking } from './bind-locking.ts';
 import { bindCondition } from './bind-subquery.ts';
 import { Analytic, windowBinder } from './bind-window.ts';
 import { bindWith } from './bind-with.ts';
@@ -96,6 +96,7 @@ function bindCompound(select: Select, scope: Scope, context: BindContext): Bound
 
 function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSelect {
   const volatileCalls = context.volatileCalls;
+  noteLockedRanges(select, context);
   const from = bindFrom(select.fromClause, scope, context);
   scope.names = from;
   const nodes = [...from.nodes];

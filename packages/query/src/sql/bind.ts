@@ -16,11 +16,12 @@ import { mustBe, resolved } from './coerce.ts';
 import { declaredColumn, readAttribute, tableOver } from './collection-table.ts';
 import {
   BindContext,
+  type Binders,
   clockParameter,
   parameterArray,
-  separateParametersMax,
-  type Binders,
+  type PolicySubject,
   type Scope,
+  separateParametersMax,
   type Site,
   type SqlSchema,
 } from './context.ts';
@@ -65,6 +66,7 @@ export interface BindOptions {
   readonly values?: readonly Value[];
   /** Whether `IN`, `ANY` and `ALL` join their subqueries, which can spill, instead of collecting them in arrays. */
   readonly joinsSubqueries?: boolean;
+  readonly subject?: PolicySubject;
 }
 
 /**
@@ -77,10 +79,11 @@ export function bindStatement(
   tree: pg.Node,
   schema: SqlSchema,
   declared: readonly (SqlType | undefined)[],
-  { values, joinsSubqueries = false }: BindOptions = {},
+  { values, joinsSubqueries = false, subject }: BindOptions = {},
 ): BoundStatement {
   const context = new BindContext(schema, binders, declared, values);
   context.joinsSubqueries = joinsSubqueries;
+  context.subject = subject;
   context.topWithClause = (Object.values(tree)[0] as pg.SelectStmt).withClause;
   const scope: Scope = new NameScope();
   scope.onColumn = schema.onColumn;

@@ -326,6 +326,12 @@ export function mustRelation(name: RelationName, schema: Names): CollectionInfo 
   const found = findRelation(name, schema);
   if (found !== undefined) return found;
   const { schemaname, relname, location } = name;
+  const disclosed = schema.catalog.reader?.disclosed;
+  const denied = disclosed && findRelation(name, { ...schema, catalog: disclosed });
+  if (denied !== undefined)
+    throw sqlError('42501', `permission denied for ${sqlKindOf(denied)} ${relname}`, {
+      hint: 'The role needs a privilege on it, and USAGE on its schema.',
+    });
   const other = schema.catalog
     .collections(schema.namespace)
     .filter((each) => schemasFor(schemaname, schema).includes(sqlSchemaOf(each)))

@@ -109,6 +109,14 @@ export interface WriteQuery {
   readonly newKeys: Expression;
 }
 
+/** In the query that evaluates a policy: the item of FROM that stands for its table, whose rows are not filtered. */
+export interface PolicySubject {
+  readonly range: pg.RangeVar;
+  readonly table: CollectionInfo;
+  /** Whether the rows are the elements of the first parameter. */
+  readonly isGiven: boolean;
+}
+
 /** A WITH query. It is inlined at each reference, unless it has to be materialized. */
 export interface Cte {
   use(location: number | undefined): BoundSelect;
@@ -166,7 +174,8 @@ const sharedSizeMin = 30;
 
 /** The state shared while binding one statement. */
 export class BindContext {
-  readonly schema: SqlSchema;
+  /** Within a view, it has the catalog of the view's owner. */
+  schema: SqlSchema;
   readonly binders: Binders;
   /** By the number of a parameter, less one. The binder fills in the types that the client left open. */
   readonly parameterTypes: (SqlType | undefined)[];
@@ -192,6 +201,9 @@ export class BindContext {
   topWithClause: pg.WithClause | undefined;
   /** See `BindOptions`. */
   joinsSubqueries = false;
+  subject: PolicySubject | undefined;
+  /** The tables in FROM to which a clause such as FOR UPDATE applies. */
+  readonly lockedRanges: Set<pg.RangeVar> = new Set();
   /** Counts the calls of volatile functions. */
   volatileCalls = 0;
   /** The work of the calls that were evaluated while binding. */
@@ -219,6 +231,14 @@ export class BindContext {
 
   id(): number {
     return this.#nextId++;
+  }
+
+  /** The form in which a plan names a collection. See `CollectionUse`. */
+  using(collection: CollectionInfo, privileges: string, isPrefiltered?: boolean): CollectionInfo {
+    const { reader } = this.schema.catalog;
+    if (reader === undefined || (privileges === 'r' && reader.role === undefined))
+      return collection;
+    return { ...collection, use: { collection, privileges, role: reader.role, isPrefiltered } };
   }
 
   /** Notes the use of a parameter, and returns its type if that is known. @throws 42P02 */

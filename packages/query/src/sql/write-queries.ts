@@ -89,7 +89,7 @@ export function scanUnwritten(
 ): PlanNode[] {
   context.scans.set(row, collection);
   const filters = context.writeQueries
-    .filter((write) => write.collection === collection)
+    .filter((write) => write.collection.id === collection.id)
     .map(({ newKeys }) => context.filter(binary('NOT IN', member(variable(row), '_key'), newKeys)));
   return [scanAll(context.id(), row, collection), ...filters];
 }
@@ -101,7 +101,7 @@ export function scanSnapshot(
   context: BindContext,
 ): PlanNode[] {
   const lists = context.writeQueries.flatMap((write) =>
-    write.collection === collection ? (write.oldRows ?? []) : [],
+    write.collection.id === collection.id ? (write.oldRows ?? []) : [],
   );
   if (lists.length === 0) return scanUnwritten(row, collection, context);
   const bodies = [undefined, ...lists].map((list): Pipeline => {

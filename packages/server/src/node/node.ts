@@ -516,13 +516,19 @@ function makeServices(
   const { env } = data;
   const { limits } = config;
   const makeId = (): string => cluster.ids.make(randomId(env, 18));
-  const database = new OpenDatabase(data, {
+  const database: OpenDatabase = new OpenDatabase(data, {
     limits,
     makeId,
     makeTransactionId: () => withAvailableToken(makeId(), cluster, data.shardMap),
 
     onFailure: (error) => failedInBackground(env, error, onBrokenInvariant),
     isAllowed: (principal, accessRequest) => isAllowed(principal, accessRequest),
+    roles: {
+      roles: () => access.snapshot.sqlRoles,
+      isWithinLimits: (principal, request) => access.snapshot.isWithinLimits(principal, request),
+      catchUp: () => access.catchUp(),
+      change: (caller, edit) => users.changeRoles(caller, edit),
+    },
   });
   const access = new AuthState({
     loginIdleMs: limits.loginIdleMs,
@@ -543,6 +549,13 @@ function makeServices(
     passwordCost: limits.passwordCost,
     oidc: hasIssuer ? { ...config.oidc, isSafeUrl } : undefined,
     onLogin: ({ succeeded, ...facts }) => audit.count(succeeded ? 'LOGIN' : 'LOGIN_FAILED', facts),
+  });
+  const users = new Users(access, env.clock, {
+    authenticator,
+    hasIssuer,
+    passwordCost: limits.passwordCost,
+    // Without certificates, no operator could reset the expired password of the last administrator.
+    firstPasswordMs: config.certs === '' ? 0 : limits.firstPasswordMs,
   });
   const { isAllowed = access.isAllowed } = given;
   const signedRequests =
@@ -629,13 +642,7 @@ function makeServices(
     growth,
     access,
     authenticator,
-    users: new Users(access, env.clock, {
-      authenticator,
-      hasIssuer,
-      passwordCost: limits.passwordCost,
-      // Without certificates, no operator could reset the expired password of the last administrator.
-      firstPasswordMs: config.certs === '' ? 0 : limits.firstPasswordMs,
-    }),
+    users,
     traffic: new UserTraffic(audit, limits.userRequestsPerSecond),
     sqlParser,
     sql,
@@ -646,7 +653,7 @@ function makeServices(
     backups,
     recovery: new MajorityRecovery({ ...given, env, data, signedRequests }),
     signedRequests,
-    isAllowed,
+    isAllowed: database.isAllowed,
     audit,
     auditForwarder,
     auditHeads,

@@ -150,6 +150,10 @@ export class Connection implements ClientRequest {
     return this.session.temporarySchema!;
   }
 
+  get role(): string | undefined {
+    return this.session.roles.assumed;
+  }
+
   get requestId(): string {
     return `${this.session.lockSession}-${this.#batches.toString(36)}`;
   }

@@ -143,9 +143,23 @@ export async function sizesOf(request: ClientRequest): Promise<SizesBody> {
   const isVisible = ({ namespace, name }: CollectionSize): boolean =>
     seesAll ||
     services.isAllowed(principal, { permission: 'collection:read', namespace, collection: name });
+  const isConcealed = ({ namespace, name: collection }: CollectionSize): boolean => {
+    const { store, privileges } = services.database;
+    const table = store.catalog().find(namespace, collection);
+    // Monitoring without access to the data still sees all sizes.
+    return (
+      table !== undefined &&
+      privileges.filtered(principal, table) !== undefined &&
+      services.isAllowed(principal, { permission: 'collection:read', namespace, collection })
+    );
+  };
   const names = leaders.map(([shard]) => shardName(shard));
   return {
-    collections: addSizes(found.flatMap((report) => report.collections).filter(isVisible)),
+    collections: addSizes(
+      found
+        .flatMap((report) => report.collections)
+        .filter((each) => isVisible(each) && !isConcealed(each)),
+    ),
     shards: names.flatMap((name) => shards.get(name) ?? []),
     nodes: found.map((report) => report.node),
     unreachable,

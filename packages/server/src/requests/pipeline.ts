@@ -38,6 +38,8 @@ export interface ClientRequest extends Pick<Caller, 'principal' | 'namespace' | 
   readonly method: string;
   readonly path: string;
   readonly requestId: string;
+  /** The role that an SQL session has assumed. */
+  readonly role?: string | undefined;
   /** The trace that the client has named. */
   readonly traceId?: string | undefined;
   /** A monotonic time. */
@@ -130,9 +132,17 @@ export async function audited<Result>(
   }
 }
 
-function factsOf({ principal, transport, method, path, requestId }: ClientRequest): AuditDetails {
+function factsOf({
+  principal,
+  transport,
+  method,
+  path,
+  requestId,
+  role,
+}: ClientRequest): AuditDetails {
   return {
     who: nameOf(principal),
+    ...(role === undefined ? {} : { role }),
     ...('certificate' in principal ? { certificate: principal.certificate } : {}),
     address: transport.address,
     ...relayOf(transport),

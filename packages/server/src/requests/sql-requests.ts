@@ -23,15 +23,19 @@ import { monitorOf } from './monitoring.ts';
 /** The name of a PostgreSQL client's requests in logs and metrics. */
 export const sqlOperation = { method: 'SQL', path: 'postgres' } as const;
 
-/** Writes one audit entry for each object that a commit of the request drops or empties. */
+/** Writes one audit entry for each object that a commit of the request drops or empties, and for each change of access. */
 export function auditErasures(request: ClientRequest): NonNullable<SqlSessionOptions['audited']> {
-  return (erased, commit) =>
-    audited(
-      request,
-      'COLLECTION_DROPPED',
-      erased.map((each) => ({ ...each })),
-      commit,
-    );
+  return (events, commit) => {
+    const record = (isAccess: boolean, work: () => Promise<unknown>): Promise<unknown> => {
+      const details = events
+        .filter(({ operation }) => (operation === 'access') === isAccess)
+        .map((each) => ({ ...each }));
+      return details.length === 0
+        ? work()
+        : audited(request, isAccess ? 'ACCESS_CHANGED' : 'COLLECTION_DROPPED', details, work);
+    };
+    return record(true, () => record(false, commit));
+  };
 }
 
 /** Counts the request as a read or a write, and audits each of its statements. */

@@ -3,11 +3,12 @@ import { objectFrom } from '@themisdb/base';
 import { collectionNameOf, sqlKindOf, sqlSchemaOf } from '@themisdb/models';
 import {
   compileGinIndex,
+  findRelation,
   hasAttributes,
   indexedExpression,
+  type RelationName,
   sqlTree,
   tableColumns,
-  type RelationName,
 } from '@themisdb/query';
 import { isSpatial, sqlError, toSqlError, types, unsupported, type pg } from '@themisdb/sql';
 import {
@@ -30,8 +31,10 @@ import {
 import { addIndex } from './draft-indexes.ts';
 import { checkedOptions, mustBeDefaultStorage, tuningOf, type OptionOwner } from './options.ts';
 import { failBuild } from './failed-build.ts';
+import { changeOwner, tryOwner } from './owners.ts';
+import { switchRowSecurity } from './policies.ts';
 import { TableChange } from './table-change.ts';
-import { hasNoEffect, noteNewOwner } from './table-properties.ts';
+import { hasNoEffect } from './table-properties.ts';
 import {
   invertedClassOf,
   isInverted,
@@ -43,12 +46,21 @@ import { definitionOption } from './json-options.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
-export async function alterTable(
+export async function alterTable(statement: pg.AlterTableStmt, ddl: Ddl): Promise<void> {
+  await alterDefinition(statement, ddl);
+  for (const command of nodesAs(statement.cmds, 'AlterTableCmd')) {
+    const table = findRelation(statement.relation!, ddl.schema);
+    if (table === undefined) return;
+    if (command.newowner === undefined) await switchRowSecurity(table, command, ddl);
+    else await changeOwner(table, await tryOwner(command.newowner, ddl), ddl);
+  }
+}
+
+async function alterDefinition(
   { relation, cmds, missing_ok, objtype }: pg.AlterTableStmt,
   ddl: Ddl,
 ): Promise<void> {
   const given = nodesAs(cmds, 'AlterTableCmd');
-  for (const { newowner } of given) noteNewOwner(ddl.scope, newowner);
   const commands = given.filter((command) => !hasNoEffect(command));
   const tuned = (before: SqlTuning | undefined, owner: OptionOwner): SqlTuning | undefined =>
     commands.reduce((tuning, command) => {

@@ -4,6 +4,7 @@ import { databaseEntryName, databaseNameOf, namespaceOfDatabase } from '@themisd
 import {
   Collections,
   copyNamespace,
+  databaseOwner,
   embeddedCaller,
   everyCollection,
   mustBeAllowed,
@@ -20,6 +21,7 @@ import {
   unknownDatabase,
 } from '../system-catalog/databases.ts';
 import { checkedOptions, mustBeDefaultStorage } from './options.ts';
+import { mustActFor, tryOwner } from './owners.ts';
 
 // CREATE, ALTER and DROP DATABASE. See system-catalog/databases.ts.
 
@@ -37,7 +39,7 @@ function exists({ database, namespace }: Session): boolean {
   return database.store.catalog().namespaces().includes(namespace);
 }
 
-function entryOf(database: SqlDatabase): CollectionSpec {
+export function entryOf(database: SqlDatabase): CollectionSpec {
   return {
     name: databaseEntryName,
     model: 'relational',
@@ -86,6 +88,10 @@ export async function createDatabase(
       '01000',
       `the database has the collation "C" instead of "${locale}"; declare other collations on its columns`,
     );
+  const rolename = given.get('owner') ?? 'true';
+  const owner = rolename === 'true' ? undefined : await tryOwner({ rolename }, ddl);
+  const access = owner === undefined || owner === databaseOwner ? undefined : { owner };
+  if (access !== undefined) mustActFor(access.owner, ddl);
   const collections = new Collections(session);
   const isColocated = given.has('colocation')
     ? isOn(given.get('colocation'))
@@ -95,7 +101,10 @@ export async function createDatabase(
     template === undefined ? {} : databaseOf(store.catalog(), template.namespace);
   // A copy that a crash has interrupted accepts no connections, and can only be dropped.
   const first = entryOf(template === undefined ? properties : { refusesConnections: true });
-  const { collection: entry, isNew } = await collections.create(first, { ifNotExists: true });
+  const { collection: entry, isNew } = await collections.create(
+    { ...first, access },
+    { ifNotExists: true },
+  );
   if (!isNew) throw duplicate();
   if (template === undefined) return;
   try {
@@ -142,26 +151,31 @@ export function setForDatabase(
   { dbname, setstmt }: pg.AlterDatabaseSetStmt,
   ddl: Ddl,
 ): Promise<void> {
-  const { kind, name = '' } = setstmt!;
-  if (kind === 'VAR_RESET_ALL')
-    return changeDatabase(dbname!, ddl, () => ({ settings: undefined }));
-  const text = kind === 'VAR_SET_CURRENT' ? ddl.scope.setting(name) : assignedText(setstmt!);
+  return changeDatabase(dbname!, ddl, ({ settings = [] }) => ({
+    settings: settingsAfter(settings, setstmt!, ddl),
+  }));
+}
+
+/** Applies SET or RESET to the settings with which the sessions of a database or a role start. */
+export function settingsAfter(
+  before: readonly string[],
+  setstmt: pg.VariableSetStmt,
+  ddl: Ddl,
+): string[] {
+  const { kind, name = '' } = setstmt;
+  if (kind === 'VAR_RESET_ALL') return [];
+  const text = kind === 'VAR_SET_CURRENT' ? ddl.scope.setting(name) : assignedText(setstmt);
   const definition = changeableSetting(name);
   if (definition.isRestricted === true)
     throw unsupported(
-      `a default of ${name} for a database`,
+      `a default of ${name} for a database or a role`,
       'Run SET in the sessions that need it.',
     );
   const added = text === undefined ? [] : [`${definition.name}=${settingValue(definition, text)}`];
-  return changeDatabase(dbname!, ddl, ({ settings: before = [] }) => {
-    const settings = [
-      ...before.filter((each) => optionPair(each)[0] !== definition.name),
-      ...added,
-    ];
-    if (settings.length > settingsMax)
-      throw sqlError('54000', `a database can have at most ${settingsMax} settings`);
-    return { settings };
-  });
+  const settings = [...before.filter((each) => optionPair(each)[0] !== definition.name), ...added];
+  if (settings.length > settingsMax)
+    throw sqlError('54000', `a database or a role can have at most ${settingsMax} settings`);
+  return settings;
 }
 
 export async function dropDatabase(

@@ -1,5 +1,5 @@
 import { utf8Encode, type Value } from '@themisdb/base';
-import { Collections, mustBeAllowed, type Session } from '@themisdb/database';
+import { Collections, everyRole, mustBeAllowed, type Session } from '@themisdb/database';
 import {
   collectionNameOf,
   collectionNamesOf,
@@ -16,13 +16,19 @@ import {
   type SqlSchema,
 } from '@themisdb/query';
 import {
+  normalizeSql,
+  type ParsedStatement,
+  type pg,
   sqlError,
   tryParseBoolean,
   unsupported,
-  type ParsedStatement,
-  type pg,
 } from '@themisdb/sql';
-import type { CollectionInfo, CollectionSpec, SqlDefinition } from '@themisdb/storage';
+import type {
+  CollectionInfo,
+  CollectionSpec,
+  ObjectAccess,
+  SqlDefinition,
+} from '@themisdb/storage';
 import { bindingSchema, contextOf } from '../system-catalog/binding-schema.ts';
 import type { Relations } from '../system-catalog/relations.ts';
 import type { RunningStatement, SessionCatalog } from '../system-catalog/session-catalog.ts';
@@ -32,6 +38,7 @@ import {
   type Definition,
   type QualifiedName,
 } from '../system-catalog/stored-text.ts';
+import { accessOfNew, mayCreateIn } from './access-lists.ts';
 import { SourceText } from './source-text.ts';
 
 export type RelationKind = 'table' | 'view' | 'materialized view' | 'sequence';
@@ -51,6 +58,7 @@ export type RunStatement = (
   statement: ParsedStatement,
 ) => Promise<{ readonly rows: readonly (readonly Value[])[]; readonly count: number }>;
 
+const accessLengthMax = 256 * 1024;
 const nameLengthMax = 63;
 
 /** The services of one schema change. */
@@ -120,10 +128,73 @@ export class Ddl {
     this.#running.scope.notice('NOTICE', sqlstate, message);
   }
 
-  /** @throws 42501, or 55006 if the transaction has a pending violation of one of the table's constraints. */
-  mustManage(collection: string): void {
-    const { database, caller } = this.session;
-    mustBeAllowed(caller, 'collection:manage', database.isAllowed, collection);
+  /** The stored name of a role. @throws 42704 */
+  role(spec: pg.RoleSpec, mayBePublic: boolean = false): string {
+    const name = this.scope.roles.written(spec, this.scope.setting('session_authorization')!);
+    const found = mayBePublic && name === everyRole ? name : this.scope.roles.stored(name);
+    if (found === undefined) throw sqlError('42704', `role "${name}" does not exist`);
+    return found;
+  }
+
+  /** Changes the owner, the grants or the policies of an object. The caller has checked the permission. */
+  async changeAccess(
+    { namespace, name }: Pick<CollectionInfo, 'namespace' | 'name'>,
+    change: ObjectAccess,
+  ): Promise<void> {
+    const { schema } = this.session;
+    const old = schema.catalog().find(namespace, name)!;
+    const access = { ...old.access, ...change };
+    if (JSON.stringify(access) === JSON.stringify(old.access ?? {})) return;
+    if (JSON.stringify(access).length > accessLengthMax)
+      throw sqlError('54000', `"${sqlNameOf(old)}" has too many grants or policies`, {
+        hint: 'Grant the privileges to a role, and make the users its members.',
+      });
+    await schema.alterCollection(old, { access });
+    this.auditAccess();
+  }
+
+  auditAccess(): void {
+    const { roles } = this.scope;
+    const text = normalizeSql(this.statement.text).slice(0, 1000);
+    if (roles.statements.at(-1) !== text) roles.statements = [...roles.statements, text];
+  }
+
+  #mustCreate({ schema, name }: QualifiedName): void {
+    const { session } = this;
+    const isSchema = name === '';
+    if (
+      !(isSchema && schema === 'public') &&
+      mayCreateIn(isSchema ? 'pg_catalog' : schema, session)
+    )
+      return;
+    if (
+      session.isAllowed(session.caller.principal, {
+        permission: 'collection:manage',
+        namespace: session.namespace,
+      })
+    )
+      return;
+    throw sqlError(
+      '42501',
+      `permission denied for ${isSchema ? `database ${this.scope.databaseName}` : `schema ${schema}`}`,
+      { hint: 'The role needs the privilege CREATE on it.' },
+    );
+  }
+
+  /**
+   * @param privilege The letter of a privilege that is enough without owning the object.
+   * @throws 42501, or 55006 if the transaction has a pending violation of one of the table's constraints.
+   */
+  mustManage(collection: string, privilege?: string): void {
+    const { caller, privileges, namespace, schema } = this.session;
+    const object = schema.catalog().find(namespace, collection);
+    // `create` and `redefine` check the schema of a new name.
+    const isGranted =
+      object === undefined
+        ? privileges.isSqlRole(caller.principal) || privileges.holdsAnywhere(caller, 'C')
+        : sqlSchemaOf(object) === this.scope.temporarySchema ||
+          (privilege !== undefined && privileges.has(caller.principal, object, privilege));
+    if (!isGranted) mustBeAllowed(caller, 'collection:manage', privileges.isAllowed, collection);
     if (this.#running.transaction?.constraints.involves(collection) === true)
       throw sqlError(
         '55006',
@@ -137,6 +208,7 @@ export class Ddl {
     name: RelationName,
     kinds: readonly RelationKind[],
     mayBeMissing: boolean = false,
+    privilege?: string,
   ): CollectionInfo | undefined {
     const { schema } = this;
     if (schema.systemTable(name.schemaname ?? 'pg_catalog', name.relname!) !== undefined)
@@ -150,7 +222,7 @@ export class Ddl {
       throw sqlError('0A000', 'cannot alter temporary tables of other sessions');
     if (!kinds.some((kind) => kind === sqlKindOf(collection)))
       throw sqlError('42809', `"${name.relname}" is not a ${kinds[0]}`);
-    this.mustManage(collection.name);
+    this.mustManage(collection.name, privilege);
     return collection;
   }
 
@@ -182,7 +254,8 @@ export class Ddl {
       throw sqlError('42P16', 'cannot create temporary relation in non-temporary schema', {
         location,
       });
-    this.mustManage(this.storageNames({ schema, name: relname! }).name);
+    if (!mayCreateIn(schema, this.session))
+      this.mustManage(this.storageNames({ schema, name: relname! }).name);
     return { schema, name: relname! };
   }
 
@@ -245,11 +318,22 @@ export class Ddl {
   async create(object: QualifiedName, spec: Omit<CollectionSpec, 'name'>): Promise<CollectionInfo> {
     const { name, sql } = this.storageNames(object);
     const definition = { ...spec.sql, ...sql };
+    this.#mustCreate(object);
+    const access = accessOfNew(
+      { namespace: this.session.namespace, name, sql: definition },
+      this.session,
+    );
     // A collection of another model is the same, whichever interface has created it.
     const isPlain =
       spec.columns === undefined && Object.values(definition).every((each) => each === undefined);
-    return (await this.collections.create({ ...spec, name, sql: isPlain ? undefined : definition }))
-      .collection;
+    return (
+      await this.collections.create({
+        ...spec,
+        name,
+        access,
+        sql: isPlain ? undefined : definition,
+      })
+    ).collection;
   }
 
   /** Changes parts of a definition that affect neither the rows nor the compiled expressions. `to` is a new name. */
@@ -258,6 +342,7 @@ export class Ddl {
     { columns, sql }: Definition,
     to?: QualifiedName,
   ): Promise<CollectionInfo> {
+    if (to !== undefined) this.#mustCreate(to);
     const names = to && this.storageNames(to);
     return this.collections.alter(old.name, {
       name: names?.name,

@@ -71,7 +71,9 @@ export async function truncate(
   { relations, restart_seqs, behavior }: pg.TruncateStmt,
   ddl: Ddl,
 ): Promise<void> {
-  const tables = nodesAs(relations, 'RangeVar').map((name) => ddl.target(name, ['table'])!);
+  const tables = nodesAs(relations, 'RangeVar').map((name) =>
+    ddl.target(name, ['table'], false, 'D')!,
+  );
   const referring = ({ name }: CollectionInfo): CollectionInfo[] =>
     ddl.everyCollection.filter(
       (other) =>
@@ -88,7 +90,7 @@ export async function truncate(
           detail: `${ddl.shown(other)} references "${sqlNameOf(table)}".`,
           hint: 'Truncate that table at the same time, or use TRUNCATE ... CASCADE.',
         });
-      ddl.mustManage(other.name);
+      ddl.mustManage(other.name, 'D');
       visit(other);
     }
     order.push(table);

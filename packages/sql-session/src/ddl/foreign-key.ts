@@ -55,6 +55,13 @@ export function foreignKeyOf(
     const kind = isTemporary(draft.schema) ? 'temporary' : 'permanent';
     throw sqlError('42P16', `constraints on ${kind} tables may reference only ${kind} tables`);
   }
+  if (
+    other !== undefined &&
+    !draft.ddl.session.privileges.has(draft.ddl.session.caller.principal, other, 'x')
+  )
+    throw sqlError('42501', `permission denied for table ${pktable!.relname}`, {
+      hint: 'A foreign key needs the privilege REFERENCES.',
+    });
   const target = other ?? own;
   const targetName = pktable!.relname!;
   if (other?.sql?.view ?? other?.sql?.sequence ?? (other?.model === 'timeseries' || undefined))

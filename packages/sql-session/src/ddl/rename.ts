@@ -21,6 +21,7 @@ import {
   withSequenceRenamed,
 } from './dependencies.ts';
 import { moveType, targetType } from './enum-statements.ts';
+import { renameColumnInPolicies, renameInPolicies } from './policies.ts';
 import { withRenamedColumn } from './source-text.ts';
 import { TableChange } from './table-change.ts';
 import { columnOfType } from './table-draft.ts';
@@ -31,6 +32,7 @@ export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Pr
   const from = qualifiedNameOf(old);
   const stored = ddl.storageNames(to).name;
   ddl.mustManage(stored);
+  await renameInPolicies(old, to, ddl);
   if (sqlKindOf(old) === 'type') return moveType(old, to, ddl);
   const isMoved = from.schema !== to.schema;
   const sequences = isMoved ? ownedSequences(old, ddl).map(sqlNameOf) : [];
@@ -143,6 +145,7 @@ async function renameColumn(
     ddl.mustManage(view.name);
     return [{ view, definition }];
   });
+  await renameColumnInPolicies(table, from, to, ddl);
   await change.commit(false);
   for (const { view, definition } of views) await ddl.redefine(view, definition);
 }

@@ -1,6 +1,7 @@
 import { findRelation, sqlTree } from '@themisdb/query';
 import { sqlError, type pg } from '@themisdb/sql';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
+import { accessChangeOf } from './access-statements.ts';
 import { alterTable, createIndex, dropIndexes, targetIndex } from './alter.ts';
 import { comment } from './comment.ts';
 import {
@@ -66,6 +67,8 @@ export function isImmediate(
 
 /** Returns undefined unless the statement is a schema change that is supported. */
 export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
+  const access = accessChangeOf(tree);
+  if (access !== undefined) return access;
   if ('CreateStmt' in tree)
     return { tag: 'CREATE TABLE', run: (ddl) => createTable(tree.CreateStmt, ddl) };
   if ('CreateTableAsStmt' in tree && tree.CreateTableAsStmt.objtype === 'OBJECT_MATVIEW')

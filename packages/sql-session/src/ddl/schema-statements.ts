@@ -7,6 +7,7 @@ import type { CollectionInfo } from '@themisdb/storage';
 import type { Ddl } from './ddl-context.ts';
 import { dependedOn, ownersOf } from './dependencies.ts';
 import { dropObjects } from './drop-objects.ts';
+import { changeOwner, tryOwner } from './owners.ts';
 import { move } from './rename.ts';
 import { moveExtensions } from './extension-statements.ts';
 
@@ -41,11 +42,16 @@ export async function createSchema(
   ddl: Ddl,
 ): Promise<void> {
   const name = schemaname ?? authrole!.rolename ?? ddl.names.userName;
-  if (isNewSchema(name, ddl, if_not_exists) && name !== 'public') await schemaCollection(name, ddl);
+  if (isNewSchema(name, ddl, if_not_exists) && name !== 'public')
+    await changeOwner(
+      await schemaCollection(name, ddl),
+      authrole && (await tryOwner(authrole, ddl)),
+      ddl,
+    );
   if (schemaElts !== undefined) await createElements(name, ddl);
 }
 
-const elementOrder = ['CreateSeqStmt', 'CreateStmt', 'ViewStmt', 'IndexStmt'];
+const elementOrder = ['CreateSeqStmt', 'CreateStmt', 'ViewStmt', 'IndexStmt', 'GrantStmt'];
 
 /** Runs the statements inside CREATE SCHEMA, with the new schema at the front of the search path. */
 async function createElements(schema: string, ddl: Ddl): Promise<void> {

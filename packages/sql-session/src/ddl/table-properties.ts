@@ -5,28 +5,19 @@ import { mustBeDefaultStorage } from './options.ts';
 import type { TableDraft } from './table-draft.ts';
 import { deferrableOf } from './constraint-attributes.ts';
 import { foreignKeyName } from '../system-catalog/relations.ts';
-import { SessionCatalog } from '../system-catalog/session-catalog.ts';
-import type { Ddl } from './ddl-context.ts';
 import { columnTuningAfter, tuningAfter } from './tuning.ts';
 
 // The commands of ALTER TABLE that change neither the columns nor the set of constraints.
 
 const { nodeAs } = sqlTree;
 
-/** Whether a command changes nothing that is stored. The connected user owns every object. */
+/** Whether a command changes nothing in the definition. `alterTable` applies those about access itself. */
 export function hasNoEffect({ subtype, name }: pg.AlterTableCmd): boolean {
   if (subtype === 'AT_SetTableSpace') mustBeDefaultStorage(name);
   if (subtype === 'AT_SetAccessMethod') mustBeDefaultStorage(undefined, name);
-  return /^AT_(ChangeOwner|(Disable|NoForce)RowSecurity|(En|Dis)ableTrigUser|DropOids|SetTableSpace|SetAccessMethod)$/.test(
+  return /^AT_(ChangeOwner|\w+RowSecurity|(En|Dis)ableTrigUser|DropOids|SetTableSpace|SetAccessMethod)$/.test(
     subtype!,
   );
-}
-
-/** Dumps name the owners of another server, so OWNER TO cannot be an error. */
-export function noteNewOwner(scope: Ddl['scope'], { rolename }: pg.RoleSpec = {}): void {
-  if (rolename === undefined || rolename === new SessionCatalog(scope).userName) return;
-  const message = `"${rolename}" was not made the owner: objects have no owners, and access is granted by roles`;
-  scope.notice('NOTICE', '0A000', message);
 }
 
 /** Gives one index of a table a mark, and takes it from the others. */
@@ -63,7 +54,6 @@ function changeConstraint(
 }
 
 const refused: readonly (readonly [RegExp, string, string])[] = [
-  [/RowSecurity/, 'ROW LEVEL SECURITY', 'Grant permissions on whole tables with themisdb role.'],
   [
     /Partition/,
     'ATTACH or DETACH PARTITION',

@@ -1,7 +1,7 @@
-import type { OpenDatabase } from '@themisdb/database';
+import type { OpenDatabase, PolicyQuery } from '@themisdb/database';
 import { StatementCache, type ParseSql } from '../statement/statement-cache.ts';
 import type { SharedState } from '../system-catalog/scope.ts';
-import type { SqlSession } from './session.ts';
+import { SqlSession } from './session.ts';
 
 /** The services that a server adds. An embedded database needs none of them. */
 export interface SqlHost {
@@ -27,9 +27,24 @@ export class SqlEngine implements SharedState {
     this.cache = new StatementCache(() => database.sqlParser(), host.parse);
     this.host = host;
     this.startedMs = Math.floor(database.env.clock.nowMs());
+    database.runPolicy = (query) => this.#runPolicy(query);
     database.closing.addEventListener('abort', () => {
       for (const session of this.sessions) session.abort(database.closing.reason as Error);
     });
+  }
+
+  /** Evaluates a policy for a caller without an SQL session. */
+  async *#runPolicy(query: PolicyQuery): AsyncIterable<readonly string[]> {
+    const { principal, namespace } = query.caller;
+    await this.cache.parse('');
+    const user = 'name' in principal ? principal.name : 'postgres';
+    const own = new SqlSession(this, { principal, namespace, user, settings: [], onNotice() {} });
+    own.block.joined = query.transaction;
+    try {
+      yield* own.session.runPolicy(query);
+    } finally {
+      own.close();
+    }
   }
 
   /** An id has the milliseconds, a counter of 10 bits, and 10 bits of the node's id. */

@@ -63,6 +63,8 @@ export interface SqlRequest {
   readonly timeZone?: string | undefined;
   /** The setting `search_path`. */
   readonly searchPath?: string | undefined;
+  /** The role that the connection has set. */
+  readonly role?: string | undefined;
   /** The temporary schema of the connection on whose behalf the statement runs. */
   readonly temporarySchema?: string | undefined;
 }
@@ -124,6 +126,7 @@ async function inSession<Result>(
   const settings = new Map<string, string>();
   if (timeZone !== undefined) settings.set('timezone', timeZone);
   if (searchPath !== undefined) settings.set('search_path', searchPath);
+  if (request.role !== undefined) settings.set('role', request.role);
   const signal: Abortable = caller.cancellation ?? caller.signal;
   throwIfAborted(signal);
   const session = new SqlSession(engine, {

@@ -23,7 +23,8 @@ import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { assignedText, constantText, unknownSetting } from '../settings/setting-definitions.ts';
 
 /** What the commands need of their session. */
-export interface CommandTarget extends CopyTarget, Pick<SqlScope, 'notice' | 'advisoryLocks'> {
+export interface CommandTarget
+  extends CopyTarget, Pick<SqlScope, 'notice' | 'advisoryLocks' | 'roles'> {
   readonly catalog: SessionCatalog;
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;
@@ -94,7 +95,7 @@ function set(
   { kind, name = '', args = [], is_local: isLocal = false }: pg.VariableSetStmt,
 ): string {
   if (isLocal) warnOutsideBlock(target, 'SET LOCAL');
-  if (kind === 'VAR_RESET_ALL') target.parameters.resetAll();
+  if (kind === 'VAR_RESET_ALL') target.parameters.resetAll(true);
   else if (kind === 'VAR_SET_MULTI') {
     if (name === 'TRANSACTION SNAPSHOT')
       throw unsupported('SET TRANSACTION SNAPSHOT', 'Read in one transaction.');
@@ -103,6 +104,17 @@ function set(
   } else if (kind !== 'VAR_SET_CURRENT')
     target.changeSetting(name, assignedText({ kind: kind!, name, args }), isLocal);
   return kind!.startsWith('VAR_RESET') ? 'RESET' : 'SET';
+}
+
+/** Another node may have created the role, or granted the membership, just now. */
+function awaitRole({ roles }: CommandTarget, { name, args }: pg.VariableSetStmt): Awaitable<void> {
+  if ((name !== 'role' && name !== 'session_authorization') || args === undefined) return undefined;
+  const role = constantText(args[0]!);
+  const isKnown =
+    role === 'none' ||
+    (roles.stored(role) !== undefined &&
+      roles.privileges.mayBecome(roles.inquired(roles.loginName), role));
+  return isKnown ? undefined : roles.catchUp();
 }
 
 function show({ parameters }: CommandTarget, name: string): PreparedStatement {
@@ -185,7 +197,7 @@ async function discard(target: CommandTarget, what: string): Promise<string> {
     target.portals.close();
     target.statements.close();
     target.advisoryLocks.releaseSessionLocks();
-    target.parameters.resetAll();
+    target.parameters.resetAll(false);
   }
   if (what === 'ALL' || what === 'TEMP') await target.discardTemporary();
   return `DISCARD ${what}`;
@@ -367,7 +379,10 @@ export function prepareCommand(
   const { tree } = parsed;
   if ('TransactionStmt' in tree)
     return command(() => controlTransaction(target, tree.TransactionStmt));
-  if ('VariableSetStmt' in tree) return command(() => set(target, tree.VariableSetStmt));
+  if ('VariableSetStmt' in tree)
+    return command(() =>
+      andThen(awaitRole(target, tree.VariableSetStmt), () => set(target, tree.VariableSetStmt)),
+    );
   if ('ConstraintsSetStmt' in tree)
     return command(async () => {
       warnOutsideBlock(target, 'SET CONSTRAINTS');

@@ -8,6 +8,7 @@ export interface ForwardedStatement {
   readonly text: string;
   readonly timeZone: string;
   readonly searchPath: string;
+  readonly role?: string | undefined;
   readonly temporarySchema: string | undefined;
 }
 

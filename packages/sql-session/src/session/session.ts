@@ -18,13 +18,7 @@ import {
   type Lease,
   type TimerHandle,
 } from '@themisdb/base';
-import {
-  everyCollection,
-  holderOf,
-  mustBeAllowed,
-  Session,
-  tryConsistencyLevel,
-} from '@themisdb/database';
+import { holderOf, Session, tryConsistencyLevel } from '@themisdb/database';
 import { databaseNameOf, temporarySchemaName } from '@themisdb/models';
 import { tryFormatIso, type SessionBody, type SqlResponse } from '@themisdb/protocol';
 import {
@@ -59,9 +53,10 @@ import {
 import { TransactionBlock } from '../statement/transaction-block.ts';
 import { advisoryLocksLost, SessionAdvisoryLocks } from '../system-catalog/advisory-locks.ts';
 import { unmonitored, type Monitor } from '../system-catalog/monitor.ts';
-import type { ErasedObject } from '../system-catalog/scope.ts';
+import type { AuditedChange } from '../system-catalog/scope.ts';
 import { SessionSequences } from '../system-catalog/sequences.ts';
 import { SessionCatalog } from '../system-catalog/session-catalog.ts';
+import { SessionRoles } from '../system-catalog/session-roles.ts';
 import { Activity, pidsOf } from './activity.ts';
 import type { SqlEngine } from './engine.ts';
 import {
@@ -88,6 +83,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   readonly session: Session;
   readonly backendPid: number;
   readonly temporarySchema: string | undefined;
+  readonly roles: SessionRoles;
   readonly memory: SessionMemory;
   readonly catalog: SessionCatalog;
   readonly parameters: SqlSettings;
@@ -127,22 +123,17 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
       connection === undefined
         ? options.temporarySchema
         : temporarySchemaName(this.backendPid, toHex(database.env.random.bytes(8)));
-    const { namespace, principal } = options;
-    const own =
-      'name' in principal ? { ...principal, temporarySchema: this.temporarySchema } : principal;
-    this.#caller = new StatementCaller({ namespace, principal: own }, options.request);
+    const { namespace } = options;
+    this.roles = new SessionRoles(this, database.privileges, options);
+    this.#caller = new StatementCaller(this, namespace, options.request);
     this.session = new Session(database, this.#caller);
     this.activity = new Activity(database.env.clock);
     this.monitor = options.monitor ?? unmonitored(this);
     this.memory = new SessionMemory(this.lease());
     try {
       const { settings = [] } = databaseOf(database.store.catalog(), namespace);
-      this.parameters = new SqlSettings(
-        options.user,
-        [...settings.map(optionPair), ...options.settings],
-        this.memory,
-        () => mustBeAllowed(this.#caller, 'collection:manage', database.isAllowed, everyCollection),
-      );
+      const startup = [...settings.map(optionPair), ...this.roles.defaults, ...options.settings];
+      this.parameters = new SqlSettings(startup, this.memory, this.roles);
     } catch (error) {
       this.memory.close();
       throw error;
@@ -580,19 +571,14 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   }
 
   #forward(text: string, signal: AbortSignal): Promise<SqlResponse> | undefined {
-    const {
-      context: { timeZone },
-      parameters,
-      temporarySchema,
-    } = this;
-    return this.#options.connection?.forward?.(
-      { text, timeZone, searchPath: parameters.get('search_path')!, temporarySchema },
-      signal,
-    );
+    const { context, parameters, temporarySchema, roles } = this;
+    const [searchPath, role] = [parameters.get('search_path')!, roles.assumed];
+    const statement = { text, timeZone: context.timeZone, searchPath, temporarySchema, role };
+    return this.#options.connection?.forward?.(statement, signal);
   }
 
-  audited(erased: readonly ErasedObject[], commit: () => Promise<unknown>): Promise<unknown> {
-    return (erased.length === 0 ? undefined : this.#options.audited?.(erased, commit)) ?? commit();
+  audited(events: readonly AuditedChange[], commit: () => Promise<unknown>): Promise<unknown> {
+    return (events.length === 0 ? undefined : this.#options.audited?.(events, commit)) ?? commit();
   }
 
   /** Ends a batch without an error. Outside a transaction block, this commits. */

@@ -1,11 +1,15 @@
 import { Cancellation, throwIfAborted } from '@themisdb/base';
-import type { Caller, Owner, Principal } from '@themisdb/database';
+import type { Caller, PolicyRunner, Principal, Privileges } from '@themisdb/database';
 import type { Consistency } from '@themisdb/storage';
+import { runPolicy } from '../statement/policy-query.ts';
+import type { StatementScope } from '../statement/statement.ts';
+import type { SessionRoles } from '../system-catalog/session-roles.ts';
 
 /** The caller of all statements of a session. Its signal and consistency are those of the running statement. */
 export class StatementCaller implements Caller {
   readonly namespace: string;
-  readonly principal: Principal;
+  readonly runPolicy: PolicyRunner;
+  readonly #roles: SessionRoles;
   readonly transactionId: undefined;
   readonly idempotency: undefined;
   consistency: Consistency | undefined;
@@ -13,10 +17,19 @@ export class StatementCaller implements Caller {
   /** Statements share it until one of them is cancelled. */
   cancellation: Cancellation = new Cancellation();
 
-  constructor({ namespace, principal }: Owner, request: Caller | undefined) {
+  constructor(scope: StatementScope, namespace: string, request: Caller | undefined) {
     this.#request = request;
     this.namespace = namespace;
-    this.principal = principal;
+    this.#roles = scope.roles;
+    this.runPolicy = (query) => runPolicy(scope, query);
+  }
+
+  get principal(): Principal {
+    return this.#roles.current;
+  }
+
+  get privileges(): Privileges {
+    return this.#roles.privileges;
   }
 
   get signal(): AbortSignal {

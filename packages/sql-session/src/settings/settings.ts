@@ -1,5 +1,5 @@
 /** The settings of an SQL session, which SET and SHOW address. */
-import { sqlError, unsupported, type OutputFormats } from '@themisdb/sql';
+import { sqlError, type OutputFormats } from '@themisdb/sql';
 import type { SessionMemory } from './session-memory.ts';
 import {
   amountOf,
@@ -44,11 +44,23 @@ export interface ListedSetting extends SettingDefinition {
   readonly resetValue: string;
 }
 
+/** The owner of the settings that concern permissions. */
+export interface SettingsGuard {
+  readonly loginName: string;
+  /** The settings that a client cannot choose. */
+  readonly fixed: Iterable<readonly [string, string]>;
+  /** Throws unless the session may give a setting a value. */
+  check(key: string, value: string, settings: SqlSettings): void;
+  /** Called after every change. */
+  follow(settings: SqlSettings): void;
+}
+
+const isAboutRole = (key: string): boolean => key === 'role' || key === 'session_authorization';
+
 export class SqlSettings {
   #values = valuesOf(none, none);
   readonly #memory: SessionMemory;
-  readonly #user: string;
-  readonly #mustManageAll: () => void;
+  readonly #guard: SettingsGuard;
   #chargedBytes = 0;
   readonly #startup: ReadonlyMap<string, string>;
   #committed = this.#values;
@@ -56,21 +68,18 @@ export class SqlSettings {
   #lastReported: SettingValues | undefined;
   readonly #reportedValues = new Map<string, string>();
 
-  /**
-   * @param startup The values to which RESET returns.
-   * @param mustManageAll Throws unless the user may switch off the constraints of all tables.
-   */
+  /** @param startup The values to which RESET returns. */
   constructor(
-    user: string,
     startup: Iterable<readonly [string, string]>,
     memory: SessionMemory,
-    mustManageAll: () => void,
+    guard: SettingsGuard,
   ) {
-    this.#user = user;
-    this.#mustManageAll = mustManageAll;
+    const fixed = [...guard.fixed, ['session_authorization', guard.loginName] as const];
+    this.#guard = guard;
     this.#memory = memory;
+    this.#values = valuesOf(new Map(fixed), none);
     for (const [name, value] of startup) this.set(name, value, false);
-    this.#startup = new Map(this.values.session).set('session_authorization', user);
+    this.#startup = new Map([...this.values.session, ...fixed]);
     this.restore((this.#committed = valuesOf(this.#startup, none)));
   }
 
@@ -84,6 +93,7 @@ export class SqlSettings {
     this.#memory.release(this.#chargedBytes - bytes);
     this.#chargedBytes = bytes;
     this.#values = values;
+    this.#guard.follow(this);
   }
 
   /** Returns a timeout in milliseconds, or undefined if it is switched off. */
@@ -140,15 +150,8 @@ export class SqlSettings {
         ? this.get(`default_${key}`)!
         : (this.#startup.get(key) ?? definition.initial);
     const value = text === undefined ? initial() : settingValue(definition, text);
-    if (key === 'session_replication_role' && value === 'replica') this.#mustManageAll();
-    if (
-      (key === 'session_authorization' || (key === 'role' && value !== 'none')) &&
-      value !== this.#user
-    )
-      throw unsupported(
-        `SET ${key === 'role' ? 'ROLE' : 'SESSION AUTHORIZATION'} to another user`,
-        `Connect as "${value.slice(0, 80)}".`,
-      );
+    this.#guard.check(key, value, this);
+    if (key === 'session_authorization') this.set('role', 'none', isLocal);
     const [session, local] = [new Map(this.values.session), new Map(this.values.local)];
     if (session.size + local.size > changedMax)
       throw sqlError('54000', `a session can have ${changedMax} settings`);
@@ -159,13 +162,17 @@ export class SqlSettings {
     this.#memory.charge(bytes - this.#chargedBytes, 'settings');
     this.#chargedBytes = bytes;
     this.#values = values;
+    this.#guard.follow(this);
   }
 
-  resetAll(): void {
+  /** RESET ALL keeps the role, unlike DISCARD ALL. */
+  resetAll(keepsRole: boolean): void {
+    const kept = (values: SettingValues['local']): [string, string][] =>
+      [...values].filter(([key]) => isOfTransaction(key) || (keepsRole && isAboutRole(key)));
     this.restore(
       valuesOf(
-        this.#startup,
-        new Map([...this.values.local].filter(([key]) => isOfTransaction(key))),
+        new Map([...this.#startup, ...kept(this.values.session)]),
+        new Map(kept(this.values.local)),
       ),
     );
   }

@@ -27,14 +27,14 @@ export async function lockTables(
   { relations, mode: number, nowait }: pg.LockStmt,
   transaction: Transaction | undefined,
 ): Promise<void> {
-  const { database, caller, namespace } = session;
+  const { database, isAllowed, caller, namespace } = session;
   const [mode, locks] = [modes[number!], transaction && withoutAuthorization(transaction).locks];
   await database.store.syncCatalog();
   for (const name of sqlTree.nodesAs(relations, 'RangeVar')) {
     const table = mustRelation(name, { catalog: session.catalog, namespace, ...path });
     if (mode === undefined) continue;
     if (table.sql?.view !== undefined) throw unsupported('LOCK on a view', 'Lock its tables.');
-    mustBeAllowed(caller, 'entity:write', database.isAllowed, table.name);
+    mustBeAllowed(caller, 'entity:write', isAllowed, table.name);
     if (locks === undefined)
       throw unsupported(
         'LOCK in this transaction',

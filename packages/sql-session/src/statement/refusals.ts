@@ -26,7 +26,6 @@ const waysOut: readonly (readonly [RegExp, string])[] = [
   ],
   [/DOMAIN|TYPE/, 'Use an enum, a CHECK constraint, or jsonb.'],
   [/FOREIGN|SERVER|MAPPING/, 'Load the data with COPY or themisdb import.'],
-  [/GRANT|REVOKE|ROLE|USER|GROUP|POLICY|PRIVILEGES|OWNED/, 'Use themisdb user and themisdb role.'],
   [/LISTEN|NOTIFY|PUBLICATION|SUBSCRIPTION/, 'Follow the change feed.'],
   [/COLLATION/, 'Use one of those in pg_collation.'],
   [/SYSTEM/, 'Use ALTER DATABASE … SET, or the configuration of the server.'],
@@ -61,7 +60,6 @@ export function absentDropOf(
     (Object.values(tree)[0] as pg.DropStmt).missing_ok !== true
   )
     return undefined;
-  const tag = 'DropRoleStmt' in tree ? 'DROP ROLE' : commandOf(statement);
-  const place = 'DropRoleStmt' in tree ? ' in SQL (see themisdb user and themisdb role)' : '';
-  return { tag, notice: `${tag.slice(5).toLowerCase()} does not exist${place}, skipping` };
+  const tag = commandOf(statement);
+  return { tag, notice: `${tag.slice(5).toLowerCase()} does not exist, skipping` };
 }

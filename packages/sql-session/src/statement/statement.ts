@@ -25,9 +25,10 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import { hasServerKeys, type Catalog, type Transaction } from '@themisdb/storage';
-import { Ddl, objectWord, type RunStatement } from '../ddl/ddl-context.ts';
+import { Ddl, type RunStatement } from '../ddl/ddl-context.ts';
 import { withDependenciesLocked } from '../ddl/dependencies.ts';
 import { checkedOptions } from '../ddl/options.ts';
+import { keepingPoliciesValid } from '../ddl/policies.ts';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
 import {
   bindingSchema,
@@ -36,7 +37,6 @@ import {
 } from '../system-catalog/binding-schema.ts';
 import { figuresReadBy, type Figures } from '../system-catalog/monitor.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
-import { noteNewOwner } from '../ddl/table-properties.ts';
 import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
 import { referencesIn, type Reference } from '../system-catalog/stored-text.ts';
 import { explainOptionsOf, explainRows } from './explain.ts';
@@ -107,7 +107,11 @@ export function prepareStatement(
   if (change !== undefined)
     return withoutRows('ddl', async (options) => {
       const ddl = ddlOf(scope, statement, options);
-      return (await withDependenciesLocked(ddl, () => change.run(ddl))) ?? change.tag;
+      return (
+        (await withDependenciesLocked(ddl, () =>
+          keepingPoliciesValid(ddl, () => change.run(ddl)),
+        )) ?? change.tag
+      );
     });
   if ('ExplainStmt' in tree)
     return prepareExplain(scope, statement, tree.ExplainStmt, parameterTypes, transaction);
@@ -187,7 +191,7 @@ function pathKey(catalog: SessionCatalog): string {
 }
 
 /** The settings on which a plan depends. */
-function settingsKey({ timeZone, catalog }: StatementContext): string {
+export function settingsKey({ timeZone, catalog }: StatementContext): string {
   let key = timeZone + pathKey(catalog);
   for (let i = 0; i < boundSettings.length; i++) {
     const value = catalog.statement!.scope.setting(boundSettings[i]!);
@@ -322,7 +326,8 @@ class Query implements PreparedStatement {
     const scope = this.#scope;
     const { database, caller, namespace, authorize, visibleCatalog } = scope.session;
     const { principal, consistency } = caller;
-    if (principal.type !== 'unrestricted') mustBeAllowed(caller, 'query:run', database.isAllowed);
+    if (principal.type !== 'unrestricted')
+      mustBeAllowed(caller, 'query:run', scope.session.isAllowed);
     // A ciphertext is not a value of its column's type.
     for (const table of this.#description.encrypted) {
       if (!hasServerKeys(table))
@@ -525,8 +530,17 @@ function prepareUtility(scope: StatementScope, statement: ParsedStatement): Prep
   if ('VacuumStmt' in tree)
     return withoutRows('utility', () => {
       const { database, caller } = scope.session;
-      mustBeAllowed(caller, 'collection:manage', database.isAllowed);
-      database.queries.forgetStatistics();
+      // As in PostgreSQL, a role's command skips the tables of other owners.
+      if (!scope.session.privileges.isSqlRole(caller.principal))
+        mustBeAllowed(caller, 'collection:manage', database.isAllowed);
+      if (
+        scope.session.privileges.holdsAnywhere(caller, 't') ||
+        database.isAllowed(caller.principal, {
+          permission: 'collection:manage',
+          namespace: caller.namespace,
+        })
+      )
+        database.queries.forgetStatistics();
       return Promise.resolve(tree.VacuumStmt.is_vacuumcmd === true ? 'VACUUM' : 'ANALYZE');
     });
   if ('LockStmt' in tree)
@@ -537,11 +551,6 @@ function prepareUtility(scope: StatementScope, statement: ParsedStatement): Prep
         return 'LOCK TABLE';
       },
     );
-  if ('AlterOwnerStmt' in tree)
-    return withoutRows('utility', () => {
-      noteNewOwner(scope, tree.AlterOwnerStmt.newowner);
-      return Promise.resolve(`ALTER ${objectWord(tree.AlterOwnerStmt.objectType)}`);
-    });
   const drop = absentDropOf(statement);
   if (drop === undefined) throw refusalOf(statement);
   return withoutRows('utility', () => {

@@ -33,6 +33,7 @@ interface NamedSavepoint {
   readonly overrides: ConstraintOverrides;
   readonly advisoryMark: number;
   readonly restoreSequences: () => void;
+  readonly restoreRoles: () => void;
   readonly bytes: number;
 }
 
@@ -343,7 +344,19 @@ export class TransactionBlock implements ConstraintModes {
         collection: name,
         operation,
       }));
-    await owner.audited(erased, () => transaction.commit().catch(asLostIfDeposed));
+    const {
+      roles,
+      session: { namespace },
+    } = owner;
+    const granted = roles.statements.map((statement) => ({
+      namespace,
+      operation: 'access' as const,
+      statement,
+    }));
+    await owner.audited([...erased, ...granted], async () => {
+      if (roles.hasEdits) await roles.publish();
+      await transaction.commit().catch(asLostIfDeposed);
+    });
   }
 
   rollback(): void {
@@ -388,6 +401,7 @@ export class TransactionBlock implements ConstraintModes {
       begun.slot.close();
       memory.release(begun.lockBytes);
       sequences.endTransaction();
+      this.#owner.roles.endTransaction();
     }
     this.#overrides = noOverrides;
     this.#rowIds?.release();
@@ -396,11 +410,12 @@ export class TransactionBlock implements ConstraintModes {
     this.stopIdling();
   }
 
-  #undo({ writes, advisoryMark, restoreSequences, overrides }: NamedSavepoint): void {
+  #undo({ writes, advisoryMark, restoreSequences, restoreRoles, overrides }: NamedSavepoint): void {
     this.#overrides = overrides;
     if (this.#begun?.transaction.state === 'open') writes?.rollback();
     this.#owner.advisoryLocks.releaseTransactionLocks(advisoryMark);
     restoreSequences();
+    restoreRoles();
   }
 
   addSavepoint(name: string): void {
@@ -425,6 +440,7 @@ export class TransactionBlock implements ConstraintModes {
       overrides: this.#overrides,
       advisoryMark: advisoryLocks.mark,
       restoreSequences: sequences.mark(),
+      restoreRoles: this.#owner.roles.mark(),
       bytes,
     });
   }

@@ -23,7 +23,6 @@ import {
   constraintsAt,
   firstOidOfBlock,
   oidOfSchema,
-  ownerOid,
   tablespaceOid,
 } from './oids.ts';
 import { define, mustOid } from './define-function.ts';
@@ -57,8 +56,10 @@ function defineNames(): void {
   define<[number[]]>('oidvectortypes', '(oidvector) → text', ([oids], catalog) =>
     oids.map((oid) => catalog.typeName(oid) ?? '???').join(', '),
   );
-  define('pg_get_userbyid', '(oid) → name', ([oid], { userName }) =>
-    oid === ownerOid ? userName : `unknown (OID=${oid as number})`,
+  define(
+    'pg_get_userbyid',
+    '(oid) → name',
+    ([oid], catalog) => catalog.roleName(oid as number) ?? `unknown (OID=${oid as number})`,
   );
   define('pg_table_is_visible', '(oid) → bool', ([oid], catalog) => {
     const own = catalog.relations.relation(oid as number) ?? catalog.relations.index(oid as number);

@@ -1,7 +1,7 @@
 // The comments on objects.
 
 import { sqlSchemaOf } from '@themisdb/models';
-import { oidOfSchema } from './oids.ts';
+import { oidOfPolicy, oidOfSchema } from './oids.ts';
 import { columnNumber, type Relations } from './relations.ts';
 import { extensionOid, installedExtensions } from './extensions.ts';
 
@@ -32,6 +32,8 @@ function findDescriptions(relations: Relations): Map<number, Description[]> {
     const { oid, collection, columns, indexes, constraints } = relation;
     const { comment, indexComments, constraintComments } = collection.sql ?? {};
     add('pg_class', oid, comment);
+    for (const each of collection.access?.policies ?? [])
+      add('pg_policy', oidOfPolicy(oid, each.name), each.comment);
     for (const { name, spec } of columns)
       add('pg_class', oid, spec?.sql?.comment, columnNumber(relation, name));
     for (const each of indexes)

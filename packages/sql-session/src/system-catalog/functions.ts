@@ -2,7 +2,7 @@
 
 import { namespaceOfDatabase } from '@themisdb/models';
 import { fromInteger, type Numeric, type Value } from '@themisdb/base';
-import { mustBeAllowed } from '@themisdb/database';
+import { denial } from '@themisdb/database';
 import { tryFormatIso, version } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError, types, unsupported, utcContext, type RoutineDefinition } from '@themisdb/sql';
@@ -77,7 +77,10 @@ define(
     return [...new Set([...implicit.filter((schema) => !listed.includes(schema)), ...listed])];
   },
 );
-define('current_user session_user', '() → name', (_, { userName }) => userName);
+define('session_user', '() → name', (_, catalog) =>
+  scopeOf(catalog).setting('session_authorization'),
+);
+define('current_user', '() → name', (_, { userName }) => userName);
 define('pg_backend_pid', '() → int4', (_, catalog) => scopeOf(catalog).backendPid);
 define('current_query', '() → text', (_, catalog) => scopeOf(catalog).activity.query);
 define('pg_postmaster_start_time pg_conf_load_time', '() → timestamptz', (_, catalog) =>
@@ -317,8 +320,8 @@ function mustSequence(oid: number, { relations }: SessionCatalog): Relation {
   return relation;
 }
 
-/** A sequence that belongs to a table needs the permission to write that table. */
-function mustWritableSequence(oid: number, catalog: SessionCatalog): CollectionInfo {
+/** The permission to write a table includes its sequences, but a GRANT on the table does not allow `setval`. */
+function mustWritableSequence(oid: number, catalog: SessionCatalog, isSet = false): CollectionInfo {
   const { relations, session, statement } = catalog;
   const relation = mustSequence(oid, catalog);
   if (
@@ -327,8 +330,19 @@ function mustWritableSequence(oid: number, catalog: SessionCatalog): CollectionI
   )
     throw sqlError('25006', 'cannot change a sequence in a read-only transaction');
   if (session.caller.principal.type !== 'unrestricted') {
-    const { collection } = relations.ownerOf(relation)?.table ?? relation;
-    mustBeAllowed(session.caller, 'entity:write', session.database.isAllowed, collection.name);
+    const { principal, namespace } = session.caller;
+    const table = (relations.ownerOf(relation)?.table ?? relation).collection;
+    const request = { permission: 'entity:write', namespace, collection: table.name } as const;
+    const isAllowed =
+      (isSet
+        ? session.privileges.hasRight(principal, request)
+        : session.isAllowed(principal, request)) ||
+      session.isAllowed(principal, {
+        ...request,
+        collection: relation.collection.name,
+        privilege: isSet ? 'w' : 'wU',
+      });
+    if (!isAllowed) throw denial(principal, request);
   }
   return relation.collection;
 }
@@ -343,7 +357,7 @@ defineAwaited<[number, Numeric, boolean?]>(
   'setval',
   '(regclass, int8, bool?) → int8',
   async ([oid, value, isCalled = true], catalog) => {
-    const sequence = mustWritableSequence(oid, catalog);
+    const sequence = mustWritableSequence(oid, catalog, true);
     const { min, max } = sequence.sql!.sequence!;
     if (value < BigInt(min) || value > BigInt(max))
       throw sqlError(

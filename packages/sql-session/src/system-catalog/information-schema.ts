@@ -1,8 +1,10 @@
 // The rows of the views in `information_schema`. A view that is not listed here is empty.
 
+import { everyRole, ownerOf, schemaEntryOf } from '@themisdb/database';
 import { isTemporary } from '@themisdb/models';
 import type { TableColumn } from '@themisdb/query';
 import { enumOf, formatType, typeByName, types, type SqlType } from '@themisdb/sql';
+import { allGrantsOf } from './access-rows.ts';
 import {
   columnsIn,
   constrainedColumns,
@@ -25,7 +27,7 @@ import {
 } from './system-row.ts';
 import { collationOids } from './oids.ts';
 import { extensionOf } from './extensions.ts';
-import { hasPrivilege } from './privileges.ts';
+import { hasPrivilege, privilegeNames } from './privileges.ts';
 
 const yesOrNo = (value: boolean): string => (value ? 'YES' : 'NO');
 
@@ -188,17 +190,33 @@ function privilegeRows(
   privileges: string,
   catalog: SessionCatalog,
 ): SystemRow[] {
-  return privileges
-    .split(' ')
-    .filter((each) => hasPrivilege(catalog, each, relation.collection.name))
-    .map((each) => ({
-      ...named('table', catalog, relation),
-      grantor: catalog.userName,
-      grantee: catalog.userName,
-      privilege_type: each,
-      is_grantable: 'YES',
-      with_hierarchy: yesOrNo(each === 'SELECT'),
-    }));
+  const { roles, session } = catalog;
+  const owner = ownerOf(relation.collection);
+  const own = [everyRole, ...session.privileges.rolesOf(roles.current)];
+  const granted = allGrantsOf(relation.collection).filter(
+    ({ role, grantor = owner }) =>
+      own.includes(role) ||
+      own.includes(grantor) ||
+      session.privileges.ownsDatabase(session.caller),
+  );
+  // A permission on the namespace is listed like a grant to the user.
+  const held = Array.from('arwdDxt')
+    .filter((each) => hasPrivilege(catalog, privilegeNames[each]!, relation.collection))
+    .join('');
+  return (
+    granted.length > 0 ? granted : [{ role: catalog.userName, privileges: held, grantable: '' }]
+  ).flatMap(({ role, privileges: letters, grantable, grantor = owner }) =>
+    Array.from(letters)
+      .filter((each) => privileges.includes(privilegeNames[each]!))
+      .map((each) => ({
+        ...named('table', catalog, relation),
+        grantor: roles.shown(grantor),
+        grantee: role === everyRole ? 'PUBLIC' : roles.shown(role),
+        privilege_type: privilegeNames[each],
+        is_grantable: yesOrNo(role === owner || grantable.includes(each)),
+        with_hierarchy: yesOrNo(each === 'r'),
+      })),
+  );
 }
 
 const tablePrivileges = perRelation('rv', (table, catalog) =>
@@ -243,12 +261,11 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
   ],
   collations: collationRows,
   collation_character_set_applicability: collationRows,
-  enabled_roles: ({ userName }) => [{ role_name: userName }],
-  schemata: ({ databaseName, userName, relations }) =>
+  schemata: ({ databaseName, roles, whole, session, relations }) =>
     relations.schemas.map((name) => ({
       catalog_name: databaseName,
       schema_name: name,
-      schema_owner: userName,
+      schema_owner: roles.shown(ownerOf(schemaEntryOf(whole, session.namespace, name))),
     })),
   tables: unionOf(
     perRelation('rv', (table, catalog) => ({

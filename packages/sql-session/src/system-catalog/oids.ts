@@ -64,3 +64,7 @@ export function collationOids(
 export function firstOidOfBlock(oid: number): number {
   return oid - ((oid - firstOid) % blockOids);
 }
+
+export function oidOfPolicy(tableOid: number, name: string): number {
+  return oidOfName(`policy ${tableOid} ${name}`);
+}

@@ -1,7 +1,9 @@
+import { ownerOf } from '@themisdb/database';
 import { isTemporary } from '@themisdb/models';
 import { typeByName, types, type SqlType } from '@themisdb/sql';
 import type { ReferentialAction } from '@themisdb/storage';
 import { fromInteger } from '@themisdb/base';
+import { aclOf, ownerNameOf, ownerOidOf } from './access-rows.ts';
 import {
   attributesOf,
   columnNumber,
@@ -156,6 +158,15 @@ function hasTriggers(table: Relation, { relations }: SessionCatalog): boolean {
   );
 }
 
+function estimatedRows(
+  table: Relation['collection'],
+  { session }: SessionCatalog,
+): number | undefined {
+  return session.privileges.filtered(session.caller.principal, table)
+    ? undefined
+    : session.database.store.approximateCount(table);
+}
+
 const anyClass = {
   relowner: ownerOid,
   relpersistence: 'p',
@@ -170,6 +181,7 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
   const persistent = (kind === 'S' ? catalog.relations.ownerOf(table)?.table : undefined) ?? table;
   const common = {
     ...anyClass,
+    relowner: ownerOidOf(collection, catalog),
     relnamespace: oidOfSchema(schema),
     relpersistence: isTemporary(schema)
       ? 't'
@@ -187,6 +199,9 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       relfilenode: kind === 'v' ? 0 : collection.id,
       relnatts: kind === 'S' ? 3 : attributesOf(table).length,
       relhasindex: indexes.length > 0,
+      relacl: aclOf(collection, catalog),
+      relrowsecurity: collection.access?.hasRowSecurity,
+      relforcerowsecurity: collection.access?.forcesRowSecurity,
       relhasrules: view !== undefined,
       relispopulated: view?.materialized !== 'empty',
       relchecks: constraints.filter((each) => each.kind === 'c').length,
@@ -195,7 +210,7 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       ...('rm'.includes(kind) && {
         relam: methodOids[tableMethodOf(collection)],
         relreplident: tuning?.replicaIdentity ?? 'd',
-        reltuples: Math.fround(catalog.session.database.store.approximateCount(collection)),
+        reltuples: Math.fround(estimatedRows(collection, catalog) ?? -1),
       }),
     },
     ...indexes.map((index) => ({
@@ -306,48 +321,45 @@ function indexRow(index: Index, table: Relation, catalog: SessionCatalog): Syste
 }
 
 /** Has the columns of both `pg_sequence` and `pg_sequences`. */
-const sequenceRows = perRelation(
-  'S',
-  ({ oid, schema, name, collection }, { userName, statement }) => {
-    const { type, cycles, cache: cached = '1', ...own } = collection.sql!.sequence!;
-    const [start, increment, min, max, cache, last] = [
-      own.start,
-      own.increment,
-      own.min,
-      own.max,
-      cached,
-      statement!.figures?.sequences?.get(oid),
-    ].map((each) => (each === undefined ? null : fromInteger(BigInt(each))));
-    return {
-      seqrelid: oid,
-      seqtypid: typeByName(type)!.oid,
-      seqstart: start,
-      seqincrement: increment,
-      seqmax: max,
-      seqmin: min,
-      seqcache: cache,
-      seqcycle: cycles,
-      schemaname: schema,
-      sequencename: name,
-      sequenceowner: userName,
-      data_type: typeByName(type)!.oid,
-      start_value: start,
-      min_value: min,
-      max_value: max,
-      increment_by: increment,
-      cycle: cycles,
-      cache_size: cache,
-      last_value: last,
-    };
-  },
-);
+const sequenceRows = perRelation('S', ({ oid, schema, name, collection }, { roles, statement }) => {
+  const { type, cycles, cache: cached = '1', ...own } = collection.sql!.sequence!;
+  const [start, increment, min, max, cache, last] = [
+    own.start,
+    own.increment,
+    own.min,
+    own.max,
+    cached,
+    statement!.figures?.sequences?.get(oid),
+  ].map((each) => (each === undefined ? null : fromInteger(BigInt(each))));
+  return {
+    seqrelid: oid,
+    seqtypid: typeByName(type)!.oid,
+    seqstart: start,
+    seqincrement: increment,
+    seqmax: max,
+    seqmin: min,
+    seqcache: cache,
+    seqcycle: cycles,
+    schemaname: schema,
+    sequencename: name,
+    sequenceowner: roles.shown(ownerOf(collection)),
+    data_type: typeByName(type)!.oid,
+    start_value: start,
+    min_value: min,
+    max_value: max,
+    increment_by: increment,
+    cycle: cycles,
+    cache_size: cache,
+    last_value: last,
+  };
+});
 
 // Tools find tables and indexes in the views of statistics. Their counters are null.
-const tableStatistics = perRelation('rm', ({ oid, schema, name, collection }, { session }) => ({
+const tableStatistics = perRelation('rm', ({ oid, schema, name, collection }, catalog) => ({
   relid: oid,
   schemaname: schema,
   relname: name,
-  n_live_tup: session.database.store.approximateCount(collection),
+  n_live_tup: estimatedRows(collection, catalog),
 }));
 const indexStatistics = perRelation('rm', ({ oid, schema, name, indexes }) =>
   indexes.map((index) => ({
@@ -403,11 +415,11 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
     perRelation('r', (table, catalog) => ({
       schemaname: table.schema,
       tablename: table.name,
-      tableowner: catalog.userName,
+      tableowner: ownerNameOf(table.collection, catalog),
       hasindexes: table.indexes.length > 0,
       hasrules: false,
       hastriggers: hasTriggers(table, catalog),
-      rowsecurity: false,
+      rowsecurity: table.collection.access?.hasRowSecurity === true,
     })),
     perSystemTable(({ schema, name, isView }, { userName }) =>
       !isView
@@ -427,7 +439,7 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
     perRelation('v', (view, catalog) => ({
       schemaname: view.schema,
       viewname: view.name,
-      viewowner: catalog.userName,
+      viewowner: ownerNameOf(view.collection, catalog),
       definition: viewDefinition(view, false, catalog),
     })),
     perSystemTable(({ schema, name, isView }, { userName }) =>
@@ -437,7 +449,7 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
   pg_matviews: perRelation('m', (view, catalog) => ({
     schemaname: view.schema,
     matviewname: view.name,
-    matviewowner: catalog.userName,
+    matviewowner: ownerNameOf(view.collection, catalog),
     hasindexes: view.indexes.length > 0,
     ispopulated: view.collection.sql!.view!.materialized === 'populated',
     definition: viewDefinition(view, false, catalog),

@@ -1,14 +1,17 @@
-import { quoteIdentifier, sqlError } from '@themisdb/sql';
+import { everyRole, schemaEntryOf, type Principal, type Securable } from '@themisdb/database';
+import { findRelation } from '@themisdb/query';
+import { parseQualifiedName, quoteIdentifier, sqlError } from '@themisdb/sql';
 import { namespaceOfDatabase } from '@themisdb/models';
 import type { Value } from '@themisdb/base';
+import type { CollectionInfo } from '@themisdb/storage';
 import type { SessionCatalog } from './session-catalog.ts';
-import { databaseOid, ownerOid } from './oids.ts';
+import { databaseOid, oidOfSchema } from './oids.ts';
 import { define, mustOid } from './define-function.ts';
 
-// The privileges of PostgreSQL, in terms of permissions. They are known only for the session's own user.
+// The privileges of PostgreSQL as its functions report them.
 
 /** By their letters in an `aclitem`. */
-const privilegeNames: Readonly<Record<string, string>> = {
+export const privilegeNames: Readonly<Record<string, string>> = {
   a: 'INSERT',
   r: 'SELECT',
   w: 'UPDATE',
@@ -60,31 +63,41 @@ function letterOf(privilege: string): string {
   return letter;
 }
 
-/** Whether the user has one of the privileges in a list. */
+/** Whether a principal has one of the privileges in a list. */
 export function hasPrivilege(
   { session }: SessionCatalog,
-  privileges: string,
-  collection?: string,
-  namespace: string = session.namespace,
+  list: string,
+  object: Securable,
+  principal: Principal = session.caller.principal,
 ): boolean {
-  return privileges
-    .split(',', 100)
-    .map(letterOf)
-    .some((letter) => {
-      const permission = 'rUcXs'.includes(letter)
-        ? 'entity:read'
-        : 'awd'.includes(letter)
-          ? 'entity:write'
-          : 'collection:manage';
-      return session.database.isAllowed(session.caller.principal, {
-        permission,
-        namespace,
-        ...(collection && { collection }),
-      });
-    });
+  const { privileges } = session;
+  const { namespace, name: collection } = object;
+  return list.split(',', 100).some((each) => {
+    const letter = letterOf(each);
+    const needsOption =
+      /option\s*$/i.test(each) &&
+      !privileges.isAllowed(principal, { permission: 'collection:manage', namespace, collection });
+    return needsOption
+      ? privileges.granted(principal, object, 'grantable').includes(letter)
+      : privileges.has(principal, object, letter);
+  });
 }
 
-type Inquiry = (object: string | number, privileges: string, catalog: SessionCatalog) => boolean;
+type Given = string | number;
+
+/** @throws 42704 */
+function roleOf(role: Given, catalog: SessionCatalog): string {
+  if (typeof role === 'number') return catalog.roleName(role) ?? everyRole;
+  if (role === everyRole || catalog.roleNames.includes(role)) return role;
+  throw sqlError('42704', `role "${role}" does not exist`);
+}
+
+type Inquiry = (
+  object: Given,
+  privileges: string,
+  principal: Principal,
+  catalog: SessionCatalog,
+) => boolean | undefined;
 
 /** Defines the overloads with and without a user, in which the user and the object are names or oids. */
 function defineInquiry(
@@ -95,49 +108,104 @@ function defineInquiry(
 ): void {
   for (const user of ['', 'name, ', 'oid, '])
     for (const object of [nameType, 'oid'])
-      define<(string | number)[]>(
-        names,
-        `(${user}${object}, ${more}text) → bool`,
-        (args, catalog) =>
-          user === '' || isOwnRole(args[0]!, catalog)
-            ? inquiry(args[user === '' ? 0 : 1]!, args.at(-1) as string, catalog)
-            : null,
+      define<Given[]>(names, `(${user}${object}, ${more}text) → bool`, (args, catalog) =>
+        inquiry(
+          args[user === '' ? 0 : 1]!,
+          args.at(-1) as string,
+          user === '' ? catalog.roles.current : catalog.roles.inquired(roleOf(args[0]!, catalog)),
+          catalog,
+        ),
       );
 }
 
-function isOwnRole(role: string | number, { userName }: SessionCatalog): boolean {
-  return role === userName || role === ownerOid;
+/** `find` returns undefined for an unknown oid, and for a built-in object the letters of the privileges that all roles have. */
+function on(
+  find: (object: Given, catalog: SessionCatalog) => Securable | string | undefined,
+): Inquiry {
+  return (given, list, principal, catalog) => {
+    const object = find(given, catalog);
+    if (typeof object !== 'string') return object && hasPrivilege(catalog, list, object, principal);
+    return (
+      list.split(',', 100).some((each) => object.includes(letterOf(each))) ||
+      catalog.session.privileges.isSuperuser(principal)
+    );
+  };
+}
+
+function tableOf(table: Given, catalog: SessionCatalog): CollectionInfo | undefined {
+  if (typeof table === 'number') return catalog.relations.relation(table)?.collection;
+  const { session, path } = catalog;
+  const [relname, schemaname] = parseQualifiedName(table).reverse() as [string, string?];
+  const disclosed = session.catalog.reader?.disclosed;
+  const names = disclosed && { ...path, namespace: session.namespace, catalog: disclosed };
+  return (
+    (names && findRelation({ relname, ...(schemaname && { schemaname }) }, names)) ??
+    tableOf(mustOid(table, catalog), catalog)
+  );
 }
 
 export function definePrivilegeFunctions(): void {
-  const onTable: Inquiry = (table, privileges, catalog) =>
-    hasPrivilege(
-      catalog,
-      privileges,
-      catalog.relations.relation(typeof table === 'string' ? mustOid(table, catalog) : table)
-        ?.collection.name,
-    );
+  const onTable = on(
+    (table, catalog) =>
+      tableOf(table, catalog) ??
+      (typeof table === 'string' || catalog.nameOf('regclass', table) ? 'r' : undefined),
+  );
   defineInquiry('has_table_privilege has_any_column_privilege has_sequence_privilege', onTable);
   for (const column of ['text, ', 'int2, ']) defineInquiry('has_column_privilege', onTable, column);
-  defineInquiry('has_database_privilege', (database, privileges, catalog) => {
-    const namespace =
-      typeof database === 'string'
-        ? namespaceOfDatabase(database)
-        : catalog.whole.namespaces().find((each) => databaseOid(each) === database);
-    return hasPrivilege(catalog, privileges, undefined, namespace);
-  });
-  for (const kind of 'schema function type language tablespace parameter server foreign_data_wrapper'.split(
+  defineInquiry(
+    'has_database_privilege',
+    on((database, { whole, session }) => {
+      const namespace =
+        typeof database === 'string'
+          ? namespaceOfDatabase(database)
+          : whole.namespaces().find((each) => databaseOid(each) === database);
+      return schemaEntryOf(whole, namespace ?? session.namespace, 'pg_catalog');
+    }),
+  );
+  defineInquiry(
+    'has_schema_privilege',
+    on((given, { whole, session, path }) => {
+      const schema = [...path.existing].find(
+        (each) => each === given || oidOfSchema(each) === given,
+      );
+      if (schema === undefined && typeof given === 'string')
+        throw sqlError('3F000', `schema "${given}" does not exist`);
+      return schema === 'pg_catalog' || schema === 'information_schema'
+        ? 'U'
+        : schema && schemaEntryOf(whole, session.namespace, schema);
+    }),
+  );
+  for (const kind of 'function type language tablespace parameter server foreign_data_wrapper'.split(
     ' ',
   ))
-    defineInquiry(`has_${kind}_privilege`, (_, privileges, catalog) =>
-      hasPrivilege(catalog, privileges),
+    defineInquiry(
+      `has_${kind}_privilege`,
+      on(() => 'XUs'),
     );
-  defineInquiry('pg_has_role', (role, _, catalog) => isOwnRole(role, catalog), '', 'name');
-  for (const table of ['text', 'oid'])
-    define('row_security_active', `(${table}) → bool`, () => false);
+  defineInquiry(
+    'pg_has_role',
+    (given, mode, principal, catalog) => {
+      const [role, { privileges }] = [roleOf(given, catalog), catalog.session];
+      if (role === catalog.roles.nameOf(principal) || privileges.isSuperuser(principal))
+        return true;
+      return /member/i.test(mode)
+        ? privileges.mayBecome(principal, role)
+        : privileges.rolesOf(principal).includes(role);
+    },
+    '',
+    'name',
+  );
+  for (const type of ['text', 'oid'])
+    define<[Given]>('row_security_active', `(${type}) → bool`, ([given], catalog) => {
+      const table = tableOf(given, catalog);
+      return (
+        table !== undefined &&
+        catalog.session.privileges.filtered(catalog.roles.current, table) !== undefined
+      );
+    });
 
-  const roleName = (oid: number, { userName }: SessionCatalog): string =>
-    oid === ownerOid ? userName : String(oid || '');
+  const roleName = (oid: number, catalog: SessionCatalog): string =>
+    catalog.roleName(oid) ?? String(oid || '');
   define<[string, number]>('acldefault', '(char, oid) → aclitem[]', ([kind, oid], catalog) =>
     defaults[kind]
       ?.map((letters, i) =>
@@ -158,13 +226,14 @@ export function definePrivilegeFunctions(): void {
   define<[Value[]]>(
     'aclexplode',
     '(aclitem[]) → setof (grantor oid, grantee oid, privilege_type text, is_grantable bool)',
-    ([items]) =>
+    ([items], { roles }) =>
       items
         .map(String)
         .flatMap((item) =>
           (/=([\w*]{0,30})\//.exec(item)?.[1]!.match(/\w\*?/g) ?? []).map((each) => [
-            ownerOid,
-            item.startsWith('=') ? 0 : ownerOid,
+            ...[item.slice(item.lastIndexOf('/') + 1), item.slice(0, item.indexOf('='))].map(
+              (name) => roles.oidOf(name.replaceAll('"', '') || everyRole),
+            ),
             privilegeNames[each[0]!] ?? null,
             each.length > 1,
           ]),

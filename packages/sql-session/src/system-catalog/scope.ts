@@ -6,12 +6,15 @@ import type { SessionAdvisoryLocks } from './advisory-locks.ts';
 import type { Monitor } from './monitor.ts';
 import type { RowIds } from './row-ids.ts';
 import type { SequenceUser, SessionSequences } from './sequences.ts';
+import type { SessionRoles } from './session-roles.ts';
 
-export interface ErasedObject {
+export interface AuditedChange {
   readonly namespace: string;
   /** Undefined for a whole database. */
   readonly collection?: string;
-  readonly operation: 'drop' | 'truncate';
+  readonly operation: 'drop' | 'truncate' | 'access';
+  /** For a change of roles, privileges or policies: its text without literals. */
+  readonly statement?: string;
 }
 
 interface Described {
@@ -41,6 +44,7 @@ export interface SqlScope extends SequenceUser {
   /** The schema for the temporary objects of the session. It exists only while it has any. */
   readonly temporarySchema: string | undefined;
   readonly advisoryLocks: SessionAdvisoryLocks;
+  readonly roles: SessionRoles;
   readonly monitor: Monitor;
   /** Unique within the cluster, and increasing with time. */
   readonly transactionId: bigint;
@@ -52,8 +56,8 @@ export interface SqlScope extends SequenceUser {
   };
   readonly sequences: SessionSequences;
   readonly block: { readonly locks: Transaction['locks']; readonly rowIds: RowIds };
-  /** Runs `commit` after the audit log has recorded the objects that it is going to drop or empty. */
-  audited(erased: readonly ErasedObject[], commit: () => Promise<unknown>): Promise<unknown>;
+  /** Runs `commit` after the audit log has recorded the objects that it is going to drop or empty, and its changes of access. */
+  audited(events: readonly AuditedChange[], commit: () => Promise<unknown>): Promise<unknown>;
   notice(severity: 'NOTICE' | 'WARNING', sqlstate: string, message: string): void;
   /** Has the time zone and the start of the transaction. */
   readonly context: SqlContext;

@@ -1,5 +1,5 @@
-import { everyCollection } from '@themisdb/database';
-import { databaseNameOf, zoneNames } from '@themisdb/models';
+import { schemaEntryOf, type Securable } from '@themisdb/database';
+import { databaseNameOf, namespaceOfDatabase, zoneNames } from '@themisdb/models';
 import { defaultNamespace } from '@themisdb/protocol';
 import { offsetText, textSearchConfigs, tryTimeZone, zoneAbbreviations } from '@themisdb/sql';
 import type { SqlDatabase } from '@themisdb/storage';
@@ -8,7 +8,7 @@ import { builtInTemplates, databaseOf } from './databases.ts';
 import { availableExtensions, extensionOid, installedExtensions } from './extensions.ts';
 import { collationOids, databaseOid, oidOfSchema, ownerOid, tablespaceOid } from './oids.ts';
 import { activityRows, statementRows } from './pg-stat.ts';
-import { aclItem } from './privileges.ts';
+import { aclOf, ownerOidOf } from './access-rows.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import type { RowSource, SystemRow } from './system-row.ts';
 import { classOid } from './system-tables.ts';
@@ -44,35 +44,8 @@ export function visibleDatabases({
   ];
 }
 
-function roleRows({ userName, session: { database, caller } }: SessionCatalog): SystemRow[] {
-  const mayCreate = database.isAllowed(caller.principal, {
-    permission: 'collection:manage',
-    namespace: '*',
-    collection: everyCollection,
-  });
-  return [
-    {
-      oid: ownerOid,
-      rolname: userName,
-      rolsuper: false,
-      rolinherit: true,
-      rolcreaterole: false,
-      rolcreatedb: mayCreate,
-      rolcanlogin: true,
-      rolreplication: false,
-      rolconnlimit: -1,
-      rolpassword: '********',
-      rolbypassrls: false,
-      usename: userName,
-      usesysid: ownerOid,
-      usecreatedb: mayCreate,
-      usesuper: false,
-      userepl: false,
-      usebypassrls: false,
-      passwd: '********',
-    },
-  ];
-}
+const entryOfDatabase = (name: string, { whole }: SessionCatalog): Securable =>
+  schemaEntryOf(whole, namespaceOfDatabase(name), 'pg_catalog');
 
 function extensionVersions(catalog: SessionCatalog): SystemRow[] {
   return [...availableExtensions].map(([name, { version, comment }]) => {
@@ -107,16 +80,17 @@ function* timeZoneRows({ statement }: SessionCatalog): Generator<SystemRow> {
 }
 
 export const serverRows: Readonly<Record<string, RowSource>> = {
-  pg_namespace: ({ relations, userName }) =>
-    relations.schemas.map((nspname) => ({
-      oid: oidOfSchema(nspname),
-      nspname,
-      nspowner: ownerOid,
-      nspacl:
-        nspname === 'public'
-          ? [aclItem(userName, 'UC', userName), aclItem('', 'U', userName)]
-          : null,
-    })),
+  pg_namespace: (catalog) =>
+    catalog.relations.schemas.map((nspname) => {
+      const entry = schemaEntryOf(catalog.whole, catalog.session.namespace, nspname);
+      const isOwn = nspname !== 'pg_catalog';
+      return {
+        oid: oidOfSchema(nspname),
+        nspname,
+        nspowner: isOwn ? ownerOidOf(entry, catalog) : ownerOid,
+        nspacl: isOwn ? aclOf(entry, catalog, nspname === 'public') : null,
+      };
+    }),
   pg_extension: (catalog) =>
     installedExtensions(catalog).map(({ name, schema }) => ({
       oid: extensionOid(name),
@@ -160,7 +134,8 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
     visibleDatabases(catalog).map(({ oid, name, isTemplate, refusesConnections }) => ({
       oid,
       datname: name,
-      datdba: ownerOid,
+      datdba: ownerOidOf(entryOfDatabase(name, catalog), catalog),
+      datacl: aclOf(entryOfDatabase(name, catalog), catalog),
       encoding: 6,
       datlocprovider: 'c',
       datistemplate: isTemplate,
@@ -171,16 +146,20 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
       datctype: 'C',
     })),
   pg_db_role_setting: (catalog) =>
-    visibleDatabases(catalog).flatMap(({ oid, settings }) =>
-      settings?.length ? { setdatabase: oid, setconfig: settings } : [],
-    ),
+    [
+      ...visibleDatabases(catalog).map(({ oid, settings }) => ({
+        setdatabase: oid,
+        setconfig: settings,
+      })),
+      ...catalog.roleNames.map((name) => ({
+        setrole: catalog.roles.oidOf(name),
+        setconfig: catalog.roles.all.get(name)?.settings,
+      })),
+    ].filter(({ setconfig }) => setconfig?.length),
   pg_shdescription: (catalog) =>
     visibleDatabases(catalog).flatMap(({ oid, comment }) =>
       comment ? { objoid: oid, classoid: classOid('pg_database'), description: comment } : [],
     ),
-  pg_roles: roleRows,
-  pg_user: roleRows,
-  pg_authid: (catalog) => roleRows(catalog).map((row) => ({ ...row, rolpassword: null })),
   pg_timezone_names: timeZoneRows,
   pg_timezone_abbrevs: () =>
     [...zoneAbbreviations].map(([name, hours]) => ({

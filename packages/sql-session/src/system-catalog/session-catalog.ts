@@ -1,6 +1,14 @@
 import { isTemporary } from '@themisdb/models';
 import { isThemisError, type Abortable } from '@themisdb/base';
-import { withoutAuthorization, type Session } from '@themisdb/database';
+import {
+  databaseOwner,
+  everyRole,
+  membershipsOf,
+  type Principal,
+  rolesNamedBy,
+  type Session,
+  withoutAuthorization,
+} from '@themisdb/database';
 import {
   catalogKey,
   findRelation,
@@ -53,19 +61,26 @@ export interface RunningStatement {
   readonly parser: SqlParser;
   readonly transaction?: Transaction | undefined;
   readonly signal?: Abortable | undefined;
+  /** Default: the current one of the session. */
+  readonly principal?: Principal;
   readonly figures?: Figures | undefined;
 }
 
 /** The parts of a session that determine the meaning of names. */
 export type NameScope = Pick<
   SqlScope,
-  'session' | 'setting' | 'databaseName' | 'engine' | 'temporarySchema'
+  'session' | 'setting' | 'databaseName' | 'engine' | 'temporarySchema' | 'roles'
 >;
 
 /** The search path of each session, which all its statements share. */
 const lastPaths = new WeakMap<
   NameScope,
-  { readonly whole: Catalog; readonly setting: string; readonly path: SearchPath }
+  {
+    readonly whole: Catalog;
+    readonly setting: string;
+    readonly principal: Principal;
+    readonly path: SearchPath;
+  }
 >();
 
 /** The catalog as one statement of a session sees it. Routines receive it as `context.catalog`. */
@@ -98,10 +113,36 @@ export class SessionCatalog implements SqlCatalog {
   }
 
   get userName(): string {
-    const { principal } = this.session.caller;
-    return 'name' in principal
-      ? principal.name
-      : (this.#scope.setting('session_authorization') ?? 'postgres');
+    return this.roles.nameOf(this.statement?.principal ?? this.roles.current);
+  }
+
+  get roles(): SqlScope['roles'] {
+    return this.#scope.roles;
+  }
+
+  /** The names of the roles that the session may know of. The users of other namespaces are not among them. */
+  get roleNames(): readonly string[] {
+    const { roles, session, whole } = this;
+    const named = this.relations.memo(rolesNamedBy, () => [
+      ...new Set(whole.collections(session.namespace).flatMap(rolesNamedBy)),
+    ]);
+    const listed = [...roles.all.values()]
+      .filter(({ isFromSql }) => isFromSql || roles.isSuperuser)
+      .map(({ name }) => name);
+    const all = [
+      roles.loginName,
+      databaseOwner,
+      ...membershipsOf(roles.all, roles.loginName, false),
+      ...listed,
+      ...named,
+    ];
+    return [...new Set(all.map((name) => roles.shown(name)))].filter((name) => name !== everyRole);
+  }
+
+  roleName(oid: number): string | undefined {
+    return oid === ownerOid
+      ? this.roles.loginName
+      : this.roleNames.find((name) => this.roles.oidOf(name) === oid);
   }
 
   /** The catalog without the caller's restrictions. */
@@ -116,10 +157,11 @@ export class SessionCatalog implements SqlCatalog {
     const { whole } = this;
     const setting = this.#scope.setting('search_path') ?? defaultSearchPath;
     const last = lastPaths.get(this.#scope);
-    if (last?.whole === whole && last.setting === setting) return last.path;
+    if (last?.whole === whole && last.setting === setting && last.principal === this.roles.current)
+      return last.path;
     const owner = { userName: this.userName, temporarySchema: this.#scope.temporarySchema };
     const path = searchPathOf(setting, owner, whole, this.session.namespace);
-    lastPaths.set(this.#scope, { whole, setting, path });
+    lastPaths.set(this.#scope, { whole, setting, principal: this.roles.current, path });
     return path;
   }
 
@@ -267,7 +309,8 @@ export class SessionCatalog implements SqlCatalog {
     const [name, schema] = parseQualifiedName(text).map(toName).reverse() as [string, string?];
     if (kind === 'regnamespace')
       return this.relations.schemas.includes(name) ? oidOfSchema(name) : undefined;
-    if (kind === 'regrole') return name === this.userName ? ownerOid : undefined;
+    if (kind === 'regrole')
+      return this.roleNames.includes(name) ? this.roles.oidOf(name) : undefined;
     if (kind !== 'regclass')
       return (schema ?? 'pg_catalog') === 'pg_catalog' ? namedObjects(kind).get(name) : undefined;
     return (
@@ -350,7 +393,7 @@ export class SessionCatalog implements SqlCatalog {
       const schema = this.relations.schemas.find((each) => oidOfSchema(each) === oid);
       return schema && quoteIdentifier(schema);
     }
-    if (kind === 'regrole') return oid === ownerOid ? quoteIdentifier(this.userName) : undefined;
+    if (kind === 'regrole') return this.roleName(oid) && quoteIdentifier(this.roleName(oid)!);
     if (/^reg(proc|oper)/.test(kind)) {
       const { name, parameters = [], isOperator } = routineByOid(oid) ?? {};
       if (name === undefined) return undefined;

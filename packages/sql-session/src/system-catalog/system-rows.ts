@@ -1,5 +1,6 @@
 import { isArray, type Value } from '@themisdb/base';
 import { types, type SqlType } from '@themisdb/sql';
+import { accessRows } from './access-rows.ts';
 import type { RowSource, Selection } from './system-row.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import { dependencyRows } from './pg-depend.ts';
@@ -16,6 +17,7 @@ const sources: Readonly<Record<string, RowSource>> = {
   ...routineRows,
   ...dependencyRows,
   ...serverRows,
+  ...accessRows,
   ...informationSchemaRows,
 };
 

@@ -41,6 +41,7 @@ export function encodeEntry({
   if (info.shardKey !== undefined) stored['shardKey'] = info.shardKey;
   if (info.disjoint === true) stored['disjoint'] = true;
   if (info.layout) stored['layout'] = plain(info.layout);
+  if (info.access) stored['access'] = plain(info.access);
   if (info.sql) stored['sql'] = plain(info.sql);
   if (info.colocatedIn !== undefined) stored['colocated'] = true;
   return sealValue(objectFrom(stored));
@@ -69,6 +70,7 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     retention: stored['retention'] as string | undefined,
     encryption: stored['encryption'] as unknown as EncryptionSpec | undefined,
     sql: stored['sql'] as unknown as CollectionInfo['sql'],
+    access: stored['access'] as unknown as CollectionInfo['access'],
     layout: stored['layout'] as unknown as CollectionInfo['layout'],
     indexes: (stored['indexes'] as readonly ValueObject[]).map((each) =>
       indexFromValue(id, each, { ...placement, columns }),

@@ -59,6 +59,7 @@ export async function defineCollection(
     shardKey: spec.shardKey,
     disjoint: spec.disjoint === true ? true : undefined,
     sql: spec.sql,
+    access: spec.access,
     layout: firstLayout(spec),
     colocatedIn,
     indexes: indexes.map((index, i) => ({

@@ -43,7 +43,13 @@ export function findChange(
   const { namespace, name, model } = info;
   if (request.namespace !== undefined && request.namespace !== namespace) return undefined;
   if (request.collection !== undefined && request.collection !== name) return undefined;
-  const place = { ...at, namespace, collection: name, ...(isForBackup && { collectionId }) };
+  const place = {
+    ...at,
+    namespace,
+    collection: name,
+    ...(isForBackup && { collectionId }),
+    ...(!isForBackup && entry.info.access?.hasRowSecurity && { isProtected: true }),
+  };
   if (operation === 'points') {
     const change: Change = { ...place, operation: detail!.length > 0 ? 'update' : 'remove', uuid };
     return {

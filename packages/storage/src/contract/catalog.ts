@@ -1,5 +1,6 @@
 import type { columnTypeNames, EncryptionBody, Model, Uuid } from '@themisdb/protocol';
 import type { Value, ValueObject } from '@themisdb/base';
+import type { ObjectAccess } from './access.ts';
 import type { IndexDefinition } from './index-kind.ts';
 import type { Deferrable, SqlColumn, SqlDefinition } from './sql-definition.ts';
 
@@ -35,6 +36,7 @@ export interface CollectionSpec {
   readonly disjoint?: boolean | undefined;
   /** Set if the collection is a table, view or sequence that SQL has defined or altered. */
   readonly sql?: SqlDefinition | undefined;
+  readonly access?: ObjectAccess | undefined;
 }
 
 export interface EncryptionSpec extends EncryptionBody {
@@ -62,7 +64,7 @@ export interface Keyring {
 /** The properties of a collection that can be altered. */
 export type AlterableSpec = Pick<
   CollectionSpec,
-  'schema' | 'columns' | 'foreignKeys' | 'retention' | 'encryption' | 'sql'
+  'schema' | 'columns' | 'foreignKeys' | 'retention' | 'encryption' | 'sql' | 'access'
 >;
 
 /** A change of a collection's definition that may depend on its rows. See `Migrations`. */
@@ -182,6 +184,7 @@ export interface CollectionInfo {
   readonly shardKey?: string | undefined;
   readonly disjoint?: boolean | undefined;
   readonly sql?: SqlDefinition | undefined;
+  readonly access?: ObjectAccess | undefined;
   /**
    * The name of the namespace if it is co-located, and otherwise undefined; see `EntityPlacement`. The
    * value never changes.
@@ -204,6 +207,33 @@ export interface CollectionInfo {
    * rows, and can be found only by its id.
    */
   readonly state?: 'locked' | 'hidden' | undefined;
+  /** Set only on the copy that a plan holds. */
+  readonly use?: CollectionUse | undefined;
+}
+
+/** The purpose for which a part of an SQL statement uses a collection. It determines the privileges and the policies. */
+export interface CollectionUse {
+  /** The entry of the catalog. */
+  readonly collection: CollectionInfo;
+  readonly privileges: string;
+  /** Within a view: its owner, whose privileges apply. */
+  readonly role?: string | undefined;
+  /** Whether the statement writes only rows that it has read for the same purpose. */
+  readonly isPrefiltered?: boolean | undefined;
+}
+
+/** The restrictions of the principal for whom a catalog was filtered. */
+export interface CatalogReader {
+  /** Equal for readers who can share plans and descriptions. */
+  readonly key: string;
+  /** See `CollectionUse.role`. */
+  readonly role: string | undefined;
+  /** Whether row-level security hides rows of a collection, and therefore also its statistics. */
+  isFiltered(collection: CollectionInfo): boolean;
+  /** The whole catalog, if errors may tell the reader that a hidden object exists. */
+  readonly disclosed: Catalog | undefined;
+  /** The catalog in which the query of a view is bound. @throws PERMISSION_DENIED unless the reader may read the view. */
+  within(view: CollectionInfo): Catalog;
 }
 
 /** The positions of a table's values in its packed rows. A later layout of a table can read all its earlier rows. */
@@ -356,6 +386,7 @@ export interface Catalog {
    * catalog may be shared only with users who see the same collections.
    */
   readonly isPartial?: boolean;
+  readonly reader?: CatalogReader | undefined;
   namespaces(): readonly string[];
   /** Whether the namespace is co-located, which means that all its data is stored on one shard. */
   isColocated(namespace: string): boolean;

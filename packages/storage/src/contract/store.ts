@@ -263,6 +263,8 @@ export interface Change {
   /** The new value at that version; absent for removals, or when history no longer holds it. */
   readonly document?: ValueObject | undefined;
   readonly previousVersion?: Timestamp | undefined;
+  /** Set if the collection has row-level security, or had it when it was dropped. */
+  readonly isProtected?: boolean;
   /** Only for a backup. */
   readonly collectionId?: number | undefined;
   /** Only for a backup: the points of an `update`, whose document is their series. NaN marks a removed point. */

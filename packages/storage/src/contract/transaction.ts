@@ -200,13 +200,11 @@ export interface IndexEntry {
 /** Inspects the current record, if any, before a write. Throws to reject the write. */
 export type WriteCheck = (current: StoredRecord | undefined) => void;
 
-export interface WriteOptions {
+export interface WriteOptions extends InsertOptions {
   /** The `_key` by which the caller addressed the entity, for error messages. */
   readonly key?: string | undefined;
   /** If set, the write fails with PRECONDITION_FAILED unless the entity currently has this version. */
   readonly ifVersion?: Timestamp | undefined;
-  /** Runs before all other checks of the write. */
-  readonly check?: WriteCheck | undefined;
   /** update: remove attributes that are null in the patch. Default false (null is kept). */
   readonly removeNulls?: boolean | undefined;
   /** update: merge nested objects rather than replace them. Default true. */
@@ -226,7 +224,10 @@ export interface PutOptions extends WriteOptions {
 }
 
 export interface InsertOptions {
+  /** Runs before all other checks of the write. */
   readonly check?: WriteCheck | undefined;
+  /** Inspects the new document in its stored form, before the transaction can see it. Rejects to refuse the write. */
+  readonly admit?: ((document: ValueObject) => Promise<void>) | undefined;
 }
 
 export interface WriteResult {

@@ -252,12 +252,12 @@ export class TransactionWriter {
     return andThen(this.#read(collection, uuid, options), (before) => {
       options.check?.(before);
       if (before === undefined && options.ifVersion === undefined)
-        return this.insert(collection, document, { isAbsent: true });
+        return this.insert(collection, document, { isAbsent: true, admit: options.admit });
       mustMatch(collection, uuid, before, options);
       const found = { collection, uuid, before };
       return options.existing === 'update'
         ? this.#patch(found, document, options)
-        : this.#rewrite('replace', found, () => document);
+        : this.#rewrite('replace', found, options, () => document);
     });
   }
 
@@ -269,7 +269,7 @@ export class TransactionWriter {
   ): Awaitable<WriteResult> {
     const collection = mustNotHoldSeries(this.current(given));
     return andThen(this.#mustRead(collection, uuid, options), (before) =>
-      this.#rewrite('replace', { collection, uuid, before }, () => document),
+      this.#rewrite('replace', { collection, uuid, before }, options, () => document),
     );
   }
 
@@ -297,13 +297,10 @@ export class TransactionWriter {
     });
   }
 
-  #patch(
-    found: Found,
-    patch: ValueObject,
-    { mergeObjects = true, removeNulls = false, isUnchanged }: WriteOptions,
-  ): Awaitable<WriteResult> {
-    if (isUnchanged === true) return this.#rewrite('update', found);
-    return this.#rewrite('update', found, (old) =>
+  #patch(found: Found, patch: ValueObject, options: WriteOptions): Awaitable<WriteResult> {
+    const { mergeObjects = true, removeNulls = false, isUnchanged } = options;
+    if (isUnchanged === true) return this.#rewrite('update', found, options);
+    return this.#rewrite('update', found, options, (old) =>
       mergePatch(old, patch, { mergeObjects, removeNulls }),
     );
   }
@@ -311,6 +308,7 @@ export class TransactionWriter {
   #rewrite(
     operation: 'replace' | 'update',
     { collection, uuid, before }: Found,
+    { admit }: WriteOptions,
     change?: (before: ValueObject) => ValueObject,
   ): Awaitable<WriteResult> {
     const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
@@ -325,10 +323,12 @@ export class TransactionWriter {
     mustKeepShardKey(collection, known, prepared);
     const key = old['_key'] as string;
     if (isStatement && collection.sql?.primaryKey !== undefined && prepared['_key'] !== key)
-      return this.#move({ collection, uuid, before }, prepared, rules!);
+      return this.#move({ collection, uuid, before }, prepared, rules!, admit);
     const plain = toStored(collection, prepared, key);
     const document = rules?.encrypt?.(plain, uuid) ?? plain;
-    return this.#finish(this.#draft(operation, collection, { uuid, key, before, document, old }));
+    return this.#finish(
+      this.#draft(operation, collection, { uuid, key, before, document, old }, admit),
+    );
   }
 
   /** Stores a row under the `_key` of its new primary key. The rules see one update. */
@@ -336,7 +336,9 @@ export class TransactionWriter {
     { collection, uuid, before }: Found,
     document: ValueObject,
     rules: CollectionRules,
+    admit: WriteOptions['admit'],
   ): Promise<WriteResult> {
+    await admit?.(document);
     const parts = { uuid, key: before.key, before, old: storedDocument(collection, before) };
     const removal = await this.#draft('remove', collection, { ...parts, document: undefined });
     this.#buffer(removal, await this.#readStored([removal]));
@@ -440,11 +442,20 @@ export class TransactionWriter {
     );
     const isKnown = options.isAbsent === true;
     const parts = { uuid, key, before: undefined, document, old: undefined, isMade, isKnown };
-    return this.#draft('insert', collection, parts);
+    return this.#draft('insert', collection, parts, options.admit);
   }
 
   /** Returns a promise only if an index needs time slices for the old or the new document. */
-  #draft(operation: Operation, collection: CollectionInfo, parts: DraftParts): Awaitable<Draft> {
+  #draft(
+    operation: Operation,
+    collection: CollectionInfo,
+    parts: DraftParts,
+    admit?: WriteOptions['admit'],
+  ): Awaitable<Draft> {
+    if (admit !== undefined)
+      return admit(parts.document!).then(
+        this.#draft.bind(this, operation, collection, parts, undefined),
+      );
     const precomputing = precomputeEntries(this.#state, collection, parts.old, parts.document);
     if (precomputing === undefined) return this.#encode(operation, collection, parts);
     return precomputing.then(this.#encode.bind(this, operation, collection, parts));
@@ -610,7 +621,7 @@ export class TransactionWriter {
 }
 
 /** Derives the uuid from the document's `_key`, if it has one. @throws INVALID_KEY */
-function uuidIn(collection: CollectionInfo, document: ValueObject): Uuid | undefined {
+export function uuidIn(collection: CollectionInfo, document: ValueObject): Uuid | undefined {
   if (!Object.hasOwn(document, '_key')) return undefined;
   return uuidOfKey(collection, mustKey(document['_key']!));
 }
@@ -627,7 +638,7 @@ function checked(
 }
 
 /** @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED */
-function mustMatch(
+export function mustMatch(
   collection: CollectionInfo,
   uuid: Uuid,
   record: AnyRecord | undefined,

@@ -346,7 +346,12 @@ export const collectionRoutes: readonly Route[] = [
       const collections = collectionsOf(ctx);
       const { index, isNew } = await collections.createIndex(params['name']!, spec);
       const { store } = ctx.services.database;
-      const described = describeIndex(store, collections.get(params['name']!), index);
+      const described = describeIndex(
+        store,
+        collections.get(params['name']!),
+        index,
+        ctx.session.catalog,
+      );
       return { ...json(isNew ? 201 : 200, described), isLeadershipConfirmed: isNew };
     },
   }),
@@ -369,8 +374,9 @@ export const collectionRoutes: readonly Route[] = [
       const { store } = ctx.services.database;
       const collection = collectionsOf(ctx).get(params['name']!);
       const indexes = collection.indexes.map(async (index) => {
-        const described = describeIndex(store, collection, index);
-        if (index.state !== 'building') return described;
+        const described = describeIndex(store, collection, index, ctx.session.catalog);
+        if (index.state !== 'building' || ctx.session.catalog.reader?.isFiltered(collection))
+          return described;
         // A search index reports the entities that it has loaded, because a text index has no backfill.
         const { inMemory } = store.indexStatistics(index);
         const progress =

@@ -1,0 +1,376 @@
+/**
+ * Decides every access request of a database. A principal has a permission if its credential allows it, and one of its roles
+ *
+ * 1. has a grant for the namespace or the collection (see `Rights`), or owns the database, or
+ * 2. owns the object, or has received the privilege by GRANT, and may use the object's schema.
+ *
+ * PUBLIC means the roles that have some access to the namespace, so that a GRANT never opens it to the users of others.
+ * Decisions rest on the newest catalog, also for a transaction that reads an older snapshot.
+ */
+import {
+  collectionNameOf,
+  databaseEntryName,
+  isTemporary,
+  sqlKindOf,
+  sqlSchemaOf,
+} from '@themisdb/models';
+import type { Catalog, CollectionInfo, ObjectGrant } from '@themisdb/storage';
+import {
+  everyCollection,
+  withPrivateTables,
+  type AccessRequest,
+  type Authorizer,
+  type Permission,
+} from './permission.ts';
+import { loginOf, type Owner, type Principal } from './principal.ts';
+import { membershipsOf, type RoleDirectory, type SqlRoles } from './role-directory.ts';
+import { allNamespaces, roles as builtInRoles, serverWide, systemNamespace } from './roles.ts';
+
+/** Stands for the users who manage a namespace. They own the objects that have no other owner. */
+export const databaseOwner = 'pg_database_owner';
+export const everyRole = 'public';
+
+export type Securable = Pick<CollectionInfo, 'namespace' | 'name' | 'sql' | 'access'>;
+
+/** By the letters of `pg_default_acl`, and `d` for a database: all privileges, and those that PUBLIC has at first. */
+export const privilegesOfKind: Readonly<Record<string, readonly [all: string, common: string]>> = {
+  r: ['arwdDxt', ''],
+  S: ['rwU', ''],
+  f: ['X', 'X'],
+  T: ['U', 'U'],
+  n: ['UC', ''],
+  d: ['CTc', 'Tc'],
+};
+
+const kindLetters: Readonly<Record<string, string>> = {
+  sequence: 'S',
+  function: 'f',
+  type: 'T',
+  schema: 'n',
+};
+
+export function privilegeKindOf(object: Pick<Securable, 'name' | 'sql'>): string {
+  return object.name === databaseEntryName ? 'd' : (kindLetters[sqlKindOf(object)] ?? 'r');
+}
+
+export function ownerOf({ access }: Pick<Securable, 'access'>): string {
+  return access?.owner ?? databaseOwner;
+}
+
+/** The roles on which an object depends. */
+export function rolesNamedBy({ access = {} }: Securable): string[] {
+  const { owner = [], grants = [], defaults = [], policies = [] } = access;
+  return [
+    owner,
+    defaults.map((each) => each.owner),
+    [...grants, ...defaults.flatMap((each) => each.grants)].map(({ role }) => role),
+    ...policies.map(({ roles }) => roles),
+  ].flat();
+}
+
+export function initialGrants(
+  kind: string,
+  privileges: string = privilegesOfKind[kind]![1],
+): readonly ObjectGrant[] {
+  return privileges === '' ? [] : [{ role: everyRole, privileges, grantable: '' }];
+}
+
+export function grantsOf(object: Securable): readonly ObjectGrant[] {
+  return (
+    object.access?.grants ??
+    initialGrants(privilegeKindOf(object), object.name === collectionNameOf('') ? 'U' : undefined)
+  );
+}
+
+/** The entry of a schema, or an equivalent if it has none yet. That of `pg_catalog` stands for the database. */
+export function schemaEntryOf(catalog: Catalog, namespace: string, schema: string): Securable {
+  const name = collectionNameOf('', schema);
+  return (
+    catalog.find(namespace, name) ?? { namespace, name, sql: { name: '', schema, isSchema: true } }
+  );
+}
+
+/** The privileges of which any one gives a permission on a collection. */
+const privilegesFor: Readonly<Partial<Record<Permission, string>>> = {
+  'entity:read': 'r',
+  'encrypted:read': 'r',
+  'changes:read': 'r',
+  'entity:write': 'awdU',
+  'collection:read': 'arwdDxtU',
+};
+
+/** The permission that stands for a privilege on all objects of a namespace. */
+function permissionFor(privilege: string, kind: string): Permission {
+  if ('awd'.includes(privilege) || (kind === 'S' && privilege === 'U')) return 'entity:write';
+  return 'rUc'.includes(privilege) ? 'entity:read' : 'collection:manage';
+}
+
+interface Summary {
+  /** For each role, all privileges that it has on any object. */
+  readonly held: ReadonlyMap<string, string>;
+  readonly protectedTables: readonly CollectionInfo[];
+}
+
+function summarize(objects: readonly CollectionInfo[]): Summary {
+  const held = new Map<string, string>();
+  const add = (role: string, privileges: string): unknown =>
+    held.set(role, [...new Set((held.get(role) ?? '') + privileges)].join(''));
+  for (const object of objects) {
+    const { owner, grants = [] } = object.access ?? {};
+    if (owner !== undefined) add(owner, privilegesOfKind[privilegeKindOf(object)]![0]);
+    for (const { role, privileges } of grants) add(role, privileges);
+  }
+  return { held, protectedTables: objects.filter(({ access }) => access?.hasRowSecurity) };
+}
+
+const summaries = new WeakMap<Catalog, Map<string, Summary>>();
+const nothingGranted = summarize([]);
+
+const hasAny = (held: string, wanted: string): boolean =>
+  Array.from(wanted).some((each) => held.includes(each));
+
+export class Privileges {
+  readonly directory: RoleDirectory;
+  readonly isAllowed: Authorizer;
+  readonly #rights: Authorizer;
+  readonly #catalog: () => Catalog;
+  readonly #inherited = new Map<string, readonly string[]>();
+  #inheritedFrom: SqlRoles | undefined;
+
+  /** @param rights Decides by the grants in the record of a user. */
+  constructor(rights: Authorizer, directory: RoleDirectory, catalog: () => Catalog) {
+    this.directory = directory;
+    this.#rights = rights;
+    this.#catalog = catalog;
+    this.isAllowed = withPrivateTables(
+      (principal, request) =>
+        this.hasRight(principal, request) || this.#isGranted(principal, request),
+    );
+  }
+
+  /** The privileges as a transaction sees them that has changed the catalog or the roles. */
+  within(catalog: () => Catalog, directory: RoleDirectory = this.directory): Privileges {
+    return new Privileges(this.#rights, directory, catalog);
+  }
+
+  /** The roles whose privileges a principal has. */
+  rolesOf(principal: Principal): readonly string[] {
+    if (principal.type !== 'user') return [];
+    const roles = this.directory.roles();
+    if (roles !== this.#inheritedFrom) this.#inherited.clear();
+    this.#inheritedFrom = roles;
+    const { name } = principal;
+    if (!this.#inherited.has(name))
+      this.#inherited.set(name, [...membershipsOf(roles, name, true)]);
+    return this.#inherited.get(name)!;
+  }
+
+  /** Whether SET ROLE is allowed. */
+  mayBecome(principal: Principal, role: string): boolean {
+    return (
+      this.isSuperuser(principal) ||
+      (principal.type === 'user' &&
+        membershipsOf(this.directory.roles(), principal.name, false).has(role))
+    );
+  }
+
+  isSuperuser(principal: Principal): boolean {
+    if ('login' in principal)
+      return this.directory.roles().get(principal.name)?.isSuperuser === true;
+    return (
+      principal.type === 'unrestricted' ||
+      this.#rights(principal, { permission: 'access:manage', namespace: allNamespaces })
+    );
+  }
+
+  /** Whether a principal may do everything with the objects and the data of its namespace. */
+  ownsDatabase({ principal, namespace }: Owner): boolean {
+    return (['collection:manage', 'entity:read', 'entity:write', 'encrypted:read'] as const).every(
+      (permission) =>
+        this.hasRight(principal, { permission, namespace, collection: everyCollection }),
+    );
+  }
+
+  /** Whether a principal is a role of SQL, which PostgreSQL lets create temporary tables and learn the names of all objects. */
+  isSqlRole(principal: Principal): boolean {
+    return (
+      principal.type === 'user' && this.directory.roles().get(principal.name)?.isFromSql === true
+    );
+  }
+
+  /** Decides a request regardless of owners and GRANT. */
+  hasRight(principal: Principal, request: AccessRequest): boolean {
+    if (principal.type !== 'user') return this.#rights(principal, request);
+    return (
+      (principal.login === undefined && this.#rights(principal, request)) ||
+      this.#hasRightOfRole(principal, request)
+    );
+  }
+
+  #hasRightOfRole(principal: Principal & { type: 'user' }, request: AccessRequest): boolean {
+    const { login, definerIn } = principal;
+    if (!this.isWithinLimits(principal, request)) return false;
+    if (serverWide.has(request.permission))
+      return (
+        login !== undefined &&
+        definerIn === undefined &&
+        this.isSuperuser(principal) &&
+        this.#rights(login, request)
+      );
+    if (this.isSuperuser(principal) && login !== undefined) return true;
+    if (definerIn !== undefined && principal.name === databaseOwner)
+      return builtInRoles.owner.permissions.includes(request.permission);
+    const owner = builtInRoles.owner.permissions.includes(request.permission)
+      ? this.#catalog().find(request.namespace, databaseEntryName)?.access?.owner
+      : undefined;
+    return this.rolesOf(principal).some(
+      (name) => name === owner || this.#rights({ type: 'user', name }, request),
+    );
+  }
+
+  /** Whether the credential and the memberships of a user leave room for a request. */
+  isWithinLimits(principal: Principal, request: AccessRequest): boolean {
+    if (principal.type !== 'user' || request.namespace === systemNamespace) return false;
+    const { login, definerIn, name } = principal;
+    if (
+      definerIn === undefined
+        ? login !== undefined && !this.mayBecome(login, name)
+        : definerIn !== request.namespace
+    )
+      return false;
+    return this.directory.isWithinLimits(loginOf(principal), request);
+  }
+
+  #summaryOf(namespace: string): Summary {
+    const catalog = this.#catalog();
+    let known = summaries.get(catalog);
+    if (known === undefined) summaries.set(catalog, (known = new Map<string, Summary>()));
+    if (!known.has(namespace) && catalog.collections(namespace).length > 0)
+      known.set(namespace, summarize(catalog.collections(namespace)));
+    return known.get(namespace) ?? nothingGranted;
+  }
+
+  /** The roles under which a principal can hold privileges in a namespace. It includes PUBLIC, or is empty. */
+  #granteesOf(principal: Principal, namespace: string): readonly string[] {
+    const roles = this.rolesOf(principal);
+    const { held } = this.#summaryOf(namespace);
+    const isAdmitted =
+      'login' in principal ||
+      roles.some((role) => held.has(role)) ||
+      this.hasRight(principal, { permission: 'query:run', namespace });
+    return isAdmitted ? [...roles, everyRole] : [];
+  }
+
+  #isGranted(principal: Principal, request: AccessRequest): boolean {
+    const { permission, namespace, collection, privilege = privilegesFor[permission] } = request;
+    if (namespace === allNamespaces || !this.isWithinLimits(principal, request)) return false;
+    if (collection === undefined) {
+      const { held } = this.#summaryOf(namespace);
+      if (
+        permission === 'query:run' ||
+        permission === 'transaction:use' ||
+        permission === 'collection:read'
+      )
+        return 'login' in principal || this.rolesOf(principal).some((role) => held.has(role));
+      return this.holdsAnywhere({ principal, namespace }, privilege?.replace('U', '') ?? '');
+    }
+    const object = this.#catalog().find(namespace, collection);
+    if (object?.access === undefined) return false;
+    if (permission === 'collection:manage')
+      return this.rolesOf(principal).includes(object.access.owner ?? '');
+    return (
+      hasAny(this.granted(principal, object), privilege ?? '') &&
+      this.mayUseSchema(principal, object)
+    );
+  }
+
+  /** Whether a principal has received one of some privileges on any object. */
+  holdsAnywhere({ principal, namespace }: Owner, privileges: string): boolean {
+    const { held } = this.#summaryOf(namespace);
+    return this.#granteesOf(principal, namespace).some((role) =>
+      hasAny(held.get(role) ?? '', privileges),
+    );
+  }
+
+  /** The privileges that a principal has as the owner of an object or by GRANT, or those of them that it may pass on. */
+  granted(
+    principal: Principal,
+    object: Securable,
+    part: 'privileges' | 'grantable' = 'privileges',
+  ): string {
+    const grantees = this.#granteesOf(principal, object.namespace);
+    if (grantees.includes(object.access?.owner ?? ''))
+      return privilegesOfKind[privilegeKindOf(object)]![0];
+    return grantsOf(object)
+      .map((grant) => (grantees.includes(grant.role) ? grant[part] : ''))
+      .join('');
+  }
+
+  /** Whether a principal has a privilege, for any reason. */
+  has(principal: Principal, object: Securable, privilege: string): boolean {
+    const { namespace, name: collection } = object;
+    const request = {
+      permission: permissionFor(privilege, privilegeKindOf(object)),
+      namespace,
+      collection,
+    };
+    if (principal.type === 'unrestricted' || this.hasRight(principal, request)) return true;
+    const changesNothing = 'XUc'.includes(privilege) && request.permission !== 'entity:write';
+    return (
+      this.granted(principal, object).includes(privilege) &&
+      (changesNothing || this.isWithinLimits(principal, request))
+    );
+  }
+
+  mayUseSchema(principal: Principal, object: Securable): boolean {
+    const schema = sqlSchemaOf(object);
+    return (
+      isTemporary(schema) ||
+      this.has(principal, schemaEntryOf(this.#catalog(), object.namespace, schema), 'U')
+    );
+  }
+
+  /** Whether a principal who may not read an object may still see its definition. */
+  maySee(principal: Principal, object: CollectionInfo): boolean {
+    const { namespace, name: collection } = object;
+    if ('rS'.includes(privilegeKindOf(object)))
+      return this.#isGranted(principal, { permission: 'collection:read', namespace, collection });
+    return (
+      this.#isGranted(principal, { permission: 'collection:read', namespace }) &&
+      this.mayUseSchema(principal, object)
+    );
+  }
+
+  /** The tables of a namespace that have row-level security. */
+  protectedTables(namespace: string): readonly CollectionInfo[] {
+    return this.#summaryOf(namespace).protectedTables;
+  }
+
+  /** Returns the newest definition of a collection if its policies apply to a principal. */
+  filtered(principal: Principal, collection: CollectionInfo): CollectionInfo | undefined {
+    const { namespace, name } = collection;
+    if (collection.access === undefined && this.protectedTables(namespace).length === 0)
+      return undefined;
+    const known = this.#catalog().find(namespace, name) ?? collection;
+    const table =
+      known.id === collection.id && known.schemaVersion < collection.schemaVersion
+        ? collection
+        : known;
+    if (table.access?.hasRowSecurity !== true || this.bypassesRowSecurity(principal))
+      return undefined;
+    const isExempt =
+      table.access.forcesRowSecurity !== true &&
+      this.isAllowed(principal, { permission: 'collection:manage', namespace, collection: name });
+    return isExempt ? undefined : table;
+  }
+
+  bypassesRowSecurity(principal: Principal): boolean {
+    if (this.isSuperuser(principal)) return true;
+    if (principal.type !== 'user') return false;
+    const { name, definerIn } = principal;
+    return (
+      (name === databaseOwner && definerIn !== undefined) ||
+      this.directory.roles().get(name)?.bypassesRowSecurity === true
+    );
+  }
+}

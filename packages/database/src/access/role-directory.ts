@@ -1,0 +1,63 @@
+import { unsupported } from '@themisdb/sql';
+import type { Authorizer } from './permission.ts';
+import type { Owner } from './principal.ts';
+
+/** A user as SQL sees it. One that cannot log in only holds privileges for its members. */
+export interface SqlRole {
+  readonly name: string;
+  readonly canLogIn: boolean;
+  /** Whether it has the role `admin` in all namespaces. */
+  readonly isSuperuser: boolean;
+  /** Whether it has the privileges of the roles in `memberOf` without SET ROLE. */
+  readonly inherits: boolean;
+  readonly bypassesRowSecurity: boolean;
+  readonly memberOf: readonly string[];
+  /** The settings with which its sessions start, each as `name=value`. */
+  readonly settings: readonly string[];
+  /** Whether CREATE ROLE has created it. */
+  readonly isFromSql: boolean;
+  readonly passwordEndsMs?: number | undefined;
+  /** Only within a change: the new password, or null to remove it. */
+  readonly password?: string | null | undefined;
+}
+
+export type SqlRoles = ReadonlyMap<string, SqlRole>;
+
+/** Edits a copy of all roles. It can be called more than once. */
+export type RoleEdit = (roles: Map<string, SqlRole>) => void;
+
+/** The users of a server. */
+export interface RoleDirectory {
+  /** Every change yields a new map. */
+  roles(): SqlRoles;
+  /** Whether a principal's credential is still valid, and does not rule out a request, as a restricted API key can. */
+  readonly isWithinLimits: Authorizer;
+  /** Resolves when `roles` has the changes that other nodes have made. */
+  catchUp(): Promise<void>;
+  /** Changes roles atomically. The caller needs `access:manage`. */
+  change(caller: Owner, edit: RoleEdit): Promise<void>;
+}
+
+const none: SqlRoles = new Map();
+
+export const noRoles: RoleDirectory = {
+  roles: () => none,
+  isWithinLimits: () => false,
+  catchUp: () => Promise.resolve(),
+  change: () => Promise.reject(unsupported('a role in an embedded database', 'Start a server.')),
+};
+
+/** A role, and those of which it is a direct or indirect member. With `onlyInherited`, NOINHERIT ends a chain. */
+export function membershipsOf(
+  roles: SqlRoles,
+  name: string,
+  onlyInherited: boolean,
+): ReadonlySet<string> {
+  const found = new Set([name]);
+  for (const member of found) {
+    const role = roles.get(member);
+    if (role !== undefined && (role.inherits || !onlyInherited))
+      for (const group of role.memberOf) found.add(group);
+  }
+  return found;
+}

@@ -1,0 +1,316 @@
+/**
+ * Row-level security. It is applied between the store and everything that reads it, so that no operator, index or
+ * predicate of a query receives a hidden row:
+ *
+ * - A scan of a whole table asks the policy for its keys, with a query that can use indexes.
+ * - All other reads test the rows that they have found.
+ * - A write tests the existing row first, and the new row just before the transaction buffers it.
+ */
+import { isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
+import { sqlNameOf } from '@themisdb/models';
+import { themisError, type Uuid } from '@themisdb/protocol';
+import { uuidOfKey } from '@themisdb/sharding';
+import { sqlError, unsupported } from '@themisdb/sql';
+import {
+  mustMatch,
+  uuidIn,
+  type CollectionInfo,
+  type IndexEntry,
+  type IndexInfo,
+  type IndexRange,
+  type InsertOptions,
+  type LoadOptions,
+  type Policy,
+  type PutOptions,
+  type RefusedRow,
+  type RowLoader,
+  type ScanRequest,
+  type SearchHit,
+  type SearchRequest,
+  type StoredRecord,
+  type Transaction,
+  type WriteOptions,
+  type WriteResult,
+} from '@themisdb/storage';
+import type { Owner } from './principal.ts';
+
+export interface PolicyQuery {
+  /** The principal that `current_user` names. */
+  readonly caller: Owner;
+  readonly table: CollectionInfo;
+  /** In SQL. */
+  readonly condition: string;
+  /** The rows to test. Default: those of the table. */
+  readonly rows: readonly ValueObject[] | undefined;
+  readonly transaction: Transaction;
+}
+
+/** Yields the `_key`s of the rows that satisfy a condition. */
+export type PolicyRunner = (query: PolicyQuery) => AsyncIterable<readonly string[]>;
+
+/** Combines the policies for some commands. A command without a permissive policy allows no row. */
+function conditionOf(policies: readonly Policy[], commands: string, isNewRow: boolean): string {
+  const parts = Array.from(commands).flatMap((letter) => {
+    const texts = (wanted: boolean): string[] =>
+      policies
+        .filter(
+          ({ command, isPermissive }) =>
+            isPermissive === wanted && (command === '*' || command === letter),
+        )
+        .flatMap(
+          ({ using, check }) => (isNewRow && letter !== 'r' ? (check ?? using) : using) ?? [],
+        )
+        .map((text) => `(${text})`);
+    return [`(${texts(true).join(' OR ') || 'false'})`, ...texts(false)];
+  });
+  return [...new Set(parts)].join(' AND ');
+}
+
+export interface RowFilterDeps {
+  readonly inner: Transaction;
+  /** With its `use`, if it has one. */
+  readonly collection: CollectionInfo;
+  /** Those that apply to the principal. */
+  readonly policies: readonly Policy[];
+  matches(condition: string, rows?: readonly ValueObject[]): ReturnType<PolicyRunner>;
+}
+
+/** The reads and writes of one collection under its policies. */
+export class RowFilter {
+  readonly #deps: RowFilterDeps;
+  readonly #inner: Transaction;
+  readonly #table: CollectionInfo;
+  /** The commands whose policies a row must satisfy to be read. */
+  readonly #reading: string;
+
+  constructor(deps: RowFilterDeps) {
+    const { use } = deps.collection;
+    this.#deps = deps;
+    this.#inner = deps.inner;
+    this.#table = use?.collection ?? deps.collection;
+    this.#reading = use?.privileges.replace('a', '') || 'r';
+  }
+
+  #matches(
+    commands: string,
+    rows?: readonly ValueObject[],
+    isNewRow = false,
+  ): ReturnType<PolicyRunner> {
+    return this.#deps.matches(conditionOf(this.#deps.policies, commands, isNewRow), rows);
+  }
+
+  async #satisfies(commands: string, row: ValueObject, isNewRow = false): Promise<boolean> {
+    let count = 0;
+    for await (const keys of this.#matches(commands, [row], isNewRow)) count += keys.length;
+    return count > 0;
+  }
+
+  /** Replaces the hidden records by undefined. */
+  async #masked(
+    records: readonly (StoredRecord | undefined)[],
+  ): Promise<(StoredRecord | undefined)[]> {
+    const rows = records.map((record) => record?.document());
+    const visible = new Set<unknown>();
+    // The query runs even without rows, so that its errors do not reveal whether there are any.
+    for await (const keys of this.#matches(
+      this.#reading,
+      rows.filter((row) => row !== undefined),
+    ))
+      for (const key of keys) visible.add(key);
+    return records.map((record, i) => (visible.has(rows[i]?.['_key']) ? record : undefined));
+  }
+
+  async get(uuid: Uuid): Promise<StoredRecord | undefined> {
+    return (await this.#masked([await this.#inner.get(this.#table, uuid)]))[0];
+  }
+
+  async getMany(uuids: readonly Uuid[]): Promise<(StoredRecord | undefined)[]> {
+    return await this.#masked(await this.#inner.getMany(this.#table, uuids));
+  }
+
+  scan(request: ScanRequest = {}): AsyncIterableIterator<StoredRecord[]> {
+    const [inner, table] = [this.#inner, this.#table];
+    if (request.ringRanges !== undefined || request.reverse === true)
+      return kept(
+        inner.scan(table, unlimited(request)),
+        (records) => this.#masked(records),
+        request,
+      );
+    return kept(
+      this.#matches(this.#reading),
+      (keys) =>
+        inner.getMany(
+          table,
+          keys.map((key) => uuidOfKey(table, key)),
+        ),
+      request,
+    );
+  }
+
+  scanIndex(
+    index: IndexInfo,
+    range: IndexRange,
+    request: ScanRequest = {},
+  ): AsyncIterableIterator<IndexEntry[]> {
+    return kept(
+      this.#inner.scanIndex(this.#table, index, range, unlimited(request)),
+      async (entries) =>
+        (await this.getMany(entries.map(({ uuid }) => uuid))).map(
+          (record, i) => record && entries[i],
+        ),
+      request,
+    );
+  }
+
+  async *search(
+    index: IndexInfo,
+    request: SearchRequest,
+  ): AsyncIterableIterator<readonly SearchHit[]> {
+    for await (const hits of this.#inner.search(this.#table, index, request)) {
+      const visible = hits.length === 0 ? [] : await this.#masked(hits.map(({ record }) => record));
+      yield hits.filter((_, i) => visible[i]);
+    }
+  }
+
+  /** Counts the matches of a search. The planner takes no other figure from the index of a filtered table. */
+  async *measure(
+    index: IndexInfo,
+    query: SearchRequest['query'],
+  ): AsyncGenerator<void, readonly number[], void> {
+    let count = 0;
+    for await (const hits of this.search(index, { query })) {
+      count += hits.length;
+      yield;
+    }
+    return [count];
+  }
+
+  async count(): Promise<number> {
+    let count = 0;
+    for await (const keys of this.#matches(this.#reading)) count += keys.length;
+    return count;
+  }
+
+  /** Outside SQL, every write but an insert reveals the row, and so must also satisfy the policies for SELECT. */
+  #commandsFor(command: string): string {
+    const { use } = this.#deps.collection;
+    return (use?.privileges.includes('r') ?? command !== 'a') ? `${command}r` : command;
+  }
+
+  #violation(isNewRow: boolean): Error {
+    const subject = isNewRow
+      ? 'new row violates row-level security policy'
+      : 'target row violates row-level security policy (USING expression)';
+    return sqlError('42501', `${subject} for table "${sqlNameOf(this.#table)}"`);
+  }
+
+  #admitting<Options extends InsertOptions>(command: string, options: Options): Options {
+    const admit = async (row: ValueObject): Promise<void> => {
+      if (!(await this.#satisfies(this.#commandsFor(command), row, true)))
+        throw this.#violation(true);
+    };
+    return { ...options, admit };
+  }
+
+  /** Tests the row that a write changes or removes, and returns the options for that write. A hidden row does not exist. */
+  async change(command: 'w' | 'd', uuid: Uuid, options: WriteOptions = {}): Promise<WriteOptions> {
+    const { use } = this.#deps.collection;
+    const row =
+      use?.isPrefiltered === true
+        ? undefined
+        : (await this.#inner.get(this.#table, uuid))?.document();
+    if (row !== undefined && !(await this.#satisfies(this.#commandsFor(command), row))) {
+      if (await this.#satisfies('r', row)) throw this.#violation(false);
+      options.check?.(undefined);
+      mustMatch(this.#table, uuid, undefined, options);
+    }
+    return this.#admitting(command, options);
+  }
+
+  async insert(document: ValueObject, options: InsertOptions = {}): Promise<WriteResult> {
+    const uuid = options.check && uuidIn(this.#table, document);
+    options.check?.(uuid && (await this.get(uuid)));
+    return await this.#inner.insert(this.#table, document, this.#admitting('a', {}));
+  }
+
+  async put(document: ValueObject, options: PutOptions = {}): Promise<WriteResult> {
+    const uuid = uuidIn(this.#table, document);
+    if (
+      uuid === undefined ||
+      (options.ifVersion === undefined && (await this.get(uuid)) === undefined)
+    )
+      return await this.insert(document, options);
+    return await this.#inner.put(this.#table, document, await this.change('w', uuid, options));
+  }
+
+  async insertMany(documents: readonly ValueObject[]): Promise<(WriteResult | RefusedRow)[]> {
+    const results: (WriteResult | RefusedRow)[] = [];
+    for (const document of documents) results.push(await this.insert(document).catch(asRefusal));
+    return results;
+  }
+
+  /** A load writes its rows one by one. */
+  beginLoad({ refusal, columns }: LoadOptions = {}): RowLoader {
+    if (columns !== undefined)
+      throw unsupported('COPY FROM with row-level security', 'Use INSERT statements instead.');
+    const add = (document: ValueObject, line: number): Promise<void> =>
+      this.insert(document).then(
+        () => undefined,
+        async (error: unknown) => {
+          throw (await refusal?.(error, line, document)) ?? error;
+        },
+      );
+    const refuse = (): Promise<never> =>
+      Promise.reject(cannotFilter(this.#table, 'a physical copy'));
+    return {
+      add,
+      addJson: () => false,
+      async addRows(rows, lines) {
+        for (let i = 0; i < rows.count; i++) await add(rows.document(i), lines[i]!);
+      },
+      addFields: refuse,
+      addRun: refuse,
+      addRecords: refuse,
+      finish: () => Promise.resolve(),
+      close: () => Promise.resolve(),
+    };
+  }
+}
+
+function asRefusal(error: unknown): RefusedRow {
+  if (!isThemisError(error) || error.retryable) throw error;
+  return { error };
+}
+
+export function cannotFilter({ name }: CollectionInfo, what: string): Error {
+  return themisError('PERMISSION_DENIED', {
+    message: `row-level security applies to you on ${name}, and ${what} would reveal its hidden rows; use a query, or a role with BYPASSRLS`,
+    details: { collection: name },
+  });
+}
+
+/** A limit applies to the visible rows, and the number of rows that were read ahead would include the others. */
+function unlimited({ reverse, ringRanges, limit, batchRows = limit }: ScanRequest): ScanRequest {
+  return { reverse, ringRanges, batchRows };
+}
+
+/** Regroups the visible items, because the size of a batch shows in the statistics of a query that ends early. */
+async function* kept<Given, Item>(
+  batches: AsyncIterable<readonly Given[]>,
+  mask: (batch: readonly Given[]) => Awaitable<(Item | undefined)[]>,
+  { limit = Infinity, batchRows = batchRowsMax }: ScanRequest,
+): AsyncIterableIterator<Item[]> {
+  const pending: Item[] = [];
+  let [left, size] = [limit, Math.min(limit, batchRows, batchRowsMax)];
+  if (left <= 0) return;
+  for await (const batch of batches) {
+    for (const item of await mask(batch)) if (item !== undefined) pending.push(item);
+    for (; pending.length >= size; size = Math.min(left, 2 * size, batchRowsMax)) {
+      yield pending.splice(0, size);
+      if ((left -= size) === 0) return;
+    }
+  }
+  if (pending.length > 0) yield pending;
+}
+
+const batchRowsMax = 256;

@@ -1,0 +1,49 @@
+import { holderOf, type PolicyQuery } from '@themisdb/database';
+import { sqlNameOf } from '@themisdb/models';
+import { statementParams } from '@themisdb/query';
+import { sqlError } from '@themisdb/sql';
+import { bindingSchema, contextOf } from '../system-catalog/binding-schema.ts';
+import { bindPolicy, policyPrefix } from '../system-catalog/policy-text.ts';
+import { settingsKey, type StatementScope } from './statement.ts';
+
+/** Implements `PolicyRunner` with the settings and functions of a session. */
+export async function* runPolicy(
+  scope: StatementScope,
+  { caller: { principal }, table, condition, rows, transaction }: PolicyQuery,
+): AsyncIterable<readonly string[]> {
+  if (scope.setting('row_security') === 'off')
+    throw sqlError(
+      '42501',
+      `query would be affected by row-level security policy for table "${sqlNameOf(table)}"`,
+    );
+  const { database, caller, namespace } = scope.session;
+  const signal = caller.cancellation;
+  const running = { scope, parser: scope.engine.cache.parser, transaction, signal, principal };
+  const context = contextOf(running);
+  const values = rows === undefined ? [] : [rows];
+  const run = await database.queries.start({
+    text: policyPrefix(table) + condition,
+    params: statementParams(values, context),
+    sql: {
+      variant: `${settingsKey(context)} policy ${table.id} ${values.length}`,
+      kept: {},
+      bind: (catalog, joinsSubqueries) =>
+        bindPolicy(table, condition, bindingSchema(running, catalog, context), {
+          values,
+          joinsSubqueries,
+        }),
+      context,
+      isPolicy: true,
+    },
+    namespace,
+    holder: holderOf(principal),
+    transaction,
+    signal,
+  });
+  try {
+    for (let batch = await run.next(); batch !== undefined; batch = await run.next())
+      yield (batch as [string][]).map(([key]) => key);
+  } finally {
+    await run.close();
+  }
+}

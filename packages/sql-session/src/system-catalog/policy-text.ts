@@ -1,0 +1,31 @@
+import { sqlNameOf } from '@themisdb/models';
+import {
+  bindStatement,
+  sqlTree,
+  type BindOptions,
+  type BoundStatement,
+  type SqlSchema,
+} from '@themisdb/query';
+import { quoteIdentifier, types } from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/storage';
+
+/** The condition of a policy follows this text in the query that evaluates it. */
+export function policyPrefix(table: CollectionInfo): string {
+  return `SELECT _key FROM ${quoteIdentifier(sqlNameOf(table))} WHERE `;
+}
+
+/** Binds the query for the keys of the rows that satisfy a condition. With `options.values`, it tests the rows in the first. */
+export function bindPolicy(
+  table: CollectionInfo,
+  condition: string,
+  schema: SqlSchema,
+  options: BindOptions = {},
+): BoundStatement {
+  const tree = schema.parse(policyPrefix(table) + condition);
+  const [range] = sqlTree.nodesAs(sqlTree.nodeAs(tree, 'SelectStmt')!.fromClause, 'RangeVar');
+  const isGiven = options.values?.length === 1;
+  return bindStatement(tree, schema, isGiven ? [types.jsonb] : [], {
+    ...options,
+    subject: { range: range!, table, isGiven },
+  });
+}

@@ -1,0 +1,323 @@
+-- Roles and memberships
+CREATE ROLE staff;
+--> CREATE ROLE
+CREATE USER ann IN ROLE staff;
+--> CREATE ROLE
+CREATE USER bob NOINHERIT;
+--> CREATE ROLE
+CREATE ROLE auditor BYPASSRLS;
+--> CREATE ROLE
+CREATE ROLE ann;
+--> ERROR 42710
+CREATE ROLE pg_own;
+--> ERROR 42939
+GRANT staff TO bob;
+--> GRANT ROLE
+GRANT ann TO staff;
+--> ERROR 0LP01
+GRANT nobody TO ann;
+--> ERROR 42704
+BEGIN;
+--> BEGIN
+CREATE ROLE brief;
+--> CREATE ROLE
+SET ROLE brief;
+--> SET
+SELECT current_user;
+--> SELECT 1 (current_user 19)
+--> ["brief"]
+ROLLBACK;
+--> ROLLBACK
+SET ROLE brief;
+--> ERROR 22023
+SELECT rolname, rolcanlogin, rolinherit, rolbypassrls, rolsuper FROM pg_roles WHERE rolname IN ('staff', 'ann', 'bob', 'auditor') ORDER BY 1;
+--> SELECT 4 (rolname 19, rolcanlogin 16, rolinherit 16, rolbypassrls 16, rolsuper 16)
+--> ["ann","t","t","f","f"]
+--> ["auditor","f","t","t","f"]
+--> ["bob","t","f","f","f"]
+--> ["staff","f","t","f","f"]
+SELECT member::regrole::text FROM pg_auth_members WHERE roleid = 'staff'::regrole ORDER BY 1;
+--> SELECT 2 (member 25)
+--> ["ann"]
+--> ["bob"]
+SELECT pg_has_role('bob', 'staff', 'member'), pg_has_role('bob', 'staff', 'usage'), pg_has_role('ann', 'staff', 'usage');
+--> SELECT 1 (pg_has_role 16, pg_has_role 16, pg_has_role 16)
+--> ["t","f","t"]
+-- Privileges
+CREATE SCHEMA app AUTHORIZATION ann;
+--> CREATE SCHEMA
+SET SESSION AUTHORIZATION ann;
+--> SET
+SET ROLE bob;
+--> ERROR 42501
+CREATE ROLE other;
+--> ERROR 42501
+CREATE TABLE public.t (a int);
+--> ERROR 42501
+CREATE TABLE app.t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, a int);
+--> CREATE TABLE
+GRANT INSERT ON app.t TO bob;
+--> GRANT
+GRANT SELECT ON app.t TO staff WITH GRANT OPTION;
+--> GRANT
+GRANT EXECUTE ON app.t TO bob;
+--> ERROR 0LP01
+GRANT SELECT ON app.t TO nobody;
+--> ERROR 42704
+SELECT relowner::regrole, relacl FROM pg_class WHERE oid = 'app.t'::regclass;
+--> SELECT 1 (relowner 4096, relacl 1034)
+--> ["ann","{ann=arwdDxt/ann,bob=a/ann,staff=r*/ann}"]
+SET SESSION AUTHORIZATION bob;
+--> SET
+INSERT INTO app.t (a) VALUES (1);
+--> ERROR 42501
+SET SESSION AUTHORIZATION ann;
+--> SET
+GRANT USAGE ON SCHEMA app TO PUBLIC;
+--> GRANT
+SET SESSION AUTHORIZATION bob;
+--> SET
+INSERT INTO app.t (a) VALUES (1);
+--> INSERT 0 1
+INSERT INTO app.t (a) VALUES (2) RETURNING a;
+--> ERROR 42501
+SELECT * FROM app.t;
+--> ERROR 42501
+UPDATE app.t SET a = 3;
+--> ERROR 42501
+DELETE FROM app.t WHERE false;
+--> ERROR 42501
+TRUNCATE app.t;
+--> ERROR 42501
+DROP TABLE app.t;
+--> ERROR 42501
+SELECT setval('app.t_id_seq', 7);
+--> ERROR 42501
+CREATE TEMP TABLE mine AS SELECT 1 AS a;
+--> SELECT 1
+DROP TABLE mine;
+--> DROP TABLE
+SET ROLE staff;
+--> SET
+SELECT current_user, session_user, a FROM app.t;
+--> SELECT 1 (current_user 19, session_user 19, a 23)
+--> ["staff","bob","1"]
+GRANT SELECT ON app.t TO auditor;
+--> GRANT
+SET SESSION AUTHORIZATION ann;
+--> SET
+SELECT grantor::text, grantee::text, privilege_type::text, is_grantable::text FROM information_schema.table_privileges WHERE table_name = 't' AND grantee <> 'ann' ORDER BY 2;
+--> SELECT 3 (grantor 25, grantee 25, privilege_type 25, is_grantable 25)
+--> ["staff","auditor","SELECT","NO"]
+--> ["ann","bob","INSERT","NO"]
+--> ["ann","staff","SELECT","YES"]
+REVOKE SELECT ON app.t FROM staff;
+--> ERROR 2BP01
+REVOKE SELECT ON app.t FROM staff CASCADE;
+--> REVOKE
+SELECT has_table_privilege('auditor', 'app.t', 'select'), has_table_privilege('bob', 'app.t', 'select, insert'), has_schema_privilege('bob', 'app', 'create');
+--> SELECT 1 (has_table_privilege 16, has_table_privilege 16, has_schema_privilege 16)
+--> ["f","t","f"]
+ALTER TABLE app.t OWNER TO bob;
+--> ERROR 42501
+ALTER DEFAULT PRIVILEGES IN SCHEMA app GRANT ALL ON TABLES TO bob, auditor;
+--> ALTER DEFAULT PRIVILEGES
+SELECT defaclobjtype, defaclacl FROM pg_default_acl;
+--> SELECT 1 (defaclobjtype 18, defaclacl 1034)
+--> ["r","{bob=arwdDxt/ann,auditor=arwdDxt/ann}"]
+-- Policies
+SET search_path = app;
+--> SET
+CREATE TABLE notes (id int PRIMARY KEY, author text DEFAULT current_user, team int, n int);
+--> CREATE TABLE
+CREATE TABLE members (team int, name text);
+--> CREATE TABLE
+INSERT INTO notes VALUES (1, 'ann', 1, 0), (2, 'bob', 1, 1), (3, 'ann', 2, 1);
+--> INSERT 0 3
+INSERT INTO members VALUES (2, 'bob');
+--> INSERT 0 1
+CREATE VIEW all_notes AS SELECT id FROM notes;
+--> CREATE VIEW
+CREATE VIEW own_notes WITH (security_invoker) AS SELECT id FROM notes;
+--> CREATE VIEW
+ALTER TABLE notes ENABLE ROW LEVEL SECURITY;
+--> ALTER TABLE
+PREPARE visible AS SELECT id FROM notes ORDER BY id;
+--> PREPARE
+EXECUTE visible;
+--> SELECT 3 (id 23)
+--> ["1"]
+--> ["2"]
+--> ["3"]
+SET SESSION AUTHORIZATION bob;
+--> SET
+EXECUTE visible;
+--> SELECT 0 (id 23)
+CREATE POLICY mine ON notes USING (true);
+--> ERROR 42501
+SET SESSION AUTHORIZATION ann;
+--> SET
+CREATE POLICY own ON notes USING (author = current_user);
+--> CREATE POLICY
+CREATE POLICY shared ON notes FOR SELECT TO bob USING (EXISTS (SELECT FROM members m WHERE m.team = notes.team AND name = current_user));
+--> CREATE POLICY
+CREATE POLICY small ON notes AS RESTRICTIVE FOR INSERT WITH CHECK (id < 100);
+--> CREATE POLICY
+CREATE POLICY own ON notes USING (true);
+--> ERROR 42710
+CREATE POLICY bad ON notes USING (id);
+--> ERROR 42804
+CREATE POLICY bad ON notes USING (missing);
+--> ERROR 42703
+CREATE POLICY bad ON notes USING (count(*) > 0);
+--> ERROR 42803
+CREATE POLICY bad ON notes FOR INSERT USING (true);
+--> ERROR 42601
+SELECT policyname, permissive, roles, cmd, qual, with_check FROM pg_policies WHERE policyname <> 'shared' ORDER BY 1;
+--> SELECT 2 (policyname 19, permissive 25, roles 1003, cmd 25, qual 25, with_check 25)
+--> ["own","PERMISSIVE","{public}","ALL","(author = CURRENT_USER)",null]
+--> ["small","RESTRICTIVE","{public}","INSERT",null,"(id < 100)"]
+SET SESSION AUTHORIZATION bob;
+--> SET
+EXECUTE visible;
+--> SELECT 2 (id 23)
+--> ["2"]
+--> ["3"]
+SELECT count(*), min(id), row_security_active('notes') FROM notes;
+--> SELECT 1 (count 20, min 23, row_security_active 16)
+--> ["2","2","t"]
+SELECT id FROM notes WHERE 1 / n = 1 ORDER BY id;
+--> SELECT 2 (id 23)
+--> ["2"]
+--> ["3"]
+SELECT id FROM notes WHERE id = 1;
+--> SELECT 0 (id 23)
+SELECT id FROM notes FOR UPDATE;
+--> SELECT 1 (id 23)
+--> ["2"]
+SELECT (SELECT count(*) FROM all_notes), (SELECT count(*) FROM own_notes);
+--> SELECT 1 (count 20, count 20)
+--> ["3","2"]
+UPDATE notes SET n = n + 1;
+--> UPDATE 1
+UPDATE notes SET n = 5 WHERE id = 1;
+--> UPDATE 0
+UPDATE notes SET n = 5 WHERE id = 3;
+--> UPDATE 0
+UPDATE notes SET author = 'ann' WHERE id = 2;
+--> ERROR 42501
+UPDATE notes SET id = 9, author = 'ann' WHERE id = 2;
+--> ERROR 42501
+BEGIN;
+--> BEGIN
+DELETE FROM notes WHERE id = 1;
+--> DELETE 0
+UPDATE notes SET n = n + 1 WHERE id = 3;
+--> UPDATE 0
+WITH gone AS (DELETE FROM notes RETURNING id) SELECT (SELECT count(*) FROM gone), count(*) FROM notes;
+--> SELECT 1 (count 20, count 20)
+--> ["1","2"]
+ROLLBACK;
+--> ROLLBACK
+INSERT INTO notes (id) VALUES (4), (5) RETURNING author;
+--> INSERT 0 2 (author 25)
+--> ["bob"]
+--> ["bob"]
+INSERT INTO notes (id) VALUES (6), (100);
+--> ERROR 42501
+INSERT INTO notes VALUES (6, 'ann');
+--> ERROR 42501
+INSERT INTO notes (id) VALUES (1);
+--> ERROR 23505: duplicate key value violates unique constraint "notes_pkey"
+INSERT INTO notes (id) VALUES (1) ON CONFLICT DO NOTHING;
+--> INSERT 0 0
+INSERT INTO notes (id) VALUES (3) ON CONFLICT (id) DO UPDATE SET author = 'bob';
+--> ERROR 42501
+MERGE INTO notes USING (VALUES (3)) v (id) ON v.id = notes.id WHEN MATCHED THEN DELETE;
+--> ERROR 42501
+SET row_security = off;
+--> SET
+SELECT * FROM notes;
+--> ERROR 42501
+SET SESSION AUTHORIZATION auditor;
+--> SET
+SELECT * FROM notes ORDER BY id;
+--> SELECT 5 (id 23, author 25, team 23, n 23)
+--> ["1","ann","1","0"]
+--> ["2","bob","1","2"]
+--> ["3","ann","2","1"]
+--> ["4","bob",null,null]
+--> ["5","bob",null,null]
+RESET row_security;
+--> RESET
+SET SESSION AUTHORIZATION ann;
+--> SET
+ALTER TABLE notes FORCE ROW LEVEL SECURITY;
+--> ALTER TABLE
+EXECUTE visible;
+--> SELECT 2 (id 23)
+--> ["1"]
+--> ["3"]
+-- A policy follows the objects that it names.
+DROP TABLE members;
+--> ERROR 2BP01
+ALTER TABLE notes DROP COLUMN author;
+--> ERROR 2BP01
+ALTER TABLE notes RENAME team TO crew;
+--> ALTER TABLE
+ALTER TABLE members RENAME TO people;
+--> ALTER TABLE
+ALTER TABLE notes RENAME TO memos;
+--> ALTER TABLE
+-- A new row cannot vouch for itself.
+ALTER TABLE people ENABLE ROW LEVEL SECURITY;
+--> ALTER TABLE
+CREATE POLICY reads ON people FOR SELECT USING (true);
+--> CREATE POLICY
+CREATE POLICY invites ON people FOR INSERT WITH CHECK (team IN (SELECT team FROM people WHERE name = current_user));
+--> CREATE POLICY
+SET SESSION AUTHORIZATION bob;
+--> SET
+SELECT id FROM memos ORDER BY id;
+--> SELECT 4 (id 23)
+--> ["2"]
+--> ["3"]
+--> ["4"]
+--> ["5"]
+SELECT id FROM all_notes ORDER BY id;
+--> SELECT 3 (id 23)
+--> ["2"]
+--> ["4"]
+--> ["5"]
+INSERT INTO people VALUES (1, 'bob');
+--> ERROR 42501
+INSERT INTO people VALUES (2, 'ann');
+--> INSERT 0 1
+RESET SESSION AUTHORIZATION;
+--> RESET
+ALTER POLICY reads ON people USING (team IN (SELECT crew FROM memos));
+--> ALTER POLICY
+SET ROLE bob;
+--> SET
+SELECT * FROM people;
+--> ERROR 42P17
+RESET ROLE;
+--> RESET
+DROP TABLE people CASCADE;
+--> DROP TABLE
+SELECT polname FROM pg_policy ORDER BY 1;
+--> SELECT 2 (polname 19)
+--> ["own"]
+--> ["small"]
+DROP ROLE ann;
+--> ERROR 2BP01
+REASSIGN OWNED BY ann TO bob;
+--> REASSIGN OWNED
+SELECT tablename, tableowner, rowsecurity FROM pg_tables WHERE schemaname = 'app' ORDER BY 1;
+--> SELECT 2 (tablename 19, tableowner 19, rowsecurity 16)
+--> ["memos","bob","t"]
+--> ["t","bob","f"]
+DROP OWNED BY ann, bob, auditor, staff;
+--> ERROR XX000
+DROP ROLE ann, bob, auditor, staff;
+--> ERROR 2BP01

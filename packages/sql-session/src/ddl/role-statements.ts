@@ -15,6 +15,7 @@ import {
   sqlNameOf,
   sqlSchemaOf,
 } from '@themisdb/models';
+import { tryParseDate } from '@themisdb/protocol';
 import { sqlTree } from '@themisdb/query';
 import { sqlError, types, unsupported, utcContext, type pg } from '@themisdb/sql';
 import type { ObjectGrant } from '@themisdb/storage';
@@ -110,7 +111,7 @@ function attributesOf(options: readonly pg.Node[] | undefined, ddl: Ddl): Partia
     ...(password && { password: passwordOf(password.arg), passwordEndsMs: undefined }),
     ...(end !== undefined && {
       passwordEndsMs:
-        end === 'infinity' ? undefined : Date.parse(`${end.replace(' ', 'T')}:00`) || 0,
+        end === 'infinity' ? undefined : (tryParseDate(`${end.replace(' ', 'T')}:00`) ?? 0),
     }),
   };
 }

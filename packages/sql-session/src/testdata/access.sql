@@ -317,7 +317,9 @@ SELECT tablename, tableowner, rowsecurity FROM pg_tables WHERE schemaname = 'app
 --> SELECT 2 (tablename 19, tableowner 19, rowsecurity 16)
 --> ["memos","bob","t"]
 --> ["t","bob","f"]
-DROP OWNED BY ann, bob, auditor, staff;
---> ERROR XX000
+DROP OWNED BY ann;
+--> DROP OWNED
+DROP OWNED BY bob, auditor, staff;
+--> DROP OWNED
 DROP ROLE ann, bob, auditor, staff;
---> ERROR 2BP01
+--> DROP ROLE

@@ -26,6 +26,7 @@ export * from './text-file.ts';
 export type * from './tracer.ts';
 export { InFlightList } from './in-flight-list.ts';
 
+export { prefetch } from './prefetch.ts';
 export { Pacer } from './pacer.ts';
 export { TimeSlice } from './time-slice.ts';
 export * from './lists.ts';

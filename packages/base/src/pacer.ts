@@ -35,7 +35,7 @@ export class Pacer {
   }
 
   /** Paces both the producer and the consumer of some items. */
-  async *each<Item>(items: AsyncIterable<Item>): AsyncGenerator<Item, void> {
+  async *each<Item>(items: AsyncIterable<Item> | Iterable<Item>): AsyncGenerator<Item, void> {
     for await (const item of items) {
       yield item;
       await this.next();

@@ -32,6 +32,8 @@ export interface KvEngine {
   scan(range: KvRange, options?: ScanOptions): AsyncIterableIterator<KvEntry[]>;
   /** Present in engines that store blocks. Call the function `scanBlocks`, which serves every engine. */
   scanBlocks?(range: KvRange, options?: ReadOptions): AsyncIterable<KvBlock>;
+  /** Present in engines that store layers. Call the function `piecesOf`, which serves every engine. */
+  piecesOf?(range: KvRange, options: ReadOptions): KvPiece[];
   /** Does the slow part of an `ingest` of this file in advance, so that other writes do not wait for it. */
   prepareIngest?(file: Uint8Array): Promise<void>;
   /** The sorted runs of a region, relative to their limit. Above 1, loads should slow down for the merges. */
@@ -110,13 +112,35 @@ export interface KvBlock {
   readonly places: Uint32Array;
 }
 
+/** Consecutive entries of one region. */
+export interface PackedRun {
+  readonly region: Uint8Array;
+  /** A file from `RunWriter`, whose keys lack the prefix of the region. */
+  readonly file: Uint8Array;
+  /** Set if the file is to be read as `link` would with this header. */
+  readonly header?: Uint8Array | undefined;
+}
+
+/** The entries and tombstones that one layer of an engine has in a range. */
+export interface KvPiece {
+  /** Yields those from a key on. */
+  blocks(gte?: Uint8Array): AsyncIterable<KvBlock> | Iterable<KvBlock>;
+  /** Estimates the size on disk of those below a key, in bytes. */
+  size(lt?: Uint8Array): Awaitable<number>;
+  /**
+   * Present if the piece is exactly one stored file. Reads and verifies it, and awaits `pause` between the steps.
+   * @throws DATA_CORRUPT
+   */
+  readonly readFile?: ((pause: () => Promise<void>) => Promise<PackedRun>) | undefined;
+}
+
 /**
  * A write of many entries into a region: all keys with one prefix, such as those of a collection. The memory engine
  * and `withLayers` support it.
  */
 export type KvBulkWrite =
-  /** Puts the entries of a file from `RunWriter`, whose keys lack the prefix. */
-  | { readonly type: 'ingest'; readonly region: Uint8Array; readonly file: Uint8Array }
+  /** Puts the entries of a file, and deletes the keys of its tombstones. */
+  | ({ readonly type: 'ingest' } & PackedRun)
   /**
    * Puts the entries of the region `from`, to which only `ingest` has added. An entry whose value is `removalMarker`
    * deletes its key instead. `header` overwrites the first bytes of every other value.

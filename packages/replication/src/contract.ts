@@ -104,7 +104,7 @@ export interface SnapshotRequest {
   readonly shard: number;
   /** The id of an announced snapshot. If absent, the peer takes a snapshot of its current state. */
   readonly id?: string | undefined;
-  /** The last key already received, to resume an interrupted transfer. */
+  /** The position of the last file already received, to resume an interrupted transfer. */
   readonly after?: Uint8Array | undefined;
 }
 

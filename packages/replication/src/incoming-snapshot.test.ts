@@ -1,10 +1,11 @@
-import { entriesOfBlock, packEntries, readRun, type KvEntry } from '@themisdb/kv';
+import { entriesOfBlock, readRun, type KvEntry } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { makeSimEnv } from '@themisdb/testing';
 import { votersOnly } from './conf-state.ts';
 import type { RaftTransport } from './contract.ts';
 import { IncomingSnapshot, isSnapshotIntact, readSnapshotFile } from './incoming-snapshot.ts';
 import { encodeChunk, encodeEnd, encodeHead } from './snapshot-chunks.ts';
+import { sentRun } from './testing/sent-run.ts';
 
 const confState = votersOnly([1]);
 const entries = [1, 2, 3, 4].map((n) => {
@@ -16,7 +17,7 @@ const transport: Pick<RaftTransport, 'fetchSnapshot'> = {
   async *fetchSnapshot(_from, { after }) {
     yield encodeHead({ id: 'x', index: 7, term: 2, confState });
     for (const entry of entries)
-      if (after === undefined || entry.key[0]! > after[0]!) yield encodeChunk(packEntries([entry]));
+      if (after === undefined || entry.key[0]! > after[0]!) yield encodeChunk(sentRun([entry]));
     yield encodeEnd(entries.length - (after === undefined ? 0 : after[0]! + 1));
   },
 };
@@ -64,7 +65,7 @@ test.each([3, 5])('a snapshot of four entries that claims to have %i is incomple
   const lying: Pick<RaftTransport, 'fetchSnapshot'> = {
     async *fetchSnapshot() {
       yield encodeHead({ id: 'x', index: 7, term: 2, confState });
-      yield encodeChunk(packEntries(entries));
+      yield encodeChunk(sentRun(entries));
       yield encodeEnd(count);
     },
   };
@@ -82,22 +83,16 @@ test.each([3, 5])('a snapshot of four entries that claims to have %i is incomple
 test.each([
   {
     how: 'is out of order',
-    chunks: () => [
-      encodeChunk(packEntries([entries[1]!])),
-      encodeChunk(packEntries([entries[0]!])),
-    ],
+    chunks: () => [encodeChunk(sentRun([entries[1]!])), encodeChunk(sentRun([entries[0]!]))],
   },
   {
     how: 'is out of order',
-    chunks: () => [
-      encodeChunk(packEntries([entries[0]!])),
-      encodeChunk(packEntries([entries[0]!])),
-    ],
+    chunks: () => [encodeChunk(sentRun([entries[0]!])), encodeChunk(sentRun([entries[0]!]))],
   },
   {
     how: 'became y',
     chunks: () => [
-      encodeChunk(packEntries(entries)),
+      encodeChunk(sentRun(entries)),
       encodeHead({ id: 'y', index: 8, term: 2, confState }),
     ],
   },

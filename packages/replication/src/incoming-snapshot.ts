@@ -1,13 +1,7 @@
 import { describeRun, type PackedRun } from '@themisdb/kv';
-import {
-  compareBytes,
-  concatBytes,
-  hasCode,
-  type Disk,
-  type DiskFile,
-  type Env,
-} from '@themisdb/base';
+import { compareBytes, hasCode, type Disk, type DiskFile, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import type { SentRun } from '@themisdb/storage';
 import type { RaftTransport } from './contract.ts';
 import {
   decodeChunk,
@@ -21,6 +15,8 @@ type SnapshotSource = Pick<RaftTransport, 'fetchSnapshot'>;
 
 const folder = 'snapshots';
 const lengthBytes = 4;
+/** One sync of a whole snapshot would hold up the syncs of the log on the same disk. */
+const unsyncedBytesMax = 2 * 2 ** 20;
 
 /**
  * A snapshot being downloaded. Its chunks are verified and written to a file, which is used only once it
@@ -38,7 +34,7 @@ export class IncomingSnapshot {
   #head: SnapshotHead | undefined;
   #position = 0;
   #count = 0;
-  #lastKey: Uint8Array | undefined;
+  #after: Uint8Array | undefined;
 
   constructor(
     env: Pick<Env, 'disk'>,
@@ -76,12 +72,15 @@ export class IncomingSnapshot {
       await file.truncate(this.#position);
       this.#count = 0;
       const id = this.#id ?? this.#head?.id;
-      const request = { shard: this.#shard, id, after: this.#lastKey };
+      const request = { shard: this.#shard, id, after: this.#after };
+      let synced = this.#position;
       for await (const bytes of transport.fetchSnapshot(from, request, signal)) {
         const isEnd = this.#check(bytes);
         await this.#write(file, bytes);
-        if (!isEnd) continue;
+        if (!isEnd && this.#position - synced < unsyncedBytesMax) continue;
+        synced = this.#position;
         await file.datasync();
+        if (!isEnd) continue;
         await this.#disk.syncDirectory(folder);
         // The folder may be new, so its directory entry must be synced too.
         await this.#disk.syncDirectory('');
@@ -94,7 +93,7 @@ export class IncomingSnapshot {
   }
 
   async #forget(): Promise<void> {
-    this.#head = this.#lastKey = undefined;
+    this.#head = this.#after = undefined;
     this.#position = this.#count = this.share = 0;
     await this.#disk.remove(this.file);
   }
@@ -119,12 +118,11 @@ export class IncomingSnapshot {
     return true;
   }
 
-  #checkRun({ region, file }: PackedRun): void {
-    const { first, last, entries } = describeRun(file);
-    if (this.#lastKey && compareBytes(concatBytes(region, first), this.#lastKey) <= 0)
+  #checkRun({ position, file }: SentRun): void {
+    if (this.#after && compareBytes(position, this.#after) <= 0)
       throw this.#corrupt('is out of order');
-    this.#count += entries;
-    this.#lastKey = concatBytes(region, last);
+    this.#count += describeRun(file).entries;
+    this.#after = Uint8Array.from(position);
   }
 
   async #write(file: DiskFile, bytes: Uint8Array): Promise<void> {
@@ -151,7 +149,7 @@ export async function writeSnapshotFile(
   const incoming = new IncomingSnapshot({ disk }, { shard, id: head.id });
   const chunks = [
     encodeHead(head),
-    encodeChunk(entries),
+    encodeChunk({ ...entries, position: entries.region }),
     encodeEnd(describeRun(entries.file).entries),
   ];
   const source = {

@@ -1,4 +1,3 @@
-import { packEntries } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { hasCode, Prng } from '@themisdb/base';
 import { makeMessage, type Entry, type Message, type MessageType } from '@themisdb/raft';
@@ -6,6 +5,7 @@ import { votersOnly } from './conf-state.ts';
 import { decodeFrame, encodeFrame } from './message-codec.ts';
 import { decodeState, encodeState, type ReplicaState } from './state-record.ts';
 import { decodeChunk, encodeChunk, encodeEnd, encodeHead } from './snapshot-chunks.ts';
+import { sentRun } from './testing/sent-run.ts';
 
 const seeds = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
 
@@ -131,13 +131,13 @@ test('every flipped bit of a chunk is found', () => {
   const entries = [{ key: Uint8Array.of(1, 2), value: Uint8Array.of(3) }];
   const confState = votersOnly([1]);
   const head = { id: 'x', index: 5, term: 2, confState };
-  expect(decodeChunk(encodeChunk(packEntries(entries)))).toEqual({
+  expect(decodeChunk(encodeChunk(sentRun(entries)))).toEqual({
     type: 'run',
-    run: packEntries(entries),
+    run: sentRun(entries),
   });
   expect(decodeChunk(encodeEnd(3))).toEqual({ type: 'end', count: 3 });
   expect(decodeChunk(encodeHead(head))).toEqual({ type: 'head', head });
-  for (const chunk of [encodeChunk(packEntries(entries)), encodeEnd(3), encodeHead(head)]) {
+  for (const chunk of [encodeChunk(sentRun(entries)), encodeEnd(3), encodeHead(head)]) {
     for (let bit = 0; bit < 8 * chunk.length; bit++) {
       const damaged = chunk.slice();
       damaged[bit >> 3]! ^= 1 << (bit & 7);

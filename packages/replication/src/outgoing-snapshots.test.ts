@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest';
 import { assert, utf8Decode } from '@themisdb/base';
-import { entriesOfBlock, packEntries, readRun } from '@themisdb/kv';
+import { entriesOfBlock, readRun } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { HeldState, StateMachine } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { votersOnly } from './conf-state.ts';
 import { OutgoingSnapshots, type OutgoingOptions } from './outgoing-snapshots.ts';
 import { decodeChunk, type Chunk } from './snapshot-chunks.ts';
+import { sentRun } from './testing/sent-run.ts';
 
 const confState = votersOnly([1]);
 const idleMs = 60_000;
@@ -32,7 +33,7 @@ class HoldingMachine {
       membership: undefined,
       async *runs(after) {
         for (const entry of entries)
-          if (after === undefined || entry.key[0]! > after[0]!) yield packEntries([entry]);
+          if (after === undefined || entry.key[0]! > after[0]!) yield sentRun([entry]);
         if (damage !== undefined) throw damage;
       },
       release: () => {

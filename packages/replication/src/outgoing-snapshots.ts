@@ -1,5 +1,12 @@
 import { describeRun } from '@themisdb/kv';
-import { equalBytes, hasCode, utf8Encode, type Env, type TimerHandle } from '@themisdb/base';
+import {
+  type Env,
+  equalBytes,
+  hasCode,
+  prefetch,
+  type TimerHandle,
+  utf8Encode,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ConfState, Snapshot } from '@themisdb/raft';
 import type { HeldState, StateMachine } from '@themisdb/storage';
@@ -29,7 +36,7 @@ interface PinnedSnapshot {
 /**
  * Snapshots that this replica pins for peers to fetch. The core gets the metadata immediately. The data
  * is streamed from the pinned state on request, at a limited rate. An interrupted peer can resume
- * after its last key for as long as the snapshot is pinned.
+ * after its last file for as long as the snapshot is pinned.
  */
 export class OutgoingSnapshots {
   readonly #options: OutgoingOptions;
@@ -86,7 +93,7 @@ export class OutgoingSnapshots {
       this.#mustHold(held);
       const { clock } = this.#options.env;
       let sinceMs = clock.monotonicMs();
-      for await (const chunk of held.state.runs(after, this.#options.chunkBytes)) {
+      for await (const chunk of prefetch(held.state.runs(after, this.#options.chunkBytes))) {
         signal.throwIfAborted();
         this.#mustHold(held);
         count += describeRun(chunk.file).entries;

@@ -1,4 +1,3 @@
-import { packEntries } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { themisError } from '@themisdb/protocol';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
@@ -8,6 +7,7 @@ import { fetchState } from './rebuild.ts';
 import type { ReplicaLog } from './replica-log.ts';
 import { encodeChunk, encodeEnd, encodeHead } from './snapshot-chunks.ts';
 import type { PendingInstall, ReplicaState } from './state-record.ts';
+import { sentRun } from './testing/sent-run.ts';
 
 const confState = votersOnly([1, 2, 3]);
 
@@ -28,7 +28,7 @@ async function rebuild(
       const index = indexes.get(from);
       if (index === undefined) throw themisError('SNAPSHOT_GONE', { message: 'planted' });
       yield encodeHead({ id: `of ${from}`, index, term: 2, confState });
-      yield encodeChunk(packEntries([{ key: Uint8Array.of(from), value: Uint8Array.of(index) }]));
+      yield encodeChunk(sentRun([{ key: Uint8Array.of(from), value: Uint8Array.of(index) }]));
       yield encodeEnd(1);
     },
   };

@@ -9,8 +9,8 @@ import { decodeConfState, encodeConfState } from './conf-state.ts';
  * A snapshot is sent and stored as a sequence of chunks. Each is `[CRC-32 u32][kind u8]`, followed by:
  *
  * - kind 3, the first chunk of every fetch: id, index, term, membership;
- * - kind 1: the share that has been sent in millionths (0 if unknown), the prefix of a region,
- *   and a run file with entries of it;
+ * - kind 1: the share that has been sent in millionths (0 if unknown), the position, the prefix of a region,
+ *   an optional header, and a run file with entries of that region;
  * - kind 2, the last chunk: the number of entries in this fetch.
  */
 const kind = { run: 1, end: 2, head: 3 } as const;
@@ -27,12 +27,14 @@ export type Chunk =
   | { readonly type: 'run'; readonly run: SentRun }
   | { readonly type: 'end'; readonly count: number };
 
-export function encodeChunk({ region, file, share = 0 }: SentRun): Uint8Array {
-  const out = new ByteWriter(file.length + 64);
+export function encodeChunk({ position, region, header, file, share = 0 }: SentRun): Uint8Array {
+  const out = new ByteWriter(file.length + position.length + 128);
   out.u32(0);
   out.u8(kind.run);
   out.varint(Math.round(1e6 * share));
+  out.sized(position);
   out.sized(region);
+  out.optional(header);
   out.raw(file);
   return sealed(out);
 }
@@ -67,7 +69,16 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
     if (found === kind.head) return { type: 'head', head: readHead(reader) };
     if (found !== kind.run) throw corrupt();
     const share = reader.varint() / 1e6 || undefined;
-    return { type: 'run', run: { share, region: reader.sized(), file: reader.raw(reader.left) } };
+    return {
+      type: 'run',
+      run: {
+        share,
+        position: reader.sized(),
+        region: reader.sized(),
+        header: reader.optional(),
+        file: reader.raw(reader.left),
+      },
+    };
   } catch (error) {
     if (error instanceof ShortBytes) throw corrupt();
     throw error;

@@ -1,4 +1,3 @@
-import { packEntries } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { utf8Encode } from '@themisdb/base';
 import type { Message, RawNode, Snapshot } from '@themisdb/raft';
@@ -7,6 +6,7 @@ import { votersOnly } from './conf-state.ts';
 import type { RaftTransport, SnapshotRequest } from './contract.ts';
 import { encodeChunk, encodeEnd, encodeHead } from './snapshot-chunks.ts';
 import { SnapshotFetch } from './snapshot-fetch.ts';
+import { sentRun } from './testing/sent-run.ts';
 
 const confState = votersOnly([1, 2]);
 
@@ -40,7 +40,7 @@ async function withFetch(
       yield encodeHead({ id: request.id!, index: Number(request.id), term: 1, confState });
       await env.timers.sleep(10, signal);
       if (request.after === undefined)
-        yield encodeChunk(packEntries([{ key: Uint8Array.of(1), value: Uint8Array.of(2) }]));
+        yield encodeChunk(sentRun([{ key: Uint8Array.of(1), value: Uint8Array.of(2) }]));
       if (breaks) throw new Error('the connection broke');
       // Data that has already arrived is still read.
       await env.timers.sleep(10);

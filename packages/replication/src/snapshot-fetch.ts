@@ -15,7 +15,7 @@ interface Incoming {
 }
 
 /** Installing a chunk reads, checks, writes and syncs it, which takes about this many times as long as storing it. */
-const installCost = 2;
+const installCost = 1.25;
 
 /**
  * Downloads the snapshot that a leader announces, before the core sees the announcement. A newer

@@ -41,11 +41,9 @@ function withData(
     await cluster.start();
     const [client, operator] = [cluster.client({ timeoutMs: 20_000 }), new Operator(cluster, 2)];
     const post: Scene['post'] = (path, json) => client.request('POST', path, { json });
-    // Node 1 is never replaced. A node that is being removed can keep a request waiting for seconds.
-    const observer = cluster.client({ urls: [urlOf(1)], timeoutMs: 20_000 });
     const until: Scene['until'] = async (matches) => {
       for (const endMs = cluster.nowMs + 120_000; ; await cluster.sleep(250)) {
-        const balance = await observer.request<Balance>('GET', '/api/admin/rebalance');
+        const balance = await client.request<Balance>('GET', '/api/admin/rebalance');
         if (matches(balance)) return balance;
         expect(cluster.nowMs, JSON.stringify(balance)).toBeLessThan(endMs);
       }

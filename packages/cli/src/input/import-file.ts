@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { statSync } from 'node:fs';
-import { isThemisError, ThemisError } from '@themisdb/base';
+import { isThemisError, prefetch, ThemisError } from '@themisdb/base';
 import { themisError, type ImportResponse } from '@themisdb/protocol';
 import type { Collection, ImportOptions } from '@themisdb/client';
-import { prefetch, type Chunk, type Place } from './chunk.ts';
+import type { Chunk, Place } from './chunk.ts';
 import { removeState, writeState, type ImportState } from './import-state.ts';
 import { openRecords, type ReadOptions } from './records.ts';
 

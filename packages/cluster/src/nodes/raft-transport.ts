@@ -150,7 +150,7 @@ const shardBytes = 4;
 
 /**
  * Encodes a snapshot request as `[shard u32][length of id u8, 0 = none][id]`, followed by the byte 1 and
- * the key `after`, or by the byte 0 if there is no such key.
+ * the position `after`, or by the byte 0 if there is none.
  */
 export function encodeRequest({ shard, id, after }: SnapshotRequest): Uint8Array {
   const name = utf8Encode(id ?? '');

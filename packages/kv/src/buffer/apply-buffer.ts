@@ -13,12 +13,14 @@ import type {
   KvBlock,
   KvEngine,
   KvEntry,
+  KvPiece,
   KvRange,
   KvSnapshot,
   KvStats,
   ReadOptions,
   ScanOptions,
 } from '../engine.ts';
+import { piecesOf } from '../runs/pack.ts';
 import { overlayScan } from './overlay-scan.ts';
 import { mergeWrites, sizeOf, WriteTable, type PointWrite } from './write-table.ts';
 import { blockOf, scanBlocks } from '../runs/block.ts';
@@ -76,6 +78,13 @@ class Layers {
 
   find(key: Uint8Array, sequence: number): PointWrite | undefined {
     return this.active.find(key, sequence) ?? this.sealed?.find(key, sequence);
+  }
+
+  slice(range: KvRange, sequence: number): PointWrite[] {
+    return mergeWrites(
+      this.sealed?.slice(range, sequence) ?? [],
+      this.active.slice(range, sequence),
+    );
   }
 
   release(): void {
@@ -167,8 +176,7 @@ class ApplyBuffer implements KvEngine {
   scan(range: KvRange, options: ScanOptions = {}): AsyncIterableIterator<KvEntry[]> {
     if (options.snapshot === undefined) return this.#scanNewest(range, options);
     const { layers, sequence } = this.#view(options);
-    const older = layers.sealed?.slice(range, sequence) ?? [];
-    const writes = mergeWrites(older, layers.active.slice(range, sequence));
+    const writes = layers.slice(range, sequence);
     const below = merge(options, this.#stored(layers));
     return writes.length === 0
       ? this.#engine.scan(range, below)
@@ -177,8 +185,7 @@ class ApplyBuffer implements KvEngine {
 
   async *scanBlocks(range: KvRange, options?: ReadOptions): AsyncIterable<KvBlock> {
     const { layers, sequence } = this.#view(options);
-    const older = layers.sealed?.slice(range, sequence) ?? [];
-    const writes = mergeWrites(older, layers.active.slice(range, sequence));
+    const writes = layers.slice(range, sequence);
     layers.holders++;
     try {
       const stored = scanBlocks(this.#engine, range, this.#stored(layers));
@@ -188,6 +195,20 @@ class ApplyBuffer implements KvEngine {
     } finally {
       layers.release();
     }
+  }
+
+  piecesOf(range: KvRange, options: ReadOptions): KvPiece[] {
+    const { layers, sequence } = this.#view(options);
+    return [
+      ...piecesOf(this.#engine, range, this.#stored(layers)),
+      {
+        blocks: (gte = range.gte) => [blockOf(layers.slice({ gte, lt: range.lt }, sequence))],
+        size: (lt = range.lt) =>
+          layers
+            .slice({ gte: range.gte, lt }, sequence)
+            .reduce((sum, write) => sum + sizeOf(write), 0),
+      },
+    ];
   }
 
   async prepareIngest(file: Uint8Array): Promise<void> {

@@ -92,9 +92,14 @@ export class Edit {
   }
 
   /** Returns a run that consists of one file. */
-  runOf(prefix: Uint8Array, file: RunFile): Run {
+  runOf(prefix: Uint8Array, file: RunFile, header?: Uint8Array): Run {
     const { first, last } = file.summary;
-    const placed = { file, prefix: Uint8Array.from(prefix), header: undefined, blocks: new Map() };
+    const placed = {
+      file,
+      prefix: Uint8Array.from(prefix),
+      header: header && Uint8Array.from(header),
+      blocks: new Map(),
+    };
     const extent = {
       id: this.#nextId(),
       placed,
@@ -128,7 +133,11 @@ export class Edit {
    * Lays runs over all entries of a region, and seals its delta unless that is empty.
    * @param mayGrow Whether the top run may be extended by one whose keys all follow its own.
    */
-  async addRuns(prefix: Uint8Array, runs: readonly Run[], mayGrow = false): Promise<void> {
+  async addRuns(
+    prefix: Uint8Array,
+    runs: readonly Run[],
+    mayGrow?: (run: Run) => boolean,
+  ): Promise<void> {
     const layers = [
       ...(this.manifest.regionOf(prefix, prefix.length)?.layers ??
         (await this.#plainLayers(prefix))),
@@ -140,8 +149,8 @@ export class Edit {
     for (const run of runs.toReversed()) {
       const [next] = layers;
       if (
-        mayGrow &&
         next instanceof Run &&
+        mayGrow?.(next) === true &&
         compareBytes(next.extents.at(-1)!.lt, run.extents[0]!.gte) <= 0
       )
         layers[0] = new Run(next.id, [...next.extents, ...run.extents]);

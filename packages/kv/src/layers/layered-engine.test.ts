@@ -4,10 +4,18 @@ import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { withApplyBuffer } from '../buffer/apply-buffer.ts';
-import type { KvBatch, KvEngine, KvEntry, KvRange, KvWrite, ScanOptions } from '../engine.ts';
+import type {
+  KvBatch,
+  KvEngine,
+  KvEntry,
+  KvRange,
+  KvSnapshot,
+  KvWrite,
+  ScanOptions,
+} from '../engine.ts';
 import { makeMemoryEngine } from '../memory/memory-engine.ts';
 import { entriesOfBlock, filterBlock, removalMarker, scanBlocks } from '../runs/block.ts';
-import { packEntries } from '../runs/pack.ts';
+import { packEntries, packRuns, piecesOf } from '../runs/pack.ts';
 import { spanOf } from './inner-keys.ts';
 import { withLayers, type LayersOptions } from './layered-engine.ts';
 
@@ -80,6 +88,23 @@ function randomBatch(prng: Prng): KvBatch {
   });
 }
 
+/** Copies a snapshot as a replica move does, and returns the number of files that passed unchanged. */
+async function copy(
+  from: KvEngine,
+  snapshot: KvSnapshot,
+  to: KvEngine,
+  range: KvRange = {},
+): Promise<number> {
+  let unchanged = 0;
+  for (const piece of piecesOf(from, range, { snapshot })) {
+    const stored = await piece.readFile?.(() => Promise.resolve());
+    if (stored !== undefined) unchanged++;
+    for await (const run of stored ? [stored] : packRuns(piece.blocks(), tiny, 100))
+      await to.write([{ type: 'ingest', ...run }]);
+  }
+  return unchanged;
+}
+
 /** Makes writes take time before and after their effect. */
 function slow<Engine extends KvEngine>(engine: Engine, { timers, prng }: SimEnv): Engine {
   const write = engine.write.bind(engine);
@@ -117,6 +142,7 @@ test.each(seeds(byEffort(2, 12, 200)))(
           : withApplyBuffer(layers, { timers: env.timers, drainOperations: 5 });
       const model = makeMemoryEngine();
       const held = [engine.snapshot(), model.snapshot()];
+      let unchanged = 0;
       for (let step = 0; step < 500; step++) {
         env.disk.setCapacity(
           step > 400 && step < 450 ? env.disk.usedBytes() + prng.below(150) : Infinity,
@@ -151,7 +177,20 @@ test.each(seeds(byEffort(2, 12, 200)))(
           }),
         );
         expect(actual, `step ${step}`).toBe(expected);
+        if (step % 50 !== 0) continue;
+        const target =
+          step % 100 === 0
+            ? makeMemoryEngine()
+            : await withLayers(slow(makeMemoryEngine(), env), env, { ...tiny, folder: 'copy' });
+        const copied = prng.pick([range, {}]);
+        unchanged += await copy(engine, held[0]!, target, copied);
+        expect(await contents(target), `copy at ${step}`).toBe(
+          await contents(model, copied, { snapshot: held[1] }),
+        );
+        await target.close();
+        await env.disk.remove('copy');
       }
+      expect(unchanged).toBeGreaterThan(0);
       expect(engine.stats().runs!.merges).toBeGreaterThan(10);
       held[0]!.release();
       await engine.write([{ type: 'deleteRange', gte: first, lt: Uint8Array.of(10) }]);
@@ -226,6 +265,11 @@ test('an altered, torn or missing file is reported, and never read as data', asy
       for (const damaged of [intact.with(at, intact[at]! ^ 16), intact.slice(0, at)]) {
         env.disk.plant(path, damaged);
         expect(await isReported(), `byte ${at}`).toBe(true);
+        const sender = await withLayers((inner = inner.crash(env.prng)), env, tiny);
+        const [piece] = piecesOf(sender, spanOf(first), { snapshot: sender.snapshot() });
+        await expect(piece!.readFile!(() => Promise.resolve())).rejects.toMatchObject({
+          code: 'DATA_CORRUPT',
+        });
       }
     await env.disk.remove(path);
     expect(await isReported()).toBe(true);

@@ -13,6 +13,7 @@ import type {
   KvEngine,
   KvEntry,
   KvOperation,
+  KvPiece,
   KvRange,
   KvSnapshot,
   KvStats,
@@ -30,6 +31,7 @@ import {
   withoutTombstones,
 } from '../runs/block.ts';
 import { BlockMerge, liveBlocks } from '../runs/merge.ts';
+import { piecesOf } from '../runs/pack.ts';
 import { BlockCache } from './block-cache.ts';
 import type { Edit } from './edit.ts';
 import { deltaSpan, isReserved, type Span } from './inner-keys.ts';
@@ -38,7 +40,7 @@ import { Maintenance, type MaintenanceOptions } from './maintenance.ts';
 import { readManifest } from './manifest-codec.ts';
 import { clipped, Delta, overlapping, runsOf, shareOf, type Region } from './manifest.ts';
 import { runsMax } from './merge-policy.ts';
-import { Lookup, sourcesOf } from './read.ts';
+import { Lookup, piecesOfLayer, sourcesOf } from './read.ts';
 import { RunFiles, type RunFile } from './run-files.ts';
 
 const defaults = {
@@ -192,6 +194,20 @@ class LayeredEngine implements KvEngine {
     }
   }
 
+  piecesOf(whole: KvRange, options: ReadOptions): KvPiece[] {
+    const view = this.#viewOf(options);
+    assert(view !== undefined, 'pieces belong to a snapshot');
+    return view.manifest
+      .partsOf(whole)
+      .flatMap(({ range, region }) =>
+        region === undefined
+          ? piecesOf(this.#store.inner, range, view)
+          : region.layers
+              .toReversed()
+              .flatMap((layer) => piecesOfLayer(this.#store, view, layer, range)),
+      );
+  }
+
   async prepareIngest(bytes: Uint8Array): Promise<void> {
     const store = this.#store;
     store.mustBeOpen();
@@ -230,7 +246,9 @@ class LayeredEngine implements KvEngine {
             created.push(
               this.#prepared.get(write.file)?.() ?? (await store.files.create(write.file)),
             );
-            await this.#addRuns(edit, write.region, [edit.runOf(write.region, created.at(-1)!)]);
+            await this.#addRuns(edit, write.region, [
+              edit.runOf(write.region, created.at(-1)!, write.header),
+            ]);
           } else if (write.type === 'link')
             await this.#addRuns(
               edit,
@@ -348,7 +366,7 @@ class LayeredEngine implements KvEngine {
     runs: Parameters<Edit['addRuns']>[1],
   ): Promise<void> {
     assert(prefix.length === this.#settings.regionBytes(prefix), 'a bulk write names a region');
-    if (runs.length > 0) await edit.addRuns(prefix, runs, !this.#maintenance.isRewriting(prefix));
+    if (runs.length > 0) await edit.addRuns(prefix, runs, (run) => !this.#maintenance.isTaken(run));
   }
 
   async *#scanParts(whole: KvRange, options: ScanOptions): AsyncIterableIterator<KvEntry[]> {

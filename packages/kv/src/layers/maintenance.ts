@@ -91,7 +91,12 @@ export class Maintenance {
     );
   }
 
-  isRewriting(prefix: Uint8Array): boolean {
+  /** Whether a layer is an input or the output of a job. */
+  isTaken({ id }: Layer): boolean {
+    return this.#jobs.some(({ inputs, output }) => inputs.has(id) || output === id);
+  }
+
+  #isRewriting(prefix: Uint8Array): boolean {
     return this.#jobs.some((job) => equalBytes(job.prefix, prefix));
   }
 
@@ -220,7 +225,7 @@ export class Maintenance {
       for (const prefix of this.#candidates.splice(0))
         if (await this.#isLarge(prefix)) await this.#seal(prefix);
       for (const region of store.manifest.regions)
-        if (this.isRewriting(region.gte) ? this.#inputsOf(region).length > 0 : this.#isDue(region))
+        if (this.#isRewriting(region.gte) ? this.#inputsOf(region).length > 0 : this.#isDue(region))
           await this.#begin(region);
       const [job] = this.#jobs;
       if (job === undefined) return;

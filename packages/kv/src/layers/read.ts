@@ -1,5 +1,5 @@
-import { andThen, type Awaitable } from '@themisdb/base';
-import type { KvBlock, KvEntry, ScanOptions } from '../engine.ts';
+import { andThen, type Awaitable, compareBytes, concatBytes } from '@themisdb/base';
+import type { KvBlock, KvEntry, KvPiece, ScanOptions } from '../engine.ts';
 import { filterHash, filterMayHave } from '../key-filter.ts';
 import {
   blockOf,
@@ -14,7 +14,15 @@ import type { BlockSource } from '../runs/merge.ts';
 import type { BlockIndex } from '../runs/run-format.ts';
 import { deltaKey, deltaSpan, keyOfInner, valueInDelta, type Span } from './inner-keys.ts';
 import type { LayerStore, View } from './layer-store.ts';
-import { clipped, Delta, overlapping, type Extent, type Layer, type Region } from './manifest.ts';
+import {
+  clipped,
+  Delta,
+  type Extent,
+  type Layer,
+  overlapping,
+  type Region,
+  shareOf,
+} from './manifest.ts';
 import type { PlacedFile, RunFiles } from './run-files.ts';
 
 /** A value, undefined for a tombstone, or `notHere` if a lower layer decides. */
@@ -140,6 +148,39 @@ export function sourcesOf(
     if (extents.length > 0) sources.push(new RunSource(store.files, extents, span, options));
   }
   return sources;
+}
+
+/** Returns the pieces of a layer within a span. */
+export function piecesOfLayer(store: LayerStore, view: View, layer: Layer, span: Span): KvPiece[] {
+  if (!(layer instanceof Delta))
+    return overlapping(layer.extents, span).map((extent) =>
+      pieceOfExtent(store.files, extent, clipped(extent, span)),
+    );
+  return [
+    {
+      blocks: (gte) => deltaBlocks(store, view, layer.id, clipped(span, { gte }), undefined),
+      size: (lt) => store.inner.approximateSize(deltaSpan(layer.id, clipped(span, { lt }))),
+    },
+  ];
+}
+
+function pieceOfExtent(files: RunFiles, extent: Extent, span: Span): KvPiece {
+  const { file, prefix, header } = extent.placed;
+  const { first, last, summaryAt } = file.summary;
+  const isWhole =
+    compareBytes(span.gte, concatBytes(prefix, first)) <= 0 &&
+    compareBytes(concatBytes(prefix, last), span.lt) < 0;
+  return {
+    async *blocks(gte) {
+      const rest = clipped(span, { gte });
+      const source = new RunSource(files, overlapping([extent], rest), rest, undefined);
+      for (let step; (step = await source.next()).done !== true;) yield step.value;
+    },
+    size: (lt) => summaryAt * shareOf(extent, clipped(span, { lt })),
+    readFile: isWhole
+      ? async (pause) => ({ region: prefix, header, file: await files.whole(file, pause) })
+      : undefined,
+  };
 }
 
 async function* deltaBlocks(

@@ -5,8 +5,10 @@ import {
   BlockIndex,
   checkedPart,
   describeRun,
+  fileLengthOf,
   type Placement,
   type RunSummary,
+  verifyRun,
 } from '../runs/run-format.ts';
 import { Cached, type BlockCache } from './block-cache.ts';
 
@@ -134,6 +136,13 @@ export class RunFiles {
     return andThen(this.#read(placed.file, index.startOf(first), index.startOf(end)), (stored) =>
       index.decode(stored, first, end, placed),
     );
+  }
+
+  /** Reads and verifies a whole file. */
+  async whole(file: RunFile, pause: () => Promise<void>): Promise<Uint8Array> {
+    const bytes = await this.#read(file, 0, fileLengthOf(file.summary));
+    for (const _ of verifyRun(bytes, file.summary, this.#pathOf(file.id))) await pause();
+    return bytes;
   }
 
   #loadIndex(file: RunFile): Awaitable<BlockIndex> {

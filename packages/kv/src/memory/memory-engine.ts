@@ -19,9 +19,9 @@ import type {
   ScanOptions,
 } from '../engine.ts';
 import { eachOperation, operationCount } from '../puts.ts';
+import { unpackRun } from '../runs/pack.ts';
 import { SortedMap } from '../sorted-map.ts';
-import { entriesOfBlock, isRemovalMarker } from '../runs/block.ts';
-import { readRun } from '../runs/run-format.ts';
+import { isRemovalMarker } from '../runs/block.ts';
 
 export interface MemoryEngineOptions {
   /** Remember the batches since the last flush, so that `crash()` can lose some. Default false. */
@@ -194,8 +194,7 @@ function apply(map: SortedMap<Uint8Array>, operation: KvWrite): void {
       for (const put of eachOperation([operation])) apply(map, put);
       return;
     case 'ingest':
-      for (const { key, value } of entriesOfBlock(readRun(operation.file, operation.region)))
-        map.put(key, value);
+      for (const each of unpackRun(operation)) apply(map, each);
       return;
     case 'link': {
       const { from, region, header = emptyBytes } = operation;

@@ -1,13 +1,16 @@
 import { emptyBytes, prefixEnd } from '@themisdb/base';
-import type { KvBlock, KvEntry } from '../engine.ts';
-import { blockOf, keyAt, seek } from './block.ts';
-import { RunWriter } from './run-format.ts';
-
-/** Consecutive entries of one region. */
-export interface PackedRun {
-  readonly region: Uint8Array;
-  readonly file: Uint8Array;
-}
+import type {
+  KvBlock,
+  KvEngine,
+  KvEntry,
+  KvOperation,
+  KvPiece,
+  KvRange,
+  PackedRun,
+  ReadOptions,
+} from '../engine.ts';
+import { blockOf, isTombstone, keyAt, scanBlocks, seek } from './block.ts';
+import { readRun, RunWriter } from './run-format.ts';
 
 /** The division of keys into regions. */
 export interface Regions {
@@ -19,7 +22,7 @@ export interface Regions {
 
 /** Writes sorted blocks as run files of about `fileBytes`, for `ingest`. */
 export async function* packRuns(
-  blocks: AsyncIterable<KvBlock>,
+  blocks: AsyncIterable<KvBlock> | Iterable<KvBlock>,
   regions: Regions,
   fileBytes: number,
 ): AsyncGenerator<PackedRun, void> {
@@ -57,4 +60,37 @@ export function packEntries(
   const writer = new RunWriter(false);
   writer.addBlock(blockOf(entries), region.length);
   return { region, file: writer.finish() };
+}
+
+/** Returns the puts and deletes that have the effect of ingesting a run. @throws DATA_CORRUPT */
+export function unpackRun({ region, file, header }: PackedRun): KvOperation[] {
+  const block = readRun(file, region, header);
+  const { bytes, places } = block;
+  const operations: KvOperation[] = [];
+  for (let at = 0; at < places.length; at += 4)
+    operations.push(
+      isTombstone(places, at)
+        ? { type: 'delete', key: keyAt(block, at) }
+        : {
+            type: 'put',
+            key: keyAt(block, at),
+            value: bytes.subarray(places[at + 2], places[at + 3]),
+          },
+    );
+  return operations;
+}
+
+/**
+ * Divides a range of a snapshot as it is stored, so that it can be copied without merging its layers. Writing the pieces in
+ * order reproduces the range. The snapshot must stay open while they are used, and always has the same pieces.
+ */
+export function piecesOf(engine: KvEngine, range: KvRange, options: ReadOptions): KvPiece[] {
+  return (
+    engine.piecesOf?.(range, options) ?? [
+      {
+        blocks: (gte = range.gte) => scanBlocks(engine, { gte, lt: range.lt }, options),
+        size: (lt = range.lt) => engine.approximateSize({ gte: range.gte, lt }),
+      },
+    ]
+  );
 }

@@ -361,8 +361,31 @@ export function describeRun(file: Uint8Array): RunSummary {
 }
 
 /** Decodes a whole run file, with `prefix` before each key. @throws DATA_CORRUPT */
-export function readRun(file: Uint8Array, prefix: Uint8Array = emptyBytes): KvBlock {
+export function readRun(
+  file: Uint8Array,
+  prefix: Uint8Array = emptyBytes,
+  header?: Uint8Array,
+): KvBlock {
   const summary = describeRun(file);
   const index = new BlockIndex(file.subarray(summary.indexAt, summary.filterAt), summary, unnamed);
-  return index.decode(file.subarray(0, summary.indexAt), 0, summary.blocks, { prefix });
+  return index.decode(file.subarray(0, summary.indexAt), 0, summary.blocks, { prefix, header });
+}
+
+/** Checks every part of a run file that should have this summary, about a mebibyte in each step. @throws DATA_CORRUPT */
+export function* verifyRun(file: Uint8Array, summary: RunSummary, name: string): Iterable<void> {
+  const { indexAt, filterAt, summaryAt, blocks } = summary;
+  mustBeIntact(file, summaryAt, file.length - 4, name);
+  checkedPart(file.subarray(filterAt, summaryAt), summary, name);
+  const index = new BlockIndex(file.subarray(indexAt, filterAt), summary, name);
+  for (let block = 0; block < blocks; block++) {
+    mustBeIntact(file, index.startOf(block), index.startOf(block + 1), name, index.startOf(block));
+    if (block % 256 === 255) yield;
+  }
+}
+
+/** The length of the file that has this summary. */
+export function fileLengthOf(summary: RunSummary): number {
+  const out = new ByteWriter();
+  writeSummary(out, summary);
+  return summary.summaryAt + out.length + 8;
 }

@@ -20,6 +20,7 @@ import {
 } from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import { BlockingReads } from './blocking-reads.ts';
+import { scavengeBuffers } from './tune-gc.ts';
 
 /** A disk with its files under `root`, which is created if missing. Throws CONFIG_INVALID if that fails. */
 export function makeNodeDisk(root: string): Disk {
@@ -146,7 +147,8 @@ class NodeFile implements DiskFile {
 
   async read(position: number, length: number): Promise<Uint8Array> {
     const handle = this.#open();
-    const out = new Uint8Array(length);
+    scavengeBuffers();
+    const out = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer, 0, length);
     let filled = 0;
     while (filled < length) {
       const { bytesRead } = await this.#attempt(
@@ -156,7 +158,7 @@ class NodeFile implements DiskFile {
       if (bytesRead === 0) break;
       filled += bytesRead;
     }
-    return filled === length ? out : out.subarray(0, filled);
+    return filled === length ? out : out.fill(0, filled).subarray(0, filled);
   }
 
   tryRead(position: number, length: number): Uint8Array | undefined {
@@ -168,6 +170,7 @@ class NodeFile implements DiskFile {
   }
 
   async write(position: number, bytes: Uint8Array): Promise<void> {
+    scavengeBuffers();
     await this.#writeAll(this.#open(), position, bytes);
   }
 

@@ -1,5 +1,6 @@
 import { lazyTimers, type TimerHandle, type Timers } from '@themisdb/base';
 import { nodeClock } from './node-clock.ts';
+import { scavengeBuffers } from './tune-gc.ts';
 
 // setTimeout fires at once for longer delays than this (2^31 - 1 ms, Node.js manual, "Timers").
 const delayMaxMs = 0x7fff_ffff;
@@ -22,7 +23,10 @@ export const nodeTimers: Timers = {
       signal?.addEventListener('abort', onAbort, { once: true });
     });
   },
-  yield: () => new Promise((resolve) => void setImmediate(resolve)),
+  yield() {
+    scavengeBuffers();
+    return new Promise((resolve) => void setImmediate(resolve));
+  },
   defer: (run) => void setImmediate(run),
 };
 

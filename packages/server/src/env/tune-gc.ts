@@ -1,5 +1,5 @@
 import { PerformanceObserver } from 'node:perf_hooks';
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { constants, createContext } from 'node:vm';
 
 /** A semi-space of V8's young generation stops doubling when it exceeds this share of `memoryBytes`. */
@@ -14,6 +14,27 @@ const semiSpaceBytesMax = 64 * 2 ** 20;
  */
 export function tuneGarbageCollector(): void {
   if (isNode24()) setFlagsFromString('--external-memory-accounted-in-global-limit');
+  buffers.dueMs = 0;
+}
+
+const buffers = { dueMs: Infinity, lowestBytes: Infinity };
+const buffersCheckMs = 2;
+const youngBufferBytesMax = 16 * 2 ** 20;
+
+/**
+ * Frees short-lived buffers by a minor collection, if many have piled up. Long work calls this between its steps.
+ *
+ * V8 schedules minor collections by the objects that are allocated, and bulk work allocates few objects but a gigabyte
+ * of buffers per second. V8 would free those by full collections, which cost a hundred times as much.
+ */
+export function scavengeBuffers(): void {
+  const nowMs = performance.now();
+  if (nowMs < buffers.dueMs) return;
+  buffers.dueMs = nowMs + buffersCheckMs;
+  const bytes = getHeapStatistics().external_memory;
+  const isDue = bytes - buffers.lowestBytes >= youngBufferBytesMax;
+  if (isDue) collectGarbage({ type: 'minor' });
+  if (isDue || bytes < buffers.lowestBytes) buffers.lowestBytes = bytes;
 }
 
 /**
@@ -25,8 +46,8 @@ export function tuneGarbageCollector(): void {
  */
 export function limitYoungGeneration(memoryBytes: number): () => void {
   // V8 ignores the flow of large buffers when it chooses how far the heap may grow, and then collects seven times as often
-  // during a load. This is the most that it would choose.
-  if (isNode24() && memoryBytes >= 2 ** 33) setFlagsFromString('--heap-growing-percent=300');
+  // during a load. This is the most that it would choose, and `guardMemory` collects earlier near the limit.
+  if (isNode24()) setFlagsFromString('--heap-growing-percent=300');
   const bytesMax = memoryBytes * semiSpaceShare;
   if (!isNode24() || 2 * bytesMax >= semiSpaceBytesMax) return () => undefined;
   let factor = 2;

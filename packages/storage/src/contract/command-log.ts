@@ -111,7 +111,11 @@ export interface AppliedPosition {
 export interface HeldState {
   readonly applied: AppliedPosition;
   readonly membership: Uint8Array | undefined;
-  /** Yields all entries after the key `after` in key order, as run files of about `fileBytes`. */
+  /**
+   * Yields run files that reproduce the state if they are written in order. Stored files pass unchanged, and other entries
+   * are packed into files of about `fileBytes`.
+   * @param after The `position` of the last file that is not needed.
+   */
   runs(after?: Uint8Array, fileBytes?: number): AsyncIterable<SentRun>;
   release(): void;
 }
@@ -123,6 +127,8 @@ export interface HeldState {
 export type Pace = 'lazy' | 'batched' | 'eager';
 
 export interface SentRun extends PackedRun {
+  /** The positions of a state's files ascend. */
+  readonly position: Uint8Array;
   /** The estimated share of the state that ends with this file. Only some files have it. */
   readonly share?: number | undefined;
 }

@@ -1,4 +1,4 @@
-import { entriesOfBlock, readRun, type LayersOptions, type PackedRun } from '@themisdb/kv';
+import { type LayersOptions, type PackedRun, unpackRun } from '@themisdb/kv';
 import { regionBytesOf, space, spaceOf, stagedPrefixBytes } from './keys.ts';
 import type { StoreLimits } from './limits.ts';
 import type { LoggedWrite } from './command.ts';
@@ -26,7 +26,7 @@ export function sentFileBytes({ bulkBytesMin }: StoreLimits): number {
 
 /** Returns the writes that add the entries of a run file. Small regions are not worth a file. */
 export function writesOfRun(
-  { region, file }: PackedRun,
+  { region, file, header }: PackedRun,
   { bulkBytesMin }: StoreLimits,
 ): LoggedWrite[] {
   const of = spaceOf(region);
@@ -34,10 +34,6 @@ export function writesOfRun(
     of === space.staged ||
     (file.length >= bulkBytesMin / 4 && of !== space.meta && of !== space.txn)
   )
-    return [{ type: 'ingest', region, file }];
-  return entriesOfBlock(readRun(file, region)).map(({ key, value }) => ({
-    type: 'put',
-    key,
-    value,
-  }));
+    return [{ type: 'ingest', region, file, header }];
+  return unpackRun({ region, file, header });
 }

@@ -124,6 +124,7 @@ export async function runRoute(
 
     case 'manager':
     case 'leader':
+      if (ctx.transport.forwardedBy === undefined) cluster.mustNotBeRemoved();
       return await cluster.requests.atLeader(
         new RoutedRequest(ctx, () => withReadToken(ctx, execute), route.method !== 'GET'),
       );

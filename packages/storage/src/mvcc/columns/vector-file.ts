@@ -1,6 +1,6 @@
-import { crc32c, type DiskFile, type Env } from '@themisdb/base';
+import type { DiskFile, Env } from '@themisdb/base';
 import type { Vector } from '@themisdb/columnar';
-import { createTemporaryFile, removeTemporaryFile } from '@themisdb/kv';
+import { checksumOf, createTemporaryFile, removeTemporaryFile } from '@themisdb/kv';
 import { decodeVectors, encodeVectors } from './vector-codec.ts';
 
 export interface Extent {
@@ -33,7 +33,7 @@ export class VectorFile {
         file: this,
         position: this.bytes,
         length: bytes.length,
-        checksum: crc32c(bytes),
+        checksum: checksumOf(bytes, 0, bytes.length, 0),
       };
       this.bytes += bytes.length;
       await (await this.#open()).write(extent.position, bytes);
@@ -48,7 +48,9 @@ export class VectorFile {
     const bytes = await this.#open()
       .then((file) => (this.#isClosed ? undefined : file.read(position, length)))
       .catch(() => undefined);
-    return bytes !== undefined && crc32c(bytes) === checksum ? decodeVectors(bytes)[0] : undefined;
+    return bytes !== undefined && checksumOf(bytes, 0, bytes.length, 0) === checksum
+      ? decodeVectors(bytes)[0]
+      : undefined;
   }
 
   get isClosed(): boolean {

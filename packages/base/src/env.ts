@@ -106,7 +106,13 @@ export interface Disk {
   /** Renames a file atomically, replacing the target if it exists. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file, or a folder recursively. Succeeds if the path does not exist. */
-  remove(path: string): Promise<void>;
+  remove(
+    path: string,
+    options?: {
+      /** Lets the space of a closed file be freed in the background, so that syncs are not delayed. */
+      readonly gradually?: boolean;
+    },
+  ): Promise<void>;
   syncDirectory(path: string): Promise<void>;
   /** The number of bytes that can still be written to the file system that holds a folder. */
   availableBytes(path: string): Promise<number>;

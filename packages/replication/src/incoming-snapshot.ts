@@ -207,6 +207,6 @@ export async function isSnapshotIntact(disk: Disk, path: string): Promise<boolea
 export async function removeSnapshotFiles(disk: Disk, shard: number, keep?: string): Promise<void> {
   for (const name of await disk.list(folder)) {
     const path = `${folder}/${name}`;
-    if (name.startsWith(`${shard}-`) && path !== keep) await disk.remove(path);
+    if (name.startsWith(`${shard}-`) && path !== keep) await disk.remove(path, { gradually: true });
   }
 }

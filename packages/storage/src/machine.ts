@@ -1,4 +1,4 @@
-import { assert, type Awaitable, prefetch } from '@themisdb/base';
+import { assert, type Awaitable, Pacer, prefetch } from '@themisdb/base';
 import { packEntries, prepareFiles, type PackedRun } from '@themisdb/kv';
 import { lastChange, type ChangeLog } from './changes/change-log.ts';
 import type {
@@ -92,7 +92,7 @@ export class ShardMachine implements StateMachine {
     const { gte, lt } = rangeOf(keys.prefix());
     await this.#checkpointer.suspendDuring(async () => {
       await engine.write([{ type: 'deleteRange', gte, lt }, ...searchIndexes.beforeInstall()]);
-      for await (const run of prefetch(runs)) {
+      for await (const run of new Pacer(this.#context.env).each(prefetch(runs))) {
         const writes = writesOfRun(run, this.#context.limits);
         await prepareFiles(engine, writes);
         await engine.write(writes);

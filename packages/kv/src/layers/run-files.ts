@@ -110,7 +110,7 @@ export class RunFiles {
   async remove(file: RunFile): Promise<void> {
     this.all.delete(file.id);
     await this.#closeHandle(file);
-    await this.#disk.remove(this.#pathOf(file.id)).catch(() => undefined);
+    await this.#disk.remove(this.#pathOf(file.id), { gradually: true }).catch(() => undefined);
   }
 
   async close(): Promise<void> {

@@ -20,6 +20,7 @@ import {
 } from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import { BlockingReads } from './blocking-reads.ts';
+import { GradualRemoval } from './gradual-removal.ts';
 import { scavengeBuffers } from './tune-gc.ts';
 
 /** A disk with its files under `root`, which is created if missing. Throws CONFIG_INVALID if that fails. */
@@ -27,6 +28,7 @@ export function makeNodeDisk(root: string): Disk {
   const base = resolve(root);
   makeRoot(base);
   const blockingReads = new BlockingReads(() => performance.now());
+  const removal = new GradualRemoval(() => availableBytes(base));
   const native = (path: string): string => {
     assertDiskPath(path);
     return resolve(base, path);
@@ -48,8 +50,9 @@ export function makeNodeDisk(root: string): Disk {
       await attempt('makeDirectory', path, mkdir(native(path), { recursive: true }));
     },
     rename: async (from, to) => attempt('rename', from, rename(native(from), native(to))),
-    async remove(path) {
+    async remove(path, options) {
       assert(path !== '', 'the root folder cannot be removed');
+      if (options?.gradually === true) await removal.tryRemove(native(path)).catch(() => undefined);
       await attempt('remove', path, rm(native(path), { recursive: true, force: true }));
     },
     syncDirectory: async (path) => attempt('syncDirectory', path, syncFolder(native(path))),

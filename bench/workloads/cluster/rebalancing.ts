@@ -162,8 +162,8 @@ async function measure(
     ),
     line(100 * (1 - during.perSecond / usual), '%', 'throughput lost'),
     line(
-      (2 * during.writes.percentile(99)) /
-        (before.writes.percentile(99) + after.writes.percentile(99)),
+      // The time after a move is no yardstick, because old files are being removed then.
+      during.writes.percentile(99) / before.writes.percentile(99),
       '×',
       'p99 of writes, against the usual',
     ),

@@ -82,6 +82,11 @@ export class Columns {
     return new Columns(this.length, this.bases, sources);
   }
 
+  /** Lays the vectors over other rows. */
+  over(bases: readonly Row[]): Columns {
+    return new Columns(this.length, bases, this.#sources);
+  }
+
   without(registers: readonly number[]): Columns {
     const sources = new Map(this.#sources);
     for (const register of registers) sources.delete(register);

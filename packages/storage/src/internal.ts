@@ -117,7 +117,7 @@ export { definitionAt } from './catalog/layout-history.ts';
 export { builtUnder, indexedAs } from './catalog/index-info.ts';
 export { readsDifferently } from './catalog/row-layout.ts';
 
-export { regions } from './format/regions.ts';
+export { regions, writesOfRun } from './format/regions.ts';
 
 export { encodeEntry } from './catalog/catalog-codec.ts';
 export { watchedPageKeys, type StagedShare } from './contract/staging.ts';
@@ -129,3 +129,4 @@ export type { TableLocks } from './transaction/context.ts';
 export { bufferChanges } from './transaction/index-changes.ts';
 export type { ColumnRows } from './mvcc/columns/column-rows.ts';
 export type { ColumnSource } from './mvcc/columns/decode-columns.ts';
+export { holdState } from './log/held-state.ts';

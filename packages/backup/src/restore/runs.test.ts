@@ -9,7 +9,8 @@ import { eachOperation } from '@themisdb/kv';
 import { equalArcs } from '@themisdb/sharding';
 import { TestSql } from '@themisdb/sql-session/testing';
 import { tryTimestamp, verify } from '@themisdb/storage';
-import { space, spaceOf } from '@themisdb/storage/internal';
+import { holdState, space, spaceOf, writesOfRun } from '@themisdb/storage/internal';
+import { byEffort } from '@themisdb/testing/effort';
 import { expect, test, vi } from 'vitest';
 import { BackupSnapshot, runsOf } from '../snapshot/backup.ts';
 import {
@@ -171,4 +172,29 @@ test('an incremental backup is refused if loaded rows were deleted early, and do
       Object.assign(context, { retention: { ...context.retention, historyMs: 0 } });
     await sql.rows('DROP TABLE t');
     await expect(takeBackup(source, full)).rejects.toMatchObject({ code: 'CHANGES_TRIMMED' });
+  }));
+
+test('many small tables are loaded, restored and moved without a file of their own', () =>
+  withDatabase({}, async (source) => {
+    const tables = byEffort(20, 100, 5000);
+    const copy = await openTestDatabase(source.env);
+    const spies = [source, copy].map(({ files }) => vi.spyOn(files.engine, 'write'));
+    const sql = new TestSql(source.open);
+    for (let n = 0; n < tables; n++)
+      await sql.rows(`CREATE TABLE t${n} AS SELECT ${n} + i AS id FROM generate_series(1, 10) i`);
+    expect((await restoreIntoRunning(copy, await takeRunBackup(source), {})).count).toBe(
+      10 * tables,
+    );
+    expect(await rowsOf(copy, `t${tables - 1}`)).toEqual(await rowsOf(source, `t${tables - 1}`));
+    await mustBeIntact(copy);
+
+    const written = spies.flatMap(({ mock }) => mock.calls.flatMap(([batch]) => batch));
+    const { context } = copy.stores.get(1)!;
+    const state = holdState(context);
+    for await (const run of state.runs())
+      if (spaceOf(run.region) === space.record) written.push(...writesOfRun(run, context.limits));
+    state.release();
+    expect(written.length).toBeGreaterThan(30 * tables);
+    expect(written.filter(({ type }) => type === 'ingest')).toHaveLength(0);
+    await copy.open.close();
   }));

@@ -1,10 +1,11 @@
+import { Columns } from '@themisdb/columnar';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import type { Value } from '@themisdb/base';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { Test } from './filter.ts';
 import { openChain, openChainOn, openChainOver, openResults, type Chain } from './chain.ts';
 import { HeldMemory } from './memory.ts';
-import type { Batches, Operator, Row, Run } from './operator.ts';
+import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Run } from './operator.ts';
 import { readFirst } from './spill/spool.ts';
 
 export interface SubqueryDeps {
@@ -37,8 +38,51 @@ export class SubqueryTooLarge extends Error {
 const lookupBytes = 100;
 
 /** Puts the array of a subquery's results into a register of each row. */
-export function makeSubquery(deps: SubqueryDeps): Operator {
-  return { nodeId: deps.nodeId, open: (input, run) => subqueryRows(input, deps, run) };
+export function makeSubquery(deps: SubqueryDeps): Operator | ColumnOperator {
+  const { nodeId } = deps;
+  return deps.once && deps.when === undefined && !deps.modifies
+    ? {
+        nodeId,
+        columns: 'passes',
+        open: (input: AnyBatches, run: Run) => withConstant(input, deps, run),
+      }
+    : { nodeId, open: (input: Batches, run: Run) => subqueryRows(input, deps, run) };
+}
+
+/** The result goes into the row beneath the vectors, so that it is neither copied nor spilled with them. */
+async function* withConstant(input: AnyBatches, deps: SubqueryDeps, run: Run): AnyBatches {
+  let [given, extended]: (readonly Value[] | undefined)[] = [];
+  for await (const batch of input) {
+    if (batch.length === 0) continue;
+    const values = await resultOnce(
+      deps,
+      batch instanceof Columns ? batch.rows(0, 1)[0]! : batch[0]!,
+      run,
+    );
+    if (batch instanceof Columns)
+      yield batch.over(
+        batch.bases.map((base) =>
+          base === given ? extended! : (extended = (given = base).with(deps.register, values)),
+        ),
+      );
+    else {
+      for (const row of batch) row[deps.register] = values;
+      yield batch;
+    }
+  }
+}
+
+function resultOnce(deps: SubqueryDeps, row: Row, run: Run): Promise<Value> {
+  return run.shared<Promise<Value>>(deps.nodeId, () =>
+    deps.isSpooled === true
+      ? spoolValues(deps, row.slice(), run)
+      : collectValues(
+          deps,
+          openChain(deps.chain, row.slice(), run),
+          run,
+          new HeldMemory(run.memory),
+        ),
+  );
 }
 
 async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batches {
@@ -54,17 +98,7 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batc
           continue;
         }
         if (deps.once) {
-          const values = run.shared<Promise<Value>>(nodeId, () =>
-            deps.isSpooled === true
-              ? spoolValues(deps, row.slice(), run)
-              : collectValues(
-                  deps,
-                  openChain(chain, row.slice(), run),
-                  run,
-                  new HeldMemory(run.memory),
-                ),
-          );
-          row[register] = await values;
+          row[register] = await resultOnce(deps, row, run);
           continue;
         }
         if (deps.determinedBy === undefined)

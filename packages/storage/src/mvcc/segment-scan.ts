@@ -124,9 +124,7 @@ class SegmentScan {
     if (missing.length > 0) {
       const blocks: KvBlock[] = [];
       for await (const block of this.#blocks(segment)) blocks.push(block);
-      const more = decodeRows(segment, blocks, missing);
-      assert(more.owners.length === rows.owners.length, 'a segment has the rows of its snapshot');
-      rows = { ...rows, vectors: [...rows.vectors, ...more.vectors] };
+      rows = { ...rows, vectors: [...rows.vectors, ...vectorsOf(blocks, rows.owners, missing)] };
     }
     if (isStored) await this.#store(rows, sources, recordBytes, isUnchanged ? segment : undefined);
     return {
@@ -143,7 +141,8 @@ class SegmentScan {
     const size = { rows: 0, bytes: 0 };
     let { gte } = gap;
     const finish = async (lt: Uint8Array): Promise<ColumnRows> => {
-      const rows = decodeRows({ gte, lt }, blocks.splice(0), this.#sources);
+      const owners = ownersOf(blocks, size.rows);
+      const rows = { gte, lt, owners, vectors: vectorsOf(blocks.splice(0), owners, this.#sources) };
       await this.#store(rows, this.#sources, size.bytes);
       [gte, size.rows, size.bytes] = [lt, 0, 0];
       return rows;
@@ -217,27 +216,34 @@ function fill(
   return at;
 }
 
-function decodeRows(
-  { gte, lt }: Range,
-  blocks: readonly KvBlock[],
-  sources: readonly ColumnSource[],
-): ColumnRows {
-  const count = blocks.reduce((sum, { places }) => sum + places.length / 4, 0);
+function ownersOf(blocks: readonly KvBlock[], count: number): Uint8Array {
   const owners = new Uint8Array(count * ownerBytes);
-  const bodies = { buffers: new Array<Uint8Array>(count), starts: new Int32Array(count) };
   const target = viewOf(owners);
+  let to = 0;
+  for (const { bytes, places } of blocks)
+    for (let at = 0, view = viewOf(bytes); at < places.length; at += 4)
+      to = copyWords(view, places[at]! + ownedPrefixBytes, places[at + 1]!, target, to);
+  return owners;
+}
+
+function vectorsOf(
+  blocks: readonly KvBlock[],
+  owners: Uint8Array,
+  sources: readonly ColumnSource[],
+): Vector[] {
+  const count = owners.length / ownerBytes;
+  const [buffers, starts] = [new Array<Uint8Array>(count), new Int32Array(count)];
   let row = 0;
   for (const { bytes, places } of blocks)
-    for (let at = 0, view = viewOf(bytes); at < places.length; at += 4, row++) {
-      copyWords(view, places[at]! + ownedPrefixBytes, places[at + 1]!, target, row * ownerBytes);
-      bodies.buffers[row] = bytes;
-      bodies.starts[row] = places[at + 2]! + envelopeBytes;
+    for (let at = 0; at < places.length; at += 4, row++) {
+      buffers[row] = bytes;
+      starts[row] = places[at + 2]! + envelopeBytes;
     }
+  assert(row === count, 'a segment has the rows of its snapshot');
   // Dictionaries are small, so the hash in a uuid is seed enough.
-  return {
-    gte,
-    lt,
-    owners,
-    vectors: decodeColumns(bodies, sources, count === 0 ? 0 : target.getInt32(owners.length - 4)),
-  };
+  return decodeColumns(
+    { buffers, starts },
+    sources,
+    count === 0 ? 0 : viewOf(owners).getInt32(owners.length - 4),
+  );
 }

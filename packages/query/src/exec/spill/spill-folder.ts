@@ -191,7 +191,7 @@ function overSpillLimit({ quota, isDominant, used }: Lease): Error {
     });
   }
   return themisError('TOO_MANY_REQUESTS', {
-    message: `Queries share ${quota.max} bytes of temporary files, and this caller's share is used up: retry when some have finished.`,
+    message: `Queries share ${quota.max} bytes of temporary files, and this caller's share is used up: retry when other queries have finished, filter more, or raise query.spillBytesMax.`,
     details,
     retryAfterMs: 1000,
   });

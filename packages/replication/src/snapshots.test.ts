@@ -77,16 +77,18 @@ test('an interrupted fetch resumes where it stopped', () =>
     const asked: { readonly id: string | undefined; readonly after: string | undefined }[] = [];
     group.onFetch = (_to, { id, after }) =>
       void asked.push({ id, after: after === undefined ? undefined : toHex(after) });
-    /** The last key of each interrupted attempt, and all keys received. */
+    /** The last position of each interrupted attempt, and all keys received. */
     const ends: string[] = [];
     const keys: string[] = [];
+    let position = '';
     group.onChunk = (_to, bytes) => {
       const chunk = decodeChunk(bytes);
       if (chunk.type === 'run')
         keys.push(
           ...entriesOfBlock(readRun(chunk.run.file, chunk.run.region)).map(({ key }) => toHex(key)),
         );
-      if (chunk.type === 'head' && keys.length > 0) ends.push(keys.at(-1)!);
+      if (chunk.type === 'run') position = toHex(chunk.run.position);
+      if (chunk.type === 'head' && keys.length > 0) ends.push(position);
     };
     await group.open(straggler, [1, 2, 3]);
     await expectEqual(group, [1, 2, 3]);

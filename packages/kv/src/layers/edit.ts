@@ -1,6 +1,7 @@
 import { assert, compareBytes, concatBytes, emptyBytes, equalBytes } from '@themisdb/base';
-import type { KvEngine, KvOperation } from '../engine.ts';
+import type { KvEngine, KvOperation, KvPuts } from '../engine.ts';
 import { filterHash, filterMayHave } from '../key-filter.ts';
+import { eachOperation } from '../puts.ts';
 import { keyAfter, removalMarker } from '../runs/block.ts';
 import { deltaKey, deltaSpan, deltaValue, spanOf, type Span } from './inner-keys.ts';
 import { extentWrite, isEmpty, regionWrite } from './manifest-codec.ts';
@@ -20,7 +21,7 @@ import type { RunFile } from './run-files.ts';
 /** Collects one batch for the inner engine, and the manifest that holds once it is written. */
 export class Edit {
   manifest: Manifest;
-  readonly writes: KvOperation[] = [];
+  readonly writes: (KvOperation | KvPuts)[] = [];
   /** The ranges that were deleted from regions with layers. */
   readonly deleted: Span[] = [];
   /** The change in the number of extents, for each file that has had one added or removed. */
@@ -184,7 +185,7 @@ export class Edit {
 
   /** The keys that a region had before its first layer are its delta of generation 0. */
   async #plainLayers(prefix: Uint8Array): Promise<Layer[]> {
-    const isWritten = this.writes.some(
+    const isWritten = [...eachOperation(this.writes)].some(
       (write) => write.type === 'put' && prefix.every((byte, i) => write.key[i] === byte),
     );
     return isWritten || !(await isEmpty(this.#inner, spanOf(prefix))) ? [new Delta(0, false)] : [];

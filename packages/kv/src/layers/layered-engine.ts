@@ -14,6 +14,7 @@ import type {
   KvEntry,
   KvOperation,
   KvPiece,
+  KvPuts,
   KvRange,
   KvSnapshot,
   KvStats,
@@ -22,6 +23,7 @@ import type {
 } from '../engine.ts';
 import { eachOperation } from '../puts.ts';
 import {
+  blockOf,
   compareAt,
   entriesOfBlock,
   isTombstone,
@@ -255,8 +257,7 @@ class LayeredEngine implements KvEngine {
               write.region,
               edit.linked(write.from, write.region, write.header),
             );
-          else if (write.type === 'puts')
-            for (const put of eachOperation([write])) this.#apply(edit, put);
+          else if (write.type === 'puts') this.#applyPuts(edit, write);
           else this.#apply(edit, write);
         }
       });
@@ -358,6 +359,14 @@ class LayeredEngine implements KvEngine {
     if (write.type === 'put')
       this.#maintenance.notePlainPut(write.key, this.#settings.regionBytes(write.key));
     edit.writes.push(write);
+  }
+
+  /** The puts are packed again, so that the row cache beneath knows them for bulk work and does not admit them. */
+  #applyPuts(edit: Edit, puts: KvPuts): void {
+    const start = edit.writes.length;
+    for (const put of eachOperation([puts])) this.#apply(edit, put);
+    const packed = blockOf(edit.writes.splice(start) as KvEntry[]);
+    edit.writes.push({ type: 'puts', ...packed });
   }
 
   async #addRuns(

@@ -65,6 +65,7 @@ class Run:
         self.client = ThemisClient(case["endpoints"], case["namespace"], **options)
         self.saved: dict[str, Any] = {}
         self.open: dict[str, Transaction] = {}
+        self.live: dict[str, Any] = {}
 
     def attempt(self, step: Step) -> Any:
         """Runs a step and returns its result. An error is returned as a value, not raised."""
@@ -313,6 +314,11 @@ class Run:
     def do_follow_changes(self, _: Any, args: Step) -> Any:
         changes = self.client.changes(args.get("after"), collection=args.get("collection"))
         return take(changes, args["count"])
+
+    def do_live(self, _: Any, args: Step) -> Any:
+        if "query" in args:
+            self.live[args["key"]] = self.client.live(args["query"], args["params"])
+        return next(rows for rows in self.live[args["key"]] if len(rows) == args["count"])
 
     def do_request(self, _: Any, args: Step) -> Any:
         return self.client.request(args["method"], args["path"], args.get("json"))

@@ -1,4 +1,5 @@
 use std::borrow::Cow;
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
@@ -6,10 +7,12 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use reqwest::Method;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
+use tokio::sync::mpsc::WeakUnboundedSender;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::client::{ClientBuilder, TokenRenewal};
 use crate::endpoints::Endpoints;
+use crate::live::Command;
 use crate::lock;
 use crate::retry::{RetryPolicy, is_in_doubt, may_retry, was_never_started};
 use crate::routes::{Placement, ShardRoutes};
@@ -66,6 +69,8 @@ pub(crate) struct Call {
     pub consistency: Option<String>,
     /// The text of a query whose response may name the bind parameter that selects its shard.
     pub routed_query: Option<String>,
+    /// If set, it receives a successful response, whose body is left unread.
+    pub stream: Option<Arc<Mutex<Option<reqwest::Response>>>>,
 }
 
 impl Call {
@@ -83,6 +88,7 @@ impl Call {
             timeout: None,
             consistency: None,
             routed_query: None,
+            stream: None,
         }
     }
 
@@ -132,6 +138,8 @@ impl Call {
 /// Executes calls: picks a node, enforces the deadline, and retries when that is safe.
 pub(crate) struct Caller {
     pub routes: ShardRoutes,
+    /// The tasks that serve the live queries of each namespace.
+    pub live: Mutex<HashMap<String, WeakUnboundedSender<Command>>>,
     transport: Transport,
     /// The ID of the process that created the client. A forked child cannot use the client,
     /// because it inherits the connections but not the threads that serve them.
@@ -151,6 +159,7 @@ impl Caller {
     pub fn new(options: ClientBuilder) -> Result<Self> {
         Ok(Self {
             routes: ShardRoutes::default(),
+            live: Mutex::default(),
             transport: Transport::new(&options)?,
             process: std::process::id(),
             renewed: Mutex::default(),
@@ -180,6 +189,9 @@ impl Caller {
 
     pub fn close(&self) {
         self.transport.close();
+        for commands in lock(&self.live).values().filter_map(WeakUnboundedSender::upgrade) {
+            let _ = commands.send(Command::Close);
+        }
     }
 
     /// Executes a call and returns the body of the response.

@@ -12,6 +12,7 @@ use crate::body::tree;
 use crate::caller::{Call, Caller, TransactionHandle};
 use crate::changes::{ChangeFeed, read_changes};
 use crate::collection::Collection;
+use crate::live::LiveQuery;
 use crate::retry::is_in_doubt;
 use crate::session::{Session, encode};
 use crate::types::Changes;
@@ -432,6 +433,17 @@ impl ThemisClient {
     /// ```
     pub fn changes(&self, after: Option<&str>, collection: Option<&str>) -> ChangeFeed {
         ChangeFeed::new(self.0.clone(), after, collection)
+    }
+
+    /// Subscribes to a read-only query. `params` is an object for AQL, an array for SQL, or `&()` for none.
+    ///
+    /// Call it within a Tokio runtime. [`LiveQuery::next`] returns the results, and the errors of the query.
+    pub fn live<T: serde::de::DeserializeOwned>(
+        &self,
+        query: &str,
+        params: &impl serde::Serialize,
+    ) -> Result<LiveQuery<T>> {
+        Ok(LiveQuery::new(&self.0, query, &crate::body::tree(params)?))
     }
 
     /// Reads one page of the change feed.

@@ -89,6 +89,7 @@ impl Transport {
             return Err(Error::new(ErrorCode::BadRequest, "the client was closed; create a new one"));
         };
         let connection = match self.protocol {
+            _ if request.call.stream.is_some() => None,
             Protocol::Frames => self.opening(&http, &request).await.ok(),
             Protocol::Auto if self.requests.fetch_add(1, Ordering::Relaxed) >= REQUESTS_BEFORE_FRAMES => {
                 self.opening(&http, &request).now_or_never().and_then(Result::ok)
@@ -115,6 +116,10 @@ impl Transport {
         }
         let mut response = request.send().await?;
         let (status, headers) = (response.status().as_u16(), std::mem::take(response.headers_mut()));
+        if let (Some(slot), 200) = (&call.stream, status) {
+            *lock(slot) = Some(response);
+            return Ok(Response { status, headers, body: Bytes::new() });
+        }
         Ok(Response { status, headers, body: response.bytes().await? })
     }
 

@@ -101,6 +101,7 @@ class Run {
   readonly #client: ThemisClient;
   readonly #saved = new Map<string, unknown>();
   readonly #open = new Map<string, Transaction>();
+  readonly #live = new Map<string, AsyncIterator<unknown[], unknown[]>>();
 
   constructor({ endpoints, namespace, client = {} }: RunnerCase) {
     const {
@@ -336,6 +337,10 @@ class Run {
           client.changes({ after: step.after, collection: step.collection }),
           step.count!,
         );
+      case 'live':
+        if (!this.#live.has(step.key))
+          this.#live.set(step.key, client.live(step.query, step.params));
+        return resultWith(this.#live.get(step.key)!, step.count!);
       case 'request':
         return client.request(step.method, step.path, { json: step.json });
       case 'close':
@@ -415,4 +420,15 @@ export async function runCase(text: string): Promise<string> {
   for (const step of source.steps) results.push(await run.attempt(step));
   await run.close();
   return stringifyJson({ id, results });
+}
+
+/** Waits for a result of a live query that has `count` rows. */
+async function resultWith(
+  results: AsyncIterator<unknown[], unknown[]>,
+  count: number,
+): Promise<unknown[]> {
+  for (;;) {
+    const { value } = await results.next();
+    if (value.length === count) return value;
+  }
 }

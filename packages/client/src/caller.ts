@@ -61,6 +61,8 @@ export interface Call extends CallOptions {
   readonly opens?: 'cursor' | 'transaction' | undefined;
   /** Whether the idempotency key is new and names no shard, so that the server may propose one. */
   readonly hasMovableKey?: boolean | undefined;
+  /** See `TransportRequest.isEndless`. */
+  readonly isEndless?: boolean | undefined;
   /** Whether the call creates an entity that any shard can hold. */
   readonly isAnywhere?: boolean | undefined;
 }
@@ -195,6 +197,10 @@ export class Caller {
     return Math.abs(ageMs) < timedKeyMs && timeoutMs < timedKeyMs ? `timed-${this.#token}-` : '';
   }
 
+  get largeIntegers(): LargeIntegers {
+    return this.#options.largeIntegers;
+  }
+
   /** The default timeout of a call. */
   get timeoutMs(): number {
     return this.#options.timeoutMs;
@@ -308,6 +314,7 @@ export class Caller {
       body: call.json === undefined ? call.body : bodyText(call.json),
       hasPriority: call.hasPriority,
       isStream: read === readNothing,
+      isEndless: call.isEndless,
     };
     let response: TransportResponse;
     let text: string;

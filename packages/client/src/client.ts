@@ -20,6 +20,9 @@ import type { OperatorKey, RequestSigner } from './request-signer.ts';
 import { Scope } from './scope.ts';
 import { Session } from './session.ts';
 import { TransactionHandle } from './transaction-handle.ts';
+import type { RowsOf } from './aql-tag.ts';
+import { LiveConnection } from './live-connection.ts';
+import type { LiveOptions, LiveQuery } from './live-query.ts';
 
 /** An open transaction, with the same read and write operations as a client. */
 export class Transaction extends Scope {
@@ -317,6 +320,31 @@ export class ThemisClient extends Scope {
   }
 
   /**
+   * Subscribes to a read-only AQL or SQL query. It yields the result, and a new one whenever a commit changes it. A slow
+   * loop skips to the newest result. Unchanged rows are the same objects as before, so do not modify them.
+   *
+   * @param query - The text of the query, or the result of the `aql` tag.
+   * @param params - An object for AQL, and an array for SQL.
+   * @throws INVALID_LIVE_QUERY, or any error of the query, during iteration.
+   * @example
+   * ```ts
+   * for await (const users of client.live('FOR u IN users RETURN u.name')) console.log(users);
+   * ```
+   */
+  live<Row = unknown>(
+    query: string | RowsOf<Row>,
+    params?: Readonly<Record<string, unknown>> | readonly unknown[],
+    options: LiveOptions = {},
+  ): LiveQuery<Row> {
+    const { live, caller, namespace } = this.session;
+    const connection = live.get(namespace) ?? new LiveConnection(caller, namespace);
+    live.set(namespace, connection);
+    return typeof query === 'object'
+      ? connection.subscribe(query.query, Object.assign({}, query.params, params), options)
+      : connection.subscribe(query, params, options);
+  }
+
+  /**
    * Reads one page of the change feed.
    *
    * @param options - The resume token, the collection, the page size and `waitMs`, which defaults
@@ -346,6 +374,7 @@ export class ThemisClient extends Scope {
 
   /** Closes the client's connections. Later calls fail with BAD_REQUEST. */
   close(): Promise<void> {
+    for (const connection of this.session.live.values()) connection.close();
     return this.session.caller.close();
   }
 

@@ -44,3 +44,4 @@ export type {
   WriteResult,
 } from './types.ts';
 export { ValueCipher } from './encryption/value-cipher.ts';
+export type { LiveOptions, LiveQuery } from './live-query.ts';

@@ -5,6 +5,7 @@ import { makeRequestSigner, type OperatorKey, type RequestSigner } from './reque
 import { ReadCoalescer } from './read-coalescer.ts';
 import { WriteCoalescer } from './write-coalescer.ts';
 import type { TransactionHandle } from './transaction-handle.ts';
+import type { LiveConnection } from './live-connection.ts';
 
 /** The namespace and optional transaction that calls run in. */
 export interface SessionOptions {
@@ -43,7 +44,11 @@ export class Session {
   lastPlacement: string | undefined;
   readonly #options: SessionOptions;
 
-  constructor(options: SessionOptions) {
+  /** The live queries of each namespace. All sessions of a client share the map. */
+  readonly live: Map<string, LiveConnection>;
+
+  constructor(options: SessionOptions, live: Session['live'] = new Map()) {
+    this.live = live;
     this.#options = options;
     this.caller = options.caller;
     this.namespace = options.namespace;
@@ -55,7 +60,7 @@ export class Session {
   }
 
   with(change: Partial<SessionOptions>): Session {
-    return new Session({ ...this.#options, ...change });
+    return new Session({ ...this.#options, ...change }, this.live);
   }
 
   call(call: Omit<Call, 'namespace' | 'transaction'>): Promise<CallResponse> {

@@ -1,4 +1,4 @@
-import { allOrFirstError, retry, type Env, type Value, type ValueObject } from '@themisdb/base';
+import { retry, type Env, type Value, type ValueObject } from '@themisdb/base';
 
 import { ShardMap } from '@themisdb/sharding';
 import {
@@ -41,12 +41,9 @@ import {
 } from '@themisdb/storage';
 import {
   BuildPositions,
-  claimOf,
   isFarAhead,
   KeyFilters,
-  KeySpace,
   makeRowEncoder,
-  metaName,
   SchemaChanges,
   splitRows,
   StoreTransaction,
@@ -79,6 +76,8 @@ import { IndexBuilder } from './schema/index-builder.ts';
 import { SchemaCommitter } from './schema/schema-committer.ts';
 import { stagingKey } from './schema/schema-transaction.ts';
 import { OptimisticTableLocks } from './locks/table-locks.ts';
+import { recordOwners } from './moves/record-owners.ts';
+import { DistributedWatches } from './watch/distributed-watches.ts';
 
 export interface CoordinatorOptions {
   readonly env: Env;
@@ -115,6 +114,7 @@ const backOffMs = { min: 20, max: 500 };
 export class Coordinator implements Store, ChangeFeed {
   readonly fragments: Fragments;
   readonly sequences: LeasedSequences;
+  readonly watches: DistributedWatches;
   readonly #options: CoordinatorOptions;
   readonly #shards: Map<number, Shard>;
   readonly #replicas = new Map<number, ShardStore>();
@@ -188,6 +188,7 @@ export class Coordinator implements Store, ChangeFeed {
       indexLoaded: (index) => this.#indexLoaded(index),
     };
     this.#changes = new ChangeWatch(shards);
+    this.watches = new DistributedWatches(env.timers, shards, first);
     this.#resolver = new Resolver({
       env,
       shards,
@@ -305,22 +306,8 @@ export class Coordinator implements Store, ChangeFeed {
    * Makes every shard record its ring ranges in its log. Until then, the ranges are derived from the initial
    * number of shards, which is unknown to nodes that join later.
    */
-  async recordOwners(): Promise<void> {
-    if (this.#recordedOwners.size === this.#shards.size) return;
-    const snapshot = await this.#snapshots.take();
-    try {
-      const record = async ([id, shard]: [number, Shard]): Promise<void> => {
-        if (this.#recordedOwners.has(id)) return;
-        const state = snapshot.at(id);
-        const [stored] = await state.get([new KeySpace(id).meta(metaName.ownedRanges)]);
-        if (stored === undefined && state.owned.length > 0)
-          await shard.commit(claimOf(state.owned));
-        this.#recordedOwners.add(id);
-      };
-      await allOrFirstError([...this.#shards].map(record));
-    } finally {
-      snapshot.release();
-    }
+  recordOwners(): Promise<void> {
+    return recordOwners(this.#shards, this.#snapshots, this.#recordedOwners);
   }
 
   /**
@@ -578,6 +565,7 @@ export class Coordinator implements Store, ChangeFeed {
   /** Closes the coordinator, but leaves the shards open. */
   close(): Promise<void> {
     this.#resolver.stop();
+    this.watches.close();
     this.#changes.wakeAll();
     this.#snapshots.close();
     return Promise.resolve();

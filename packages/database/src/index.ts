@@ -12,6 +12,7 @@ export {
 export {
   unrestricted,
   actingAs,
+  isOwner,
   nameOf,
   holderOf,
   takeSlot,
@@ -121,3 +122,7 @@ export {
   type SqlRoles,
 } from './access/role-directory.ts';
 export type { PolicyQuery, PolicyRunner } from './access/row-filter.ts';
+export { LiveQueries } from './live/live-queries.ts';
+export { rowsOfResult } from './live/live-query.ts';
+export { LiveStream, type LiveEvent } from './live/live-stream.ts';
+export { isLiveSql, querySource, rowTexts, type LiveSource } from './live/sources.ts';

@@ -708,6 +708,11 @@ export const errorCatalog = {
     arango: 1500,
     meaning: 'The query ran longer than maxRuntime, or than the setting limits.requestTimeoutMs.',
   },
+  INVALID_LIVE_QUERY: {
+    kind: 'invalid',
+    status: 400,
+    meaning: 'A live query writes, or calls a function that depends on time or chance.',
+  },
   QUERY_MEMORY: {
     kind: 'exhausted',
     status: 413,

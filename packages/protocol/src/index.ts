@@ -30,3 +30,4 @@ export { jsonUnitsLeft } from './json-size.ts';
 export type * from './backups.ts';
 export type * from './jobs.ts';
 export type * from './recovery.ts';
+export * from './live.ts';

@@ -47,6 +47,7 @@ import { ResultCache } from './results/result-cache.ts';
 import { requestKey } from './result-cache-key.ts';
 import { catalogKey } from './results/catalog-key.ts';
 import type { ListedQuery, QueryHost, QuerySettings } from './query-host.ts';
+import { mustBeWatchable } from './live-plan.ts';
 
 /** The limits that apply unless `QueryEngineOptions.limits` overrides them. */
 export const defaultQueryLimits: QueryLimits = {
@@ -190,6 +191,7 @@ class Engine implements QueryEngine {
     const {
       env: { clock },
     } = this.#options;
+    if (request.consistency?.isWatched === true) mustBeWatchable(prepared.plan);
     const { commitEvery } = prepared.plan;
     if (commitEvery !== undefined && prepared.ast.mode !== 'explain') {
       const write = { commitEvery, collectionId: prepared.plan.writes[0]!.id };

@@ -119,3 +119,10 @@ export {
 export { mayHoldEdges } from './catalog/graphs.ts';
 export type * from './contract/access.ts';
 export { mustMatch, uuidIn } from './transaction/writer.ts';
+export type { Watch, Watches } from './contract/watch.ts';
+export {
+  watchKeepAliveMs,
+  type Registration,
+  type WatchRequest,
+  type WatchResult,
+} from './watch/shard-watches.ts';

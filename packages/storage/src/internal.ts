@@ -95,7 +95,7 @@ export { packRows, type PackedRows } from './transaction/bulk/packed-rows.ts';
 export { splitRows } from './transaction/bulk/split-rows.ts';
 export { type TransactionContext } from './transaction/context.ts';
 export { mustExist, notUnique } from './transaction/index-build.ts';
-export { ReadSet } from './transaction/read-set.ts';
+export { mergeOverlapping, ReadSet } from './transaction/read-set.ts';
 export { TransactionState } from './transaction/state.ts';
 export { StoreTransaction } from './transaction/transaction.ts';
 

@@ -49,6 +49,8 @@ class Call:
     opens: Literal["cursor", "transaction"] | None = None
     #: Whether the idempotency key is new and names no shard, so that the server may propose one.
     has_movable_key: bool = False
+    #: Whether the response is a stream of events, which the call returns unread.
+    is_endless: bool = False
     #: Whether the call creates an entity that any shard can hold.
     is_anywhere: bool = False
     #: The text of a query whose response may name the bind parameter that selects its shard.
@@ -74,3 +76,5 @@ class Response(NamedTuple):
     status: int
     headers: Mapping[str, str]
     content: bytes
+    #: The open stream of an endless call.
+    events: object = None

@@ -759,6 +759,12 @@ class QueryTimeout(TimedOutError):
     code = "QUERY_TIMEOUT"
 
 
+class InvalidLiveQuery(InvalidError):
+    """A live query writes, or calls a function that depends on time or chance."""
+
+    code = "INVALID_LIVE_QUERY"
+
+
 class QueryMemory(ExhaustedError):
     """The query needed more memory than memoryLimit, or more temporary files than
     query.spillBytesMax."""
@@ -1079,6 +1085,7 @@ _classes: tuple[type[ThemisError], ...] = (
     SqlInvalidState,
     NotImplemented,
     QueryTimeout,
+    InvalidLiveQuery,
     QueryMemory,
     QueryRows,
     QueryIncomplete,
@@ -1197,6 +1204,7 @@ __all__ = [
     "InvalidGraph",
     "InvalidIndex",
     "InvalidKey",
+    "InvalidLiveQuery",
     "InvalidName",
     "InvalidPoint",
     "InvalidSchema",

@@ -4,9 +4,9 @@ use std::time::Duration;
 use futures_util::{StreamExt, TryStreamExt};
 use serde_json::{Map, Value, json};
 use themisdb::{
-    BatchResult, BoxError, Change, Direction, Document, Error, Protocol, Query, Result, Search, SearchHit,
-    Series, SeriesColumns, SeriesRead, Session, ThemisClient, Transaction, Urn, Write, WriteResult,
-    token_of_uuid, uuid_of_key,
+    BatchResult, BoxError, Change, Direction, Document, Error, LiveQuery, Protocol, Query, Result, Search,
+    SearchHit, Series, SeriesColumns, SeriesRead, Session, ThemisClient, Transaction, Urn, Write,
+    WriteResult, token_of_uuid, uuid_of_key,
 };
 
 use crate::step::{Special, Step};
@@ -16,6 +16,7 @@ pub struct Run {
     client: ThemisClient,
     saved: HashMap<String, Value>,
     open: HashMap<String, Transaction>,
+    live: HashMap<String, LiveQuery<Value>>,
     /// The session of each transaction, kept after the transaction has ended.
     sessions: HashMap<String, Session>,
 }
@@ -64,6 +65,7 @@ impl Run {
             client: builder.build()?,
             saved: HashMap::new(),
             open: HashMap::new(),
+            live: HashMap::new(),
             sessions: HashMap::new(),
         })
     }
@@ -74,6 +76,7 @@ impl Run {
         let result = match step.text("do") {
             "begin" => self.begin(&step).await,
             "commit" | "rollback" => self.end(&step).await,
+            "live" => self.next_result(&step).await,
             "repeat" => self.repeat(&step).await,
             "transaction" => self.transaction(&step).await,
             _ => {
@@ -108,6 +111,19 @@ impl Run {
             transaction.commit().await.map(|()| json!("committed"))
         } else {
             transaction.rollback().await.map(|()| json!("rolled-back"))
+        }
+    }
+
+    async fn next_result(&mut self, step: &Step) -> Result<Value> {
+        if let Some(query) = step.given("query") {
+            self.live.insert(step.text("key").to_owned(), self.client.live(query, step.value("params"))?);
+        }
+        let results = self.live.get_mut(step.text("key")).expect("an earlier step subscribed");
+        loop {
+            let rows = results.next().await?;
+            if *step.value("count") == rows.len() {
+                return Ok(json!(rows));
+            }
         }
     }
 

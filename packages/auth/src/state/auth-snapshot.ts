@@ -177,6 +177,23 @@ export class AuthSnapshot {
     return token !== undefined && (token.rights === undefined || token.rights.allow(accessRequest));
   }
 
+  /** Returns a test for whether the rights of a principal may have changed. A login changes nobody's. */
+  changesSince(before: AuthSnapshot): (principal: Principal) => boolean {
+    const differs = (part: (snapshot: AuthSnapshot) => unknown): boolean =>
+      JSON.stringify(part(before)) !== JSON.stringify(part(this));
+    if (differs((each) => [each.isOpen, [...each.roles], each.revocations()])) return () => true;
+    const users = new Set(
+      [...before.#users.keys()].filter((name) => differs((each) => each.user(name))),
+    );
+    // A member inherits the rights of its roles.
+    for (const { name, sql } of users.size > 0 ? this.users() : [])
+      if (sql?.memberOf.length) users.add(name);
+    return (principal) =>
+      'name' in principal &&
+      (users.has(principal.name) ||
+        (principal.token !== undefined && !this.#tokens.has(principal.token)));
+  }
+
   /**
    * Derives the key that encrypts a person's saved queries in the browser. API keys get none, and a
    * re-created user gets a new one.

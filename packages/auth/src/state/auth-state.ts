@@ -12,6 +12,11 @@ import { AuthSnapshot } from './auth-snapshot.ts';
 import { AuthStore } from './auth-store.ts';
 import { LoginActivity } from './login-activity.ts';
 
+type ChangeListener = (
+  mayContinue: Authorizer,
+  hasChanged: (principal: Principal) => boolean,
+) => void;
+
 export interface AuthStateOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly database: OpenDatabase;
@@ -55,7 +60,7 @@ export class AuthState {
   readonly loginActivity: LoginActivity;
   readonly #options: AuthStateOptions;
   readonly #startedMs: number;
-  readonly #listeners: ((mayContinue: Authorizer) => void)[] = [];
+  readonly #listeners: ChangeListener[] = [];
   /** The monotonic time at which the snapshot was last known to be current. */
   #confirmedMs: number;
   #snapshot: AuthSnapshot;
@@ -102,9 +107,10 @@ export class AuthState {
   /**
    * Registers a listener that is called whenever users or permissions change. The listener receives a
    * function that tells whether a running request may continue. That function returns false if the
-   * request relies on a permission that was just withdrawn.
+   * request relies on a permission that was just withdrawn. A second function tells whether the rights of a
+   * principal may differ in any way.
    */
-  onChange(listener: (mayContinue: Authorizer) => void): void {
+  onChange(listener: ChangeListener): void {
     this.#listeners.push(listener);
   }
 
@@ -171,8 +177,9 @@ export class AuthState {
       const isNew = one.createdMs >= this.#startedMs && !before.isRevoked(one.serial);
       if (isNew) this.#options.onRevoked(one);
     }
+    const hasChanged = this.#snapshot.changesSince(before);
     for (const listener of this.#listeners)
-      listener((principal, work) => !this.#hasLost(before, principal, work));
+      listener((principal, work) => !this.#hasLost(before, principal, work), hasChanged);
   }
 
   /**

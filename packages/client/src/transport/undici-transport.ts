@@ -43,13 +43,13 @@ export class UndiciTransport implements Transport {
     await Promise.all(pools.map((pool) => pool.destroy()));
   }
 
-  #pool({ origin, hasPriority = false }: TransportRequest): Pool {
-    const key = hasPriority ? `${origin} others wait` : origin;
+  #pool({ origin, hasPriority = false, isEndless = false }: TransportRequest): Pool {
+    const key = isEndless ? `${origin} endless` : hasPriority ? `${origin} others wait` : origin;
     let pool = this.#pools.get(key);
     if (pool === undefined) {
       const { connectionsMax, tls } = this.#options;
       pool = new Pool(new URL(origin).origin, {
-        connections: connectionsMax,
+        connections: isEndless ? null : connectionsMax,
         ...(tls === undefined ? {} : { connect: { ...tls } }),
         headersTimeout: 0,
         bodyTimeout: 0,

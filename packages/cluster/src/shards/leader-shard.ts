@@ -179,6 +179,9 @@ export class LeaderShard implements Shard {
     return this.#participant.abort(id);
   }
 
+  /** A deposed leader needs no check here, because the watcher's next poll goes to the new one. */
+  readonly watch: Shard['watch'] = (request) => this.#participant.watch(request);
+
   readonly stage: Shard['stage'] = (call, argument) => this.#participant.stage(call, argument);
 
   /** A row lock needs no leadership check, because only the leader that granted it accepts the commit. */

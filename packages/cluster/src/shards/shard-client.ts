@@ -1,20 +1,21 @@
 import { hasCode, orElse, type Awaitable, type Env, type Tracer } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type {
-  DecideRequest,
-  LockRequest,
-  LockResult,
-  Outcome,
-  ReadRequest,
-  ReadResult,
-  SchemaVersions,
-  Shard,
-  ShardSnapshot,
-  ShardWriteSet,
-  Timestamp,
-  SampleRequest,
-  ShardSample,
-  WaitReport,
+import {
+  watchKeepAliveMs,
+  type DecideRequest,
+  type LockRequest,
+  type LockResult,
+  type Outcome,
+  type ReadRequest,
+  type ReadResult,
+  type SchemaVersions,
+  type Shard,
+  type ShardSnapshot,
+  type ShardWriteSet,
+  type Timestamp,
+  type SampleRequest,
+  type ShardSample,
+  type WaitReport,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import { mayHaveTakenEffect, unknownOutcome } from '../requests/outcome.ts';
@@ -196,6 +197,19 @@ export class ShardClient implements Shard {
   forget(ids: readonly string[]): Promise<void> {
     return this.#call('forget', ids, (shard) => shard.forget(ids), same);
   }
+
+  readonly watch: Shard['watch'] = async (argument) => {
+    const { clock, leaderWaitMs } = this.#options;
+    // A poll lasts until the next one, and an attempt gets half of the time.
+    const endMs = clock.monotonicMs() + leaderWaitMs + (argument.isPoll ? 4 * watchKeepAliveMs : 0);
+    return await this.#send({
+      method: 'watch',
+      argument,
+      locally: (shard) => shard.watch(argument),
+      fromRemote: same,
+      endMs,
+    });
+  };
 
   readonly stage: Shard['stage'] = (call, argument) =>
     this.#call(

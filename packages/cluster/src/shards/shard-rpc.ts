@@ -38,6 +38,8 @@ import {
   type SnapshotHead,
   type Timestamp,
   type WaitReport,
+  type WatchRequest,
+  type WatchResult,
 } from '@themisdb/storage';
 import * as c from './codecs.ts';
 import { stagingRequest, type StagingRequest } from './staging-rpc.ts';
@@ -118,6 +120,7 @@ export interface ShardMethods {
   reportWait: [WaitReport, boolean];
   takeIds: [{ readonly of: 'collection' | 'index'; readonly count: number }, number];
   sample: [SampleRequest, ShardSample];
+  watch: [WatchRequest, WatchResult];
 }
 
 export type Method = keyof ShardMethods;
@@ -294,6 +297,23 @@ export const methods: {
   sample: [
     c.struct({ collection: c.count, rows: c.count, bytesMax: c.count }),
     c.struct({ count: c.count, entries: c.optional(entries) }),
+  ],
+  watch: [
+    c.struct<WatchRequest>({
+      watcher: c.optional(c.text),
+      added: c.list(
+        c.struct({
+          id: c.count,
+          since: c.count,
+          keys: c.list(key),
+          ranges: c.list(c.struct({ gte: key, lt: key })),
+          collections: c.list(c.count),
+        }),
+      ),
+      removed: c.list(c.count),
+      isPoll: c.flag,
+    }),
+    c.struct({ watcher: c.optional(c.text), invalid: c.list(c.count) }),
   ],
 };
 

@@ -214,6 +214,7 @@ export class ShardServer implements ShardService, SnapshotLender {
     reportWait: (report, { shard }) => this.#shard(shard).reportWait(report),
     takeIds: ({ of, count }, { shard }) => this.#shard(shard).takeIds(of, count),
     sample: (request, { shard }) => this.#shard(shard).sample(request),
+    watch: (request, { shard }) => this.#shard(shard).watch(request),
     confirm: (state) => this.#use(state).state.confirm(),
     get: (on) => this.#state(on).get(on.keys),
     edges: (on) => this.#state(on).edges(on.collection, on.request),

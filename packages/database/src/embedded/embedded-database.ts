@@ -1,4 +1,4 @@
-import { assert, type Value } from '@themisdb/base';
+import { assert } from '@themisdb/base';
 import { mustName, sqlObjects, type SqlResponse } from '@themisdb/protocol';
 import type { QueryOptions, QueryRequest } from '@themisdb/query';
 import { runTransaction, type CollectionSpec } from '@themisdb/storage';
@@ -14,9 +14,13 @@ import { makeCollection, makeEntityOperations, type Alter } from './embedded-col
 import { makeQueryResult } from './query-result.ts';
 import type { AqlText, Database, QueryResult } from './types.ts';
 import { toParams, toValue } from './values.ts';
+import { LiveQueries } from '../live/live-queries.ts';
+import { LiveStream } from '../live/live-stream.ts';
+import { querySource, type LiveSource, type RunSql } from '../live/sources.ts';
+import { followLive } from './embedded-live.ts';
 
 export interface SqlRunner {
-  readonly run: (session: Session, text: string, params: Value[]) => Promise<SqlResponse>;
+  readonly run: RunSql;
   readonly alter: Alter;
 }
 
@@ -25,12 +29,17 @@ export interface SqlRunner {
  *
  * @param runSql Implements `sql`. Internal callers that use no SQL omit it.
  */
-export function makeDatabase(open: OpenDatabase, namespace: string, runSql?: SqlRunner): Database {
+export function makeDatabase(
+  open: OpenDatabase,
+  namespace: string,
+  runSql?: SqlRunner,
+  live: LiveQueries = new LiveQueries(open),
+): Database {
   mustName(namespace, 'namespace');
   const session = new Session(open, embeddedCaller(namespace, unrestricted));
   return {
     namespace,
-    inNamespace: (name) => makeDatabase(open, name, runSql),
+    inNamespace: (name) => makeDatabase(open, name, runSql, live),
     query: (query, params, options) => startQuery(session, query, params, options),
     sql: (text, params) => startSql(runSql, session, text, params),
     explain(query, params) {
@@ -68,6 +77,19 @@ export function makeDatabase(open: OpenDatabase, namespace: string, runSql?: Sql
     changes({ after, collection, previous, signal } = {}) {
       open.mustBeOpen();
       return followChanges(session, { after, collection, previous, signal });
+    },
+    live(given, more, { language, signal } = {}) {
+      const source = (): LiveSource => {
+        const { query, params } =
+          typeof given === 'string'
+            ? { query: given, params: more }
+            : { query: given.query, params: Object.assign({}, given.params, more) };
+        return querySource(
+          { query, language, params: params && toValue(params, 'params') },
+          runSql!.run,
+        );
+      };
+      return followLive(new LiveStream(live, session.caller), source, open.closing, signal);
     },
     async checkpoint() {
       open.mustBeOpen();

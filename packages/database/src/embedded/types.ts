@@ -114,6 +114,18 @@ export interface Database {
    * database closes.
    */
   changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
+  /**
+   * Yields the result of a read-only AQL or SQL query, and a new one whenever a commit changes it, until the signal
+   * aborts or the database closes. By default, the first words of the query decide its language.
+   */
+  live<Row = Value>(
+    query: string | AqlText,
+    params?: Readonly<Record<string, unknown>> | readonly unknown[],
+    options?: {
+      readonly language?: 'aql' | 'sql' | undefined;
+      readonly signal?: AbortSignal | undefined;
+    },
+  ): AsyncIterableIterator<Row[]>;
 
   /** Writes a checkpoint, so that the next start has less of the log to replay. */
   checkpoint(): Promise<void>;

@@ -27,6 +27,24 @@ export type SessionQuery = Omit<
   'namespace' | 'user' | 'holder' | 'transaction' | 'signal' | 'authorize' | 'visibleCatalog'
 >;
 
+/** Completes a query with the identity, permissions and deadline of the caller. */
+export function requestOf(session: Session, query: SessionQuery): QueryRequest {
+  const { caller, namespace } = session;
+  const { authorize, visibleCatalog: see } = session;
+  const { consistency, principal } = caller;
+  const signal = caller.cancellation ?? caller.signal;
+  const user = 'name' in principal ? principal.name : null;
+  return merge(query, {
+    namespace,
+    user,
+    holder: holderOf(principal),
+    consistency,
+    signal,
+    authorize,
+    visibleCatalog: see,
+  });
+}
+
 /**
  * Runs an AQL query in the caller's open transaction, or else in a new one. If the query modifies data,
  * its response is stored under the caller's idempotency key.
@@ -37,19 +55,8 @@ export async function runQuery<Result>(
   form: ResultFormat<Result>,
 ): Promise<Written<Result>> {
   const { database, caller, namespace, joined } = session;
-  const { authorize, visibleCatalog: see } = session;
-  const { consistency, principal } = caller;
-  const signal = caller.cancellation ?? caller.signal;
-  const user = 'name' in principal ? principal.name : null;
-  const request: QueryRequest = merge(query, {
-    namespace,
-    user,
-    holder: holderOf(principal),
-    consistency,
-    signal,
-    authorize,
-    visibleCatalog: see,
-  });
+  const { principal } = caller;
+  const request = requestOf(session, query);
   if (joined !== undefined || caller.transactionId !== undefined) {
     refuseIdempotencyKey(caller);
     return session.read(async (transaction) => {

@@ -55,7 +55,7 @@ export interface BoundQuery {
  */
 export function bindQuery(query: Query, input: BindInput): BoundQuery {
   const context = new BindContext(input);
-  if (query.live) throw context.notImplemented(query.span, 'LIVE');
+  if (query.live) throw context.notImplemented(query.span, 'LIVE outside live() or POST /live');
   for (const { code, message } of query.warnings) context.warn(code, message);
   for (const ref of query.withCollections) {
     context.mustCollection(context.collectionName(ref), ref.span);

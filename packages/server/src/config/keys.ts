@@ -258,6 +258,28 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Maximum number of open change streams, long polls, streamed results, imports and backups. One credential may use half of them.',
   },
+  'limits.liveQueriesMax': {
+    type: 'integer',
+    default: 100_000,
+    min: 1,
+    max: 10_000_000,
+    summary:
+      'Maximum number of subscriptions to live queries. One credential may use half of them.',
+  },
+  'limits.liveRowsMax': {
+    type: 'integer',
+    default: 10_000,
+    min: 1,
+    max: 1_000_000,
+    summary: 'Maximum number of rows in the result of a live query.',
+  },
+  'limits.liveTimeoutMs': {
+    type: 'integer',
+    default: 10_000,
+    min: 1,
+    max: 600_000,
+    summary: 'Time limit for each run of a live query.',
+  },
   'limits.cursorsMax': {
     type: 'integer',
     default: 1000,

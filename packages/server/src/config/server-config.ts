@@ -9,6 +9,9 @@ export interface ServerLimits {
   readonly receiveTimeoutMs: number;
   readonly connectionsMax: number;
   readonly streamsMax: number;
+  readonly liveQueriesMax: number;
+  readonly liveRowsMax: number;
+  readonly liveTimeoutMs: number;
   readonly cursorsMax: number;
   readonly cursorIdleMs: number;
   readonly transactionsMax: number;

@@ -20,7 +20,13 @@ import {
   type ClusterNodesOptions,
   type ShardService,
 } from '@themisdb/cluster';
-import { makeDatabase, OpenDatabase, type Authorizer, type Database } from '@themisdb/database';
+import {
+  LiveQueries,
+  makeDatabase,
+  OpenDatabase,
+  type Authorizer,
+  type Database,
+} from '@themisdb/database';
 import { themisError, version } from '@themisdb/protocol';
 import { timingOf } from '@themisdb/replication';
 import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
@@ -72,6 +78,7 @@ import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-repl
 import { FolderVersion } from './storage/folder-version.ts';
 import { envOf, openData, openReserve, type OpenDataOptions } from './storage/open.ts';
 import { closeJobs, openJobs } from './jobs.ts';
+import { watchLiveQueries } from '../telemetry/live-metrics.ts';
 
 interface NodeServices extends Services {
   readonly growth: Growth;
@@ -157,6 +164,7 @@ export class DatabaseNode {
       this.#services.database,
       'default',
       embeddedSql(this.#services.sql),
+      this.#services.live,
     );
     const { access, database } = this.#services;
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
@@ -630,6 +638,9 @@ function makeServices(
     hasCatalogLeader: () => cluster.leadership.leader !== undefined,
   });
   metrics.watchSessions(sql, statements);
+  const live = new LiveQueries(database, limits);
+  watchLiveQueries(metrics.registry, live);
+  access.onChange((_, hasChanged) => live.invalidate(({ principal }) => hasChanged(principal)));
   let document: string | undefined;
   return {
     config,
@@ -648,6 +659,8 @@ function makeServices(
     sql,
     largeRequests: new LargeRequests(env.timers, database.queries.memory.max),
     sqlConnections: new Map(),
+    live,
+    liveStreams: new Map(),
     keyChanges,
     jobs,
     backups,

@@ -15,7 +15,7 @@
 import type { AuditDetails, AuditEvent } from '@themisdb/auth';
 import { hasCode, isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
 import { holderOf, mustBeAllowed, nameOf, type Caller, type Permission } from '@themisdb/database';
-import type { Problem, RequestKind } from '@themisdb/protocol';
+import { themisError, type Problem, type RequestKind } from '@themisdb/protocol';
 import type { RouteMetrics } from '../telemetry/metrics.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
 import { largeBytesMin } from './large-requests.ts';
@@ -89,6 +89,14 @@ export function authorize(
 async function authorizeWhenCurrent(request: ClientRequest, permission: Permission): Promise<void> {
   await request.services.access.catchUp();
   mustBeAllowed(request, permission, request.services.isAllowed);
+}
+
+/** A stream repeats this check while it is open. @throws UNAUTHENTICATED */
+export function mustNotHaveExpired({ principal, services }: ClientRequest): void {
+  if (!('endsMs' in principal) || services.env.clock.nowMs() < principal.endsMs) return;
+  throw themisError('UNAUTHENTICATED', {
+    message: 'the credential of this stream has expired: resume it with a new one',
+  });
 }
 
 /** Resolves with the function that ends the turn. Returns undefined if the request needs none. */

@@ -10,7 +10,14 @@ import type {
 } from '@themisdb/auth';
 import type { Env, InvariantError, LogLevel, Quota } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
-import type { Authorizer, JobRegistry, KeyManager, OpenDatabase } from '@themisdb/database';
+import type {
+  Authorizer,
+  JobRegistry,
+  KeyManager,
+  LiveQueries,
+  LiveStream,
+  OpenDatabase,
+} from '@themisdb/database';
 import type { JsonLimits } from '@themisdb/protocol';
 import type { SqlEngine } from '@themisdb/sql-session';
 import type { ClusterGrowth } from '../contract/sharding-status.ts';
@@ -39,6 +46,9 @@ export interface Services {
   readonly largeRequests: LargeRequests;
   /** Handlers normally use the database through the session of their request. */
   readonly database: OpenDatabase;
+  readonly live: LiveQueries;
+  /** The open streams of `POST /live`, by id. */
+  readonly liveStreams: Map<string, LiveStream>;
   /** The data of this node, for health, metrics and topology. */
   readonly data: NodeData;
   readonly cluster: Cluster;

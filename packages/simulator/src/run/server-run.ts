@@ -47,6 +47,7 @@ export class ServerRun {
     await cluster.start();
     await clients.prepare(cluster.client());
     await sql.prepare();
+    clients.subscribe();
     for (const server of cluster.servers)
       server.slowSliceShare = this.#settings.slowSlicePercent / 100;
     const isRunning = (): boolean => !this.#isCalm;

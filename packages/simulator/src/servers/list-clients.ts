@@ -7,11 +7,7 @@ import {
   type Transaction,
 } from '../check/index.ts';
 import type { ServerCluster } from './server-cluster.ts';
-
-interface List {
-  readonly _key: string;
-  readonly values: readonly number[];
-}
+import { LiveClients, type List } from './live-clients.ts';
 
 const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
 const scan = 'FOR list IN lists RETURN list';
@@ -37,6 +33,7 @@ export class ListClients {
   readonly #feed = new Map(keys.map((key) => [key, [] as number[]]));
   #feedPosition: string | undefined;
   #next = 1;
+  #live: LiveClients | undefined;
 
   /** @param connect Returns the client for one operation. Default: one client for each process. */
   constructor(cluster: ServerCluster, connect?: () => ThemisClient) {
@@ -70,8 +67,15 @@ export class ListClients {
       await this.#readFeed(this.#connect?.() ?? client).catch(ignoreUnavailable);
   }
 
+  /** Follows the lists with live queries until `check`. */
+  subscribe(): void {
+    const cluster = this.#cluster;
+    this.#live = new LiveClients(cluster, cluster.client({ timeoutMs: 8000 }), this.#snapshots);
+  }
+
   async check(client: ThemisClient): Promise<void> {
     const { violations } = this.#cluster;
+    await this.#live?.check(client);
     const call = this.#cluster.nowMs;
     const lists = await client.query<List>(scan).all();
     const returned = this.#cluster.nowMs;

@@ -7,7 +7,7 @@ export interface SimResponse extends TransportResponse {
   readonly headers: ReadonlyMap<string, string>;
 }
 
-/** One HTTP request of an SDK to a simulated server. The response is delivered when it is complete. */
+/** One HTTP request of an SDK to a simulated server. The response is delivered when it is complete, unless it is an event stream. */
 export class SimRequest implements RequestTransport {
   readonly method: string;
   readonly url: string;
@@ -24,6 +24,8 @@ export class SimRequest implements RequestTransport {
   readonly #pieces: Uint8Array[] = [];
   readonly #head = new Map<string, string>();
   #status = 0;
+  #isAborted = false;
+  #wake: (() => void) | undefined;
   #resolve!: (response: SimResponse) => void;
   #reject!: (error: Error) => void;
 
@@ -43,6 +45,7 @@ export class SimRequest implements RequestTransport {
     this.isDisconnected = true;
     for (const listener of this.#closers) listener();
     this.#closers.clear();
+    this.#wake?.();
   }
 
   onClose(listener: () => void): void {
@@ -75,29 +78,50 @@ export class SimRequest implements RequestTransport {
     this.headersSent = true;
     this.#status = status;
     for (let i = 0; i < head.length; i += 2) this.#head.set(head[i]!.toLowerCase(), head[i + 1]!);
+    if (this.#head.get('content-type')?.startsWith('text/event-stream') === true) this.#respond();
   }
 
   write(piece: string | Uint8Array): undefined {
     this.#pieces.push(bytesOf(piece).slice());
+    this.#wake?.();
   }
 
   finish(): void {
     this.isSent = true;
-    const body = Buffer.concat(this.#pieces);
+    this.#wake?.();
+    this.#respond();
+  }
+
+  abort(): void {
+    this.#isAborted = true;
+    this.#wake?.();
+    this.#reject(connectionFailed({ sent: true }));
+  }
+
+  #respond(): void {
     this.#resolve({
       status: this.#status,
       headers: this.#head,
       header: (name) => this.#head.get(name),
-      text: () => Promise.resolve(utf8Decode(body)),
-      async *chunks() {
-        yield body;
+      text: async () => {
+        while (!this.isSent) await this.#progress();
+        return utf8Decode(Buffer.concat(this.#pieces));
       },
-      discard() {},
+      chunks: () => this.#chunks(),
+      discard: () => this.disconnect(),
     });
   }
 
-  abort(): void {
-    this.#reject(connectionFailed({ sent: true }));
+  async *#chunks(): AsyncGenerator<Uint8Array> {
+    while (this.#pieces.length > 0 || !this.isSent) {
+      if (this.#pieces.length > 0) yield Buffer.concat(this.#pieces.splice(0));
+      else await this.#progress();
+    }
+  }
+
+  async #progress(): Promise<void> {
+    if (this.#isAborted || this.isDisconnected) throw connectionFailed({ sent: true });
+    await new Promise<void>((resolve) => (this.#wake = resolve));
   }
 }
 

@@ -20,8 +20,14 @@ import {
   type SqlRunner,
   type Written,
 } from '@themisdb/database';
-import { memoryExhausted, type SqlResponse, stringifyJson, themisError } from '@themisdb/protocol';
-import { valueBytes } from '@themisdb/query';
+import {
+  memoryExhausted,
+  type SqlResponse,
+  stringifyJson,
+  themisError,
+  tooManyLiveRows,
+} from '@themisdb/protocol';
+import { notReadOnly, valueBytes } from '@themisdb/query';
 import {
   formatType,
   plainDocument,
@@ -59,6 +65,8 @@ export interface SqlRequest {
     columns: NonNullable<Portal['columns']>,
     context: SqlContext,
   ) => RowSink['rows'];
+  /** Set for a live query, which must only read. */
+  readonly liveRowsMax?: number | undefined;
   /** Default: UTC. */
   readonly timeZone?: string | undefined;
   /** The setting `search_path`. */
@@ -156,7 +164,7 @@ async function inSession<Result>(
 async function runIn(
   session: SqlSession,
   given: Session,
-  { text, parsing, params: values = [], stream }: SqlRequest,
+  { text, parsing, params: values = [], stream, liveRowsMax }: SqlRequest,
   notices: SqlResponse['notices'],
 ): Promise<Written<SqlResponse>> {
   const { caller, joined } = given;
@@ -182,10 +190,11 @@ async function runIn(
     return await given.write<SqlResponse>(() => Promise.reject(error as Error));
   }
   const run = async (): Promise<SqlResponse> => ({
-    ...(await execute(session, new Portal(statement, params), stream)),
+    ...(await execute(session, new Portal(statement, params), stream, liveRowsMax)),
     notices,
   });
   const { kind, columns } = statement.prepared;
+  if (liveRowsMax !== undefined && kind !== 'read') throw notReadOnly();
   if (stream && (kind === 'write' || columns === undefined))
     throw themisError('NOT_ACCEPTABLE', {
       message:
@@ -270,6 +279,7 @@ async function execute(
   session: SqlSession,
   portal: Portal,
   stream: SqlRequest['stream'],
+  liveRowsMax = Infinity,
 ): Promise<Omit<SqlResponse, 'notices'>> {
   const memory = session.lease();
   const rows: Value[][] = [];
@@ -277,6 +287,7 @@ async function execute(
   const collect: RowSink['rows'] = (batch, { columns }) => {
     if (columns === undefined) return;
     if (stream) return (streamed ??= stream(columns, session.context))(batch, portal);
+    if (rows.length + batch.length > liveRowsMax) throw tooManyLiveRows(liveRowsMax);
     // The rows exist twice: as values, and as the text of the response.
     if (!memory.tryAdd(2 * valueBytes(batch))) throw memoryExhausted(memory);
     for (const row of batch)
@@ -320,11 +331,11 @@ function withPosition(error: unknown, text: string): unknown {
   });
 }
 
-/** Implements the SQL of the embedded API. */
+/** Implements the SQL of the embedded API and of live queries. */
 export function embeddedSql(engine: SqlEngine): SqlRunner {
   return {
-    run: async (session, text, params) =>
-      (await runJsonStatement(engine, session, { text, params })).value,
+    run: async (session, text, params, liveRowsMax) =>
+      (await runJsonStatement(engine, session, { text, params, liveRowsMax })).value,
     alter: (session, name, change) => alterCollection(engine, session, name, change),
   };
 }

@@ -32,6 +32,7 @@ import type {
 import type { SqlIndex } from './sql-definition.ts';
 import type { Points } from './series.ts';
 import type { Sequences } from './sequences.ts';
+import type { Watches } from './watch.ts';
 
 /**
  * A transactional store: catalog, entities, indexes and change log. `Coordinator` implements it
@@ -57,6 +58,7 @@ export interface Store {
    */
   openAdvisoryLocks(session: string, onLost: (error: Error) => void): AdvisoryLocks;
   readonly sequences: Sequences;
+  readonly watches: Watches;
   /** The number of shards that own data, and the query engine's function that runs fragments on them. */
   readonly fragments: { readonly shards: number; runner: FragmentRunner | undefined };
   /**

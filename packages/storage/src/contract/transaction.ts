@@ -40,6 +40,8 @@ export interface TransactionOptions {
    * If the attempt ends without a commit, it fails with WRITE_CONFLICT.
    */
   readonly isSpeculative?: boolean | undefined;
+  /** Whether a read-only transaction records its reads for `Store.watches`. Its queries must be deterministic. */
+  readonly isWatched?: boolean | undefined;
   /** Default `serializable`. */
   readonly isolation?: Isolation | undefined;
   readonly readOnly?: boolean | undefined;
@@ -623,7 +625,7 @@ export interface AttributeReader {
 /** The consistency that a request demands. See `TransactionOptions`. */
 export type Consistency = Pick<
   TransactionOptions,
-  'beforeRemoteRead' | 'maxLagMs' | 'after' | 'isStrict' | 'arrivedMs'
+  'beforeRemoteRead' | 'maxLagMs' | 'after' | 'isStrict' | 'arrivedMs' | 'isWatched'
 >;
 
 /** A state of the write buffer to which a transaction can return. Its reads are validated in any case. */

@@ -16,7 +16,7 @@ import { closingError, notLeading, unknownOutcome } from '../contract/errors.ts'
 import type { Timestamp } from '../contract/transaction.ts';
 import { isWholeRing } from '../format/owned-ranges.ts';
 import { ReadView } from '../mvcc/read-views.ts';
-import type { CommitPosition, Proposal, Proposer } from '../mvcc/shard-state.ts';
+import type { CommandObserver, CommitPosition, Proposal, Proposer } from '../mvcc/shard-state.ts';
 import { ownedIn } from '../participant/preconditions.ts';
 import { appliedCommand } from '../participant/recent-states.ts';
 import { ApplyStep } from './apply-step.ts';
@@ -70,6 +70,7 @@ const paces: readonly Pace[] = ['lazy', 'batched', 'eager'];
  */
 export class CommitPipeline implements Proposer {
   hasRemoteWriters = false;
+  observer: CommandObserver | undefined;
   readonly #context: StoreContext;
   readonly #env: Env;
   readonly #log: Log;
@@ -485,6 +486,8 @@ export class CommitPipeline implements Proposer {
     assert(views.current.index === index, 'invariant 1: a commit is visible before it resolves');
     for (const each of step.own) each.resolve({ index: each.index, timestamp: each.timestamp });
     this.#forgetOldWrites(index);
+    if (ownership !== undefined || step.own.length < step.commands) this.observer?.clear();
+    else this.observer?.applied(step.own);
     for (const listener of this.#listeners) listener(step.lastChange);
   }
 

@@ -50,10 +50,18 @@ export interface CommitPosition {
   readonly timestamp: Timestamp;
 }
 
+/** Follows the commands of a leader. Its methods run in the commit path, so they must be quick. */
+export interface CommandObserver {
+  applied(commands: readonly { readonly built: BuiltCommand }[]): void;
+  /** Called instead of `applied` if the ownership has changed, or another leader has built some of the commands. */
+  clear(): void;
+}
+
 /** The commit pipeline of a shard, as the layers below the log use it. See `CommitPipeline`. */
 export interface Proposer {
   /** Whether a transaction that may have read a follower has tried to commit. */
   hasRemoteWriters: boolean;
+  observer: CommandObserver | undefined;
   readonly isLeading: boolean;
   /** The catalog after the last command that was built, whether or not it is applied. */
   readonly catalog: CatalogView;

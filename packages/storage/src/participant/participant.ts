@@ -64,6 +64,7 @@ import {
 import { StateReader, type FragmentHost } from './state-reader.ts';
 import { headOfTransfer, rangeGivenBy, rangeSplitOffBy } from './transfer.ts';
 import { sinceWithoutReads, writesAnything, type ShardWriteSet } from './write-set.ts';
+import { ShardWatches } from '../watch/shard-watches.ts';
 
 /** The longest time that a schema change, or a refused one-phase commit, waits for locks. */
 const lockWaitMsMax = 1000;
@@ -77,6 +78,7 @@ const changeWaitMs = 2000;
  * the leadership checks (ReadIndex) that reads need.
  */
 export class Participant implements Shard {
+  readonly watches: ShardWatches;
   #fragments: FragmentHost | undefined;
   #askLeader: (() => void) | undefined;
   #checkTransfer: ((change: OwnershipChange) => void) | undefined;
@@ -96,6 +98,7 @@ export class Participant implements Shard {
   constructor(context: ParticipantContext, changes: ChangeLog) {
     this.#context = context;
     this.#changes = changes;
+    this.watches = new ShardWatches(context);
     context.prepared.onWait = () => (this.isLocal ? context.pipeline.hurry() : this.#askLeader?.());
     this.#readLimit = new ReadTimestampLimit(context);
     this.#pending = new PendingTransactions(context.env);
@@ -127,6 +130,7 @@ export class Participant implements Shard {
   /** Ends the calls that wait for changes. */
   close(): void {
     this.#changes.close();
+    this.watches.clear();
     this.#context.locks.clear();
     this.#context.staging.clear();
   }
@@ -158,6 +162,7 @@ export class Participant implements Shard {
   /** Discards the state that only a leader may rely on. */
   stepDown(): void {
     this.#pending.clear();
+    this.watches.clear();
     this.#readLimit.clear();
     this.#context.locks.clear();
     this.#context.staging.clear();
@@ -436,6 +441,8 @@ export class Participant implements Shard {
     };
     await pipeline.submit({ build, sizeHint: known.length * 64, pace: 'lazy' });
   }
+
+  readonly watch: Shard['watch'] = (request) => this.watches.serve(request);
 
   readonly stage: Shard['stage'] = (call, argument) => this.#context.staging.stage(call, argument);
 

@@ -14,6 +14,7 @@ import type { Stager } from '../contract/staging.ts';
 import type { ColumnRows } from '../mvcc/columns/column-rows.ts';
 import type { ColumnSource } from '../mvcc/columns/decode-columns.ts';
 import type { KeyRange } from '../index/range.ts';
+import type { WatchRequest, WatchResult } from '../watch/shard-watches.ts';
 
 /** The version of each collection's definition that a transaction was planned with, by collection id. */
 export type SchemaVersions = ReadonlyMap<number, number>;
@@ -69,6 +70,8 @@ export interface Shard extends Stager {
    * timestamp of its last change.
    */
   changed(after: Timestamp): Promise<Timestamp>;
+  /** Registers the read sets of live queries, and reports those that have changed. See `ShardWatches`. */
+  watch(request: WatchRequest): Promise<WatchResult>;
 
   /** Commits a transaction that involves no other shard, in one phase. @throws WRITE_CONFLICT */
   commit(writeSet: ShardWriteSet): Promise<Timestamp>;

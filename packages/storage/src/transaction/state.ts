@@ -97,7 +97,8 @@ export class TransactionState {
     this.after = options.after ?? 0n;
     this.readOnly = options.readOnly === true || options.asOf !== undefined;
     const isSerializable = (options.isolation ?? 'serializable') === 'serializable';
-    this.reads = isSerializable && !this.readOnly ? new ReadSet() : undefined;
+    this.reads =
+      (isSerializable && !this.readOnly) || options.isWatched === true ? new ReadSet() : undefined;
     this.priorityLock = options.priorityLock as PriorityHolder | undefined;
     this.view = context.views.hold(options);
     if (this.asOf !== undefined) this.#awaitTimestamp(this.asOf);

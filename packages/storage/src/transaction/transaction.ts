@@ -172,7 +172,8 @@ export class StoreTransaction implements Transaction {
 
   async edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists> {
     this.#state.mustBeOpen();
-    if (!this.readOnly || !this.indexesReadable) return [];
+    // The adjacency cache does not record its reads.
+    if (!this.readOnly || !this.indexesReadable || this.#state.reads !== undefined) return [];
     return this.#state.context.indexReader.edges(this.#state.view, collection.id, request, []);
   }
 

@@ -64,6 +64,11 @@ export function QueryPage(): ReactElement {
     setView('plan');
     void runner.explain(toRun());
   };
+  const toggleLive = (): void => {
+    if (view === 'plan') setView('table');
+    if (result.isLive === true) runner.stop();
+    else if (tab.text.trim() !== '') void runner.follow(toRun());
+  };
   useKeys({
     'Ctrl+Enter': () => void run(),
     'Ctrl+Shift+Enter': explain,
@@ -105,6 +110,14 @@ export function QueryPage(): ReactElement {
               onClick={() => void run({ isProfiled: true })}
             >
               {text.profile}
+            </button>
+            <button
+              className="btn hide-s"
+              title={text.liveHint}
+              aria-pressed={result.isLive === true}
+              onClick={toggleLive}
+            >
+              {text.live}
             </button>
             {isRunning ? (
               <button className="btn" onClick={() => runner.stop()}>

@@ -17,6 +17,8 @@ export interface Result {
   readonly rows: readonly unknown[];
   /** Whether the result has more rows than are kept here. */
   readonly isCut?: boolean;
+  /** Whether the rows follow the commits. */
+  readonly isLive?: boolean;
   readonly stats?: QueryStatsBody | undefined;
   readonly warnings?: readonly QueryWarningBody[];
   readonly profile?: Profile | undefined;
@@ -84,6 +86,19 @@ export class Runner {
     });
   }
 
+  /** Shows the current result of a query until it is stopped. */
+  follow({ namespace, text, params }: QueryToRun): Promise<Result> {
+    return this.#work(async (signal) => {
+      const values = looksLikeSql(text) ? positional(text, params) : params;
+      this.#set({ isLive: true });
+      for await (const rows of clientOf(namespace).live(text, values, { signal })) {
+        const { ms, startedAt } = this.result.get();
+        this.#set({ rows, namespace, state: 'done', ms: ms || Date.now() - startedAt });
+      }
+      return { ms: this.result.get().ms };
+    });
+  }
+
   /** Runs each statement in a transaction of its own, until one fails. */
   #script(query: QueryToRun): Promise<Result> {
     return this.#work(async (signal) => {
@@ -119,9 +134,7 @@ export class Runner {
     signal: AbortSignal,
   ): Promise<SqlResponse> {
     this.#set({ offset });
-    const length = Math.max(0, ...parametersOf(text).map(({ name }) => Number(name.slice(1))));
-    const values = Array.from({ length }, (_, i) => params[`$${i + 1}`] ?? null);
-    return clientOf(namespace).sql<readonly unknown[]>(text, values, {
+    return clientOf(namespace).sql<readonly unknown[]>(text, positional(text, params), {
       rowMode: 'array',
       consistency: 'strong',
       signal,
@@ -149,7 +162,8 @@ export class Runner {
     const startedAt = Date.now();
     this.result.set({ ...nothing, state: 'running', startedAt });
     const end = (change: Partial<Result>): void => {
-      if (this.#abort === abort) this.#set({ ...change, ms: Date.now() - startedAt });
+      if (this.#abort === abort)
+        this.#set({ ms: Date.now() - startedAt, ...change, isLive: false });
     };
     try {
       end({ ...(await work(abort.signal)), state: 'done' });
@@ -163,6 +177,12 @@ export class Runner {
   #set(change: Partial<Result>): void {
     this.result.set((before) => ({ ...before, ...change }));
   }
+}
+
+/** Returns the values of `$1`, `$2` and so on. */
+function positional(text: string, params: QueryToRun['params']): unknown[] {
+  const length = Math.max(0, ...parametersOf(text).map(({ name }) => Number(name.slice(1))));
+  return Array.from({ length }, (_, i) => params[`$${i + 1}`] ?? null);
 }
 
 const runners = new Map<string, Runner>();

@@ -18,6 +18,7 @@ from .._retry import RetryPolicy, is_in_doubt, may_retry, was_never_started
 from .._routes import ShardRoutes
 from .._signing import RequestSigner
 from ..errors import BadRequest, InvalidField, ProtocolError
+from .live import AsyncLiveConnection
 from .runtime import Lock, detach, finish, sleep
 from .transport import AsyncTransport
 
@@ -74,6 +75,8 @@ class AsyncCaller:
         #: The ids of the cancelled calls that the server is being told about.
         self._abandoning: set[str] = set()
         self.routes = ShardRoutes()
+        #: The live queries of each namespace, for each process and event loop.
+        self.live: dict[object, AsyncLiveConnection] = {}
 
     def key_prefix(self, timeout: float | None = None) -> str:
         """Returns the start of a generated idempotency key.
@@ -189,6 +192,8 @@ class AsyncCaller:
 
     async def aclose(self) -> None:
         async def close() -> None:
+            for connection in list(self.live.values()):
+                connection.close()
             deadline = Deadline(_CLOSE_WAIT)
             while self._abandoning and deadline.remaining > 0:
                 await sleep(0.005)
@@ -236,8 +241,8 @@ class AsyncCaller:
             sent |= self._signer.headers(call, content, call.sign_for)
         request = Request(origin, call.method, call.path, sent, content)
         try:
-            status, headers, body = await self._transport.send(
-                request, deadline, has_priority=call.has_priority
+            status, headers, body, events = await self._transport.send(
+                request, deadline, has_priority=call.has_priority, is_endless=call.is_endless
             )
         except ThemisError:
             self._endpoints.failed(origin)
@@ -264,7 +269,7 @@ class AsyncCaller:
                 )
             if headers.get("content-type") == ARROW_TYPE:
                 return body
-            return decode_response(status, body)
+            return events or decode_response(status, body)
         if status == 503:
             self._endpoints.failed(origin)
         raise error_from_response(status, body)

@@ -13,6 +13,7 @@ from typing_extensions import Self
 
 sleep = anyio.sleep
 Lock = anyio.Lock
+Event = anyio.Event
 
 
 T = TypeVar("T")

@@ -13,6 +13,7 @@ from .._call import Protocol, Request, Response
 from .._deadline import Deadline
 from .._error import ThemisError
 from ..errors import ConnectionFailed, InvalidField, RequestTimeout
+from .event_stream import AsyncEventStream
 from .frame_connection import BROKEN, AsyncFrameConnection
 from .http_pool import AsyncHttpPool
 from .runtime import connection_owner, finish
@@ -41,7 +42,9 @@ class AsyncTransport:
         self._no_frames_until: dict[str, float] = {}
         self._forget_connections()
 
-    async def send(self, request: Request, deadline: Deadline, *, has_priority: bool) -> Response:
+    async def send(
+        self, request: Request, deadline: Deadline, *, has_priority: bool, is_endless: bool = False
+    ) -> Response:
         if self._owner != connection_owner():
             self._forget_connections()
         self._requests += 1
@@ -49,6 +52,8 @@ class AsyncTransport:
         # Frames limit the size of a response.
         is_stream = request.headers.get("accept") == ARROW_TYPE
         try:
+            if is_endless:
+                return await AsyncEventStream(self._connect()).open(request, deadline)
             if (is_busy or self._protocol == "frames") and not is_stream:
                 response = await self._by_frames(request, deadline)
                 if response is not None:

@@ -19,6 +19,7 @@ from .._retry import RetryPolicy, is_in_doubt, may_retry, was_never_started
 from .._routes import ShardRoutes
 from .._signing import RequestSigner
 from ..errors import BadRequest, InvalidField, ProtocolError
+from .live import LiveConnection
 from .runtime import Lock, detach, finish, sleep
 from .transport import Transport
 
@@ -75,6 +76,8 @@ class Caller:
         #: The ids of the cancelled calls that the server is being told about.
         self._abandoning: set[str] = set()
         self.routes = ShardRoutes()
+        #: The live queries of each namespace, for each process and event loop.
+        self.live: dict[object, LiveConnection] = {}
 
     def key_prefix(self, timeout: float | None = None) -> str:
         """Returns the start of a generated idempotency key.
@@ -190,6 +193,8 @@ class Caller:
 
     def close(self) -> None:
         def close() -> None:
+            for connection in list(self.live.values()):
+                connection.close()
             deadline = Deadline(_CLOSE_WAIT)
             while self._abandoning and deadline.remaining > 0:
                 sleep(0.005)
@@ -235,8 +240,8 @@ class Caller:
             sent |= self._signer.headers(call, content, call.sign_for)
         request = Request(origin, call.method, call.path, sent, content)
         try:
-            status, headers, body = self._transport.send(
-                request, deadline, has_priority=call.has_priority
+            status, headers, body, events = self._transport.send(
+                request, deadline, has_priority=call.has_priority, is_endless=call.is_endless
             )
         except ThemisError:
             self._endpoints.failed(origin)
@@ -263,7 +268,7 @@ class Caller:
                 )
             if headers.get("content-type") == ARROW_TYPE:
                 return body
-            return decode_response(status, body)
+            return events or decode_response(status, body)
         if status == 503:
             self._endpoints.failed(origin)
         raise error_from_response(status, body)

@@ -6,7 +6,7 @@ import random
 import re
 import ssl
 from base64 import b64encode
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from dataclasses import replace
 from inspect import iscoroutine
 from types import TracebackType
@@ -35,7 +35,8 @@ from ..errors import (
 from .caller import Caller
 from .changes import follow_changes, read_changes
 from .collection import Collection
-from .runtime import finish, sleep
+from .live import LiveConnection
+from .runtime import connection_owner, finish, sleep
 from .scope import Scope
 from .session import Session
 from .transport import Transport
@@ -424,6 +425,36 @@ class ThemisClient(Scope):
                 conflicted = None
                 sleep(random.uniform(0, min(1, 0.01 * 2**attempt)))
             attempt += 1
+
+    def live(
+        self,
+        query: str,
+        params: Mapping[str, object] | Sequence[object] | None = None,
+        *,
+        retry_timeout: float = 60,
+    ) -> Generator[list[Any], None]:
+        """Yields the result of a read-only query, and a new one whenever a commit changes it.
+
+        A slow loop skips to the newest result. Unchanged rows are the same objects as before, so
+        do not modify them. Closing the generator ends the subscription.
+
+        Args:
+            query: The query, in AQL or SQL. The rows of SQL are dictionaries of JSON values.
+            params: A mapping for AQL, and a sequence for SQL.
+            retry_timeout: How long to reconnect while the server is unavailable, in seconds.
+
+        Raises:
+            InvalidLiveQuery: During iteration, if the query writes or depends on time or chance.
+
+        Example:
+            for names in client.live("FOR u IN users RETURN u.name"):
+                print(names)
+        """
+        session = self._session
+        connection = session.caller.live.setdefault(
+            (connection_owner(), session.namespace), LiveConnection(session.call)
+        )
+        return connection.follow({"query": query, "params": params}, retry_timeout)
 
     def changes(
         self,

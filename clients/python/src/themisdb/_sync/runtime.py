@@ -12,6 +12,7 @@ from typing_extensions import Self
 
 sleep = time.sleep
 Lock = threading.Lock
+Event = threading.Event
 Slots = threading.Semaphore
 #: Connections that a fork copied belong to the parent process.
 connection_owner = os.getpid

@@ -14,6 +14,7 @@ from .._call import Protocol, Request, Response
 from .._deadline import Deadline
 from .._error import ThemisError
 from ..errors import ConnectionFailed, InvalidField, RequestTimeout
+from .event_stream import EventStream
 from .frame_connection import BROKEN, FrameConnection
 from .http_pool import HttpPool
 from .runtime import connection_owner, finish
@@ -42,7 +43,9 @@ class Transport:
         self._no_frames_until: dict[str, float] = {}
         self._forget_connections()
 
-    def send(self, request: Request, deadline: Deadline, *, has_priority: bool) -> Response:
+    def send(
+        self, request: Request, deadline: Deadline, *, has_priority: bool, is_endless: bool = False
+    ) -> Response:
         if self._owner != connection_owner():
             self._forget_connections()
         self._requests += 1
@@ -50,6 +53,8 @@ class Transport:
         # Frames limit the size of a response.
         is_stream = request.headers.get("accept") == ARROW_TYPE
         try:
+            if is_endless:
+                return EventStream(self._connect()).open(request, deadline)
             if (is_busy or self._protocol == "frames") and not is_stream:
                 response = self._by_frames(request, deadline)
                 if response is not None:

@@ -14,6 +14,7 @@ import {
 } from '../../testing/hostile-input.ts';
 import { startServerProcess, type ServerProcess } from '../../testing/server-process.ts';
 import { routes } from './index.ts';
+import { readResponse } from '../../testing/test-server.ts';
 
 // Runs a real server with a 256 MB heap. Its watchdog measures CPU time, so only a real stall makes it
 // exit, however busy the machine is. At full effort it sends every generated request instead of a
@@ -42,7 +43,13 @@ afterAll(async () => {
 async function send({ name, method, path, ...request }: HostileRequest): Promise<string> {
   const headers = { 'x-request-timeout': String(timeoutMs), ...request.headers };
   const { status, code } = await server
-    .send(method, path, { ...request, headers })
+    .open(method, path, { ...request, headers })
+    .then((response) => {
+      if (path !== '/live' || response.statusCode !== 200) return readResponse(response);
+      // This stream never ends.
+      response.destroy();
+      return { status: 200, code: undefined };
+    })
     .catch((cause: unknown) => {
       throw new Error(`no response to ${name}`, { cause });
     });

@@ -46,6 +46,7 @@ import { statementRoutes } from './admin/statements.ts';
 import { logLevelRoutes } from './admin/log-level.ts';
 import { upgradeRoutes } from './admin/upgrade.ts';
 import { welcomeRoutes } from './admin/welcome.ts';
+import { liveRoutes } from './query/live.ts';
 
 /** The route table, from which documentation, validation, permissions and handlers are taken. */
 export const routes: readonly Route[] = [
@@ -54,6 +55,7 @@ export const routes: readonly Route[] = [
   ...batchRoutes,
   ...queryRoutes,
   ...sqlRoutes,
+  ...liveRoutes,
   ...statementRoutes,
   ...sessionRoutes,
   ...shardKeyRoutes,

@@ -45,6 +45,15 @@ export function withHeaders(
   return { status, headers, contentType, body, bytes, stream, isLeadershipConfirmed };
 }
 
+/**
+ * The headers of an event stream. They close the connection afterwards and keep proxies from caching the
+ * stream.
+ */
+export const eventHeaders: Readonly<Record<string, string>> = {
+  'cache-control': 'no-store',
+  connection: 'close',
+};
+
 export interface SendOptions {
   /** The version of the shard map, if there are several shards. */
   readonly shardMap?: string | undefined;

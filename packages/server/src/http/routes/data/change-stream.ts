@@ -1,19 +1,11 @@
 import { Cancellation } from '@themisdb/base';
 import { readChanges, type ChangesFilter } from '@themisdb/database';
-import { stringifyJson, themisError } from '@themisdb/protocol';
+import { stringifyJson } from '@themisdb/protocol';
 import type { ChangesPage, ResumeToken } from '@themisdb/storage';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { problemText } from '../../../requests/problem.ts';
 import { changeBody } from './change-body.ts';
-
-/**
- * The headers of an event stream. They close the connection afterwards and keep proxies from caching the
- * stream.
- */
-export const eventHeaders: Readonly<Record<string, string>> = {
-  'cache-control': 'no-store',
-  connection: 'close',
-};
+import { mustNotHaveExpired } from '../../../requests/pipeline.ts';
 
 /** Number of characters to buffer before a piece of the response is sent. */
 const pieceLength = 64 * 1024;
@@ -44,13 +36,6 @@ export async function* streamChanges(
   } finally {
     pulse.end();
   }
-}
-
-function mustNotHaveExpired({ principal, services }: RequestContext): void {
-  if (!('endsMs' in principal) || services.env.clock.nowMs() < principal.endsMs) return;
-  throw themisError('UNAUTHENTICATED', {
-    message: 'the credential of this stream has expired: resume it with a new one',
-  });
 }
 
 /**

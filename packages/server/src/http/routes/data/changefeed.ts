@@ -3,12 +3,12 @@ import { readChanges } from '@themisdb/database';
 import type { ChangefeedResponse } from '@themisdb/protocol';
 import type { ChangesPage } from '@themisdb/storage';
 import { z } from 'zod';
-import { eventHeaders, streamChanges } from './change-stream.ts';
+import { streamChanges } from './change-stream.ts';
 import { dataRead } from '../../routing/placement.ts';
 import { changeBody } from './change-body.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { empty, json } from '../../transport/response.ts';
+import { empty, eventHeaders, json } from '../../transport/response.ts';
 import { eventStreamType, negotiate } from '../../transport/media-type.ts';
 import { anyJson, entity } from '../../routing/schemas.ts';
 

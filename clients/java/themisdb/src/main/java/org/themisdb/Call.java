@@ -1,9 +1,13 @@
 package org.themisdb;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Flow;
+import java.util.function.Consumer;
 
 /** One HTTP API call. Not thread-safe. */
 final class Call {
@@ -48,6 +52,9 @@ final class Call {
 
   /** The text of a query whose response may name the bind parameter that selects its shard. */
   String routedQuery;
+
+  /** If set, it receives the body of a successful response as a stream. */
+  Consumer<Flow.Publisher<List<ByteBuffer>>> onStream;
 
   private Call(String method, String path) {
     this.method = method;

@@ -37,6 +37,10 @@ final class Caller {
   private static final int SIGNATURES_MAX = 4;
 
   final ShardRoutes routes = new ShardRoutes();
+
+  /** The live queries of each namespace. */
+  final Map<String, LiveConnection> live = new ConcurrentHashMap<>();
+
   private final ThemisClient.Builder options;
   private final Endpoints endpoints;
   private final RetryPolicy retry;
@@ -78,6 +82,7 @@ final class Caller {
   }
 
   void close() {
+    live.values().forEach(LiveConnection::close);
     CompletableFuture.allOf(abandoning.toArray(CompletableFuture<?>[]::new))
         .exceptionally(error -> null)
         .completeOnTimeout(null, CLOSE_WAIT_MS, TimeUnit.MILLISECONDS)
@@ -223,7 +228,7 @@ final class Caller {
     Transport.Response response;
     try {
       var request = new Transport.Request(origin, call.method, call.path, headers, call.body);
-      response = transport.send(request, deadline);
+      response = transport.send(request, deadline, call.onStream);
     } catch (ThemisException error) {
       if (!error.is(ErrorCode.REQUEST_CANCELLED)) endpoints.failed(origin);
       throw error;

@@ -398,6 +398,39 @@ public final class ThemisClient extends Scope implements AutoCloseable {
   }
 
   /**
+   * Subscribes to a read-only AQL query. It yields the result, and a new one whenever a commit
+   * changes it. Close it to end the subscription.
+   *
+   * @param query The query.
+   * @param params The bind parameters.
+   * @param type The class to which each row is converted.
+   * @throws ThemisException INVALID_LIVE_QUERY, or any error of the query, during iteration.
+   */
+  public <T> LiveQuery<T> live(String query, Map<String, ?> params, Class<T> type) {
+    return liveConnection().subscribe(query, params, type);
+  }
+
+  /**
+   * Subscribes to a read-only SQL query. It yields the result, and a new one whenever a commit
+   * changes it. Close it to end the subscription.
+   *
+   * @param query The query.
+   * @param params The values of $1, $2 and so on.
+   * @param type The class to which each row is converted.
+   * @throws ThemisException INVALID_LIVE_QUERY, or any error of the query, during iteration.
+   */
+  public <T> LiveQuery<T> live(String query, List<?> params, Class<T> type) {
+    return liveConnection().subscribe(query, params, type);
+  }
+
+  private LiveConnection liveConnection() {
+    return session
+        .caller()
+        .live
+        .computeIfAbsent(session.namespace(), name -> new LiveConnection(session));
+  }
+
+  /**
    * Reads one page of the change feed.
    *
    * @param after The resume token to continue from, or {@code "now"} for new changes only. With

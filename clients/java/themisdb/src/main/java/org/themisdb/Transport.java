@@ -10,13 +10,17 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.net.http.HttpResponse.BodySubscribers;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Flow;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
@@ -51,13 +55,14 @@ final class Transport {
     this.http = builder.connectTimeout(CONNECT_TIMEOUT).build();
   }
 
-  Response send(Request request, Deadline deadline) {
+  Response send(
+      Request request, Deadline deadline, Consumer<Flow.Publisher<List<ByteBuffer>>> onStream) {
     try {
-      FrameConnection connection = connectionFor(request);
-      if (connection == null) return byHttp(request, deadline);
+      FrameConnection connection = onStream == null ? connectionFor(request) : null;
+      if (connection == null) return byHttp(request, deadline, onStream);
       if (protocol == Protocol.FRAMES) deadline.await(connection.opening.copy());
       Future<Response> response = connection.send(request);
-      return response == null ? byHttp(request, deadline) : deadline.await(response);
+      return response == null ? byHttp(request, deadline, null) : deadline.await(response);
     } catch (IllegalArgumentException error) {
       throw new ThemisException(
           ErrorCode.INVALID_FIELD, "the request cannot be sent: " + error.getMessage());
@@ -87,15 +92,27 @@ final class Transport {
     return connection;
   }
 
-  private Response byHttp(Request request, Deadline deadline) throws ExecutionException {
+  private Response byHttp(
+      Request request, Deadline deadline, Consumer<Flow.Publisher<List<ByteBuffer>>> onStream)
+      throws ExecutionException {
     HttpRequest.Builder sent =
         HttpRequest.newBuilder(URI.create(request.origin() + request.path()));
     sent.method(
         request.method(),
         request.body() == null ? BodyPublishers.noBody() : BodyPublishers.ofString(request.body()));
     request.headers().forEach(sent::setHeader);
-    HttpResponse<String> response =
-        deadline.await(http.sendAsync(sent.build(), BodyHandlers.ofString()));
+    HttpResponse.BodyHandler<String> handler =
+        head -> {
+          if (onStream == null || head.statusCode() != 200)
+            return BodyHandlers.ofString().apply(head);
+          return BodySubscribers.mapping(
+              BodySubscribers.ofPublisher(),
+              body -> {
+                onStream.accept(body);
+                return "";
+              });
+        };
+    HttpResponse<String> response = deadline.await(http.sendAsync(sent.build(), handler));
     Map<String, String> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
     response.headers().map().forEach((name, values) -> headers.put(name, values.get(0)));
     return new Response(response.statusCode(), headers, response.body());

@@ -16,6 +16,7 @@ import java.util.function.Consumer;
 import java.util.stream.StreamSupport;
 import org.themisdb.Cursor;
 import org.themisdb.GraphOptions;
+import org.themisdb.LiveQuery;
 import org.themisdb.Protocol;
 import org.themisdb.QueryOptions;
 import org.themisdb.RingToken;
@@ -53,6 +54,7 @@ final class Run implements AutoCloseable {
   private final ThemisClient client;
   private final Map<String, JsonNode> saved = new HashMap<>();
   private final Map<String, Transaction> open = new HashMap<>();
+  private final Map<String, LiveQuery<JsonNode>> live = new HashMap<>();
 
   Run(JsonNode source) {
     ThemisClient.Builder builder =
@@ -98,6 +100,21 @@ final class Run implements AutoCloseable {
     JsonNode result = Results.json(invoke(new Step(step, this::value), scope));
     if (step.has("save")) saved.put(step.path("save").asText(), result);
     return result;
+  }
+
+  private List<JsonNode> nextResult(Step step) {
+    JsonNode params = step.node("params");
+    Map<String, JsonNode> named = new HashMap<>();
+    params.forEachEntry(named::put);
+    LiveQuery<JsonNode> results =
+        live.computeIfAbsent(
+            step.text("key"),
+            key ->
+                params.isArray()
+                    ? client.live(step.text("query"), params.valueStream().toList(), JsonNode.class)
+                    : client.live(step.text("query"), named, JsonNode.class));
+    for (List<JsonNode> rows : results) if (rows.size() == step.node("count").asInt()) return rows;
+    return null;
   }
 
   private static Object cycle() {
@@ -277,6 +294,7 @@ final class Run implements AutoCloseable {
         }
         yield seen;
       }
+      case "live" -> nextResult(step);
       case "request" -> client.request(step.text("method"), step.text("path"), step.value("json"));
       case "close" -> {
         client.close();

@@ -1,0 +1,86 @@
+import { patchRows, type LivePart, type LiveRequest } from '@themisdb/protocol';
+
+export interface LiveOptions {
+  /** By default, the first words of the query decide. */
+  readonly language?: 'aql' | 'sql' | undefined;
+  /** Ends the iteration without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** How long to keep reconnecting while the server is unavailable. Defaults to 60 s. */
+  readonly retryTimeoutMs?: number | undefined;
+}
+
+/** The results of a live query. Leaving the loop ends the subscription, as does `close`. */
+export interface LiveQuery<Row> extends AsyncIterableIterator<Row[]> {
+  close(): void;
+}
+
+/** Keeps only the newest result, so that a slow consumer causes no backlog. */
+export class Subscription<Row = unknown> implements LiveQuery<Row> {
+  request: LiveRequest;
+  readonly #options: LiveOptions;
+  readonly #onEnd: () => void;
+  readonly #waiters: (() => void)[] = [];
+  #rows: Row[] | undefined;
+  #isUnread = false;
+  #isClosed = false;
+  #error: unknown;
+  #lostSinceMs: number | undefined;
+
+  constructor(request: LiveRequest, options: LiveOptions, onEnd: () => void) {
+    this.request = request;
+    this.#options = options;
+    this.#onEnd = onEnd;
+    options.signal?.addEventListener('abort', this.close);
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async next(): Promise<IteratorResult<Row[]>> {
+    while (!this.#isUnread && !this.#isClosed)
+      await new Promise<void>((resolve) => this.#waiters.push(resolve));
+    const error = this.#error;
+    this.#error = undefined;
+    this.#isUnread = false;
+    if (error !== undefined) throw error;
+    // The consumer may sort its array, but later patches refer to the original order.
+    return this.#isClosed
+      ? { done: true, value: undefined }
+      : { done: false, value: [...this.#rows!] };
+  }
+
+  return(): Promise<IteratorResult<Row[]>> {
+    this.close();
+    return Promise.resolve({ done: true, value: undefined });
+  }
+
+  readonly close = (): void => {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#options.signal?.removeEventListener('abort', this.close);
+    this.#onEnd();
+    this.#wake();
+  };
+
+  update(parts: readonly LivePart<Row>[], token: string): void {
+    this.#rows = patchRows(this.#rows ?? [], parts);
+    this.request = { ...this.request, after: token };
+    this.#lostSinceMs = undefined;
+    this.#isUnread = true;
+    this.#wake();
+  }
+
+  /** Ends the subscription with the error, unless that is transient and there is time left. Returns whether to retry. */
+  interrupt(error: unknown, isTransient: boolean): boolean {
+    const lostMs = performance.now() - (this.#lostSinceMs ??= performance.now());
+    if (isTransient && lostMs < (this.#options.retryTimeoutMs ?? 60_000)) return true;
+    this.#error = error;
+    this.close();
+    return false;
+  }
+
+  #wake(): void {
+    for (const wake of this.#waiters.splice(0)) wake();
+  }
+}

@@ -1,0 +1,51 @@
+import { useEffect, useState } from 'react';
+import type { RowsOf } from './aql-tag.ts';
+import type { ThemisClient } from './client.ts';
+import { stringifyJson } from './json.ts';
+
+export interface LiveState<Row> {
+  /** Undefined until the first result arrives, and after an error. */
+  readonly rows?: Row[];
+  /** The error that has ended the subscription. */
+  readonly error?: Error;
+}
+
+/**
+ * Subscribes to an AQL or SQL query while the component is mounted. It subscribes again when the query or the values
+ * of its parameters change, and keeps reconnecting while the server is unavailable.
+ *
+ * @param query - The query, or undefined for no subscription.
+ * @example
+ * ```ts
+ * const { rows, error } = useLiveQuery(client, 'SELECT * FROM messages WHERE room = $1', [room]);
+ * ```
+ */
+export function useLiveQuery<Row = unknown>(
+  client: ThemisClient,
+  query: string | RowsOf<Row> | undefined,
+  params?: Readonly<Record<string, unknown>> | readonly unknown[],
+): LiveState<Row> {
+  const key = stringifyJson([
+    typeof query === 'object' ? [query.query, query.params] : query,
+    params,
+  ]);
+  const [last, setLast] = useState<{ client: ThemisClient; key: string; state: LiveState<Row> }>();
+  useEffect(() => {
+    if (query === undefined) return undefined;
+    const stop = new AbortController();
+    const follow = async (): Promise<void> => {
+      const options = { signal: stop.signal, retryTimeoutMs: Infinity };
+      for await (const rows of client.live<Row>(query, params, options))
+        setLast({ client, key, state: { rows } });
+    };
+    follow().catch((error: unknown) => setLast({ client, key, state: { error: error as Error } }));
+    return () => {
+      stop.abort();
+      setLast(undefined);
+    };
+    // The key stands for the query and its parameters, which are new objects in each render.
+  }, [client, key]);
+  return last?.client === client && last.key === key ? last.state : loading;
+}
+
+const loading = {};

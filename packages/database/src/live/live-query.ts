@@ -1,0 +1,238 @@
+import {
+  Cancellation,
+  hasCode,
+  isThemisError,
+  retry,
+  type Lease,
+  type TimerHandle,
+} from '@themisdb/base';
+import { memoryExhausted, themisError } from '@themisdb/protocol';
+import { afterConflict, validatedError, type Timestamp, type Watch } from '@themisdb/storage';
+import { withoutAuthorization } from '../access/authorized-transaction.ts';
+import { embeddedCaller } from '../access/caller.ts';
+import { mustBeAllowed } from '../access/permission.ts';
+import { holderOf, nameOf, type Owner } from '../access/principal.ts';
+import type { OpenDatabase } from '../session/open-database.ts';
+import { Session } from '../session/session.ts';
+import { cheapMsMax, type Rerun, type RerunQueue } from './rerun-queue.ts';
+import type { LiveLimits, LiveSource } from './sources.ts';
+
+export interface LiveResult {
+  /** The JSON texts of the rows, separated by line feeds. One flat string takes the least memory. */
+  readonly lines: string;
+  readonly token: Timestamp;
+}
+
+export function rowsOfResult(result: LiveResult | undefined): string[] {
+  return result === undefined || result.lines === '' ? [] : result.lines.split('\n');
+}
+
+/** Its methods must neither wait nor throw. */
+export interface Subscriber {
+  update(result: LiveResult): void;
+  /** Ends the subscription. */
+  fail(error: unknown): void;
+}
+
+export interface LiveHost {
+  readonly database: OpenDatabase;
+  readonly limits: LiveLimits;
+  readonly queue: RerunQueue;
+  readonly stats: { runs: number; runMs: number };
+}
+
+/** After this many transient errors in a row, the subscribers should try another node. */
+const failuresMax = 5;
+/** The memory of a query besides its text and result, and that of the read set for each row. */
+const overheadBytes = { query: 3000, row: 100 };
+
+/**
+ * One query with its subscribers. It runs in a transaction that records its reads, watches those reads (see
+ * `ShardWatches`), and runs again once they have changed.
+ *
+ * Invariants:
+ * 1. Each result comes from one validated transaction.
+ * 2. Runs are strong reads and do not overlap, so results never go backwards.
+ * 3. A subscriber's first result comes from a run that began after it subscribed.
+ * 4. An open query is either watched or due to run, so the final result arrives.
+ */
+export class LiveQuery implements Rerun {
+  readonly owner: Owner;
+  /** The shorter of the last two runs, because a single one may have waited for an election. */
+  costMs = 0;
+  readonly #host: LiveHost;
+  readonly #source: LiveSource;
+  readonly #memory: Lease;
+  /** Each subscriber with the number of the first run that it may see. */
+  readonly #subscribers = new Map<Subscriber, number>();
+  #state: 'watched' | 'due' | 'running' | 'outdated' | 'closed' = 'watched';
+  #runs = 0;
+  #failures = 0;
+  #lastRunMs = 0;
+  #notBeforeMs = 0;
+  #token: Timestamp = 0n;
+  #result: LiveResult | undefined;
+  #watch: Watch | undefined;
+  #timer: TimerHandle | undefined;
+  #cancellation: Cancellation | undefined;
+
+  /** @throws TOO_MANY_REQUESTS */
+  constructor(host: LiveHost, owner: Owner, source: LiveSource) {
+    this.#host = host;
+    this.owner = owner;
+    this.#source = source;
+    this.#memory = host.database.queries.memory.lease(holderOf(owner.principal));
+    this.#charge(0);
+  }
+
+  get user(): string {
+    return nameOf(this.owner.principal);
+  }
+
+  get isClosed(): boolean {
+    return this.#state === 'closed';
+  }
+
+  add(subscriber: Subscriber, after: Timestamp): void {
+    this.#subscribers.set(subscriber, this.#runs + 1);
+    if (after > this.#token) this.#token = after;
+    this.invalidate();
+  }
+
+  /** Closes the query with its last subscriber. */
+  delete(subscriber: Subscriber): void {
+    this.#subscribers.delete(subscriber);
+    if (this.#subscribers.size > 0) return;
+    this.#state = 'closed';
+    this.#watch?.cancel();
+    this.#timer?.cancel();
+    this.#cancellation?.abort(
+      themisError('REQUEST_CANCELLED', { message: 'the subscription has ended' }),
+    );
+    this.#memory.close();
+  }
+
+  fail(error: unknown): void {
+    for (const subscriber of this.#subscribers.keys()) subscriber.fail(error);
+  }
+
+  readonly invalidate = (): void => {
+    if (this.#state === 'running') this.#state = 'outdated';
+    else if (this.#state === 'watched') this.#schedule();
+  };
+
+  async run(): Promise<void> {
+    if (this.isClosed) return;
+    const { database, limits, stats } = this.#host;
+    const { clock, timers } = database.env;
+    const startMs = clock.monotonicMs();
+    const cancellation = new Cancellation().after(timers, limits.liveTimeoutMs, () =>
+      timedOut(limits.liveTimeoutMs),
+    );
+    this.#cancellation = cancellation;
+    this.#state = 'running';
+    this.#watch?.cancel();
+    this.#runs++;
+    stats.runs++;
+    try {
+      await retry(afterConflict, (attempt) => this.#attempt(cancellation.signal, attempt));
+      const runMs = clock.monotonicMs() - startMs;
+      this.costMs = Math.min(runMs, this.#lastRunMs);
+      this.#lastRunMs = runMs;
+      this.#notBeforeMs = clock.monotonicMs() + this.costMs * (this.costMs > cheapMsMax ? 3 : 1);
+      this.#failures = 0;
+    } catch (error) {
+      this.#recover(cancellation.aborted ? cancellation.reason : error);
+    }
+    stats.runMs += clock.monotonicMs() - startMs;
+    cancellation.end();
+    this.#cancellation = undefined;
+    if (this.#state === 'running') this.#state = 'watched';
+    else if (!this.isClosed) this.#schedule();
+  }
+
+  #schedule(): void {
+    const {
+      database: { env },
+      queue,
+    } = this.#host;
+    const delayMs = this.#notBeforeMs - env.clock.monotonicMs();
+    this.#state = 'due';
+    if (delayMs < 1) queue.add(this);
+    else this.#timer = env.timers.after(delayMs, () => queue.add(this));
+  }
+
+  #recover(error: unknown): void {
+    const { clock, random } = this.#host.database.env;
+    // A query that has been fast enough may have timed out because of an outage.
+    const isTransient = hasCode(error, 'QUERY_TIMEOUT')
+      ? this.#result !== undefined
+      : isThemisError(error) && error.retryable;
+    if (!isTransient || ++this.#failures === failuresMax) return this.fail(error);
+    this.#notBeforeMs = clock.monotonicMs() + 50 * (1 + random.float()) * 2 ** this.#failures;
+    this.invalidate();
+  }
+
+  async #attempt(signal: AbortSignal, attempt: number): Promise<void> {
+    const { database, limits } = this.#host;
+    const { namespace, principal } = this.owner;
+    signal.throwIfAborted();
+    if (principal.type !== 'unrestricted')
+      mustBeAllowed(this.owner, 'query:run', database.isAllowed);
+    const consistency = { isWatched: true, after: this.#token };
+    const session = new Session(database, {
+      ...embeddedCaller(namespace, principal, signal),
+      consistency,
+    });
+    const transaction = session.begin({ readOnly: true, attempt });
+    try {
+      const rows = await this.#source.run(session.within(transaction), limits);
+      await transaction.validate();
+      signal.throwIfAborted();
+      this.#publish(rows, transaction.readTimestamp);
+      const { watch, registered } = database.store.watches.add(
+        withoutAuthorization(transaction),
+        namespace,
+        this.invalidate,
+      );
+      this.#watch = watch;
+      await registered;
+    } catch (thrown) {
+      const error = await validatedError(transaction, thrown);
+      // This node may not have heard of a schema change yet.
+      if (isThemisError(error) && !error.retryable && !signal.aborted) {
+        await database.store.syncCatalog();
+        if (database.store.catalog().version !== transaction.catalog.version)
+          throw themisError('WRITE_CONFLICT', { message: 'the catalog changed during the query' });
+      }
+      throw error;
+    } finally {
+      transaction.rollback();
+    }
+  }
+
+  #publish(rows: readonly string[], readTimestamp: Timestamp): void {
+    const joined = rows.join('\n');
+    // Subscribers share the unchanged text.
+    const lines = joined === this.#result?.lines ? this.#result.lines : joined;
+    this.#charge(lines.length + rows.length * overheadBytes.row);
+    if (readTimestamp > this.#token) this.#token = readTimestamp;
+    const result = (this.#result = { lines, token: this.#token });
+    for (const [subscriber, firstRun] of this.#subscribers)
+      if (firstRun <= this.#runs) subscriber.update(result);
+  }
+
+  #charge(resultBytes: number): void {
+    const more =
+      overheadBytes.query + 3 * this.#source.key.length + resultBytes - this.#memory.used;
+    if (more <= 0) this.#memory.add(more);
+    else if (!this.#memory.tryAdd(more)) throw memoryExhausted(this.#memory);
+  }
+}
+
+function timedOut(ms: number): Error {
+  return themisError('QUERY_TIMEOUT', {
+    message: `a live query may run for at most ${ms} ms (setting limits.liveTimeoutMs); add an index or a filter`,
+    details: { limit: 'liveTimeout', max: ms },
+  });
+}

@@ -1,0 +1,93 @@
+import type { Env } from '@themisdb/base';
+
+export interface Rerun {
+  readonly user: string;
+  /** The expected duration. */
+  readonly costMs: number;
+  /** Never rejects. */
+  run(): Promise<void>;
+}
+
+/** A query that takes longer is expensive. */
+export const cheapMsMax = 50;
+const runningPerUserMax = 32;
+const startsPerTurn = 8;
+/** After this much uninterrupted work, the queue pauses equally long. */
+const burstMs = 20;
+
+interface Lane {
+  readonly waiting: Set<Rerun>;
+  running: number;
+}
+
+/**
+ * Starts the runs of live queries, and leaves about half of the time to other requests. Users take turns. Expensive
+ * queries run one at a time, each followed by a pause of its own length.
+ */
+export class RerunQueue {
+  readonly #env: Pick<Env, 'clock' | 'timers'>;
+  /** One lane for each user, and the lane `undefined` for all expensive queries. */
+  readonly #lanes = new Map<string | undefined, Lane>();
+  readonly #closing: AbortSignal;
+  #isDraining = false;
+
+  constructor(env: Pick<Env, 'clock' | 'timers'>, closing: AbortSignal) {
+    this.#env = env;
+    this.#closing = closing;
+  }
+
+  get size(): number {
+    return [...this.#lanes.values()].reduce((sum, { waiting }) => sum + waiting.size, 0);
+  }
+
+  add(rerun: Rerun): void {
+    const name = rerun.costMs > cheapMsMax ? undefined : rerun.user;
+    const lane = this.#lanes.get(name) ?? { waiting: new Set(), running: 0 };
+    this.#lanes.set(name, lane);
+    lane.waiting.add(rerun);
+    void this.#drain();
+  }
+
+  async #drain(): Promise<void> {
+    if (this.#isDraining) return;
+    this.#isDraining = true;
+    const { clock, timers } = this.#env;
+    await timers.yield();
+    for (let startMs = clock.monotonicMs(); this.#startSome();) {
+      await timers.yield();
+      const busyMs = clock.monotonicMs() - startMs;
+      if (busyMs < burstMs || this.size < startsPerTurn) continue;
+      await timers.sleep(Math.min(busyMs, cheapMsMax));
+      startMs = clock.monotonicMs();
+    }
+    this.#isDraining = false;
+  }
+
+  #startSome(): boolean {
+    let started = 0;
+    for (const [name, lane] of this.#lanes) {
+      const [next] = lane.waiting;
+      if (next === undefined || lane.running >= (name === undefined ? 1 : runningPerUserMax))
+        continue;
+      // The lane moves to the end, where this loop reaches it again.
+      this.#lanes.delete(name);
+      this.#lanes.set(name, lane);
+      void this.#run(name, lane, next);
+      if (++started === startsPerTurn) break;
+    }
+    return started > 0;
+  }
+
+  async #run(name: string | undefined, lane: Lane, rerun: Rerun): Promise<void> {
+    const { clock, timers } = this.#env;
+    const startMs = clock.monotonicMs();
+    lane.waiting.delete(rerun);
+    lane.running++;
+    await rerun.run();
+    if (name === undefined)
+      await timers.sleep(clock.monotonicMs() - startMs, this.#closing).catch(() => undefined);
+    lane.running--;
+    if (lane.waiting.size > 0) void this.#drain();
+    else if (lane.running === 0) this.#lanes.delete(name);
+  }
+}

@@ -1,0 +1,102 @@
+import { isArray, isObject, type Value, type ValueObject } from '@themisdb/base';
+import {
+  looksLikeSql,
+  sqlObjects,
+  stringifyJson,
+  themisError,
+  tooManyLiveRows,
+  type LiveRequest,
+  type SqlResponse,
+} from '@themisdb/protocol';
+import { requestOf } from '../queries/run-query.ts';
+import type { Session } from '../session/session.ts';
+
+/** A read-only query in any language. */
+export interface LiveSource {
+  /** Equal for sources that compute the same result for the same caller. */
+  readonly key: string;
+  /** Returns the JSON text of each row. It must read only through the transaction that the session has joined. */
+  run(session: Session, limits: LiveLimits): Promise<string[]>;
+}
+
+export interface LiveLimits {
+  readonly liveQueriesMax: number;
+  readonly liveRowsMax: number;
+  readonly liveTimeoutMs: number;
+}
+
+export const defaultLiveLimits: LiveLimits = {
+  liveQueriesMax: 100_000,
+  liveRowsMax: 10_000,
+  liveTimeoutMs: 10_000,
+};
+
+/** The length of the JSON of a result. */
+const resultLengthMax = 16 * 1024 * 1024;
+
+export type RunSql = (
+  session: Session,
+  text: string,
+  params: readonly Value[],
+  liveRowsMax?: number,
+) => Promise<SqlResponse>;
+
+export function isLiveSql({ query, language }: Pick<LiveRequest, 'query' | 'language'>): boolean {
+  return language === undefined ? looksLikeSql(query) : language === 'sql';
+}
+
+/** @throws INVALID_FIELD if the parameters do not suit the language. */
+export function querySource(request: Omit<LiveRequest, 'id'>, runSql: RunSql): LiveSource {
+  // AQL's optional keyword is blanked, which keeps the positions of errors.
+  const query = request.query.replace(/^(\s*)LIVE(?=\s+FOR\b)/i, '$1    ');
+  const isSql = isLiveSql(request);
+  const params = (request.params ?? (isSql ? [] : {})) as Value;
+  if (!(isSql ? isArray(params) : isObject(params)))
+    throw themisError('INVALID_FIELD', {
+      message: `params must be ${isSql ? 'an array for an SQL' : 'an object for an AQL'} query`,
+      details: { path: ['params'] },
+    });
+  return {
+    key: stringifyJson([query, params]),
+    async run(session, { liveRowsMax }) {
+      const batches = isArray(params)
+        ? [sqlObjects(await runSql(session, query, params, liveRowsMax))]
+        : aqlBatches(session, query, params as ValueObject);
+      return await rowTexts(batches, liveRowsMax);
+    },
+  };
+}
+
+async function* aqlBatches(
+  session: Session,
+  text: string,
+  params: ValueObject,
+): AsyncGenerator<Value[]> {
+  const request = { ...requestOf(session, { text, params }), transaction: session.joined };
+  const run = await session.database.queries.execute(request);
+  try {
+    yield* run.batches();
+  } finally {
+    await run.close();
+  }
+}
+
+type Rows = readonly (Value | object)[];
+
+/** Serializes the rows of a result. @throws QUERY_ROWS, QUERY_MEMORY */
+export async function rowTexts(
+  batches: AsyncIterable<Rows> | Iterable<Rows>,
+  rowsMax: number,
+): Promise<string[]> {
+  const texts: string[] = [];
+  let length = 0;
+  for await (const batch of batches)
+    for (const row of batch) {
+      if (texts.push(stringifyJson(row)) > rowsMax) throw tooManyLiveRows(rowsMax);
+      if ((length += texts.at(-1)!.length) > resultLengthMax)
+        throw themisError('QUERY_MEMORY', {
+          message: `the result of a live query may have at most ${resultLengthMax} characters of JSON; return fewer rows or attributes`,
+        });
+    }
+  return texts;
+}

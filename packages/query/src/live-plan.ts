@@ -1,0 +1,57 @@
+import { themisError } from '@themisdb/protocol';
+import { mapOperands } from './expression/map-node.ts';
+import { routineOf, typedCallNames } from './expression/typed-call.ts';
+import { findFunction } from './functions/index.ts';
+import type { Expression } from './plan/expression.ts';
+import type { Pipeline, Plan } from './plan/node.ts';
+import { expressionsOf, nestedOf } from './plan/variables.ts';
+
+/** The optimizer treats these as nondeterministic, but they depend only on the snapshot and the caller. */
+const repeatable = /^(CURRENT_\w+|FAIL|ASSERT|WARN|NOOPT|NOEVAL)$/;
+/** The stable SQL routines that read the clock, unless they have two operands, as `age` can. */
+const clockRoutine = /^(now|transaction_timestamp|current_(timestamp|date)|localtime(stamp)?|age)$/;
+
+/** @throws INVALID_LIVE_QUERY if the plan writes, or if its result can change without a commit. */
+export function mustBeWatchable({ modifies, root }: Plan): void {
+  if (modifies) throw notReadOnly();
+  checkPipeline(root);
+}
+
+export function notReadOnly(): Error {
+  return themisError('INVALID_LIVE_QUERY', {
+    message: 'a live query must only read; send this statement as an ordinary request',
+  });
+}
+
+function checkPipeline(pipeline: Pipeline): void {
+  for (const node of pipeline) {
+    expressionsOf(node).forEach(checkExpression);
+    nestedOf(node).forEach(checkPipeline);
+  }
+}
+
+function checkExpression(node: Expression): Expression {
+  if (node.type === 'FunctionCall') {
+    const routine = routineOf(node);
+    const name = /"(\w+)/.exec(routine ?? '')?.[1] ?? node.name;
+    const isRefused =
+      routine === undefined
+        ? findFunction(node.name)?.deterministic === false && !repeatable.test(node.name)
+        : node.name === typedCallNames.volatile ||
+          (node.name === typedCallNames.stable &&
+            node.arguments.length < 4 &&
+            clockRoutine.test(name));
+    if (isRefused) {
+      throw themisError('INVALID_LIVE_QUERY', {
+        message: `a live query cannot call ${name}(), whose result can change without a commit; pass the value as a parameter`,
+        details: { function: name },
+      });
+    }
+    if (routine !== undefined && node.name !== typedCallNames.immutable) {
+      // The id is followed by the clock, of which these routines use only the time zone.
+      node.arguments.slice(2).forEach(checkExpression);
+      return node;
+    }
+  }
+  return mapOperands(node, checkExpression);
+}

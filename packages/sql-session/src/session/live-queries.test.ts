@@ -1,0 +1,229 @@
+import { describe, expect, test } from 'vitest';
+import {
+  LiveQueries,
+  LiveStream,
+  makeDatabase,
+  querySource,
+  unrestricted,
+  type Database,
+} from '@themisdb/database';
+import { withDatabase, type TestDatabase } from '@themisdb/database/testing';
+import { looksLikeSql } from '@themisdb/protocol';
+import { byEffort } from '@themisdb/testing/effort';
+import { SqlEngine } from './engine.ts';
+import { embeddedSql } from './json-statement.ts';
+
+interface Given extends TestDatabase {
+  readonly db: Database;
+  readonly live: LiveQueries;
+  readonly stream: LiveStream;
+  readonly subscribe: (id: string, query: string, params?: object) => void;
+  /** Returns the number of runs that a statement causes. */
+  readonly runsAfter: (statement: string) => Promise<number>;
+}
+
+function withLive(shards: number, body: (given: Given) => Promise<void>): Promise<void> {
+  return withDatabase({ shards }, async (given) => {
+    const { open, env } = given;
+    const live = new LiveQueries(open);
+    const runSql = embeddedSql(new SqlEngine(open));
+    const db = makeDatabase(open, 'default', runSql, live);
+    const stream = new LiveStream(live, { namespace: 'default', principal: unrestricted });
+    await db.sql('CREATE TABLE t (id int PRIMARY KEY, n int, body text)');
+    await body({
+      ...given,
+      db,
+      live,
+      stream,
+      subscribe: (id, query, params) =>
+        stream.subscribe(id, () => querySource({ query, params }, runSql.run)),
+      async runsAfter(statement) {
+        await env.timers.sleep(5000);
+        const { runs } = live.stats;
+        await rowsOf(db, statement);
+        await env.timers.sleep(30_000);
+        return live.stats.runs - runs;
+      },
+    });
+  });
+}
+
+async function rowsOf(db: Database, query: string): Promise<readonly unknown[]> {
+  return looksLikeSql(query) ? (await db.sql(query)).rows : await db.query(query).all();
+}
+
+await (await import('@themisdb/sql')).loadSqlParser();
+
+describe.each([1, 3])('on %i shards', (shards) => {
+  test('after any write, each kind of query has the result of an ordinary run', () =>
+    withLive(shards, async ({ db, env }) => {
+      const { prng } = env;
+      for (const text of [
+        'CREATE INDEX ON t (n)',
+        "CREATE VIEW v AS SELECT id, concat(n, '!') AS said FROM t",
+      ])
+        await db.sql(text);
+      const docs = await db.createCollection({ name: 'docs' });
+      await docs.createIndex({ type: 'text', fields: ['body'] });
+      await docs.createIndex({ type: 'persistent', fields: ['n'], global: true });
+      await docs.createIndex({
+        type: 'vector',
+        fields: ['v'],
+        params: { dimension: 2, metric: 'l2' },
+      });
+      await db.createCollection({ name: 'links', type: 'edge' });
+      await db.createCollection({ name: 'points', model: 'timeseries' });
+      const queries = [
+        'SELECT * FROM t WHERE id = 2',
+        'SELECT id FROM t WHERE n = 1 ORDER BY id',
+        'SELECT n FROM t ORDER BY n DESC LIMIT 2',
+        'SELECT count(*) FROM t',
+        'SELECT a.id, b.n FROM t a JOIN t b ON b.id = a.n ORDER BY 1',
+        'SELECT n, sum(id) FROM t GROUP BY n ORDER BY n',
+        'FOR r IN v SORT r.id RETURN r',
+        'RETURN DOCUMENT("docs", TO_STRING(DOCUMENT("docs/1").n)).n',
+        'FOR d IN docs FILTER d.n == 2 SORT d._key RETURN d._key',
+        'FOR d IN docs SEARCH FULLTEXT(d.body, "w1") SORT d._key RETURN d._key',
+        'FOR d IN docs SORT APPROX_NEAR_L2(d.v, [0, 0]) LIMIT 1 RETURN d.v',
+        'FOR x IN 1..2 OUTBOUND "docs/1" links SORT x.n RETURN x.n',
+        'FOR p IN points COLLECT AGGREGATE total = SUM(p.value) RETURN total',
+      ];
+      const latest = new Map<string, unknown>();
+      const stop = new AbortController();
+      const following = queries.map(async (query) => {
+        for await (const rows of db.live(query, undefined, {
+          signal: AbortSignal.any([stop.signal]),
+        }))
+          latest.set(query, rows);
+      });
+      for (let step = 0; step < byEffort(15, 80, 1000); step++) {
+        for (let writes = 0; writes < 3; writes++) {
+          const [id, n] = [prng.between(0, 4), prng.between(0, 4)];
+          await prng.pick<() => Promise<unknown>>([
+            () =>
+              db.sql(`INSERT INTO t VALUES (${id}, ${n}) ON CONFLICT (id) DO UPDATE SET n = ${n}`),
+            () =>
+              db.sql(
+                `INSERT INTO t SELECT g, ${n} FROM generate_series(0, ${id}) g ON CONFLICT DO NOTHING`,
+              ),
+            () => db.sql(prng.chance(0.2) ? 'TRUNCATE t' : `DELETE FROM t WHERE id = ${id}`),
+            () => docs.put(String(id), { n, body: `w${n}`, v: [n, 1] }),
+            () => docs.insertMany([id, id + 1].map((key) => ({ _key: String(key), n, v: [n, 2] }))),
+            () => db.collection('links').put(String(id), { _from: `docs/${id}`, _to: `docs/${n}` }),
+            () =>
+              db.tsPut({
+                collection: 'points',
+                points: [{ tags: { id: String(id) }, time: step, value: n }],
+              }),
+          ])();
+        }
+        await Promise.race([env.timers.sleep(1000), ...following]);
+        for (const query of queries)
+          expect(latest.get(query), query).toEqual(await rowsOf(db, query));
+      }
+      stop.abort();
+      await Promise.all(following);
+    }));
+
+  test('a write reruns only the query of its room, which involves one shard', () =>
+    withLive(shards, async ({ db, stores, stream, subscribe, runsAfter }) => {
+      const rooms = byEffort(200, shards === 1 ? 200 : 10_000, 10_000);
+      const messages = await db.createCollection({ name: 'messages', shardKey: 'room' });
+      await messages.createIndex({ type: 'persistent', fields: ['room', 'at'] });
+      const registered = (): number =>
+        [...stores.values()].reduce((sum, { participant }) => sum + participant.watches.size, 0);
+      for (let i = 0; i < rooms; i++)
+        subscribe(
+          `s${i}`,
+          'FOR m IN messages FILTER m.room == @room SORT m.at DESC LIMIT 50 RETURN m',
+          { room: `r${i}` },
+        );
+      expect(await runsAfter('INSERT { room: "r7", at: 1 } INTO messages')).toBe(1);
+      expect(await runsAfter('INSERT { room: "none", at: 1 } INTO messages')).toBe(0);
+      expect(await runsAfter('INSERT INTO t VALUES (1)')).toBe(0);
+      expect(registered()).toBe(rooms);
+      stream.close();
+      await runsAfter('RETURN 1');
+      expect(registered()).toBe(0);
+      for (const { context } of stores.values()) expect(context.pipeline.observer).toBeUndefined();
+    }));
+
+  test('a write between the snapshot and the registration is not missed', () =>
+    withLive(shards, async ({ db, stream, env }) => {
+      const source = querySource({ query: 'FOR r IN t RETURN r.id' }, undefined as never);
+      stream.subscribe('a', () => ({
+        key: '',
+        async run(...given) {
+          const rows = await source.run(...given);
+          if (rows.length === 0) await db.sql('INSERT INTO t VALUES (7)');
+          await env.timers.sleep(10);
+          return rows;
+        },
+      }));
+      await env.timers.sleep(1000);
+      expect(stream.take()).toMatchObject({ result: { lines: '7' } });
+    }));
+});
+
+test('equal subscriptions share a run, and a subscriber that does not read gets only the newest result', () =>
+  withLive(1, async ({ stream, subscribe, runsAfter, open }) => {
+    const { used } = open.queries.memory;
+    for (const id of ['a', 'b']) subscribe(id, 'RETURN LENGTH(t)');
+    for (const id of [1, 2, 3]) expect(await runsAfter(`INSERT INTO t VALUES (${id})`)).toBe(1);
+    const newest = { result: { lines: '3' } };
+    expect([stream.take(), stream.take(), stream.take()]).toMatchObject([
+      newest,
+      newest,
+      undefined,
+    ]);
+    await runsAfter('UPDATE t SET n = 1');
+    expect(stream.take()).toBeUndefined();
+    stream.close();
+    expect(open.queries.memory.used).toBe(used);
+  }));
+
+test('an expensive query runs less often, and one that takes a minute is ended', () =>
+  withLive(1, async ({ db, stream, live, env }) => {
+    const source = querySource({ query: 'RETURN LENGTH(t)' }, undefined as never);
+    for (const ms of [200, 60_000])
+      stream.subscribe(String(ms), () => ({
+        key: String(ms),
+        run: (session, limits) =>
+          env.timers.sleep(ms, session.caller.signal).then(() => source.run(session, limits)),
+      }));
+    for (let id = 0; id < 80; id++, await env.timers.sleep(100))
+      await db.sql('INSERT INTO t VALUES ($1)', [id]);
+    await env.timers.sleep(3000);
+    expect(live.stats.runs).toBeLessThan(15);
+    expect([stream.take(), stream.take()]).toMatchObject([
+      { result: { lines: '80' } },
+      { error: { code: 'QUERY_TIMEOUT' } },
+    ]);
+  }));
+
+test('unsuitable queries and a dropped table end with typed errors', () =>
+  withLive(1, async ({ db, live }) => {
+    for (const [code, queries] of Object.entries({
+      INVALID_LIVE_QUERY: [
+        'INSERT { id: 1 } INTO t',
+        'RETURN RAND()',
+        'FOR r IN t FILTER r.id > DATE_NOW() RETURN r',
+        'DELETE FROM t',
+        'SELECT * FROM t FOR UPDATE',
+        'SELECT now()',
+        'SELECT current_date',
+        'SELECT (SELECT random() FROM t)',
+        'SELECT pg_sleep(60)',
+        'SELECT pg_advisory_lock(1)',
+      ],
+      QUERY_ROWS: ['FOR i IN 1..1000000 RETURN i', 'SELECT generate_series(1, 1000000)'],
+      AQL_PARSE: ['FOR'],
+    }))
+      for (const query of queries)
+        await expect.soft(db.live(query).next(), query).rejects.toMatchObject({ code });
+    const results = db.live('SELECT * FROM t');
+    await results.next();
+    await db.sql('DROP TABLE t');
+    await expect(results.next()).rejects.toThrow('relation "t" does not exist');
+    expect(live.subscriptions).toBe(0);
+  }));

@@ -52,7 +52,7 @@ import { reportForPeer } from '../requests/node-reports.ts';
 import { openApiOf } from '../http/routes/admin/openapi.ts';
 import { ownStatus } from '../http/routes/admin/topology.ts';
 import { routes } from '../http/routes/index.ts';
-import { brokenInvariant } from '../requests/broken-invariant.ts';
+import { brokenInvariant, failedInBackground } from '../requests/broken-invariant.ts';
 import { Listener } from '../http/routing/listener.ts';
 import { withAvailableToken } from '../http/routing/record-placement.ts';
 import type { Services } from '../requests/services.ts';
@@ -682,18 +682,6 @@ function makeServices(
     onBrokenInvariant,
     openApi: () => (document ??= JSON.stringify(openApiOf(routes, version))),
   };
-}
-
-function failedInBackground(
-  env: Env,
-  error: unknown,
-  onBrokenInvariant: (error: InvariantError) => void,
-): void {
-  env.log.write('error', 'a cursor could not be closed', {
-    error: error instanceof Error ? (error.stack ?? error.message) : String(error),
-  });
-  const broken = brokenInvariant(error);
-  if (broken !== undefined) onBrokenInvariant(broken);
 }
 
 function randomId({ random }: Env, bytes: number): string {

@@ -1,4 +1,4 @@
-import { InvariantError } from '@themisdb/base';
+import { InvariantError, type Env } from '@themisdb/base';
 
 const causesMax = 20;
 
@@ -12,4 +12,17 @@ export function brokenInvariant(error: unknown): InvariantError | undefined {
     at = at.cause;
   }
   return undefined;
+}
+
+/** Reports an error for which no request is waiting. */
+export function failedInBackground(
+  env: Env,
+  error: unknown,
+  onBrokenInvariant: (error: InvariantError) => void,
+): void {
+  env.log.write('error', 'a cursor could not be closed', {
+    error: error instanceof Error ? (error.stack ?? error.message) : String(error),
+  });
+  const broken = brokenInvariant(error);
+  if (broken !== undefined) onBrokenInvariant(broken);
 }

@@ -271,6 +271,8 @@ pub enum ErrorCode {
     NotImplemented,
     /// The query ran longer than maxRuntime, or than the setting limits.requestTimeoutMs.
     QueryTimeout,
+    /// A GraphQL request has a syntax error, or does not fit the schema.
+    GraphqlInvalid,
     /// A live query writes, or calls a function that depends on time or chance.
     InvalidLiveQuery,
     /// The query needed more memory than memoryLimit, or more temporary files than
@@ -470,6 +472,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::SqlInvalidState, "SQL_INVALID_STATE", ErrorKind::Conflict, false),
     (ErrorCode::NotImplemented, "NOT_IMPLEMENTED", ErrorKind::Unsupported, false),
     (ErrorCode::QueryTimeout, "QUERY_TIMEOUT", ErrorKind::Timeout, false),
+    (ErrorCode::GraphqlInvalid, "GRAPHQL_INVALID", ErrorKind::Invalid, false),
     (ErrorCode::InvalidLiveQuery, "INVALID_LIVE_QUERY", ErrorKind::Invalid, false),
     (ErrorCode::QueryMemory, "QUERY_MEMORY", ErrorKind::Exhausted, false),
     (ErrorCode::QueryRows, "QUERY_ROWS", ErrorKind::Exhausted, false),

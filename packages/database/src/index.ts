@@ -60,7 +60,7 @@ export type { WriteMode } from './entities/write-entity.ts';
 export { Analyzers } from './search/analyzers.ts';
 export { fulltextSearchQuery } from './search/fulltext-query.ts';
 export { hybridSearchQuery } from './search/hybrid-query.ts';
-export { vectorSearchQuery } from './search/vector-query.ts';
+export { metricSyntax, vectorSearchQuery } from './search/vector-query.ts';
 export { shortestPathQuery, traverseQuery, type GraphQuery } from './graphs/graph-queries.ts';
 export { Graphs } from './graphs/graphs.ts';
 export { beginImport, Importer, type ImportOptions, type OnDuplicate } from './import/importer.ts';
@@ -72,7 +72,12 @@ export {
   type DatabaseDeps,
 } from './session/open-database.ts';
 export type { Cursors, Page } from './session/cursors.ts';
-export { runQuery, type ResultFormat, type SessionQuery } from './queries/run-query.ts';
+export {
+  joinedBatches,
+  runQuery,
+  type ResultFormat,
+  type SessionQuery,
+} from './queries/run-query.ts';
 export { tryConsistencyLevel } from './access/consistency-level.ts';
 export { TimeSeries } from './series/time-series.ts';
 export { Session, type ResultForRev, type Written } from './session/session.ts';

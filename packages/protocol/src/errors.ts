@@ -708,6 +708,11 @@ export const errorCatalog = {
     arango: 1500,
     meaning: 'The query ran longer than maxRuntime, or than the setting limits.requestTimeoutMs.',
   },
+  GRAPHQL_INVALID: {
+    kind: 'invalid',
+    status: 400,
+    meaning: 'A GraphQL request has a syntax error, or does not fit the schema.',
+  },
   INVALID_LIVE_QUERY: {
     kind: 'invalid',
     status: 400,

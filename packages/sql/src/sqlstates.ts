@@ -69,6 +69,7 @@ export const sqlstates: Readonly<Record<ErrorCode, string>> = {
   CAPABILITY_DENIED: '42501',
   REQUEST_REPLAYED: '42501',
   NAMESPACE_MISMATCH: '42501',
+  GRAPHQL_INVALID: '42601',
   AQL_PARSE: '42601',
   AQL_EMPTY: '42601',
   INVALID_NAME: '42602',

@@ -41,6 +41,7 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   cluster: { floor: 4, beside: ['replication'] },
   database: { floor: 4 },
   'sql-session': { floor: 4, beside: ['database'] },
+  graphql: { floor: 4, beside: ['database'] },
   auth: { floor: 4, beside: ['cluster', 'database'], node: ['node:crypto', 'node:fs/promises'] },
   backup: { floor: 4, beside: ['auth', 'cluster', 'database'], node: true },
   server: { floor: 5, node: true },

@@ -759,6 +759,12 @@ class QueryTimeout(TimedOutError):
     code = "QUERY_TIMEOUT"
 
 
+class GraphqlInvalid(InvalidError):
+    """A GraphQL request has a syntax error, or does not fit the schema."""
+
+    code = "GRAPHQL_INVALID"
+
+
 class InvalidLiveQuery(InvalidError):
     """A live query writes, or calls a function that depends on time or chance."""
 
@@ -1085,6 +1091,7 @@ _classes: tuple[type[ThemisError], ...] = (
     SqlInvalidState,
     NotImplemented,
     QueryTimeout,
+    GraphqlInvalid,
     InvalidLiveQuery,
     QueryMemory,
     QueryRows,
@@ -1186,6 +1193,7 @@ __all__ = [
     "FormatUnknown",
     "GraphExists",
     "GraphNotFound",
+    "GraphqlInvalid",
     "HostNotAllowed",
     "IdempotencyMismatch",
     "IdempotencyShardDown",

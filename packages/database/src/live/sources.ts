@@ -8,7 +8,7 @@ import {
   type LiveRequest,
   type SqlResponse,
 } from '@themisdb/protocol';
-import { requestOf } from '../queries/run-query.ts';
+import { joinedBatches } from '../queries/run-query.ts';
 import type { Session } from '../session/session.ts';
 
 /** A read-only query in any language. */
@@ -61,24 +61,10 @@ export function querySource(request: Omit<LiveRequest, 'id'>, runSql: RunSql): L
     async run(session, { liveRowsMax }) {
       const batches = isArray(params)
         ? [sqlObjects(await runSql(session, query, params, liveRowsMax))]
-        : aqlBatches(session, query, params as ValueObject);
+        : joinedBatches(session, { text: query, params: params as ValueObject });
       return await rowTexts(batches, liveRowsMax);
     },
   };
-}
-
-async function* aqlBatches(
-  session: Session,
-  text: string,
-  params: ValueObject,
-): AsyncGenerator<Value[]> {
-  const request = { ...requestOf(session, { text, params }), transaction: session.joined };
-  const run = await session.database.queries.execute(request);
-  try {
-    yield* run.batches();
-  } finally {
-    await run.close();
-  }
 }
 
 type Rows = readonly (Value | object)[];

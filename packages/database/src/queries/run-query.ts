@@ -1,4 +1,4 @@
-import { merge } from '@themisdb/base';
+import { merge, type Value } from '@themisdb/base';
 import { isBatchedInTransaction, type QueryRequest, type QueryRun } from '@themisdb/query';
 import { formatTimestamp, runTransaction } from '@themisdb/storage';
 import type { IdempotentWrite } from '../idempotency/idempotency.ts';
@@ -28,7 +28,7 @@ export type SessionQuery = Omit<
 >;
 
 /** Completes a query with the identity, permissions and deadline of the caller. */
-export function requestOf(session: Session, query: SessionQuery): QueryRequest {
+function requestOf(session: Session, query: SessionQuery): QueryRequest {
   const { caller, namespace } = session;
   const { authorize, visibleCatalog: see } = session;
   const { consistency, principal } = caller;
@@ -43,6 +43,21 @@ export function requestOf(session: Session, query: SessionQuery): QueryRequest {
     authorize,
     visibleCatalog: see,
   });
+}
+
+/** Yields the rows of an AQL query that runs in the transaction which the session has joined. */
+export async function* joinedBatches(
+  session: Session,
+  query: SessionQuery,
+): AsyncGenerator<Value[]> {
+  const run = await session.database.queries.start(
+    merge(requestOf(session, query), { transaction: session.joined }),
+  );
+  try {
+    for (let batch = await run.next(); batch !== undefined; batch = await run.next()) yield batch;
+  } finally {
+    await run.close();
+  }
 }
 
 /**

@@ -79,6 +79,7 @@ import { FolderVersion } from './storage/folder-version.ts';
 import { envOf, openData, openReserve, type OpenDataOptions } from './storage/open.ts';
 import { closeJobs, openJobs } from './jobs.ts';
 import { watchLiveQueries } from '../telemetry/live-metrics.ts';
+import { LazyGraphql } from '../requests/lazy-graphql.ts';
 
 interface NodeServices extends Services {
   readonly growth: Growth;
@@ -660,6 +661,7 @@ function makeServices(
     largeRequests: new LargeRequests(env.timers, database.queries.memory.max),
     sqlConnections: new Map(),
     live,
+    graphql: new LazyGraphql(metrics.registry),
     liveStreams: new Map(),
     keyChanges,
     jobs,

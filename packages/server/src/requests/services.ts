@@ -35,6 +35,7 @@ import type { SignedRequests } from '../signed-requests/signed-requests.ts';
 import type { ServerMetrics } from '../telemetry/metrics.ts';
 import type { MetricsHistory } from '../telemetry/metrics-history.ts';
 import type { LargeRequests } from './large-requests.ts';
+import type { LazyGraphql } from './lazy-graphql.ts';
 
 /** The components that handlers use. There is one set per server. */
 export interface Services {
@@ -46,6 +47,7 @@ export interface Services {
   readonly largeRequests: LargeRequests;
   /** Handlers normally use the database through the session of their request. */
   readonly database: OpenDatabase;
+  readonly graphql: LazyGraphql;
   readonly live: LiveQueries;
   /** The open streams of `POST /live`, by id. */
   readonly liveStreams: Map<string, LiveStream>;

@@ -87,6 +87,7 @@ export async function expectHidden(server: TestClient): Promise<void> {
     await aql('RETURN COLLECTIONS()'),
     await aql("FOR v IN 1..1 OUTBOUND 'open/k' links RETURN v"),
     await aql('FOR d IN hiden RETURN d'),
+    await post('/graphql', { query: '{ __schema { types { name } } }' }),
     await get('/changefeed'),
   ];
   for (const { text } of responses)

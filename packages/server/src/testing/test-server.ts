@@ -98,7 +98,7 @@ export function makeResponse(
   headers: IncomingHttpHeaders,
   text: string,
 ): TestResponse {
-  const type = headers['content-type'] ?? '';
+  const type = headers['content-type']?.split(';')[0] ?? '';
   const isJson = type.endsWith('json') && !type.endsWith('ndjson') && text !== '';
   const json: unknown = isJson ? JSON.parse(text) : undefined;
   const code = (json as { error?: { code?: string } } | undefined)?.error?.code;

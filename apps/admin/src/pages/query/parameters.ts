@@ -1,21 +1,24 @@
 import { highlight } from '@themisdb/aql';
 import { looksLikeSql } from '@themisdb/protocol';
 import { valueOf } from '../../lib/typed-value.ts';
+import { looksLikeGraphql } from './graphql.ts';
 
 /** A bind parameter, found in the text of a query. */
 export interface Parameter {
-  /** The name used in requests: `min` for `@min`, `@from` for the collection parameter `@@from`, and `$1` in SQL. */
+  /** The name used in requests: `min` for `@min`, `@from` for the collection parameter `@@from`, `$1` in SQL, and `$min` in GraphQL. */
   readonly name: string;
   readonly isCollection: boolean;
 }
 
 /** Returns the distinct bind parameters in order of appearance. */
 export function parametersOf(text: string): readonly Parameter[] {
-  const names = looksLikeSql(text)
-    ? (text.replace(/'[^']*'|--.*/g, '').match(/\$[1-9]\d{0,2}\b/g) ?? [])
-    : highlight(text)
-        .filter((token) => token.class === 'parameter')
-        .map(({ start, end }) => text.slice(start + 1, end));
+  const names = looksLikeGraphql(text)
+    ? (text.replace(/"[^"]*"|#.*/g, '').match(/\$\w+/g) ?? [])
+    : looksLikeSql(text)
+      ? (text.replace(/'[^']*'|--.*/g, '').match(/\$[1-9]\d{0,2}\b/g) ?? [])
+      : highlight(text)
+          .filter((token) => token.class === 'parameter')
+          .map(({ start, end }) => text.slice(start + 1, end));
   return [...new Set(names)].map((name) => ({ name, isCollection: name.startsWith('@') }));
 }
 

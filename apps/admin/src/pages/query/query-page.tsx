@@ -24,6 +24,7 @@ import { Side } from './side.tsx';
 import { newId, newTab, tabs, withChange, withTab, type QueryTab } from './tabs.ts';
 import { useKnowledge } from './use-knowledge.ts';
 import { words } from './texts.ts';
+import { looksLikeGraphql } from './graphql.ts';
 import './query.css';
 
 const AqlEditor = lazy(async () => ({
@@ -44,6 +45,7 @@ export function QueryPage(): ReactElement {
   useQueryFromUrl();
   useKnowledge(namespace, tab.text);
 
+  const isGraphql = looksLikeGraphql(tab.text);
   const parameters = parametersOf(tab.text);
   const toRun = (part?: string): QueryToRun => {
     const asked = part ?? tab.text;
@@ -60,7 +62,7 @@ export function QueryPage(): ReactElement {
     note(tab, namespace, ended);
   };
   const explain = (): void => {
-    if (tab.text.trim() === '') return;
+    if (tab.text.trim() === '' || isGraphql) return;
     setView('plan');
     void runner.explain(toRun());
   };
@@ -101,11 +103,12 @@ export function QueryPage(): ReactElement {
             >
               {text.builder}
             </button>
-            <button className="btn hide-s" onClick={explain}>
+            <button className="btn hide-s" disabled={isGraphql} onClick={explain}>
               {text.explain}
             </button>
             <button
               className="btn hide-s"
+              disabled={isGraphql}
               title={text.profileHint}
               onClick={() => void run({ isProfiled: true })}
             >
@@ -113,6 +116,7 @@ export function QueryPage(): ReactElement {
             </button>
             <button
               className="btn hide-s"
+              disabled={isGraphql && result.isLive !== true}
               title={text.liveHint}
               aria-pressed={result.isLive === true}
               onClick={toggleLive}

@@ -10,6 +10,7 @@ import { clientOf } from '../../server/client.ts';
 import type { Explanation, Profile, SqlPlan } from './plan.ts';
 import { statementsOf, type ScriptPart } from './script.ts';
 import { parametersOf } from './parameters.ts';
+import { looksLikeGraphql, rowsOfGraphql, type GraphqlResponse } from './graphql.ts';
 
 /** The state of a tab's most recent run. */
 export interface Result {
@@ -58,6 +59,7 @@ export class Runner {
 
   /** Resolves when the query ends, whether it succeeded, failed or was stopped. */
   async run(query: QueryToRun, options: { readonly isProfiled: boolean }): Promise<Result> {
+    if (looksLikeGraphql(query.text)) return this.#graphql(query);
     if (looksLikeSql(query.text))
       return options.isProfiled
         ? this.#sqlPlan(query, 'ANALYZE, FORMAT JSON')
@@ -96,6 +98,21 @@ export class Runner {
         this.#set({ rows, namespace, state: 'done', ms: ms || Date.now() - startedAt });
       }
       return { ms: this.result.get().ms };
+    });
+  }
+
+  #graphql({ namespace, text, params }: QueryToRun): Promise<Result> {
+    const variables = Object.fromEntries(
+      Object.entries(params).map(([name, value]) => [name.slice(1), value]),
+    );
+    return this.#work(async (signal) => {
+      const options = { json: { query: text, variables }, signal, timeoutMs: queryTimeoutMs };
+      const response = await clientOf(namespace).request<GraphqlResponse>(
+        'POST',
+        '/graphql',
+        options,
+      );
+      return { rows: rowsOfGraphql(response, text), namespace };
     });
   }
 

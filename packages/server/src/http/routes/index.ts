@@ -47,6 +47,7 @@ import { logLevelRoutes } from './admin/log-level.ts';
 import { upgradeRoutes } from './admin/upgrade.ts';
 import { welcomeRoutes } from './admin/welcome.ts';
 import { liveRoutes } from './query/live.ts';
+import { graphqlRoutes } from './query/graphql.ts';
 
 /** The route table, from which documentation, validation, permissions and handlers are taken. */
 export const routes: readonly Route[] = [
@@ -56,6 +57,7 @@ export const routes: readonly Route[] = [
   ...queryRoutes,
   ...sqlRoutes,
   ...liveRoutes,
+  ...graphqlRoutes,
   ...statementRoutes,
   ...sessionRoutes,
   ...shardKeyRoutes,

@@ -6,6 +6,8 @@ import { knowledge } from './knowledge.ts';
 import { monaco } from './monaco.ts';
 import { sqlLanguageId } from './sql-language.ts';
 import { tokensOfLine, type Opener } from './tokens.ts';
+import { looksLikeGraphql } from '../graphql.ts';
+import { graphqlLanguageId } from './graphql-language.ts';
 
 export const languageId = 'aql';
 
@@ -121,10 +123,13 @@ export interface PositionedError {
 /** Chooses the language of the text, and marks syntax errors and the server's error in the editor. */
 export function mark(model: monaco.editor.ITextModel, refused: PositionedError | undefined): void {
   const text = model.getValue();
-  const isSql = looksLikeSql(text);
-  if (isSql !== (model.getLanguageId() === sqlLanguageId))
-    monaco.editor.setModelLanguage(model, isSql ? sqlLanguageId : languageId);
-  const own = text.trim() === '' || isSql ? [] : parseTolerant(text).diagnostics;
+  const id = looksLikeGraphql(text)
+    ? graphqlLanguageId
+    : looksLikeSql(text)
+      ? sqlLanguageId
+      : languageId;
+  if (id !== model.getLanguageId()) monaco.editor.setModelLanguage(model, id);
+  const own = text.trim() === '' || id !== languageId ? [] : parseTolerant(text).diagnostics;
   const faults: PositionedError[] = own.map(({ message, position, suggestion }) => ({
     message,
     offset: position.offset,

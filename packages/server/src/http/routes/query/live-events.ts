@@ -7,6 +7,7 @@ import { eventHeaders, type HttpResponse } from '../../transport/response.ts';
 
 /** Encodes the events of a stream for one protocol. */
 export interface LiveFormat {
+  readonly endsWhenEmpty?: boolean;
   /** Adds the first subscriptions, and returns the first piece of the response. */
   open(): string;
   event(event: LiveEvent): string;
@@ -50,7 +51,7 @@ async function* pieces(
   stopping.addEventListener('abort', stream.wake);
   try {
     yield format.open();
-    while (!presence.aborted) {
+    while (!presence.aborted && (stream.size > 0 || format.endsWhenEmpty !== true)) {
       const waitMs = Math.min(heartbeatMs, endsMs - env.clock.nowMs());
       const timer = env.timers.after(Math.max(1, waitMs), stream.wake);
       if (!stopping.aborted) await stream.wait();

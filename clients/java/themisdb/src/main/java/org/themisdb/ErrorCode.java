@@ -450,6 +450,9 @@ public enum ErrorCode {
   /** The query ran longer than maxRuntime, or than the setting limits.requestTimeoutMs. */
   QUERY_TIMEOUT(ErrorKind.TIMEOUT, false),
 
+  /** A GraphQL request has a syntax error, or does not fit the schema. */
+  GRAPHQL_INVALID(ErrorKind.INVALID, false),
+
   /** A live query writes, or calls a function that depends on time or chance. */
   INVALID_LIVE_QUERY(ErrorKind.INVALID, false),
 

@@ -1,0 +1,111 @@
+import {
+  getOperationAST,
+  GraphQLError,
+  Kind,
+  Lexer,
+  parse,
+  Source,
+  TokenKind,
+  type DocumentNode,
+  type FragmentDefinitionNode,
+  type GraphQLSchema,
+  type OperationDefinitionNode,
+  type SelectionSetNode,
+} from 'graphql';
+import { invalidRequest, overLimit, withTypedErrors } from './errors.ts';
+
+/** Validation cannot pause, and is quadratic in places. These limits keep it short. */
+const max = {
+  characters: 1_000_000,
+  tokens: 10_000,
+  brackets: 40,
+  fields: 1000,
+  depth: 20,
+  repetitions: 20,
+  definitions: 100,
+};
+
+/** A parsed request text that is within the limits. */
+export class Document {
+  readonly tree: DocumentNode;
+  readonly fragments: ReadonlyMap<string, FragmentDefinitionNode>;
+  readonly validFor: WeakSet<GraphQLSchema> = new WeakSet();
+
+  /** @throws GRAPHQL_INVALID, LIMIT_EXCEEDED */
+  constructor(text: string) {
+    if (text.length > max.characters) throw overLimit('characters', max.characters);
+    this.tree = withTypedErrors(() => {
+      checkTokens(text);
+      return parse(text);
+    });
+    const { definitions } = this.tree;
+    if (definitions.length > max.definitions)
+      throw overLimit('operations and fragments', max.definitions);
+    this.fragments = new Map(
+      definitions.flatMap((each) =>
+        each.kind === Kind.FRAGMENT_DEFINITION ? [[each.name.value, each]] : [],
+      ),
+    );
+    this.#checkSelections();
+  }
+
+  /** @throws GRAPHQL_INVALID */
+  operation(name: string | null | undefined): OperationDefinitionNode {
+    const found = getOperationAST(this.tree, name);
+    if (found) return found;
+    const message =
+      typeof name === 'string'
+        ? `The document has no operation "${name}".`
+        : 'The document must have one operation, unless operationName selects one.';
+    throw invalidRequest([new GraphQLError(message)]);
+  }
+
+  /** Counts the selections with all fragments expanded. A cycle of fragments exceeds a limit. */
+  #checkSelections(): void {
+    const { definitions } = this.tree;
+    const repetitions = new Map<string, number>();
+    const visited = new Set<SelectionSetNode>();
+    let fields = 0;
+    const visit = (set: SelectionSetNode | undefined, path: string, depth: number): void => {
+      if (set === undefined) return;
+      if (depth > max.depth) throw overLimit('levels of fields', max.depth);
+      visited.add(set);
+      for (const node of set.selections) {
+        if (++fields > max.fields)
+          throw overLimit('fields, with all fragments expanded', max.fields);
+        if (node.kind === Kind.FIELD) {
+          const name = (node.alias ?? node.name).value;
+          const inner = `${path}.${name.slice(0, 200)}`;
+          // Clients add `__typename` to every fragment.
+          const count = (repetitions.get(inner) ?? 0) + (name === '__typename' ? 0.2 : 1);
+          if (count > max.repetitions)
+            throw overLimit('selections of the same field', max.repetitions);
+          repetitions.set(inner, count);
+          visit(node.selectionSet, inner, depth + 1);
+        } else
+          visit(
+            (node.kind === Kind.INLINE_FRAGMENT ? node : this.fragments.get(node.name.value))
+              ?.selectionSet,
+            path,
+            depth,
+          );
+      }
+    };
+    for (const kind of [Kind.OPERATION_DEFINITION, Kind.FRAGMENT_DEFINITION])
+      for (const [i, each] of definitions.entries())
+        if (each.kind === kind && 'selectionSet' in each && !visited.has(each.selectionSet))
+          visit(each.selectionSet, String(i), 1);
+  }
+}
+
+/** The parser is recursive, so the nesting is checked before it runs. */
+function checkTokens(text: string): void {
+  const lexer = new Lexer(new Source(text));
+  for (let tokens = 1, depth = 0; lexer.advance().kind !== TokenKind.EOF; tokens++) {
+    const { kind } = lexer.token;
+    if (kind === TokenKind.BRACE_L || kind === TokenKind.BRACKET_L) depth++;
+    if (kind === TokenKind.BRACE_R || kind === TokenKind.BRACKET_R) depth--;
+    if (depth > max.brackets) throw overLimit('nested brackets', max.brackets);
+    if (tokens > max.tokens) throw overLimit('tokens', max.tokens);
+  }
+}

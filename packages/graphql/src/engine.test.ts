@@ -1,0 +1,252 @@
+import { buildClientSchema, getIntrospectionQuery, validateSchema } from 'graphql';
+import { expect, test } from 'vitest';
+import type { ValueObject } from '@themisdb/base';
+import {
+  embeddedCaller,
+  makeDatabase,
+  Session,
+  unrestricted,
+  type Database,
+} from '@themisdb/database';
+import { withDatabase } from '@themisdb/database/testing';
+import { parseJson } from '@themisdb/protocol';
+import type { QueryStats } from '@themisdb/query';
+import { loadSqlParser } from '@themisdb/sql';
+import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
+import { GraphqlEngine, runMutation, runQuery } from './index.ts';
+
+await loadSqlParser();
+
+// eslint-disable-next-line typescript/no-explicit-any
+type Run = (query: string, variables?: ValueObject) => Promise<any>;
+
+function withTables(
+  script: string,
+  body: (run: Run, db: Database, queries: QueryStats[]) => Promise<void>,
+): Promise<void> {
+  const queries: QueryStats[] = [];
+  return withDatabase(
+    { shards: 3, onFinish: ({ stats }) => void queries.push(stats) },
+    async ({ open }) => {
+      const db = makeDatabase(open, 'default', embeddedSql(new SqlEngine(open)));
+      for (const statement of script.split(';')) await db.sql(statement);
+      const session = new Session(open, embeddedCaller('default', unrestricted));
+      const engine = new GraphqlEngine();
+      const run: Run = async (query, variables) => {
+        queries.length = 0;
+        const roots = await engine.prepare(session, { query, variables });
+        const text =
+          engine.typeOf({ query }) === 'query'
+            ? await runQuery(session, roots)
+            : (await runMutation(session, roots)).value;
+        return (parseJson(text) as ValueObject)['data'];
+      };
+      await body(run, db, queries);
+      expect(validateSchema(buildClientSchema(await run(getIntrospectionQuery())))).toEqual([]);
+    },
+  );
+}
+
+const family = (parents: number): string => `CREATE TABLE parents (id int PRIMARY KEY);
+  CREATE TABLE kids (id int PRIMARY KEY, parent_id int REFERENCES parents, n int, cost numeric, name text, born timestamptz, tags text[]);
+  INSERT INTO parents SELECT generate_series(1, ${parents});
+  INSERT INTO kids SELECT g, nullif(g % ${parents}, 0), nullif(g % 3, 0), g * 2.5, nullif('K' || g, 'K2'), date '2020-01-01' + g, ARRAY['t' || g % 2] FROM generate_series(1, ${2 * parents}) g`;
+
+test('a nested query over 1,000 parents runs one plan, which reads each row a few times at most', () =>
+  withTables(family(1000), async (run, _, queries) => {
+    const { parents } = await run(
+      '{ parents(order_by: { id: asc }) { kids(order_by: { id: asc }) { id parent { id } } } }',
+    );
+    expect(parents).toHaveLength(1000);
+    expect(parents[0]).toEqual({ kids: [1, 1001].map((id) => ({ id, parent: { id: 1 } })) });
+    expect(queries).toHaveLength(1);
+    expect(queries[0]!.scannedFull + queries[0]!.scannedIndex).toBeLessThan(10_000);
+  }));
+
+test('filters select the same rows as SQL', () =>
+  withTables(family(4), async (run, db) => {
+    for (const [where, sql] of Object.entries({
+      'n: { _lt: 2 }': 'n < 2',
+      'n: { _neq: 2 }': 'n <> 2',
+      'n: { _nin: [1] }, id: { _gte: 3 }': 'n NOT IN (1) AND id >= 3',
+      '_or: [{ n: { _is_null: true } }, { id: { _in: [1, 2] } }]': 'n IS NULL OR id IN (1, 2)',
+      '_or: []': 'false',
+      '_not: { id: { _gt: 2 } }': 'NOT id > 2',
+      'cost: { _gt: "9" }': 'cost > 9',
+      'cost: { _in: [5, "7.50"] }': 'cost IN (5, 7.5)',
+      'name: { _like: "%" }': "name LIKE '%'",
+      'name: { _ilike: "k1" }': "name ILIKE 'k1'",
+      'born: { _lte: "2020-01-03T23:00:00-01:00" }': "born <= '2020-01-04'",
+      'tags: { _has: "t1" }': "'t1' = ANY (tags)",
+      '_not: { parent: {} }': 'parent_id IS NULL',
+      'parent: { kids: { id: { _eq: 5 } } }': 'parent_id = 1',
+    }))
+      expect
+        .soft(
+          (await run(`{ kids(where: { ${where} }, order_by: { id: asc }) { id } }`)).kids,
+          where,
+        )
+        .toEqual((await db.sql(`SELECT id FROM kids WHERE ${sql} ORDER BY id`)).rows);
+  }));
+
+test('pages have each row once, also with ties and nulls', () =>
+  withTables(family(4), async (run) => {
+    const query =
+      'query ($order: [kids__order!], $after: String, $limit: Int) { kids(order_by: $order, after: $after, limit: $limit) { id _cursor } }';
+    for (const order of [
+      [],
+      [{ n: 'asc' }],
+      [{ n: 'desc' }, { cost: 'asc' }],
+      [{ born: 'desc' }],
+    ] as ValueObject[][]) {
+      const paged: { _cursor: string }[] = [];
+      for (let i = 0; i < 5; i++)
+        paged.push(
+          ...(await run(query, { order, after: paged.at(-1)?._cursor ?? null, limit: 2 })).kids,
+        );
+      expect(paged).toEqual((await run(query, { order })).kids);
+      await expect(
+        run(query, { order: [{ name: 'asc' }], after: paged[0]!._cursor }),
+      ).rejects.toThrow('same order_by');
+    }
+  }));
+
+test('fragments, aliases and directives shape the response', () =>
+  withTables(family(2), async (run) => {
+    const query = `query ($no: Boolean = false) { __typename a: kids_by_pk(id: 1) { ...F n @include(if: $no) ... { parent { __typename } } } b: kids_by_pk(id: 9) { id } kids(offset: 3) { id @skip(if: true) } }
+      fragment F on kids { constructor: cost parent { id } }`;
+    expect(JSON.stringify(await run(query))).toBe(
+      '{"__typename":"Query","a":{"constructor":"2.5","parent":{"id":1,"__typename":"parents"}},"b":null,"kids":[{}]}',
+    );
+  }));
+
+test('the mutations of a request are one transaction', () =>
+  withTables(family(2), async (run) => {
+    await expect(
+      run(
+        'mutation { delete_kids(where: {}) { affected_rows } insert_kids(objects: { id: 1, parent_id: 7 }) { affected_rows } }',
+      ),
+    ).rejects.toMatchObject({ code: 'FOREIGN_KEY_VIOLATION' });
+    expect(
+      await run(
+        'mutation { update_kids(where: { id: { _eq: 1 } }, _set: { name: null }, _inc: { cost: 0.1 }) { returning { name cost parent { id } } } delete_kids(where: { name: { _is_null: true } }) { affected_rows } }',
+      ),
+    ).toEqual({
+      update_kids: { returning: [{ name: null, cost: '2.6', parent: { id: 1 } }] },
+      delete_kids: { affected_rows: 2 },
+    });
+  }));
+
+test('values of all types are returned as they were written, also through a view', () =>
+  withTables(
+    'CREATE TABLE t (big bigint PRIMARY KEY, j json, b jsonb, day date, u uuid, ints int[], v vector(2), ok bool); CREATE VIEW seen AS TABLE t',
+    async (run) => {
+      const row = {
+        big: 9007199254740993n,
+        j: { a: 1 },
+        b: [null, 'x'],
+        day: '2026-01-31',
+        u: '00000000-0000-0000-0000-00000000000a',
+        ints: [1, null],
+        v: [0.5, 1],
+        ok: true,
+      };
+      const all = `{ ${Object.keys(row).join(' ')} }`;
+      expect(
+        await run(`mutation ($row: t__input!) { insert_t(objects: [$row]) { returning ${all} } }`, {
+          row,
+        }),
+      ).toEqual({ insert_t: { returning: [row] } });
+      expect(await run(`{ t_by_pk(big: 9007199254740993) ${all} seen ${all} }`)).toEqual({
+        t_by_pk: row,
+        seen: [row],
+      });
+    },
+  ));
+
+test('documents, graphs, and text and vector search', () =>
+  withTables('SELECT 1', async (run, db) => {
+    const people = await db.createCollection({
+      name: 'people',
+      schema: { level: 'strict', rule: { properties: { bio: { type: 'string' } } } },
+    });
+    await people.createIndex({ type: 'text', fields: ['bio'] });
+    await people.createIndex({
+      type: 'vector',
+      fields: ['v'],
+      params: { dimension: 2, metric: 'l2' },
+    });
+    await db.createGraph({
+      name: 'g',
+      edgeDefinitions: [{ collection: 'knows', from: ['people'], to: ['people'] }],
+    });
+    await run(`mutation {
+      insert_people(objects: [{ _key: "a", bio: "likes tea", _document: { v: [0, 1], at: { n: 1 } } }, { _key: "b", bio: "coffee", _document: { v: [5, 5] } }]) { affected_rows }
+      insert_knows(objects: { _from: "people/a", _to: "people/b" }) { affected_rows } }`);
+    expect(
+      await run(`{ text: people(search: "tea") { _score knows_to_people { _key knows_from_people_count } } people_count(search: "tea")
+        near: people(near_v: [5, 5], limit: 1) { _key _score }
+        path: people(where: { _at: { path: ["at", "n"], _eq: 1 } }, order_by: { _at: { path: "\`\\"] x" } }) { _document(path: "at") } }`),
+    ).toEqual({
+      text: [
+        {
+          _score: expect.any(Number),
+          knows_to_people: [{ _key: 'b', knows_from_people_count: 1 }],
+        },
+      ],
+      people_count: 1,
+      near: [{ _key: 'b', _score: 1 }],
+      path: [{ _document: { n: 1 } }],
+    });
+  }));
+
+test('invalid names are converted, and colliding ones are reported', () =>
+  withTables(
+    `CREATE TABLE "a-b" (lost int); CREATE TABLE a_b ("1st" int, "x y" int, x_y int, "größe" int); INSERT INTO a_b VALUES (1, 2, 3, 4);
+    CREATE TABLE "Query" (n int); CREATE TABLE a_b_count (n int); CREATE TABLE "日本" ("語" int); CREATE SCHEMA s; CREATE TABLE s."for" (n int)`,
+    async (run) => {
+      expect(await run('{ a_b { _1st x_y gr_e } s_for { n } }')).toEqual({
+        a_b: [{ _1st: 1, x_y: 3, gr_e: 4 }],
+        s_for: [],
+      });
+      const { _omitted: omitted } = await run('{ _omitted }');
+      expect(omitted).toEqual(
+        ['"x y"', '"Query"', '"a-b"', '"a_b_count"'].map((name) => expect.stringContaining(name)),
+      );
+      await expect(run('{ a_b { lost } }')).rejects.toMatchObject({
+        code: 'GRAPHQL_INVALID',
+        details: { omitted },
+      });
+    },
+  ));
+
+test('bad requests get typed errors', () =>
+  withTables(family(1), async (run) => {
+    const times = (count: number, make: (i: number) => string): string =>
+      Array.from({ length: count }, (_, i) => make(i)).join(' ');
+    const doubling = times(40, (i) => `fragment F${i} on Query { ...F${i + 1} ...F${i + 1} }`);
+    for (const [code, queries] of Object.entries({
+      LIMIT_EXCEEDED: [
+        `{ ${times(10_000, (i) => `a${i}: kids_count`)} }`,
+        `{ ${'kids_count '.repeat(900)} }`,
+        `{ ...F0 } ${doubling}`,
+        `{ kids_count } ${doubling}`,
+        '{ kids { ...F } } fragment F on kids { parent { kids { ...F } } }',
+        `{ kids(where: ${'['.repeat(9000)}`,
+      ],
+      GRAPHQL_INVALID: [
+        '',
+        '{ nope }',
+        'type T { a: Int }',
+        '{ kids(limit: -1) { id } }',
+        '{ kids(after: "zz") { id } }',
+        '{ kids(order_by: { id: asc, n: asc }) { id } }',
+        '{ kids(where: { cost: { _eq: "x" } }) { id } }',
+        'mutation { delete_kids(where: { id: { _eq: null } }) { affected_rows } }',
+        'mutation ($id: Int) { delete_kids(where: { id: { _eq: $id } }) { affected_rows } }',
+        'mutation { update_kids(where: {}, _inc: { name: "1" }) { affected_rows } }',
+      ],
+    }))
+      for (const query of queries)
+        await expect.soft(run(query), query.slice(0, 80)).rejects.toMatchObject({ code });
+  }));

@@ -1,0 +1,2 @@
+export { GraphqlEngine, type GraphqlRequest, type OperationType } from './engine.ts';
+export { runMutation, runQuery, subscriptionSource } from './run.ts';

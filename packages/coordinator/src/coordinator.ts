@@ -517,11 +517,11 @@ export class Coordinator implements Store, ChangeFeed {
     });
   }
 
-  async waitForChange(token: ResumeToken, signal: AbortSignal): Promise<void> {
+  async waitForChange(token: ResumeToken, signal: AbortSignal, shard?: number): Promise<void> {
     const { version, n } = versionOfToken(token);
     // A resume token that points into the middle of a transaction is followed by more changes, so do
     // not wait.
-    if (n === Infinity) await this.#changes.wait(version, signal);
+    if (n === Infinity) await this.#changes.wait(version, signal, shard);
   }
 
   async changesEnd(transaction?: Transaction): Promise<ResumeToken> {

@@ -88,6 +88,14 @@ export class MessageWriter {
     this.#end();
   }
 
+  notification(processId: number, channel: string, payload: string): void {
+    this.#begin('A');
+    this.#int32(processId);
+    this.#string(channel);
+    this.#string(payload);
+    this.#end();
+  }
+
   backendKeyData({ processId, secret }: CancelKey): void {
     this.#begin('K');
     this.#int32(processId);

@@ -18,3 +18,4 @@ export type { Monitor, SessionSignal } from './system-catalog/monitor.ts';
 export { pidsOf } from './session/activity.ts';
 export { lockRows } from './system-catalog/pg-locks.ts';
 export { mustAcceptConnections } from './system-catalog/databases.ts';
+export { Listener } from './notify/listener.ts';

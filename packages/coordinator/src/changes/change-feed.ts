@@ -39,12 +39,15 @@ export async function readDistributedChanges(
   view: DistributedView,
   request: ChangesRequest,
 ): Promise<ChangesPage> {
-  const { engine, keys } = context;
   const { limit, upTo } = request;
   const snapshot = view;
-  const { states, outages } = view.fixed!;
+  const { map, outages } = view.fixed!;
+  const owner = request.near && map.rangeOf(request.near.token).shard;
+  const only = owner === request.near?.shard ? owner : undefined;
   // The feed is ordered by version across all shards, so it stalls while one is unavailable.
-  for (const outage of outages.values()) throw outage;
+  for (const [shard, outage] of outages) if (shard === (only ?? shard)) throw outage;
+  const states = new Map([...view.fixed!.states].filter(([shard]) => shard === (only ?? shard)));
+  const keys = only === undefined ? context.keys : new KeySpace(only);
   const end = upTo === undefined ? view.timestamp : versionOfToken(upTo).version;
   const after = startOf(request, end, await trimmedVersion(states));
   const found: FoundChange[] = [];
@@ -55,10 +58,11 @@ export async function readDistributedChanges(
     changesPage(context, snapshot, found, {
       next: tokenOfVersion(next),
       hasMore,
+      ...(owner !== undefined && { shard: owner }),
       ...(request.isForBackup && { definitions }),
     });
   const range = { gte: keys.version(after.version), lt: keys.version(end + 1n) };
-  const options = { snapshot, batchEntries: Math.min(256, limit) };
+  const options = { batchEntries: Math.min(256, limit) };
   let current: VersionPosition = { version: after.version, n: -1 };
   const describe = (record: ChangeRecord): FoundChange | undefined =>
     findChange(view.catalog as CatalogView, request, record, {
@@ -96,7 +100,11 @@ export async function readDistributedChanges(
       if (!records.every((record) => take(record, hasHistory))) return false;
     return true;
   };
-  for await (const batch of engine.scan(range, options)) {
+  const log =
+    only === undefined
+      ? context.engine.scan(range, { ...options, snapshot })
+      : states.get(only)!.scan(range, options);
+  for await (const batch of log) {
     for (const { key, value } of batch) {
       const { shard, version } = changeOfKey(key);
       if (version !== current.version) current = { version, n: -1 };

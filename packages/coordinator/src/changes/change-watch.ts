@@ -22,8 +22,9 @@ export class ChangeWatch {
   }
 
   /** Resolves when a shard may have changes after the read timestamp `after`. */
-  wait(after: Timestamp, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve, reject) => {
+  wait(after: Timestamp, signal: AbortSignal, only?: number): Promise<unknown> {
+    if (only !== undefined) return this.#shards.get(only)?.changed(after) ?? Promise.resolve();
+    return new Promise<void>((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason as Error);
       if (this.#last > after) return resolve();
       const end = (settle: () => void): void => {

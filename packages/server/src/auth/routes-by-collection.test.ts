@@ -85,7 +85,7 @@ const writes: readonly Probe[] = [
 const lists = ['GET /collections', 'GET /graphs', 'GET /changefeed'];
 /** The routes to skip, because they name no collection or have their own tests below. */
 const others =
-  /^\/(live|graphql|calls\/|cursor\/|transaction\/|(namespaces|analyzers|changefeed\/stream|query\/aql\/parse|v1\/shard-map)$)/;
+  /^\/(live|graphql|calls\/|cursor\/|transaction\/|(namespaces|notifications|analyzers|changefeed\/stream|query\/aql\/parse|v1\/shard-map)$)/;
 
 let server: TestServer;
 /** Two callers with the same `grants`: a user, and an administrator's API key. */

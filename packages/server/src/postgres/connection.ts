@@ -48,6 +48,9 @@ import type { Wire } from './wire.ts';
 /** Output is sent before the client asks for it once this many bytes have accumulated. */
 const flushBytes = 32_768;
 const sliceMs = 5;
+const congestedMs = 20;
+const credentialExpired = (): Error =>
+  sqlError('28000', 'the credential of this connection has expired');
 const noTurn = (): void => undefined;
 const knownTypes = 'QPBDECSHXFdcf';
 
@@ -89,6 +92,7 @@ export class Connection implements ClientRequest {
   /** After an error in the extended protocol, messages are ignored up to the next Sync. */
   #isSkipping = false;
   #isInBatch = false;
+  #isPushing = false;
   /** The statement that this batch has parsed last, until it is executed. Both steps count as one request. */
   #parsed: SessionStatement | undefined;
   /** Whether that statement is unnamed and has not been described, so that its columns can follow a schema change. */
@@ -117,6 +121,7 @@ export class Connection implements ClientRequest {
         backendPid: key.processId,
         address,
         terminate: (error) => wire.close(error),
+        notified: () => void this.#pushNotifications(),
         forward: (statement, signal) => forwardStatement(this, statement, signal),
       },
       audited: auditErasures(this),
@@ -239,7 +244,7 @@ export class Connection implements ClientRequest {
     services.cluster.mustNotBeRemoved();
     // Unlike an HTTP request, a statement is not authenticated again.
     if ('endsMs' in principal && principal.endsMs <= services.env.clock.nowMs()) {
-      const error = sqlError('28000', 'the credential of this connection has expired');
+      const error = credentialExpired();
       this.session.terminate(error);
       throw error;
     }
@@ -464,9 +469,41 @@ export class Connection implements ClientRequest {
     this.#batches++;
     this.#batchStatus = 200;
     this.session.parameters.reportChanges(this.#reportSetting);
+    if (this.session.status === 'I')
+      while (this.session.listener.hasQueued) this.#writeNotifications();
     this.#wire.out.readyForQuery(this.session.status);
     if (stopping.aborted) this.terminateIfIdle(shuttingDown());
     return this.#wire.flush();
+  }
+
+  #writeNotifications(): void {
+    for (const { pid, channel, payload } of this.session.listener.take())
+      this.#wire.out.notification(pid, channel, payload);
+  }
+
+  /** Sends notifications to an idle client at its own pace. The rest stay in the listener's queue, which has a limit. */
+  async #pushNotifications(): Promise<void> {
+    const {
+      session,
+      principal,
+      services: { env },
+    } = this;
+    if (this.#isPushing) return;
+    if ('endsMs' in principal && principal.endsMs <= env.clock.nowMs())
+      return this.terminate(credentialExpired());
+    this.#isPushing = true;
+    while (
+      session.listener.hasQueued &&
+      !this.#isInBatch &&
+      session.status === 'I' &&
+      !this.#wire.isClosed
+    )
+      if (this.#wire.isCongested) await env.timers.sleep(congestedMs);
+      else {
+        this.#writeNotifications();
+        this.#wire.send();
+      }
+    this.#isPushing = false;
   }
 
   cancel(): void {

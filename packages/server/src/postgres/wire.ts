@@ -170,9 +170,18 @@ export class Wire {
 
   /** Sends the messages so far. Returns a promise if the client has to catch up first. */
   flush(): Promise<void> | undefined {
-    if (this.out.length === 0) return undefined;
+    return this.send() ? undefined : this.#drained();
+  }
+
+  /** Like `flush`, without waiting. Returns false if the client has fallen behind. */
+  send(): boolean {
+    if (this.out.length === 0) return true;
     const bytes = this.out.take();
-    return this.isClosed || this.#socket.write(bytes) ? undefined : this.#drained();
+    return this.isClosed || this.#socket.write(bytes);
+  }
+
+  get isCongested(): boolean {
+    return this.#socket.writableNeedDrain;
   }
 
   async #drained(): Promise<void> {

@@ -27,6 +27,7 @@ function under(
     sqlAdvisoryLocks: 0,
     sqlSequences: 0,
     sqlLoads: 0,
+    sqlListeners: 0,
     sqlMigrations: 0,
     slowSlicePercent: 0,
   };

@@ -51,6 +51,11 @@ export class SqlClient {
     }
   }
 
+  /** Those of the present connection. */
+  get notifications(): readonly string[] {
+ return this.#connection!.notifications;
+}
+
   disconnect(): void {
     this.#connection?.close();
   }

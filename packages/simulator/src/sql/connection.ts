@@ -34,6 +34,8 @@ const responseMsMax = 90_000;
 /** A client of PostgreSQL's protocol on virtual time, which sends one request at a time. */
 export class SqlConnection {
   isClosed = false;
+  /** The payloads that have arrived. */
+  readonly notifications: string[] = [];
   readonly #cluster: ServerCluster;
   readonly #name: string;
   readonly #socket: SimSocket;
@@ -120,7 +122,8 @@ export class SqlConnection {
   #receive(bytes: Uint8Array): void {
     this.#reader.push(bytes);
     for (let frame; (frame = this.#reader.next()) !== undefined;)
-      if (this.#exchange !== undefined) this.#handle(frame, this.#exchange);
+if (frame.type === 'A') this.notifications.push(String(Buffer.from(frame.body)).split('\0').at(-2)!);
+else if (this.#exchange !== undefined) this.#handle(frame, this.#exchange);
   }
 
   #handle({ type, body }: Frame, exchange: Exchange): void {

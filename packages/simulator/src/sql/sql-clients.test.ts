@@ -11,6 +11,7 @@ const sessions = {
   sqlAdvisoryLocks: 2,
   sqlSequences: 2,
   sqlLoads: 2,
+  sqlListeners: 2,
   sqlMigrations: 1,
 };
 const fixed = { ...sessions, servers: 1, nodes: 3, clients: 0, seconds: byEffort(0.5, 8, 20) };
@@ -23,6 +24,7 @@ const important = [
   'a COPY ended as committed',
   'a schema change ended as committed',
   'a sequence restarted',
+  'a listener received several notifications',
   'error 40001',
   'error 57014',
 ];

@@ -1,5 +1,6 @@
 import type { Settings } from '../config/settings.ts';
 import type { ServerCluster } from '../servers/server-cluster.ts';
+import { Announcements } from './announcements.ts';
 import { SqlClient, type SqlWorkload } from './client.ts';
 import { advisoryLocks, explicitLocks, isolationLevels, Lists } from './lists.ts';
 import { Loads } from './loads.ts';
@@ -29,6 +30,7 @@ export class SqlClients {
       [lists(advisoryLocks), settings.sqlAdvisoryLocks],
       [new Sequences(), settings.sqlSequences],
       [new Loads(), settings.sqlLoads],
+[new Announcements(), settings.sqlListeners],
     ];
     this.#sessions = new Map(sessions.filter(([, count]) => count > 0));
     this.#tables = [...this.#sessions.keys()].flatMap(({ tables }) => tables);

@@ -1,4 +1,5 @@
 import type { OpenDatabase, PolicyQuery } from '@themisdb/database';
+import { Notifications } from '../notify/notifications.ts';
 import { StatementCache, type ParseSql } from '../statement/statement-cache.ts';
 import type { SharedState } from '../system-catalog/scope.ts';
 import { SqlSession } from './session.ts';
@@ -18,6 +19,7 @@ export class SqlEngine implements SharedState {
   readonly database: OpenDatabase;
   readonly cache: StatementCache;
   readonly sessions: Set<SqlSession> = new Set();
+  readonly notifications: Notifications;
   readonly host: SqlHost;
   readonly startedMs: number;
   #lastTransactionId = 0n;
@@ -25,6 +27,7 @@ export class SqlEngine implements SharedState {
   constructor(database: OpenDatabase, host: SqlHost = {}) {
     this.database = database;
     this.cache = new StatementCache(() => database.sqlParser(), host.parse);
+    this.notifications = new Notifications(database);
     this.host = host;
     this.startedMs = Math.floor(database.env.clock.nowMs());
     database.runPolicy = (query) => this.#runPolicy(query);

@@ -1,5 +1,12 @@
 /** The statements that concern only the session: settings, transaction control, prepared statements and cursors. */
-import { andFinally, andThen, type Abortable, type Awaitable, type Value } from '@themisdb/base';
+import {
+  type Abortable,
+  andFinally,
+  andThen,
+  type Awaitable,
+  thenReturn,
+  type Value,
+} from '@themisdb/base';
 import {
   arrayTypeOf,
   findCast,
@@ -24,7 +31,7 @@ import { assignedText, constantText, unknownSetting } from '../settings/setting-
 
 /** What the commands need of their session. */
 export interface CommandTarget
-  extends CopyTarget, Pick<SqlScope, 'notice' | 'advisoryLocks' | 'roles'> {
+  extends CopyTarget, Pick<SqlScope, 'notice' | 'advisoryLocks' | 'roles' | 'listener'> {
   readonly catalog: SessionCatalog;
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;
@@ -196,6 +203,7 @@ async function discard(target: CommandTarget, what: string): Promise<string> {
       throw sqlError('25001', 'DISCARD ALL cannot run inside a transaction block');
     target.portals.close();
     target.statements.close();
+    target.listener.unlisten();
     target.advisoryLocks.releaseSessionLocks();
     target.parameters.resetAll(false);
   }
@@ -393,8 +401,14 @@ export function prepareCommand(
   if ('VariableShowStmt' in tree) return show(target, tree.VariableShowStmt.name!);
   if ('DiscardStmt' in tree)
     return command(() => discard(target, tree.DiscardStmt.target!.replace('DISCARD_', '')));
-  // Connection pools send UNLISTEN, although nothing can listen.
-  if ('UnlistenStmt' in tree) return command(() => 'UNLISTEN');
+  if ('ListenStmt' in tree)
+    return command(() =>
+      thenReturn(target.listener.listen(tree.ListenStmt.conditionname!), 'LISTEN'),
+    );
+  if ('UnlistenStmt' in tree)
+    return command(() =>
+      thenReturn(target.listener.unlisten(tree.UnlistenStmt.conditionname), 'UNLISTEN'),
+    );
   const inner = 'ExplainStmt' in tree ? tree.ExplainStmt.query! : tree;
   if ('ExecuteStmt' in inner) return execute(target, source, parsed, inner.ExecuteStmt);
   if ('CopyStmt' in tree && target.copyChannel !== undefined)

@@ -18,6 +18,8 @@ export interface SessionConnection {
   readonly address?: string;
   /** Closes the connection with a fatal error. */
   terminate(error: Error): void;
+  /** See `ListenerOwner`. */
+  notified?(): void;
   /** Default: this node is the leader of the catalog shard. */
   forward?(statement: ForwardedStatement, signal: AbortSignal): Promise<SqlResponse>;
 }

@@ -36,6 +36,7 @@ import {
   type Transaction,
 } from '@themisdb/storage';
 import type { CopyChannel } from '../copy/copy.ts';
+import { Listener } from '../notify/listener.ts';
 import { SessionMemory } from '../settings/session-memory.ts';
 import { SqlSettings, type ListedSetting } from '../settings/settings.ts';
 import { Executor, type ExecutorOwner } from '../statement/executor.ts';
@@ -84,6 +85,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   readonly backendPid: number;
   readonly temporarySchema: string | undefined;
   readonly roles: SessionRoles;
+  readonly listener: Listener;
   readonly memory: SessionMemory;
   readonly catalog: SessionCatalog;
   readonly parameters: SqlSettings;
@@ -127,6 +129,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     this.roles = new SessionRoles(this, database.privileges, options);
     this.#caller = new StatementCaller(this, namespace, options.request);
     this.session = new Session(database, this.#caller);
+    this.listener = new Listener(engine.notifications, this.session, connection);
     this.activity = new Activity(database.env.clock);
     this.monitor = options.monitor ?? unmonitored(this);
     this.memory = new SessionMemory(this.lease());
@@ -598,7 +601,10 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   readonly commit = (): Awaitable<void> =>
     andThen(this.block.commit(this.#beforeCommit), this.#committed);
 
-  readonly #committed = (): void => this.#endTransaction(true);
+  readonly #committed = (): Awaitable<void> => {
+    this.#endTransaction(true);
+    return this.listener.awaitOwn();
+  };
 
   readonly #beforeCommit = (): Awaitable<void> =>
     andThen(
@@ -622,6 +628,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   #endTransaction(isCommitted: boolean): void {
     this.portals.endTransaction(isCommitted);
     this.parameters.endTransaction(isCommitted);
+    this.listener.endTransaction(isCommitted);
     this.executor.endTransaction();
     this.#startMs = this.#transactionId = undefined;
   }
@@ -675,6 +682,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   close(): void {
     this.portals.close();
     this.block.close();
+    this.listener.close();
     this.advisoryLocks.close();
     this.memory.close();
     this.engine.sessions.delete(this);

@@ -26,7 +26,7 @@ const waysOut: readonly (readonly [RegExp, string])[] = [
   ],
   [/DOMAIN|TYPE/, 'Use an enum, a CHECK constraint, or jsonb.'],
   [/FOREIGN|SERVER|MAPPING/, 'Load the data with COPY or themisdb import.'],
-  [/LISTEN|NOTIFY|PUBLICATION|SUBSCRIPTION/, 'Follow the change feed.'],
+  [/PUBLICATION|SUBSCRIPTION/, 'Follow the change feed.'],
   [/COLLATION/, 'Use one of those in pg_collation.'],
   [/SYSTEM/, 'Use ALTER DATABASE … SET, or the configuration of the server.'],
   [

@@ -124,7 +124,7 @@ export function prepareStatement(
 }
 
 function withoutRows(
-  kind: 'ddl' | 'lock' | 'utility',
+  kind: PreparedStatement['kind'],
   run: (options: ExecuteOptions) => Promise<string>,
 ): PreparedStatement {
   return {
@@ -169,7 +169,7 @@ interface UnusedPlan {
 
 /** The functions of the session that read no definitions, or only those that their arguments name. */
 const withoutCatalog =
-  /^(lock_row|is_row_available|(next|set|curr|last)val|sequence_state|set_config|version|txid_current|(current|session)_(user|setting|database)|pg_(sleep|backend_pid|(cancel|terminate)_backend|(try_)?advisory_.*))$/;
+  /^(lock_row|is_row_available|(next|set|curr|last)val|sequence_state|set_config|version|txid_current|(current|session)_(user|setting|database)|pg_(sleep|notify|backend_pid|(cancel|terminate)_backend|(try_)?advisory_.*))$/;
 
 function columnsKey(columns: readonly ResultColumn[] | undefined): string {
   return JSON.stringify(columns?.map(({ name, type }) => [name, type.oid]) ?? null);
@@ -258,8 +258,9 @@ function describe({
   return {
     parameterTypes,
     columns,
-    locksRows,
-    modifies: plan.modifies,
+    // A notification is a row that the session's transaction inserts.
+    locksRows: locksRows || sessionCalls.has('pg_notify'),
+    modifies: sessionCalls.has('pg_notify') || plan.modifies,
     takesAdvisoryLocks: calls.some((name) => name.includes('advisory')),
     readsCatalog:
       computesSequence ||
@@ -527,6 +528,14 @@ async function prepareExplain(
 
 function prepareUtility(scope: StatementScope, statement: ParsedStatement): PreparedStatement {
   const { tree } = statement;
+  if ('NotifyStmt' in tree) {
+    const { conditionname: channel = '', payload = '' } = tree.NotifyStmt;
+    const notification = { channel, payload, pid: scope.backendPid };
+    const send = withoutRows('write', ({ transaction }) =>
+      scope.listener.send(transaction, notification).then(() => 'NOTIFY'),
+    );
+    return { ...send, needsTransaction: true };
+  }
   if ('VacuumStmt' in tree)
     return withoutRows('utility', () => {
       const { database, caller } = scope.session;

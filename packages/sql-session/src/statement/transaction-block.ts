@@ -32,8 +32,8 @@ interface NamedSavepoint {
   readonly settings: SettingValues;
   readonly overrides: ConstraintOverrides;
   readonly advisoryMark: number;
-  readonly restoreSequences: () => void;
-  readonly restoreRoles: () => void;
+  /** Each restores one part of the session. */
+  readonly restorers: readonly (() => void)[];
   readonly bytes: number;
 }
 
@@ -410,12 +410,11 @@ export class TransactionBlock implements ConstraintModes {
     this.stopIdling();
   }
 
-  #undo({ writes, advisoryMark, restoreSequences, restoreRoles, overrides }: NamedSavepoint): void {
+  #undo({ writes, advisoryMark, restorers, overrides }: NamedSavepoint): void {
     this.#overrides = overrides;
     if (this.#begun?.transaction.state === 'open') writes?.rollback();
     this.#owner.advisoryLocks.releaseTransactionLocks(advisoryMark);
-    restoreSequences();
-    restoreRoles();
+    for (const restore of restorers) restore();
   }
 
   addSavepoint(name: string): void {
@@ -439,8 +438,7 @@ export class TransactionBlock implements ConstraintModes {
       settings,
       overrides: this.#overrides,
       advisoryMark: advisoryLocks.mark,
-      restoreSequences: sequences.mark(),
-      restoreRoles: this.#owner.roles.mark(),
+      restorers: [sequences, this.#owner.roles, this.#owner.listener].map((each) => each.mark()),
       bytes,
     });
   }

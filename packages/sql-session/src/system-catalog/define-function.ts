@@ -39,9 +39,10 @@ export function defineAwaited<Args>(
   name: string,
   signature: string,
   body: (args: Args, catalog: SessionCatalog) => Promise<Value>,
+  flags?: RoutineFlags,
 ): void {
   awaitedFunctions.add(name);
-  define(name, signature, body as unknown as Body<Args>, { volatility: 'volatile' });
+  define(name, signature, body as unknown as Body<Args>, { volatility: 'volatile', ...flags });
 }
 
 export function scopeOf({ statement }: SessionCatalog): SqlScope {

@@ -104,8 +104,6 @@ define('inet_server_port inet_client_port', '() → int4', () => null);
 // These report on mechanisms that do not exist here.
 define('pg_is_in_recovery pg_jit_available', '() → bool', () => false);
 define('pg_trigger_depth', '() → int4', () => 0);
-define('pg_notification_queue_usage', '() → float8', () => 0);
-define('pg_listening_channels', '() → setof text', () => []);
 define('pg_current_logfile', '(text?) → text', () => null);
 define('pg_last_xact_replay_timestamp', '() → timestamptz', () => null);
 define('pg_safe_snapshot_blocking_pids', '(int4) → int4[]', () => []);
@@ -407,3 +405,26 @@ define(
   },
   { volatility: 'volatile' },
 );
+
+defineAwaited<[string | null, string | null]>(
+  'pg_notify',
+  '(text, text) → void',
+  ([channel, payload], { statement }) => {
+    const { listener, backendPid: pid } = statement!.scope;
+    const sending = listener.send(statement!.transaction, {
+      channel: channel ?? '',
+      payload: payload ?? '',
+      pid,
+    });
+    return sending.then(() => '');
+  },
+  { isStrict: false },
+);
+define(
+  'pg_notification_queue_usage',
+  '() → float8',
+  (_, catalog) => scopeOf(catalog).listener.usage,
+);
+define('pg_listening_channels', '() → setof text', (_, catalog) => [
+  ...scopeOf(catalog).listener.channels,
+]);

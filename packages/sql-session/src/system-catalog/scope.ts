@@ -1,6 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { SqlContext, SqlParser } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
+import type { Listener } from '../notify/listener.ts';
 import type { ListedSetting } from '../settings/settings.ts';
 import type { SessionAdvisoryLocks } from './advisory-locks.ts';
 import type { Monitor } from './monitor.ts';
@@ -45,6 +46,7 @@ export interface SqlScope extends SequenceUser {
   readonly temporarySchema: string | undefined;
   readonly advisoryLocks: SessionAdvisoryLocks;
   readonly roles: SessionRoles;
+  readonly listener: Listener;
   readonly monitor: Monitor;
   /** Unique within the cluster, and increasing with time. */
   readonly transactionId: bigint;

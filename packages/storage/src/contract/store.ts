@@ -190,8 +190,8 @@ export interface ChangeFeed {
    * @throws CHANGES_TRIMMED; INVALID_FIELD for a resume token from another store.
    */
   readChanges(request: ChangesRequest): Promise<ChangesPage>;
-  /** Resolves when there may be a change after `token`, or rejects with the signal's reason. */
-  waitForChange(token: ResumeToken, signal: AbortSignal): Promise<void>;
+  /** Resolves when there may be a change after `token`, or rejects with the signal's reason. A wait for one shard ends after two seconds. */
+  waitForChange(token: ResumeToken, signal: AbortSignal, shard?: number): Promise<void>;
   /**
    * Returns the resume token for the current end of the feed. If `transaction` is given, returns the end as
    * of its snapshot.
@@ -219,6 +219,11 @@ export interface ChangesRequest {
   readonly limit: number;
   readonly namespace?: string | undefined;
   readonly collection?: string | undefined;
+  /**
+   * For a reader that wants only the entities at one ring token. If `shard` still owns it, no other log is read.
+   * Positions within a transaction depend on that, so pass a new `shard` only after a page without `hasMore`.
+   */
+  readonly near?: { readonly token: bigint; readonly shard: number | undefined };
   /** Whether to leave out the changed documents, which saves reading them. */
   readonly omitsDocuments?: boolean | undefined;
   /** Whether to report only the last change of each load, which is enough to know the written collections. */
@@ -278,6 +283,8 @@ export interface ChangesPage {
   readonly definitions?: readonly DefinitionChange[];
   /** The token from which to resume: the last change read, or the end of the scanned range. */
   readonly next: ResumeToken;
+  /** The shard that owns the token of `near`. */
+  readonly shard?: number;
   /** Whether more changes follow `next`. */
   readonly hasMore: boolean;
 }

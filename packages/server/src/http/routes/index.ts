@@ -17,6 +17,7 @@ import { collectionRoutes } from './data/collections.ts';
 import { encryptionRoutes } from './admin/encryption.ts';
 import { entityListRoutes } from './data/entity-list.ts';
 import { entityRoutes } from './data/entity.ts';
+import { notificationRoutes } from './data/notifications.ts';
 import { traversalRoutes } from './query/traversal.ts';
 import { graphRoutes } from './data/graphs.ts';
 import { scalingRoutes } from './admin/scaling.ts';
@@ -74,6 +75,7 @@ export const routes: readonly Route[] = [
   ...callRoutes,
 
   ...changefeedRoutes,
+  ...notificationRoutes,
   ...loginRoutes,
   ...permissionRoutes,
   ...userRoutes,

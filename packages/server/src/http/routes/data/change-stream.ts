@@ -25,7 +25,8 @@ export async function* streamChanges(
     yield pulse.sent(remark('changes follow', page.changes.length === 0 ? page.next : undefined));
     for (;;) {
       for (const piece of piecesOf(page)) yield pulse.sent(piece);
-      if (page.changes.length === 0) await pulse.wait(page.next);
+      if (page.changes.length === 0)
+        await pulse.wait((signal) => ctx.services.database.store.waitForChange(page.next, signal));
       if (pulse.isOver) return;
       mustNotHaveExpired(ctx);
       if (pulse.isDue) yield pulse.sent(remark('still here', page.next));
@@ -58,7 +59,7 @@ function* piecesOf({ changes }: ChangesPage): Generator<string> {
 }
 
 /** Decides when a stream sends a heartbeat and when it ends. */
-class Pulse {
+export class Pulse {
   readonly #ctx: RequestContext;
   readonly #end: Cancellation;
   #dueMs = 0;
@@ -86,15 +87,15 @@ class Pulse {
     return piece;
   }
 
-  /** Waits until there may be changes after `token`, a heartbeat is due, or the stream is over. */
-  async wait(token: ResumeToken): Promise<void> {
-    const { env, database } = this.#ctx.services;
+  /** Waits until `event` resolves, a heartbeat is due, or the stream is over. */
+  async wait(event: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    const { env } = this.#ctx.services;
     if (this.isOver || this.isDue) return;
     const quiet = new Cancellation()
       .follow(this.#end.signal)
       .after(env.timers, this.#dueMs - this.#now(), () => undefined);
     try {
-      await database.store.waitForChange(token, quiet.signal);
+      await event(quiet.signal);
     } catch (error) {
       if (!quiet.signal.aborted) throw error;
     } finally {

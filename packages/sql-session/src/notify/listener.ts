@@ -1,0 +1,161 @@
+import type { Lease } from '@themisdb/base';
+import { holderOf, mustBeAllowed, type Session } from '@themisdb/database';
+import { sqlError } from '@themisdb/sql';
+import type { Timestamp } from '@themisdb/storage';
+import {
+  mustBeChannel,
+  type Notification,
+  type Notifications,
+  type Subscriber,
+} from './notifications.ts';
+
+export interface ListenerOwner {
+  /** Called when `take` has something to return. */
+  notified?(): void;
+  /** Called when the listener has lost notifications. */
+  terminate(error: Error): void;
+}
+
+/** For each channel, the timestamp after which its notifications are wanted. */
+type Channels = ReadonlyMap<string, Timestamp>;
+
+const none: Channels = new Map();
+const channelsMax = 4096;
+const queuedBytesMax = 32 * 1024 * 1024;
+const takenMax = 256;
+
+const bytesOf = ({ payload }: Notification): number => 200 + payload.length;
+
+/** The channels of one client, and the notifications that it has yet to receive. Changes of the channels are transactional. */
+export class Listener implements Subscriber {
+  readonly #hub: Notifications;
+  readonly #session: Session;
+  readonly #owner: ListenerOwner | undefined;
+  #channels = none;
+  #committed = none;
+  #queue: (readonly [Notification, Timestamp])[] = [];
+  #queuedBytes = 0;
+  /** Defined while the listener is subscribed. */
+  #memory: Lease | undefined;
+  #hasSent = false;
+
+  constructor(hub: Notifications, session: Session, owner: ListenerOwner | undefined) {
+    this.#hub = hub;
+    this.#session = session;
+    this.#owner = owner;
+  }
+
+  get channels(): Iterable<string> {
+    return this.#committed.keys();
+  }
+
+  /** The share of its queue that is in use. */
+  get usage(): number {
+    return this.#queuedBytes / queuedBytesMax;
+  }
+
+  get hasQueued(): boolean {
+    return this.#queue.length > 0;
+  }
+
+  async listen(channel: string): Promise<void> {
+    const { caller, database, namespace, privileges } = this.#session;
+    mustBeChannel(channel);
+    if (this.#owner === undefined)
+      throw sqlError('0A000', 'LISTEN needs a connection', { hint: 'Use GET /notifications.' });
+    mustBeAllowed(
+      caller,
+      'changes:read',
+      privileges.isSqlRole(caller.principal)
+        ? privileges.isWithinLimits.bind(privileges)
+        : privileges.isAllowed,
+    );
+    if (this.#channels.has(channel)) return;
+    if (this.#channels.size >= channelsMax)
+      throw sqlError('54000', `a session can listen on ${channelsMax} channels`);
+    this.#memory ??= database.queries.memory.lease(holderOf(caller.principal));
+    const channels = new Map(this.#channels).set(channel, 0n);
+    this.#channels = channels;
+    channels.set(
+      channel,
+      this.#committed.get(channel) ?? (await caller.wait(this.#hub.listen(namespace, this))),
+    );
+  }
+
+  /** Default: all channels. */
+  unlisten(channel?: string): void {
+    this.#channels =
+      channel === undefined
+        ? none
+        : new Map([...this.#channels].filter(([each]) => each !== channel));
+  }
+
+  send(
+    transaction: Parameters<Notifications['send']>[1],
+    notification: Notification,
+  ): Promise<void> {
+    this.#hasSent = true;
+    return this.#hub.send(this.#session, transaction, notification);
+  }
+
+  /** Returns the function that undoes later changes, for a savepoint. */
+  mark(): () => void {
+    const marked = this.#channels;
+    return () => void (this.#channels = marked);
+  }
+
+  endTransaction(isCommitted: boolean): void {
+    this.#channels = this.#committed = isCommitted ? this.#channels : this.#committed;
+    if (this.#committed.size === 0) this.close();
+  }
+
+  /** As in PostgreSQL, a client receives its own notifications together with the outcome of its commit. */
+  awaitOwn(): Promise<void> | undefined {
+    if (!this.#hasSent) return undefined;
+    this.#hasSent = false;
+    return this.#committed.size === 0 ? undefined : this.#hub.catchUp(this.#session.namespace);
+  }
+
+  receive(notifications: readonly Notification[], committed: Timestamp): void {
+    for (const each of notifications) {
+      if (!this.#channels.has(each.channel) && !this.#committed.has(each.channel)) continue;
+      if (
+        (this.#queuedBytes += bytesOf(each)) > queuedBytesMax ||
+        !this.#memory!.tryAdd(bytesOf(each))
+      )
+        return this.fail(
+          sqlError('54000', 'too many notifications in the NOTIFY queue', {
+            hint: 'A listener must read its notifications, and must not stay in a transaction.',
+          }),
+        );
+      this.#queue.push([each, committed]);
+    }
+    if (this.hasQueued) this.#owner!.notified?.();
+  }
+
+  /** Returns the next notifications. Call it only between transactions. */
+  take(): Notification[] {
+    const taken = this.#queue.splice(0, takenMax);
+    const bytes = taken.reduce((sum, [each]) => sum + bytesOf(each), 0);
+    this.#queuedBytes -= bytes;
+    this.#memory?.tryAdd(-bytes);
+    return taken
+      .filter(([{ channel }, committed]) => committed > (this.#committed.get(channel) ?? committed))
+      .map(([each]) => each);
+  }
+
+  fail(error: Error): void {
+    this.close();
+    this.#owner!.terminate(error);
+  }
+
+  close(): void {
+    if (this.#memory === undefined) return;
+    this.#hub.remove(this.#session.namespace, this);
+    this.#memory.close();
+    this.#memory = undefined;
+    this.#channels = this.#committed = none;
+    this.#queue = [];
+    this.#queuedBytes = 0;
+  }
+}

@@ -116,3 +116,11 @@ export {
   orderedValue,
   type Encoding,
 } from './relational/external-values.ts';
+export {
+  boundCheckOf,
+  parentOf,
+  partitionsOf,
+  partitionTree,
+  type Partition,
+} from './relational/partitions.ts';
+export { isReadByQuery } from './relational/sql-names.ts';

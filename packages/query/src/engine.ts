@@ -384,10 +384,12 @@ class Engine implements QueryEngine {
       });
     }
     const maxRuntimeMs = Math.min(runtimeMs(options), this.#limits.runtimeMsMax);
+    // A gap in the ids would tell how many rows a policy has tested.
+    const id = request.sql?.isPolicy === true ? 'policy' : String(++this.#lastId);
     return {
       env: this.#options.env,
       scheduler: this.#scheduler,
-      name: { id: String(++this.#lastId), namespace: request.namespace, text: request.text },
+      name: { id, namespace: request.namespace, text: request.text },
       pool: this.memory,
       spill: this.spill,
       holder: request.holder,

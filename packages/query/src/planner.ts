@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache';
 import { equalValues, isArray, typeRank, type Clock, type Value } from '@themisdb/base';
 import { parse, type Query } from '@themisdb/aql';
-import { sqlKindOf, type PlannedIndexKind } from '@themisdb/models';
+import { isReadByQuery, type PlannedIndexKind } from '@themisdb/models';
 import { stringifyJson, type QueryAdvice } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, Store } from '@themisdb/storage';
 import type { SqlParser } from '@themisdb/sql';
@@ -148,7 +148,7 @@ export class Planner {
       !this.#store
         .catalog()
         .collections(namespace)
-        .some((each) => sqlKindOf(each) === 'view')
+        .some((each) => isReadByQuery(each))
     )
       return undefined;
     return load().then((parser) => void (this.#sqlParser = parser));

@@ -1,6 +1,6 @@
 import { visit, type Query } from '@themisdb/aql';
 import { stringifyJson } from '@themisdb/protocol';
-import { sqlKindOf } from '@themisdb/models';
+import { isReadByQuery } from '@themisdb/models';
 import { findFunction } from './functions/index.ts';
 import { planKey, type Prepared } from './planner.ts';
 import type { QueryRequest } from './contract/query-engine.ts';
@@ -11,7 +11,7 @@ export function requestKey(request: QueryRequest, { ast, plan }: Prepared): stri
   if (plan.modifies || transaction !== undefined || options.asOf !== undefined) return undefined;
   if (ast.mode === 'profile' || options.profile === true || !isDeterministic(ast)) return undefined;
   // The syntax tree does not show the functions that a view calls.
-  if (plan.reads.some((each) => sqlKindOf(each) === 'view')) return undefined;
+  if (plan.reads.some((each) => isReadByQuery(each))) return undefined;
   const { failOnWarning = false, maxWarningCount = null } = options;
   return stringifyJson([planKey(request), params, failOnWarning, maxWarningCount]);
 }

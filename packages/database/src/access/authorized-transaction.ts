@@ -103,7 +103,9 @@ export class AuthorizedTransaction implements Transaction, Owner {
    * @param usual The privileges, unless the plan names them. `?` is any kind of write.
    */
   #check(collection: CollectionInfo, usual: string): RowFilter | undefined {
-    const { namespace, name, use } = collection;
+    const { use } = collection;
+    const named = use?.parent ?? entryOf(collection);
+    const { namespace, name } = named;
     const wanted = use?.privileges ?? usual;
     // The server reads its system namespace as the unrestricted principal, even when it has users.
     if (this.principal.type === 'unrestricted' || wanted === '') return undefined;
@@ -116,7 +118,7 @@ export class AuthorizedTransaction implements Transaction, Owner {
       const request = { permission, namespace, collection: name, privilege } as const;
       if (!privileges.isAllowed(principal, request)) throw denial(principal, request);
     }
-    const table = privileges.filtered(principal, entryOf(collection));
+    const table = privileges.filtered(principal, named);
     return table && this.#filterOf(collection, table, principal);
   }
 
@@ -145,7 +147,14 @@ export class AuthorizedTransaction implements Transaction, Owner {
           principal,
           conditions: [...conditions, step],
         });
-        return runPolicy({ caller, table: entryOf(collection), condition, rows, transaction });
+        return runPolicy({
+          caller,
+          table: entryOf(collection),
+          name: sqlNameOf(table),
+          condition,
+          rows,
+          transaction,
+        });
       },
     });
   }

@@ -11,6 +11,7 @@ import {
   collectionNameOf,
   databaseEntryName,
   isTemporary,
+  parentOf,
   sqlKindOf,
   sqlSchemaOf,
 } from '@themisdb/models';
@@ -356,8 +357,14 @@ export class Privileges {
       known.id === collection.id && known.schemaVersion < collection.schemaVersion
         ? collection
         : known;
-    if (table.access?.hasRowSecurity !== true || this.bypassesRowSecurity(principal))
-      return undefined;
+    if (table.access?.hasRowSecurity !== true) {
+      // A permission on the namespace must not lead around the policies of a partitioned table.
+      const parent = parentOf(table, this.#catalog());
+      return parent && !this.granted(principal, table).includes('r')
+        ? this.filtered(principal, parent)
+        : undefined;
+    }
+    if (this.bypassesRowSecurity(principal)) return undefined;
     const isExempt =
       table.access.forcesRowSecurity !== true &&
       this.isAllowed(principal, { permission: 'collection:manage', namespace, collection: name });

@@ -38,6 +38,8 @@ export interface PolicyQuery {
   /** The principal that `current_user` names. */
   readonly caller: Owner;
   readonly table: CollectionInfo;
+  /** The name of the table in the condition. For a partition, it can be that of its parent. */
+  readonly name: string;
   /** In SQL. */
   readonly condition: string;
   /** The rows to test. Default: those of the table. */
@@ -230,7 +232,9 @@ export class RowFilter {
   async insert(document: ValueObject, options: InsertOptions = {}): Promise<WriteResult> {
     const uuid = options.check && uuidIn(this.#table, document);
     options.check?.(uuid && (await this.get(uuid)));
-    return await this.#inner.insert(this.#table, document, this.#admitting('a', {}));
+    // An update inserts the rows that it moves to another partition.
+    const command = this.#deps.collection.use?.privileges.includes('a') === false ? 'w' : 'a';
+    return await this.#inner.insert(this.#table, document, this.#admitting(command, {}));
   }
 
   async put(document: ValueObject, options: PutOptions = {}): Promise<WriteResult> {

@@ -68,6 +68,10 @@ class VisibleCatalog implements Catalog, CatalogReader {
     return `${ids(visible)}/${ids(filtered)}/${views.join()}`;
   }
 
+  get whole(): Catalog {
+    return this.#all;
+  }
+
   get disclosed(): Catalog | undefined {
     return this.#privileges.isSqlRole(this.#invoker.#owner.principal) ? this.#all : undefined;
   }

@@ -65,7 +65,7 @@ function onlyVisible({ database, caller, privileges }: Session, page: ChangesPag
       database.isAllowed(principal, { permission: 'changes:read', namespace, collection }));
   const isFiltered = ({ collection, isProtected }: Change): boolean => {
     const table = database.store.catalog().find(namespace, collection);
-    if (table?.access?.hasRowSecurity === true)
+    if (table?.access?.hasRowSecurity === true || table?.sql?.partitionOf !== undefined)
       return privileges.filtered(principal, table) !== undefined;
     // The table has been dropped or renamed since.
     return (

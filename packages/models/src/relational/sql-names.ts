@@ -79,6 +79,11 @@ export function isListed(collection: Named): boolean {
 /** @throws COLLECTION_NOT_FOUND for the objects of SQL that have no entities of their own. */
 export function mustHoldEntities(collection: CollectionInfo): CollectionInfo {
   const kind = sqlKindOf(collection);
+  if (collection.sql?.partitioning !== undefined)
+    throw themisError('COLLECTION_NOT_FOUND', {
+      message: `${collection.name} is a partitioned table; use SQL, read it with FOR, or name one of its partitions`,
+      details: { collection: collection.name },
+    });
   if (kind === 'table' || kind === 'materialized view') return collection;
   throw themisError('COLLECTION_NOT_FOUND', {
     message: `${collection.name} is a ${kind}, not a collection; ${kind === 'view' ? 'read it with FOR or SELECT' : 'use it in SQL'}`,
@@ -102,4 +107,9 @@ export function temporaryOwnerOf(
 /** Whether a name is that of a temporary schema, or of a collection in one. */
 export function isTemporary(name: string): boolean {
   return temporaryOwnerOf(name) !== undefined;
+}
+
+/** Whether the rows of a relation are those of other collections. */
+export function isReadByQuery(collection: Named): boolean {
+  return sqlKindOf(collection) === 'view' || collection.sql?.partitioning !== undefined;
 }

@@ -157,7 +157,7 @@ export function sqlRules(
       for (let i = 0; i < tests.length; i++) {
         const { name: constraint, test } = tests[i]!;
         if (test(row, spent, origin) !== false) continue;
-        const message = `new row for relation "${table}" violates check constraint "${constraint}"`;
+        const message = `new row for relation "${table}" violates ${constraint === '' ? 'partition constraint' : `check constraint "${constraint}"`}`;
         const facts = { sqlstate: '23514', constraint, detail: failing(row) };
         throw sqlViolation('SCHEMA_VIOLATION', collection, message, facts);
       }

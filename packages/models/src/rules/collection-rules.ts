@@ -6,6 +6,7 @@ import { schemaRules } from '../document/schema-rules.ts';
 import { edgeRules } from '../graph/edge-rules.ts';
 import { columnRules } from '../relational/column-rules.ts';
 import { foreignKeyRules } from '../relational/foreign-keys.ts';
+import { mustHoldEntities } from '../relational/sql-names.ts';
 import { duplicateKey, mustNotBeMaterialized } from '../relational/sql-rules.ts';
 import { serialRules } from '../relational/serial-columns.ts';
 
@@ -21,6 +22,10 @@ export function collectionRules(
   if (collection.sql?.view?.materialized !== undefined)
     return { afterWrite: () => Promise.resolve(collection).then(mustNotBeMaterialized) };
   const parts: CollectionRules[] = [];
+  if (collection.sql?.partitioning !== undefined)
+    parts.push({
+      afterWrite: () => Promise.resolve().then(() => void mustHoldEntities(collection)),
+    });
   if (collection.columns !== undefined)
     parts.push(columnRules(collection, collection.columns, compile));
 

@@ -14,7 +14,7 @@ import type {
   Target,
 } from '@themisdb/aql';
 import { isNumber, type Value } from '@themisdb/base';
-import { sqlKindOf } from '@themisdb/models';
+import { isReadByQuery } from '@themisdb/models';
 import { bindCollect } from './bind-collect.ts';
 import { checkedColumn, noteColumnType, noteRows } from './bind-columns.ts';
 import { BindContext, type BindInput } from './bind-context.ts';
@@ -164,7 +164,7 @@ function bindFor(clause: For, site: BindSite): void {
     });
   }
   const view = context.findCollection(name);
-  if (view !== undefined && sqlKindOf(view) === 'view' && clause.search === undefined) {
+  if (view !== undefined && isReadByQuery(view) && clause.search === undefined) {
     const bodies = [context.bindView(view, source.span)];
     scope.enterLoop();
     return bindTarget(clause.target, site, (variable) => {

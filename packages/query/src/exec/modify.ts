@@ -24,6 +24,7 @@ import type { Expression } from '../plan/expression.ts';
 import type { ModifyOptions } from '../plan/node.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
+import { destinationOf, inPartition } from './partition-writes.ts';
 import { readFirst } from './spill/spool.ts';
 import { affectedTwice, asSqlViolation, asStatement } from './statement-writes.ts';
 import {
@@ -130,7 +131,8 @@ function tryBeginLoad(deps: ModifyDeps, run: Run): Loader | undefined {
     options.overwriteMode === 'conflict' &&
     !options.ignoreErrors &&
     (deps.new ?? deps.old ?? options.mergeId) === undefined;
-  if (!isPlain || collection.model === 'timeseries') return undefined;
+  if (!isPlain || options.partitions !== undefined || collection.model === 'timeseries')
+    return undefined;
   return run.transaction.beginLoad(collection, {
     isStatement: true,
     avoidsLock: true,
@@ -160,13 +162,21 @@ async function writeBatch(
   written: Set<string> | undefined,
 ): Promise<Batch> {
   const { operation, options } = deps;
-  if (operation === 'insert' && options.overwriteMode === 'conflict') {
+  if (
+    operation === 'insert' &&
+    options.partitions === undefined &&
+    options.overwriteMode === 'conflict'
+  ) {
     return insertBatch(batch, deps, run);
   }
   if (operation === 'remove' && deps.collection.model === 'timeseries')
     return removePoints(batch, deps, run);
   const out: Batch = [];
-  const readsAhead = operation !== 'insert' && deps.isTargetPlain && batch.length > 1;
+  const readsAhead =
+    operation !== 'insert' &&
+    deps.isTargetPlain &&
+    options.partitions === undefined &&
+    batch.length > 1;
   let [readEnd, readRows] = [0, readRowsFirst];
   for (const [i, row] of batch.entries()) {
     // The writes of a single batch can exceed the limits too. A spill discards the records that were read ahead.
@@ -180,6 +190,7 @@ async function writeBatch(
       readRows = await readTargets(batch.slice(i, readEnd), deps, run);
     }
     if (
+      operation !== 'insert' &&
       written !== undefined &&
       written.size === written.add(deps.key!(row, run.context) as string).size
     ) {
@@ -308,6 +319,7 @@ function writeRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
 }
 
 function writeDocument(document: Value, row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
+  if (deps.options.partitions !== undefined) return writeToPartition(document, row, deps, run);
   if (deps.operation === 'insert')
     return insertOrOverwrite(documentOf(document, 'INSERT', deps), deps, run);
   return andThen(
@@ -317,6 +329,32 @@ function writeDocument(document: Value, row: Row, deps: ModifyDeps, run: Run): A
     deps,
     run,
   );
+}
+
+/** As in PostgreSQL, a row moves to another partition by a deletion and an insertion. */
+async function writeToPartition(
+  routed: Value,
+  row: Row,
+  deps: ModifyDeps,
+  run: Run,
+): Promise<Outcome> {
+  const id = deps.key && ((await valueOf(deps.key, row, run)) as string);
+  const from = id?.slice(0, id.indexOf('/'));
+  const [to = from, document] = destinationOf(routed);
+  const target = inPartition(deps, to);
+  await run.transaction.spill(target.collection);
+  if (id === undefined) return await insertOrOverwrite(document, target, run);
+  const key = id.slice(from!.length + 1);
+  if (to === from) return await writeTarget(key, document, target, run);
+  const removal = await writeTarget(
+    key,
+    null,
+    { ...inPartition(deps, from), operation: 'remove' },
+    run,
+  );
+  if ('isSkipped' in removal) return removal;
+  const [, moved] = destinationOf({ ...removal.before!.document(), ...document });
+  return { ...(await insertOrOverwrite(moved, target, run)), before: removal.before };
 }
 
 const clauses = { insert: 'INSERT', update: 'UPDATE', replace: 'REPLACE', remove: 'REMOVE' };

@@ -6,6 +6,7 @@ import type { ModifyOptions } from '../plan/node.ts';
 import { openChain, type Chain } from './chain.ts';
 import { finishRow, ignoring, valueOf, writeChange, type Outcome } from './modify.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
+import { destinationOf, inPartition } from './partition-writes.ts';
 import { readFirst } from './spill/spool.ts';
 import { affectedTwice, asSqlViolation, asStatement } from './statement-writes.ts';
 import { changesOf, documentOf } from './write-target.ts';
@@ -64,6 +65,15 @@ async function upsertRow(
   written: ReadonlySet<Value> | undefined,
 ): Promise<Outcome | undefined> {
   const { collection, options } = deps;
+  if (options.partitions !== undefined) {
+    const [name, document] = destinationOf(await valueOf(deps.insert, row, run));
+    return await upsertRow(
+      row,
+      { ...inPartition(deps, name), insert: () => document },
+      run,
+      written,
+    );
+  }
   const found = (await firstResult(deps.search, row, run)) ?? null;
   row[deps.old] = found;
   if (!isObject(found)) {

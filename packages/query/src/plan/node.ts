@@ -436,7 +436,15 @@ export interface ModifyOptions {
   readonly isDistinct?: boolean;
   /** Identifies the MERGE to which the write belongs. Its actions together may write a row only once. */
   readonly mergeId?: number;
+  /**
+   * For a partitioned table: its partitions. The key is then the `_id` of a row, and a new row, or a patch that changes
+   * the partition key, names its destination in `partitionAttribute`.
+   */
+  readonly partitions?: readonly CollectionInfo[] | undefined;
 }
+
+/** No stored document has this attribute. */
+export const partitionAttribute = '_urn';
 
 export interface UpsertNode extends NodeBase {
   readonly type: 'upsert';

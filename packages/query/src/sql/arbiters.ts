@@ -2,7 +2,7 @@
 
 import { sqlNameOf } from '@themisdb/models';
 import { sqlError, type pg } from '@themisdb/sql';
-import type { Deferrable } from '@themisdb/storage';
+import type { CollectionInfo, Deferrable } from '@themisdb/storage';
 import { relationOf } from './bind-from.ts';
 import type { Target } from './bind-modify.ts';
 import { bind, parseExpression } from './context.ts';
@@ -23,7 +23,7 @@ function columnNode(name: string): pg.Node {
   return { ColumnRef: { fields: [{ String: { sval: name } }] } };
 }
 
-function arbitersOf({ collection, context, columns }: Target): Arbiter[] {
+function arbitersOf({ context, columns }: Target, collection: CollectionInfo): Arbiter[] {
   const declared = collection.sql?.indexes ?? [];
   const isColumn = (field: string): boolean =>
     columns.some(({ name, rest }) => name === field && rest === undefined) ||
@@ -55,11 +55,25 @@ function arbitersOf({ collection, context, columns }: Target): Arbiter[] {
   ];
 }
 
-export function chooseArbiters(
+/** Without a conflict target, the unique indexes that only a partition has count too. */
+export function arbitersByTable(
+  clause: pg.OnConflictClause,
+  target: Target,
+): (Arbiter & { readonly table: CollectionInfo })[] {
+  const chosen = chooseArbiters(clause, target);
+  return (target.partitions ?? [target.written]).flatMap((table) =>
+    (clause.infer === undefined ? arbitersOf(target, table) : chosen).map((each) => ({
+      ...each,
+      table,
+    })),
+  );
+}
+
+function chooseArbiters(
   { infer, action, location }: pg.OnConflictClause,
   target: Target,
 ): Arbiter[] {
-  const all = arbitersOf(target);
+  const all = arbitersOf(target, target.collection);
   if (infer === undefined) {
     if (action === 'ONCONFLICT_NOTHING') return all;
     throw sqlError(

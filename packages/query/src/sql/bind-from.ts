@@ -18,6 +18,7 @@ import type {
   SystemColumn,
 } from './context.ts';
 import { compare } from './operators.ts';
+import { branchesOf, withPartitionColumns } from './partitions.ts';
 import {
   Scope as NameScope,
   tableWithAttribute,
@@ -270,15 +271,49 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   if (collection.sql?.sequence !== undefined)
     return fromSelect(bindSequence(collection, context), name, alias, context);
   context.reads.add(collection);
+  const used = context.using(collection, context.lockedRanges.has(range) ? 'rw' : 'r');
+  if (collection.sql?.partitioning !== undefined) return fromPartitions(used, range, context);
   const row = context.variable(alias?.aliasname ?? name);
   return relationOf(
-    scanSnapshot(
-      row,
-      context.using(collection, context.lockedRanges.has(range) ? 'rw' : 'r'),
-      context,
-    ),
+    scanSnapshot(row, used, context),
     tableOver(collection, variable(row), name, context.schema),
     alias,
+  );
+}
+
+function fromPartitions(
+  parent: CollectionInfo,
+  range: pg.RangeVar,
+  context: BindContext,
+): Relation {
+  const parts = branchesOf(parent, range, context).map(({ partition, guard }) => {
+    const row = context.variable(sqlNameOf(partition));
+    const table = withPartitionColumns(
+      tableOver(parent, variable(row), range.relname!, context.schema),
+      variable(row),
+      [partition],
+      context,
+    );
+    return { guard, table, nodes: scanSnapshot(row, partition, context) };
+  });
+  const { nodes, table } = parts[0]!;
+  if (parts.length === 1) return relationOf(nodes, table, range.alias);
+  const exports = new Exports(parts.length, context.variable(range.relname));
+  const columns = table.columns.map((_, i) =>
+    exports.column(
+      parts.map((each) => each.table.columns[i]),
+      false,
+    ),
+  );
+  const bodies = parts.map((each, i) => [
+    ...each.guard,
+    ...each.nodes,
+    context.return(exports.result(i)),
+  ]);
+  return relationOf(
+    [{ type: 'derived', id: context.id(), variable: exports.variable, bodies }],
+    { ...table, columns },
+    range.alias,
   );
 }
 

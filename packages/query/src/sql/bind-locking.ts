@@ -7,6 +7,7 @@ import type { PlanNode } from '../plan/node.ts';
 import { callFunction } from './bind-call.ts';
 import { tableColumns } from './collection-table.ts';
 import type { BindContext, Site } from './context.ts';
+import { partitionIdColumn } from './partitions.ts';
 import type { Table } from './scope.ts';
 import { nodesAs, walk } from './tree.ts';
 import { constant } from './typed.ts';
@@ -65,7 +66,10 @@ export function bindLocking(select: pg.SelectStmt, site: Site): PlanNode[] {
       mustBeLockable(table, clause, named.length > 0 || scope.findCte(table.name) === undefined);
       if (collection === undefined) return [];
       const key = table.columns[tableColumns(collection).findIndex(({ name }) => name === '_key')]!;
-      const row = [constant(collection.id, types.int8), key.get()];
+      const partition =
+        collection.sql?.partitioning &&
+        table.columns.findLast(({ name }) => name === partitionIdColumn);
+      const row = [partition?.get() ?? constant(collection.id, types.int8), key.get()];
       if (policy === 'skip locked')
         site.nodes!.push(context.filter(callFunction('is_row_available', row, site).expression));
       const how = [modes[clause.strength!]!, policy].map((text) => constant(text, types.text));

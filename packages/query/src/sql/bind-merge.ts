@@ -39,6 +39,11 @@ export function bindMerge(merge: pg.MergeStmt, outer: Scope, context: BindContex
       'MERGE into a time series',
       'A plain INSERT replaces the point of the same time.',
     );
+  if (target.partitions !== undefined)
+    throw unsupported(
+      'MERGE into a partitioned table',
+      'Name a partition, or use INSERT … ON CONFLICT.',
+    );
   const join: pg.JoinExpr = {
     jointype: clauses.every(isMatched) ? 'JOIN_INNER' : 'JOIN_LEFT',
     larg: merge.sourceRelation!,

@@ -1,4 +1,4 @@
-import { mustNotBeMaterialized, sqlNameOf } from '@themisdb/models';
+import { mustNotBeMaterialized, partitionTree, sqlNameOf } from '@themisdb/models';
 import {
   packedRowsOf,
   qualifiedName,
@@ -13,7 +13,7 @@ import {
 import type { CollectionInfo } from '@themisdb/storage';
 import { scanAll } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
-import type { ModifyOptions, PlanNode } from '../plan/node.ts';
+import { type ModifyOptions, partitionAttribute, type PlanNode } from '../plan/node.ts';
 import { bindList } from './bind-expression.ts';
 import { bindFrom, relationOf } from './bind-from.ts';
 import { bindTargets } from './bind-select.ts';
@@ -38,11 +38,19 @@ import {
   type Site,
 } from './context.ts';
 import { compare, isDistinct } from './operators.ts';
+import {
+  leavesOf,
+  partitionFor,
+  routed,
+  scanPartitions,
+  withPartitionColumns,
+} from './partitions.ts';
 import { Scope as NameScope, type Names, type Table } from './scope.ts';
 import { withPart } from './subscripts.ts';
 import { nodeAs, nodesAs } from './tree.ts';
 import {
   aqlCall,
+  binary,
   constant,
   form,
   isNull,
@@ -51,15 +59,15 @@ import {
   objectOf,
   truthOf,
   typed,
-  variable,
   type Typed,
+  variable,
 } from './typed.ts';
 import { mustHaveOneLength, ValuesList } from './value-lists.ts';
 import { privilegesOfWrite } from './write-privileges.ts';
 import { scanUnwritten } from './write-queries.ts';
 import { SetCalls } from './set-calls.ts';
 import { attributeAs } from './attributes.ts';
-import { chooseArbiters } from './arbiters.ts';
+import { arbitersByTable } from './arbiters.ts';
 
 export type Assignments = Map<TableColumn, Typed>;
 
@@ -82,6 +90,9 @@ export class Target {
   readonly context: BindContext;
   /** The collection as the nodes that write it name it. */
   readonly written: CollectionInfo;
+  /** Set for a partitioned table. */
+  readonly partitions: readonly CollectionInfo[] | undefined;
+  readonly range: pg.RangeVar;
   readonly #name: string;
   readonly #attributes = new Map<string, TableColumn>();
 
@@ -100,6 +111,8 @@ export class Target {
       context.schema.catalog.reader === undefined || verb === 'MERGE'
         ? this.collection
         : context.using(this.collection, privilegesOfWrite(statement, verb), verb !== 'INSERT');
+    this.partitions = this.collection.sql?.partitioning && leavesOf(this.written, context);
+    this.range = relation!;
     this.columns = tableColumns(this.collection);
     this.context = context;
     this.scope = new NameScope(outer);
@@ -109,16 +122,50 @@ export class Target {
   }
 
   table(row: string, name: string = this.#name): Table {
-    return tableOver(this.collection, variable(row), name, this.context.schema);
+    const table = tableOver(this.collection, variable(row), name, this.context.schema);
+    return this.partitions === undefined
+      ? table
+      : withPartitionColumns(table, variable(row), this.partitions, this.context);
+  }
+
+  keyOf(row: string): Expression {
+    return member(variable(row), this.partitions === undefined ? '_key' : '_id');
+  }
+
+  /** For a partitioned table, adds the destination to a new row, or to the patch of the row `old`. */
+  routed(document: Expression, nodes: PlanNode[], old?: string): Expression {
+    const { partitions, collection, context } = this;
+    if (partitions === undefined) return document;
+    const hold = (value: Expression): Expression =>
+      context.let(typed(value, types.record), nodes).expression;
+    const given = hold(document);
+    return routed(
+      given,
+      partitionFor(
+        old === undefined ? given : hold(aqlCall('MERGE', variable(old), given)),
+        collection,
+        partitions,
+        context,
+      ),
+    );
   }
 
   /** Returns the loop over the table's rows, and its variable. */
-  scan(privileges: string = 'r'): readonly [Relation, string] {
+  scan(
+    privileges: string = 'r',
+    table: CollectionInfo = this.written,
+  ): readonly [Relation, string] {
     const row = this.context.variable(this.#name);
     this.context.reads.add(this.collection);
     return [
       relationOf(
-        [scanAll(this.context.id(), row, this.context.using(this.collection, privileges))],
+        [
+          scanAll(
+            this.context.id(),
+            row,
+            table.use ? { ...table, use: { ...table.use, privileges } } : table,
+          ),
+        ],
         this.table(row),
         undefined,
       ),
@@ -245,7 +292,7 @@ export class Target {
       collection,
       key,
       document,
-      options: { ...options, isDistinct },
+      options: { ...options, isDistinct, partitions: this.partitions },
       ...rows,
     };
   }
@@ -303,7 +350,7 @@ function bindInsert(insert: pg.InsertStmt, outer: Scope, context: BindContext): 
   const { nodes, document } = bindNewRows(insert, target, target.scope);
   const node = insert.onConflictClause
     ? bindOnConflict(insert.onConflictClause, document, nodes, target)
-    : target.write('insert', undefined, document);
+    : target.write('insert', undefined, target.routed(document, nodes));
   nodes.push(node);
   // `RETURNING xmax = 0` is the usual way to tell an inserted row from an updated one.
   const get = (): Typed =>
@@ -438,16 +485,29 @@ function bindOnConflict(
   const proposed = context.variable('excluded');
   nodes.push({ type: 'let', id: context.id(), variable: proposed, value: document });
   const excluded = withGenerated(target.table(proposed, 'excluded'), target);
-  const bodies = chooseArbiters(clause, target).map(
-    ({ keys, predicate, nullsNotDistinct, deferrable }) => {
+  const { partitions } = target;
+  const insert =
+    partitions === undefined
+      ? variable(proposed)
+      : context.let(typed(target.routed(variable(proposed), nodes), types.record), nodes)
+          .expression;
+  const bodies = arbitersByTable(clause, target).map(
+    ({ table: searched, keys, predicate, nullsNotDistinct, deferrable }) => {
       if (deferrable !== undefined)
         throw sqlError(
           '55000',
           'ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters',
         );
       // DO NOTHING also yields to a row that a policy hides.
-      const [existing, row] = target.scan(clause.action === 'ONCONFLICT_NOTHING' ? '' : 'r');
+      const [existing, row] = target.scan(
+        clause.action === 'ONCONFLICT_NOTHING' ? '' : 'r',
+        searched,
+      );
       const body = [...existing.nodes];
+      if (partitions !== undefined)
+        body.unshift(
+          context.filter(binary('==', member(insert, partitionAttribute), literal(searched.name))),
+        );
       const sites = [existing, relationOf([], excluded, undefined)].map((names) =>
         target.site('ON CONFLICT', body, names),
       );
@@ -480,13 +540,18 @@ function bindOnConflict(
   bindCondition(clause.whereClause, { ...site, clause: 'WHERE' });
   const values = bindAssignments(clause.targetList, target, site);
   modify.push(context.return(target.documentOf(values, old)));
-  const rest = { modifyKind: operationOf(values), options, old, new: context.variable('new') };
+  const rest = {
+    modifyKind: operationOf(values),
+    options: { ...options, partitions },
+    old,
+    new: context.variable('new'),
+  };
   return {
     type: 'upsert',
     id: context.id(),
     collection,
     search,
-    insert: variable(proposed),
+    insert,
     modify,
     ...rest,
   };
@@ -583,7 +648,12 @@ function bindAffected(
   where: pg.Node | undefined,
 ): { row: string; site: Site; others: Names } {
   const [own, row] = target.scan();
-  const nodes = scanUnwritten(row, target.written, target.context);
+  const { written, range, context } = target;
+  context.conditions.set(range, where);
+  const nodes =
+    target.partitions === undefined
+      ? scanUnwritten(row, written, context)
+      : scanPartitions(row, written, range, context, scanUnwritten);
   const all = bindFrom(from, target.scope, target.context, { ...own, nodes });
   const site = target.site('WHERE', [...all.nodes], all);
   bindCondition(where, site);
@@ -603,10 +673,16 @@ function bindUpdate(update: pg.UpdateStmt, outer: Scope, context: BindContext): 
     );
   const { row, site, others } = bindAffected(target, update.fromClause, update.whereClause);
   const values = bindAssignments(update.targetList, target, { ...site, clause: 'UPDATE' });
+  const patch = target.documentOf(values, row);
+  const mayMove = partitionTree(target.collection, context.schema.catalog).some(({ sql }) =>
+    sql?.partitioning?.keys.some(({ column }) =>
+      [...values.keys()].some(({ name }) => name === (column ?? name)),
+    ),
+  );
   const node = target.write(
     operationOf(values),
-    member(variable(row), '_key'),
-    target.documentOf(values, row),
+    target.keyOf(row),
+    mayMove ? target.routed(patch, site.nodes!, row) : patch,
     update.fromClause === undefined,
   );
   return target.returning(update.returningClause, node.new, [...site.nodes!, node], others);
@@ -615,8 +691,7 @@ function bindUpdate(update: pg.UpdateStmt, outer: Scope, context: BindContext): 
 function bindDelete(remove: pg.DeleteStmt, outer: Scope, context: BindContext): BoundWrite {
   const target = new Target(remove, 'DELETE', outer, context);
   const { row, site, others } = bindAffected(target, remove.usingClause, remove.whereClause);
-  const key =
-    target.collection.model === 'timeseries' ? variable(row) : member(variable(row), '_key');
+  const key = target.collection.model === 'timeseries' ? variable(row) : target.keyOf(row);
   return target.returning(
     remove.returningClause,
     row,

@@ -20,6 +20,7 @@ import {
 import { Collector, columnFingerprint, fingerprint, Grouping, sortKeysOf } from './grouping.ts';
 import { groupingSetsOf } from './grouping-sets.ts';
 import { ownKey } from './operators.ts';
+import { noteCondition } from './partitions.ts';
 import { Scope as NameScope, valueOf, type Column } from './scope.ts';
 import { SetCalls } from './set-calls.ts';
 import { bindSetOperation, bindValues } from './set-operations.ts';
@@ -96,6 +97,7 @@ function bindCompound(select: Select, scope: Scope, context: BindContext): Bound
 
 function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSelect {
   const volatileCalls = context.volatileCalls;
+  noteCondition(select, context);
   noteLockedRanges(select, context);
   const from = bindFrom(select.fromClause, scope, context);
   scope.names = from;

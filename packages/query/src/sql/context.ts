@@ -102,6 +102,7 @@ export interface BoundWrite {
 /** A write in WITH. See write-queries.ts. */
 export interface WriteQuery {
   readonly collection: CollectionInfo;
+  readonly partitions?: readonly CollectionInfo[] | undefined;
   readonly nodes: readonly PlanNode[];
   /** The array of the rows that it has updated or deleted, unless it only inserts. */
   readonly oldRows: Expression | undefined;
@@ -204,6 +205,8 @@ export class BindContext {
   subject: PolicySubject | undefined;
   /** The tables in FROM to which a clause such as FOR UPDATE applies. */
   readonly lockedRanges: Set<pg.RangeVar> = new Set();
+  /** For each table in FROM, the WHERE clause that can rule out partitions. */
+  readonly conditions: Map<pg.RangeVar, pg.Node | undefined> = new Map();
   /** Counts the calls of volatile functions. */
   volatileCalls = 0;
   /** The work of the calls that were evaluated while binding. */

@@ -10,7 +10,9 @@ import { bindView } from './bind-from.ts';
 import { binders } from './bind.ts';
 import { converted, resolved } from './coerce.ts';
 import { BindContext, boundDefaults, type SqlSchema } from './context.ts';
+import { scanPartitions } from './partitions.ts';
 import { aqlCall, arrayOf, literal, objectOf, variable } from './typed.ts';
+import { scanSnapshot } from './write-queries.ts';
 
 class ViewContext extends BindContext {
   readonly #host: AqlContext;
@@ -66,6 +68,12 @@ function schemaOf({ catalog, namespace }: BindInput, parser: SqlParser): SqlSche
 export function viewBinder(parser: SqlParser): BindInput['bindView'] {
   return (view, host, span) => {
     const context = new ViewContext(host, parser);
+    if (view.sql!.partitioning !== undefined) {
+      const row = context.variable();
+      const loop = scanPartitions(row, view, undefined, context, scanSnapshot);
+      for (const collection of [view, ...context.reads]) host.noteRead(collection, span);
+      return [...loop, context.return(variable(row))];
+    }
     const { nodes, outputs } = bindView(view, context);
     for (const collection of [view, ...context.reads]) host.noteRead(collection, span);
     const columns = outputs.map(({ name, value }, i) => {

@@ -7,7 +7,8 @@ import type { CollectionInfo } from '@themisdb/storage';
 import { scanAll } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { Pipeline, PlanNode } from '../plan/node.ts';
-import type { BindContext, BoundWrite } from './context.ts';
+import type { BindContext, BoundWrite, WriteQuery } from './context.ts';
+import { isInPartition } from './partitions.ts';
 import { binary, element, isNull, literal, member, variable } from './typed.ts';
 import { rowOf } from './value-lists.ts';
 
@@ -70,6 +71,7 @@ export function addWriteQuery(
       : write.modify[0]?.type === 'filter' && isFalse(write.modify[0].condition);
   context.writeQueries.push({
     collection,
+    partitions: write.options.partitions,
     nodes: [all, oldRows!, newKeys!],
     oldRows: onlyInserts ? undefined : variable(oldRows!.variable),
     newKeys: variable(newKeys!.variable),
@@ -81,6 +83,13 @@ function isFalse(condition: Expression): boolean {
   return condition.type === 'Boolean' && !condition.value;
 }
 
+function affects(
+  { collection, partitions = [collection] }: WriteQuery,
+  { id }: CollectionInfo,
+): boolean {
+  return partitions.some((each) => each.id === id);
+}
+
 /** A loop over the rows of a table that no earlier part of the statement has written. */
 export function scanUnwritten(
   row: string,
@@ -89,7 +98,7 @@ export function scanUnwritten(
 ): PlanNode[] {
   context.scans.set(row, collection);
   const filters = context.writeQueries
-    .filter((write) => write.collection.id === collection.id)
+    .filter((write) => affects(write, collection))
     .map(({ newKeys }) => context.filter(binary('NOT IN', member(variable(row), '_key'), newKeys)));
   return [scanAll(context.id(), row, collection), ...filters];
 }
@@ -101,7 +110,7 @@ export function scanSnapshot(
   context: BindContext,
 ): PlanNode[] {
   const lists = context.writeQueries.flatMap((write) =>
-    write.collection.id === collection.id ? (write.oldRows ?? []) : [],
+    affects(write, collection) ? (write.oldRows ?? []) : [],
   );
   if (lists.length === 0) return scanUnwritten(row, collection, context);
   const bodies = [undefined, ...lists].map((list): Pipeline => {
@@ -110,6 +119,8 @@ export function scanSnapshot(
       list === undefined
         ? scanUnwritten(inner, collection, context)
         : [{ type: 'enumerate', id: context.id(), variable: inner, list }];
+    if (list !== undefined && collection.sql?.partitionOf !== undefined)
+      loop.push(context.filter(isInPartition(variable(inner), collection)));
     return [...loop, context.return(variable(inner))];
   });
   return [{ type: 'derived', id: context.id(), variable: row, bodies }];

@@ -48,8 +48,17 @@ const search = { collection: 'notes', query: 'common', total: true, facets: ['au
 const nearest = { collection: 'notes', embedding: [9, 9], k: 1 };
 
 const reads: readonly Probe[] = [
-  ...['/entity/{urn}', '/entities/{urn}', '/collections', '/collections/{name}', '/collections/{name}/entities', '/collections/{name}/indexes', '/changefeed'].map((path): Probe => [`GET ${path}`]),
+  ...[
+    '/entity/{urn}',
+    '/entities/{urn}',
+    '/collections',
+    '/collections/{name}',
+    '/collections/{name}/entities',
+    '/collections/{name}/indexes',
+    '/changefeed',
+  ].map((path): Probe => [`GET ${path}`]),
   ['GET /changefeed', undefined, '?collection=notes'],
+['GET /collections/{name}', undefined, '?count=true'],
   ['POST /batch/get', { items: ['notes/secret', 'notes/a'] }],
   ...queries.flatMap((query): Probe[] => [
     ['POST /query/aql', { query, options: { fullCount: true } }],
@@ -84,23 +93,42 @@ const writes: readonly Probe[] = [
     'FOR d IN notes FILTER d.n > 50 REMOVE d IN notes OPTIONS { commitEvery: 1 }',
     'UPSERT { code: "secret" } INSERT {} UPDATE { author: "ann" } IN notes RETURN OLD',
   ].map((query): Probe => ['POST /query/aql', { query }]),
-  ...["UPDATE items SET author = 'ann' WHERE id = 99 RETURNING *", 'DELETE FROM items WHERE n > 50', 'TRUNCATE items'].map((query): Probe => ['POST /query/sql', { query }]),
+  ...[
+    "UPDATE items SET author = 'ann' WHERE id = 99 RETURNING *",
+    'DELETE FROM items WHERE n > 50',
+    'TRUNCATE items',
+  ].map((query): Probe => ['POST /query/sql', { query }]),
 ];
 /** These read no rows of a table with policies, or continue the work of a route above. */
 const others =
-  /^\/(calls\/|cursor\/|transaction\/|ts\/|graphs|v1\/shard-|(namespaces|notifications|analyzers|changefeed\/stream|query\/aql\/parse|collections\/\{name\}\/schema)$)/;
+  /^\/(live|graphql|calls\/|cursor\/|transaction\/|ts\/|graphs|v1\/shard-|(namespaces|notifications|analyzers|changefeed\/stream|query\/aql\/parse|collections\/\{name\}\/schema)$)/;
 
 const { issuer, tokenWith, close } = await startTestIssuer();
-const bearer = async (sub: string, role: string): Promise<HeaderMap> => ({ authorization: `Bearer ${await tokenWith({ sub, role })}` });
+const bearer = async (sub: string, role: string): Promise<HeaderMap> => ({
+  authorization: `Bearer ${await tokenWith({ sub, role })}`,
+});
 /** `visitor` has privileges by GRANT, and `editor` has that role in the namespace. */
-const [ann, bob, editor] = [await bearer('ann', 'visitor'), await bearer('bob', 'visitor'), await bearer('ann', 'editor')];
+const [ann, bob, editor] = [
+  await bearer('ann', 'visitor'),
+  await bearer('bob', 'visitor'),
+  await bearer('ann', 'editor'),
+];
 let server: TestServer;
 let admin: pg.Client;
 
 function send(headers: HeaderMap, [route, given, query = '']: Probe): Promise<TestResponse> {
   const [method, template] = route.split(' ') as [string, string];
-  const path = template.replace('{urn}', method === 'POST' ? 'notes' : 'notes/secret').replace('{name}', 'notes') + query;
-  return server.send(method, path, typeof given === 'string' ? { body: given, headers: { ...headers, 'content-type': 'application/x-ndjson' } } : { json: given, headers });
+  const path =
+    template
+      .replace('{urn}', method === 'POST' ? 'notes' : 'notes/secret')
+      .replace('{name}', 'notes') + query;
+  return server.send(
+    method,
+    path,
+    typeof given === 'string'
+      ? { body: given, headers: { ...headers, 'content-type': 'application/x-ndjson' } }
+      : { json: given, headers },
+  );
 }
 
 async function must(probe: Probe, headers: HeaderMap = root): Promise<TestResponse['json']> {
@@ -114,28 +142,72 @@ async function observe(headers: HeaderMap, probes: readonly Probe[]): Promise<Ma
   const seen = new Map<string, string>();
   for (const probe of probes) {
     const { text } = await send(headers, probe);
-    seen.set(JSON.stringify(probe), text.replace(/"(\w*(Ms|_ms)|ms|request_id|instance|next|planCached|resultCache|planText)": ?("(\\.|[^"])*"|[^,}]*)/g, ''));
+    seen.set(
+      JSON.stringify(probe),
+      text.replace(
+        /"(\w*(Ms|_ms)|ms|request_id|query_id|instance|next|planCached|resultCache|planText)": ?("(\\.|[^"])*"|[^,}]*)/g,
+        '',
+      ),
+    );
   }
   return seen;
 }
 
-const connect = (user: string, password: string): Promise<pg.Client> => connectSql(Number(new URL(server.url).port), { user, password });
+const connect = (user: string, password: string): Promise<pg.Client> =>
+  connectSql(Number(new URL(server.url).port), { user, password });
 
-function plant(author: string, rows: readonly (readonly [string, number])[], edges: readonly string[]): Promise<unknown> {
-  const notes = rows.map(([key, n]) => ({ _key: key, author, n, code: key, tags: [key], text: `common ${key}`, place: [n % 10, 9], embedding: [n % 10, 9] }));
-  const links = edges.map((key) => ({ _key: key, author, _from: `notes/${key.split('-')[0]}`, _to: `notes/${key.split('-')[1]}` }));
-  const items = rows.map(([key, n]) => `(${n}, '${author}', ${n}, 'common', '{"${key}": true}', '[${n % 10},9]')`);
+function plant(
+  author: string,
+  rows: readonly (readonly [string, number])[],
+  edges: readonly string[],
+): Promise<unknown> {
+  const notes = rows.map(([key, n]) => ({
+    _key: key,
+    author,
+    n,
+    code: key,
+    tags: [key],
+    text: `common ${key}`,
+    place: [n % 10, 9],
+    embedding: [n % 10, 9],
+  }));
+  const links = edges.map((key) => ({
+    _key: key,
+    author,
+    _from: `notes/${key.split('-')[0]}`,
+    _to: `notes/${key.split('-')[1]}`,
+  }));
+  const items = rows.map(
+    ([key, n]) => `(${n}, '${author}', ${n}, 'common', '{"${key}": true}', '[${n % 10},9]')`,
+  );
   return Promise.all([
-    ...Object.entries({ notes, links }).map(([name, all]) => must(['POST /query/aql', { query: `FOR d IN @all INSERT d INTO ${name}`, params: { all } }])),
+    ...Object.entries({ notes, links }).map(([name, all]) =>
+      must(['POST /query/aql', { query: `FOR d IN @all INSERT d INTO ${name}`, params: { all } }]),
+    ),
     admin.query(`INSERT INTO items VALUES ${items.join()}`),
   ]);
 }
 
 beforeAll(async () => {
-  server = await startTestServer({ 'limits-password-cost': 10, 'cluster-shards': 3, 'oidc-issuer': issuer, 'oidc-audience': 'themis', 'oidc-name-claim': 'role' });
-  await must(['POST /api/admin/users', { name: 'root', password: 'correct horse', grants: [{ role: 'admin', namespaces: ['*'] }] }]);
-  await must(['POST /api/admin/users', { name: 'editor', oidc: true, grants: [{ role: 'editor', namespaces: ['default'] }] }]);
-  await must(['POST /graphs', { name: 'web', edgeDefinitions: [{ collection: 'links', from: ['notes'], to: ['notes'] }] }]);
+  server = await startTestServer({
+    'limits-password-cost': 10,
+    'cluster-shards': 3,
+    'oidc-issuer': issuer,
+    'oidc-audience': 'themis',
+    'oidc-name-claim': 'role',
+  });
+  await must([
+    'POST /api/admin/users',
+    { name: 'root', password: 'correct horse', grants: [{ role: 'admin', namespaces: ['*'] }] },
+  ]);
+  await must([
+    'POST /api/admin/users',
+    { name: 'editor', oidc: true, grants: [{ role: 'editor', namespaces: ['default'] }] },
+  ]);
+  await must([
+    'POST /graphs',
+    { name: 'web', edgeDefinitions: [{ collection: 'links', from: ['notes'], to: ['notes'] }] },
+  ]);
   for (const index of [
     { fields: ['n'] },
     { fields: ['code'], global: true },
@@ -155,7 +227,14 @@ beforeAll(async () => {
   for (const table of ['notes', 'links', 'items'])
     await admin.query(`ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY;
       CREATE POLICY own ON ${table} USING (author = current_setting('request.jwt.claims', true)::jsonb ->> 'sub')`);
-  await plant('ann', [['a', 1], ['b', 2]], ['a-b', 'b-secret']);
+  await plant(
+    'ann',
+    [
+      ['a', 1],
+      ['b', 2],
+    ],
+    ['a-b', 'b-secret'],
+  );
 });
 afterAll(async () => {
   await admin.end();
@@ -165,60 +244,101 @@ afterAll(async () => {
 
 test('every route that reaches data has a probe', () => {
   const probed = [...reads, ...writes].map(([route]) => route);
-  const missing = routes.filter(({ method, path, permission }) => /^(entity:|query:run|changes:|collection:read)/.test(permission) && !others.test(path) && !probed.includes(`${method} ${path}`));
+  const missing = routes.filter(
+    ({ method, path, permission }) =>
+      /^(entity:|query:run|changes:|collection:read)/.test(permission) &&
+      !others.test(path) &&
+      !probed.includes(`${method} ${path}`),
+  );
   expect(missing.map(({ path }) => path)).toEqual([]);
 });
 
 test('hidden rows change no response, and cannot be changed', async () => {
   // The administrator goes first, and so fills the caches of plans, results, columns and edges.
-  const observeAll = async (): Promise<Map<string, string>[]> => [await observe(root, reads), await observe(ann, [...reads, ...writes]), await observe(editor, [...reads, ...writes])];
+  const observeAll = async (): Promise<Map<string, string>[]> => [
+    await observe(root, reads),
+    await observe(ann, [...reads, ...writes]),
+    await observe(editor, [...reads, ...writes]),
+  ];
   const [whole, ...before] = await observeAll();
-  await plant('bob', [['secret', 99], ['other', 77]], ['a-secret', 'b-a']);
+  await plant(
+    'bob',
+    [
+      ['secret', 99],
+      ['other', 77],
+    ],
+    ['a-secret', 'b-a'],
+  );
   await admin.query('ANALYZE');
   const [changed, ...after] = await observeAll();
   expect([...whole!].filter(([probe, text]) => changed!.get(probe) === text)).toEqual([]);
   expect(after).toEqual(before);
-  const refused = [...after[0]!].slice(0, reads.length).filter(([, text]) => /"status": ?(?!404)\d/.test(text));
+  const refused = [...after[0]!]
+    .slice(0, reads.length)
+    .filter(([, text]) => /"status": ?(?!404)\d/.test(text));
   expect(refused.map(([probe]) => probe)).toEqual(['["GET /changefeed",null,"?collection=notes"]']);
   // A key is a constraint, so its use shows, but its row is not replaced.
   expect((await send(ann, ['PUT /entity/{urn}', { author: 'ann' }])).code).toBe('KEY_EXISTS');
-  expect((await must(['POST /query/aql', { query: 'FOR d IN notes SORT d.n RETURN d.n' }], bob)).results).toEqual([77, 99]);
-  expect((await must(['GET /collections/notes'])).count).toBe(4);
+  expect(
+    (await must(['POST /query/aql', { query: 'FOR d IN notes SORT d.n RETURN d.n' }], bob)).results,
+  ).toEqual([77, 99]);
+  expect((await must(['GET /collections/notes?count=true'])).count).toBe(4);
   await admin.query('ALTER TABLE items RENAME TO renamed');
   expect((await must(['GET /changefeed'], editor)).changes).toEqual([]);
   await admin.query('ALTER TABLE renamed RENAME TO items');
 });
 
 test('a search under a policy uses its index', async () => {
-  for (const [route, body] of [['POST /search/fulltext', search], ['POST /vector/search', nearest]] as const) {
-    expect(JSON.stringify(await must([route, { ...body, explain: true }], ann))).toMatch(/use-(text|vector)-index/);
+  for (const [route, body] of [
+    ['POST /search/fulltext', search],
+    ['POST /vector/search', nearest],
+  ] as const) {
+    expect(JSON.stringify(await must([route, { ...body, explain: true }], ann))).toMatch(
+      /use-(text|vector)-index/,
+    );
     expect((await must([route, body], ann)).results).not.toEqual([]);
   }
 });
 
 test('people who share a user share neither claims nor cursors', async () => {
   const client = await connect('token', ann['authorization']!.slice(7));
-  for (const text of [`SET request.jwt.claims = '{"sub": "bob"}'`, "SELECT set_config('Request.JWT.claim.sub', 'bob', true)", 'SET ROLE root', 'CREATE ROLE mine'])
+  for (const text of [
+    `SET request.jwt.claims = '{"sub": "bob"}'`,
+    "SELECT set_config('Request.JWT.claim.sub', 'bob', true)",
+    'SET ROLE root',
+    'CREATE ROLE mine',
+  ])
     expect(await outcomeOf(client.query(text)), text).toBe('42501');
   expect((await client.query('COPY items TO STDOUT')).rowCount).toBe(2);
   await client.end();
-  const { cursor } = await must(['POST /query/aql', { query: queries[0], options: { batchSize: 1 } }], ann);
+  const { cursor } = await must(
+    ['POST /query/aql', { query: queries[0], options: { batchSize: 1 } }],
+    ann,
+  );
   expect((await send(bob, [`POST /cursor/${cursor}`, {}])).code).toBe('CURSOR_NOT_FOUND');
   const { code } = await must(['POST /auth/codes'], ann);
-  const cookie = (await send({}, ['POST /auth/session', { code }])).headers['set-cookie']![0]!.split(';')[0]!;
-  expect((await must(['GET /collections/notes'], { cookie })).count).toBe(2);
+  const cookie = (await send({}, ['POST /auth/session', { code }])).headers[
+    'set-cookie'
+  ]![0]!.split(';')[0]!;
+  expect((await must(['GET /collections/notes?count=true'], { cookie })).count).toBe(2);
 });
 
 test('a role of SQL is a user, within the limits of its credential and its namespaces', async () => {
-  await admin.query("CREATE USER carl PASSWORD 'let me see'; CREATE TABLE board (n int); GRANT ALL ON board TO PUBLIC");
+  await admin.query(
+    "CREATE USER carl PASSWORD 'let me see'; CREATE TABLE board (n int); GRANT ALL ON board TO PUBLIC",
+  );
   expect(await outcomeOf(connect('carl', 'let me see'))).toBe('42501');
   await admin.query('GRANT visitor TO carl');
   const carl = await connect('carl', 'let me see');
   await carl.query('SET ROLE visitor; INSERT INTO board VALUES (1)');
-  const { key } = await must(['POST /api/admin/api-keys', { user: 'carl', grants: [{ role: 'viewer', namespaces: ['*'] }] }]);
+  const { key } = await must([
+    'POST /api/admin/api-keys',
+    { user: 'carl', grants: [{ role: 'viewer', namespaces: ['*'] }] },
+  ]);
   const reader = await connect('token', key);
   expect(await outcomeOf(reader.query('SET ROLE visitor; SELECT * FROM board'))).toBe('ok');
-  for (const text of ['DELETE FROM board', 'TRUNCATE board']) expect(await outcomeOf(reader.query(text))).toBe('42501');
+  for (const text of ['DELETE FROM board', 'TRUNCATE board'])
+    expect(await outcomeOf(reader.query(text))).toBe('42501');
   await admin.query('GRANT CONNECT ON DATABASE postgres TO carl');
   await admin.query('REVOKE visitor FROM carl');
   expect(await outcomeOf(carl.query('SELECT * FROM board'))).toBe('42501');
@@ -229,12 +349,16 @@ test('a role of SQL is a user, within the limits of its credential and its names
 });
 
 test('a notification reaches a connection and an event stream', async () => {
-  const stream = (await server.open('GET', '/notifications?channels=a,b', { headers: ann }))[Symbol.asyncIterator]();
+  const stream = (await server.open('GET', '/notifications?channels=a,b', { headers: ann }))[
+    Symbol.asyncIterator
+  ]();
   expect(String((await stream.next()).value)).toBe(': listening\n\n');
   await admin.query('LISTEN b');
   const arrival = new Promise((resolve) => admin.once('notification', resolve));
   await must(['POST /query/sql', { query: "NOTIFY b, 'hello'" }]);
   expect(await arrival).toMatchObject({ channel: 'b', payload: 'hello' });
-  expect(String((await stream.next()).value)).toBe('data: {"channel":"b","payload":"hello","pid":0}\n\n');
+  expect(String((await stream.next()).value)).toBe(
+    'data: {"channel":"b","payload":"hello","pid":0}\n\n',
+  );
   await stream.return?.();
 });

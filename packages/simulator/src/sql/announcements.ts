@@ -16,11 +16,19 @@ export class Announcements implements SqlWorkload {
     await client.sql('LISTEN totals');
     await client.transaction(client.prng.pick(['READ COMMITTED', 'SERIALIZABLE']), async () => {
       await client.sql('SET LOCAL ROLE announcer');
-      const { rows } = await client.sql("UPDATE counters SET total = total + 1 RETURNING id, pg_notify('totals', total::text)");
-      violations.check(rows.join() === '1,', 'a policy shows exactly its rows', () => rows.join('; '));
+      const { rows } = await client.sql(
+        "UPDATE counters SET total = total + 1 RETURNING id, pg_notify('totals', total::text)",
+      );
+      violations.check(rows.join() === '1,', 'a policy shows exactly its rows', () =>
+        rows.join('; '),
+      );
     });
     const totals = client.notifications.map(Number);
-    violations.check(totals.every((total, i) => total === totals[0]! + i), 'notifications arrive once, in commit order', () => totals.join());
+    violations.check(
+      totals.every((total, i) => total === totals[0]! + i),
+      'notifications arrive once, in commit order',
+      () => totals.join(),
+    );
     if (totals.length > 2) marks.hit('SQL: a listener received several notifications');
   }
 
@@ -29,6 +37,10 @@ export class Announcements implements SqlWorkload {
     await client.sql("SELECT pg_notify('totals', total::text) FROM counters WHERE id = 2");
     await client.cluster.sleep(3000);
     await client.sql('SELECT');
-    client.cluster.violations.check(client.notifications.at(-1) === '0', 'a hidden row is unchanged, and its notification arrives', () => client.notifications.join());
+    client.cluster.violations.check(
+      client.notifications.at(-1) === '0',
+      'a hidden row is unchanged, and its notification arrives',
+      () => client.notifications.join(),
+    );
   }
 }

@@ -53,8 +53,8 @@ export class SqlClient {
 
   /** Those of the present connection. */
   get notifications(): readonly string[] {
- return this.#connection!.notifications;
-}
+    return this.#connection!.notifications;
+  }
 
   disconnect(): void {
     this.#connection?.close();

@@ -122,8 +122,9 @@ export class SqlConnection {
   #receive(bytes: Uint8Array): void {
     this.#reader.push(bytes);
     for (let frame; (frame = this.#reader.next()) !== undefined;)
-if (frame.type === 'A') this.notifications.push(String(Buffer.from(frame.body)).split('\0').at(-2)!);
-else if (this.#exchange !== undefined) this.#handle(frame, this.#exchange);
+      if (frame.type === 'A')
+        this.notifications.push(String(Buffer.from(frame.body)).split('\0').at(-2)!);
+      else if (this.#exchange !== undefined) this.#handle(frame, this.#exchange);
   }
 
   #handle({ type, body }: Frame, exchange: Exchange): void {

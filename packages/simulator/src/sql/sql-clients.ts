@@ -30,7 +30,7 @@ export class SqlClients {
       [lists(advisoryLocks), settings.sqlAdvisoryLocks],
       [new Sequences(), settings.sqlSequences],
       [new Loads(), settings.sqlLoads],
-[new Announcements(), settings.sqlListeners],
+      [new Announcements(), settings.sqlListeners],
     ];
     this.#sessions = new Map(sessions.filter(([, count]) => count > 0));
     this.#tables = [...this.#sessions.keys()].flatMap(({ tables }) => tables);

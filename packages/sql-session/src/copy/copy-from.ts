@@ -61,7 +61,10 @@ export class CopyFrom {
     const { block, collection, columns } = this.#deps;
     // An empty batch checks the permissions before the client sends anything.
     await this.#insert([], []);
-    if (collection.layout === undefined || collection.sql?.view !== undefined)
+    if (
+      collection.layout === undefined ||
+      (collection.sql?.view ?? collection.sql?.partitioning) !== undefined
+    )
       return await this.#read((records) => this.#insert(this.#textsOf(records), records.lines));
     const loader = await block.run((transaction) =>
       transaction.beginLoad(collection, {

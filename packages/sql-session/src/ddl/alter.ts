@@ -32,6 +32,7 @@ import { addIndex } from './draft-indexes.ts';
 import { checkedOptions, mustBeDefaultStorage, tuningOf, type OptionOwner } from './options.ts';
 import { failBuild } from './failed-build.ts';
 import { changeOwner, tryOwner } from './owners.ts';
+import { alterPartition, mustKeepPartitioning } from './partitions.ts';
 import { switchRowSecurity } from './policies.ts';
 import { TableChange } from './table-change.ts';
 import { hasNoEffect } from './table-properties.ts';
@@ -70,7 +71,9 @@ async function alterDefinition(
     }, before);
   if (objtype === 'OBJECT_INDEX') {
     const index = targetIndex(relation!, ddl, missing_ok);
-    if (index === undefined || commands.length === 0) return;
+    // The index of a partition belongs to an equal one of its parent.
+    if (index === undefined || commands.every(({ subtype }) => subtype === 'AT_AttachPartition'))
+      return;
     if (index.stored !== undefined)
       throw unsupported('ALTER INDEX for this index', 'Drop the index, and create it again.');
     const { collection } = index.table;
@@ -88,6 +91,8 @@ async function alterDefinition(
     return void (await ddl.redefine(table, {
       sql: { tuning: tuned(table.sql!.tuning, kind === 'view' ? kind : 'table') },
     }));
+  const partition = nodeAs(commands[0]!.def, 'PartitionCmd');
+  if (partition !== undefined) return await alterPartition(table, partition, ddl);
   // Frameworks do this to all tables for each set of fixtures, so it bypasses the checks of a migration.
   if (commands.every(({ subtype }) => subtype!.endsWith('TrigAll'))) {
     if (table.columns === undefined) return;
@@ -99,6 +104,7 @@ async function alterDefinition(
   }
   if (commands.length === 1 && (await tryAlterModel(table, commands[0]!, ddl))) return;
   const change = new TableChange(table, ddl);
+  for (const command of commands) mustKeepPartitioning(change.draft, command);
   // As in PostgreSQL, removals come first and constraints last.
   const pass = ({ subtype }: pg.AlterTableCmd): number =>
     subtype!.startsWith('AT_Drop') ? 0 : subtype === 'AT_AddConstraint' ? 2 : 1;
@@ -223,6 +229,11 @@ async function buildIndex(
   ddl: Ddl,
   finish?: () => Promise<void>,
 ): Promise<void> {
+  if (table.sql?.partitioning !== undefined)
+    throw unsupported(
+      'a concurrent, vector, spatial or TTL index on a partitioned table',
+      'Create the index on each partition.',
+    );
   const { signal, transaction } = ddl.names.statement!;
   const { index, isNew } = await ddl.collections.createIndex(table.name, spec, () => {
     if (signal?.aborted === true) throw sqlError('57014', toSqlError(signal.reason).message);

@@ -13,6 +13,8 @@ import { referencesIn } from '../system-catalog/stored-text.ts';
 import type { Ddl } from './ddl-context.ts';
 import { addLike } from './like-clause.ts';
 import { checkedOptions, mustBeDefaultStorage, tuningOf } from './options.ts';
+import { partitioningOf } from './partition-bounds.ts';
+import { addColumnsOf, attachPartition, mustBePartitioned } from './partitions.ts';
 import { withTimesFixed } from './stored-literals.ts';
 import { createSequencesOf } from './table-change.ts';
 import { columnOfType, TableDraft } from './table-draft.ts';
@@ -36,7 +38,7 @@ async function createFrom(
     throw sqlError('42P16', 'ON COMMIT can only be used on temporary tables');
   // The other storage parameters of PostgreSQL have no effect.
   const given = checkedOptions(options, 'table');
-  const shardKey = (draft.shardKey = given.get('shard_key'));
+  const shardKey = (draft.shardKey = given.get('shard_key') ?? draft.shardKey);
   if (shardKey !== undefined) {
     draft.change(shardKey, { notNull: true });
     if (!/^(text|varchar|int[248]|uuid)$/.test(draft.column(shardKey).sql!.type))
@@ -51,7 +53,7 @@ async function createFrom(
   const own = { ...sql, onCommit: commitActions[action], tuning: tuningOf(options, rel) };
   return await draft.ddl.create(
     draft,
-    withOptions({ model: 'relational', type, ...rest, sql: own }, given, draft.ddl),
+    withOptions({ model: 'relational', type, shardKey, ...rest, sql: own }, given, draft.ddl),
   );
 }
 
@@ -61,21 +63,24 @@ export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void
     tableElts = [],
     inhRelations,
     partspec,
+    partbound,
     ofTypename,
     if_not_exists,
     tablespacename = 'pg_default',
     oncommit,
   } = create;
   const name = ddl.place(relation!);
-  if (inhRelations ?? partspec ?? ofTypename)
-    throw unsupported(
-      'table inheritance or partitioning',
-      'Rows are distributed over the shards automatically. Use WITH (shard_key = …) to keep related rows together.',
-    );
+  if (partbound === undefined && (inhRelations ?? ofTypename))
+    throw unsupported('table inheritance', 'Use PARTITION BY, or copy the columns with LIKE.');
   if (!ddl.isNew(name, if_not_exists)) return;
   const method = create.accessMethod ?? ddl.scope.setting('default_table_access_method') ?? 'heap';
   if (method !== 'heap' && tableMethods.includes(method)) {
     mustBeDefaultStorage(tablespacename);
+    if (partspec ?? partbound)
+      throw unsupported(
+        `partitioning a table USING ${method}`,
+        'Its rows are distributed over the shards automatically.',
+      );
     if (oncommit !== 'ONCOMMIT_NOOP')
       throw unsupported(`ON COMMIT for a table USING ${method}`, 'Leave the clause out.');
     const spec = {
@@ -88,20 +93,39 @@ export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void
     ));
   }
   const draft = new TableDraft(ddl, name);
+  const parent =
+    partbound && mustBePartitioned(ddl.target(nodeAs(inhRelations![0], 'RangeVar')!, ['table'])!);
+  if (parent !== undefined) addColumnsOf(parent, draft);
   const constraints = tableElts.flatMap((element): [pg.Constraint, string | undefined][] => {
     if ('Constraint' in element) return [[element.Constraint, undefined]];
     if ('ColumnDef' in element)
-      return draft.addColumn(element.ColumnDef).map((each) => [each, element.ColumnDef.colname]);
+      return (
+        parent ? overrideColumn(element.ColumnDef, draft) : draft.addColumn(element.ColumnDef)
+      ).map((each) => [each, element.ColumnDef.colname]);
     addLike(draft, nodeAs(element, 'TableLikeClause')!);
     return [];
   });
   for (const [constraint, column] of constraints) draft.addConstraint(constraint, column);
-  await createFrom(draft, {
+  if (partspec !== undefined) draft.properties = { partitioning: partitioningOf(partspec, draft) };
+  const table = await createFrom(draft, {
     ...create,
     rel: relation!,
     onCommit: oncommit!,
     tableSpaceName: tablespacename,
   });
+  if (parent !== undefined) await attachPartition(parent, table, partbound!, ddl);
+}
+
+/** Applies the options that a partition gives a column of its parent. */
+function overrideColumn(
+  { colname, constraints }: pg.ColumnDef,
+  draft: TableDraft,
+): pg.Constraint[] {
+  if (
+    sqlTree.nodesAs(constraints, 'Constraint').some(({ contype }) => contype === 'CONSTR_DEFAULT')
+  )
+    draft.setDefault(colname!, undefined);
+  return draft.addColumnOptions(draft.column(colname!).name, constraints);
 }
 
 /** The columns that hold the results of a query. */

@@ -14,7 +14,7 @@ import {
   usersOf,
   withSequenceRenamed,
 } from './dependencies.ts';
-import { dropAll } from './drop.ts';
+import { dropAll, withPartitions } from './drop.ts';
 import { TableChange } from './table-change.ts';
 
 export const relationKinds: Readonly<Partial<Record<pg.ObjectType, RelationKind>>> = {
@@ -113,5 +113,5 @@ export async function dropRelations(
     }
     return ddl.target(name, [kind], missing_ok) ?? [];
   });
-  await dropObjects(given, behavior === 'DROP_CASCADE', ddl);
+  await dropObjects(withPartitions(given, ddl), behavior === 'DROP_CASCADE', ddl);
 }

@@ -1,9 +1,10 @@
-import { sqlKindOf, sqlNameOf } from '@themisdb/models';
+import { partitionTree, sqlKindOf, sqlNameOf } from '@themisdb/models';
 import { sqlTree } from '@themisdb/query';
 import { sqlError, type pg } from '@themisdb/sql';
 import type { CollectionInfo, ForeignKeySpec } from '@themisdb/storage';
 import type { Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, ownersOf, viewsOn } from './dependencies.ts';
+import { forgetPartition } from './partitions.ts';
 
 const { nodesAs } = sqlTree;
 
@@ -27,12 +28,17 @@ export async function dropOrphans(sequences: readonly CollectionInfo[], ddl: Ddl
     if (ownersOf(sequence, ddl).length === 0) await ddl.session.schema.dropCollection(sequence);
 }
 
+export function withPartitions(tables: readonly CollectionInfo[], ddl: Ddl): CollectionInfo[] {
+  return tables.flatMap((each) => partitionTree(each, ddl.session.schema.catalog()));
+}
+
 /** Drops tables and views, each after those that depend on it. All dependencies are checked before the first is dropped. */
 export async function dropAll(
-  given: readonly CollectionInfo[],
+  named: readonly CollectionInfo[],
   cascades: boolean,
   ddl: Ddl,
 ): Promise<void> {
+  const given = withPartitions(named, ddl);
   const order: CollectionInfo[] = [];
   const seen = new Set<string>();
   const refersTo = (table: CollectionInfo, { name }: CollectionInfo): boolean =>
@@ -62,6 +68,7 @@ export async function dropAll(
         ddl,
       );
     const sequences = ownedSequences(collection, ddl);
+    await forgetPartition(collection, ddl);
     await ddl.collections.drop(collection.name);
     await dropOrphans(sequences, ddl);
   }
@@ -71,9 +78,14 @@ export async function truncate(
   { relations, restart_seqs, behavior }: pg.TruncateStmt,
   ddl: Ddl,
 ): Promise<void> {
-  const tables = nodesAs(relations, 'RangeVar').map((name) =>
+  const named = nodesAs(relations, 'RangeVar').map((name) =>
     ddl.target(name, ['table'], false, 'D')!,
   );
+  if (
+    named.some(({ sql }, i) => sql?.partitioning && nodesAs(relations, 'RangeVar')[i]!.inh !== true)
+  )
+    throw sqlError('42809', 'cannot truncate only a partitioned table');
+  const tables = withPartitions(named, ddl);
   const referring = ({ name }: CollectionInfo): CollectionInfo[] =>
     ddl.everyCollection.filter(
       (other) =>

@@ -63,6 +63,11 @@ export function foreignKeyOf(
       hint: 'A foreign key needs the privilege REFERENCES.',
     });
   const target = other ?? own;
+  if (target.sql?.partitioning !== undefined)
+    throw unsupported(
+      'a foreign key to a partitioned table',
+      'Refer to a partition, or to a table without partitions.',
+    );
   const targetName = pktable!.relname!;
   if (other?.sql?.view ?? other?.sql?.sequence ?? (other?.model === 'timeseries' || undefined))
     throw sqlError('42809', `referenced relation "${targetName}" is not a table`);

@@ -2,9 +2,9 @@
 
 import { mustRelation, sqlTree, tableColumns } from '@themisdb/query';
 import { sqlError, type pg } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/storage';
+import type { SqlDefinition } from '@themisdb/storage';
 import { expressionPrefix } from '../system-catalog/stored-text.ts';
-import { columnOfType, type TableDraft } from './table-draft.ts';
+import { columnOfType, type DraftIndex, type TableDraft } from './table-draft.ts';
 import { distinctNames } from '../system-catalog/operator-classes.ts';
 
 /** The bits of `TableLikeClause.options`. */
@@ -47,9 +47,11 @@ export function addLike(draft: TableDraft, { relation, options = 0 }: pg.TableLi
   }
   if (includes('constraints'))
     draft.checks.push(
-      ...(source.sql?.checks ?? []).map((check) => ({ ...check, isNotValid: undefined })),
+      ...(source.sql?.checks ?? [])
+        .filter(({ isBound }) => !isBound)
+        .map((check) => ({ ...check, isNotValid: undefined })),
     );
-  if (includes('indexes')) addIndexes(draft, source, includes('comments'));
+  if (includes('indexes')) addIndexes(draft, source.sql, includes('comments'));
   if (includes('comments'))
     draft.constraintComments = [
       ...draft.constraintComments,
@@ -57,7 +59,15 @@ export function addLike(draft: TableDraft, { relation, options = 0 }: pg.TableLi
     ];
 }
 
-function addIndexes(draft: TableDraft, { sql }: CollectionInfo, hasComments: boolean): void {
+export function addIndexes(
+  draft: TableDraft,
+  sql:
+    | (Pick<SqlDefinition, 'indexComments'> & {
+        readonly indexes?: readonly DraftIndex[] | undefined;
+      })
+    | undefined,
+  hasComments: boolean,
+): void {
   const { ddl } = draft;
   const nameOf = (text: string): string => {
     const [target] = sqlTree.nodesAs(

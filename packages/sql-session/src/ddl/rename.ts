@@ -3,6 +3,8 @@
 import {
   collectionNameOf,
   isTemporary,
+  parentOf,
+  partitionTree,
   sqlColumnType,
   sqlKindOf,
   sqlNameOf,
@@ -21,6 +23,7 @@ import {
   withSequenceRenamed,
 } from './dependencies.ts';
 import { moveType, targetType } from './enum-statements.ts';
+import { renameInPartitions } from './partitions.ts';
 import { renameColumnInPolicies, renameInPolicies } from './policies.ts';
 import { withRenamedColumn } from './source-text.ts';
 import { TableChange } from './table-change.ts';
@@ -58,6 +61,7 @@ export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Pr
     await ddl.redefine(user, { ...renamed, sql: { ...sql, view } });
   }
   if (old.sql === undefined) return void (await ddl.collections.alter(old.name, { name: stored }));
+  await renameInPartitions(old, stored, ddl);
   // The expressions of a table may qualify its columns with the old name.
   const own = withTexts(withNewName(old, old, to, ddl), (statement, use) =>
     use ? withRenamedColumn(statement, undefined, undefined, ddl.names.parse) : statement,
@@ -120,7 +124,11 @@ export async function rename(
     : targetType(objectNameOf(object!), ddl);
   if (old === undefined) return;
   if (!isPart) return move(old, { ...qualifiedNameOf(old), name: to }, ddl);
-  return (renameType === 'OBJECT_COLUMN' ? renameColumn : renameConstraint)(old, subname!, to, ddl);
+  if (renameType !== 'OBJECT_COLUMN') return renameConstraint(old, subname!, to, ddl);
+  const catalog = ddl.session.schema.catalog();
+  if (parentOf(old, catalog) !== undefined)
+    throw sqlError('42P16', `cannot rename inherited column "${subname}"`);
+  for (const table of partitionTree(old, catalog)) await renameColumn(table, subname!, to, ddl);
 }
 
 async function renameColumn(

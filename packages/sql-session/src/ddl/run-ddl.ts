@@ -61,6 +61,7 @@ export function isImmediate(
   });
   return (
     table !== undefined &&
+    table.sql?.partitioning === undefined &&
     (!/^(btree|hash|brin)$/.test(index.accessMethod!) || table.columns === undefined)
   );
 }

@@ -13,6 +13,7 @@ import { optionsOf, type Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, viewsOn } from './dependencies.ts';
 import { dropAll, dropForeignKeys, dropOrphans } from './drop.ts';
 import { failBuild } from './failed-build.ts';
+import { changePartitions } from './partitions.ts';
 import { defineSequence } from './sequence-options.ts';
 import { changeSequence } from './sequence-statements.ts';
 import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
@@ -45,6 +46,7 @@ export class TableChange {
   readonly #sequenceOptions = new Map<string, readonly pg.Node[]>();
   renamed: Record<string, string> = {};
   cascades = false;
+  readonly commands: pg.AlterTableCmd[] = [];
 
   constructor(old: CollectionInfo, ddl: Ddl) {
     this.#old = old;
@@ -55,6 +57,7 @@ export class TableChange {
     const { draft } = this;
     const { subtype, def, missing_ok, behavior } = command;
     const name = command.name!;
+    this.commands.push(command);
     this.cascades ||= behavior === 'DROP_CASCADE';
     switch (subtype) {
       case 'AT_AddColumn':
@@ -312,6 +315,7 @@ export class TableChange {
       const options = this.#sequenceOptions.get(sqlNameOf(sequence));
       if (options !== undefined) await changeSequence(sequence, options, ddl);
     }
+    if (sql.partitioning !== undefined && checksDependents) await changePartitions(old, this);
     await dropOrphans(sequences, ddl);
   }
 

@@ -88,7 +88,10 @@ export class TableDraft {
   foreignKeys: ForeignKeySpec[];
   checks: Omit<SqlCheck, 'expression'>[];
   /** The parts of the definition that need no compilation. */
-  properties: Pick<SqlDefinition, 'onCommit' | 'view' | 'tuning' | 'skipsForeignKeys'>;
+  properties: Pick<
+    SqlDefinition,
+    'onCommit' | 'view' | 'tuning' | 'skipsForeignKeys' | 'partitioning' | 'partitionOf'
+  >;
   indexes: DraftIndex[];
   comment: string | undefined;
   indexComments: readonly SqlComment[];
@@ -200,6 +203,11 @@ export class TableDraft {
         { sequence, expression: nextvalText(sequence, this.schema) },
       );
     }
+    return this.addColumnOptions(name, constraints);
+  }
+
+  /** Returns the constraints that may name other columns. */
+  addColumnOptions(name: string, constraints: readonly pg.Node[] | undefined): pg.Constraint[] {
     return withAttributes(nodesAs(constraints, 'Constraint')).filter(
       (constraint) => !this.#addColumnConstraint(name, constraint),
     );
@@ -365,6 +373,14 @@ export class TableDraft {
     const name = (each: string): string => (each === from ? to : each);
     const text = (each: string): string => this.#renamed(each, from, to);
     const own = this.old!.name;
+    const { partitioning } = this.properties;
+    if (partitioning !== undefined) {
+      const keys = partitioning.keys.map((key) => ({
+        column: key.column && name(key.column),
+        text: text(key.text),
+      }));
+      this.properties = { ...this.properties, partitioning: { ...partitioning, keys } };
+    }
     this.columns = this.columns.map((column) => ({
       ...column,
       name: name(column.name),
@@ -420,6 +436,17 @@ export class TableDraft {
         '42P16',
         `the primary key of "${name}" must include its shard key "${shardKey}"`,
       );
+    for (const { column } of this.properties.partitioning?.keys ?? [])
+      if (
+        this.indexes.some(
+          ({ isUnique, keys }) =>
+            isUnique && (column === undefined || keys.every((key) => key.column !== column)),
+        )
+      )
+        throw sqlError(
+          '0A000',
+          'unique constraint on partitioned table must include all partitioning columns',
+        );
     const indexes = this.indexes.map((index) => compileIndex(this, index));
     const checks = this.checks.map((check) => {
       const { text } = this.compile(check.text, { kind: 'check constraint' });

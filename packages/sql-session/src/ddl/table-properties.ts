@@ -54,11 +54,6 @@ function changeConstraint(
 }
 
 const refused: readonly (readonly [RegExp, string, string])[] = [
-  [
-    /Partition/,
-    'ATTACH or DETACH PARTITION',
-    'Rows are distributed over the shards automatically.',
-  ],
   [/Inherit|Of$/, 'INHERIT or OF', 'Copy the columns with CREATE TABLE … (LIKE …).'],
   [/SetExpression/, 'SET EXPRESSION', 'Drop the column, and add it again.'],
   [/./, 'OPTIONS', 'Only foreign tables have such options.'],

@@ -51,7 +51,9 @@ export class Listener implements Subscriber {
 
   /** The share of its queue that is in use. */
   get usage(): number {
-    return this.#queuedBytes / queuedBytesMax;
+    return (
+      this.#queuedBytes / Math.min(queuedBytesMax, this.#session.database.queries.memory.max / 16)
+    );
   }
 
   get hasQueued(): boolean {
@@ -119,10 +121,8 @@ export class Listener implements Subscriber {
   receive(notifications: readonly Notification[], committed: Timestamp): void {
     for (const each of notifications) {
       if (!this.#channels.has(each.channel) && !this.#committed.has(each.channel)) continue;
-      if (
-        (this.#queuedBytes += bytesOf(each)) > queuedBytesMax ||
-        !this.#memory!.tryAdd(bytesOf(each))
-      )
+      this.#queuedBytes += bytesOf(each);
+      if (this.usage > 1 || !this.#memory!.tryAdd(bytesOf(each)))
         return this.fail(
           sqlError('54000', 'too many notifications in the NOTIFY queue', {
             hint: 'A listener must read its notifications, and must not stay in a transaction.',
@@ -138,7 +138,7 @@ export class Listener implements Subscriber {
     const taken = this.#queue.splice(0, takenMax);
     const bytes = taken.reduce((sum, [each]) => sum + bytesOf(each), 0);
     this.#queuedBytes -= bytes;
-    this.#memory?.tryAdd(-bytes);
+    this.#memory?.add(-bytes);
     return taken
       .filter(([{ channel }, committed]) => committed > (this.#committed.get(channel) ?? committed))
       .map(([each]) => each);

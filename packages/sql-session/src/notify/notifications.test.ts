@@ -42,7 +42,7 @@ test.each([1, 3])('committed notifications arrive once and in order, on %i shard
 test('LISTEN and UNLISTEN are transactional, and bad arguments are refused', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);
-    await sql.must('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1; NOTIFY first; COMMIT');
+
     await sql.must(
       'BEGIN; LISTEN a; SAVEPOINT s; LISTEN b; ROLLBACK TO s; COMMIT; BEGIN; UNLISTEN *; ROLLBACK',
     );

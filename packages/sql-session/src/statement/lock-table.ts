@@ -1,4 +1,5 @@
 import { mustBeAllowed, withoutAuthorization } from '@themisdb/database';
+import { partitionTree } from '@themisdb/models';
 import { mustRelation, sqlTree } from '@themisdb/query';
 import { unsupported, type pg } from '@themisdb/sql';
 import type { LockMode, Transaction } from '@themisdb/storage';
@@ -40,6 +41,7 @@ export async function lockTables(
         'LOCK in this transaction',
         'Use a read-write transaction of a PostgreSQL connection.',
       );
-    await locks.lockTable(table, mode, nowait === true ? 'nowait' : 'wait');
+    for (const each of partitionTree(table, session.catalog))
+      await locks.lockTable(each, mode, nowait === true ? 'nowait' : 'wait');
   }
 }

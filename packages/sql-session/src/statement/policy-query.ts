@@ -1,5 +1,4 @@
 import { holderOf, type PolicyQuery } from '@themisdb/database';
-import { sqlNameOf } from '@themisdb/models';
 import { statementParams } from '@themisdb/query';
 import { sqlError } from '@themisdb/sql';
 import { bindingSchema, contextOf } from '../system-catalog/binding-schema.ts';
@@ -9,12 +8,12 @@ import { settingsKey, type StatementScope } from './statement.ts';
 /** Implements `PolicyRunner` with the settings and functions of a session. */
 export async function* runPolicy(
   scope: StatementScope,
-  { caller: { principal }, table, condition, rows, transaction }: PolicyQuery,
+  { caller: { principal }, table, name, condition, rows, transaction }: PolicyQuery,
 ): AsyncIterable<readonly string[]> {
   if (scope.setting('row_security') === 'off')
     throw sqlError(
       '42501',
-      `query would be affected by row-level security policy for table "${sqlNameOf(table)}"`,
+      `query would be affected by row-level security policy for table "${name}"`,
     );
   const { database, caller, namespace } = scope.session;
   const signal = caller.cancellation;
@@ -22,13 +21,14 @@ export async function* runPolicy(
   const context = contextOf(running);
   const values = rows === undefined ? [] : [rows];
   const run = await database.queries.start({
-    text: policyPrefix(table) + condition,
+    text: policyPrefix(table, name) + condition,
     params: statementParams(values, context),
     sql: {
       variant: `${settingsKey(context)} policy ${table.id} ${values.length}`,
       kept: {},
       bind: (catalog, joinsSubqueries) =>
         bindPolicy(table, condition, bindingSchema(running, catalog, context), {
+          name,
           values,
           joinsSubqueries,
         }),

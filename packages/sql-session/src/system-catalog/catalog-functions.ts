@@ -7,6 +7,7 @@ import {
   types,
 } from '@themisdb/sql';
 import { isArray, type Value } from '@themisdb/base';
+import { definePartitionFunctions } from './partition-rows.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import { classOid, systemTables } from './system-tables.ts';
 import { columnAt, columnNumber } from './relations.ts';
@@ -245,7 +246,9 @@ function defineDefinitions(): void {
     'pg_get_expr',
     '(pg_node_tree, oid, bool?) → text',
     ([text, oid, isPretty = false], catalog) =>
-      expressionDefinition(text, catalog.relations.relation(oid), isPretty, catalog),
+      /^(DEFAULT$|FOR VALUES )/.test(text)
+        ? text
+        : expressionDefinition(text, catalog.relations.relation(oid), isPretty, catalog),
     { passes: 512 },
   );
   define<[number, number?, boolean?]>(
@@ -320,18 +323,12 @@ function defineDefinitions(): void {
   define('pg_get_triggerdef', '(oid, bool?) → text', () => null);
   define('pg_get_function_arg_default', '(oid, int4) → text', () => null);
   define(
-    'pg_get_partkeydef pg_get_partition_constraintdef pg_get_statisticsobjdef pg_get_statisticsobjdef_columns pg_get_functiondef pg_get_function_sqlbody',
+    'pg_get_statisticsobjdef pg_get_statisticsobjdef_columns pg_get_functiondef pg_get_function_sqlbody',
     '(oid) → text',
     () => null,
   );
   define('pg_get_statisticsobjdef_expressions', '(oid) → text[]', () => null);
-  define('pg_partition_root', '(regclass) → regclass', () => null);
-  define('pg_partition_ancestors', '(regclass) → setof (relid regclass)', () => []);
-  define(
-    'pg_partition_tree',
-    '(regclass) → setof (relid regclass, parentrelid regclass, isleaf bool, level int4)',
-    () => [],
-  );
+  definePartitionFunctions();
 }
 
 function defineComments(): void {

@@ -190,7 +190,7 @@ export function indexDefinition(index: Index, isPretty: boolean, catalog: Sessio
   return clauses(
     'CREATE',
     isUnique && 'UNIQUE',
-    `INDEX ${quoteIdentifier(name)} ON ${isPretty ? catalog.shownName('relation', table) : qualifiedName(table.name, schema)}`,
+    `INDEX ${quoteIdentifier(name)} ON ${table.collection.sql?.partitioning ? 'ONLY ' : ''}${isPretty ? catalog.shownName('relation', table) : qualifiedName(table.name, schema)}`,
     `USING ${method} (${listed.join(', ')})`,
     included && `INCLUDE (${listOf(included)})`,
     nullsNotDistinct && 'NULLS NOT DISTINCT',

@@ -1,6 +1,6 @@
 // The functions that need the session: its catalog, its settings or its sequences.
 
-import { namespaceOfDatabase } from '@themisdb/models';
+import { namespaceOfDatabase, parentOf } from '@themisdb/models';
 import { fromInteger, type Numeric, type Value } from '@themisdb/base';
 import { denial } from '@themisdb/database';
 import { tryFormatIso, version } from '@themisdb/protocol';
@@ -158,10 +158,16 @@ defineAwaited<[number | string]>(
 define<[number, string, LockMode, WaitPolicy]>(
   'lock_row',
   '(int8, text, text, text) → bool',
-  ([id, key, mode, policy], { statement }) => {
-    const table = statement!.transaction?.catalog.byId(id);
+  ([id, key, mode, policy], catalog) => {
+    const { statement, whole } = catalog;
+    const table = statement!.transaction && whole.byId(id);
     if (table !== undefined && /^(key share|share|(no key )?update)$/.test(mode))
-      statement!.transaction!.lockRow(table, uuidOfKey(table, key), mode, policy);
+      statement!.transaction!.lockRow(
+        asLockable(table, catalog),
+        uuidOfKey(table, key),
+        mode,
+        policy,
+      );
     return true;
   },
   { volatility: 'volatile' },
@@ -169,12 +175,28 @@ define<[number, string, LockMode, WaitPolicy]>(
 define<[number, string]>(
   'is_row_available',
   '(int8, text) → bool',
-  ([id, key], { statement }) => {
-    const table = statement!.transaction?.catalog.byId(id);
+  ([id, key], { statement, whole }) => {
+    const table = statement!.transaction && whole.byId(id);
     return table === undefined || !statement!.transaction!.isSkipped(table, uuidOfKey(table, key));
   },
   { volatility: 'volatile' },
 );
+
+/** The rows of a partition can also be locked with the privileges on its ancestors. */
+function asLockable(
+  collection: CollectionInfo,
+  { whole, session: { privileges, caller } }: SessionCatalog,
+): CollectionInfo {
+  if (caller.principal.type === 'unrestricted') return collection;
+  for (
+    let parent = parentOf(collection, whole);
+    parent !== undefined;
+    parent = parentOf(parent, whole)
+  )
+    if (privileges.has(caller.principal, parent, 'w'))
+      return { ...collection, use: { collection, privileges: 'w', parent } };
+  return collection;
+}
 
 function advisoryLocksOf(catalog: SessionCatalog): SessionAdvisoryLocks {
   const { advisoryLocks, isConnection } = scopeOf(catalog);

@@ -5,6 +5,12 @@ import type { ReferentialAction } from '@themisdb/storage';
 import { fromInteger } from '@themisdb/base';
 import { aclOf, ownerNameOf, ownerOidOf } from './access-rows.ts';
 import {
+  boundDefinition,
+  parentConstraint,
+  parentIndex,
+  parentRelation,
+} from './partition-rows.ts';
+import {
   attributesOf,
   columnNumber,
   type Constraint,
@@ -177,7 +183,7 @@ const anyClass = {
 
 function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
   const { oid, schema, name, kind, collection, indexes, constraints } = table;
-  const { tuning, view } = collection.sql ?? {};
+  const { tuning, view, partitioning } = collection.sql ?? {};
   const persistent = (kind === 'S' ? catalog.relations.ownerOf(table)?.table : undefined) ?? table;
   const common = {
     ...anyClass,
@@ -194,7 +200,10 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       ...common,
       oid,
       relname: name,
-      relkind: kind,
+      relkind: partitioning ? 'p' : kind,
+      relhassubclass: Boolean(partitioning?.partitions.length),
+      relispartition: parentRelation(table, catalog) !== undefined,
+      relpartbound: boundDefinition(table, catalog),
       reltype: kind === 'S' ? 0 : oid + rowTypeAt,
       relfilenode: kind === 'v' ? 0 : collection.id,
       relnatts: kind === 'S' ? 3 : attributesOf(table).length,
@@ -208,7 +217,7 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       relhastriggers: hasTriggers(table, catalog),
       reloptions: tableOptions(collection, catalog.session.catalog.graphs(collection.namespace)),
       ...('rm'.includes(kind) && {
-        relam: methodOids[tableMethodOf(collection)],
+        relam: partitioning ? 0 : methodOids[tableMethodOf(collection)],
         relreplident: tuning?.replicaIdentity ?? 'd',
         reltuples: Math.fround(estimatedRows(collection, catalog) ?? -1),
       }),
@@ -217,7 +226,8 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       ...common,
       oid: index.oid,
       relname: index.name,
-      relkind: 'i',
+      relkind: partitioning ? 'I' : 'i',
+      relispartition: parentIndex(index, catalog) !== undefined,
       relam: methodOids[index.method],
       relfilenode: index.oid,
       relnatts: index.keys.length + (index.included?.length ?? 0),
@@ -242,6 +252,7 @@ function constraintRow(
     isNotValid,
     isNoInherit,
   } = constraint;
+  const inherited = parentConstraint(constraint, table, catalog);
   const target = key && referencedBy(key, catalog);
   const numbers = constrainedColumns(constraint, catalog).map((column) =>
     columnNumber(table, column),
@@ -256,7 +267,9 @@ function constraintRow(
     convalidated: isNotValid !== true,
     condeferrable: deferrable !== undefined,
     condeferred: deferrable === 'deferred',
-    conislocal: true,
+    conislocal: inherited === undefined,
+    coninhcount: inherited && 1,
+    conparentid: kind === 'c' ? 0 : inherited?.oid,
     connoinherit: kind !== 'c' || isNoInherit,
     conrelid: table.oid,
     conindid: (index ?? target?.index)?.oid,

@@ -10,8 +10,8 @@ import { quoteIdentifier, types } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 
 /** The condition of a policy follows this text in the query that evaluates it. */
-export function policyPrefix(table: CollectionInfo): string {
-  return `SELECT _key FROM ${quoteIdentifier(sqlNameOf(table))} WHERE `;
+export function policyPrefix(table: CollectionInfo, name: string = sqlNameOf(table)): string {
+  return `SELECT _key FROM ${quoteIdentifier(name)} WHERE `;
 }
 
 /** Binds the query for the keys of the rows that satisfy a condition. With `options.values`, it tests the rows in the first. */
@@ -19,9 +19,9 @@ export function bindPolicy(
   table: CollectionInfo,
   condition: string,
   schema: SqlSchema,
-  options: BindOptions = {},
+  options: BindOptions & { readonly name?: string } = {},
 ): BoundStatement {
-  const tree = schema.parse(policyPrefix(table) + condition);
+  const tree = schema.parse(policyPrefix(table, options.name) + condition);
   const [range] = sqlTree.nodesAs(sqlTree.nodeAs(tree, 'SelectStmt')!.fromClause, 'RangeVar');
   const isGiven = options.values?.length === 1;
   return bindStatement(tree, schema, isGiven ? [types.jsonb] : [], {

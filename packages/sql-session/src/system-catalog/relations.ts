@@ -293,14 +293,16 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
       : [];
   const constraints = [
     ...indexes.flatMap(keyConstraint),
-    ...(sql?.checks ?? []).map(({ name, text, isNotValid, isNoInherit }) => ({
-      name,
-      isNotValid,
-      isNoInherit,
-      kind: 'c' as const,
-      columns: [],
-      check: text,
-    })),
+    ...(sql?.checks ?? [])
+      .filter(({ isBound }) => !isBound)
+      .map(({ name, text, isNotValid, isNoInherit }) => ({
+        name,
+        isNotValid,
+        isNoInherit,
+        kind: 'c' as const,
+        columns: [],
+        check: text,
+      })),
     // A foreign key to a hidden table would reveal its name.
     ...(collection.foreignKeys ?? []).flatMap((key) => {
       const target = catalog.find(collection.namespace, key.references.collection);

@@ -216,6 +216,8 @@ export interface CollectionUse {
   /** The entry of the catalog. */
   readonly collection: CollectionInfo;
   readonly privileges: string;
+  /** For a partition: the table that the statement names, whose privileges and policies apply. */
+  readonly parent?: CollectionInfo | undefined;
   /** Within a view: its owner, whose privileges apply. */
   readonly role?: string | undefined;
   /** Whether the statement writes only rows that it has read for the same purpose. */
@@ -230,6 +232,8 @@ export interface CatalogReader {
   readonly role: string | undefined;
   /** Whether row-level security hides rows of a collection, and therefore also its statistics. */
   isFiltered(collection: CollectionInfo): boolean;
+  /** A partitioned table gives access to partitions that are hidden. */
+  readonly whole: Catalog;
   /** The whole catalog, if errors may tell the reader that a hidden object exists. */
   readonly disclosed: Catalog | undefined;
   /** The catalog in which the query of a view is bound. @throws PERMISSION_DENIED unless the reader may read the view. */

@@ -11,6 +11,10 @@ export interface SqlDefinition {
   readonly primaryKey?: { readonly name: string; readonly columns: readonly string[] } | undefined;
   readonly checks?: readonly SqlCheck[] | undefined;
   readonly indexes?: readonly SqlIndex[] | undefined;
+  /** Set for a partitioned table, which has no rows of its own. */
+  readonly partitioning?: SqlPartitioning | undefined;
+  /** For a partition: the collection of its parent. */
+  readonly partitionOf?: string | undefined;
   /** Set if the collection stands for a view. It has entities only if the view is materialized. */
   readonly view?: SqlView | undefined;
   /** Set if the collection stands for a sequence. Its only entity holds the last value that was handed out. */
@@ -32,6 +36,24 @@ export interface SqlDefinition {
   readonly indexComments?: readonly SqlComment[] | undefined;
   readonly constraintComments?: readonly SqlComment[] | undefined;
 }
+
+export interface SqlPartitioning {
+  readonly strategy: 'list' | 'range' | 'hash';
+  readonly keys: readonly Pick<SqlIndexKey, 'column' | 'text'>[];
+  /** By the names of their collections. */
+  readonly partitions: readonly { readonly name: string; readonly bound: PartitionBound }[];
+}
+
+/** Values are in text form. In a range, -1 is MINVALUE and 1 is MAXVALUE. */
+export type PartitionBound =
+  | { readonly kind: 'default' }
+  | { readonly kind: 'list'; readonly values: readonly (string | null)[] }
+  | {
+      readonly kind: 'range';
+      readonly from: readonly (string | number)[];
+      readonly to: readonly (string | number)[];
+    }
+  | { readonly kind: 'hash'; readonly modulus: number; readonly remainder: number };
 
 export interface SqlGraph {
   readonly name: string;
@@ -116,6 +138,8 @@ export interface SqlCheck {
   /** NOT VALID: the rows that are older than the constraint may violate it. */
   readonly isNotValid?: boolean | undefined;
   readonly isNoInherit?: boolean | undefined;
+  /** Marks the check that keeps a partition within its bounds. It has no name. */
+  readonly isBound?: true;
 }
 
 /** An index as SQL declared it. Indexes with equal `fields` and uniqueness share one index of the collection. */

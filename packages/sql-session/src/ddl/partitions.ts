@@ -1,0 +1,291 @@
+// Declarative partitions. A partition is a table with the columns of its parent, copies of the parent's constraints and
+// indexes, and a check for its bounds.
+
+import {
+  boundCheckOf,
+  parentOf,
+  partitionsOf,
+  partitionTree,
+  isTemporary,
+  sqlNameOf,
+} from '@themisdb/models';
+import { sqlTree } from '@themisdb/query';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import {
+  columnPairsOf,
+  type CollectionInfo,
+  type ForeignKeySpec,
+  type SqlPartitioning,
+} from '@themisdb/storage';
+import { isSameIndex } from '../system-catalog/partition-rows.ts';
+import type { Ddl } from './ddl-context.ts';
+import { addIndexes } from './like-clause.ts';
+import { boundCheck, boundOf } from './partition-bounds.ts';
+import { TableChange } from './table-change.ts';
+import type { TableDraft } from './table-draft.ts';
+
+const { nodeAs, nodesAs } = sqlTree;
+
+const depthMax = 8;
+
+const current = (name: string, { session }: Ddl): CollectionInfo =>
+  session.schema.catalog().find(session.namespace, name)!;
+
+export function mustBePartitioned(table: CollectionInfo): CollectionInfo {
+  if (table.sql?.partitioning !== undefined) return table;
+  throw sqlError('42P17', `table "${sqlNameOf(table)}" is not partitioned`);
+}
+
+/** The columns of CREATE TABLE … PARTITION OF. Their sequences stay with the parent. */
+export function addColumnsOf(parent: CollectionInfo, draft: TableDraft): void {
+  draft.columns = parent.columns!.map((column) => ({
+    ...column,
+    sql: { ...column.sql!, identity: undefined, sequence: undefined, comment: undefined },
+  }));
+  draft.shardKey = parent.shardKey;
+  inherit(draft, parent);
+}
+
+const targetOf = (key: ForeignKeySpec): string =>
+  JSON.stringify([key.references.collection, columnPairsOf(key)]);
+
+/** Gives a partition the constraints and indexes that its parent has gained since `before`, and removes those that it has lost. */
+function inherit(draft: TableDraft, parent: CollectionInfo, before?: CollectionInfo): void {
+  const update = <Item>(
+    own: readonly Item[],
+    of: (table: CollectionInfo) => readonly Item[] | undefined,
+    isSame: (a: Item, b: Item) => boolean,
+  ): [kept: Item[], added: Item[]] => {
+    const [now, earlier] = [of(parent) ?? [], (before && of(before)) ?? []];
+    const lacks = (list: readonly Item[], item: Item): boolean =>
+      !list.some((each) => isSame(each, item));
+    return [
+      own.filter((each) => lacks(earlier, each) || !lacks(now, each)),
+      now.filter((each) => lacks(earlier, each) && lacks(own, each)),
+    ];
+  };
+  draft.checks = update(
+    draft.checks,
+    ({ sql }) => sql!.checks?.filter(({ isBound }) => !isBound),
+    (a, b) => a.name === b.name,
+  ).flat();
+  draft.foreignKeys = update(
+    draft.foreignKeys,
+    ({ foreignKeys }) => foreignKeys,
+    (a, b) => targetOf(a) === targetOf(b),
+  ).flat();
+  const [indexes, added] = update(draft.indexes, ({ sql }) => sql!.indexes, isSameIndex);
+  draft.indexes = indexes;
+  // A dump creates the indexes of the partitions itself.
+  const { tree } = draft.ddl.statement;
+  const named = nodeAs(tree, 'IndexStmt') ?? nodeAs(tree, 'AlterTableStmt');
+  if (before === undefined || named === undefined || named.relation!.inh === true)
+    addIndexes(draft, { indexes: added }, false);
+}
+
+/** The commands that the partitions repeat. A new column's keys and checks reach them as inherited constraints. */
+function forPartitions(commands: readonly pg.AlterTableCmd[]): pg.AlterTableCmd[] {
+  return commands
+    .filter(({ subtype }) =>
+      /^AT_((Add|Drop)Column|ColumnDefault|(Set|Drop)NotNull|AlterColumnType|DropExpression|(Alter|Validate)Constraint)$/.test(
+        subtype!,
+      ),
+    )
+    .map((command) => {
+      const column = nodeAs(command.def, 'ColumnDef');
+      const constraints = nodesAs(column?.constraints, 'Constraint').filter(({ contype }) =>
+        /NULL|DEFAULT|GENERATED/.test(contype!),
+      );
+      return column
+        ? {
+            ...command,
+            def: {
+              ColumnDef: {
+                ...column,
+                constraints: constraints.map((Constraint) => ({ Constraint })),
+              },
+            },
+          }
+        : command;
+    });
+}
+
+/** Passes a change of a partitioned table on to its partitions. */
+export async function changePartitions(before: CollectionInfo, change: TableChange): Promise<void> {
+  const { ddl, sequences } = change.draft;
+  const parent = current(before.name, ddl);
+  for (const { table, bound } of partitionsOf(parent, ddl.session.catalog)) {
+    if (sequences.size > 0 && change.commands.some(({ subtype }) => subtype === 'AT_AddColumn'))
+      throw unsupported(
+        'adding a serial or identity column to a table with partitions',
+        'Create a sequence, and use DEFAULT nextval(…).',
+      );
+    const own = new TableChange(table, ddl);
+    for (const command of forPartitions(change.commands)) own.apply(command);
+    inherit(own.draft, parent, before);
+    setBound(own.draft, boundCheck(bound, parent));
+    await own.commit();
+  }
+}
+
+function setBound(draft: TableDraft, text: string | undefined): void {
+  draft.checks = [
+    ...draft.checks.filter(({ isBound }) => !isBound),
+    ...(text === undefined ? [] : [{ name: '', text, isBound: true as const }]),
+  ];
+}
+
+/** Changes the list of partitions, and with it the check of the default partition, whose rows are validated. */
+async function setPartitions(
+  name: string,
+  ddl: Ddl,
+  change: (all: SqlPartitioning['partitions']) => SqlPartitioning['partitions'],
+): Promise<CollectionInfo> {
+  const old = current(name, ddl);
+  const existing = partitionsOf(old, ddl.session.catalog).map(({ table, bound }) => ({
+    name: table.name,
+    bound,
+  }));
+  const parent = await ddl.redefine(old, {
+    sql: { partitioning: { ...old.sql!.partitioning!, partitions: change(existing) } },
+  });
+  for (const { table, bound } of partitionsOf(parent, ddl.session.catalog)) {
+    if (bound.kind !== 'default' || boundCheckOf(table) === boundCheck(bound, parent)) continue;
+    const own = new TableChange(table, ddl);
+    setBound(own.draft, boundCheck(bound, parent));
+    await own.commit();
+  }
+  return parent;
+}
+
+function mustMatchParent(table: CollectionInfo, parent: CollectionInfo, ddl: Ddl): void {
+  const [name, catalog] = [sqlNameOf(table), ddl.session.schema.catalog()];
+  if (parentOf(table, catalog) !== undefined)
+    throw sqlError('42809', `"${name}" is already a partition`);
+  if (partitionTree(table, catalog).some(({ id }) => id === parent.id))
+    throw sqlError('42P07', 'circular inheritance not allowed');
+  if (isTemporary(table.name) !== isTemporary(parent.name))
+    throw sqlError('42809', 'a table and its partitions must be all temporary, or all permanent');
+  for (
+    let [depth, above] = [1, parentOf(parent, catalog)];
+    above !== undefined;
+    above = parentOf(above, catalog)
+  )
+    if (++depth > depthMax) throw sqlError('54000', `partitions can have ${depthMax} levels`);
+  if (table.columns?.length !== parent.columns!.length)
+    throw sqlError('42804', `table "${name}" must have the same columns as "${sqlNameOf(parent)}"`);
+  for (const { name: column, sql, notNull } of parent.columns!) {
+    const own = table.columns.find((each) => each.name === column);
+    if (own === undefined) throw sqlError('42804', `child table is missing column "${column}"`);
+    if (
+      own.sql?.type !== sql!.type ||
+      own.sql.typmod !== sql!.typmod ||
+      own.sql.collation !== sql!.collation
+    )
+      throw sqlError('42804', `child table "${name}" has different type for column "${column}"`);
+    if (notNull && !own.notNull)
+      throw sqlError('42804', `column "${column}" in child table must be marked NOT NULL`);
+  }
+}
+
+export async function attachPartition(
+  old: CollectionInfo,
+  table: CollectionInfo,
+  spec: pg.PartitionBoundSpec,
+  ddl: Ddl,
+): Promise<void> {
+  mustMatchParent(table, old, ddl);
+  const bound = await boundOf(spec, sqlNameOf(table), old, ddl);
+  const parent = await setPartitions(old.name, ddl, (all) => [...all, { name: table.name, bound }]);
+  const change = new TableChange(table, ddl);
+  change.draft.properties = { ...change.draft.properties, partitionOf: parent.name };
+  inherit(change.draft, parent);
+  setBound(change.draft, boundCheck(bound, parent));
+  await change.commit();
+}
+
+/** Takes a partition off the list of its parent. */
+export async function forgetPartition(table: CollectionInfo, ddl: Ddl): Promise<void> {
+  const parent = parentOf(table, ddl.session.schema.catalog());
+  if (parent !== undefined)
+    await setPartitions(parent.name, ddl, (all) => all.filter(({ name }) => name !== table.name));
+}
+
+/** ATTACH PARTITION and DETACH PARTITION. */
+export async function alterPartition(
+  parent: CollectionInfo,
+  { name, bound }: pg.PartitionCmd,
+  ddl: Ddl,
+): Promise<void> {
+  mustBePartitioned(parent);
+  const table = ddl.target(name!, ['table'])!;
+  if (bound !== undefined) return await attachPartition(parent, table, bound, ddl);
+  if (table.sql?.partitionOf !== parent.name)
+    throw sqlError(
+      '42P01',
+      `relation "${name!.relname}" is not a partition of relation "${sqlNameOf(parent)}"`,
+    );
+  await forgetPartition(table, ddl);
+  const change = new TableChange(table, ddl);
+  change.draft.properties = { ...change.draft.properties, partitionOf: undefined };
+  setBound(change.draft, undefined);
+  await change.commit();
+}
+
+/** Call this before a table gets another collection name. */
+export async function renameInPartitions(
+  old: CollectionInfo,
+  name: string,
+  ddl: Ddl,
+): Promise<void> {
+  const catalog = ddl.session.schema.catalog();
+  const parent = parentOf(old, catalog);
+  if (parent !== undefined)
+    await setPartitions(parent.name, ddl, (all) =>
+      all.map((each) => (each.name === old.name ? { ...each, name } : each)),
+    );
+  for (const { table } of partitionsOf(old, catalog))
+    await ddl.redefine(table, { sql: { partitionOf: name } });
+}
+
+/** Refuses the commands that would make a partition differ from its parent, or change a partition key. */
+export function mustKeepPartitioning(draft: TableDraft, { subtype, name }: pg.AlterTableCmd): void {
+  const parent = parentOf(draft.old!, draft.ddl.session.schema.catalog());
+  const changesType = subtype === 'AT_DropColumn' || subtype === 'AT_AlterColumnType';
+  if (parent !== undefined && subtype === 'AT_AddColumn')
+    throw sqlError('42809', 'cannot add column to a partition');
+  if (
+    parent?.columns!.some(
+      (each) =>
+        each.name === name && (changesType || (subtype === 'AT_DropNotNull' && each.notNull)),
+    )
+  )
+    throw sqlError('42P16', `cannot alter inherited column "${name}"`);
+  if (parent !== undefined && subtype === 'AT_DropConstraint') {
+    const index = draft.indexes.find((each) => each.name === name);
+    if (
+      [...(parent.sql!.checks ?? []), ...(parent.foreignKeys ?? [])].some(
+        (each) => each.name === name,
+      ) ||
+      parent.sql!.indexes?.some((each) => index && isSameIndex(each, index))
+    )
+      throw sqlError(
+        '42P16',
+        `cannot drop inherited constraint "${name}" of relation "${draft.name}"`,
+      );
+  }
+  const keys = changesType
+    ? partitionTree(draft.old!, draft.ddl.session.catalog).flatMap(
+        ({ sql }) => sql?.partitioning?.keys ?? [],
+      )
+    : [];
+  if (
+    keys.some(({ text }) =>
+      draft.compile(text, { kind: 'index expression' }).columns.includes(name!),
+    )
+  )
+    throw sqlError(
+      '42P16',
+      `cannot alter column "${name}" because it is part of the partition key of relation "${draft.name}"`,
+    );
+}

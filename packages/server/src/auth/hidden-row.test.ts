@@ -58,7 +58,7 @@ const reads: readonly Probe[] = [
     '/changefeed',
   ].map((path): Probe => [`GET ${path}`]),
   ['GET /changefeed', undefined, '?collection=notes'],
-['GET /collections/{name}', undefined, '?count=true'],
+['GET /collections/{name}', undefined, '?count=exact'],
   ['POST /batch/get', { items: ['notes/secret', 'notes/a'] }],
   ...queries.flatMap((query): Probe[] => [
     ['POST /query/aql', { query, options: { fullCount: true } }],
@@ -282,7 +282,7 @@ test('hidden rows change no response, and cannot be changed', async () => {
   expect(
     (await must(['POST /query/aql', { query: 'FOR d IN notes SORT d.n RETURN d.n' }], bob)).results,
   ).toEqual([77, 99]);
-  expect((await must(['GET /collections/notes?count=true'])).count).toBe(4);
+  expect((await must(['GET /collections/notes?count=exact'])).count).toBe(4);
   await admin.query('ALTER TABLE items RENAME TO renamed');
   expect((await must(['GET /changefeed'], editor)).changes).toEqual([]);
   await admin.query('ALTER TABLE renamed RENAME TO items');
@@ -320,7 +320,7 @@ test('people who share a user share neither claims nor cursors', async () => {
   const cookie = (await send({}, ['POST /auth/session', { code }])).headers[
     'set-cookie'
   ]![0]!.split(';')[0]!;
-  expect((await must(['GET /collections/notes?count=true'], { cookie })).count).toBe(2);
+  expect((await must(['GET /collections/notes?count=exact'], { cookie })).count).toBe(2);
 });
 
 test('a role of SQL is a user, within the limits of its credential and its namespaces', async () => {

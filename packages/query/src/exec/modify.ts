@@ -354,7 +354,10 @@ async function writeToPartition(
   );
   if ('isSkipped' in removal) return removal;
   const [, moved] = destinationOf({ ...removal.before!.document(), ...document });
-  return { ...(await insertOrOverwrite(moved, target, run)), before: removal.before };
+  const insertion = await insertOrOverwrite(moved, target, run);
+  return 'skipped' in insertion || 'isSkipped' in insertion
+    ? insertion
+    : { before: removal.before, after: insertion.after };
 }
 
 const clauses = { insert: 'INSERT', update: 'UPDATE', replace: 'REPLACE', remove: 'REMOVE' };

@@ -58,7 +58,7 @@ const reads: readonly Probe[] = [
     '/changefeed',
   ].map((path): Probe => [`GET ${path}`]),
   ['GET /changefeed', undefined, '?collection=notes'],
-['GET /collections/{name}', undefined, '?count=exact'],
+  ['GET /collections/{name}', undefined, '?count=exact'],
   ['POST /batch/get', { items: ['notes/secret', 'notes/a'] }],
   ...queries.flatMap((query): Probe[] => [
     ['POST /query/aql', { query, options: { fullCount: true } }],

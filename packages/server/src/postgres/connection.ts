@@ -239,11 +239,15 @@ export class Connection implements ClientRequest {
     }
   }
 
-  #admit(isCounted = false): void {
+  get #hasExpired(): boolean {
     const { principal, services } = this;
-    services.cluster.mustNotBeRemoved();
+    return 'endsMs' in principal && principal.endsMs <= services.env.clock.nowMs();
+  }
+
+  #admit(isCounted = false): void {
+    this.services.cluster.mustNotBeRemoved();
     // Unlike an HTTP request, a statement is not authenticated again.
-    if ('endsMs' in principal && principal.endsMs <= services.env.clock.nowMs()) {
+    if (this.#hasExpired) {
       const error = credentialExpired();
       this.session.terminate(error);
       throw error;
@@ -485,12 +489,10 @@ export class Connection implements ClientRequest {
   async #pushNotifications(): Promise<void> {
     const {
       session,
-      principal,
       services: { env },
     } = this;
     if (this.#isPushing) return;
-    if ('endsMs' in principal && principal.endsMs <= env.clock.nowMs())
-      return this.terminate(credentialExpired());
+    if (this.#hasExpired) return this.terminate(credentialExpired());
     this.#isPushing = true;
     while (
       session.listener.hasQueued &&

@@ -51,6 +51,7 @@ from_conda /opt/themisdb-postgis initdb postgis
 # SeaweedFS is the S3 server for the tests of backups.
 from_conda /opt/themisdb-seaweedfs weed seaweedfs
 from_conda /opt/themisdb-helm helm kubernetes-helm
+from_conda /opt/themisdb-grpc grpcurl buf grpcurl grpcio-tools
 # The Python clients of SQL.
 from_conda /opt/themisdb-sql-clients alembic 'psycopg=3' 'sqlalchemy=2.0' 'pandas=2' asyncpg alembic
 from_conda /opt/themisdb-django django-admin 'django=5.2' 'psycopg=3'

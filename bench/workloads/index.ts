@@ -42,6 +42,8 @@ import { tpch, tpchLarge } from './sql/tpch.ts';
 import { bulk } from './sql/bulk.ts';
 import { sortedRuns } from './sql/sorted-runs.ts';
 import { large } from './operations/large.ts';
+import { live } from './cluster/live.ts';
+import { apiCost } from './cost/api-cost.ts';
 
 export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map(
   [
@@ -78,6 +80,8 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     replicatedWrite,
     shardScans,
     writeProfile,
+    live,
+    apiCost,
     requestCost,
     roundTrips,
     scaleOut,

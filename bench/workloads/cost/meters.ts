@@ -20,7 +20,7 @@ function add(counts: Counts, name: string, amount = 1): void {
 }
 
 /** A meter of `probe.ts`. */
-export function probe(name: 'heap' | 'hooks'): Meter {
+export function probe(name: 'heap' | 'retained' | 'hooks'): Meter {
   return async (nodes, folder) => {
     const ask = async (word: string): Promise<Counts> => {
       const counts: Counts = {};

@@ -19,6 +19,15 @@ const meters: Record<string, () => () => Counts> = {
       return { 'heap kB': bytes / 1000 };
     };
   },
+  /** Needs `--expose-gc`. */
+  retained() {
+    const used = (): number => {
+      globalThis.gc!();
+      return getHeapStatistics().used_heap_size;
+    };
+    const before = used();
+    return () => ({ 'heap kB': (used() - before) / 1000 });
+  },
   hooks() {
     const counts = { promises: 0, timers: 0 };
     const hook = createHook({

@@ -322,6 +322,10 @@ export class DatabaseNode {
     }
   }
 
+  get metrics(): ServerMetrics {
+    return this.#services.metrics;
+  }
+
   get env(): Env {
     return this.#data.env;
   }

@@ -4,7 +4,7 @@ import type { ServerConfig } from '../config/server-config.ts';
 import { guardMemory } from '../env/memory-guard.ts';
 import { limitYoungGeneration, tuneGarbageCollector } from '../env/tune-gc.ts';
 import { DatabaseNode } from '../node/node.ts';
-import { openFronts } from '../http/transport/open-fronts.ts';
+import { openFronts } from '../node/open-fronts.ts';
 import { startRouter } from './router/start-router.ts';
 import { once, type RunningServer, type StartOptions, type StopOptions } from './running-server.ts';
 import { Watchdog } from './watchdog/watchdog.ts';

@@ -48,6 +48,11 @@ export class ServerMetrics {
   readonly #errors = this.registry.counter('themis_errors_total', 'Error responses, by code.', [
     'code',
   ]);
+  readonly #grpcCalls = this.registry.counter(
+    'themis_grpc_calls_total',
+    'Completed gRPC calls, by method and status.',
+    ['method', 'status'],
+  );
   /** Only for the history. */
   readonly #kinds = new Histogram(['kind'], durationBuckets);
   readonly #durationsByKind = byKind((kind) => this.#kinds.series(kind));
@@ -67,6 +72,10 @@ export class ServerMetrics {
       'Requests in flight.',
       () => this.inFlight,
     );
+  }
+
+  countGrpcCall(method: string, status: string): void {
+    this.#grpcCalls.series(method, status).value++;
   }
 
   forRoute(method: string, route: string): RouteMetrics {

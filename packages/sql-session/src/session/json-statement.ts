@@ -65,6 +65,9 @@ export interface SqlRequest {
     columns: NonNullable<Portal['columns']>,
     context: SqlContext,
   ) => RowSink['rows'];
+  /** Receives the rows of a query that only reads, as they are computed. Those of other statements stay in the response. */
+  readonly onRows?:
+    ((columns: SqlResponse['columns'], rows: SqlResponse['rows']) => Promise<void>) | undefined;
   /** Set for a live query, which must only read. */
   readonly liveRowsMax?: number | undefined;
   /** Default: UTC. */
@@ -164,7 +167,7 @@ async function inSession<Result>(
 async function runIn(
   session: SqlSession,
   given: Session,
-  { text, parsing, params: values = [], stream, liveRowsMax }: SqlRequest,
+  { text, parsing, params: values = [], stream, onRows, liveRowsMax }: SqlRequest,
   notices: SqlResponse['notices'],
 ): Promise<Written<SqlResponse>> {
   const { caller, joined } = given;
@@ -190,7 +193,11 @@ async function runIn(
     return await given.write<SqlResponse>(() => Promise.reject(error as Error));
   }
   const run = async (): Promise<SqlResponse> => ({
-    ...(await execute(session, new Portal(statement, params), stream, liveRowsMax)),
+    ...(await execute(session, new Portal(statement, params), {
+      stream,
+      liveRowsMax,
+      onRows: kind === 'read' ? onRows : undefined,
+    })),
     notices,
   });
   const { kind, columns } = statement.prepared;
@@ -278,8 +285,11 @@ function toJson(type: SqlType, value: Value, context: SqlContext): Value {
 async function execute(
   session: SqlSession,
   portal: Portal,
-  stream: SqlRequest['stream'],
-  liveRowsMax = Infinity,
+  {
+    stream,
+    onRows,
+    liveRowsMax = Infinity,
+  }: { [Name in 'stream' | 'onRows' | 'liveRowsMax']: SqlRequest[Name] },
 ): Promise<Omit<SqlResponse, 'notices'>> {
   const memory = session.lease();
   const rows: Value[][] = [];
@@ -289,9 +299,11 @@ async function execute(
     if (stream) return (streamed ??= stream(columns, session.context))(batch, portal);
     if (rows.length + batch.length > liveRowsMax) throw tooManyLiveRows(liveRowsMax);
     // The rows exist twice: as values, and as the text of the response.
-    if (!memory.tryAdd(2 * valueBytes(batch))) throw memoryExhausted(memory);
+    if (onRows === undefined && !memory.tryAdd(2 * valueBytes(batch)))
+      throw memoryExhausted(memory);
     for (const row of batch)
       rows.push(columns.map(({ type }, i) => toJson(type, row[i] ?? null, session.context)));
+    return onRows?.(describe(columns), rows.splice(0));
   };
   portal.mayChangeColumns = true;
   try {
@@ -299,10 +311,7 @@ async function execute(
     const { columns = [] } = portal;
     if (streamed === undefined) stream?.(columns, session.context);
     return {
-      columns: columns.map(({ name, type, typmod }) => ({
-        name,
-        type: formatType(type, typmod < 0 ? undefined : typmod),
-      })),
+      columns: describe(columns),
       rows,
       row_count: Number(/ (\d+)$/.exec(tag)?.[1] ?? rows.length),
       command_tag: tag,
@@ -311,6 +320,13 @@ async function execute(
     memory.close();
     portal.close();
   }
+}
+
+function describe(columns: NonNullable<Portal['columns']>): SqlResponse['columns'] {
+  return columns.map(({ name, type, typmod }) => ({
+    name,
+    type: formatType(type, typmod < 0 ? undefined : typmod),
+  }));
 }
 
 /** Adds the line and the column to an error that names a place in `text`. */

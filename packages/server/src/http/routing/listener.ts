@@ -5,7 +5,7 @@ import type { Authorizer } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { admit, recordEnd, type Operation } from '../../requests/pipeline.ts';
 import { sendStream, sendWhole, type HttpResponse } from '../transport/response.ts';
-import { HttpTransport, type RequestTransport } from '../transport/request-transport.ts';
+import type { RequestTransport } from '../transport/request-transport.ts';
 import { clientMap } from './client-map.ts';
 import { principalVia } from './limited-node.ts';
 import { RequestContext } from './request-context.ts';
@@ -228,11 +228,7 @@ export class Listener {
       shardMap: isDirect && cluster.shards.size > 1 ? clientMap(this.#services).version : undefined,
     };
     const length = (response.body ?? response.bytes)?.length ?? 0;
-    if (
-      length > unchargedResponseMax &&
-      transport instanceof HttpTransport &&
-      response.status < 400
-    )
+    if (length > unchargedResponseMax && transport.holdsResponse === true && response.status < 400)
       ctx.chargeResponse(length);
     if (response.stream === undefined) {
       sendWhole(transport, response, options);

@@ -28,17 +28,27 @@ const backlogMsMax = 2000;
 /** After a longer turn of the event loop, a connection may have arrived since the listener was polled. */
 const shortTurnMs = 1;
 
+/** Serves the connections that speak HTTP/2. */
+export interface Http2Service {
+  accept(socket: Socket, principal: Principal | undefined): void;
+  /** Closes each connection once it has no calls. */
+  drain(): void;
+  cut(): void;
+}
+
 /** Receives the clients of a port. */
 export interface FrontHandlers {
   /** Missing on a port that is only for PostgreSQL clients. */
   readonly handle?: ((transport: RequestTransport) => Promise<void>) | undefined;
   readonly accept: (client: PostgresSocket) => void;
+  readonly http2?: Http2Service | undefined;
 }
 
 /** The front end of a server: it handles sockets and HTTP, and passes on requests and PostgreSQL clients. */
 export class HttpFront {
   readonly #server: Server;
   readonly #frames: ClientFrames;
+  readonly #http2: Http2Service | undefined;
   readonly #shared: SharedPort;
   readonly #connections: HttpConnections;
   readonly #env: Pick<Env, 'clock' | 'timers'>;
@@ -51,12 +61,19 @@ export class HttpFront {
       frames,
       shared,
       connections,
-    }: { frames: ClientFrames; shared: SharedPort; connections: HttpConnections },
+      http2,
+    }: {
+      frames: ClientFrames;
+      shared: SharedPort;
+      connections: HttpConnections;
+      http2: Http2Service | undefined;
+    },
     config: Pick<ServerConfig, 'host' | 'certs'>,
     env: Pick<Env, 'clock' | 'timers'>,
   ) {
     this.#server = server;
     this.#frames = frames;
+    this.#http2 = http2;
     this.#shared = shared;
     this.#connections = connections;
     this.#env = env;
@@ -71,7 +88,7 @@ export class HttpFront {
     handlers: FrontHandlers,
     certificates?: CertificateFolder,
   ): Promise<HttpFront> {
-    const { accept, handle = () => Promise.resolve() } = handlers;
+    const { accept, http2, handle = () => Promise.resolve() } = handlers;
     const principals = new WeakMap<Socket, Principal>();
     const server = makeServer(certificates, principals, {
       // Join duplicate headers, so that a request with two Authorization headers is rejected. By
@@ -111,13 +128,15 @@ export class HttpFront {
       timers: env.timers,
       accept,
       onHttp: (socket) => connections.add(socket),
+      onHttp2: (socket) =>
+        http2 ? http2.accept(socket, principals.get(socket)) : socket.destroy(),
       principalOf: (socket) => principals.get(socket),
       isPostgresOnly: handlers.handle === undefined,
     });
     await bind(server, config);
     const frames = new ClientFrames({ env, handle });
     frames.attach(server, (socket) => principals.get(socket));
-    return new HttpFront(server, { frames, shared, connections }, config, env);
+    return new HttpFront(server, { frames, shared, connections, http2 }, config, env);
   }
 
   /**
@@ -132,6 +151,7 @@ export class HttpFront {
       isOver = true;
       server.closeAllConnections();
       this.#frames.cut();
+      this.#http2?.cut();
       this.#shared.closeAll();
     };
     const timer = timers.after(graceMs, cut);
@@ -141,6 +161,7 @@ export class HttpFront {
     this.#connections.drain();
     const silence = timers.after(firstRequestMs, () => this.#shared.closeIdle());
     this.#frames.drain();
+    this.#http2?.drain();
     if (isOver) cut();
     await closed;
     server.close();
@@ -193,7 +214,8 @@ function makeServer(
     ...options,
     ...certificates.current.context,
     SNICallback: (name, use) => use(null, certificates.current.publicContext(name)),
-    ALPNProtocols: ['http/1.1', postgresAlpn],
+    // The server's order decides, so only a client that insists on HTTP/2, as gRPC does, gets it.
+    ALPNProtocols: ['http/1.1', 'h2', postgresAlpn],
     requestCert: true,
     // Most clients present no certificate, so the handshake must succeed without one. Invalid
     // certificates are rejected below.

@@ -53,6 +53,8 @@ export interface RequestTransport {
   send(status: number, head: string[], body: string | Uint8Array | undefined): void;
   /** Whether a response needs no header Content-Length. */
   readonly hasOwnLength?: boolean;
+  /** Whether a response stays in memory until the client has read it, which `onClose` reports. */
+  readonly holdsResponse?: boolean;
   /** Sends the status and headers of a streamed response. */
   begin(status: number, head: string[]): void;
   /** Sends a piece of the body. If a promise is returned, await it before the next write (backpressure). */
@@ -108,6 +110,10 @@ export class HttpTransport implements RequestTransport {
 
   get forwardedBy(): undefined {
     return undefined;
+  }
+
+  get holdsResponse(): boolean {
+    return true;
   }
 
   get address(): string {

@@ -13,6 +13,8 @@ export interface SharedPortOptions {
   readonly accept: (client: PostgresSocket) => void;
   /** Called after a connection has been given to the HTTP server. */
   readonly onHttp: (socket: Socket) => void;
+  /** Takes over a connection that speaks HTTP/2. */
+  readonly onHttp2: (socket: Socket) => void;
   readonly principalOf: (socket: Socket) => Principal | undefined;
   /** Whether to close all connections that are not PostgreSQL's. */
   readonly isPostgresOnly: boolean;
@@ -25,7 +27,8 @@ type Listener = (socket: Socket) => void;
 
 /**
  * Lets PostgreSQL's protocol share the port of an HTTP server. Its first byte is 0, which starts neither an
- * HTTP request nor a TLS handshake. Both protocols use the server's TLS settings and connection limits.
+ * HTTP request nor a TLS handshake. HTTP/2 is recognized by its preface, or by ALPN.
+ * All protocols use the server's TLS settings and connection limits.
  */
 export class SharedPort {
   /** The connections that have sent nothing yet, each with a function that ends the wait. */
@@ -37,7 +40,7 @@ export class SharedPort {
   constructor(server: Server, options: SharedPortOptions) {
     const [connection] = server.listeners('connection') as [Listener];
     const [secureConnection] = server.listeners('secureConnection') as Listener[];
-    const { timers, accept, onHttp, principalOf, isPostgresOnly } = options;
+    const { timers, accept, onHttp, onHttp2, principalOf, isPostgresOnly } = options;
     const isSecured = (this.#isSecured = secureConnection !== undefined);
     // The server emits a socket again after it has declined a protocol upgrade.
     const decided = new WeakSet<Socket>();
@@ -49,12 +52,13 @@ export class SharedPort {
       if (decided.has(socket)) return pass(socket);
       if (socket.destroyed) return;
       decided.add(socket);
-      this.#awaitFirstByte(socket, timers, (byte) => {
-        if (byte === 0) {
+      this.#awaitFirstByte(socket, timers, (first) => {
+        if (first?.[0] === 0) {
           this.#track(socket);
           accept({ socket, startTls: isSecured ? () => pass(socket) : undefined });
         } else if (isSecured) pass(socket);
         else if (isPostgresOnly) socket.destroy();
+        else if (first?.toString('latin1', 0, 4) === 'PRI ') onHttp2(socket);
         else {
           pass(socket);
           socket.resume();
@@ -68,6 +72,7 @@ export class SharedPort {
         this.#track(socket);
         accept({ socket, principal: principalOf(socket) });
       } else if (isPostgresOnly) socket.destroy();
+      else if (socket.alpnProtocol === 'h2') onHttp2(socket);
       else {
         secureConnection.call(server, socket);
         onHttp(socket);
@@ -78,7 +83,7 @@ export class SharedPort {
   #awaitFirstByte(
     socket: Socket,
     timers: Pick<Timers, 'after'>,
-    decide: (byte: number | undefined) => void,
+    decide: (first: Buffer | undefined) => void,
   ): void {
     const destroy = (): void => void socket.destroy();
     const stop = (): void => {
@@ -90,7 +95,7 @@ export class SharedPort {
       socket.pause();
       stop();
       if (chunk !== undefined) socket.unshift(chunk);
-      decide(chunk?.[0]);
+      decide(chunk);
     };
     const timer = timers.after(firstByteMs, () => take());
     this.#undecided.set(socket, take);

@@ -6,7 +6,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { CertificateFolder } from '../../env/certificate-folder.ts';
 import { makeJsonLog, nodeNetwork } from '../../env/index.ts';
 import { makeTlsNetwork } from '../../env/tls-network.ts';
-import { openFronts } from '../../http/transport/open-fronts.ts';
+import { openFronts } from '../../node/open-fronts.ts';
 import { envOf } from '../../node/storage/open.ts';
 import type { StartOptions } from '../running-server.ts';
 import { once, type RunningServer, type StopOptions } from '../running-server.ts';

@@ -9,10 +9,11 @@ import { dataWrite, leader, routedByRingToken, type Placement } from '../../rout
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson } from '../../routing/schemas.ts';
-import { arrowType, jsonType, negotiate } from '../../transport/media-type.ts';
+import { arrowType, jsonType, ndjsonType, negotiate } from '../../transport/media-type.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
 import { arrowResponse } from './arrow-response.ts';
+import { sqlLines } from './sql-lines.ts';
 
 export interface SqlBody {
   readonly query: string;
@@ -77,8 +78,8 @@ function statementOf(ctx: RequestContext, body: SqlBody): SqlRequest {
   };
 }
 
-function wantsArrow(ctx: RequestContext): boolean {
-  return negotiate(ctx.header('accept'), [jsonType, arrowType]) === arrowType;
+function mediaTypeOf(ctx: RequestContext): string {
+  return negotiate(ctx.header('accept'), [jsonType, ndjsonType, arrowType]);
 }
 
 function recordBatches(ctx: RequestContext, body: SqlBody): Promise<HttpResponse> {
@@ -107,13 +108,13 @@ export const sqlRoutes: readonly Route[] = [
     path: '/query/sql',
     runs(ctx, { body }) {
       // As on an SQL connection, only the limits of queries apply to an export.
-      if (wantsArrow(ctx)) ctx.isLongRunning = true;
+      if (mediaTypeOf(ctx) !== jsonType) ctx.isLongRunning = true;
       return placementOfSql(ctx, body);
     },
     isInteractive: true,
     summary: 'Run one SQL statement.',
     description:
-      'Returns all rows in one response. Values of type `numeric` are strings, so that they keep their digits; `bytea` is hexadecimal, and dates and times follow ISO 8601. The `details` of most errors have the PostgreSQL error code as `sqlstate`. If a write fails inside a transaction, the transaction is rolled back. DDL and TRUNCATE cannot join a transaction, and ignore Idempotency-Key. Statements that need a connection, such as BEGIN and SET, are refused. With `Accept: application/vnd.apache.arrow.stream`, a query that does not write returns an Arrow stream of any length.',
+      'Returns all rows in one response. Values of type `numeric` are strings, so that they keep their digits; `bytea` is hexadecimal, and dates and times follow ISO 8601. The `details` of most errors have the PostgreSQL error code as `sqlstate`. If a write fails inside a transaction, the transaction is rolled back. DDL and TRUNCATE cannot join a transaction, and ignore Idempotency-Key. Statements that need a connection, such as BEGIN and SET, are refused. With `Accept: application/vnd.apache.arrow.stream`, a query that does not write returns an Arrow stream of any length. With `Accept: application/x-ndjson`, any statement returns the line `{"columns": […]}`, one `{"row": […]}` for each row, and then `{"end": {…}}` or `{"error": {…}}`.',
     headers: ['Accept', 'Idempotency-Key', 'X-Themis-First-Attempt', 'X-Themis-Transaction'],
     body: {
       schema: z
@@ -139,7 +140,7 @@ export const sqlRoutes: readonly Route[] = [
     responses: {
       200: {
         description: 'All rows.',
-        mediaTypes: [jsonType, arrowType],
+        mediaTypes: [jsonType, ndjsonType, arrowType],
         headers: ['X-Themis-Commit-Token'],
         schema: z
           .object({
@@ -164,7 +165,12 @@ export const sqlRoutes: readonly Route[] = [
       'IDEMPOTENCY_MISMATCH',
       'IDEMPOTENCY_SHARD_DOWN',
     ],
-    handle: (ctx, { body }) =>
-      wantsArrow(ctx) ? recordBatches(ctx, body) : respondToSql(ctx, body, (response) => response),
+    handle(ctx, { body }) {
+      const type = mediaTypeOf(ctx);
+      if (type === ndjsonType) return sqlLines(ctx, statementOf(ctx, body));
+      return type === arrowType
+        ? recordBatches(ctx, body)
+        : respondToSql(ctx, body, (response) => response);
+    },
   }),
 ];

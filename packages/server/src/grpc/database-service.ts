@@ -1,0 +1,254 @@
+/** Implements `themis.v1.DatabaseService` by translating each method to a route. */
+import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
+import type { Value } from '@themisdb/base';
+import {
+  jsonLimits,
+  parseJson,
+  patchRows,
+  stringifyJson,
+  themisError,
+  type ErrorBody,
+  type ImportResponse,
+  type LivePart,
+  type Problem,
+} from '@themisdb/protocol';
+import { eventStreamType, ndjsonType } from '../http/transport/media-type.ts';
+import type { Call } from './call.ts';
+import {
+  ChangesResponseSchema,
+  ImportRequestSchema,
+  LiveResponseSchema,
+  SqlResponseSchema,
+  type BatchResultSchema,
+  type DatabaseService,
+} from './generated/themis/v1/database_pb.ts';
+import { jsonBody } from './json-body.ts';
+import { callRoute, errorOf, type RouteOptions } from './route-request.ts';
+
+/** Each method gets the first message of its call. It returns the response, unless it has streamed it. */
+export type Implementation<
+  Service extends { method: Record<string, Record<'input' | 'output', DescMessage>> },
+> = {
+  readonly [Name in keyof Service['method']]: (
+    request: MessageShape<Service['method'][Name]['input']>,
+    call: Call,
+  ) => Promise<MessageInitShape<Service['method'][Name]['output']> | undefined>;
+};
+
+export const databaseService: Implementation<typeof DatabaseService> = {
+  get: async (request, call) => ({
+    document: (await callRoute(call, 'GET', entityPath(request.ref), request)).subarray(0, -1),
+  }),
+  insert: (request, call) =>
+    write(call, 'POST', entityPath(request.collection, 'collection'), request),
+  put: (request, call) => write(call, 'PUT', entityPath(request.ref), request),
+  patch: (request, call) => write(call, 'PATCH', entityPath(request.ref), request),
+  delete: (request, call) =>
+    callRoute(call, 'DELETE', entityPath(request.ref), request).then(() => ({})),
+
+  batchGet: ({ refs, transactionId }, call) =>
+    batch(call, 'get', { transactionId, body: jsonBody({ items: refs }) }),
+  batchPut({ items: given, atomic, transactionId }, call) {
+    const items = given.map(({ ref, collection, document, mode, ifMatch }) => ({
+      ref,
+      collection,
+      entity: document,
+      mode,
+      if_match: ifMatch,
+    }));
+    return batch(call, 'put', { transactionId, body: jsonBody({ items, atomic }) });
+  },
+  batchDelete: ({ refs, atomic, transactionId }, call) =>
+    batch(call, 'delete', { transactionId, body: jsonBody({ items: refs, atomic }) }),
+
+  query: ({ query, params, options, transactionId }, call) =>
+    streamRows(call, '/query/aql', { transactionId, body: jsonBody({ query, params, options }) }),
+  sql: ({ query, params, transactionId }, call) =>
+    streamRows(call, '/query/sql', { transactionId, body: jsonBody({ query, params }) }),
+
+  async begin({ isolation, readOnly, retryOf }, call) {
+    const body = jsonBody({ isolation, read_only: readOnly, retry_of: retryOf });
+    return {
+      transactionId: parse<{ id: string }>(
+        await callRoute(call, 'POST', '/transaction/begin', { body }),
+      ).id,
+    };
+  },
+  commit: async (request, call) => ({
+    commitToken: parse<{ commit_timestamp: string }>(
+      await callRoute(call, 'POST', '/transaction/commit', request),
+    ).commit_timestamp,
+  }),
+  rollback: (request, call) =>
+    callRoute(call, 'POST', '/transaction/rollback', request).then(() => ({})),
+
+  async import(first, call) {
+    async function* pieces(): AsyncGenerator<Uint8Array> {
+      for (
+        let next: typeof first | undefined = first;
+        next !== undefined;
+        next = await call.read(ImportRequestSchema)
+      )
+        yield next.lines;
+    }
+    const url = `/collections/${segment(first.collection, 'collection')}/import${search({ on_duplicate: first.onDuplicate })}`;
+    const { created, updated, ignored, failed, errors } = parse<ImportResponse>(
+      await callRoute(call, 'POST', url, { body: pieces() }),
+    );
+    return {
+      created: BigInt(created),
+      updated: BigInt(updated),
+      ignored: BigInt(ignored),
+      failed: BigInt(failed),
+      errors: errors.map(({ line, error }) => ({ line: BigInt(line), error })),
+    };
+  },
+
+  changes({ after, collection, previous }, call) {
+    const url = `/changefeed/stream${search({ after, collection, previous: previous ? 'true' : '' })}`;
+    return followEvents(call, 'GET', url, undefined, (events) => {
+      const problem = events.find(({ event }) => event !== undefined)?.data;
+      const sent = events.filter(({ id }) => id !== undefined);
+      const token = sent.at(-1)?.id!.toString();
+      const waiting =
+        token === undefined
+          ? undefined
+          : call.write(ChangesResponseSchema, {
+              token,
+              changes: sent.flatMap(({ data }) => (data ? [data] : [])),
+            });
+      if (problem !== undefined) throw errorOf(parse(problem));
+      return waiting;
+    });
+  },
+
+  live({ query, params, after }, call) {
+    let rows: Value[] = [];
+    return followEvents(
+      call,
+      'POST',
+      '/live',
+      jsonBody({ subscribe: [{ id: '1', query, params, after }] }),
+      (events) => {
+        let token: string | undefined;
+        for (const { data } of events) {
+          const event =
+            data && parse<{ problem?: Problem; parts?: LivePart<Value>[]; token: string }>(data);
+          if (event?.problem !== undefined) throw errorOf(event.problem);
+          if (event?.parts !== undefined)
+            [rows, token] = [patchRows(rows, event.parts), event.token];
+        }
+        return token === undefined
+          ? undefined
+          : call.write(LiveResponseSchema, { rows: rows.map(bytesOf), token });
+      },
+    );
+  },
+};
+
+const responseLimits = { depthMax: 4 * jsonLimits.depthMax, attributesMax: Infinity };
+
+// eslint-disable-next-line typescript/no-unnecessary-type-parameters
+function parse<Result>(bytes: Uint8Array): Result {
+  return parseJson(bytes, responseLimits) as Result;
+}
+
+function bytesOf(value: Value): Uint8Array {
+  return Buffer.from(stringifyJson(value));
+}
+
+function segment(text: string, field: string): string {
+  if (text !== '') return encodeURIComponent(text);
+  throw themisError('INVALID_FIELD', {
+    message: `the field ${field} is required`,
+    details: { path: [field] },
+  });
+}
+
+function entityPath(text: string, field = 'ref'): string {
+  return `/entity/${segment(text, field)}`;
+}
+
+function search(fields: Readonly<Record<string, string>>): string {
+  return `?${new URLSearchParams(Object.entries(fields).filter(([, value]) => value !== '')).toString()}`;
+}
+
+interface Written {
+  readonly _key: string;
+  readonly _rev: string;
+}
+
+async function write(
+  call: Call,
+  method: string,
+  url: string,
+  request: RouteOptions & { document: Uint8Array },
+): Promise<{ key: string; rev: string }> {
+  const { _key, _rev } = parse<Written>(
+    await callRoute(call, method, url, { ...request, body: request.document }),
+  );
+  return { key: _key, rev: _rev };
+}
+
+async function batch(
+  call: Call,
+  verb: string,
+  options: RouteOptions,
+): Promise<{ results: MessageInitShape<typeof BatchResultSchema>[] }> {
+  const { results } = parse<{
+    results: (Written & { entity?: Written & Value; error?: ErrorBody })[];
+  }>(await callRoute(call, 'POST', `/batch/${verb}`, options));
+  return {
+    results: results.map((result) => {
+      const { error, entity } = result;
+      const { _key: key, _rev: rev } = entity ?? result;
+      return error ? { error } : { key, rev, ...(entity && { document: bytesOf(entity) }) };
+    }),
+  };
+}
+
+/** Passes on the lines of a query, without parsing the rows. On the wire, a `QueryResponse` is an `SqlResponse` without columns. */
+async function streamRows(call: Call, url: string, options: RouteOptions): Promise<undefined> {
+  const onLines: RouteOptions['onLines'] = (lines) => {
+    const rows: Uint8Array[] = [];
+    const message: MessageInitShape<typeof SqlResponseSchema> = { rows };
+    for (const line of lines) {
+      // Each line is an object with one member.
+      const colon = line.indexOf(0x3a);
+      const [name, value] = [line.toString('latin1', 2, colon - 1), line.subarray(colon + 1, -1)];
+      if (name === 'row') rows.push(value);
+      else if (name === 'end') message.summary = value;
+      else if (name === 'columns') message.columns = parse<[]>(value);
+      else throw errorOf(parse(value));
+    }
+    return call.write(SqlResponseSchema, message);
+  };
+  await callRoute(call, 'POST', url, { ...options, accept: ndjsonType, onLines });
+  return undefined;
+}
+
+type ServerEvent = Partial<Record<'id' | 'event' | 'data', Buffer>>;
+
+async function followEvents(
+  call: Call,
+  method: string,
+  url: string,
+  body: Uint8Array | undefined,
+  send: (events: ServerEvent[]) => Promise<void> | undefined,
+): Promise<undefined> {
+  let open: ServerEvent = {};
+  const onLines: RouteOptions['onLines'] = (lines) => {
+    const events: ServerEvent[] = [];
+    for (const line of lines) {
+      const colon = line.indexOf(0x3a);
+      if (colon > 0)
+        open[line.toString('latin1', 0, colon) as keyof ServerEvent] = line.subarray(colon + 2);
+      if (line.length > 0) continue;
+      events.push(open);
+      open = {};
+    }
+    return send(events);
+  };
+  await callRoute(call, method, url, { body, accept: eventStreamType, onLines });
+  return undefined;
+}

@@ -1,0 +1,68 @@
+import type { Env } from '@themisdb/base';
+import type { ServerConfig } from '../config/server-config.ts';
+import type { PostgresSocket } from '../contract/sql-connections.ts';
+import type { CertificateFolder } from '../env/certificate-folder.ts';
+import { HttpFront, type Http2Service } from '../http/transport/http-front.ts';
+import type { RequestTransport } from '../http/transport/request-transport.ts';
+import type { ServerMetrics } from '../telemetry/metrics.ts';
+
+/** A database node or a router. */
+export interface ClientServer {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
+  readonly certificates: CertificateFolder | undefined;
+  readonly metrics?: Pick<ServerMetrics, 'countGrpcCall'>;
+  handle(transport: RequestTransport): Promise<void>;
+  accept(client: PostgresSocket): void;
+}
+
+/**
+ * Listens on all client ports, or on none. The first result is that of the setting `port`.
+ *
+ * @param sharedPort The port that the processes of a node share.
+ */
+export async function openFronts(
+  config: ServerConfig,
+  server: ClientServer,
+  sharedPort?: number,
+): Promise<readonly [HttpFront, ...HttpFront[]]> {
+  const handle = (transport: RequestTransport): Promise<void> => server.handle(transport);
+  const accept = (client: PostgresSocket): void => server.accept(client);
+  const listen = (port: number, servesHttp: boolean): Promise<HttpFront> =>
+    HttpFront.open(
+      { ...config, port },
+      server.env,
+      servesHttp ? { handle, accept, http2: lazyGrpc(config, server) } : { accept },
+      server.certificates,
+    );
+  const others: HttpFront[] = [];
+  try {
+    if (sharedPort !== undefined) others.push(await listen(sharedPort, true));
+    if (config.sql.port !== 0) others.push(await listen(config.sql.port, false));
+    return [await listen(config.port, true), ...others];
+  } catch (error) {
+    await Promise.all(others.map((front) => front.close(0)));
+    throw error;
+  }
+}
+
+/** Loads gRPC with its first connection. */
+function lazyGrpc({ limits }: ServerConfig, server: ClientServer): Http2Service {
+  let loading: Promise<Http2Service> | undefined;
+  const load = async (): Promise<Http2Service> => {
+    const { GrpcServer } = await import('../grpc/grpc-server.ts');
+    return new GrpcServer({
+      env: server.env,
+      limits,
+      handle: (transport) => server.handle(transport),
+      count: (method, status) => server.metrics?.countGrpcCall(method, status),
+    });
+  };
+  return {
+    accept(socket, principal) {
+      socket.on('error', () => undefined);
+      void (loading ??= load()).then((grpc) => grpc.accept(socket, principal));
+    },
+    drain: () => void loading?.then((grpc) => grpc.drain()),
+    cut: () => void loading?.then((grpc) => grpc.cut()),
+  };
+}

@@ -11,7 +11,9 @@ test('source files are named in kebab-case', () => {
   );
   const pattern =
     /^[a-z0-9]+(-[a-z0-9]+)*(\.(test|test-d|prop|meta|int|d|config|(prop|meta|int|search|system|deploy|operations)\.test))?\.(ts|tsx|mjs)$/;
-  expect(all.filter((path) => !pattern.test(basename(path)))).toEqual([]);
+  // The protobuf compiler chooses the names of its files.
+  const chosen = all.filter((path) => !path.includes('/grpc/generated/'));
+  expect(chosen.filter((path) => !pattern.test(basename(path)))).toEqual([]);
 });
 
 test('every package has a README that says more than its manifest', () => {

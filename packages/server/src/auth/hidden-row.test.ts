@@ -1,12 +1,19 @@
 // A row that a policy hides must make no difference: each probe runs before and after such rows are planted, and both
 // responses must be equal. The same probes of an administrator must differ, which proves that they could reveal the rows.
+import { ThemisClient } from '@themisdb/client';
 import { startTestIssuer } from '@themisdb/testing/oidc-issuer';
 import type pg from 'pg';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { routes } from '../http/routes/index.ts';
 import { root } from '../testing/hidden-collection.ts';
 import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
-import { startTestServer, type TestResponse, type TestServer } from '../testing/test-server.ts';
+import {
+  firstLiveEvent,
+  startTestServer,
+  type TestResponse,
+  type TestServer,
+} from '../testing/test-server.ts';
+import { connectGrpc, problemOfCall, rowsOf } from '../testing/grpc-client.ts';
 
 type HeaderMap = Record<string, string>;
 type Probe = readonly [route: string, body?: object | string | undefined, search?: string];
@@ -64,10 +71,27 @@ const reads: readonly Probe[] = [
     ['POST /query/aql', { query, options: { fullCount: true } }],
     ['POST /api/query/aql', { query, options: { cache: true } }],
     ['POST /query/aql/profile', { query }],
+    ['POST /live', query],
   ]),
   ['POST /query/aql/explain', { query: 'FOR d IN notes FILTER d.n > 1 RETURN d' }],
   ['POST /v1/execute', { shard_key: 'notes/secret', query: 'RETURN DOCUMENT("notes/secret")' }],
   ...statements.map((query): Probe => ['POST /query/sql', { query }]),
+  ...statements
+    .filter((query) => !/^EXPLAIN|pg_|TABLESAMPLE/.test(query))
+    .map((query): Probe => ['POST /live', query]),
+  ...[
+    'items_count',
+    'items_by_pk(id: 99) { n }',
+    'own_items(order_by: { id: desc }, limit: 1) { id }',
+    'notes(search: "common", order_by: { _key: asc }) { _score }',
+    'notes(near_embedding: [9, 9], limit: 1) { _key }',
+    'notes_by_pk(_key: "b") { links_to_notes_count }',
+    'notes_count(where: { links_to_notes: { _key: { _eq: "secret" } } })',
+  ].map((field): Probe => ['POST /graphql', { query: `{ ${field} }` }]),
+  ['GET /graphql', undefined, '?query={notes_count}'],
+  ['gRPC Get', 'notes/secret'],
+  ['gRPC Query', queries[0]],
+  ['gRPC Sql', statements[0]],
   ['POST /graph/traverse', { graph: 'web', start: 'notes/a' }],
   ['POST /graph/shortest-path', { graph: 'web', start: 'notes/b', target: 'notes/a' }],
   ['POST /search/fulltext', search],
@@ -83,6 +107,10 @@ const writes: readonly Probe[] = [
     [`PUT ${path}`, { author: 'bob' }],
     [`POST ${path}`, { author: 'bob' }],
   ]),
+  [
+    'POST /graphql',
+    { query: 'mutation { delete_items(where: { n: { _gt: 50 } }) { returning { n } } }' },
+  ],
   ['POST /batch/delete', { items: ['notes/secret'] }],
   ['POST /batch/put', { items: [{ collection: 'notes', entity: { _key: 'secret' } }] }],
   ['POST /collections/{name}/import', '{"_key":"secret"}', '?on_duplicate=replace'],
@@ -101,7 +129,7 @@ const writes: readonly Probe[] = [
 ];
 /** These read no rows of a table with policies, or continue the work of a route above. */
 const others =
-  /^\/(live|graphql|calls\/|cursor\/|transaction\/|ts\/|graphs|v1\/shard-|(namespaces|notifications|analyzers|changefeed\/stream|query\/aql\/parse|collections\/\{name\}\/schema)$)/;
+  /^\/(live\/|calls\/|cursor\/|transaction\/|ts\/|graphs|v1\/shard-|(namespaces|notifications|analyzers|changefeed\/stream|query\/aql\/parse|collections\/\{name\}\/schema)$)/;
 
 const { issuer, tokenWith, close } = await startTestIssuer();
 const bearer = async (sub: string, role: string): Promise<HeaderMap> => ({
@@ -117,6 +145,7 @@ let server: TestServer;
 let admin: pg.Client;
 
 function send(headers: HeaderMap, [route, given, query = '']: Probe): Promise<TestResponse> {
+  if (route === 'POST /live') return firstLiveEvent(server, given as string, headers);
   const [method, template] = route.split(' ') as [string, string];
   const path =
     template
@@ -131,6 +160,15 @@ function send(headers: HeaderMap, [route, given, query = '']: Probe): Promise<Te
   );
 }
 
+function callGrpc(headers: HeaderMap, [method, given]: Probe): Promise<string> {
+  const [db, text] = [connectGrpc(server.url), given as string];
+  const call =
+    method === 'gRPC Get'
+      ? db.get({ ref: text }, { headers })
+      : rowsOf(db[method === 'gRPC Sql' ? 'sql' : 'query']({ query: text }, { headers }));
+  return call.then(JSON.stringify, (error) => JSON.stringify(problemOfCall(error)));
+}
+
 async function must(probe: Probe, headers: HeaderMap = root): Promise<TestResponse['json']> {
   const { status, text, json } = await send(headers, probe);
   expect(status, text).toBeLessThan(300);
@@ -141,7 +179,9 @@ async function must(probe: Probe, headers: HeaderMap = root): Promise<TestRespon
 async function observe(headers: HeaderMap, probes: readonly Probe[]): Promise<Map<string, string>> {
   const seen = new Map<string, string>();
   for (const probe of probes) {
-    const { text } = await send(headers, probe);
+    const text = probe[0].startsWith('gRPC')
+      ? await callGrpc(headers, probe)
+      : (await send(headers, probe)).text;
     seen.set(
       JSON.stringify(probe),
       text.replace(
@@ -322,6 +362,41 @@ test('people who share a user share neither claims nor cursors', async () => {
   ]![0]!.split(';')[0]!;
   expect((await must(['GET /collections/notes?count=exact'], { cookie })).count).toBe(2);
 });
+
+test.each(['SELECT id FROM posts ORDER BY id', 'FOR p IN posts SORT p.id RETURN { id: p.id }'])(
+  'a live query follows what its policies read: %s',
+  async (query) => {
+    await admin.query(`DROP TABLE IF EXISTS posts, members; DROP ROLE IF EXISTS moderator`);
+    await admin.query(`CREATE TABLE posts (id int PRIMARY KEY); CREATE TABLE members (name text, post int); CREATE ROLE moderator;
+    INSERT INTO posts VALUES (1), (2), (3); INSERT INTO members VALUES ('ann', 1), ('bob', 2);
+    GRANT SELECT ON posts, members TO visitor; ALTER TABLE posts ENABLE ROW LEVEL SECURITY;
+    CREATE POLICY everything ON posts TO moderator USING (true);
+    CREATE POLICY member ON posts USING (id IN (SELECT post FROM members WHERE name = current_setting('request.jwt.claims')::jsonb ->> 'sub'))`);
+    const follow = ({ authorization }: HeaderMap): (() => Promise<number[]>) => {
+      const client = new ThemisClient({
+        url: server.url,
+        auth: { token: authorization!.slice(7) },
+      });
+      onTestFinished(() => client.close());
+      const results = client.live(query);
+      return async () => ((await results.next()).value as { id: number }[]).map(({ id }) => id);
+    };
+    const [ofAnn, ofBob] = [follow(ann), follow(bob)];
+    expect([await ofAnn(), await ofBob()]).toEqual([[1], [2]]);
+    for (const [statement, ids] of Object.entries({
+      "UPDATE members SET post = 3 WHERE name = 'ann'": [3],
+      'GRANT moderator TO visitor': [1, 2, 3],
+      'REVOKE moderator FROM visitor': [3],
+      'DROP POLICY member ON posts': [],
+      "CREATE POLICY timed ON posts USING (id = 1 AND now() > '2000-01-01')": [1],
+    })) {
+      await admin.query(statement);
+      expect(await ofAnn(), statement).toEqual(ids);
+    }
+    await admin.query('REVOKE SELECT ON posts FROM visitor');
+    await expect(ofAnn()).rejects.toThrow('posts');
+  },
+);
 
 test('a role of SQL is a user, within the limits of its credential and its namespaces', async () => {
   await admin.query(

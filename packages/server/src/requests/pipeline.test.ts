@@ -7,9 +7,10 @@ import { StoreTransaction } from '@themisdb/storage/internal';
 import { makeConfig } from '../config/config.ts';
 import { startServer, type RunningServer } from '../server.ts';
 import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
-import { testClient } from '../testing/test-server.ts';
+import { firstLiveEvent, testClient } from '../testing/test-server.ts';
 import { startCollector, valueOf } from '../testing/trace-collector.ts';
 import { LargeRequests } from './large-requests.ts';
+import { connectGrpc, problemOfCall, rowsOf } from '../testing/grpc-client.ts';
 
 const password = 'correct horse battery';
 const login = (user: string) => ({ authorization: `Basic ${btoa(`${user}:${password}`)}` });
@@ -32,6 +33,19 @@ const protocols: readonly {
         return status === 200 ? 'ok' : sqlstateOf(errorFromProblem(json, status));
       }),
   },
+  {
+    // A gRPC call has the name of its route.
+    name: 'POST /query/sql',
+    connect({ url }, user) {
+      const db = connectGrpc(url);
+      return Promise.resolve((query) =>
+        rowsOf(db.sql({ query }, { headers: login(user) })).then(
+          () => 'ok',
+          (error) => sqlstateOf(errorFromProblem(problemOfCall(error), 400)),
+        ),
+      );
+    },
+  },
   ...['simple', 'extended'].map((queryMode) => ({
     name: 'SQL postgres',
     async connect({ port }: RunningServer, user: string): Promise<Run> {
@@ -43,35 +57,40 @@ const protocols: readonly {
 
 afterEach(() => void vi.restoreAllMocks());
 
+async function startWith(
+  connect: (typeof protocols)[number]['connect'],
+  flags: Readonly<Record<string, string | number>> = {},
+) {
+  const lines: Record<string, unknown>[] = [];
+  const server = await startServer(
+    makeConfig({ port: 0, engine: 'memory', 'limits-password-cost': 10, ...flags }),
+    { log: { write: (_, message, fields) => void lines.push({ message, ...fields }) } },
+  );
+  onTestFinished(() => server.stop({ graceMs: 0 }));
+  const { send } = testClient(server.url);
+  await send('POST', '/query/sql', { json: { query: 'CREATE TABLE t (id int)' } });
+  for (const role of ['admin', 'viewer'])
+    await send('POST', '/api/admin/users', {
+      json: { name: role, password, grants: [{ role, namespaces: ['*'] }] },
+      headers: role === 'admin' ? {} : login('admin'),
+    });
+  const get = (path: string) => send('GET', path, { headers: login('admin') });
+  const audit = async (event: string): Promise<Record<string, unknown>[]> =>
+    ((await get('/api/admin/audit')).json.lines as string[])
+      .map((line) => JSON.parse(line) as Record<string, unknown>)
+      .filter((entry) => entry['event'] === event);
+  return {
+    server,
+    lines,
+    get,
+    audit,
+    admin: await connect(server, 'admin'),
+    viewer: await connect(server, 'viewer'),
+  };
+}
+
 describe.each(protocols)('%# $name', ({ name, connect }) => {
-  async function start(flags: Readonly<Record<string, string | number>> = {}) {
-    const lines: Record<string, unknown>[] = [];
-    const server = await startServer(
-      makeConfig({ port: 0, engine: 'memory', 'limits-password-cost': 10, ...flags }),
-      { log: { write: (_, message, fields) => void lines.push({ message, ...fields }) } },
-    );
-    onTestFinished(() => server.stop({ graceMs: 0 }));
-    const { send } = testClient(server.url);
-    await send('POST', '/query/sql', { json: { query: 'CREATE TABLE t (id int)' } });
-    for (const role of ['admin', 'viewer'])
-      await send('POST', '/api/admin/users', {
-        json: { name: role, password, grants: [{ role, namespaces: ['*'] }] },
-        headers: role === 'admin' ? {} : login('admin'),
-      });
-    const get = (path: string) => send('GET', path, { headers: login('admin') });
-    const audit = async (event: string): Promise<Record<string, unknown>[]> =>
-      ((await get('/api/admin/audit')).json.lines as string[])
-        .map((line) => JSON.parse(line) as Record<string, unknown>)
-        .filter((entry) => entry['event'] === event);
-    return {
-      server,
-      lines,
-      get,
-      audit,
-      admin: await connect(server, 'admin'),
-      viewer: await connect(server, 'viewer'),
-    };
-  }
+  const start = startWith.bind(undefined, connect);
 
   test('admit: a user has a rate limit', async () => {
     const count = vi.spyOn(AuditLog.prototype, 'count');
@@ -191,5 +210,63 @@ describe.each(protocols)('%# $name', ({ name, connect }) => {
     expect(traced.map(({ attributes }) => valueOf(attributes, 'themisdb.request_id'))).toEqual(
       logged.map(({ requestId }) => requestId),
     );
+  });
+});
+
+/** These take no arbitrary SQL. Each reads the table `t`, padded by a comment, and resolves with `ok` or an error code. */
+describe.each([
+  {
+    name: 'POST /live',
+    send: (url: string, user: string, comment: string) =>
+      firstLiveEvent(
+        testClient(url),
+        `SELECT id FROM t WHERE id = 4711 -- ${comment}`,
+        login(user),
+      ),
+  },
+  {
+    name: 'POST /graphql',
+    send: (url: string, user: string, comment: string) =>
+      testClient(url).send('POST', '/graphql', {
+        json: { query: `{ t(where: { id: { _eq: 4711 } }) { id } } # ${comment}` },
+        headers: login(user),
+      }),
+  },
+])('$name', ({ name, send }) => {
+  const start = startWith.bind(undefined, ({ url }, user) =>
+    Promise.resolve(async (comment) => (await send(url, user, comment)).code ?? 'ok'),
+  );
+
+  test('admit', async () => {
+    const { viewer } = await start({ 'limits-user-requests-per-second': 1 });
+    await expect.poll(() => viewer(''), { interval: 1, timeout: 60_000 }).toBe('TOO_MANY_REQUESTS');
+  });
+
+  test('authorize, take a turn, audit and record', async () => {
+    const collector = await startCollector();
+    const { server, viewer, audit, get, lines } = await start({
+      'audit-operations': 'read',
+      'log-level': 'debug',
+      'tracing-url': collector.url,
+      'tracing-sample-one-in': 1,
+    });
+    const leave = vi.fn();
+    vi.spyOn(LargeRequests.prototype, 'enter').mockResolvedValue(leave);
+    expect(await viewer('x'.repeat(200_000))).toBe('ok');
+    await expect
+      .poll(() => lines.filter(({ route }) => route === name), { timeout: 60_000 })
+      .toMatchObject([{ status: 200 }]);
+    expect(leave).toHaveBeenCalledOnce();
+    expect(await audit('DATA_READ')).toMatchObject([
+      { who: 'user viewer', request: name, statement: expect.stringMatching(/^[^4]*\bt\b[^4]*$/) },
+    ]);
+    expect((await get('/metrics')).text).toContain(`route="${name.split(' ')[1]}",status="200"} 1`);
+    expect((await send(server.url, 'nobody', '')).code).toBe('UNAUTHENTICATED');
+    vi.spyOn(AuthState.prototype, 'mustBeCurrent').mockImplementation(() => {
+      throw themisError('NO_LEADER', { message: 'cut off' });
+    });
+    expect(await viewer('')).toBe('NO_LEADER');
+    await server.stop();
+    expect(collector.spans.map((span) => span.name)).toContain(name);
   });
 });

@@ -104,3 +104,27 @@ export function makeResponse(
   const code = (json as { error?: { code?: string } } | undefined)?.error?.code;
   return { status, headers, text, json, code };
 }
+
+/** Subscribes with `POST /live`, and returns the first result or problem as if it were the response. */
+export async function firstLiveEvent(
+  client: TestClient,
+  query: string,
+  headers: Record<string, string>,
+): Promise<TestResponse> {
+  const response = await client.open('POST', '/live', {
+    json: { subscribe: [{ id: 'a', query }] },
+    headers,
+  });
+  if (response.statusCode !== 200) return readResponse(response);
+  let text = '';
+  for await (const chunk of response) if (/"id":"a".*\n/.test((text += String(chunk)))) break;
+  const { problem, parts } = JSON.parse(/\{"id":"a".*/.exec(text)![0]) as {
+    problem?: { status: number };
+    parts?: unknown;
+  };
+  return makeResponse(
+    problem?.status ?? 200,
+    { 'content-type': 'application/json' },
+    JSON.stringify(problem ?? parts),
+  );
+}

@@ -7,9 +7,9 @@ const parser = await loadSqlParser();
 /** The messages with which these features are refused. Any other refusal counts as a failure. */
 const byDesign = new RegExp(
   [
-    '^((CREATE|ALTER|DROP|COMMENT ON) (FUNCTION|PROCEDURE|ROUTINE|AGGREGATE|OPERATOR|CAST|(EVENT )?TRIGGER|RULE|DOMAIN|POLICY|LANGUAGE|COLLATION|TEXT SEARCH)|DO |CALL )',
+    '^((CREATE|ALTER|DROP|COMMENT ON) (OPERATOR|CAST|EVENT TRIGGER|RULE|POLICY|LANGUAGE|COLLATION|TEXT SEARCH)|LANGUAGE )',
     '^((CREATE|ALTER|DROP) (ROLE|USER|GROUP|OWNED|DEFAULT PRIVILEGES)|GRANT|REVOKE|NOTIFY)|to another user|PARTITION|INHERIT|ROW LEVEL',
-    'domain|composite|range type|user-defined type|inheritance|partition(s|ing|ed)|on a view|CHECK OPTION',
+    'range (or base )?type|user-defined type|inheritance|partition(s|ing|ed)|on a view|CHECK OPTION',
     'exclusion constraint|LISTEN|prepared transaction|scroll|backward|file',
     'type _?(point|line|lseg|box|path|polygon|circle|macaddr8|money|xml|\\w+range)\\b',
     'function (point|line|lseg|box|path|polygon|circle|\\w+range)\\(|Xml',
@@ -54,7 +54,8 @@ function namesIn(tree) {
       names.push(relname, last(type), Array.isArray(typeName) ? last(typeName) : undefined);
       if (funcname ?? objname) names.push(`${last(funcname ?? objname)}()`);
       if (kind === 'AEXPR_OP') names.push(`${last(name)}()`);
-      if (removeType) names.push(...objects.map((each) => last(each.List?.items)));
+      if (removeType === 'OBJECT_TRIGGER') names.push(last(objects[0].List.items.slice(0, -1)));
+      else if (removeType) names.push(...objects.map((each) => last(each.List?.items)));
     },
   );
   return names.filter((name) => name !== undefined);
@@ -130,7 +131,8 @@ export class Exclusions {
     const isRefused = isRefusedByDesign(ours);
     const dependsOnRefused = names.some((name) => this.#missing.has(name));
     if (!isRefused && !dependsOnRefused) return undefined;
-    if (succeeded && type === 'DropStmt') for (const name of names) this.#missing.delete(name);
+    if (succeeded && type === 'DropStmt' && body.removeType !== 'OBJECT_TRIGGER')
+      for (const name of names) this.#missing.delete(name);
     else if (succeeded) for (const name of targets) this.#missing.add(name);
     return isRefused ? 'refused' : 'dependent';
   }

@@ -16,7 +16,7 @@ const allScripts =
   subselect union case join aggregates transactions random portals arrays update delete tablesample groupingsets
   identity generated tsrf foreign_key window functional_deps json jsonb json_encoding limit copy2 temp rangefuncs
   prepare truncate sequence rowtypes returning with merge matview regproc dbsize guc drop_if_exists index_including
-  bit timetz inet macaddr tstypes tsearch jsonpath jsonpath_encoding jsonb_jsonpath gin
+  bit timetz inet macaddr tstypes tsearch jsonpath jsonpath_encoding jsonb_jsonpath gin plpgsql triggers domain
   hstore/hstore citext/citext pg_trgm/pg_trgm uuid-ossp/uuid_ossp pgcrypto/init pgcrypto/sha2 pgcrypto/hmac-sha1
   pgcrypto/crypt-md5 pgcrypto/crypt-blowfish`.split(/\s+/);
 

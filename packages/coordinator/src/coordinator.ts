@@ -3,9 +3,9 @@ import { retry, type Env, type Value, type ValueObject } from '@themisdb/base';
 import { ShardMap } from '@themisdb/sharding';
 import {
   afterConflict,
+  LeasedSequences,
   mustBeTruncatable,
   runSchemaChange,
-  LeasedSequences,
   runTransaction,
   type AdvisoryLocks,
   type AlterableSpec,
@@ -31,13 +31,14 @@ import {
   type RowEncoderOptions,
   type RowPart,
   type Rows,
+  type SchemaEditor,
   type Shard,
   type Store,
+  type StoredCodeHost,
   type StoreStats,
   type Timestamp,
   type Transaction,
   type TransactionOptions,
-  type SchemaEditor,
 } from '@themisdb/storage';
 import {
   BuildPositions,
@@ -115,6 +116,7 @@ export class Coordinator implements Store, ChangeFeed {
   readonly fragments: Fragments;
   readonly sequences: LeasedSequences;
   readonly watches: DistributedWatches;
+  readonly storedCode: StoredCodeHost = { open: undefined };
   readonly #options: CoordinatorOptions;
   readonly #shards: Map<number, Shard>;
   readonly #replicas = new Map<number, ShardStore>();
@@ -601,6 +603,7 @@ export class Coordinator implements Store, ChangeFeed {
       limits,
       clock,
       sequences: this.sequences,
+      storedCode: this.storedCode,
       retryPriority,
       keyMaker,
       arena,

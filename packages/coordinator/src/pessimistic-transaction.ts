@@ -1,12 +1,15 @@
 import {
   andThen,
+  awaited,
   backOff,
   hasCode,
   merge,
+  perform,
   settle,
   thenReturn,
   throwIfAborted,
   type Awaitable,
+  type Task,
   type ThemisError,
 } from '@themisdb/base';
 import { defaultNamespace, themisError, type Uuid } from '@themisdb/protocol';
@@ -97,6 +100,9 @@ const migrationPollMs = 20;
  * A write by key at READ COMMITTED locks its row first, and gets the newest version in the same call (`lockForWrite`).
  * That version may be only proposed; see `LockTable.releaseWith`.
  *
+ * A function or trigger runs nested statements. The enclosing statement first locks its work so far. The nested one then
+ * takes steps 1 to 4 on its own, after which the enclosing one returns to its snapshot. Repeating that one undoes both.
+ *
  * Invariants:
  * P1. When a statement has ended, every buffered write is locked and was computed from the row's newest version.
  * P2. A write set commits only while the transaction holds all its locks on that shard, and its session holds all
@@ -105,6 +111,7 @@ const migrationPollMs = 20;
  *     held on all shards. One shard is enough for exclusion, and more could deadlock with a waiting table lock.
  * P4. Other transactions check their foreign keys against the original of a table that this one has replaced. Before
  *     it removes a key from the copy, it therefore excludes the writers of the referring tables.
+ * P5. A key that a nested statement has locked is checked against the snapshot of an enclosing statement that writes it.
  *
  * `docs/internals/locks.md` describes the model that checks these rules.
  */
@@ -121,6 +128,10 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   #unconfirmed: number[] = [];
   /** The highest version among those rows that was only proposed, or 0. */
   #proposedVersion: Timestamp = 0n;
+
+  /** The views of the suspended statements, and those that a nested schema change has replaced for good. */
+  declare private enclosingViews?: TransactionState['view'][];
+  declare private retiredViews?: TransactionState['view'][];
 
   /** @param context Supplies the first view. Later ones come from `deps.context`. */
   constructor(deps: PessimisticDeps, context: TransactionContext, options: TransactionOptions) {
@@ -152,11 +163,37 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Awaitable<Result> {
     const state = this.transactionState;
     state.mustBeOpen();
+    if (this.#rows.isActive) return perform(this.#runNested(work, wait));
     state.resetSlice();
     this.#rows.beginStatement(wait);
     // An attempt reports every failure as a rejection.
     const first = this.#attempt(work, false);
     return first instanceof Promise ? first.catch((this.#repeat<Result>).bind(this, work)) : first;
+  }
+
+  *#runNested<Result>(work: () => Awaitable<Result>, wait: LockWait): Task<Result> {
+    const state = this.transactionState;
+    yield* awaited(this.settle());
+    const { view } = state;
+    const resume = this.#rows.suspend();
+    // A view that is replaced in the meantime stays open, because the enclosing statement is still reading it.
+    const enclosing = (this.enclosingViews ??= []);
+    enclosing.push(view);
+    try {
+      return yield* awaited(this.runStatement(work, wait));
+    } finally {
+      enclosing.pop();
+      resume();
+      if (state.view !== view && !enclosing.includes(view)) {
+        if (state.status !== 'open') this.#deps.context.views.release(view);
+        else if (this.#isReadCommitted) this.#adopt(viewOf(view.snapshot()));
+        else (this.retiredViews ??= []).push(view);
+      }
+    }
+  }
+
+  settle(): Awaitable<void> {
+    return this.#rows.lockAll();
   }
 
   override mustSeeCommitted(): void {
@@ -173,7 +210,13 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   ): Awaitable<void> {
     const state = this.transactionState;
     const { id } = collection;
-    if (!this.#isReadCommitted || !this.#rows.isActive || this.schema.hasChanges || state.hasLayers)
+    if (
+      !this.#isReadCommitted ||
+      !this.#rows.isActive ||
+      this.#rows.isNesting ||
+      this.schema.hasChanges ||
+      state.hasLayers
+    )
       return;
     const key = state.recordKey(collection, uuid);
     const text = keyText(key);
@@ -309,6 +352,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       release: () => this.transactionState.forgetMark(),
       rollback: () => {
         this.#rollbackTo(writes);
+        this.#rows.onEvicted(writes.writes.buffer);
         // Staged definitions stay in the catalog until the transaction ends, and so do their locks.
         const { hasStaged } = this.schema;
         this.#holder.releaseTo(mark, (key) => hasStaged && spaceOf(keyBytes(key)) === space.meta);
@@ -408,6 +452,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   readonly #endAttempt = (): void => {
     this.transactionState.forgetMark();
     this.#rows.endAttempt();
+    while (this.retiredViews?.length && !this.#rows.isNesting)
+      this.#deps.context.views.release(this.retiredViews.pop()!);
   };
 
   /** After TRUNCATE … RESTART IDENTITY, a new key can collide with a row that only the snapshot still has. */
@@ -477,7 +523,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   #adopt(next: DistributedView): void {
     const state = this.transactionState;
     if (state.view.timestamp > state.after) state.after = state.view.timestamp;
-    this.#deps.context.views.release(state.view);
+    if (this.enclosingViews?.includes(state.view) !== true)
+      this.#deps.context.views.release(state.view);
     next.overlay = this.schema.overlay;
     state.view = next;
     state.lastRead = state.awaitedLock = undefined;

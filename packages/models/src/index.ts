@@ -86,6 +86,8 @@ export {
   temporarySchemaName,
 } from './relational/sql-names.ts';
 export {
+  sqlViolation,
+  domainOf,
   duplicateKey,
   mustNotBeMaterialized,
   sqlColumnType,

@@ -31,6 +31,7 @@ const errorFields = {
   table: 't',
   column: 'c',
   constraint: 'n',
+  dataType: 'd',
 };
 
 /** Small responses share a buffer of this size, in which nothing is overwritten. */

@@ -27,6 +27,7 @@ import type {
   RunningQuery,
 } from './contract/query-engine.ts';
 import { isSingleRow, openResults, singleResult } from './exec/chain.ts';
+import { codeCallerOf } from './exec/let.ts';
 import { HeldMemory } from './exec/memory.ts';
 import { profileOf, Profiler } from './exec/profile.ts';
 import { Execution, asQueryError } from './exec/run.ts';
@@ -357,6 +358,13 @@ export class ActiveQuery implements QueryRun {
     return andThen(singleResult(this.#firstRow(), chain, execution), charged, execution);
   }
 
+  #write(execution: Execution): Awaitable<Value[]> {
+    const { triggerEvents } = this.#prepared.program;
+    if (triggerEvents === undefined) return this.#allValues(execution);
+    const work = this.#allValues.bind(this, execution);
+    return execution.transaction.code.statement(triggerEvents, codeCallerOf(execution), work);
+  }
+
   async #collect(execution: Execution): Promise<Value[]> {
     const values: Value[] = [];
     for await (const batch of this.#values(execution)) {
@@ -377,9 +385,7 @@ export class ActiveQuery implements QueryRun {
     try {
       // Retrying a caller's transaction is the caller's responsibility.
       values =
-        request.transaction === undefined
-          ? this.#autocommit()
-          : this.#allValues(this.#newExecution());
+        request.transaction === undefined ? this.#autocommit() : this.#write(this.#newExecution());
     } catch (error) {
       return this.#modifyAgain(savepoint, error);
     }
@@ -461,7 +467,7 @@ export class ActiveQuery implements QueryRun {
 
   async #modifyOnce(begin: Store['begin']): Promise<readonly Value[]> {
     const execution = this.#newExecution(begin);
-    const values = await this.#allValues(execution);
+    const values = await this.#write(execution);
     execution.checkpoint();
     const transaction = this.#transaction!;
     const { provisionalVersion } = transaction;

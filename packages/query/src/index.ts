@@ -26,7 +26,7 @@ export {
   type ResultColumn,
 } from './sql/bind.ts';
 export { collationFor } from './sql/collations.ts';
-export { boundSettings } from './sql/context.ts';
+export { type RoutineCall, type CodeVariables, boundSettings } from './sql/context.ts';
 export { ginKeysOfField } from './optimizer/paths/gin.ts';
 export { defaultText, nextvalText } from './sql/bind-modify.ts';
 export {
@@ -47,3 +47,28 @@ export { textSearchConfigOf } from './sql/text-search.ts';
 export { asSqlViolation } from './exec/statement-writes.ts';
 export { parseExpression as parseSqlExpression } from './sql/context.ts';
 export { notReadOnly } from './live-plan.ts';
+export {
+  oidBlocks,
+  oidOfCollection,
+  typeDefinedBy,
+  rowTypeOf,
+  typeEntryNamed,
+  hasDomain,
+  defaultOfColumn,
+} from './sql/user-types.ts';
+export {
+  type MarkedCall,
+  routinesIn,
+  signatureType,
+  isPolymorphic,
+  isOutput,
+  isInput,
+} from './sql/routine-overloads.ts';
+export { soleExpression, outputType } from './sql/bind-routine.ts';
+export {
+  compileCodeExpression,
+  type CodeExpression,
+  CodeContext,
+  type AssignmentTarget,
+} from './sql/code-expression.ts';
+export { triggeredTables } from './plan/write-events.ts';

@@ -28,7 +28,7 @@ import {
 } from './optimizer/statistics/samples.ts';
 import type { BoundPlan, QueryLimits, QueryRequest } from './contract/query-engine.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
-import { viewBinder } from './sql/view-in-aql.ts';
+import { routineBinder, viewBinder } from './sql/view-in-aql.ts';
 
 /** A compiled query together with its parameter values. */
 export interface Prepared {
@@ -138,7 +138,7 @@ export class Planner {
     };
   }
 
-  /** Loads the parser of SQL if a query in AQL could read a view. */
+  /** Loads the parser of SQL if a query in AQL could read a view or call a function. */
   loadParserFor(
     { sql, namespace }: QueryRequest,
     load: () => Promise<SqlParser>,
@@ -148,7 +148,7 @@ export class Planner {
       !this.#store
         .catalog()
         .collections(namespace)
-        .some((each) => isReadByQuery(each))
+        .some((each) => isReadByQuery(each) || each.sql?.routine)
     )
       return undefined;
     return load().then((parser) => void (this.#sqlParser = parser));
@@ -418,6 +418,7 @@ function* bindAql(
     catalog,
     params,
     bindView: parser && viewBinder(parser),
+    bindRoutine: parser && routineBinder(parser),
   });
   const { literals, structuralParams, runtimeParams } = context;
   const warn: BoundPlan['warn'] = (code, message) => context.warn(code, message);

@@ -114,7 +114,7 @@ class RowContext implements EvaluationContext {
     return this.#origin.clock?.timeZone;
   }
   get user(): string | undefined {
-    return this.#origin.user;
+    return this.#origin.writer?.principal.name;
   }
   get listIndexes(): EvaluationContext['listIndexes'] {
     return new QueryLocalCache(this);

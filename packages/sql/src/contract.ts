@@ -21,7 +21,7 @@
  * | interval | `[months, days, microseconds]` |
  * | jsonb | the value itself; see types/json.ts for a lone JSON null and for exact numbers |
  * | arrays, int2vector, oidvector, vector | an array of the elements; see dimensions.ts |
- * | record | an array of the fields |
+ * | record, composite types | an array of the fields; see `describedRecord` for a record whose fields are not known in advance |
  */
 import type { Node } from '@pgsql/types';
 import type { Value } from '@themisdb/base';
@@ -101,11 +101,46 @@ export interface OutputFormats {
 
 /** `pg_type.typcategory`. */
 export type TypeCategory =
-  'A' | 'B' | 'D' | 'E' | 'I' | 'N' | 'P' | 'S' | 'T' | 'U' | 'V' | 'X' | 'Z';
+  'A' | 'B' | 'C' | 'D' | 'E' | 'I' | 'N' | 'P' | 'S' | 'T' | 'U' | 'V' | 'X' | 'Z';
 
 export interface RecordField {
   readonly name: string;
   readonly type: SqlType;
+  /** Only the fields of a composite type have these. */
+  readonly typmod?: number | undefined;
+  readonly domain?: DomainDefinition | undefined;
+}
+
+/** A type as plain data: an oid, the fields of a record, a definition, or an array of one of the last two. */
+export type TypeKey =
+  | number
+  | readonly (readonly [name: string, type: TypeKey])[]
+  | EnumDefinition
+  | CompositeDefinition
+  | { readonly of: TypeKey };
+
+/** A composite type, or the row type of a table. */
+export interface CompositeDefinition {
+  /** The array type has the next oid. */
+  readonly oid: number;
+  readonly schema: string;
+  readonly name: string;
+  readonly fields: readonly (Omit<RecordField, 'type'> & { readonly type: TypeKey })[];
+}
+
+/** A domain constrains a column, variable or cast. Its values have the base type. */
+export interface DomainDefinition {
+  readonly schema: string;
+  readonly name: string;
+  /** Whether it applies to the elements of an array. */
+  readonly isArray?: boolean | undefined;
+  readonly isNotNull?: boolean | undefined;
+  readonly default?: string | undefined;
+  readonly collation?: string | undefined;
+  /** Conditions on the column `value`. */
+  readonly checks: readonly { readonly name: string; readonly text: string }[];
+  /** The domain on which this one is defined. */
+  readonly base?: DomainDefinition | undefined;
 }
 
 export interface EnumDefinition {
@@ -138,7 +173,9 @@ export interface SqlType {
   readonly extension?: string;
   /** For the results of `enumType`. */
   readonly enum?: EnumDefinition;
-  /** For the results of `recordType`. */
+  /** For the results of `compositeType`. */
+  readonly composite?: CompositeDefinition;
+  /** For records and composite types. */
   readonly fields?: readonly RecordField[];
   /**
    * Parses the text form. It does not apply the type modifier, but intervals need it to read a number without
@@ -282,12 +319,13 @@ export interface SqlErrorFacts {
   readonly location?: number | undefined;
   readonly detail?: string | undefined;
   readonly hint?: string | undefined;
-  /** The place of the error in the input of COPY. */
+  /** The place of the error in the input of COPY, or in stored code. */
   readonly context?: string | undefined;
   readonly schema?: string | undefined;
   readonly table?: string | undefined;
   readonly column?: string | undefined;
   readonly constraint?: string | undefined;
+  readonly dataType?: string | undefined;
 }
 
 /** The fields of an ErrorResponse. */

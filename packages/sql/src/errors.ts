@@ -12,6 +12,7 @@ const codes: Readonly<Record<string, ErrorCode>> = {
   '23': 'SQL_CONSTRAINT_VIOLATION',
   '24': 'SQL_INVALID_STATE',
   '25': 'SQL_INVALID_STATE',
+  '27': 'SQL_INVALID_STATE',
   '28': 'UNAUTHENTICATED',
   '2B': 'SQL_INVALID_STATE',
   '40001': 'WRITE_CONFLICT',
@@ -21,6 +22,7 @@ const codes: Readonly<Record<string, ErrorCode>> = {
   '54': 'LIMIT_EXCEEDED',
   '55': 'SQL_INVALID_STATE',
   '57': 'QUERY_KILLED',
+  P0: 'SQL_INVALID_DATA',
   XX: 'INTERNAL',
 };
 
@@ -32,6 +34,7 @@ const textFields = [
   'table',
   'column',
   'constraint',
+  'dataType',
 ] as const;
 
 /** Creates an error with a SQLSTATE, which is in `details.sqlstate` beside the other facts. */

@@ -12,6 +12,8 @@ export {
   restrictedKeywords,
 } from './identifiers.ts';
 export {
+  chooseOverload,
+  type Overload,
   builtInRoutines,
   defineFunction,
   externalRoutines,
@@ -25,7 +27,7 @@ export {
   signatureOf,
 } from './functions/resolve.ts';
 export type { RoutineDefinition } from './routines/definition.ts';
-export { innerArray } from './dimensions.ts';
+export { innerArray, shapeOf } from './dimensions.ts';
 export * as calendar from './types/calendar.ts';
 export * as decimals from './types/decimal.ts';
 export { numericLimits } from './types/numeric.ts';
@@ -37,6 +39,12 @@ export { toDocument, toJsonText } from './types/json-forms.ts';
 export { documentText, fromJsonb, isJsonObject, plainDocument } from './types/json.ts';
 export { formatType, typeModifier } from './types/modifiers.ts';
 export {
+  triggerArguments,
+  describedRecord,
+  openRecord,
+  userTypeOf,
+  typeKey,
+  compositeType,
   allTypes,
   arrayTypeOf,
   recordType,
@@ -69,3 +77,5 @@ export { toName } from './types/strings.ts';
 export { anyCharacters, characterLength, matchLike, parseLike, type LikePart } from './like.ts';
 export { untyped } from './types/untyped.ts';
 export { isSpatial, shapeKinds } from './types/shapes.ts';
+export { concreteTypes } from './routines/overloads.ts';
+export { type DeclaredType } from './routines/definition.ts';

@@ -118,7 +118,7 @@ export {
 } from './transaction/sequences.ts';
 export { mayHoldEdges } from './catalog/graphs.ts';
 export type * from './contract/access.ts';
-export { mustMatch, uuidIn } from './transaction/writer.ts';
+export { mustMatch, uuidIn } from './transaction/write-targets.ts';
 export type { Watch, Watches } from './contract/watch.ts';
 export {
   watchKeepAliveMs,
@@ -126,3 +126,4 @@ export {
   type WatchRequest,
   type WatchResult,
 } from './watch/shard-watches.ts';
+export * from './contract/stored-code.ts';

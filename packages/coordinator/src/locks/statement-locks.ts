@@ -68,6 +68,10 @@ export class StatementLocks implements TableLocks {
   /** The ranges that have passed step 3 since the last new lock. */
   #settled: Set<string> | undefined;
 
+  /** The keys that nested statements have locked during this attempt of the outermost one. */
+  declare private nested?:
+    { readonly keys: Set<KeyText>; depth: number; hasReturned: boolean } | undefined;
+
   constructor(deps: { map(): ShardMap }, owner: Owner, holder: LockHolder) {
     this.#deps = deps;
     this.#owner = owner;
@@ -80,9 +84,31 @@ export class StatementLocks implements TableLocks {
   }
 
   beginStatement(wait: LockWait): void {
-    assert(!this.isActive, 'statements do not nest');
+    assert(!this.isActive, 'an enclosing statement is suspended');
     this.wait = wait;
     this.#skipped = this.#settled = undefined;
+  }
+
+  /** Whether the running statement is nested in another, or has had one nested in it. */
+  get isNesting(): boolean {
+    return this.nested !== undefined;
+  }
+
+  /** Sets the running statement aside, after `lockAll`. Returns the function that resumes it. */
+  suspend(): () => void {
+    const state = this.#owner.transactionState;
+    const { lockedRow, obstacles } = state;
+    const [wait, skipped] = [this.wait, this.#skipped];
+    const nested = (this.nested ??= { keys: new Set(), depth: 0, hasReturned: false });
+    nested.depth++;
+    this.endAttempt();
+    return () => {
+      nested.depth--;
+      nested.hasReturned = true;
+      [this.wait, this.#skipped, this.#settled] = [wait, skipped, undefined];
+      Object.assign(state, { lockedRow, obstacles });
+      this.beginAttempt();
+    };
   }
 
   beginAttempt(): void {
@@ -92,6 +118,8 @@ export class StatementLocks implements TableLocks {
   endAttempt(): void {
     const state = this.#owner.transactionState;
     this.#unlocked = state.lockedRow = state.obstacles = undefined;
+    if (this.nested?.depth === 0) this.nested = undefined;
+    else if (this.nested !== undefined) this.nested.hasReturned = false;
     this.#forgetRequests();
   }
 
@@ -197,6 +225,8 @@ export class StatementLocks implements TableLocks {
       },
       (range) => dependents.push(range),
     );
+    if (this.nested !== undefined)
+      for (const locks of [wanted, nowait, skippable]) this.#noteNested(locks, dependents);
     const { mark } = this.#holder;
     const skippedBefore = this.#skipped?.size;
     const view = this.#view;
@@ -219,6 +249,17 @@ export class StatementLocks implements TableLocks {
     if (isChanged) throw restart('changed');
     this.#unlocked = writeBuffer.position;
     this.#forgetRequests();
+  }
+
+  /** Establishes invariant P5: a lock that a nested statement has taken reports no change, so its key is checked as a range. */
+  #noteNested(locks: WantedLocks | undefined, ranges: TextRange[]): void {
+    const { keys, depth, hasReturned } = this.nested!;
+    const { lockedRow } = this.#owner.transactionState;
+    for (const key of locks?.modes.keys() ?? []) {
+      if (hasReturned && keys.has(key) && key !== (lockedRow && keyText(lockedRow.recordKey)))
+        ranges.push({ gte: key, lt: `${key}\0` as KeyText });
+      if (depth > 0) keys.add(key);
+    }
   }
 
   /** Establishes invariant P4. */

@@ -218,6 +218,10 @@ export class AuthorizedTransaction implements Transaction, Owner {
     return this.inner.constraints;
   }
 
+  get code(): Transaction['code'] {
+    return this.inner.code;
+  }
+
   get writes(): number {
     return this.inner.writes;
   }

@@ -42,8 +42,7 @@ export class Alteration {
     this.#session = session;
     this.#old = old;
     this.#plan = planChange(old, change);
-    const { principal } = session.caller;
-    this.#origin = change.sql?.origin ?? { user: 'name' in principal ? principal.name : undefined };
+    this.#origin = change.sql?.origin ?? { writer: session.caller };
   }
 
   /** Returns the new definition. After an error, nothing has changed. */

@@ -156,7 +156,7 @@ export class Expiry {
   }
 
   async #remove(
-    { collection, index }: Pass,
+    { collection, index, skipped }: Pass,
     uuids: readonly Uuid[],
     untilMs: number,
   ): Promise<number> {
@@ -175,7 +175,11 @@ export class Expiry {
             continue;
           // A cascade from an earlier entity of this batch may have removed this one.
           if (removed > 0 && (await transaction.get(current, record.uuid)) === undefined) continue;
-          await transaction.remove(current, record.uuid);
+          if (
+            (await transaction.remove(current, record.uuid)).isSkipped === true &&
+            skipped.size < skippedMax
+          )
+            skipped.add(record.uuid);
           removed++;
         }
         return removed;

@@ -10,6 +10,7 @@ import {
   type ErrorBody,
 } from '@themisdb/protocol';
 import {
+  hasStoredCode,
   immediateConstraints,
   type Catalog,
   type CollectionInfo,
@@ -23,7 +24,7 @@ import { checkKey, resolveReference, targetOfKey, type Target } from '../lookup/
 import type { ResultForRev, Session, Written } from '../session/session.ts';
 import { entityNotFound } from './entities.ts';
 import { versionOf, writeIn } from './write-entity.ts';
-import { metaOfRecord, writtenEntity } from './written-entity.ts';
+import { removedEntity, writtenEntity } from './written-entity.ts';
 
 /**
  * Reads many entities from one snapshot. The result has an entity or an error for each reference, in
@@ -121,7 +122,7 @@ export function writeEntities(
             target.collection,
             mustBeExternal(target.collection, item.entity),
           );
-    const created = result.before === undefined;
+    const created = result.before === undefined && result.isSkipped !== true;
     const written = writtenEntity(result);
     return (rev) => Object.assign(written(rev), { created });
   });
@@ -143,8 +144,10 @@ export function removeEntities(
     const { ref, if_match } = typeof item === 'string' ? { ref: item, if_match: undefined } : item;
     const target = resolveReference(transaction.catalog, session.namespace, ref);
     const options = { key: target.key, ifVersion: versionOf(if_match, 'if_match') };
-    const { before } = await transaction.remove(target.collection, target.uuid, options);
-    const meta = metaOfRecord(before!);
+    const meta = removedEntity(
+      await transaction.remove(target.collection, target.uuid, options),
+      {},
+    );
     return () => meta;
   });
 }
@@ -237,36 +240,41 @@ function writeBatch<Item>(
     index: number,
   ) => Promise<ResultForRev<BatchWriteResult>>,
 ): Promise<Written<BatchWriteResponse>> {
-  return session.write(
-    async (transaction) => {
-      if (isAtomic !== true && (session.caller.transactionId ?? session.joined) === undefined)
-        transaction.constraints.modes = immediateConstraints;
-      const results: ResultForRev<BatchWriteResult>[] = [];
-      let failed = 0;
-      let isCatalogChecked = false;
-      const slice = session.timeSlice();
-      for (const [i, item] of items.entries()) {
-        if (slice.isOver) await slice.next();
-        try {
-          results.push(await writeItem(transaction, item, i));
-        } catch (error) {
-          if (hasCode(error, 'WRITE_CONFLICT')) throw error;
-          if (!isCatalogChecked && hasCode(error, ...unknownNameCodes)) {
-            await session.mustHaveCurrentCatalog(transaction);
-            isCatalogChecked = true;
-          }
-          if (isAtomic === true) throw atItem(error, i);
-          const failure = { ...refOf(item), error: itemErrorToBody(error) };
-          results.push(() => failure);
-          failed++;
+  const writeAll = async (transaction: Transaction): Promise<ResultForRev<BatchWriteResponse>> => {
+    if (isAtomic !== true && (session.caller.transactionId ?? session.joined) === undefined)
+      transaction.constraints.modes = immediateConstraints;
+    const results: ResultForRev<BatchWriteResult>[] = [];
+    let failed = 0;
+    let isCatalogChecked = false;
+    const slice = session.timeSlice();
+    for (const [i, item] of items.entries()) {
+      if (slice.isOver) await slice.next();
+      try {
+        results.push(await writeItem(transaction, item, i));
+      } catch (error) {
+        if (hasCode(error, 'WRITE_CONFLICT')) throw error;
+        if (!isCatalogChecked && hasCode(error, ...unknownNameCodes)) {
+          await session.mustHaveCurrentCatalog(transaction);
+          isCatalogChecked = true;
         }
+        if (isAtomic === true) throw atItem(error, i);
+        const failure = { ...refOf(item), error: itemErrorToBody(error) };
+        results.push(() => failure);
+        failed++;
       }
-      return (rev) => ({
-        results: results.map((result) => result(rev)),
-        written: items.length - failed,
-        failed,
-      });
-    },
+    }
+    return (rev) => ({
+      results: results.map((result) => result(rev)),
+      written: items.length - failed,
+      failed,
+    });
+  };
+  // For triggers, the batch is one statement.
+  return session.write(
+    (transaction) =>
+      hasStoredCode(withoutAuthorization(transaction).catalog, session.namespace)
+        ? transaction.code.statement([], {}, () => writeAll(transaction))
+        : writeAll(transaction),
     { isSingle: items.length === 1 },
   );
 }

@@ -15,13 +15,16 @@ export function responseCodec(
  * the commit. Decoding needs no catalog, because the collection may have been dropped by then.
  */
 const compact: ResultCodec<WriteResponse> = {
-  encode({ _key, _id, _urn, _old_rev = '' }, namespace) {
+  encode(response, namespace) {
+    if (response._skipped === true) return JSON.stringify(response);
+    const { _key, _id, _urn, _old_rev = '' } = response;
     const model = _urn.slice(urnPrefix.length, _urn.indexOf(':', urnPrefix.length));
     const uuid = _urn.slice(_urn.lastIndexOf(':') + 1);
     const isDerived = uuid === plainUuid(namespace, _id.slice(0, _id.indexOf('/')), _key);
     return `${model}:${isDerived ? '' : uuid}:${_old_rev}:${_id}`;
   },
   decode(text, namespace, commit) {
+    if (text.startsWith('{')) return JSON.parse(text) as WriteResponse;
     const [model, uuid, oldRev, ...rest] = text.split(':');
     const _id = rest.join(':');
     const collection = _id.slice(0, _id.indexOf('/'));

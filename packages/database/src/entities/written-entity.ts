@@ -18,9 +18,11 @@ export interface Returns {
 
 /** The result of writing one entity; it has `_old_rev` if the entity existed before. */
 export function writtenEntity(
-  { before, after }: WriteResult,
+  { before, after, isSkipped }: WriteResult,
   returns: Returns = {},
 ): (rev: string) => Writable<WriteResponse> {
+  if (isSkipped === true)
+    return skippedEntity.bind(undefined, metaOfRecord(after!), before !== undefined);
   const old = returns.old === true ? before && externalDocument(before) : undefined;
   const oldRev = before && formatTimestamp(before.version);
   const written = after!;
@@ -34,10 +36,15 @@ export function writtenEntity(
   };
 }
 
+function skippedEntity(meta: EntityMeta, exists: boolean, rev: string): WriteResponse {
+  return { ...meta, _rev: exists ? meta._rev : rev, _skipped: true };
+}
+
 /** The result of a removal; `_rev` is the version that was removed. */
-export function removedEntity({ before }: WriteResult, returns: Returns): WriteResponse {
+export function removedEntity({ before, isSkipped }: WriteResult, returns: Returns): WriteResponse {
   const record = before!;
   const meta = metaOfRecord(record);
+  if (isSkipped === true) return { ...meta, _skipped: true };
   return returns.old === true ? { ...meta, old: externalDocument(record) } : meta;
 }
 

@@ -18,6 +18,7 @@ import {
 } from '@themisdb/protocol';
 import {
   immediateConstraints,
+  runsCode,
   runTransaction,
   type Catalog,
   type CollectionInfo,
@@ -409,7 +410,8 @@ export class Importer implements NdjsonSink {
     const { store } = this.#options;
     const { unfinished, firstLine, inputBytes } = this.#batches[0]!;
     const mayLoad = unfinished === undefined && firstLine >= this.#loadsFrom && inputBytes > 0;
-    return mayLoad ? store.loadSizes(this.#collectionIn(store.catalog())) : undefined;
+    const collection = this.#collectionIn(store.catalog());
+    return mayLoad && !runsCode(collection) ? store.loadSizes(collection) : undefined;
   }
 
   /** Starts to write the batches that are waiting. */
@@ -455,6 +457,8 @@ export class Importer implements NdjsonSink {
     try {
       transaction.constraints.modes = immediateConstraints;
       const collection = this.#collectionIn(transaction.catalog);
+      // A load fires no triggers, and one may have been created just now.
+      if (runsCode(collection)) return false;
       await load(authorize(transaction).beginLoad(collection, { lockMsMax }), parts);
       ledger?.putRecord(transaction, parts[0]!.record, asRecorded(collection, done));
     } catch (error) {
@@ -548,7 +552,15 @@ export class Importer implements NdjsonSink {
     for (let i = 0; i < part.lines.length; i++) {
       const result = results[i];
       if (result === undefined || !('error' in result))
-        outcomes.push(result !== undefined && 'isMerged' in result ? 'updated' : 'created');
+        outcomes.push(
+          result === undefined
+            ? 'created'
+            : 'isSkipped' in result
+              ? 'ignored'
+              : 'isMerged' in result
+                ? 'updated'
+                : 'created',
+        );
       else if (onDuplicate === 'error' || !hasCode(result.error, 'KEY_EXISTS'))
         outcomes.push(result);
       else if (onDuplicate === 'ignore') outcomes.push('ignored');

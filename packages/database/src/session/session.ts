@@ -12,6 +12,7 @@ import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
 import {
   afterConflict,
   formatTimestamp,
+  hasStoredCode,
   retryOnConflict,
   validatedError,
   type Catalog,
@@ -130,7 +131,7 @@ export class Session implements TransactionSource {
     // The server's own records, such as logins, must be writable when callers have used up the memory.
     if (!transaction.readOnly && caller.namespace !== systemNamespace)
       transaction.chargeTo?.(database.queries.memory.lease(holderOf(caller.principal)));
-    if ('name' in caller.principal) transaction.writeAs?.(caller.principal.name);
+    transaction.writeAs?.(caller);
     if (encryptedNamespaces(transaction.catalog).size > 0)
       return new DecryptingTransaction(transaction, this, database.cipher);
     return caller.principal.type === 'unrestricted'
@@ -170,7 +171,7 @@ export class Session implements TransactionSource {
    * transaction is validated before its result or error is returned, and is retried after a conflict.
    */
   read<Result>(work: (transaction: Transaction) => Awaitable<Result>): Promise<Result> {
-    if (this.#joined !== undefined) return Promise.resolve(rejecting(() => work(this.#joined!)));
+    if (this.#joined !== undefined) return this.#inJoined(work);
     const { transactionId } = this.caller;
     if (transactionId !== undefined) {
       return this.database.transactions.use(this.caller, transactionId, async (transaction) =>
@@ -233,10 +234,22 @@ export class Session implements TransactionSource {
     );
   }
 
+  /** The statements of stored code nest, so concurrent operations of one transaction then take turns. */
+  async #inJoined<Result>(work: (transaction: Transaction) => Awaitable<Result>): Promise<Result> {
+    const transaction = this.#joined!;
+    if (!hasStoredCode(withoutAuthorization(transaction).catalog, this.namespace))
+      return await work(transaction);
+    const release = await this.database.entityLocks.acquire(
+      String(transaction.provisionalVersion),
+      this.caller,
+    );
+    return await andFinally(() => work(transaction), release);
+  }
+
   async #writeInOpen<Result>(
     work: (transaction: Transaction) => Awaitable<ResultForRev<Result>>,
   ): Promise<Written<Result>> {
-    if (this.#joined !== undefined) return uncommitted(this.#joined, await work(this.#joined));
+    if (this.#joined !== undefined) return uncommitted(this.#joined, await this.#inJoined(work));
     refuseIdempotencyKey(this.caller);
     const { caller, database } = this;
     return await database.transactions.use(caller, caller.transactionId!, async (transaction) =>

@@ -27,11 +27,14 @@ const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
  * The rules of a collection with declared columns. Writes with unknown attributes, wrong types or nulls
  * in NOT NULL columns are refused, and missing values get their defaults. Values are never cast: "12"
  * is not a number.
+ *
+ * @param isFinal False for the row that triggers see, which lacks the generated columns and may violate constraints.
  */
 export function columnRules(
   collection: CollectionInfo,
   columns: readonly ColumnSpec[],
   compile: CompileRowExpression,
+  isFinal: boolean = true,
 ): CollectionRules {
   const known = new Set([...systemAttributes, ...columns.map((column) => column.name)]);
   const computed = new Map<ColumnSpec, ReturnType<CompileRowExpression>>();
@@ -44,8 +47,8 @@ export function columnRules(
         column.sql ? evaluate : (...args) => convertValue(evaluate(...args), column),
       );
   }
-  const generated = columns.filter((column) => column.generated !== undefined);
-  const more = collection.sql && sqlRules(collection, compile);
+  const generated = columns.filter((column) => isFinal && column.generated !== undefined);
+  const more = collection.sql && sqlRules(collection, compile, isFinal);
   return {
     prepare(document, context) {
       const { operation, before, origin } = context;

@@ -276,7 +276,7 @@ async function releaseTarget(
   }
   for (const uuid of referring) {
     if (action === 'cascade' && after === undefined) await removeIfPresent(transaction, from, uuid);
-    else await transaction.update(from, uuid, patch, { mergeObjects: false });
+    else await transaction.update(from, uuid, patch, { mergeObjects: false, isCascaded: true });
   }
 }
 
@@ -287,7 +287,7 @@ async function removeIfPresent(
   uuid: Uuid,
 ): Promise<void> {
   if ((await transaction.get(collection, uuid)) !== undefined)
-    await transaction.remove(collection, uuid);
+    await transaction.remove(collection, uuid, { isCascaded: true });
 }
 
 async function findMatching(

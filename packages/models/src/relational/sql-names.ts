@@ -58,7 +58,9 @@ export function sqlSchemaOf(collection: Named): string {
 export function sqlKindOf({
   sql,
 }: Pick<CollectionInfo, 'sql'>):
-  'table' | 'view' | 'materialized view' | 'sequence' | 'type' | 'schema' {
+  'table' | 'view' | 'materialized view' | 'sequence' | 'type' | 'schema' | 'function' {
+  if (sql?.routine !== undefined) return 'function';
+  if (sql?.type !== undefined) return 'type';
   if (sql?.view?.materialized !== undefined) return 'materialized view';
   return sql?.view
     ? 'view'

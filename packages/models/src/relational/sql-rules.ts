@@ -1,6 +1,7 @@
 import {
   attribute,
   isArray,
+  isObject,
   isThemisError,
   withDigits,
   type Value,
@@ -9,12 +10,15 @@ import {
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import {
   columnStorage,
+  compositeType,
   enumType,
   sqlTypeOfColumn,
   typeByName,
   types,
   utcContext,
   type ColumnType,
+  type CompositeDefinition,
+  type DomainDefinition,
   type SqlErrorFacts,
   type SqlType,
 } from '@themisdb/sql';
@@ -43,9 +47,16 @@ export function sqlColumnType(column: ColumnSpec): ColumnType {
   return found;
 }
 
-function declaredType({ type: name, enum: definition }: SqlColumn): SqlType | undefined {
-  if (definition === undefined) return typeByName(name);
-  return name === definition.name ? enumType(definition) : enumType(definition).array;
+function declaredType({ type: name, enum: labels, composite }: SqlColumn): SqlType | undefined {
+  const type = labels
+    ? enumType(labels)
+    : composite && compositeType(composite as CompositeDefinition);
+  return type === undefined ? typeByName(name) : name === type.name ? type : type.array;
+}
+
+/** The domain of a column, or of the elements of an array column. */
+export function domainOf(column: ColumnSpec | undefined): DomainDefinition | undefined {
+  return column?.sql?.domain as DomainDefinition | undefined;
 }
 
 /** Formats stored values as PostgreSQL does in the detail of a constraint violation. Encrypted values are withheld. */
@@ -120,6 +131,7 @@ export function sqlViolation(
 export function sqlRules(
   collection: CollectionInfo,
   compile: CompileRowExpression,
+  isFinal: boolean,
 ): CollectionRules {
   const { columns = [], sql } = collection;
   const { checks = [], primaryKey } = sql!;
@@ -131,6 +143,9 @@ export function sqlRules(
     name,
     test: compile(expression, columns),
   }));
+  const domainChecks = columns.flatMap(({ sql: own }) =>
+    typeof own?.domainCheck === 'string' ? compile(own.domainCheck, columns) : [],
+  );
   const shardKeyAt = primaryKey === undefined ? -1 : shardKeyPosition(collection);
   const failing = (row: ValueObject): string => {
     const names = columns.map(({ name }) => name);
@@ -146,6 +161,9 @@ export function sqlRules(
       if (isStatement !== true)
         for (const column of narrowed)
           row[column.name] = normalized(collection, column, row[column.name]!);
+      if (!isFinal) return row;
+      for (let i = 0; i < domainChecks.length; i++)
+        domainChecks[i]!(row, { units: 0, bytes: 0 }, origin);
       for (let i = 0; i < required.length; i++) {
         const { name: column } = required[i]!;
         if (row[column] !== null) continue;
@@ -210,6 +228,7 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
   try {
     if (
       isArray(stored) &&
+      type.element?.composite === undefined &&
       type.element !== types.jsonb &&
       (type === types.vector ? stored : stored.flat(5)).some(
         (item) => typeof item === 'object' && item !== null,
@@ -220,6 +239,7 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
       });
     if (isArray(stored) && type.element !== types.jsonb && isRagged(stored))
       throw themisError('SCHEMA_VIOLATION', { message: 'it mixes elements and arrays' });
+    mustHaveFields(type, stored);
     const text = type.output(load === undefined ? stored : load(stored), utcContext);
     return withDigits(storedFromText(text, column), 'hidden');
   } catch (error) {
@@ -247,4 +267,20 @@ function isRagged(items: readonly Value[]): boolean {
   return items.some(
     (item) => isArray(item) !== isArray(items[0]) || (isArray(item) && isRagged(item)),
   );
+}
+
+/** An attribute that a composite type lacks would be lost. */
+function mustHaveFields(type: SqlType, stored: Value): void {
+  const { fields } = type.element ?? type;
+  if (fields === undefined || stored === null) return;
+  if (type.element !== undefined && isArray(stored))
+    return stored.forEach((item) => mustHaveFields(type, item));
+  if (!isObject(stored))
+    throw themisError('SCHEMA_VIOLATION', { message: 'a row must be an object' });
+  for (const [name, value] of Object.entries(stored)) {
+    const field = fields.find((each) => each.name === name);
+    if (field === undefined)
+      throw themisError('SCHEMA_VIOLATION', { message: `it has no field ${name}` });
+    mustHaveFields(field.type, value);
+  }
 }

@@ -1,6 +1,11 @@
 import type { ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, CollectionRules } from '@themisdb/storage';
+import {
+  runsCode,
+  type Catalog,
+  type CollectionInfo,
+  type CollectionRules,
+} from '@themisdb/storage';
 import type { CompileRowExpression } from '../contract/row-expressions.ts';
 import { schemaRules } from '../document/schema-rules.ts';
 import { edgeRules } from '../graph/edge-rules.ts';
@@ -34,8 +39,14 @@ export function collectionRules(
   if (edges !== undefined) parts.push(edges);
   const foreignKeys = foreignKeyRules(collection, catalog);
   if (foreignKeys !== undefined) parts.push(foreignKeys);
-  if (parts.length === 0) return undefined;
+  if (parts.length === 0 && !runsCode(collection)) return undefined;
   return {
+    ...(runsCode(collection) && {
+      complete:
+        collection.columns === undefined
+          ? (document) => document
+          : columnRules(collection, collection.columns, compile, false).prepare,
+    }),
     ...combine(parts),
     ...serialRules(collection, catalog),
     duplicate: ({ name, keys }, row) =>

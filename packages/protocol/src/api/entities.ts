@@ -18,6 +18,8 @@ export interface EntityMeta {
  */
 export interface WriteResponse extends EntityMeta {
   readonly _old_rev?: string;
+  /** Set if a BEFORE trigger has suppressed the write. */
+  readonly _skipped?: boolean;
   readonly new?: ValueObject;
   readonly old?: ValueObject;
 }
@@ -66,7 +68,11 @@ export interface BatchDeleteRequest {
 
 /** `created` is set if the write created a new entity. */
 export type BatchWriteResult =
-  | (EntityMeta & { readonly _old_rev?: string; readonly created?: boolean })
+  | (EntityMeta & {
+      readonly _old_rev?: string;
+      readonly _skipped?: boolean;
+      readonly created?: boolean;
+    })
   | { readonly ref?: string; readonly error: ErrorBody };
 
 /** All successful items are committed in one transaction. `results` is in the order of the request. */

@@ -25,6 +25,17 @@ export interface BindInput {
   /** Binds the query of an SQL view, whose rows become objects. */
   readonly bindView?:
     ((view: CollectionInfo, context: BindContext, span: Span) => Pipeline) | undefined;
+  /** Binds the call of an SQL function, if there is one, to an expression or to a subquery. */
+  readonly bindRoutine?:
+    | ((
+        name: string,
+        args: () => Expression[],
+        context: BindContext,
+      ) =>
+        | { readonly value: Expression }
+        | { readonly body: Pipeline; readonly isSet: boolean }
+        | undefined)
+    | undefined;
 }
 
 /** The SQL statement into whose plan a query is bound. */

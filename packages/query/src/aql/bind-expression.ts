@@ -20,6 +20,7 @@ import { literalValue } from '../expression/literal-value.ts';
 import { mapOperands } from '../expression/map-node.ts';
 import { valueToExpression } from '../expression/index.ts';
 
+import { tryBindRoutine } from './bind-routine-call.ts';
 import { misplacedFuse } from './fusion/misplaced-fuse.ts';
 import { isAnalysis } from '../functions/graph-analyses.ts';
 import { findFunction } from '../functions/table.ts';
@@ -510,6 +511,8 @@ function bindPlainCall(node: FunctionCall, site: BindSite): Expression {
     );
   }
   try {
+    const stored = tryBindRoutine(node, site, bindExpression, inlineNames);
+    if (stored !== undefined) return stored;
     mustFindFunction(node);
   } catch (error) {
     throw site.context.positioned(error, node.span);

@@ -1,6 +1,9 @@
 import { Columns } from '@themisdb/columnar';
 import { andThen, type Value } from '@themisdb/base';
+import type { CodeCaller } from '@themisdb/storage';
+import type { PlanNode } from '../plan/node.ts';
 import type { Evaluate } from '../runtime/contract.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, ColumnOperator, Operator, Row, Run } from './operator.ts';
 import { rowsOf } from './batches.ts';
@@ -92,6 +95,40 @@ export function makeAwaitingLet(nodeId: number, register: number, value: Evaluat
           if (run.checkpoint()) await run.pause();
         }
         yield batch;
+      }
+    },
+  };
+}
+
+/** The query as stored code sees it. */
+export function codeCallerOf(run: Run): CodeCaller {
+  return { session: run.context.session, check: () => void run.checkpoint(), query: run };
+}
+
+/** LET with a value that stored code computes. Each row is passed on at once, so that a LIMIT prevents further calls. */
+export function makeCallingLet(
+  nodeId: number,
+  register: number,
+  value: Evaluate,
+  through: NonNullable<Extract<PlanNode, { type: 'let' }>['through']>,
+): Operator {
+  return {
+    nodeId,
+    async *open(input, run) {
+      const [held, caller] = [new HeldMemory(run.memory), codeCallerOf(run)];
+      try {
+        for await (const batch of input)
+          for (const row of batch) {
+            const given = await run.evaluateFor(value, row);
+            row[register] =
+              given === null ? null : await through(given, run.transaction.code, caller);
+            held.charge(run.memory.takeTransient() + valueBytes(row[register]));
+            if (run.checkpoint()) await run.pause();
+            yield [row];
+            held.release();
+          }
+      } finally {
+        held.release();
       }
     },
   };

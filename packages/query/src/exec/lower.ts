@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import type { Catalog, WriteIntent } from '@themisdb/storage';
+import type { Catalog, WriteEvent, WriteIntent } from '@themisdb/storage';
 import {
   canRunOnShard,
   isColocatedJoin,
@@ -7,6 +7,7 @@ import {
 } from '../optimizer/rules/gather-from-shards.ts';
 import type { Expression, FunctionCall } from '../plan/expression.ts';
 import { compileCode } from '../expression/index.ts';
+import { triggerEventsOf } from '../plan/write-events.ts';
 import type { Evaluate } from '../runtime/contract.ts';
 import { growthOf, mustAggregate } from './aggregate-code.ts';
 import type {
@@ -32,7 +33,7 @@ import { pipelineValue, type Fragment, type FragmentProgram } from './fragment.t
 import { type GatherDeps, makeGather, readerOf } from './gather.ts';
 import type { CollectDeps } from './groups.ts';
 import { Layout } from './layout.ts';
-import { makeLet, makeAwaitingLet } from './let.ts';
+import { makeAwaitingLet, makeCallingLet, makeLet } from './let.ts';
 import { makeAnalytic } from './analytic.ts';
 import {
   functionSource,
@@ -85,6 +86,8 @@ export interface Program {
   readonly joinableSubqueries: readonly number[];
   /** Set if the plan is a write by key. */
   readonly write: WriteIntent | undefined;
+  /** The writes of the plan, if they can fire triggers. */
+  readonly triggerEvents: readonly WriteEvent[] | undefined;
 }
 
 /**
@@ -101,7 +104,8 @@ export function lowerPlan(plan: Plan, schema: Schema): Program {
   }));
   const chain = lowering.chain(plan.root);
   const { layout, joinableSubqueries } = lowering;
-  return { chain, layout, parameters, joinableSubqueries, write };
+  const triggerEvents = plan.modifies ? triggerEventsOf(plan.root, schema.catalog) : undefined;
+  return { chain, layout, parameters, joinableSubqueries, write, triggerEvents };
 }
 
 interface OwnShards {
@@ -250,6 +254,8 @@ class Lowering implements LoweringTools {
         return makeFilter(node.id, [this.calculate(node.condition)]);
       case 'let': {
         const [input, register] = [this.calculate(node.value), layout.declare(node.variable)];
+        if (node.through !== undefined)
+          return makeCallingLet(node.id, register, input.value, node.through);
         return node.awaits === true
           ? makeAwaitingLet(node.id, register, input.value)
           : makeLet(node.id, register, input);

@@ -12,12 +12,13 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { tryFormatIso } from '@themisdb/protocol';
-import type {
-  CollectionInfo,
-  Loader,
-  StoredRecord,
-  WriteOptions,
-  WriteResult,
+import {
+  runsCode,
+  type CollectionInfo,
+  type Loader,
+  type StoredRecord,
+  type WriteOptions,
+  type WriteResult,
 } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { Expression } from '../plan/expression.ts';
@@ -93,7 +94,12 @@ function finishIfWritten(
   deps: ModifyDeps,
   run: Run,
 ): Row | undefined {
-  return outcome && finishRow(row, outcome, deps, run);
+  return isWritten(outcome) ? finishRow(row, outcome, deps, run) : undefined;
+}
+
+/** A row that a trigger has suppressed is neither counted nor returned. */
+export function isWritten(outcome: Outcome | undefined): outcome is Outcome {
+  return outcome !== undefined && !('isSkipped' in outcome);
 }
 
 async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
@@ -131,7 +137,7 @@ function tryBeginLoad(deps: ModifyDeps, run: Run): Loader | undefined {
     options.overwriteMode === 'conflict' &&
     !options.ignoreErrors &&
     (deps.new ?? deps.old ?? options.mergeId) === undefined;
-  if (!isPlain || options.partitions !== undefined || collection.model === 'timeseries')
+  if (!isPlain || runsCode(collection) || options.partitions !== undefined || collection.model === 'timeseries')
     return undefined;
   return run.transaction.beginLoad(collection, {
     isStatement: true,
@@ -152,7 +158,7 @@ async function loadBatch(loader: Loader, batch: Batch, deps: ModifyDeps, run: Ru
 
 /** The outcome of one row's write. `skipped` means that no write was needed. */
 export type Outcome =
-  | Pick<WriteResult, 'before' | 'after' | 'isMerged'>
+  | Pick<WriteResult, 'before' | 'after' | 'isMerged' | 'isSkipped'>
   | { readonly skipped: true; readonly before: StoredRecord | undefined };
 
 async function writeBatch(
@@ -165,7 +171,7 @@ async function writeBatch(
   if (
     operation === 'insert' &&
     options.partitions === undefined &&
-    options.overwriteMode === 'conflict'
+    options.overwriteMode === 'conflict' && !runsCode(deps.collection)
   ) {
     return insertBatch(batch, deps, run);
   }
@@ -276,7 +282,7 @@ async function finishRows(
   const out: Batch = [];
   for (const [i, result] of results.entries()) {
     if ('error' in result) ignore(result.error, deps.options, run);
-    else out.push(finishRow(rows[i]!, result, deps, run));
+    else if (isWritten(result)) out.push(finishRow(rows[i]!, result, deps, run));
   }
   if (run.checkpoint()) await run.pause();
   return out;

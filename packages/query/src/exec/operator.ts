@@ -67,6 +67,7 @@ export type Batches = AsyncIterableIterator<Batch>;
 
 /** One execution of a query, as seen by its operators. */
 export interface Run {
+  readonly isClosed: boolean;
   readonly transaction: Transaction;
   /**
    * The context in which expressions are evaluated. It provides warnings, random numbers and the query's

@@ -117,7 +117,10 @@ export class Execution implements Run, RunServices {
   }
 
   /** Releases the memory and removes the temporary files, also those of operators that were not closed. */
+  isClosed = false;
+
   close(): void {
+    this.isClosed = true;
     this.memory.close();
     this.#files?.close();
   }

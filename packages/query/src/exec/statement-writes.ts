@@ -34,6 +34,8 @@ export async function asSqlViolation(
   run: Pick<Run, 'transaction'>,
 ): Promise<unknown> {
   if (!hasCode(error, 'KEY_EXISTS', 'UNIQUE_VIOLATION')) return error;
+  // The statement of a trigger has worded its own error.
+  if (error.details['context'] !== undefined) return error;
   const stored = collection.indexes.find(({ name }) => name === error.details['index']);
   const { primaryKey, indexes = [] } = collection.sql ?? {};
   const declared = indexes.find(

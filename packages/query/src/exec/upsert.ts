@@ -4,7 +4,7 @@ import { uuidOfKey } from '@themisdb/sharding';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { ModifyOptions } from '../plan/node.ts';
 import { openChain, type Chain } from './chain.ts';
-import { finishRow, ignoring, valueOf, writeChange, type Outcome } from './modify.ts';
+import { finishRow, ignoring, isWritten, valueOf, writeChange, type Outcome } from './modify.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import { destinationOf, inPartition } from './partition-writes.ts';
 import { readFirst } from './spill/spool.ts';
@@ -46,7 +46,7 @@ async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches 
     const out: Batch = [];
     for (const row of batch) {
       const outcome = await ignoring(deps.options, run, () => upsertRow(row, deps, run, written));
-      if (outcome !== undefined) out.push(finishRow(row, outcome, deps, run));
+      if (isWritten(outcome)) out.push(finishRow(row, outcome, deps, run));
       if (outcome !== undefined && 'after' in outcome)
         written?.add(outcome.after!.read({ steps: ['_key'] }));
       const spilling = ++rows > 1 ? run.transaction.spill(deps.collection) : undefined;
@@ -56,6 +56,8 @@ async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches 
     if (out.length > 0) yield out;
   }
 }
+
+const proposed = { isProposed: true };
 
 /** @param written For an SQL statement, the keys that it has written. */
 async function upsertRow(
@@ -78,7 +80,7 @@ async function upsertRow(
   row[deps.old] = found;
   if (!isObject(found)) {
     const document = documentOf(await valueOf(deps.insert, row, run), 'UPSERT', deps);
-    const inserting = run.transaction.insert(collection, document);
+    const inserting = run.transaction.insert(collection, document, written && proposed);
     if (written === undefined || !(inserting instanceof Promise)) return inserting;
     return inserting.catch(async (error: unknown) => {
       throw await asSqlViolation(error, { collection, written: document }, run);

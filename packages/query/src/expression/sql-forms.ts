@@ -140,6 +140,22 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
   ['and', connective(false)],
   ['or', connective(true)],
   [
+    'domain',
+    eager(([isViolated, schema, name, constraint]) => {
+      if (isViolated !== true) return null;
+      const facts = { schema: schema as string, dataType: name as string };
+      throw typeof constraint === 'string'
+        ? sqlError(
+            '23514',
+            `value for domain ${facts.dataType} violates check constraint "${constraint}"`,
+            { ...facts, constraint },
+          )
+        : sqlError('23502', `domain ${facts.dataType} does not allow null values`, facts);
+    }),
+  ],
+  // Evaluates the later operands only for their errors.
+  ['first', eager(([value]) => value!)],
+  [
     'not',
     ([operand]) =>
       (row, context) => {

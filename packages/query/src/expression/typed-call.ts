@@ -129,7 +129,11 @@ function* inTimeSlices<T>(steps: CallSteps<T>, context: EvaluationContext): Step
   }
 }
 
+/** The id of the routine that returns its operand. As a set-returning routine, it turns a list into rows. */
+export const identityId = 'identity';
+
 function mustRoutine(id: string): ScalarRoutine | SetRoutine {
+  if (id === identityId) return (args: readonly Value[]) => args[0]!;
   try {
     const routine = routineById(id);
     if (typeof routine === 'function') return routine;

@@ -22,10 +22,16 @@ export function writeByKey(root: Pipeline): WriteByKey | undefined {
   if (!rest.every(({ type }) => type === 'return')) return undefined;
   const { operation, collection, document } = write;
   if (operation === 'insert')
-    return scan === undefined ? { scan, isRemoval: false, isBlind: rest.length === 0 } : undefined;
+    return scan === undefined
+      ? { scan, isRemoval: false, isBlind: rest.length === 0 && !runsCode(collection) }
+      : undefined;
   if (scan?.collection.id !== collection.id || !isByKeyOnly(scan)) return undefined;
   const isBlind =
-    root.length === 2 && document !== undefined && isMovable(document) && !needsSession(document);
+    root.length === 2 &&
+    !runsCode(collection) &&
+    document !== undefined &&
+    isMovable(document) &&
+    !needsSession(document);
   return { scan, isRemoval: operation === 'remove', isBlind };
 }
 

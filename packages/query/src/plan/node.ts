@@ -1,6 +1,6 @@
-import type { Value } from '@themisdb/base';
+import type { Awaitable, Value } from '@themisdb/base';
 import type { IndexPlan } from '@themisdb/models';
-import type { CollectionInfo, IndexInfo } from '@themisdb/storage';
+import type { CodeCaller, CollectionInfo, IndexInfo, TransactionCode } from '@themisdb/storage';
 import type { Expression } from './expression.ts';
 import type { AnalysisNode } from './graph/analysis.ts';
 import type { PathSearchNode, TraversalNode } from './graph/graph-node.ts';
@@ -282,6 +282,10 @@ export interface LetNode extends NodeBase {
   readonly value: Expression;
   /** Whether the value is a volatile typed call that returns a promise, such as `nextval`. */
   readonly awaits?: boolean;
+  /** Passes the value, unless it is null, through stored code. */
+  readonly through?: (value: Value, code: TransactionCode, caller: CodeCaller) => Awaitable<Value>;
+  /** Whether the number of its evaluations may change, although the value cannot move. */
+  readonly isCrossable?: boolean;
 }
 
 /** The array of a subquery's results. */

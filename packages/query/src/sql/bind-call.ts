@@ -9,16 +9,26 @@ import {
   type pg,
   type ResolvedRoutine,
 } from '@themisdb/sql';
+import {
+  bindRoutineArguments,
+  bindUserAggregate,
+  invokeRoutine,
+  isUserAggregate,
+  noSuchRoutine,
+  resolveRoutine,
+} from './bind-routine.ts';
 import { coerce, invoke } from './coerce.ts';
 import { bindCollatedCall } from './collations.ts';
 import { bind, mustNodes, type BindContext, type Scope, type Site } from './context.ts';
 import { inPositionalOrder } from './named-arguments.ts';
+import { isOutput, routinesFor, type MarkedCall } from './routine-overloads.ts';
 import type { Scope as NameScope } from './scope.ts';
 import { bindSearchCall } from './text-search.ts';
 import { namesOf, nodeAs, walk } from './tree.ts';
-import { constant, form, heldBy, literal, variable, type Typed } from './typed.ts';
+import { arrayOf, constant, form, heldBy, literal, typed, variable, type Typed } from './typed.ts';
 import { attributeAs, overloadFor } from './attributes.ts';
 import { bindSpatialCall } from './spatial.ts';
+import { oidBlocks, oidOfCollection, typeEntryNamed } from './user-types.ts';
 
 export const windowFunctionNames: readonly string[] =
   'row_number rank dense_rank percent_rank cume_dist ntile lag lead first_value last_value nth_value'.split(
@@ -76,14 +86,7 @@ function finishCall(
 ): Typed {
   const { context, guard } = site;
   const result = invokeCall(call, context);
-  if (call.routine.kind === 'set') {
-    if (site.setCall !== undefined && guard === undefined) return site.setCall(result);
-    throw sqlError(
-      '0A000',
-      `set-returning functions are not allowed in ${guard ? 'CASE' : site.clause}`,
-      { location },
-    );
-  }
+  if (call.routine.kind === 'set') return placeSet(result, site, location);
   if (!context.schema.awaitedFunctions.has(name)) return result;
   const value =
     guard === undefined
@@ -150,12 +153,12 @@ export function bindFuncCall(
 ): Typed {
   const { location } = call;
   const [name, schema] = namesOf(call.funcname).reverse() as [string, string?];
-  if (schema !== undefined && !site.context.schema.hasRoutines(schema)) {
-    const given = bindArguments(call, site).map(({ type }) => type.displayName);
-    throw sqlError('42883', `function ${schema}.${name}(${given.join(', ')}) does not exist`, {
-      location,
-    });
-  }
+  const isOfUser =
+    (call as MarkedCall).isProcedure === true || routinesFor(call, site.context.schema).length > 0;
+  const own = isOfUser ? bindUserCall(call, site, onSet) : undefined;
+  if (own !== undefined) return own;
+  if (schema !== undefined && !site.context.schema.hasRoutines(schema) && !isOfUser)
+    throw noSuchRoutine(call, bindRoutineArguments(call, site));
   if (call.over !== undefined) {
     if (site.window !== undefined) return site.window(call, site);
     throw sqlError('42P20', `window functions are not allowed in ${site.clause}`, { location });
@@ -185,8 +188,18 @@ export function bindFuncCall(
     bindSearchCall(name, texts, site) ??
     bindCollatedCall(name, texts, site.context);
   if (special !== undefined) return special;
-  if (name === 'pg_typeof' && operands.length === 1)
-    return constant(operands[0]!.type.oid, types.regtype, location);
+  if (name === 'pg_typeof' && operands.length === 1) {
+    const { type, declared } = operands[0]!;
+    const { catalog, namespace } = site.context.schema;
+    const entry = declared && typeEntryNamed(declared, catalog, namespace);
+    return constant(
+      entry
+        ? oidOfCollection(entry) + oidBlocks.rowTypeAt + Number(declared.isArray === true)
+        : type.oid,
+      types.regtype,
+      location,
+    );
+  }
   const resolved = resolveOrCast(name, operands, call, site);
   if (!('routine' in resolved)) return resolved;
   const misplaced = call.agg_star
@@ -205,6 +218,55 @@ export function bindFuncCall(
   return { ...finishCall(name, resolved, site, location), location };
 }
 
+/** Returns undefined if the call may mean a built-in function. */
+function bindUserCall(
+  call: MarkedCall,
+  site: Site,
+  onSet: Parameters<typeof bindFuncCall>[2],
+): Typed | undefined {
+  const { context } = site;
+  const name = namesOf(call.funcname).at(-1)!;
+  if (isUserAggregate(call, context.schema)) return bindUserAggregate(call, site);
+  context.countQuery();
+  const count = site.nodes?.length ?? 0;
+  const given = bindRoutineArguments(call, site);
+  const bound = resolveRoutine(call, given, site);
+  if (bound === undefined) {
+    if (
+      call.isProcedure === true ||
+      (routineKindOf(name) === undefined &&
+        context.schema.functions.every((each) => each.name !== name))
+    )
+      throw noSuchRoutine(call, given);
+    // The arguments are bound again.
+    site.nodes?.splice(count);
+    return undefined;
+  }
+  if (call.isProcedure === true) {
+    context.procedure = bound;
+    return typed(
+      arrayOf(bound.operands.map(({ expression }) => expression)),
+      types.record,
+      bound.operands,
+    );
+  }
+  const value = invokeRoutine(bound, site, call.location);
+  const { returnsSet, parameters } = bound.entry.sql!.routine!;
+  if (returnsSet !== true) return value;
+  return onSet?.(value, parameters.find(isOutput)?.name) ?? placeSet(value, site, call.location);
+}
+
+function placeSet(
+  call: Typed,
+  { setCall, guard, clause }: Site,
+  location: number | undefined,
+): Typed {
+  if (setCall !== undefined && guard === undefined) return setCall(call);
+  throw sqlError('0A000', `set-returning functions are not allowed in ${guard ? 'CASE' : clause}`, {
+    location,
+  });
+}
+
 /** The name of a type can be called like a function, to cast. */
 function resolveOrCast(
   name: string,
@@ -219,7 +281,8 @@ function resolveOrCast(
       isThemisError(error) &&
       ['42883', '0A000'].includes(sqlstateOf(error)) &&
       operands.length === 1 &&
-      Object.hasOwn(types, name);
+      (Object.hasOwn(types, name) ||
+        site.context.schema.userType(name, undefined)?.domain !== undefined);
     if (!isCast) throw error;
     return bind({ TypeCast: { arg: call.args![0]!, typeName: { names: call.funcname! } } }, site);
   }

@@ -36,7 +36,8 @@ import {
   quantified,
   sortKey,
 } from './operators.ts';
-import { valueOf, type Scope, type Table } from './scope.ts';
+import { callsRoutine } from './routine-overloads.ts';
+import { fieldsOf, valueOf, type Scope, type Table } from './scope.ts';
 import { bindSubscripts } from './subscripts.ts';
 import {
   itemsOf,
@@ -68,6 +69,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
+import { inDomain, rowTypeOf } from './user-types.ts';
 import { bindItems, bindSlot, type Items } from './value-lists.ts';
 import { asAttribute, attributeAs } from './attributes.ts';
 
@@ -81,7 +83,15 @@ export function bindExpression(node: pg.Node, site: Site): Typed {
 function bindNode(node: pg.Node, site: Site): Typed {
   if ('ColumnRef' in node) return bindColumnRef(node.ColumnRef, site);
   if ('A_Const' in node) return bindConstant(node.A_Const, site.context);
-  if ('ParamRef' in node) return bindParameter(node.ParamRef, site);
+  if ('ParamRef' in node) {
+    const { number, location } = node.ParamRef;
+    const value = site.scope.variables
+      ? site.scope.variables.find([`$${number}`])
+      : bindParameter(node.ParamRef, site);
+    if (value === undefined)
+      throw sqlError('42P02', `there is no parameter $${number}`, { location });
+    return value;
+  }
   if ('A_Expr' in node) return bindOperation(node.A_Expr, site);
   if ('BoolExpr' in node) return bindBoolean(node.BoolExpr, site);
   if ('FuncCall' in node) return bindFuncCall(node.FuncCall, site);
@@ -146,7 +156,10 @@ function bindConstant(
   return coerce(constant(text, types.unknown, location), types[typeOfNumber(text)], context);
 }
 
-function bindParameter({ number = 0, location }: pg.ParamRef, { context }: Site): Typed {
+export function bindParameter(
+  { number = 0, location }: pg.ParamRef,
+  { context }: Pick<Site, 'context'>,
+): Typed {
   const { values, hasParameterArray } = context;
   const type = context.declareParameter(number, location);
   const more = { location, parameter: type === undefined ? number : undefined };
@@ -163,6 +176,11 @@ function bindColumnRef({ fields, location }: pg.ColumnRef, site: Site): Typed {
   const isStar = 'A_Star' in fields!.at(-1)!;
   const found = isStar ? undefined : scope.findColumn(parts, location);
   if (found !== undefined) return valueOf(found, location);
+  const held =
+    isStar && scope.findTable(parts.at(-2) ?? '')
+      ? undefined
+      : scope.findVariable(isStar ? parts.slice(0, -1) : parts, location);
+  if (held !== undefined) return held;
   const whole = isStar
     ? scope.mustTable(parts.at(-2) ?? '*', location)
     : parts.length === 1
@@ -171,7 +189,10 @@ function bindColumnRef({ fields, location }: pg.ColumnRef, site: Site): Typed {
   if (whole === undefined) throw scope.unknownColumn(parts, location);
   const outputs = columnsOf(whole.table, whole.scope, location);
   if (whole.table.isScalar === true) return outputs[0]!.value;
-  const row = rowOf(outputs, site.context);
+  const { collection } = whole.table;
+  const row = { ...rowOf(outputs, site.context) };
+  const named = collection?.sql && rowTypeOf(collection);
+  if (named?.fields!.every(({ name }, i) => name === outputs[i]?.name) === true) row.type = named;
   const match = whole.scope.grouped === undefined ? whole.table.match?.() : undefined;
   return match === undefined
     ? row
@@ -228,10 +249,6 @@ function rowOf(outputs: readonly Output[], context: BindContext): Typed {
   return typed(arrayOf(values.map(({ expression }) => expression)), type, values, {
     isNullable: false,
   });
-}
-
-function fieldsOf(row: Typed): Typed[] {
-  return row.type.fields!.map(({ type }, i) => typed(element(row.expression, i), type, [row]));
 }
 
 function bindOperation(operation: pg.A_Expr, site: Site): Typed {
@@ -361,9 +378,26 @@ function tryCommonType(values: readonly Typed[]): SqlType | undefined {
 
 function bindBoolean({ boolop, args }: pg.BoolExpr, site: Site): Typed {
   const name = boolop!.replace('_EXPR', '');
-  const operands = args!.map((node) =>
-    mustBe(types.bool, bindExpression(node, site), name, site.context),
-  );
+  const operands: Typed[] = [];
+  for (const node of args!) {
+    // Stored code is not called once the result is decided, on which recursive functions rely.
+    const isLazy =
+      operands.length > 0 &&
+      operands.length < 50 &&
+      site.clause !== 'WHERE' &&
+      callsRoutine(node, site.context.schema);
+    const own = isLazy
+      ? guarded(
+          site,
+          binary(
+            '!=',
+            connective(name === 'AND' ? 'and' : 'or', [...operands]).expression,
+            literal(name === 'OR'),
+          ),
+        )
+      : site;
+    operands.push(mustBe(types.bool, bindExpression(node, own), name, site.context));
+  }
   return name === 'NOT' ? not(operands[0]!) : connective(name === 'AND' ? 'and' : 'or', operands);
 }
 
@@ -381,7 +415,7 @@ function bindCast({ arg, typeName, location }: pg.TypeCast, site: Site): Typed {
   const target = resolveTypeName(typeName!, site.context.schema);
   const array = target.type.element?.array === target.type ? nodeAs(arg, 'A_ArrayExpr') : undefined;
   const value = array === undefined ? bindExpression(arg!, site) : bindArray(array, target, site);
-  return cast(value, target, site.context, location);
+  return inDomain(cast(value, target, site.context, location), target.domain, site);
 }
 
 function cast(

@@ -9,17 +9,19 @@ import { bindFunctions } from './bind-functions.ts';
 import { bindCondition } from './bind-subquery.ts';
 import { resolved, unified } from './coerce.ts';
 import { mustRelation, tableOver } from './collection-table.ts';
-import type {
-  BindContext,
-  BoundSelect,
-  PolicySubject,
-  Relation,
-  Scope,
-  SystemColumn,
+import {
+  bind,
+  type BindContext,
+  type BoundSelect,
+  type PolicySubject,
+  type Relation,
+  type Scope,
+  type SystemColumn,
 } from './context.ts';
 import { compare } from './operators.ts';
 import { branchesOf, withPartitionColumns } from './partitions.ts';
 import {
+  fieldsOf,
   Scope as NameScope,
   tableWithAttribute,
   type Column,
@@ -249,6 +251,27 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   if (range === context.subject?.range) return fromSubject(context.subject, context);
   const cte = schemaname === undefined ? scope.findCte(name) : undefined;
   if (cte !== undefined) return fromSelect(cte.use(location), name, alias, context);
+  const transition =
+    schemaname === undefined &&
+    scope.variables &&
+    context.schema.variables?.tables?.find((each) => each.name === name);
+  if (transition) {
+    const list = bind(
+      { ParamRef: { number: transition.parameter } },
+      { context, scope: new NameScope(), nodes: undefined, clause: 'FROM' },
+    );
+    const row = context.variable(name);
+    const type = list.type.element!;
+    const columns = fieldsOf(typed(variable(row), type)).map((value, i) => ({
+      name: type.fields![i]!.name,
+      get: () => value,
+    }));
+    return relationOf(
+      [{ type: 'enumerate', id: context.id(), variable: row, list: list.expression }],
+      { name, columns },
+      alias,
+    );
+  }
   const system = context.schema.systemTable(schemaname ?? 'pg_catalog', name);
   if (system !== undefined)
     return fromSystemTable(`${schemaname ?? 'pg_catalog'}.${name}`, system, range, context);

@@ -5,8 +5,10 @@ import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
 import { bindAqlFunction } from './bind-aql.ts';
 import { bindArguments, bindFuncCall, invokeCall, resolveCall } from './bind-call.ts';
+import { bindRoutineArguments, invokeRoutine, resolveRoutine } from './bind-routine.ts';
 import { coerce, resolved, tryFit } from './coerce.ts';
-import { bind, type BindContext, type Scope, type Site } from './context.ts';
+import { bind, type BindContext, type Scope, type Site, type SqlSchema } from './context.ts';
+import { isOutput, routinesFor } from './routine-overloads.ts';
 import type { Column, Table } from './scope.ts';
 import {
   columnNameOf,
@@ -25,12 +27,12 @@ interface Item {
   readonly definitions: readonly (ModifiedType & { readonly name: string })[];
 }
 
-function itemsOfRange({ functions, coldeflist }: pg.RangeFunction): Item[] {
+function itemsOfRange({ functions, coldeflist }: pg.RangeFunction, schema: SqlSchema): Item[] {
   return functions!.map(itemsOf).flatMap(([node, own]): Item[] => {
     const definitions = nodesAs(coldeflist ?? itemsOf(own), 'ColumnDef').map(
       ({ colname, typeName }) => ({
         name: colname!,
-        ...resolveTypeName(typeName!),
+        ...resolveTypeName(typeName!, schema),
       }),
     );
     const call = nodeAs(node, 'FuncCall');
@@ -51,7 +53,7 @@ export function bindFunctions(
   const { ordinality, alias } = range;
   const nodes: PlanNode[] = [];
   const site: Site = { context, scope, nodes, clause: 'functions in FROM' };
-  const items = itemsOfRange(range);
+  const items = itemsOfRange(range, context.schema);
   const name = columnNameOf(items[0]!.node) ?? '?column?';
   const only = items.length === 1 ? nodeAs(items[0]!.node, 'FuncCall') : undefined;
   const fromAql = only && bindAqlFunction(only, site);
@@ -65,8 +67,10 @@ export function bindFunctions(
   }
   const [inner, row] = [context.variable(), context.variable(alias?.aliasname)];
   const calls: Expression[] = [];
+  let isRow = false;
   const columns = items.flatMap((item): Column[] => {
     const { value, columnName, isSet } = bindItem(item, site);
+    isRow ||= value.type.composite !== undefined;
     const call = isSet
       ? value
       : items.length > 1
@@ -91,7 +95,7 @@ export function bindFunctions(
     );
   });
   const isScalar =
-    columns.length === 1 && ordinality !== true && items[0]!.definitions.length === 0;
+    !isRow && columns.length === 1 && ordinality !== true && items[0]!.definitions.length === 0;
   const number = calls.length === 0 ? literal(1) : element(variable(row), calls.length);
   if (ordinality === true)
     columns.push({
@@ -119,6 +123,11 @@ function bindItem({ node, definitions }: Item, site: Site): BoundItem {
   if (call === undefined) return { value: resolved(bind(node, site), context), isSet: false };
   const { location } = call;
   const name = namesOf(call.funcname).at(-1)!;
+  const own =
+    routinesFor(call, context.schema).length > 0
+      ? bindUserItem(call, definitions, site)
+      : undefined;
+  if (own !== undefined) return own;
   const [, format, action, suffix] = /^(jsonb?)_(to|populate)_(record(?:set)?)$/.exec(name) ?? [];
   if (action === 'to' && definitions.length === 0)
     throw sqlError(
@@ -155,4 +164,29 @@ function bindItem({ node, definitions }: Item, site: Site): BoundItem {
     (set, columnName) => (result = { value: set, isSet: true, columnName }).value,
   );
   return result ?? { value: resolved(value, context), isSet: false };
+}
+
+function bindUserItem(
+  call: pg.FuncCall,
+  definitions: Item['definitions'],
+  site: Site,
+): BoundItem | undefined {
+  const { location } = call;
+  const count = site.nodes!.length;
+  const bound = resolveRoutine(call, bindRoutineArguments(call, site), site);
+  if (bound === undefined || bound.aggregate !== undefined) return void site.nodes!.splice(count);
+  const isOpen = bound.result.type === types.record;
+  if (isOpen !== definitions.length > 0)
+    throw sqlError(
+      '42601',
+      `a column definition list is ${isOpen ? 'required' : 'only allowed'} for functions returning "record"`,
+      { location },
+    );
+  const { returnsSet = false, parameters } = bound.entry.sql!.routine!;
+  const value = invokeRoutine(
+    isOpen ? { ...bound, result: { type: recordType(definitions), typmod: -1 } } : bound,
+    site,
+    location,
+  );
+  return { value, isSet: returnsSet, columnName: parameters.find(isOutput)?.name };
 }

@@ -16,6 +16,7 @@ import type { Expression } from '../plan/expression.ts';
 import { type ModifyOptions, partitionAttribute, type PlanNode } from '../plan/node.ts';
 import { bindList } from './bind-expression.ts';
 import { bindFrom, relationOf } from './bind-from.ts';
+import { proposal } from './bind-routine.ts';
 import { bindTargets } from './bind-select.ts';
 import { bindCondition, bindRowSubquery } from './bind-subquery.ts';
 import { bindWith } from './bind-with.ts';
@@ -46,7 +47,7 @@ import {
   withPartitionColumns,
 } from './partitions.ts';
 import { Scope as NameScope, type Names, type Table } from './scope.ts';
-import { withPart } from './subscripts.ts';
+import { typeOfPart, withPart } from './subscripts.ts';
 import { nodeAs, nodesAs } from './tree.ts';
 import {
   aqlCall,
@@ -62,6 +63,7 @@ import {
   type Typed,
   variable,
 } from './typed.ts';
+import { defaultOfColumn } from './user-types.ts';
 import { mustHaveOneLength, ValuesList } from './value-lists.ts';
 import { privilegesOfWrite } from './write-privileges.ts';
 import { scanUnwritten } from './write-queries.ts';
@@ -181,7 +183,7 @@ export class Target {
     return { ColumnRef: { fields: [this.#name, name].map((sval) => ({ String: { sval } })) } };
   }
 
-  mustColumn({ name, indirection, location }: pg.ResTarget): TableColumn {
+  mustColumn({ name, location }: pg.ResTarget): TableColumn {
     const column = this.columns.find((each) => each.name === name) ?? this.#attribute(name!);
     if (column === undefined)
       throw sqlError(
@@ -189,8 +191,7 @@ export class Target {
         `column "${name}" of relation "${sqlNameOf(this.collection)}" does not exist`,
         { location },
       );
-    if (indirection !== undefined)
-      throw unsupported('inserting into a part of a column', 'Insert the whole value.', location);
+
     if (column.isReadOnly === true)
       throw sqlError('428C9', `column "${name}" cannot be written`, { location });
     return column;
@@ -301,8 +302,10 @@ export class Target {
 /** The text of a column's default, if it was declared in SQL. */
 export function defaultText(collection: CollectionInfo, { spec }: TableColumn): string | undefined {
   if (spec?.sql === undefined || spec.generated !== undefined) return undefined;
-  const { identity, expression, sequence } = spec.sql;
-  return identity === undefined ? expression : nextvalText(sequence!, collection.sql?.schema);
+  const { identity, sequence } = spec.sql;
+  return identity === undefined
+    ? defaultOfColumn(spec)
+    : nextvalText(sequence!, collection.sql?.schema);
 }
 
 /** The stored text of a default that draws from a sequence. */
@@ -367,12 +370,47 @@ export function bindNewRows(
   target: Target,
   scope: Scope,
 ): { nodes: PlanNode[]; document: Expression } {
+  const written = nodesAs(insert.cols, 'ResTarget');
+  const named = written.map((each) => target.mustColumn(each));
+  const twice = named.find(
+    (column, i) =>
+      named.indexOf(column) !== i &&
+      !(written[i]!.indirection && written[named.indexOf(column)]!.indirection),
+  );
+  // A field or an element is first bound like a column of its own.
   const listed =
-    insert.cols && nodesAs(insert.cols, 'ResTarget').map((each) => target.mustColumn(each));
-  const twice = listed?.find((column, i) => listed.indexOf(column) !== i);
+    insert.cols &&
+    named.map((column, i) =>
+      written[i]!.indirection
+        ? {
+            ...column,
+            typmod: -1,
+            type: typeOfPart(column.type, written[i]!.indirection, target.site('INSERT', [])),
+          }
+        : column,
+    );
   if (twice !== undefined)
     throw sqlError('42701', `column "${twice.name}" specified more than once`);
   const { nodes, values } = bindInsertSource(insert, listed, target, scope);
+  for (const [i, { indirection }] of written.entries()) {
+    if (indirection === undefined) continue;
+    const [column, part] = [named[i]!, values.get(listed![i]!)];
+    if (part === undefined) throw sqlError('0A000', 'cannot set a part of a column to DEFAULT');
+    values.delete(listed![i]!);
+    values.set(
+      column,
+      assigned(
+        column,
+        withPart(
+          values.get(column) ?? constant(null, column.type),
+          indirection,
+          () => part,
+          target.site('INSERT', nodes),
+        ),
+        target.context,
+      ),
+    );
+  }
   for (const column of target.columns) {
     if (insert.override === 'OVERRIDING_USER_VALUE' && column.spec?.sql?.identity !== undefined)
       values.delete(column);
@@ -483,7 +521,7 @@ function bindOnConflict(
       'A plain INSERT replaces the point of the same time.',
     );
   const proposed = context.variable('excluded');
-  nodes.push({ type: 'let', id: context.id(), variable: proposed, value: document });
+  nodes.push(...proposal(proposed, document, collection, context));
   const excluded = withGenerated(target.table(proposed, 'excluded'), target);
   const { partitions } = target;
   const insert =

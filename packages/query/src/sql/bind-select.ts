@@ -5,6 +5,7 @@ import { isAggregateCall, ownerOfAggregate } from './bind-call.ts';
 import { expandStar } from './bind-expression.ts';
 import { bindFrom } from './bind-from.ts';
 import { bindLocking, noteLockedRanges, refuseLocking } from './bind-locking.ts';
+import { isUserAggregate } from './bind-routine.ts';
 import { bindCondition } from './bind-subquery.ts';
 import { Analytic, windowBinder } from './bind-window.ts';
 import { bindWith } from './bind-with.ts';
@@ -111,7 +112,7 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
     allowsAggregates: true,
     window: windowBinder(select),
   };
-  if (!isAggregating(select, scope)) {
+  if (!isAggregating(select, scope, context)) {
     if (hasWindowCall(select.targetList)) refuseLocking(select, 'window functions');
     const locking = bindLocking(select, input);
     const result = finish(select, targets, site, true);
@@ -176,14 +177,16 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
 function isAggregating(
   { groupClause, havingClause, targetList, sortClause, windowClause }: pg.SelectStmt,
   scope: Scope,
+  context: BindContext,
 ): boolean {
   let found = groupClause !== undefined || havingClause !== undefined;
   walk([targetList, sortClause, windowClause], (node) => {
     const test = nodeAs(node, 'SubLink')?.testexpr;
-    found ||= test !== undefined && isAggregating({ targetList: [test] }, scope);
+    found ||= test !== undefined && isAggregating({ targetList: [test] }, scope, context);
     found ||=
       'FuncCall' in node &&
-      isAggregateCall(node.FuncCall) &&
+      (isAggregateCall(node.FuncCall) ||
+        (node.FuncCall.over === undefined && isUserAggregate(node.FuncCall, context.schema))) &&
       ownerOfAggregate(node.FuncCall, scope) === scope;
     return !found && !('SubLink' in node);
   });

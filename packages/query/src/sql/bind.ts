@@ -1,14 +1,21 @@
 import { printExpression } from '@themisdb/aql';
 import { makeObject, type Value } from '@themisdb/base';
 import { sqlNameOf } from '@themisdb/models';
-import { sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
+import {
+  sqlError,
+  types,
+  unsupported,
+  type DomainDefinition,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
 import type { CollectionInfo, ColumnSpec, SqlIndex } from '@themisdb/storage';
 import { rowExpressionText } from '../aql/row-expression.ts';
 import type { BoundPlan } from '../contract/query-engine.ts';
 import { engineValue } from '../runtime/params.ts';
 import { asAccess } from '../plan/attribute-access.ts';
 import { callFunction } from './bind-call.ts';
-import { bindExpression } from './bind-expression.ts';
+import { bindExpression, bindParameter } from './bind-expression.ts';
 import { bindMerge } from './bind-merge.ts';
 import { assigned, bindWrite } from './bind-modify.ts';
 import { bindSelect } from './bind-select.ts';
@@ -26,10 +33,11 @@ import {
   type SqlSchema,
 } from './context.ts';
 import { ownKey } from './operators.ts';
-import { Scope as NameScope } from './scope.ts';
+import { Scope as NameScope, variablesAt, type Variables } from './scope.ts';
 import { searchedTexts } from './text-search.ts';
 import { namesOf, nodeAs, walk } from './tree.ts';
-import { arrayOf, dependence, form, typedForm, variable, type Typed } from './typed.ts';
+import { arrayOf, dependence, form, literal, typedForm, variable, type Typed } from './typed.ts';
+import { inDomain } from './user-types.ts';
 import { afterWriteQueries } from './write-queries.ts';
 import { restrictSystemScans } from './system-lookups.ts';
 
@@ -44,6 +52,7 @@ export interface ResultColumn {
   readonly type: SqlType;
   readonly typmod: number;
   readonly collation?: string | undefined;
+  readonly domain?: DomainDefinition | undefined;
   /** 0 unless the value is a column of a table. */
   readonly tableOid: number;
   readonly columnNumber: number;
@@ -59,6 +68,9 @@ export interface BoundStatement extends BoundPlan {
   readonly locksRows: boolean;
   /** The names of the functions of `SqlSchema.functions` that it calls, and of the system tables that it reads. */
   readonly sessionCalls: ReadonlySet<string>;
+  /** The functions of users that it calls, except for those that are inlined. */
+  readonly routines: readonly CollectionInfo[];
+  readonly procedure: BindContext['procedure'];
 }
 
 export interface BindOptions {
@@ -87,6 +99,7 @@ export function bindStatement(
   context.topWithClause = (Object.values(tree)[0] as pg.SelectStmt).withClause;
   const scope: Scope = new NameScope();
   scope.onColumn = schema.onColumn;
+  scope.variables = parameterVariables(context);
   const { nodes, outputs: given } =
     'SelectStmt' in tree
       ? bindSelect(tree.SelectStmt, scope, context)
@@ -114,7 +127,7 @@ export function bindStatement(
   const parameters = [...runtimeParams, ...literals.keys()];
   return {
     plan: {
-      root: afterWriteQueries(root, context),
+      root: [...context.prelude, ...afterWriteQueries(root, context)],
       modifies: writes.size > 0,
       parameters,
       reads: [...reads],
@@ -128,7 +141,8 @@ export function bindStatement(
     runtimeParams,
     structuralParams: new Set(),
     parameterTypes,
-    columns: outputs?.map(({ name, value: { type, typmod, origin, collation } }) => ({
+    columns: outputs?.map(({ name, value: { type, typmod, origin, collation, declared } }) => ({
+      ...(declared && { domain: declared }),
       name,
       type,
       typmod,
@@ -140,7 +154,24 @@ export function bindStatement(
     named: [...named],
     locksRows: context.locksRows,
     sessionCalls: context.sessionCalls,
+    routines: [...context.routines],
+    procedure: context.procedure,
   };
+}
+
+/** The variables of stored code, which are the parameters of its statements. */
+export function parameterVariables(context: BindContext): Variables | undefined {
+  const { variables } = context.schema;
+  return (
+    variables &&
+    variablesAt(
+      variables.names.map(({ path, parameter: number, domain }) => ({
+        path,
+        get: () => ({ ...bindParameter({ number }, { context }), declared: domain }),
+      })),
+      variables.conflict,
+    )
+  );
 }
 
 /** Returns the parameters of a bound statement in the form that the engine takes. */
@@ -172,6 +203,8 @@ export interface CompiledExpression {
 /** The purpose of an expression in the definition of a table. */
 export type ExpressionUse =
   | { readonly kind: 'check constraint' }
+  /** Throws if the value of a column violates its domain. */
+  | { readonly kind: 'domain' }
   /** The value of a column. */
   | {
       readonly kind: 'DEFAULT expression' | 'column generation expression' | 'transform expression';
@@ -298,10 +331,17 @@ export function compileRowExpression(
     tables: [{ name: table.name, columns }],
     columns,
   });
-  const site = { context, scope, nodes: isDefault ? [] : undefined, clause: use.kind };
+  const site = {
+    context,
+    scope,
+    nodes: isDefault || /check|domain/.test(use.kind) ? [] : undefined,
+    clause: use.kind,
+    // A guard keeps large values from being computed into variables.
+    guard: literal(true),
+  };
   const given = bindExpression(node, site);
   if (site.nodes?.some(({ type }: { type: string }) => type === 'subquery'))
-    throw sqlError('0A000', 'cannot use subquery in DEFAULT expression');
+    throw sqlError('0A000', `cannot use subquery in ${use.kind}`);
   let value: Typed;
   let stored: Value | undefined;
   if ('column' in use) {
@@ -316,7 +356,8 @@ export function compileRowExpression(
         ? value.constant
         : store(value.constant);
     if (storeId !== undefined) value = { ...value, expression: form(storeId, [value.expression]) };
-  } else if (use.kind === 'check constraint') value = mustBe(types.bool, given, 'CHECK', context);
+  } else if (use.kind === 'domain') value = inDomain(given, given.declared, site);
+  else if (use.kind === 'check constraint') value = mustBe(types.bool, given, 'CHECK', context);
   else {
     // Equality compares the labels of an enum type.
     const isLabel = use.predicate !== undefined && given.type.enum !== undefined;

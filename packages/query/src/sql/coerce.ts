@@ -214,6 +214,7 @@ export function tryCoerce(
     typmod: -1,
     stored: undefined,
     origin: undefined,
+    declared: undefined,
     truth: undefined,
     path: undefined,
   };

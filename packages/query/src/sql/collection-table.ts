@@ -3,6 +3,7 @@
 import { isObject, type Value } from '@themisdb/base';
 import {
   collectionNamesOf,
+  domainOf,
   namespaceOfDatabase,
   sqlColumnType,
   sqlKindOf,
@@ -95,7 +96,7 @@ function findColumns(collection: CollectionInfo): TableColumn[] {
     ];
   }
   const own = columns?.map(declaredColumn) ?? documentColumns(collection);
-  if (sqlKindOf(collection) === 'view') return own;
+  if (sqlKindOf(collection) === 'view' || sql?.type !== undefined) return own;
   const ends = (collection.type === 'edge' ? ['_from', '_to'] : [])
     .filter((end) => own.every(({ name }) => name !== end))
     .map((end) => system(end));
@@ -173,6 +174,7 @@ export function readAttribute(column: TableColumn, attribute: Expression): Typed
     stored,
     collation: collation === undefined ? undefined : { name: collation, isExplicit: false },
     path,
+    declared: domainOf(column.spec),
     textOf: jsonType === 'string' ? attribute : undefined,
   });
 }
@@ -314,8 +316,7 @@ export function findRelation(
   for (const schema of schemasFor(schemaname, names))
     for (const stored of collectionNamesOf(relname!, schema)) {
       const found = catalog.find(namespace, stored);
-      if (found === undefined || found.sql?.enum !== undefined || found.sql?.isSchema === true)
-        continue;
+      if (found === undefined || /type|schema|function/.test(sqlKindOf(found))) continue;
       if (sqlNameOf(found) === relname && sqlSchemaOf(found) === schema) return found;
     }
   return undefined;

@@ -2,6 +2,8 @@ import type { Value } from '@themisdb/base';
 import {
   sqlError,
   unsupported,
+  type DomainDefinition,
+  type ParsedStatement,
   type pg,
   type RecordField,
   type RoutineDefinition,
@@ -11,7 +13,7 @@ import {
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
-import type { Names, Scope as NameScope } from './scope.ts';
+import type { Names, Scope as NameScope, Variables } from './scope.ts';
 import {
   aqlCall,
   arrayOf,
@@ -32,8 +34,14 @@ export interface SqlSchema {
   readonly searchPath: readonly string[];
   /** The schema that `pg_temp` stands for. */
   readonly temporarySchema: string | undefined;
-  /** Finds an enum type. @throws 3F000 if the schema does not exist. */
-  userType(name: string, schema: string | undefined): SqlType | undefined;
+  /** Finds a type that is not built in. @throws 3F000 if the schema does not exist. */
+  userType(name: string, schema: string | undefined): ModifiedType | undefined;
+  /** Finds the functions of users that have a name, in the order of the search path. */
+  routines(name: string, schema: string | undefined): readonly CollectionInfo[];
+  /** Parses the body of a function, whose names follow the search path. */
+  parseBody(text: string): readonly ParsedStatement[];
+  /** For a statement in stored code. */
+  readonly variables?: CodeVariables | undefined;
   /** Whether a schema has built-in functions, possibly those of an extension. @throws 3F000 */
   hasRoutines(schema: string): boolean;
   /** Called for each expression with its type. */
@@ -60,6 +68,30 @@ export interface SqlSchema {
   collectionOf?(oid: number): CollectionInfo | undefined;
   /** Parses the stored text of a view, or of an expression after SELECT. Its names do not depend on the search path. */
   parse(text: string): pg.Node;
+}
+
+/** The names by which a statement in stored code refers to its parameters. */
+export interface CodeVariables {
+  /** A path is a name, a label and a name, or a number such as `$1`. Longer paths come first. */
+  readonly names: readonly {
+    readonly path: readonly string[];
+    readonly parameter: number;
+    readonly domain?: DomainDefinition | undefined;
+  }[];
+  /** The transition tables of a trigger, which are arrays of rows. */
+  readonly tables?: readonly { readonly name: string; readonly parameter: number }[];
+  readonly conflict: Variables['conflict'];
+}
+
+/** A function with the types of one call. */
+export interface RoutineCall {
+  readonly entry: CollectionInfo;
+  /** The types of all parameters. The arguments are null for those that are only outputs. */
+  readonly parameters: readonly ModifiedType[];
+  /** For a set, the type of one row. The call then returns a list. */
+  readonly result: ModifiedType;
+  /** For an aggregate, whose one argument is the list of its input rows. */
+  readonly aggregate?: { readonly state: ModifiedType; readonly inputs: readonly SqlType[] };
 }
 
 export interface SystemColumn extends RecordField {
@@ -198,8 +230,19 @@ export class BindContext {
   /** By the variable of their rows. */
   readonly systemScans: Map<string, SystemScan> = new Map();
   readonly writeQueries: WriteQuery[] = [];
+  /** The calls of stored code that are the same for all rows. They run before the rest of the statement. */
+  readonly prelude: PlanNode[] = [];
+  /** The functions that it calls, except for those that are inlined. */
+  readonly routines: Set<CollectionInfo> = new Set();
+  /** The functions that are being inlined, outermost first. */
+  readonly inlining: CollectionInfo[] = [];
+  /** For the variable of a set-returning call in a select list: the nodes that follow the call. */
+  readonly afterSets: Map<string, PlanNode[]> = new Map();
   /** The WITH clause of the statement itself, which is the only one that may write. */
   topWithClause: pg.WithClause | undefined;
+  /** For the query that computes the arguments of CALL. */
+  procedure:
+    (RoutineCall & { readonly match: { readonly positions: readonly number[] } }) | undefined;
   /** See `BindOptions`. */
   joinsSubqueries = false;
   subject: PolicySubject | undefined;
@@ -276,6 +319,11 @@ export class BindContext {
 
   /** A row expression leaves the time zone open, and gets that of each writer. */
   get clock(): Expression {
+    if (
+      this.isRowExpression &&
+      this.inlining.some(({ sql }) => sql!.routine!.volatility === 'immutable')
+    )
+      return literal(['UTC', 0]);
     return this.isRowExpression
       ? arrayOf([literal(null), aqlCall('DATE_NOW')])
       : variable(`@${clockParameter}`);

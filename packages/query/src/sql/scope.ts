@@ -1,7 +1,7 @@
 import { suggest } from '@themisdb/base';
-import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
-import type { Typed } from './typed.ts';
+import { element, typed, type Typed } from './typed.ts';
 
 export interface Column {
   readonly name: string;
@@ -52,12 +52,21 @@ export interface FoundColumn {
   readonly scope: Scope;
 }
 
+/** The parameters and variables of the function that contains a query. */
+export interface Variables {
+  /** Resolves a variable, or a field of one. */
+  find(parts: readonly string[], location?: number): Typed | undefined;
+  /** The meaning of a name that is both a variable and a column. */
+  readonly conflict: 'error' | 'use_variable' | 'use_column';
+}
+
 /** The names of one query level. `Cte` is the binder's record of a WITH query. */
 export class Scope<Cte = unknown> {
   readonly parent: Scope<Cte> | undefined;
   names: Names;
   readonly ctes: Map<string, Cte> = new Map();
   grouped: Grouped | undefined;
+  variables: Variables | undefined;
   /** Receives each resolved name of a column, also from the inner scopes. */
   onColumn: ((found: FoundColumn, location: number) => void) | undefined;
 
@@ -65,6 +74,7 @@ export class Scope<Cte = unknown> {
     this.parent = parent;
     this.names = names;
     this.onColumn = parent?.onColumn;
+    this.variables = parent?.variables;
   }
 
   findCte(name: string): Cte | undefined {
@@ -83,15 +93,38 @@ export class Scope<Cte = unknown> {
   ): { readonly table: Table; readonly scope: Scope } {
     const found = this.findTable(name);
     if (found !== undefined) return found;
+    const row = this.variables?.find([name], location);
+    const columns = row?.type.fields?.map((field, i) => ({
+      name: field.name,
+      get: () => fieldsOf(row)[i]!,
+    }));
+    if (columns !== undefined) return { table: { name, columns }, scope: new Scope() };
     throw sqlError('42P01', `missing FROM-clause entry for table "${name}"`, { location });
   }
 
   /** Resolves `column`, `table.column` or `schema.table.column`. @throws 42702 if it is ambiguous, and 42P01. */
   findColumn(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
+    if (this.findVariable(parts, location) !== undefined) return undefined;
     const found = this.#declared(parts, location) ?? this.#attribute(parts, location);
     if (found !== undefined && location !== undefined)
       (parts.length > 1 ? this : found.scope).onColumn?.(found, location);
     return found;
+  }
+
+  /** Resolves a name that means a variable, and not a column. @throws 42702 */
+  findVariable(parts: readonly string[], location: number | undefined): Typed | undefined {
+    const { variables } = this;
+    const value = variables?.find(parts, location);
+    if (value === undefined || variables!.conflict === 'use_variable') return value;
+    const isColumn =
+      (parts.length === 1 || this.findTable(parts.at(-2)!) !== undefined) &&
+      this.#declared(parts, location) !== undefined;
+    if (!isColumn) return value;
+    if (variables!.conflict === 'use_column') return undefined;
+    throw sqlError('42702', `column reference "${parts.join('.')}" is ambiguous`, {
+      location,
+      detail: 'It could refer to either a PL/pgSQL variable or a table column.',
+    });
   }
 
   #declared(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
@@ -137,6 +170,8 @@ export class Scope<Cte = unknown> {
         'The column _key identifies a row, and _rev its version.',
         location,
       );
+    if (qualifier !== undefined && this.findTable(qualifier) === undefined)
+      return sqlError('42703', `record "${qualifier}" has no field "${name}"`, { location });
     const near = suggest(
       name!,
       this.names.columns.map((column) => column.name),
@@ -174,4 +209,35 @@ function ambiguousAttribute(name: string, table: Table, location: number | undef
     location,
     hint: `The documents of "${table.name}" can have any attribute. Name the table, as in ${table.name}.${name}.`,
   });
+}
+
+export function fieldsOf(row: Typed): Typed[] {
+  return row.type.fields!.map(({ type, typmod = -1, domain }, i) =>
+    typed(element(row.expression, i), type, [row], { typmod, declared: domain }),
+  );
+}
+
+/** Makes the variables with these paths, of which longer ones come first. */
+export function variablesAt(
+  entries: readonly { readonly path: readonly string[]; get(): Typed }[],
+  conflict: Variables['conflict'],
+): Variables {
+  return {
+    conflict,
+    find(parts, location) {
+      const found = entries.find(({ path }) => path.every((name, i) => name === parts[i]));
+      if (found === undefined) return undefined;
+      let value: Typed | undefined = found.get();
+      for (const name of parts.slice(found.path.length)) {
+        if (value?.type === types.record)
+          throw sqlError('55000', `record "${found.path.at(-1)}" is not assigned yet`, {
+            location,
+          });
+        const position: number =
+          value?.type.fields?.findIndex((field) => field.name === name) ?? -1;
+        value = position < 0 ? undefined : fieldsOf(value!)[position];
+      }
+      return value && { ...value, location };
+    },
+  };
 }

@@ -1,11 +1,12 @@
 /** Reads and assigns the parts of arrays and jsonb values: `a[1]`, `a[2:3]` and `j['key']`. */
 import { arrayTypeOf, omittedBound, sqlError, types, type pg, type SqlType } from '@themisdb/sql';
 import { callFunction } from './bind-call.ts';
-import { mustBe, tryCoerce } from './coerce.ts';
-import { bind, type Site } from './context.ts';
+import { mustBe, tryCoerce, tryFit } from './coerce.ts';
+import { bind, shared, type Site } from './context.ts';
 import { applyOperator } from './operators.ts';
-import { nodesAs } from './tree.ts';
-import { constant, type Typed } from './typed.ts';
+import { fieldsOf } from './scope.ts';
+import { namesOf, nodesAs } from './tree.ts';
+import { arrayOf, constant, typed, type Typed } from './typed.ts';
 
 function notSubscriptable({ type, location }: Typed): Error {
   return sqlError(
@@ -112,8 +113,18 @@ export function withPart(
   fit: (type: SqlType) => Typed,
   site: Site,
 ): Typed {
-  if (indirection.some((step) => !('A_Indices' in step)))
-    throw sqlError('42804', `cannot assign to a field of type ${whole.type.displayName}`);
+  const fieldAt = indirection.findIndex((step) => !('A_Indices' in step));
+  if (fieldAt === 0) return withField(whole, indirection, fit, site);
+  if (fieldAt > 0) {
+    const steps = indirection.slice(0, fieldAt);
+    const item = bindSubscripts(whole, nodesAs(steps, 'A_Indices'), site);
+    return withPart(
+      whole,
+      steps,
+      () => withField(item, indirection.slice(fieldAt), fit, site),
+      site,
+    );
+  }
   const subscripts = nodesAs(indirection, 'A_Indices');
   if (whole.type === types.jsonb) {
     const steps = subscripts.map((each) => bindStep(each, site));
@@ -138,4 +149,37 @@ export function withPart(
     [whole, fit(isSlice ? type : type.element), ...bounds],
     site,
   );
+}
+
+function withField(
+  row: Typed,
+  [step, ...rest]: readonly pg.Node[],
+  fit: (type: SqlType) => Typed,
+  site: Site,
+): Typed {
+  const [name] = namesOf([step!]);
+  const { fields, displayName } = row.type;
+  if (fields === undefined)
+    throw sqlError('42804', `cannot assign to a field of type ${displayName}`);
+  const at = fields.findIndex((field) => field.name === name);
+  if (at < 0)
+    throw sqlError(
+      '42703',
+      `cannot assign to field "${name}" because there is no such column in data type ${displayName}`,
+    );
+  const values = fieldsOf(shared(row, site));
+  const old = values[at]!;
+  values[at] = tryFit(
+    rest.length === 0 ? fit(old.type) : withPart(old, rest, fit, site),
+    old,
+    'assignment',
+    site.context,
+  )!;
+  return typed(arrayOf(values.map(({ expression }) => expression)), row.type, values);
+}
+
+export function typeOfPart(whole: SqlType, indirection: readonly pg.Node[], site: Site): SqlType {
+  let found = whole;
+  withPart(constant(null, whole), indirection, (type) => constant(null, (found = type)), site);
+  return found;
 }

@@ -8,6 +8,7 @@ import {
   typeByName,
   typeModifier,
   unsupported,
+  type DomainDefinition,
   type pg,
   type SqlType,
 } from '@themisdb/sql';
@@ -69,6 +70,18 @@ export const schemaNames: readonly string[] = ['pg_catalog', 'public', 'informat
 export interface ModifiedType {
   readonly type: SqlType;
   readonly typmod: number;
+  readonly domain?: DomainDefinition | undefined;
+}
+
+/** The array type of a type or of a domain. */
+export function arrayOfType({ type, typmod, domain }: ModifiedType): ModifiedType {
+  if (domain !== undefined && type.element !== undefined)
+    throw unsupported('an array of a domain over an array', 'Use an array with two dimensions.');
+  return {
+    type: arrayTypeOf(type),
+    typmod,
+    ...(domain && { domain: { ...domain, isArray: true } }),
+  };
 }
 
 /** The domains of `information_schema` stand for their base types. */
@@ -83,7 +96,7 @@ const standardDomains = new Map(
 );
 
 const refusedTypes =
-  /^_?(point|line|lseg|box|path|polygon|circle|macaddr8|money|xml|\w+range|pg_lsn|regoper\w*|regprocedure|regdictionary|regcollation|refcursor|cid|xid8|txid_snapshot|pg_snapshot|cstring|gtsvector|any(array|element|nonarray|enum|compatible\w*)?|(event_)?trigger|internal|\w+_handler|pg_\w+)$/;
+  /^_?(point|line|lseg|box|path|polygon|circle|macaddr8|money|xml|\w+range|pg_lsn|regoper\w*|regprocedure|regdictionary|regcollation|cid|xid8|txid_snapshot|pg_snapshot|cstring|gtsvector|any(array|element|nonarray|enum|compatible\w*)?|(event_)?trigger|internal|\w+_handler|pg_\w+)$/;
 
 /** The types that come from extensions in PostgreSQL are also found in `public`. */
 export function builtInType(name: string, schema: string | undefined): SqlType | undefined {
@@ -98,10 +111,17 @@ export function builtInType(name: string, schema: string | undefined): SqlType |
 /** @throws 42704 for an unknown type, and 0A000 for one that only PostgreSQL has. */
 export function resolveTypeName(
   { names, typmods = [], arrayBounds, location }: pg.TypeName,
-  userTypes?: { userType(name: string, schema: string | undefined): SqlType | undefined },
+  userTypes?: { userType(name: string, schema: string | undefined): ModifiedType | undefined },
 ): ModifiedType {
   const [name, schema] = namesOf(names).reverse() as [string, string?];
-  const element = builtInType(name, schema) ?? userTypes?.userType(name, schema);
+  const builtIn = builtInType(name, schema);
+  const own = builtIn ? undefined : userTypes?.userType(name, schema);
+  if (own?.domain !== undefined) {
+    if (typmods.length > 0)
+      throw sqlError('42601', `type modifier is not allowed for type "${name}"`, { location });
+    return arrayBounds ? arrayOfType(own) : own;
+  }
+  const element = builtIn ?? own?.type;
   if (element === undefined && refusedTypes.test(name))
     throw unsupported(`type ${name}`, 'Store such values as text or jsonb.', location);
   if (element === undefined) throw sqlError('42704', `type "${name}" does not exist`, { location });

@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import { isCollatable, sqlError, types, type SqlType } from '@themisdb/sql';
+import { isCollatable, sqlError, types, type DomainDefinition, type SqlType } from '@themisdb/sql';
 import { valueToExpression } from '../expression/index.ts';
 import { binary, form } from '../plan/build.ts';
 import type { Expression, Span } from '../plan/expression.ts';
@@ -15,6 +15,8 @@ export interface Typed {
   readonly type: SqlType;
   readonly typmod: number;
   readonly isNullable: boolean;
+  /** The domain of the column or the cast that the value comes from. */
+  readonly declared?: DomainDefinition | undefined;
   /** One of `dependence`. */
   readonly dependence: number;
   /** The number of nodes. Operands can occur twice, so it is not bounded by the length of the statement. */
@@ -129,9 +131,9 @@ export function constant(value: Value, type: SqlType, location?: number): Typed 
 /** The same value, now held by another expression, such as a variable. */
 export function heldBy(
   expression: Expression,
-  { type, typmod, isNullable, origin, collation }: Typed,
+  { type, typmod, isNullable, origin, collation, declared }: Typed,
 ): Typed {
-  return typed(expression, type, [], { typmod, isNullable, origin, collation });
+  return typed(expression, type, [], { typmod, isNullable, origin, collation, declared });
 }
 
 export function literal(value: Value): Expression {

@@ -3,16 +3,30 @@
 
 import type { Value } from '@themisdb/base';
 import { sqlColumnType } from '@themisdb/models';
-import { enumType, utcContext, type SqlParser } from '@themisdb/sql';
+import { enumType, types, untyped, utcContext, type SqlParser } from '@themisdb/sql';
 import type { BindContext as AqlContext, BindInput } from '../aql/bind-context.ts';
+import { isMovable } from '../expression/movable.ts';
 import type { Expression } from '../plan/expression.ts';
+import type { PlanNode } from '../plan/node.ts';
 import { bindView } from './bind-from.ts';
+import { Scope } from './scope.ts';
+import { invokeRoutine, isUserAggregate, noSuchRoutine, resolveRoutine } from './bind-routine.ts';
 import { binders } from './bind.ts';
-import { converted, resolved } from './coerce.ts';
-import { BindContext, boundDefaults, type SqlSchema } from './context.ts';
-import { scanPartitions } from './partitions.ts';
-import { aqlCall, arrayOf, literal, objectOf, variable } from './typed.ts';
-import { scanSnapshot } from './write-queries.ts';
+import { converted, resolved, tryCoerce } from './coerce.ts';
+import { BindContext, boundDefaults, type Site, type SqlSchema } from './context.ts';
+import { routinesFor, routinesIn } from './routine-overloads.ts';
+import { SetCalls } from './set-calls.ts';
+import {
+  aqlCall,
+  arrayOf,
+  dependence,
+  literal,
+  objectOf,
+  typed,
+  variable,
+  type Typed,
+} from './typed.ts';
+import { typeDefinedBy, typeEntryNamed } from './user-types.ts';
 
 class ViewContext extends BindContext {
   readonly #host: AqlContext;
@@ -47,12 +61,16 @@ function schemaOf({ catalog, namespace }: BindInput, parser: SqlParser): SqlSche
     searchPath: ['public'],
     temporarySchema: undefined,
     userType(name, schema = 'public') {
+      const entry = typeEntryNamed({ schema, name }, catalog, namespace);
+      if (entry !== undefined) return typeDefinedBy(entry);
       const found = catalog
         .collections(namespace)
         .flatMap((each) => [each, ...(each.columns ?? [])].map(({ sql }) => sql?.enum))
         .find((each) => each?.name === name && each.schema === schema);
-      return found && enumType(found);
+      return found && { type: enumType(found), typmod: -1 };
     },
+    routines: (name, schema = 'public') => routinesIn(catalog, namespace, name, [schema]),
+    parseBody: (text) => parser.parse(text),
     hasRoutines: () => true,
     setting: (name) => boundDefaults[name],
     context: utcContext,
@@ -83,6 +101,42 @@ export function viewBinder(parser: SqlParser): BindInput['bindView'] {
         converted(storeId, resolved(value, context), type, context).expression,
       ] as const;
     });
-    return [...nodes, context.return(objectOf(columns))];
+    return [...context.prelude, ...nodes, context.return(objectOf(columns))];
+  };
+}
+
+/** Binds a call such as `shop::total(1)`. A row becomes an object, and a set an array. */
+export function routineBinder(parser: SqlParser): BindInput['bindRoutine'] {
+  return (name, args, host) => {
+    const context = new ViewContext(host, parser);
+    const call = {
+      funcname: name
+        .toLowerCase()
+        .split('::')
+        .map((sval) => ({ String: { sval } })),
+    };
+    if (routinesFor(call, context.schema).length === 0 || isUserAggregate(call, context.schema))
+      return undefined;
+    const nodes: PlanNode[] = [];
+    const site: Site = { context, scope: new Scope(), nodes, clause: 'AQL' };
+    const given = args().map((each) =>
+      typed(each, untyped, [], {
+        dependence: isMovable(each) ? dependence.stable : dependence.volatile,
+      }),
+    );
+    const bound = resolveRoutine(call, given, site);
+    if (bound === undefined) throw noSuchRoutine(call, given);
+    const value = invokeRoutine(bound, site);
+    host.reads.set(bound.entry.name, bound.entry);
+    const visible = (each: Typed): Expression =>
+      each.type === types.void
+        ? literal(null)
+        : tryCoerce(each, untyped, 'assignment', context)!.expression;
+    if (nodes.length === 0) return { value: visible(value) };
+    if (bound.entry.sql!.routine!.returnsSet !== true)
+      return { body: [...nodes, context.return(visible(value))], isSet: false };
+    const sets = new SetCalls(context);
+    const row = visible(sets.add(value));
+    return { body: [...nodes, ...sets.nodes, context.return(row)], isSet: true };
   };
 }

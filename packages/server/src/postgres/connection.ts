@@ -127,7 +127,8 @@ export class Connection implements ClientRequest {
       audited: auditErasures(this),
       beforeStatement: observeStatements(this),
       monitor: monitorOf(this),
-      onNotice: (severity, sqlstate, message) => out.report(severity, { sqlstate, message }),
+      onNotice: (severity, sqlstate, message, facts) =>
+        out.report(severity, { ...facts, sqlstate, message }),
     }));
     const rows: RowSink['rows'] = (batch, portal) => this.#sendFrom(0, batch, portal);
     this.#portalRows = { columns: () => this.#sendDescription(), rows };

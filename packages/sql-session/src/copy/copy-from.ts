@@ -1,23 +1,31 @@
-import type { CollectionInfo, Loader, TextColumn } from '@themisdb/storage';
+import { memoryExhausted } from '@themisdb/protocol';
+import { runsCode, type CollectionInfo, type Loader, type TextColumn } from '@themisdb/storage';
 import {
   isThemisError,
   makeObject,
   throwIfAborted,
   withDigits,
   type Abortable,
+  type Lease,
   type Value,
   type ValueObject,
 } from '@themisdb/base';
 import { sqlColumnType, sqlNameOf } from '@themisdb/models';
-import { asSqlViolation, defaultText, tableColumns, type TableColumn } from '@themisdb/query';
+import {
+  asSqlViolation,
+  defaultText,
+  tableColumns,
+  valueBytes,
+  type TableColumn,
+} from '@themisdb/query';
 import {
   decodeText,
-  enumOf,
   qualifiedName,
   sqlError,
   sqlstateOf,
   toSqlError,
   types,
+  userTypeOf,
   type SqlContext,
   type SqlType,
 } from '@themisdb/sql';
@@ -35,6 +43,7 @@ export interface CopyFromDeps {
   readonly columns: readonly TableColumn[];
   readonly format: CopyFormat;
   readonly signal: Abortable;
+  readonly lease: () => Lease;
   /** An INSERT that takes one array of texts for each column. */
   readonly insert: string;
   run(text: string, params: readonly Value[]): Promise<SqlRow[]>;
@@ -59,6 +68,7 @@ export class CopyFrom {
   /** Returns the number of rows. */
   async run(): Promise<number> {
     const { block, collection, columns } = this.#deps;
+    if (runsCode(collection)) return await this.#runWithTriggers();
     // An empty batch checks the permissions before the client sends anything.
     await this.#insert([], []);
     if (
@@ -83,6 +93,31 @@ export class CopyFrom {
       return count;
     } finally {
       await loader.close();
+    }
+  }
+
+  /** A statement trigger fires once, so with one all rows go into a single INSERT. */
+  async #runWithTriggers(): Promise<number> {
+    const { collection, lease } = this.#deps;
+    if (
+      collection.sql!.triggers?.some(
+        ({ level, events }) => level === 'statement' && events.includes('insert'),
+      ) !== true
+    )
+      return await this.#read((records) => this.#insert(this.#textsOf(records), records.lines));
+    const [rows, lines, memory] = [[] as Fields[], [] as number[], lease()];
+    try {
+      const count = await this.#read((records) => {
+        const texts = this.#textsOf(records);
+        if (!memory.tryAdd(valueBytes(texts))) throw memoryExhausted(memory);
+        rows.push(...texts);
+        lines.push(...records.lines);
+        return Promise.resolve();
+      });
+      await this.#insert(rows, lines);
+      return count;
+    } finally {
+      memory.close();
     }
   }
 
@@ -240,7 +275,7 @@ export class CopyFrom {
 
 /** The name of a type in a cast, which does not depend on the search path. */
 export function castName(type: SqlType): string {
-  return qualifiedName(type.name, enumOf(type)?.schema ?? 'pg_catalog');
+  return qualifiedName(type.name, userTypeOf(type)?.schema ?? 'pg_catalog');
 }
 
 function placeOf(line: number, column: string, text: string | undefined): string {

@@ -1,7 +1,13 @@
 // COPY TO STDOUT runs as a SELECT. For COPY FROM STDIN, see copy-from.ts.
 
 import type { CollectionInfo } from '@themisdb/storage';
-import { throwIfAborted, type Abortable, type Awaitable, type Value } from '@themisdb/base';
+import {
+  throwIfAborted,
+  type Abortable,
+  type Awaitable,
+  type Lease,
+  type Value,
+} from '@themisdb/base';
 import { sqlSchemaOf } from '@themisdb/models';
 import { mustRelation, sqlTree, tableColumns } from '@themisdb/query';
 import {
@@ -36,6 +42,7 @@ export interface CopyChannel {
 
 /** The parts of a session that COPY needs. */
 export interface CopyTarget extends Pick<SqlScope, 'context' | 'session'> {
+  readonly lease: () => Lease;
   readonly catalog: SessionCatalog;
   readonly block: TransactionBlock;
   readonly copyChannel: CopyChannel | undefined;
@@ -116,7 +123,7 @@ export async function copy(
   const receive = (): AsyncIterable<Uint8Array> =>
     target.copyChannel!.receive(columns.length, format.isBinary, signal);
   const { block, context } = target;
-  return `COPY ${await new CopyFrom({ block, context, collection, columns, format, signal, insert, run, receive }).run()}`;
+  return `COPY ${await new CopyFrom({ lease: target.lease, block, context, collection, columns, format, signal, insert, run, receive }).run()}`;
 }
 
 /** The definition of a table that is going to be written stays as it is until the transaction ends. */

@@ -41,6 +41,7 @@ import {
   isInverted,
   metricOfOperatorClass,
 } from '../system-catalog/operator-classes.ts';
+import { enableTriggers } from './trigger-statements.ts';
 import { tuningAfter } from './tuning.ts';
 import { secondsOf, tryAlterModel } from './models.ts';
 import { definitionOption } from './json-options.ts';
@@ -62,6 +63,8 @@ async function alterDefinition(
   ddl: Ddl,
 ): Promise<void> {
   const given = nodesAs(cmds, 'AlterTableCmd');
+  if (given.some(({ subtype }) => subtype!.includes('Trig')))
+    await enableTriggers(ddl.target(relation!, ['table'], missing_ok), given, ddl);
   const commands = given.filter((command) => !hasNoEffect(command));
   const tuned = (before: SqlTuning | undefined, owner: OptionOwner): SqlTuning | undefined =>
     commands.reduce((tuning, command) => {

@@ -5,11 +5,13 @@ import { targetIndex } from './alter.ts';
 import { objectNameOf, objectWord, relationNameOf, type Ddl } from './ddl-context.ts';
 import { relationKinds } from './drop-objects.ts';
 import { targetType } from './enum-statements.ts';
+import { targetRoutine } from './routine-signature.ts';
 import { schemaCollection } from './schema-statements.ts';
 import { TableChange } from './table-change.ts';
 import { draftOf, type TableDraft } from './table-draft.ts';
 import { changeDatabase } from './database-statements.ts';
 import { changeExtension } from './extension-statements.ts';
+import { changeTrigger } from './trigger-statements.ts';
 
 function changeTable(
   table: CollectionInfo,
@@ -42,6 +44,19 @@ export async function comment(
       return changeDatabase(objectNameOf(object!).relname!, ddl, () => ({ comment: text }));
     case 'OBJECT_EXTENSION':
       return changeExtension(objectNameOf(object!).relname!, { comment: text }, ddl);
+    case 'OBJECT_FUNCTION':
+    case 'OBJECT_PROCEDURE':
+    case 'OBJECT_ROUTINE':
+    case 'OBJECT_AGGREGATE':
+      return onWhole(targetRoutine(object!, objtype, ddl)!);
+    case 'OBJECT_TRIGGER':
+      return changeTrigger(
+        relationNameOf(parts.slice(0, -1)),
+        parts.at(-1)!,
+        { comment: text },
+        ddl,
+      );
+    case 'OBJECT_DOMAIN':
     case 'OBJECT_TYPE':
       return onWhole(targetType(objectNameOf(object!), ddl)!);
     case 'OBJECT_COLUMN': {
@@ -62,9 +77,14 @@ export async function comment(
         (draft) => void (draft.indexComments = replaced(draft.indexComments, name)),
       );
     }
+    case 'OBJECT_DOMCONSTRAINT':
     case 'OBJECT_TABCONSTRAINT': {
       const name = parts.pop()!;
-      return changeTable(ddl.target(relationNameOf(parts), ['table'])!, ddl, (draft) => {
+      const owner =
+        objtype === 'OBJECT_TABCONSTRAINT'
+          ? ddl.target(relationNameOf(parts), ['table'])!
+          : targetType(objectNameOf(sqlTree.itemsOf(object)[0]!), ddl)!;
+      return changeTable(owner, ddl, (draft) => {
         if (!draft.hasConstraint(name))
           throw sqlError('42704', `constraint "${name}" for table "${draft.name}" does not exist`);
         draft.constraintComments = replaced(draft.constraintComments, name);

@@ -151,13 +151,16 @@ export async function createTableAs(
   ddl: Ddl,
 ): Promise<string> {
   const { rel, colNames, skipData } = into!;
+  const { variables, declared } = ddl.statement;
   if (!('SelectStmt' in query!))
     throw unsupported('CREATE TABLE AS EXECUTE', 'Write the query in the statement.');
   const name = ddl.place(rel!);
   if (!ddl.isNew(name, if_not_exists)) return 'CREATE TABLE AS';
   const draft = new TableDraft(ddl, name);
   draft.columns = columnsOf(
-    bindStatement(query, ddl.schema, []),
+    variables
+      ? { ...bindStatement(query, { ...ddl.schema, variables }, declared!), parameterTypes: [] }
+      : bindStatement(query, ddl.schema, []),
     namesOf(colNames),
     'CREATE TABLE AS',
   );

@@ -12,16 +12,18 @@ import {
   findRelation,
   mustRelation,
   sqlTree,
+  type CodeVariables,
   type RelationName,
   type SqlSchema,
 } from '@themisdb/query';
 import {
   normalizeSql,
-  type ParsedStatement,
-  type pg,
   sqlError,
   tryParseBoolean,
   unsupported,
+  type ParsedStatement,
+  type pg,
+  type SqlType,
 } from '@themisdb/sql';
 import type {
   CollectionInfo,
@@ -50,7 +52,10 @@ export const anyRelation: readonly RelationKind[] = [
 ];
 
 export function qualifiedNameOf(collection: CollectionInfo): QualifiedName {
-  return { schema: sqlSchemaOf(collection), name: sqlNameOf(collection) };
+  return {
+    schema: sqlSchemaOf(collection),
+    name: collection.sql?.routine?.name ?? sqlNameOf(collection),
+  };
 }
 
 /** Runs a statement of the same session as part of the schema change. */
@@ -63,7 +68,11 @@ const nameLengthMax = 63;
 
 /** The services of one schema change. */
 export class Ddl {
-  readonly statement: ParsedStatement;
+  /** In stored code, CREATE TABLE AS can use variables, whose types are `declared`. */
+  readonly statement: ParsedStatement & {
+    readonly variables?: CodeVariables;
+    readonly declared?: readonly (SqlType | undefined)[];
+  };
   readonly session: Session;
   readonly collections: Collections;
   readonly run: RunStatement;
@@ -72,7 +81,7 @@ export class Ddl {
   readonly #running: RunningStatement;
   #source: SourceText | undefined;
 
-  constructor(statement: ParsedStatement, running: RunningStatement, run: RunStatement) {
+  constructor(statement: Ddl['statement'], running: RunningStatement, run: RunStatement) {
     this.statement = statement;
     this.session = running.scope.session;
     this.collections = new Collections(this.session, { handlesDependents: false });
@@ -112,7 +121,11 @@ export class Ddl {
   /** Parses a statement that is made of stored texts. */
   parseStored(text: string): ParsedStatement {
     return this.parse(
-      respelled(text, this.names.parse, ({ schema = 'public', name }) => ({ schema, name })),
+      respelled(text, this.names.parse, ({ kind, schema = 'public', name }) =>
+        kind === 'function' && this.names.routines(name, schema).length === 0
+          ? undefined
+          : { schema, name },
+      ),
     );
   }
 
@@ -355,7 +368,7 @@ export class Ddl {
   shown(collection: CollectionInfo): string {
     return this.session.catalog.byId(collection.id) === undefined
       ? `a ${sqlKindOf(collection)}`
-      : `${sqlKindOf(collection)} ${sqlNameOf(collection)}`;
+      : `${sqlKindOf(collection)} ${qualifiedNameOf(collection).name}`;
   }
 }
 
@@ -363,6 +376,7 @@ export class Ddl {
 export function optionsOf(nodes: readonly pg.Node[] | undefined): Map<string, string> {
   const textOf = (arg: pg.Node | undefined): string => {
     if (arg === undefined) return 'true';
+    if ('List' in arg) return textOf(arg.List.items?.[0]);
     if ('TypeName' in arg) return sqlTree.namesOf(arg.TypeName.names).at(-1)!;
     if ('Integer' in arg) return String(arg.Integer.ival ?? 0);
     if ('Boolean' in arg) return String(arg.Boolean.boolval ?? false);

@@ -1,19 +1,11 @@
 // Finds the objects that depend on another one, including those that the caller may not see.
 
 import { sequenceNamesOf } from '@themisdb/database';
-import { collectionNameOf, sqlKindOf, sqlSchemaOf } from '@themisdb/models';
+import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
 import { sqlError } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
-import {
-  mentions,
-  referencesIn,
-  respelled,
-  storedName,
-  withTexts,
-  type Definition,
-  type QualifiedName,
-  type Reference,
-} from '../system-catalog/stored-text.ts';
+import { namesUsedBy, takes, withNames, type NameUse } from '../system-catalog/name-uses.ts';
+import { type Definition, type QualifiedName } from '../system-catalog/stored-text.ts';
 import { qualifiedNameOf, type Ddl } from './ddl-context.ts';
 
 export function dependedOn(what: string, dependent: CollectionInfo, ddl: Ddl): Error {
@@ -51,23 +43,34 @@ export function withSequenceRenamed(
   };
 }
 
-export function referenceKindOf(object: CollectionInfo): Reference['kind'] {
-  return sqlKindOf(object) === 'type' ? 'type' : 'relation';
+/** Whether a name means an object. A call is matched by the number of its arguments. */
+export function means(
+  { kind, name, schema = 'public', argumentCount }: NameUse,
+  object: CollectionInfo,
+): boolean {
+  const [own, routine] = [qualifiedNameOf(object), object.sql?.routine];
+  return (
+    name === own.name &&
+    schema === own.schema &&
+    (routine === undefined
+      ? kind !== 'function'
+      : kind === 'function' && takes(routine, argumentCount!))
+  );
 }
 
-/** Returns the tables and views that name an object in a stored text, or have a column of its type. */
-export function usersOf(object: CollectionInfo, ddl: Ddl): CollectionInfo[] {
-  const [kind, name] = [referenceKindOf(object), qualifiedNameOf(object)];
-  const oid = object.sql?.enum?.oid;
-  return ddl.everyCollection.filter((other) => {
-    let isUser =
-      oid !== undefined && other.columns?.some(({ sql }) => sql?.enum?.oid === oid) === true;
-    withTexts(other, (statement) => {
-      isUser ||= mentions(statement, kind, name, ddl.names.parse);
-      return statement;
-    });
-    return isUser;
-  });
+export function usesObject(definition: Definition, object: CollectionInfo, ddl: Ddl): boolean {
+  return namesUsedBy(definition, ddl.names.parse, qualifiedNameOf(object).name).some((use) =>
+    means(use, object),
+  );
+}
+
+/** Returns the objects whose definitions name an object, or have a column of its type. */
+export function usersOf(
+  object: CollectionInfo,
+  ddl: Ddl,
+  candidates: readonly CollectionInfo[] = ddl.everyCollection,
+): CollectionInfo[] {
+  return candidates.filter((other) => usesObject(other, object, ddl));
 }
 
 /** Runs a schema change, and then locks the objects on which its new definitions depend. */
@@ -80,20 +83,15 @@ export async function withDependenciesLocked<Result>(
   const before = new Set(ddl.everyCollection);
   const result = await change();
   const all = ddl.everyCollection;
-  const [names, typeOids] = [new Set<string>(), new Set<number | undefined>()];
+  const names = new Set<string>();
   for (const user of all.filter((each) => !before.has(each) && schema.hasChanged(each.id))) {
     names.add(collectionNameOf('', sqlSchemaOf(user)));
     for (const source of user.sql?.view?.sources ?? []) names.add(source);
-    for (const { sql } of user.columns ?? []) typeOids.add(sql?.enum?.oid);
-    withTexts(user, (statement) => {
-      for (const each of referencesIn(ddl.names.parse(statement)))
-        names.add(collectionNameOf(each.name, each.schema));
-      return statement;
-    });
+    for (const { kind, name, schema = 'public' } of namesUsedBy(user, ddl.names.parse))
+      if (kind !== 'function') names.add(collectionNameOf(name, schema));
+      else for (const each of ddl.names.routines(name, schema)) names.add(each.name);
   }
-  await schema.dependOn(
-    all.filter(({ name, sql }) => names.has(name) || (sql?.enum && typeOids.has(sql.enum.oid))),
-  );
+  await schema.dependOn(all.filter(({ name }) => names.has(name)));
   return result;
 }
 
@@ -104,10 +102,7 @@ export function withNewName(
   to: QualifiedName,
   ddl: Ddl,
 ): Definition {
-  const [wanted, from] = [referenceKindOf(object), qualifiedNameOf(object)];
-  return withTexts(user, (statement) =>
-    respelled(statement, ddl.names.parse, ({ kind, name, schema = 'public' }) =>
-      kind === wanted && name === from.name && schema === from.schema ? storedName(to) : undefined,
-    ),
+  return withNames(user, ddl.names.parse, (use) =>
+    means(use, object) ? { schema: to.schema, name: to.name } : undefined,
   );
 }

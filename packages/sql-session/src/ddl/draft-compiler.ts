@@ -1,8 +1,8 @@
 // Turns the SQL text in a table's draft into the expressions and fields that storage evaluates.
 
-import { sqlColumnType } from '@themisdb/models';
-import { compileGinIndex, parseSqlExpression } from '@themisdb/query';
-import { sqlError } from '@themisdb/sql';
+import { domainOf, sqlColumnType } from '@themisdb/models';
+import { compileGinIndex, defaultOfColumn, hasDomain, parseSqlExpression } from '@themisdb/query';
+import { quoteIdentifier, sqlError } from '@themisdb/sql';
 import {
   fieldOfColumn,
   type CollectionInfo,
@@ -13,8 +13,22 @@ import { invertedClassOf, isInverted } from '../system-catalog/operator-classes.
 import type { DraftIndex, TableDraft } from './table-draft.ts';
 
 /** Compiles the default or the generation expression of a column. */
-export function compileColumn(draft: TableDraft, column: ColumnSpec): ColumnSpec {
-  const text = column.sql?.expression;
+export function compileColumn(draft: TableDraft, given: ColumnSpec): ColumnSpec {
+  const isChecked = hasDomain({ type: sqlColumnType(given).type, domain: domainOf(given) });
+  const domainCheck = isChecked
+    ? (draft.compile(quoteIdentifier(given.name), { kind: 'domain' }).text ?? true)
+    : undefined;
+  // The default that a column has from its domain is compiled again too.
+  const column: ColumnSpec =
+    (domainCheck ?? given.sql?.domainCheck) === undefined
+      ? given
+      : {
+          ...given,
+          default: undefined,
+          defaultExpression: undefined,
+          sql: { ...given.sql!, domainCheck, needsSession: undefined },
+        };
+  const text = defaultOfColumn(column);
   if (text === undefined) return column;
   if (column.generated === undefined) {
     const { constant, text: computed } = draft.compile(text, {

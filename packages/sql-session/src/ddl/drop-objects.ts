@@ -1,21 +1,23 @@
-// DROP of tables, views, sequences, types and schemas.
+// DROP of tables, views, sequences, types, functions and schemas.
 
 import { sqlKindOf, sqlNameOf } from '@themisdb/models';
 import { findRelation } from '@themisdb/query';
 import { sqlError, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
-import { expressionPrefix, mentions } from '../system-catalog/stored-text.ts';
+import { expressionPrefix, referencesIn } from '../system-catalog/stored-text.ts';
 import { objectNameOf, qualifiedNameOf, type Ddl, type RelationKind } from './ddl-context.ts';
 import {
   dependedOn,
+  means,
   ownedSequences,
   ownersOf,
-  referenceKindOf,
   usersOf,
+  usesObject,
   withSequenceRenamed,
 } from './dependencies.ts';
 import { dropAll, withPartitions } from './drop.ts';
 import { TableChange } from './table-change.ts';
+import { setTriggers } from './trigger-statements.ts';
 
 export const relationKinds: Readonly<Partial<Record<pg.ObjectType, RelationKind>>> = {
   OBJECT_TABLE: 'table',
@@ -26,10 +28,11 @@ export const relationKinds: Readonly<Partial<Record<pg.ObjectType, RelationKind>
 
 /** Drops objects of any kind, and with `cascades` the views, columns, defaults and constraints that depend on them. */
 export async function dropObjects(
-  given: readonly CollectionInfo[],
+  named: readonly CollectionInfo[],
   cascades: boolean,
   ddl: Ddl,
 ): Promise<void> {
+  const given = [...new Set(named)];
   const ofKind = (...kinds: readonly string[]): CollectionInfo[] =>
     given.filter((each) => kinds.includes(sqlKindOf(each)));
   const remains = (other: CollectionInfo): boolean => given.every(({ id }) => id !== other.id);
@@ -40,8 +43,9 @@ export async function dropObjects(
   const owned = relations
     .flatMap((table) => ownedSequences(table, ddl))
     .filter((sequence) => !ownersOf(sequence, ddl).some(remains));
-  for (const used of [...ofKind('sequence', 'type'), ...owned]) {
-    const what = `${sqlKindOf(used)} ${sqlNameOf(used)}`;
+  const pending = [...given, ...owned];
+  for (const used of pending) {
+    const what = `${sqlKindOf(used)} ${qualifiedNameOf(used).name}`;
     for (const owner of ownersOf(used, ddl).filter(remains)) {
       if (
         owner.columns!.some(
@@ -53,34 +57,45 @@ export async function dropObjects(
         });
       ddl.mustManage(owner.name);
     }
-    for (const user of usersOf(used, ddl).filter(remains)) {
+    for (const user of usersOf(used, ddl, ddl.everyCollection.filter(remains))) {
       if (!cascades) throw dependedOn(what, user, ddl);
       ddl.mustManage(user.name);
-      if (user.sql?.view !== undefined) relations.push(user);
-      else releases.push([user, used]);
+      const { view, routine, type } = user.sql!;
+      if (
+        view ??
+        routine ??
+        (type === 'domain' && usesObject({ columns: user.columns }, used, ddl))
+      ) {
+        given.push(user);
+        pending.push(user);
+      } else releases.push([user, used]);
     }
   }
-  await dropAll(relations, cascades, ddl);
-  for (const [table, used] of releases) await release(current(table)[0]!, used, ddl);
-  for (const object of [...ofKind('sequence', 'type'), ...ofKind('schema')].flatMap(current)) {
+  await dropAll(ofKind('view', 'materialized view'), cascades, ddl);
+  for (const [table, used] of releases)
+    if (remains(table)) await release(current(table)[0]!, used, ddl);
+  await dropAll(ofKind('table').flatMap(current), cascades, ddl);
+  for (const object of [...ofKind('sequence', 'type', 'function'), ...ofKind('schema')].flatMap(
+    current,
+  )) {
     for (const owner of ownersOf(object, ddl))
       await ddl.redefine(owner, withSequenceRenamed(owner, sqlNameOf(object), undefined));
     await ddl.collections.drop(object.name);
   }
 }
 
-/** Removes the parts of a table that use a type or a sequence. */
+/** Removes the parts of a table that use another object. */
 async function release(table: CollectionInfo, used: CollectionInfo, ddl: Ddl): Promise<void> {
+  const triggers = table.sql!.triggers?.filter(
+    (each) => !usesObject({ sql: { triggers: [each] } }, used, ddl),
+  );
+  if (triggers !== undefined) table = await setTriggers(table, triggers, ddl);
+  if (!usesObject(table, used, ddl)) return;
   const change = new TableChange(table, ddl);
   const { draft } = change;
   const uses = (text: string | undefined): boolean =>
     text !== undefined &&
-    mentions(
-      expressionPrefix + text,
-      referenceKindOf(used),
-      qualifiedNameOf(used),
-      ddl.names.parse,
-    );
+    referencesIn(ddl.names.parse(expressionPrefix + text)).some((use) => means(use, used));
   draft.checks = draft.checks.filter(({ text }) => !uses(text));
   draft.indexes = draft.indexes.filter(
     ({ keys, predicate }) => !uses(predicate) && !keys.some(({ text }) => uses(text)),
@@ -89,7 +104,9 @@ async function release(table: CollectionInfo, used: CollectionInfo, ddl: Ddl): P
   for (const { name, sql, generated } of table.columns!.toSorted(
     (a, b) => Number(!a.generated) - Number(!b.generated),
   )) {
-    const hasType = sql?.enum !== undefined && sql.enum.oid === used.sql!.enum?.oid;
+    const hasType = [sql?.enum, sql?.composite, sql?.domain].some(
+      (type) => type && means({ ...type, kind: 'type' }, used),
+    );
     if (hasType || (generated !== undefined && uses(sql?.expression)))
       change.apply({ subtype: 'AT_DropColumn', name, behavior: 'DROP_CASCADE' });
     else if (uses(sql?.expression)) draft.setDefault(name, undefined);

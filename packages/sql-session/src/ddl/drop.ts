@@ -1,7 +1,7 @@
 import { partitionTree, sqlKindOf, sqlNameOf } from '@themisdb/models';
 import { sqlTree } from '@themisdb/query';
 import { sqlError, type pg } from '@themisdb/sql';
-import type { CollectionInfo, ForeignKeySpec } from '@themisdb/storage';
+import { runsCode, type CollectionInfo, type ForeignKeySpec } from '@themisdb/storage';
 import type { Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, ownersOf, viewsOn } from './dependencies.ts';
 import { forgetPartition } from './partitions.ts';
@@ -108,9 +108,23 @@ export async function truncate(
     order.push(table);
   };
   tables.forEach(visit);
+  const writes = [...new Set([...tables, ...order])]
+    .filter(runsCode)
+    .map((collection) => ({ collection, event: 'truncate' as const }));
+  const work = (): Promise<void> => empty(order, restart_seqs === true, ddl);
+  await (writes.length === 0
+    ? work()
+    : ddl.names.statement!.transaction!.code.statement(
+        writes,
+        { session: ddl.schema.context },
+        work,
+      ));
+}
+
+async function empty(order: readonly CollectionInfo[], restarts: boolean, ddl: Ddl): Promise<void> {
   for (const table of order) {
     await ddl.collections.truncate(table.name);
-    for (const sequence of restart_seqs === true ? ownedSequences(table, ddl) : []) {
+    for (const sequence of restarts ? ownedSequences(table, ddl) : []) {
       const other = ownersOf(sequence, ddl).find((owner) =>
         order.every(({ name }) => name !== owner.name),
       );

@@ -2,8 +2,8 @@
 // also a change of all tables and views that use it.
 
 import { isArray, utf8Encode, type Value } from '@themisdb/base';
-import { collectionNameOf, sqlColumnType, sqlKindOf } from '@themisdb/models';
-import { sqlTree, type RelationName } from '@themisdb/query';
+import { collectionNameOf, sqlColumnType, sqlKindOf, sqlNameOf } from '@themisdb/models';
+import { sqlTree, typeEntryNamed, type RelationName } from '@themisdb/query';
 import { enumOf, enumType, sqlError, type pg, type SqlType } from '@themisdb/sql';
 import {
   columnPairsOf,
@@ -38,10 +38,14 @@ export function targetType(
     throw sqlError('42809', `${name} is not an enum`);
   const isSkipped =
     mayBeMissing && schemaname !== undefined && !ddl.relations.schemas.includes(schemaname);
-  const definition = isSkipped ? undefined : ddl.names.userType(name, schemaname)?.enum;
-  if (definition !== undefined) ddl.mustManage(collectionNameOf(name, definition.schema));
+  const schema = isSkipped ? undefined : ddl.names.schemaOf('type', { name, schema: schemaname });
+  if (schema !== undefined) ddl.mustManage(collectionNameOf(name, schema));
   const found =
-    definition && ddl.everyCollection.find(({ sql }) => sql?.enum?.oid === definition.oid);
+    schema === undefined
+      ? undefined
+      : typeEntryNamed({ schema, name }, ddl.names.whole, ddl.session.namespace);
+  if (found !== undefined && sqlKindOf(found) !== 'type')
+    throw sqlError('42809', `${name} is a table's row type`);
   if (found !== undefined) return found;
   if (!mayBeMissing) throw sqlError('42704', `type "${name}" does not exist`);
   ddl.notice(`type "${name}" does not exist, skipping`);
@@ -62,7 +66,7 @@ function mustBeLabels(labels: readonly string[]): readonly string[] {
   return labels;
 }
 
-function mustBeNewType(type: QualifiedName, ddl: Ddl): void {
+export function mustBeNewType(type: QualifiedName, ddl: Ddl): void {
   if ((ddl.relations.typeNamed(type) ?? ddl.relations.named(type)) !== undefined)
     throw sqlError('42710', `type "${type.name}" already exists`);
 }
@@ -115,7 +119,8 @@ export async function alterEnum(
   ddl: Ddl,
 ): Promise<void> {
   const old = targetType(relationNameOf(namesOf(typeName)), ddl)!;
-  const type = old.sql!.enum!;
+  const type = old.sql!.enum;
+  if (type === undefined) throw sqlError('42809', `${sqlNameOf(old)} is not an enum`);
   const positionOf = (label: string): number => {
     if (type.labels.includes(label)) return type.labels.indexOf(label);
     throw sqlError('22023', `"${label}" is not an existing enum label`);
@@ -188,7 +193,7 @@ async function changeType(
   for (const [i, user] of users.entries()) {
     const { sql } = definitions[i]!;
     const columns = definitions[i]!.columns!.map(retyped);
-    if (sqlKindOf(user) === 'view') {
+    if (/^(view|function)$/.test(sqlKindOf(user))) {
       await ddl.redefine(user, { columns, sql });
       continue;
     }

@@ -30,7 +30,7 @@ import {
   type QualifiedName,
 } from '../system-catalog/stored-text.ts';
 import { qualifiedNameOf, relationNameOf, type Ddl } from './ddl-context.ts';
-import { referenceKindOf } from './dependencies.ts';
+import { means } from './dependencies.ts';
 
 const { itemsOf, namesOf, nodesAs } = sqlTree;
 
@@ -265,18 +265,15 @@ export function renameInPolicies(
   to: QualifiedName,
   ddl: Ddl,
 ): Promise<void> {
-  const [from, wanted] = [qualifiedNameOf(object), referenceKindOf(object)];
+  const from = qualifiedNameOf(object);
   const spelled = qualifiedName(to.name, storedName(to).schema);
   return rewrite(from.name, ddl, (text) =>
     inExpression(text, (statement) => {
       const tree = ddl.names.parse(statement);
       const edits: Edit[] = referencesIn(tree)
-        .filter(
-          ({ kind, name, schema = 'public' }) =>
-            kind === wanted && name === from.name && schema === from.schema,
-        )
+        .filter((use) => means(use, object))
         .map((each) => ({ ...each, text: each.isLiteral ? quoteLiteral(spelled) : spelled }));
-      sqlTree.walk(wanted === 'relation' && tree, (node) => {
+      sqlTree.walk(object.sql?.routine === undefined && tree, (node) => {
         const { fields = [], location } = sqlTree.nodeAs(node, 'ColumnRef') ?? {};
         if (sqlTree.nodeAs(fields.at(-2), 'String')?.sval === from.name)
           edits.push({

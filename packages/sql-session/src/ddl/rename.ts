@@ -25,9 +25,11 @@ import {
 import { moveType, targetType } from './enum-statements.ts';
 import { renameInPartitions } from './partitions.ts';
 import { renameColumnInPolicies, renameInPolicies } from './policies.ts';
+import { moveRoutine } from './routine-statements.ts';
 import { withRenamedColumn } from './source-text.ts';
 import { TableChange } from './table-change.ts';
 import { columnOfType } from './table-draft.ts';
+import { targetOfKind } from './type-statements.ts';
 import { withColumnRenamed } from './view-columns.ts';
 
 /** Gives a table, view, sequence or type another name or schema. A table takes its indexes and sequences with it. */
@@ -36,7 +38,8 @@ export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Pr
   const stored = ddl.storageNames(to).name;
   ddl.mustManage(stored);
   await renameInPolicies(old, to, ddl);
-  if (sqlKindOf(old) === 'type') return moveType(old, to, ddl);
+  if (old.sql?.enum !== undefined) return moveType(old, to, ddl);
+  if (old.sql?.routine !== undefined) return moveRoutine(old, to, ddl);
   const isMoved = from.schema !== to.schema;
   const sequences = isMoved ? ownedSequences(old, ddl).map(sqlNameOf) : [];
   const indexes = isMoved ? (old.sql?.indexes ?? []).map(({ name }) => name) : [];
@@ -79,7 +82,7 @@ export async function setSchema(
   { objectType, relation, object, newschema, missing_ok }: pg.AlterObjectSchemaStmt,
   ddl: Ddl,
 ): Promise<void> {
-  if (!/^OBJECT_(TABLE|VIEW|MATVIEW|SEQUENCE|TYPE)$/.test(objectType!))
+  if (!/^OBJECT_(TABLE|VIEW|MATVIEW|SEQUENCE|TYPE|DOMAIN)$/.test(objectType!))
     throw unsupported(
       'SET SCHEMA for this kind of object',
       'Only tables, views, sequences and types belong to a schema.',
@@ -101,6 +104,10 @@ export async function rename(
   ddl: Ddl,
 ): Promise<void> {
   const to = newname!;
+  if (renameType === 'OBJECT_ATTRIBUTE')
+    return renameColumn(targetOfKind(relation!, 'composite', ddl), subname!, to, ddl);
+  if (renameType === 'OBJECT_DOMCONSTRAINT')
+    return renameConstraint(targetOfKind(objectNameOf(object!), 'domain', ddl), subname!, to, ddl);
   // ALTER TABLE can also rename an index.
   const found =
     renameType === 'OBJECT_TABLE'
@@ -112,7 +119,7 @@ export async function rename(
     ddl.isNew({ schema: index.schema, name: to });
     return renameConstraint(index.table.collection, index.name, to, ddl);
   }
-  if (!/^OBJECT_(TABLE|VIEW|MATVIEW|SEQUENCE|TYPE|COLUMN|TABCONSTRAINT)$/.test(renameType!))
+  if (!/^OBJECT_(TABLE|VIEW|MATVIEW|SEQUENCE|TYPE|DOMAIN|COLUMN|TABCONSTRAINT)$/.test(renameType!))
     throw unsupported(`ALTER ${objectWord(renameType)} … RENAME`, 'Create it under the new name.');
   const isPart = renameType === 'OBJECT_COLUMN' || renameType === 'OBJECT_TABCONSTRAINT';
   const old = relation

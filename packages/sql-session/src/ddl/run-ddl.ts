@@ -11,11 +11,18 @@ import {
   createView,
   refreshMaterializedView,
 } from './create.ts';
-import { objectWord, type Ddl } from './ddl-context.ts';
+import { objectWord, qualifiedNameOf, type Ddl } from './ddl-context.ts';
 import { dropRelations, relationKinds } from './drop-objects.ts';
 import { truncate } from './drop.ts';
 import { alterEnum, createEnum, dropTypes } from './enum-statements.ts';
-import { rename, setSchema } from './rename.ts';
+import { move, rename, setSchema } from './rename.ts';
+import { targetRoutine } from './routine-signature.ts';
+import {
+  alterFunction,
+  createAggregate,
+  createFunction,
+  dropRoutines,
+} from './routine-statements.ts';
 import { createSchema, dropSchemas, renameSchema } from './schema-statements.ts';
 import { alterSequence, createSequence } from './sequence-statements.ts';
 import {
@@ -25,6 +32,8 @@ import {
   setForDatabase,
 } from './database-statements.ts';
 import { changeExtension, createExtension, dropExtensions } from './extension-statements.ts';
+import { changeTrigger, createTrigger, dropTrigger } from './trigger-statements.ts';
+import { alterComposite, alterDomain, createComposite, createDomain } from './type-statements.ts';
 
 /** A schema change. `run` returns the command tag if it differs from `tag`. */
 export interface SchemaChange {
@@ -70,6 +79,8 @@ export function isImmediate(
 export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
   const access = accessChangeOf(tree);
   if (access !== undefined) return access;
+  const code = codeChangeOf(tree);
+  if (code !== undefined) return code;
   if ('CreateStmt' in tree)
     return { tag: 'CREATE TABLE', run: (ddl) => createTable(tree.CreateStmt, ddl) };
   if ('CreateTableAsStmt' in tree && tree.CreateTableAsStmt.objtype === 'OBJECT_MATVIEW')
@@ -159,8 +170,8 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
     return { tag: 'DROP INDEX', run: (ddl) => dropIndexes(drop, ddl) };
   if (drop?.removeType === 'OBJECT_SCHEMA')
     return { tag: 'DROP SCHEMA', run: (ddl) => dropSchemas(drop, ddl) };
-  if (drop?.removeType === 'OBJECT_TYPE')
-    return { tag: 'DROP TYPE', run: (ddl) => dropTypes(drop, ddl) };
+  if (drop?.removeType === 'OBJECT_TYPE' || drop?.removeType === 'OBJECT_DOMAIN')
+    return { tag: `DROP ${objectWord(drop.removeType)}`, run: (ddl) => dropTypes(drop, ddl) };
   if (drop === undefined || relationKinds[drop.removeType!] === undefined) return undefined;
   return { tag: `DROP ${objectWord(drop.removeType)}`, run: (ddl) => dropRelations(drop, ddl) };
 }
@@ -170,4 +181,65 @@ function reindex({ kind, relation }: pg.ReindexStmt, ddl: Ddl): Promise<void> {
   if (kind === 'REINDEX_OBJECT_INDEX') targetIndex(relation!, ddl);
   else if (relation !== undefined) ddl.target(relation, ['table', 'materialized view']);
   return Promise.resolve();
+}
+
+/** The statements about functions, triggers, domains and composite types. */
+function codeChangeOf(tree: pg.Node): SchemaChange | undefined {
+  const isRoutine = (type: pg.ObjectType | undefined): boolean =>
+    /^OBJECT_(FUNCTION|PROCEDURE|ROUTINE|AGGREGATE)$/.test(type ?? '');
+  if ('CreateFunctionStmt' in tree)
+    return {
+      tag: tree.CreateFunctionStmt.is_procedure === true ? 'CREATE PROCEDURE' : 'CREATE FUNCTION',
+      run: (ddl) => createFunction(tree.CreateFunctionStmt, ddl),
+    };
+  if ('AlterFunctionStmt' in tree)
+    return {
+      tag: `ALTER ${objectWord(tree.AlterFunctionStmt.objtype)}`,
+      run: (ddl) => alterFunction(tree.AlterFunctionStmt, ddl),
+    };
+  if ('DefineStmt' in tree && isRoutine(tree.DefineStmt.kind))
+    return { tag: 'CREATE AGGREGATE', run: (ddl) => createAggregate(tree.DefineStmt, ddl) };
+  if ('CreateTrigStmt' in tree)
+    return { tag: 'CREATE TRIGGER', run: (ddl) => createTrigger(tree.CreateTrigStmt, ddl) };
+  if ('CreateDomainStmt' in tree)
+    return { tag: 'CREATE DOMAIN', run: (ddl) => createDomain(tree.CreateDomainStmt, ddl) };
+  if ('AlterDomainStmt' in tree)
+    return { tag: 'ALTER DOMAIN', run: (ddl) => alterDomain(tree.AlterDomainStmt, ddl) };
+  if ('CompositeTypeStmt' in tree)
+    return { tag: 'CREATE TYPE', run: (ddl) => createComposite(tree.CompositeTypeStmt, ddl) };
+  if ('AlterTableStmt' in tree && tree.AlterTableStmt.objtype === 'OBJECT_TYPE')
+    return { tag: 'ALTER TYPE', run: (ddl) => alterComposite(tree.AlterTableStmt, ddl) };
+  if ('DropStmt' in tree && isRoutine(tree.DropStmt.removeType))
+    return {
+      tag: `DROP ${objectWord(tree.DropStmt.removeType)}`,
+      run: (ddl) => dropRoutines(tree.DropStmt, ddl),
+    };
+  if ('DropStmt' in tree && tree.DropStmt.removeType === 'OBJECT_TRIGGER')
+    return { tag: 'DROP TRIGGER', run: (ddl) => dropTrigger(tree.DropStmt, ddl) };
+  const moved: (pg.RenameStmt & pg.AlterObjectSchemaStmt) | undefined =
+    sqlTree.nodeAs(tree, 'RenameStmt') ?? sqlTree.nodeAs(tree, 'AlterObjectSchemaStmt');
+  if (moved === undefined) return undefined;
+  const {
+    renameType,
+    objectType = renameType,
+    object,
+    relation,
+    subname,
+    newname,
+    newschema,
+  } = moved;
+  if (objectType === 'OBJECT_TRIGGER')
+    return {
+      tag: 'ALTER TRIGGER',
+      run: (ddl) => changeTrigger(relation!, subname!, { name: newname! }, ddl),
+    };
+  if (!isRoutine(objectType)) return undefined;
+  return {
+    tag: `ALTER ${objectWord(objectType)}`,
+    run(ddl) {
+      const old = targetRoutine(object!, objectType!, ddl)!;
+      const { schema, name } = qualifiedNameOf(old);
+      return move(old, { schema: ddl.mustSchema(newschema ?? schema), name: newname ?? name }, ddl);
+    },
+  };
 }

@@ -1,10 +1,10 @@
 // CREATE, ALTER and DROP SCHEMA. The schema `public` always exists: DROP SCHEMA only empties it.
 
-import { collectionNameOf, isTemporary, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import { collectionNameOf, isTemporary, sqlKindOf, sqlSchemaOf } from '@themisdb/models';
 import { sqlTree } from '@themisdb/query';
 import { quoteIdentifier, sqlError, sqlTokens, type ParsedStatement, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
-import type { Ddl } from './ddl-context.ts';
+import { qualifiedNameOf, type Ddl } from './ddl-context.ts';
 import { dependedOn, ownersOf } from './dependencies.ts';
 import { dropObjects } from './drop-objects.ts';
 import { changeOwner, tryOwner } from './owners.ts';
@@ -51,7 +51,14 @@ export async function createSchema(
   if (schemaElts !== undefined) await createElements(name, ddl);
 }
 
-const elementOrder = ['CreateSeqStmt', 'CreateStmt', 'ViewStmt', 'IndexStmt', 'GrantStmt'];
+const elementOrder = [
+  'CreateSeqStmt',
+  'CreateStmt',
+  'ViewStmt',
+  'IndexStmt',
+  'CreateTrigStmt',
+  'GrantStmt',
+];
 
 /** Runs the statements inside CREATE SCHEMA, with the new schema at the front of the search path. */
 async function createElements(schema: string, ddl: Ddl): Promise<void> {
@@ -120,5 +127,5 @@ export async function renameSchema({ subname, newname }: pg.RenameStmt, ddl: Ddl
   for (const each of contents.filter(
     (other) => sqlKindOf(other) !== 'schema' && ownersOf(other, ddl).length === 0,
   ))
-    await move(ddl.collections.get(each.name), { schema, name: sqlNameOf(each) }, ddl);
+    await move(ddl.collections.get(each.name), { ...qualifiedNameOf(each), schema }, ddl);
 }

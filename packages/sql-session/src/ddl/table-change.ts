@@ -1,14 +1,24 @@
 import type { Value, ValueObject } from '@themisdb/base';
-import { sqlColumnType, sqlNameOf } from '@themisdb/models';
-import { nextvalText, rowExpressionCompiler, sqlTree } from '@themisdb/query';
-import { formatType, sqlError, unsupported, type pg } from '@themisdb/sql';
+import { domainOf, sqlColumnType, sqlNameOf } from '@themisdb/models';
+import { defaultOfColumn, nextvalText, rowExpressionCompiler, sqlTree } from '@themisdb/query';
+import {
+  formatType,
+  qualifiedName,
+  quoteIdentifier,
+  sqlError,
+  unsupported,
+  type pg,
+} from '@themisdb/sql';
 import {
   columnPairsOf,
   isUniqueOn,
   type CollectionInfo,
+  type ColumnSpec,
+  type SqlDefinition,
   type WriteOrigin,
 } from '@themisdb/storage';
 import { foreignKeyName } from '../system-catalog/relations.ts';
+import type { QualifiedName } from '../system-catalog/stored-text.ts';
 import { optionsOf, type Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, viewsOn } from './dependencies.ts';
 import { dropAll, dropForeignKeys, dropOrphans } from './drop.ts';
@@ -17,6 +27,7 @@ import { changePartitions } from './partitions.ts';
 import { defineSequence } from './sequence-options.ts';
 import { changeSequence } from './sequence-statements.ts';
 import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
+import { triggersWithoutColumn } from './trigger-statements.ts';
 import { changeBreaks, protectViews, survives } from './view-columns.ts';
 import { changeProperty } from './table-properties.ts';
 import { isWidening } from './widening.ts';
@@ -68,6 +79,15 @@ export class TableChange {
             `column "${name}" of relation "${draft.name}" does not exist, skipping`,
           );
         if (this.#old.columns!.some((column) => column.name === name)) this.#dropped.push(name);
+        draft.properties = {
+          ...draft.properties,
+          triggers: triggersWithoutColumn(
+            draft.properties.triggers,
+            name,
+            this.cascades,
+            draft.ddl,
+          ),
+        };
         return draft.dropColumn(name);
       case 'AT_ColumnDefault':
         return draft.setDefault(name, def);
@@ -172,7 +192,7 @@ export class TableChange {
       );
     for (const constraint of draft.addColumn(definition)) draft.addConstraint(constraint, name);
     const column = draft.column(name);
-    const { sequence, expression } = column.sql!;
+    const [{ sequence }, expression] = [column.sql!, defaultOfColumn(column)];
     if (column.generated !== undefined) return;
     // Existing rows get the default of this command, even if a later one sets another.
     if ((sequence ?? expression) === undefined) return void this.#constants.set(name, () => null);
@@ -261,7 +281,7 @@ export class TableChange {
 
   get #origin(): WriteOrigin {
     const { names, schema } = this.draft.ddl;
-    return { user: names.userName, clock: schema.context };
+    return { writer: { principal: { type: 'user', name: names.userName } }, clock: schema.context };
   }
 
   #dropConstraint(name: string, mayBeMissing: boolean): void {
@@ -317,6 +337,43 @@ export class TableChange {
     }
     if (sql.partitioning !== undefined && checksDependents) await changePartitions(old, this);
     await dropOrphans(sequences, ddl);
+    if (checksDependents) await this.#checkByQuery(columns, sql);
+  }
+
+  /** Checks the existing rows against new domains, and against new constraints that call stored code. */
+  async #checkByQuery(
+    columns: readonly ColumnSpec[],
+    { checks = [], type }: SqlDefinition,
+  ): Promise<void> {
+    const [{ ddl, name, schema }, old] = [this.draft, this.#old];
+    if (type !== undefined) return;
+    for (const column of columns) {
+      const domain = domainOf(column);
+      if (
+        domain !== undefined &&
+        domain !== domainOf(old.columns!.find((each) => each.name === column.name))
+      )
+        await checkColumnDomain(this.draft, column, ddl);
+    }
+    for (const { name: constraint, text, callsCode, isNotValid } of checks) {
+      if (
+        callsCode !== true ||
+        isNotValid === true ||
+        old.sql?.checks?.some((each) => each.text === text && !each.isNotValid)
+      )
+        continue;
+      if (
+        (await queryLockedTable(
+          `SELECT FROM ${qualifiedName(name, schema)} WHERE NOT (${text}) LIMIT 1`,
+          ddl,
+        )) > 0
+      )
+        throw sqlError(
+          '23514',
+          `check constraint "${constraint}" of relation "${name}" is violated by some row`,
+          { constraint },
+        );
+    }
   }
 
   /** Checks the views and foreign keys that depend on the table, and with CASCADE drops those that the change breaks. */
@@ -359,4 +416,23 @@ export class TableChange {
     await dropAll(views, true, ddl);
     for (const table of tables) await dropForeignKeys(table, isBroken, ddl);
   }
+}
+
+/** Counts the results of a query on the newest rows of a table, whose writers a schema change is holding off. */
+export async function queryLockedTable(text: string, ddl: Ddl): Promise<number> {
+  await ddl.session.schemaTransaction?.schema!.refresh();
+  return (await ddl.run(ddl.parseStored(text))).count;
+}
+
+/** @throws 23502 or 23514 if a stored value violates the domain of its column. */
+export async function checkColumnDomain(
+  table: QualifiedName,
+  column: ColumnSpec,
+  ddl: Ddl,
+): Promise<void> {
+  const { name, schema, isArray } = domainOf(column)!;
+  await queryLockedTable(
+    `SELECT count(${quoteIdentifier(column.name)}::${qualifiedName(name, schema)}${isArray === true ? '[]' : ''}) FROM ${qualifiedName(table.name, table.schema)}`,
+    ddl,
+  );
 }

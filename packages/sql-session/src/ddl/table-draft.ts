@@ -40,6 +40,7 @@ import { foreignKeyOf } from './foreign-key.ts';
 import { defineSequence } from './sequence-options.ts';
 import { withRenamedColumn } from './source-text.ts';
 import { withTimesFixed } from './stored-literals.ts';
+import { triggerWithColumn } from './trigger-statements.ts';
 import { columnTuningAfter } from './tuning.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
@@ -60,7 +61,12 @@ const columnsMax = 1600;
 /** The declaration of a column that holds a type. */
 export function columnOfType(
   name: string,
-  { type, typmod, collation }: sqlTree.ModifiedType & Pick<SqlColumn, 'collation'>,
+  {
+    type,
+    typmod,
+    domain,
+    collation = domain?.collation,
+  }: sqlTree.ModifiedType & Pick<SqlColumn, 'collation'>,
   clause?: pg.CollateClause,
 ): ColumnSpec {
   if (systemAttributes.includes(name))
@@ -72,6 +78,8 @@ export function columnOfType(
       type: type.name,
       typmod: typmod < 0 ? undefined : typmod,
       enum: enumOf(type),
+      composite: (type.element ?? type).composite,
+      domain,
       collation: clause ? collationFor(clause, type) : collation,
     },
   };
@@ -90,7 +98,7 @@ export class TableDraft {
   /** The parts of the definition that need no compilation. */
   properties: Pick<
     SqlDefinition,
-    'onCommit' | 'view' | 'tuning' | 'skipsForeignKeys' | 'partitioning' | 'partitionOf'
+    'onCommit' | 'view' | 'tuning' | 'skipsForeignKeys' | 'triggers' | 'partitioning' | 'partitionOf'
   >;
   indexes: DraftIndex[];
   comment: string | undefined;
@@ -275,7 +283,7 @@ export class TableDraft {
     const { type, typmod } = sqlColumnType(column);
     // PostgreSQL keeps DEFAULT NULL if the type has a modifier.
     const text =
-      expression && (literal?.isnull !== true || typmod >= 0)
+      expression && (literal?.isnull !== true || typmod >= 0 || domainOf(column))
         ? this.ddl.source.of(expression)
         : undefined;
     // A string keeps its type when that of the column changes.
@@ -381,6 +389,12 @@ export class TableDraft {
       }));
       this.properties = { ...this.properties, partitioning: { ...partitioning, keys } };
     }
+    this.properties = {
+      ...this.properties,
+      triggers: this.properties.triggers?.map((each) =>
+        triggerWithColumn(each, from, to, this.ddl),
+      ),
+    };
     this.columns = this.columns.map((column) => ({
       ...column,
       name: name(column.name),
@@ -450,12 +464,7 @@ export class TableDraft {
     const indexes = this.indexes.map((index) => compileIndex(this, index));
     const checks = this.checks.map((check) => {
       const { text } = this.compile(check.text, { kind: 'check constraint' });
-      if (text === undefined)
-        throw unsupported(
-          'a function of the session in a check constraint',
-          'Check the condition in the application.',
-        );
-      return { ...check, expression: text };
+      return { ...check, expression: text ?? 'true', callsCode: text === undefined || undefined };
     });
     const sql = {
       ...this.properties,

@@ -15,7 +15,7 @@ const { nodeAs } = sqlTree;
 export function hasNoEffect({ subtype, name }: pg.AlterTableCmd): boolean {
   if (subtype === 'AT_SetTableSpace') mustBeDefaultStorage(name);
   if (subtype === 'AT_SetAccessMethod') mustBeDefaultStorage(undefined, name);
-  return /^AT_(ChangeOwner|\w+RowSecurity|(En|Dis)ableTrigUser|DropOids|SetTableSpace|SetAccessMethod)$/.test(
+  return /^AT_(ChangeOwner|\w+RowSecurity|\w+Trig(User)?|DropOids|SetTableSpace|SetAccessMethod)$/.test(
     subtype!,
   );
 }
@@ -96,11 +96,8 @@ export function changeProperty(draft: TableDraft, command: pg.AlterTableCmd): vo
       return draft.change(name!, {}, { tuning: columnTuningAfter(draft.column(name!), command) });
     default: {
       if (hasNoEffect(command)) return;
-      if (/(Trig|Rule)$/.test(subtype!))
-        throw sqlError(
-          '42704',
-          `${subtype!.endsWith('Rule') ? 'rule' : 'trigger'} "${name}" for table "${draft.name}" does not exist`,
-        );
+      if (subtype!.endsWith('Rule'))
+        throw sqlError('42704', `rule "${name}" for table "${draft.name}" does not exist`);
       const [, words, wayOut] = refused.find(([pattern]) => pattern.test(subtype!))!;
       throw unsupported(`ALTER TABLE … ${words}`, wayOut);
     }

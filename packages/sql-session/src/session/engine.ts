@@ -2,6 +2,7 @@ import type { OpenDatabase, PolicyQuery } from '@themisdb/database';
 import { Notifications } from '../notify/notifications.ts';
 import { StatementCache, type ParseSql } from '../statement/statement-cache.ts';
 import type { SharedState } from '../system-catalog/scope.ts';
+import { SessionCodeRunner } from './code-runner.ts';
 import { SqlSession } from './session.ts';
 
 /** The services that a server adds. An embedded database needs none of them. */
@@ -29,6 +30,8 @@ export class SqlEngine implements SharedState {
     this.cache = new StatementCache(() => database.sqlParser(), host.parse);
     this.notifications = new Notifications(database);
     this.host = host;
+    database.store.storedCode.open = (transaction, origin) =>
+      new SessionCodeRunner(this, transaction, origin);
     this.startedMs = Math.floor(database.env.clock.nowMs());
     database.runPolicy = (query) => this.#runPolicy(query);
     database.closing.addEventListener('abort', () => {

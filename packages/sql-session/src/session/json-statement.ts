@@ -1,6 +1,7 @@
 /** The SQL of the HTTP and embedded APIs: a session for one statement, with parameters and results as JSON. */
 import {
   isArray,
+  isObject,
   isThemisError,
   ThemisError,
   throwIfAborted,
@@ -43,6 +44,7 @@ import {
 import type { CollectionInfo, Transaction } from '@themisdb/storage';
 import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
+import { needsOwnTransaction } from '../routines/execution.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import type { PreparedStatement } from '../statement/statement.ts';
 import type { SqlEngine } from './engine.ts';
@@ -207,13 +209,19 @@ async function runIn(
       message:
         'only a query that does not write can be streamed; accept application/json for this statement',
     });
-  if (kind !== 'write') {
+  const runAlone = async (): Promise<Written<SqlResponse>> => {
     const value = await read(run);
     await session.finish();
     // A schema change has committed, so a change of leader must not make the request run again.
-    return { value, commit: undefined, isLeadershipConfirmed: kind === 'ddl', isReplayed: false };
-  }
-  return given.write(async (transaction) => {
+    return {
+      value,
+      commit: undefined,
+      isLeadershipConfirmed: kind === 'ddl' || kind === 'call',
+      isReplayed: false,
+    };
+  };
+  if (kind !== 'write' && (kind !== 'call' || stream)) return await runAlone();
+  const writing = given.write(async (transaction) => {
     const response = await within(transaction, run).catch((error: unknown) => {
       // The rollback by id waits for this request, and precedes any later one.
       if (caller.transactionId !== undefined)
@@ -222,6 +230,13 @@ async function runIn(
       throw error;
     });
     return () => response;
+  });
+  return await writing.catch((error: unknown) => {
+    if (isJoined || !needsOwnTransaction(error)) throw error;
+    // Stored code that changes the schema or commits runs as on a connection. The first attempt has left nothing.
+    session.block.joined = undefined;
+    session.fail();
+    return runAlone();
   });
 }
 
@@ -264,6 +279,8 @@ function fromJson(type: SqlType, value: Value, context: SqlContext): Value {
   if (value === null) return null;
   if (element !== undefined && isArray(value))
     return value.map((item) => fromJson(element, item, context));
+  if (type.fields !== undefined && isObject(value))
+    return type.fields.map((field) => fromJson(field.type, value[field.name] ?? null, context));
   if (typeof value !== 'string' || type === types.json || type === types.jsonb)
     return type.input(stringifyJson(value), context);
   return type.input(

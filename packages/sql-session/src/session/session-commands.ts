@@ -8,10 +8,8 @@ import {
   type Value,
 } from '@themisdb/base';
 import {
-  arrayTypeOf,
   findCast,
   sqlError,
-  typeByName,
   types,
   unsupported,
   type ParsedStatement,
@@ -93,7 +91,7 @@ function setModes(target: CommandTarget, modes: readonly pg.Node[] = [], prefix 
 }
 
 function warnOutsideBlock(target: CommandTarget, statement: string): void {
-  if (!target.block.isExplicit && !target.executor.isInBatch)
+  if (!target.block.isExplicit && !target.executor.isInBatch && !target.block.hasBegun)
     target.notice('WARNING', '25P01', `${statement} can only be used in transaction blocks`);
 }
 
@@ -211,14 +209,6 @@ async function discard(target: CommandTarget, what: string): Promise<string> {
   return `DISCARD ${what}`;
 }
 
-function declaredType(node: pg.Node): SqlType {
-  const { names = [], arrayBounds, location } = (node as { TypeName: pg.TypeName }).TypeName;
-  const name = (names.at(-1) as { String: pg.String }).String.sval!;
-  const type = typeByName(name);
-  if (type === undefined) throw sqlError('42704', `type "${name}" does not exist`, { location });
-  return arrayBounds === undefined ? type : arrayTypeOf(type);
-}
-
 /** Returns at most `rowsMax` rows of another portal, which is cancelled together with the running one. */
 function rowsOf(
   target: CommandTarget,
@@ -332,7 +322,7 @@ async function declareCursor(
     throw unsupported('a scrollable cursor', 'Fetch forwards, or declare the cursor again.');
   if (options & cursorOptions.binary)
     throw unsupported('a binary cursor', 'Ask for binary results in the Bind message of FETCH.');
-  if (statement.prepared.kind !== 'read' && statement.prepared.kind !== 'lock')
+  if (!['read', 'lock', 'call'].includes(statement.prepared.kind))
     throw sqlError('0A000', 'DECLARE CURSOR must not contain data-modifying statements');
   const isHeld = (options & cursorOptions.hold) !== 0;
   return command(
@@ -426,7 +416,13 @@ export function prepareCommand(
       await target.syncCatalog();
       target.statements.add(
         name!,
-        await target.prepareParsed(source, { ...parsed, tree: query! }, argtypes.map(declaredType)),
+        await target.prepareParsed(
+          source,
+          { ...parsed, tree: query! },
+          sqlTree
+            .nodesAs(argtypes, 'TypeName')
+            .map((each) => sqlTree.resolveTypeName(each, target.catalog).type),
+        ),
       );
       return 'PREPARE';
     });

@@ -1,5 +1,6 @@
 import type { Caller, Owner } from '@themisdb/database';
 import type { SqlResponse } from '@themisdb/protocol';
+import type { SqlErrorFacts } from '@themisdb/sql';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import type { BeforeStatement } from '../statement/executor.ts';
 
@@ -39,5 +40,10 @@ export interface SqlSessionOptions extends Owner {
   readonly audited?: SqlScope['audited'] | undefined;
   readonly beforeStatement?: BeforeStatement | undefined;
   readonly monitor?: SqlScope['monitor'] | undefined;
-  readonly onNotice: (severity: string, sqlstate: string, message: string) => void;
+  readonly onNotice: (
+    severity: string,
+    sqlstate: string,
+    message: string,
+    facts?: SqlErrorFacts,
+  ) => void;
 }

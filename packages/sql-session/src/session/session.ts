@@ -28,6 +28,7 @@ import {
   types,
   type ParsedStatement,
   type SqlContext,
+  type SqlErrorFacts,
 } from '@themisdb/sql';
 import {
   hasServerKeys,
@@ -37,15 +38,18 @@ import {
 } from '@themisdb/storage';
 import type { CopyChannel } from '../copy/copy.ts';
 import { Listener } from '../notify/listener.ts';
+import { CallStack, type CodeSession } from '../routines/call-stack.ts';
+import { prepareCall } from '../routines/call-statements.ts';
 import { SessionMemory } from '../settings/session-memory.ts';
 import { SqlSettings, type ListedSetting } from '../settings/settings.ts';
-import { Executor, type ExecutorOwner } from '../statement/executor.ts';
+import { Executor } from '../statement/executor.ts';
 import { withLiteralParameters } from '../statement/literal-parameters.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import { PortalRegistry } from '../statement/portal-registry.ts';
 import {
   fixedRows,
   prepareStatement,
+  type CodeStatement,
   type Declared,
   type PreparedStatement,
   type StatementResult,
@@ -66,6 +70,7 @@ import {
   prepareCommand,
   type CommandTarget,
 } from './session-commands.ts';
+import { sessionContext } from './session-context.ts';
 import type { SqlSessionOptions } from './session-options.ts';
 import { StatementCaller } from './statement-caller.ts';
 import { StatementRegistry } from './statement-registry.ts';
@@ -79,7 +84,7 @@ import {
 } from './delivery.ts';
 import { databaseOf, optionPair } from '../system-catalog/databases.ts';
 import { messageLevels } from '../settings/setting-definitions.ts';
-export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget {
+export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly engine: SqlEngine;
   readonly session: Session;
   readonly backendPid: number;
@@ -102,6 +107,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   readonly #options: SqlSessionOptions;
   readonly #caller: StatementCaller;
   #lockSession: string | undefined;
+  #calls: CallStack | undefined;
   /** Whether the server is working for the client, instead of waiting for it. */
   #isBusy = false;
   #timeout: TimerHandle | undefined;
@@ -153,43 +159,15 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
       this.memory,
     );
     this.block = new TransactionBlock(this);
-    this.context = this.#makeContext();
+    this.context = sessionContext(
+      this,
+      () => (this.#startMs ??= Math.floor(database.env.clock.nowMs())),
+    );
     if (connection !== undefined) engine.sessions.add(this);
   }
 
-  #makeContext(): SqlContext {
-    const { parameters } = this;
-    const {
-      env: { clock, random },
-      queries,
-    } = this.engine.database;
-    const startMs = (): number => (this.#startMs ??= Math.floor(clock.nowMs()));
-    const warned = new Set<string>();
-    return {
-      warn: (message) => {
-        if (!warned.has(message)) this.notice('WARNING', '01000', message);
-        warned.add(message);
-      },
-      get timeZone() {
-        return parameters.get('timezone')!;
-      },
-      get formats() {
-        return parameters.formats;
-      },
-      get nowMs() {
-        return startMs();
-      },
-      clockMs: () => clock.nowMs(),
-      random: () => random.float(),
-      randomBytes: (length) => random.bytes(length),
-      charge: (bytes) => {
-        if (bytes > queries.memory.leaseMax)
-          throw sqlError('53200', 'out of memory', {
-            detail: `A value would take ${bytes} bytes.`,
-          });
-      },
-      catalog: this.catalog,
-    };
+  get calls(): CallStack {
+    return (this.#calls ??= new CallStack(this.engine.database.env));
   }
 
   get databaseName(): string {
@@ -245,12 +223,19 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
       throw sqlError('25001', 'transaction read-write mode must be set before any query');
   }
 
-  notice(severity: string, sqlstate: string, message: string): void {
-    const level = messageLevels.indexOf(severity.toLowerCase());
-    if (level >= 0 && level < messageLevels.indexOf(this.parameters.get('client_min_messages')!))
+  notice(severity: string, sqlstate: string, message: string, facts?: SqlErrorFacts): void {
+    const level = messageLevels.indexOf(severity === 'DEBUG' ? 'debug1' : severity.toLowerCase());
+    if (
+      level >= 0 &&
+      severity !== 'INFO' &&
+      level < messageLevels.indexOf(this.parameters.get('client_min_messages')!)
+    )
       return;
-    this.#chargeTransient(64 + 2 * message.length, 'notices');
-    this.#options.onNotice(severity, sqlstate, message);
+    this.#chargeTransient(
+      64 + 2 * (message.length + (facts ? JSON.stringify(facts).length : 0)),
+      'notices',
+    );
+    this.#options.onNotice(severity, sqlstate, message, facts);
   }
 
   lockWait(): LockWait {
@@ -461,12 +446,24 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     const command =
       parsed === undefined ? emptyStatement : prepareCommand(this, source, parsed, declared);
     const prepare = (transaction: Transaction | undefined): Awaitable<PreparedStatement> =>
+      prepareCall(this, parsed!, declared, transaction) ??
       prepareStatement(this, parsed!, declared, transaction);
     // At READ COMMITTED, the statement is going to see this node's newest catalog.
     const isNewest = this.block.isReadCommitted && this.session.schemaTransaction === undefined;
     return andThen(
       command ?? (isNewest ? prepare(undefined) : this.block.use(prepare)),
       (prepared) => ({ source, parsed, prepared, isSessionCommand: command !== undefined }),
+    );
+  }
+
+  prepareCommand(
+    parsed: CodeStatement,
+    declared: Declared,
+    transaction: Transaction,
+  ): Awaitable<PreparedStatement> | undefined {
+    return (
+      prepareCall(this, parsed, declared, transaction) ??
+      prepareCommand(this, parsed.text, parsed, declared)
     );
   }
 

@@ -166,6 +166,25 @@ export class SqlSettings {
   }
 
   /** RESET ALL keeps the role, unlike DISCARD ALL. */
+  /** Applies the SET clauses of a function. Returns the function that undoes them, and any SET LOCAL of the same names. */
+  override(pairs: readonly (readonly [string, string])[]): () => void {
+    const before = this.values;
+    try {
+      for (const [name, value] of pairs) this.set(name, value, true);
+    } catch (error) {
+      this.restore(before);
+      throw error;
+    }
+    const applied = this.values;
+    return () => {
+      if (this.values === applied) return this.restore(before);
+      const local = new Map(this.values.local);
+      for (const key of pairs.map(([name]) => name.toLowerCase()))
+        if (local.delete(key) && before.local.has(key)) local.set(key, before.local.get(key)!);
+      this.restore(valuesOf(this.values.session, local));
+    };
+  }
+
   resetAll(keepsRole: boolean): void {
     const kept = (values: SettingValues['local']): [string, string][] =>
       [...values].filter(([key]) => isOfTransaction(key) || (keepsRole && isAboutRole(key)));

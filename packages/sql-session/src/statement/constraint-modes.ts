@@ -32,7 +32,12 @@ export function overridesAfter(
   const named = new Map(before.named);
   for (const { schemaname, relname } of sqlTree.nodesAs(constraints, 'RangeVar')) {
     const candidates = relations.all.flatMap((table) =>
-      table.constraints.filter(({ name }) => name === relname).map((each) => ({ table, ...each })),
+      [
+        ...table.constraints,
+        ...(table.collection.sql?.triggers?.filter(({ isConstraint }) => isConstraint) ?? []),
+      ]
+        .filter(({ name }) => name === relname)
+        .map((each) => ({ table, ...each })),
     );
     const schema = schemasFor(schemaname, path).find((each) =>
       candidates.some(({ table }) => table.schema === each),

@@ -130,6 +130,7 @@ export class Executor {
     { portal, attempt, version }: Opening,
   ): Promise<void> => {
     const { kind } = portal.statement.prepared;
+    if (portal.statement.prepared.isProcedural === true) throw error;
     if (attempt === attemptsMax || kind === 'utility' || kind === 'ddl') throw error;
     portal.discardRows();
     if (this.#isOverload(error)) await this.#backOff(attempt);
@@ -177,7 +178,7 @@ export class Executor {
     } = portal.statement;
     if (isSessionCommand || kind === 'utility') return this.#start(portal);
     const waiting = this.#beforeStatement?.(
-      kind === 'ddl' ? 'schema' : kind === 'write' ? kind : 'read',
+      kind === 'ddl' ? 'schema' : kind === 'write' || kind === 'call' ? 'write' : 'read',
       parsed!.text,
     );
     return waiting === undefined ? this.#start(portal) : waiting.then(() => this.#start(portal));
@@ -196,7 +197,7 @@ export class Executor {
     if ('LockStmt' in tree && isAlone)
       throw sqlError('25P01', 'LOCK TABLE can only be used in transaction blocks');
     if (kind !== 'read' && kind !== 'utility') {
-      this.#mustBeWritable(tree);
+      if (kind !== 'call') this.#mustBeWritable(tree);
       this.#hasWritten = true;
     }
     this.#hasQueried ||= !('LockStmt' in tree);
@@ -246,6 +247,7 @@ export class Executor {
 
   readonly #runInBlock = (_: void, portal: Portal): Awaitable<void> => {
     const { kind } = portal.statement.prepared;
+    if (portal.statement.prepared.isProcedural === true) return this.#runProcedural(portal);
     return this.#owner.block.run(
       kind === 'read' ? startReading : this.#runToEnd,
       portal,
@@ -253,13 +255,31 @@ export class Executor {
     );
   };
 
+  async #runProcedural(portal: Portal): Promise<void> {
+    const { block } = this.#owner;
+    const { statement, params, cancellation: signal } = portal;
+    const mayCommit = !block.isExplicit && !this.isInBatch;
+    const transaction = await block.use((own) => own);
+    portal.start(await statement.prepared.execute(params, { transaction, signal, mayCommit }));
+  }
+
+  /** Continues a procedure after its COMMIT or ROLLBACK. */
+  beginNextTransaction(): Awaitable<void> {
+    const owner = this.#owner;
+    owner.block.admitStatement(false);
+    owner.arrive(false);
+    this.#hasWritten = true;
+    return owner.block.begin(true);
+  }
+
   /** A write takes its full effect, however few of its rows the client fetches. */
   readonly #runToEnd = (transaction: Transaction | undefined, portal: Portal): Awaitable<void> =>
     andThen(startIn(transaction, portal), materializeStarted, portal, this.#owner.lease);
 
   #needsTransaction({ kind, needsTransaction }: PreparedStatement): boolean {
     const { block, parameters, advisoryLocks } = this.#owner;
-    if (block.isExplicit || kind === 'lock' || needsTransaction === true) return true;
+    if (block.isExplicit || kind === 'lock' || kind === 'call' || needsTransaction === true)
+      return true;
     if (kind === 'read')
       return !this.#isLast && parameters.get('transaction_isolation') === 'serializable';
     // Only a transaction observes lock_timeout and session_replication_role, and presents the advisory locks at its commit.

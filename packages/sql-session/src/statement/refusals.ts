@@ -21,10 +21,10 @@ function commandOf({ text }: ParsedStatement): string {
 
 const waysOut: readonly (readonly [RegExp, string])[] = [
   [
-    /FUNCTION|PROCEDURE|ROUTINE|^DO|CALL|TRIGGER|RULE|AGGREGATE|OPERATOR|CAST|LANGUAGE/,
-    'Put the logic into the application, or follow the change feed.',
+    /TRIGGER|RULE|OPERATOR|CAST|LANGUAGE/,
+    'Use a function in SQL or PL/pgSQL, or a trigger on a table.',
   ],
-  [/DOMAIN|TYPE/, 'Use an enum, a CHECK constraint, or jsonb.'],
+  [/TYPE/, 'Use an enum, a composite type, a domain, or jsonb.'],
   [/FOREIGN|SERVER|MAPPING/, 'Load the data with COPY or themisdb import.'],
   [/PUBLICATION|SUBSCRIPTION/, 'Follow the change feed.'],
   [/COLLATION/, 'Use one of those in pg_collation.'],
@@ -45,7 +45,7 @@ export function refusalOf(statement: ParsedStatement): Error {
   const [, wayOut = 'See the differences from PostgreSQL in the documentation.'] =
     waysOut.find(([pattern]) => pattern.test(name)) ?? [];
   return unsupported(
-    name === 'CREATE TYPE' ? 'CREATE TYPE for a composite, range or base type' : name,
+    name === 'CREATE TYPE' ? 'CREATE TYPE for a range or base type' : name,
     wayOut,
   );
 }

@@ -8,10 +8,14 @@ import type { ClusterFigure } from '../system-catalog/monitor.ts';
 /** The facts about a query that hold for one catalog, search path and list of declared types. */
 export interface Description extends Pick<
   BoundStatement,
-  'parameterTypes' | 'columns' | 'locksRows'
+  'parameterTypes' | 'columns' | 'locksRows' | 'procedure'
 > {
   readonly modifies: boolean;
   readonly takesAdvisoryLocks: boolean;
+  /** Whether it can run statements that write or lock, in volatile functions or in triggers. */
+  readonly nestsStatements: boolean;
+  /** Whether it could otherwise take its snapshot only after a volatile function has run. */
+  readonly pinsSnapshot: boolean;
   /** Whether the result depends on definitions that the plan does not name, and that no shard therefore checks. */
   readonly readsCatalog: boolean;
   readonly figures: readonly ClusterFigure[];

@@ -11,6 +11,7 @@ import {
   statementParams,
   type BindOptions,
   type BoundStatement,
+  type CodeVariables,
   type QueryRequest,
   type QueryRun,
   type ResultColumn,
@@ -20,6 +21,7 @@ import {
   sqlError,
   types,
   unsupported,
+  untyped,
   type ParsedStatement,
   type pg,
   type SqlType,
@@ -30,6 +32,8 @@ import { withDependenciesLocked } from '../ddl/dependencies.ts';
 import { checkedOptions } from '../ddl/options.ts';
 import { keepingPoliciesValid } from '../ddl/policies.ts';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
+import { withTypesRefreshed } from '../ddl/type-statements.ts';
+import { firesStatements } from '../plpgsql/trigger-functions.ts';
 import {
   bindingSchema,
   contextOf,
@@ -57,6 +61,13 @@ export interface ExecuteOptions {
   /** Without one, the statement runs in autocommit mode, and is retried after a conflict. */
   readonly transaction: Transaction | undefined;
   readonly signal: Abortable;
+  /** Whether DO or CALL may end the transaction. */
+  readonly mayCommit?: boolean;
+}
+
+/** A statement that may come from stored code. */
+export interface CodeStatement extends ParsedStatement {
+  readonly variables?: CodeVariables;
 }
 
 export type SqlRow = readonly Value[];
@@ -75,8 +86,13 @@ export interface PreparedStatement {
   readonly parameterTypes: readonly SqlType[];
   /** Undefined if the statement returns no rows. */
   readonly columns: readonly ResultColumn[] | undefined;
-  /** A statement of the kind `lock` takes locks, but writes nothing. For `ddl`, see `TransactionBlock.run`. */
-  readonly kind: 'read' | 'lock' | 'write' | 'ddl' | 'utility';
+  /** A statement of the kind `lock` takes locks, but writes nothing. A `call` runs stored code that may write. For `ddl`, see `TransactionBlock.run`. */
+  readonly kind: 'read' | 'lock' | 'write' | 'call' | 'ddl' | 'utility';
+  /** Set for DO and CALL, whose code runs the statements of the transaction. */
+  readonly isProcedural?: boolean;
+  /** For CALL: the position of the argument that belongs to each result column. */
+  readonly outputArguments?: readonly number[];
+  readonly procedure?: BoundStatement['procedure'];
   /** Whether the statement takes locks that its commit must still hold. */
   readonly needsTransaction?: boolean;
   execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult>;
@@ -105,11 +121,11 @@ export function prepareStatement(
   const { tree } = statement;
   const change = schemaChangeOf(tree);
   if (change !== undefined)
-    return withoutRows('ddl', async (options) => {
-      const ddl = ddlOf(scope, statement, options);
+    return withoutRows('ddl', async (options, params) => {
+      const ddl = ddlOf(scope, statement, options, parameterTypes, params);
       return (
         (await withDependenciesLocked(ddl, () =>
-          keepingPoliciesValid(ddl, () => change.run(ddl)),
+          keepingPoliciesValid(ddl, () => withTypesRefreshed(ddl, () => change.run(ddl))),
         )) ?? change.tag
       );
     });
@@ -125,13 +141,13 @@ export function prepareStatement(
 
 function withoutRows(
   kind: PreparedStatement['kind'],
-  run: (options: ExecuteOptions) => Promise<string>,
+  run: (options: ExecuteOptions, params: readonly Value[]) => Promise<string>,
 ): PreparedStatement {
   return {
     kind,
     parameterTypes: [],
     columns: undefined,
-    execute: async (_, options) => fixedRows(await run(options)),
+    execute: async (params, options) => fixedRows(await run(options, params)),
   };
 }
 
@@ -148,16 +164,27 @@ function ddlOf(
   scope: StatementScope,
   statement: ParsedStatement,
   { signal, transaction }: ExecuteOptions,
+  declared: Declared,
+  params: readonly Value[],
 ): Ddl {
-  const run: RunStatement = async (inner) => {
-    const query = await prepareStatement(scope, inner, [], transaction);
-    const result = await query.execute([], { transaction, signal });
+  const run: RunStatement = async (inner: CodeStatement) => {
+    const query = await prepareStatement(
+      scope,
+      inner,
+      inner.variables ? declared : [],
+      transaction,
+    );
+    const result = await query.execute(inner.variables ? params : [], { transaction, signal });
     const rows: SqlRow[] = [];
     for (let batch = await result.next(); batch !== undefined; batch = await result.next())
       rows.push(...batch);
     return { rows, count: Number(result.commandTag.split(' ').at(-1)) };
   };
-  return new Ddl(statement, { scope, parser: scope.engine.cache.parser, signal, transaction }, run);
+  return new Ddl(
+    { ...statement, declared },
+    { scope, parser: scope.engine.cache.parser, signal, transaction },
+    run,
+  );
 }
 
 /** The plan that was made to describe a statement without parameters. Its first execution can use it. */
@@ -169,10 +196,15 @@ interface UnusedPlan {
 
 /** The functions of the session that read no definitions, or only those that their arguments name. */
 const withoutCatalog =
-  /^(lock_row|is_row_available|(next|set|curr|last)val|sequence_state|set_config|version|txid_current|(current|session)_(user|setting|database)|pg_(sleep|notify|backend_pid|(cancel|terminate)_backend|(try_)?advisory_.*))$/;
+  /^(lock_row|is_row_available|(next|set|curr|last)val|sequence_state|set_config|version|txid_current|(current|session)_(user|setting|database)|pg_(sleep|notify|trigger_depth|backend_pid|(cancel|terminate)_backend|(try_)?advisory_.*))$/;
+
+/** Whether some of these functions and system tables need the newest catalog. */
+export function readsCatalog(sessionCalls: ReadonlySet<string>): boolean {
+  return [...sessionCalls].some((name) => !withoutCatalog.test(name));
+}
 
 function columnsKey(columns: readonly ResultColumn[] | undefined): string {
-  return JSON.stringify(columns?.map(({ name, type }) => [name, type.oid]) ?? null);
+  return JSON.stringify(columns?.map(({ name, type }) => [name, identityOf(type)]) ?? null);
 }
 
 const changedResultType = 'cached plan must not change result type';
@@ -182,8 +214,18 @@ export function hasChangedResultType(error: unknown): boolean {
   return isThemisError(error) && error.message === changedResultType;
 }
 
+/** Rows of different shapes can have the same oid. */
+function identityOf(type: SqlType): string | number {
+  const { fields } = type.element ?? type;
+  return fields === undefined
+    ? type === untyped
+      ? 0
+      : type.oid
+    : `${type.oid}(${fields.map((field) => `${field.name} ${identityOf(field.type)}`).join()})`;
+}
+
 function typesKey(parameterTypes: Declared): string {
-  return parameterTypes.map((type) => type?.oid).join();
+  return parameterTypes.map((type) => type && identityOf(type)).join();
 }
 
 function pathKey(catalog: SessionCatalog): string {
@@ -211,7 +253,7 @@ function currentTypes<Type extends SqlType | undefined>(
 
 function prepareQuery(
   running: RunningStatement & { readonly scope: StatementScope },
-  statement: ParsedStatement,
+  statement: CodeStatement,
   declared: Declared,
 ): Awaitable<Query> {
   const { scope, transaction } = running;
@@ -220,12 +262,18 @@ function prepareQuery(
     engine: { cache },
   } = scope;
   const catalog = transaction?.catalog ?? session.catalog;
-  const variant = `${session.namespace} ${catalogKey(catalog)} ${pathKey(new SessionCatalog(scope, running))} ${typesKey(declared)}`;
+  const { variables } = statement;
+  const names = variables === undefined ? '' : JSON.stringify(variables);
+  const variant = `${session.namespace}${names} ${catalogKey(catalog)} ${pathKey(new SessionCatalog(scope, running))} ${typesKey(declared)}`;
   const known = cache.description(statement.text, variant);
   if (known !== undefined) return new Query(scope, statement, known);
   let bound: BoundStatement;
   try {
-    bound = bindStatement(statement.tree, bindingSchema(running, catalog), declared);
+    bound = bindStatement(
+      statement.tree,
+      { ...bindingSchema(running, catalog), variables },
+      declared,
+    );
   } catch (error) {
     if (!isThemisError(error)) throw error;
     // This node may not have heard of a schema change yet.
@@ -234,7 +282,7 @@ function prepareQuery(
       return prepareQuery(running, statement, declared);
     });
   }
-  const description = describe(bound);
+  const description = describe(bound, names, new SessionCatalog(scope, running).whole);
   cache.addDescription(statement.text, variant, description);
   const unused =
     bound.parameterTypes.length === 0 &&
@@ -244,14 +292,13 @@ function prepareQuery(
   return new Query(scope, statement, description, unused);
 }
 
-function describe({
-  parameterTypes,
-  columns,
-  plan,
-  locksRows,
-  sessionCalls,
-}: BoundStatement): Description {
+function describe(
+  { parameterTypes, columns, plan, locksRows, sessionCalls, routines, procedure }: BoundStatement,
+  variables: string,
+  whole: Catalog,
+): Description {
   const calls = [...sessionCalls];
+  const isVolatile = routines.some(({ sql }) => sql!.routine!.volatility === 'volatile');
   const computesSequence =
     sessionCalls.has('nextval') &&
     !plan.definitions!.some(({ sql }) => sql?.sequence !== undefined);
@@ -259,17 +306,17 @@ function describe({
     parameterTypes,
     columns,
     // A notification is a row that the session's transaction inserts.
-    locksRows: locksRows || sessionCalls.has('pg_notify'),
-    modifies: sessionCalls.has('pg_notify') || plan.modifies,
+locksRows: locksRows || sessionCalls.has('pg_notify'), modifies: sessionCalls.has('pg_notify') || plan.modifies,
+    procedure,
+    pinsSnapshot: isVolatile && plan.reads.length > 0,
+    nestsStatements: isVolatile || plan.writes.some((table) => firesStatements(table, whole)),
     takesAdvisoryLocks: calls.some((name) => name.includes('advisory')),
     readsCatalog:
-      computesSequence ||
-      parameterTypes.includes(types.regclass) ||
-      calls.some((name) => !withoutCatalog.test(name)),
+      computesSequence || parameterTypes.includes(types.regclass) || readsCatalog(sessionCalls),
     encrypted: plan.reads.filter(
       (table) => table.encryption !== undefined && table.columns !== undefined,
     ),
-    signature: `${typesKey(parameterTypes)} ${columnsKey(columns)}`,
+    signature: `${typesKey(parameterTypes)} ${columnsKey(columns)}${variables}`,
     figures: figuresReadBy(sessionCalls),
     readsSequences: sessionCalls.has('pg_catalog.pg_sequences'),
     kept: undefined,
@@ -285,11 +332,11 @@ async function syncCatalog({ scope, transaction }: RunningStatement): Promise<vo
 
 /** A prepared SELECT, INSERT, UPDATE or DELETE. */
 class Query implements PreparedStatement {
-  readonly kind: 'read' | 'lock' | 'write';
+  readonly kind: 'read' | 'lock' | 'write' | 'call';
   readonly needsTransaction: boolean;
   readonly columns: readonly ResultColumn[] | undefined;
   readonly #scope: StatementScope;
-  readonly #statement: ParsedStatement;
+  readonly #statement: CodeStatement;
   readonly #description: Description;
   readonly #verb: string;
   #unused: UnusedPlan | undefined;
@@ -301,15 +348,27 @@ class Query implements PreparedStatement {
     description: Description,
     unused?: UnusedPlan,
   ) {
-    this.kind = description.modifies ? 'write' : description.locksRows ? 'lock' : 'read';
+    this.kind = description.modifies
+      ? 'write'
+      : description.locksRows
+        ? 'lock'
+        : description.nestsStatements
+          ? 'call'
+          : 'read';
     this.needsTransaction =
-      description.locksRows || (description.modifies && description.takesAdvisoryLocks);
+      description.nestsStatements ||
+      description.locksRows ||
+      (description.modifies && description.takesAdvisoryLocks);
     this.columns = description.columns;
     this.#scope = scope;
     this.#statement = statement;
     this.#description = description;
     this.#verb = queryTags[sqlTree.typeOfNode(statement.tree)]!;
     this.#unused = unused;
+  }
+
+  get procedure(): BoundStatement['procedure'] {
+    return this.#description.procedure;
   }
 
   get parameterTypes(): readonly SqlType[] {
@@ -377,7 +436,7 @@ class Query implements PreparedStatement {
       return unused.bound;
     const bound = bindStatement(
       this.#statement.tree,
-      bindingSchema(running, catalog, context),
+      { ...bindingSchema(running, catalog, context), variables: this.#statement.variables },
       currentTypes(this.#description.parameterTypes, context.catalog),
       options,
     );
@@ -387,7 +446,8 @@ class Query implements PreparedStatement {
   }
 
   execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult> {
-    if (!this.#needsNewestCatalog) return this.#run(params, options);
+    if (!this.#needsNewestCatalog && !this.#description.pinsSnapshot)
+      return this.#run(params, options);
     return this.gather(options).then(this.#run.bind(this, params, options));
   }
 
@@ -411,6 +471,7 @@ class Query implements PreparedStatement {
     const figures: Figures = {};
     if (this.#needsNewestCatalog)
       await syncCatalog({ scope, parser: scope.engine.cache.parser, transaction });
+    if (this.#description.pinsSnapshot) await transaction?.pin();
     for (const kind of this.#description.figures) {
       const { unreachable, ...found } = await scope.session.caller.wait(
         scope.monitor.collect(kind),

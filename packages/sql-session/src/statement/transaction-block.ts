@@ -16,12 +16,7 @@ import { lockBytes } from '../system-catalog/advisory-locks.ts';
 import { RowIds } from '../system-catalog/row-ids.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
-import {
-  isDeferred,
-  noOverrides,
-  overridesAfter,
-  type ConstraintOverrides,
-} from './constraint-modes.ts';
+import { isDeferred, noOverrides, overridesAfter } from './constraint-modes.ts';
 import { IdleTimer } from './idle-timer.ts';
 import { stateAfter, type TransactionEvent, type TransactionState } from './transaction-state.ts';
 
@@ -30,10 +25,7 @@ interface NamedSavepoint {
   /** Undefined until the next statement uses the transaction. */
   writes: Savepoint | undefined;
   readonly settings: SettingValues;
-  readonly overrides: ConstraintOverrides;
-  readonly advisoryMark: number;
-  /** Each restores one part of the session. */
-  readonly restorers: readonly (() => void)[];
+  readonly restore: () => void;
   readonly bytes: number;
 }
 
@@ -103,6 +95,11 @@ export class TransactionBlock implements ConstraintModes {
   /** Whether the database's transaction has begun. */
   get hasBegun(): boolean {
     return this.#begun !== undefined;
+  }
+
+  /** The database's transaction, without the checks of permissions. */
+  get transaction(): Transaction | undefined {
+    return this.#begun?.transaction;
   }
 
   get locks(): Transaction['locks'] {
@@ -410,11 +407,24 @@ export class TransactionBlock implements ConstraintModes {
     this.stopIdling();
   }
 
-  #undo({ writes, advisoryMark, restorers, overrides }: NamedSavepoint): void {
-    this.#overrides = overrides;
+  #undo({ writes, restore }: NamedSavepoint): void {
     if (this.#begun?.transaction.state === 'open') writes?.rollback();
-    this.#owner.advisoryLocks.releaseTransactionLocks(advisoryMark);
-    for (const restore of restorers) restore();
+    restore();
+  }
+
+  /** Returns the function that undoes the later changes of the session, except for those of its settings. */
+  markSession(): () => void {
+    const { advisoryLocks, sequences, roles, listener } = this.#owner;
+    const [overrides, advisoryMark, restores] = [
+      this.#overrides,
+      advisoryLocks.mark,
+      [sequences.mark(), roles.mark(), listener.mark()],
+    ];
+    return () => {
+      this.#overrides = overrides;
+      advisoryLocks.releaseTransactionLocks(advisoryMark);
+      for (const restore of restores) restore();
+    };
   }
 
   addSavepoint(name: string): void {
@@ -422,7 +432,6 @@ export class TransactionBlock implements ConstraintModes {
       throw sqlError('54000', `a transaction can have at most ${savepointsMax} savepoints`);
     const {
       parameters: { values: settings },
-      advisoryLocks,
       sequences,
       memory,
     } = this.#owner;
@@ -436,9 +445,7 @@ export class TransactionBlock implements ConstraintModes {
       name,
       writes: undefined,
       settings,
-      overrides: this.#overrides,
-      advisoryMark: advisoryLocks.mark,
-      restorers: [sequences, this.#owner.roles, this.#owner.listener].map((each) => each.mark()),
+      restore: this.markSession(),
       bytes,
     });
   }

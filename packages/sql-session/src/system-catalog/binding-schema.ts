@@ -4,7 +4,7 @@ import type { Catalog } from '@themisdb/storage';
 import { sessionFunctions } from './functions.ts';
 import { oidOfCollection } from './oids.ts';
 import { SessionCatalog, type RunningStatement } from './session-catalog.ts';
-import { referencesIn } from './stored-text.ts';
+import { resolvedInPublic } from './stored-text.ts';
 import { systemTables } from './system-tables.ts';
 import { awaitedFunctions } from './define-function.ts';
 
@@ -39,6 +39,8 @@ export function bindingSchema(
     searchPath,
     temporarySchema,
     userType: (name, schema) => names.userType(name, schema),
+    routines: (name, schema) => names.routines(name, schema),
+    parseBody: (text) => statement.parser.parse(text),
     hasRoutines: (schema) => names.hasRoutines(schema),
     context,
     setting: (name) => statement.scope.setting(name),
@@ -58,12 +60,7 @@ export function bindingSchema(
             .find((each) => each.sql?.sequence !== undefined && oidOfCollection(each) === oid);
       return found ?? names.relations.relation(oid)?.collection;
     },
-    parse(text) {
-      const tree = names.parse(text);
-      for (const reference of names.hasPlainPath ? [] : referencesIn(tree))
-        if (reference.schema === undefined) reference.qualify('public');
-      return tree;
-    },
+    parse: (text) => (names.hasPlainPath ? names.parse(text) : resolvedInPublic(names.parse(text))),
   };
 }
 

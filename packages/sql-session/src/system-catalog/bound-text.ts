@@ -32,6 +32,12 @@ export class BoundText {
     table: QualifiedName | undefined,
     catalog: SessionCatalog,
   ): BoundText | undefined {
+    const relation = table && catalog.relations.named(table);
+    if (relation !== undefined && 'kind' in relation && relation.kind === 'd')
+      return BoundText.of(
+        `${expressionPrefix}${text} FROM (SELECT NULL::${relation.columns[0]!.type.displayName} AS value) AS domain`,
+        catalog,
+      );
     return BoundText.of(
       expressionPrefix + text + (table ? ` FROM ${qualifiedName(table.name, table.schema)}` : ''),
       catalog,
@@ -90,16 +96,23 @@ export class BoundText {
   }
 
   /** Prints the whole query with the given names of its results, or else only its expressions. */
-  print(isPretty: boolean, names?: readonly string[]): string | undefined {
+  print(
+    isPretty: boolean,
+    names?: readonly string[],
+    isQualified: boolean = names !== undefined,
+  ): string | undefined {
     // Explicit casts would change the meaning of an attribute.
     if ([...this.#types.values()].some(({ type }) => type === untyped)) return undefined;
+    // The printer knows only the base type of a domain, and no functions of users.
+    if (this.statement.plan.definitions!.some(({ sql }) => sql?.type ?? sql?.routine))
+      return undefined;
     const catalog = this.#catalog;
     const printer = new QueryPrinter({
       schema: this.#schema,
       isPretty,
       resultTypes: this.statement.columns!.map(({ type }) => type),
       typeOf: (node) => this.#types.get(node),
-      tableOf: (location) => names && this.columns.get(location)?.alias,
+      tableOf: (location) => (isQualified ? this.columns.get(location)?.alias : undefined),
       typeName: (type, typmod) => catalog.shownType(type, typmod),
       functionName: (name) => catalog.extensionPrefix(`${name}(`) + quoteIdentifier(name),
       relationName: ({ schemaname, relname }) =>

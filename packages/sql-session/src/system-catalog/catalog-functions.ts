@@ -9,6 +9,7 @@ import {
 import { isArray, type Value } from '@themisdb/base';
 import { definePartitionFunctions } from './partition-rows.ts';
 import type { SessionCatalog } from './session-catalog.ts';
+import { defineCodeFunctions } from './stored-code.ts';
 import { classOid, systemTables } from './system-tables.ts';
 import { columnAt, columnNumber } from './relations.ts';
 import {
@@ -41,6 +42,7 @@ import { visibleDatabases } from './server-rows.ts';
 export function defineCatalogFunctions(): void {
   defineNames();
   defineDefinitions();
+  defineCodeFunctions();
   defineComments();
   defineProperties();
   defineHelpers();
@@ -79,7 +81,7 @@ function defineNames(): void {
     );
   });
   // All objects of these kinds are in `pg_catalog`.
-  for (const kind of 'function collation conversion opclass operator opfamily statistics_obj ts_config ts_dict ts_parser ts_template'.split(
+  for (const kind of 'collation conversion opclass operator opfamily statistics_obj ts_config ts_dict ts_parser ts_template'.split(
     ' ',
   ))
     define(`pg_${kind}_is_visible`, '(oid) → bool', () => true);
@@ -192,7 +194,7 @@ function identify([table, oid, number]: Address, catalog: SessionCatalog): Ident
     case 'pg_proc':
       return plain(
         'function',
-        routineByOid(oid)?.name,
+        (routineByOid(oid) ?? relations.routine(oid)?.sql!.routine)?.name,
         catalog.nameOf('regprocedure', oid),
         'pg_catalog',
       );
@@ -267,7 +269,10 @@ function defineDefinitions(): void {
     '(oid, bool?) → text',
     ([oid, isPretty], catalog) => {
       const constraint = catalog.relations.constraint(oid);
-      return constraint && constraintDefinition(constraint, isPretty === true, catalog);
+      const text = constraint && constraintDefinition(constraint, isPretty === true, catalog);
+      return catalog.relations.relation(firstOidOfBlock(oid))?.kind === 'd'
+        ? text?.replace(/'[^']*'|\bvalue\b/g, (word) => (word === 'value' ? 'VALUE' : word))
+        : text;
     },
   );
 
@@ -304,26 +309,10 @@ function defineDefinitions(): void {
     },
   );
 
-  define<[number]>(
-    'pg_get_function_arguments pg_get_function_identity_arguments',
-    '(oid) → text',
-    ([oid], catalog) =>
-      routineByOid(oid)
-        ?.parameters.map((each) => catalog.typeName(each))
-        .join(', '),
-  );
-  define<[number]>('pg_get_function_result', '(oid) → text', ([oid], catalog) => {
-    const routine = routineByOid(oid);
-    return (
-      routine &&
-      `${routine.definition?.kind === 'set' ? 'SETOF ' : ''}${catalog.typeName(routine.result)}`
-    );
-  });
   // These describe kinds of objects that do not exist here.
-  define('pg_get_triggerdef', '(oid, bool?) → text', () => null);
-  define('pg_get_function_arg_default', '(oid, int4) → text', () => null);
+
   define(
-    'pg_get_statisticsobjdef pg_get_statisticsobjdef_columns pg_get_functiondef pg_get_function_sqlbody',
+    'pg_get_statisticsobjdef pg_get_statisticsobjdef_columns',
     '(oid) → text',
     () => null,
   );

@@ -1,7 +1,7 @@
 // The comments on objects.
 
 import { sqlSchemaOf } from '@themisdb/models';
-import { oidOfPolicy, oidOfSchema } from './oids.ts';
+import { oidOfCollection, oidOfPolicy, oidOfSchema, rowTypeAt, triggersAt } from './oids.ts';
 import { columnNumber, type Relations } from './relations.ts';
 import { extensionOid, installedExtensions } from './extensions.ts';
 
@@ -31,7 +31,10 @@ function findDescriptions(relations: Relations): Map<number, Description[]> {
   for (const relation of relations.all) {
     const { oid, collection, columns, indexes, constraints } = relation;
     const { comment, indexComments, constraintComments } = collection.sql ?? {};
-    add('pg_class', oid, comment);
+    if (collection.sql?.type === undefined) add('pg_class', oid, comment);
+    else add('pg_type', oid + rowTypeAt, comment);
+    for (const [i, each] of (collection.sql?.triggers ?? []).entries())
+      add('pg_trigger', oid + triggersAt + i, each.comment);
     for (const each of collection.access?.policies ?? [])
       add('pg_policy', oidOfPolicy(oid, each.name), each.comment);
     for (const { name, spec } of columns)
@@ -47,6 +50,8 @@ function findDescriptions(relations: Relations): Map<number, Description[]> {
   }
   for (const { sql } of relations.others)
     if (sql!.enum !== undefined) add('pg_type', sql!.enum.oid, sql!.comment);
+  for (const each of relations.others)
+    if (each.sql!.routine !== undefined) add('pg_proc', oidOfCollection(each), each.sql!.comment);
   const schemas = relations.others.filter(({ sql }) => sql!.isSchema);
   for (const each of schemas)
     add('pg_namespace', oidOfSchema(sqlSchemaOf(each)), each.sql!.comment);

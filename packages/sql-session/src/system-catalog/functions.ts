@@ -103,7 +103,7 @@ define('inet_server_addr', '() → inet', () => null);
 define('inet_server_port inet_client_port', '() → int4', () => null);
 // These report on mechanisms that do not exist here.
 define('pg_is_in_recovery pg_jit_available', '() → bool', () => false);
-define('pg_trigger_depth', '() → int4', () => 0);
+define('pg_trigger_depth', '() → int4', (_, catalog) => scopeOf(catalog).calls.triggerDepth);
 define('pg_current_logfile', '(text?) → text', () => null);
 define('pg_last_xact_replay_timestamp', '() → timestamptz', () => null);
 define('pg_safe_snapshot_blocking_pids', '(int4) → int4[]', () => []);

@@ -1,9 +1,9 @@
 // The rows of the views in `information_schema`. A view that is not listed here is empty.
 
 import { everyRole, ownerOf, schemaEntryOf } from '@themisdb/database';
-import { isTemporary } from '@themisdb/models';
+import { domainOf, isTemporary } from '@themisdb/models';
 import type { TableColumn } from '@themisdb/query';
-import { enumOf, formatType, typeByName, types, type SqlType } from '@themisdb/sql';
+import { formatType, typeByName, types, userTypeOf, type SqlType } from '@themisdb/sql';
 import { allGrantsOf } from './access-rows.ts';
 import {
   columnsIn,
@@ -63,14 +63,14 @@ function numericFacts(type: SqlType, typmod: number): SystemRow {
 function dataTypeOf(type: SqlType): string {
   return type.category === 'A'
     ? 'ARRAY'
-    : type.enum || extensionOf(type.name)
+    : userTypeOf(type) || extensionOf(type.name)
       ? 'USER-DEFINED'
       : type.displayName;
 }
 
 function udtOf(type: SqlType, catalog: SessionCatalog): SystemRow {
   return named('udt', catalog, {
-    schema: enumOf(type)?.schema ?? catalog.schemaOfExtension(extensionOf(type.name)),
+    schema: userTypeOf(type)?.schema ?? catalog.schemaOfExtension(extensionOf(type.name)),
     name: type.name,
   });
 }
@@ -110,6 +110,7 @@ function columnRow(
     ...named('table', catalog, table),
     ...typeFacts(type, typmod),
     ...udtOf(type, catalog),
+    ...(domainOf(spec) && !domainOf(spec)!.isArray && named('domain', catalog, domainOf(spec)!)),
     column_name: name,
     ordinal_position: number,
     dtd_identifier: String(number),
@@ -248,6 +249,22 @@ const collationRows: RowSource = (catalog) =>
 const constraintTypes = { p: 'PRIMARY KEY', u: 'UNIQUE', c: 'CHECK', f: 'FOREIGN KEY' } as const;
 
 export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
+  domains: perRelation('d', (domain, catalog) => {
+    const preset = defaultText(domain.columns[0]!);
+    return {
+      ...columnRow(domain, domain.columns[0]!, 1, catalog),
+      ...named('domain', catalog, domain),
+      domain_default: preset && expressionDefinition(preset, undefined, false, catalog),
+    };
+  }),
+  attributes: perRelation('c', (type, catalog) =>
+    type.columns.map((column) => ({
+      ...columnRow(type, column, columnNumber(type, column.name), catalog),
+      ...named('udt', catalog, type),
+      attribute_name: column.name,
+      attribute_udt_name: column.type.name,
+    })),
+  ),
   information_schema_catalog_name: ({ databaseName }) => [{ catalog_name: databaseName }],
   character_sets: ({ databaseName }) => [
     {

@@ -78,6 +78,12 @@ function routines(): Map<Value, ListedRoutine[]> {
       });
     }
   }
+  for (const name of [
+    'suppress_redundant_updates_trigger',
+    'tsvector_update_trigger',
+    'tsvector_update_trigger_column',
+  ])
+    support.set(name, { name, parameters: [], result: builtInTypeNamed('trigger')!.oid });
   for (const { name } of callable) support.delete(name);
   const all = [...callable, ...support.values()].map((each, i) => ({
     ...each,

@@ -86,7 +86,9 @@ export function listedTypesOf({
   return withArray({ oid, name, length, arrayOid: array?.oid ?? 0, ...rest });
 }
 
-export function rowTypesOf({ oid, name, schema, kind }: Relation): ListedType[] {
+export function rowTypesOf({ oid, name, schema, kind, columns }: Relation): ListedType[] {
+  const base = kind === 'd' ? columns[0]!.type : undefined;
+  const listed = base && builtInTypes().get(base.oid);
   return kind === 'S'
     ? []
     : withArray({
@@ -98,6 +100,11 @@ export function rowTypesOf({ oid, name, schema, kind }: Relation): ListedType[] 
         prefix: 'record_',
         arrayOid: oid + rowTypeAt + 1,
         relationOid: oid,
+        ...(base && {
+          length: base.length,
+          codes: `d${base.category}${listed?.codes.slice(2) ?? 'ix+'}`,
+          prefix: listed?.prefix ?? (base.enum ? 'enum_' : 'record_'),
+        }),
       });
 }
 

@@ -1,4 +1,5 @@
 import { crc32c, utf8Encode } from '@themisdb/base';
+import { oidBlocks } from '@themisdb/query';
 import { collationNames } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 
@@ -11,18 +12,16 @@ const builtInSchemas: ReadonlyMap<string, number> = new Map([
 ]);
 
 /** Each collection has a block of oids: its own, then those of its indexes, and then those of its constraints. */
-const firstOid = 16_384;
-const blockOids = 512;
+const { first: firstOid, size: blockOids } = oidBlocks;
 export const constraintsAt = 200;
 /** Its array type follows the row type. */
-export const rowTypeAt = 510;
+export const rowTypeAt: number = oidBlocks.rowTypeAt;
+export const triggersAt = 300;
 export const tablespaceOid = 1663;
 /** The oids of schemas and types follow from their names. They lie above all blocks, and below 2³¹. */
 const firstHashedOid = 2_050_000_000;
 
-export function oidOfCollection({ id, originId = id }: CollectionInfo): number {
-  return firstOid + (originId % 4_000_000) * blockOids;
-}
+export { oidOfCollection } from '@themisdb/query';
 
 /** Returns an even number, so that a type can give the next one to its array type. */
 export function oidOfName(name: string): number {

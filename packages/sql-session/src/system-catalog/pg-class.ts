@@ -1,5 +1,5 @@
 import { ownerOf } from '@themisdb/database';
-import { isTemporary } from '@themisdb/models';
+import { domainOf, isTemporary } from '@themisdb/models';
 import { typeByName, types, type SqlType } from '@themisdb/sql';
 import type { ReferentialAction } from '@themisdb/storage';
 import { fromInteger } from '@themisdb/base';
@@ -66,7 +66,7 @@ const systemColumns = {
 };
 
 function attributeType(atttypid: number, { relations }: SessionCatalog): SystemRow {
-  const listed = listedType(atttypid, relations)!;
+  const listed = listedType(atttypid, relations) ?? listedType(types.record.oid, relations)!;
   const { byValue, align, storage } = layoutOf(listed);
   return {
     atttypid,
@@ -130,8 +130,9 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       attstattarget: statistics,
       attcompression: compression,
       attoptions: options,
+      ...attributeType(catalog.relations.typeOid({ type, domain: domainOf(spec) }), catalog),
       ...declared(name, type),
-      atttypmod: typmod,
+      atttypmod: domainOf(spec) ? -1 : typmod,
       attcollation: collationOf(type, spec?.sql?.collation),
       attnotnull: isNotNull,
       atthasdef: defaultText(column) !== undefined,
@@ -140,7 +141,7 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
     };
   });
   return [
-    ...(kind === 'v' ? [] : fixed(systemColumns, -1)),
+    ...(kind === 'v' || kind === 'c' ? [] : fixed(systemColumns, -1)),
     ...(kind === 'S' ? fixed(sequenceColumns, 1) : own),
     ...indexes.flatMap((index) =>
       indexColumns(index, catalog).map(({ name, type, typmod, collation }, i) => {
@@ -159,6 +160,7 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
 /** PostgreSQL implements foreign keys and deferrable constraints by triggers, and psql looks for them only in such tables. */
 function hasTriggers(table: Relation, { relations }: SessionCatalog): boolean {
   return (
+    (table.collection.sql?.triggers?.length ?? 0) > 0 ||
     table.constraints.some(({ kind, deferrable }) => kind === 'f' || deferrable) ||
     relations.referrersOf(table).length > 0
   );
@@ -281,6 +283,7 @@ function constraintRow(
     confdeltype: code(key?.onDelete),
     confmatchtype: key === undefined ? ' ' : key.isMatchFull === true ? 'f' : 's',
     confdelsetcols: key?.deleteSets?.map((i) => numbers[i]!),
+    ...(table.kind === 'd' && { conrelid: 0, conkey: null, contypid: table.oid + rowTypeAt }),
   };
 }
 
@@ -394,15 +397,15 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
       relkind: isView ? 'v' : 'r',
       relnatts: columns.length,
     })),
-    perRelation('rvmS', classRows),
+    perRelation('rvmSc', classRows),
   ),
   pg_attribute: unionOf(
     perSystemTable(({ oid, columns }, catalog) =>
       columns.map(({ name, type }, i) => attribute(oid, i + 1, name, type, catalog)),
     ),
-    perRelation('rvmS', attributeRows),
+    perRelation('rvmSc', attributeRows),
   ),
-  pg_constraint: perRelation('r', (table, catalog) =>
+  pg_constraint: perRelation('rd', (table, catalog) =>
     table.constraints.map((each) => constraintRow(each, table, catalog)),
   ),
   pg_attrdef: perRelation('r', (table) =>

@@ -1,7 +1,10 @@
 import { sequenceNamesOf } from '@themisdb/database';
-import { enumOf } from '@themisdb/sql';
+import { domainOf, sqlSchemaOf } from '@themisdb/models';
+import { enumOf, userTypeOf } from '@themisdb/sql';
 import type { Value } from '@themisdb/base';
+import { namesUsedBy, takes, type NameUse } from './name-uses.ts';
 import { columnNumber, groupedBy, type Relation } from './relations.ts';
+import { triggersOf } from './stored-code.ts';
 import { indexed, perRelation, type RowSource, type SystemRow } from './system-row.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import { classOid } from './system-tables.ts';
@@ -12,9 +15,16 @@ import {
   referencedBy,
   sourcesOf,
 } from './definitions.ts';
-import { collationOid, constraintsAt, firstOidOfBlock, oidOfSchema, rowTypeAt } from './oids.ts';
+import {
+  collationOid,
+  constraintsAt,
+  firstOidOfBlock,
+  oidOfCollection,
+  oidOfSchema,
+  rowTypeAt,
+} from './oids.ts';
 import { descriptionsOf } from './descriptions.ts';
-import { expressionPrefix, referencesIn } from './stored-text.ts';
+import { expressionPrefix, referencesIn, type Definition } from './stored-text.ts';
 import { extensionOid, installedExtensions } from './extensions.ts';
 import { BoundText } from './bound-text.ts';
 
@@ -57,15 +67,36 @@ function typeDependencies(oid: number): SystemRow[] {
   return dependencies(['pg_type', oid + 1], 'i', ['pg_type', oid]);
 }
 
-/** The sequences and types that a stored expression names. */
-function namedIn(text: string, { relations, parse }: SessionCatalog): Address[] {
-  return referencesIn(parse(expressionPrefix + text)).flatMap(
-    ({ kind, name, schema = 'public' }): Address[] => {
-      const found =
-        kind === 'type' ? relations.typeNamed({ schema, name }) : relations.named({ schema, name });
-      return found === undefined ? [] : [[kind === 'type' ? 'pg_type' : 'pg_class', found.oid]];
-    },
+function addressesOf(
+  { kind, name, schema = 'public', argumentCount }: NameUse,
+  catalog: SessionCatalog,
+): Address[] {
+  if (kind === 'function')
+    return catalog
+      .routines(name, schema)
+      .filter(({ sql }) => takes(sql!.routine!, argumentCount!))
+      .map((each) => ['pg_proc', oidOfCollection(each)]);
+  if (kind === 'type')
+    return schema === 'pg_catalog' ? [] : [['pg_type', catalog.oidOfType({ schema, name })]];
+  const found = catalog.relations.named({ schema, name });
+  return found === undefined ? [] : [['pg_class', found.oid]];
+}
+
+/** The sequences, types and functions that a stored expression names. */
+function namedIn(text: string, catalog: SessionCatalog): Address[] {
+  return referencesIn(catalog.parse(expressionPrefix + text)).flatMap((each) =>
+    addressesOf(each, catalog),
   );
+}
+
+function usedBy(
+  definition: Definition,
+  catalog: SessionCatalog,
+  isWanted = (_: NameUse): boolean => true,
+): Address[] {
+  return namesUsedBy(definition, catalog.parse)
+    .filter(isWanted)
+    .flatMap((each) => addressesOf(each, catalog));
 }
 
 function enumsIn(bound: BoundText | undefined): Address[] {
@@ -84,7 +115,9 @@ function collationsAmong(names: readonly (string | undefined)[]): Address[] {
 function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generator<SystemRow> {
   for (const { name, type, spec } of table.columns) {
     const [column] = columnsOf(table, [name]) as [Address];
-    if (enumOf(type) !== undefined) yield* dependencies(column, 'n', ['pg_type', type.oid]);
+    const domain = domainOf(spec);
+    if ((domain ?? userTypeOf(type)) !== undefined)
+      yield* dependencies(column, 'n', ['pg_type', catalog.relations.typeOid({ type, domain })]);
     yield* dependencies(column, 'n', ...collationsAmong([spec?.sql?.collation]));
     const text = spec?.sql?.expression;
     if (text === undefined) continue;
@@ -154,8 +187,22 @@ function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generat
 /** pg_dump orders the objects by these rows. */
 function* dependenciesOf(relation: Relation, catalog: SessionCatalog): Generator<SystemRow> {
   const { oid, kind, schema } = relation;
-  const own: Address = ['pg_class', oid];
+  const isType = kind === 'c' || kind === 'd';
+  const own: Address = isType ? ['pg_type', oid + rowTypeAt] : ['pg_class', oid];
   yield* dependencies(own, 'n', ['pg_namespace', oidOfSchema(schema)]);
+  if (isType) {
+    yield* dependencies(own, 'n', ...usedBy(relation.collection, catalog));
+    if (kind === 'c') yield* dependencies(['pg_class', oid], 'i', own);
+    return yield* typeDependencies(own[1]);
+  }
+  for (const trigger of triggersOf(relation)) {
+    yield* dependencies(['pg_trigger', trigger.oid], 'a', own);
+    yield* dependencies(
+      ['pg_trigger', trigger.oid],
+      'n',
+      ...usedBy({ sql: { triggers: [trigger] } }, catalog),
+    );
+  }
   if (kind === 'S') {
     const { table, column } = catalog.relations.ownerOf(relation) ?? {};
     if (column !== undefined)
@@ -177,6 +224,11 @@ function* dependenciesOf(relation: Relation, catalog: SessionCatalog): Generator
     'n',
     own,
     ...enumsIn(BoundText.of(relation.collection.sql!.view!.text, catalog)),
+    ...usedBy(
+      { sql: { view: relation.collection.sql!.view } },
+      catalog,
+      (each) => each.kind !== 'relation',
+    ),
     ...sourcesOf(relation, catalog).flatMap(({ table, columns }) => columnsOf(table, columns)),
   );
 }
@@ -186,6 +238,7 @@ function possibleDependents(oid: Value, { relations }: SessionCatalog): readonly
   const found = relations.having(oid);
   if (found.length === 0)
     return relations.type(oid as number) ||
+      relations.routine(oid as number) ||
       relations.schemas.some((each) => oidOfSchema(each) === oid)
       ? relations.all
       : [];
@@ -217,6 +270,15 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
       );
     for (const each of new Set(concerned ?? relations.all))
       yield* relations.memo(each, () => [...dependenciesOf(each, catalog)]);
+    for (const entry of relations.others.filter(({ sql }) => sql!.routine))
+      yield* relations.memo(entry, () =>
+        dependencies(
+          ['pg_proc', oidOfCollection(entry)],
+          'n',
+          ['pg_namespace', oidOfSchema(sqlSchemaOf(entry))],
+          ...usedBy(entry, catalog),
+        ),
+      );
     for (const { oid, enum: definition } of relations.types) {
       yield* dependencies(['pg_type', oid], 'n', ['pg_namespace', oidOfSchema(definition!.schema)]);
       yield* typeDependencies(oid);

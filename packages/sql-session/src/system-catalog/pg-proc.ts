@@ -1,5 +1,6 @@
 import { types } from '@themisdb/sql';
-import { indexed, type RowSource } from './system-row.ts';
+import { codeRows, userRoutineRows } from './stored-code.ts';
+import { indexed, unionOf, type RowSource } from './system-row.ts';
 import {
   defaultOperatorClass,
   methodOids,
@@ -15,7 +16,8 @@ import { tableMethods } from './models.ts';
 const schemaOid = oidOfSchema('pg_catalog');
 
 export const routineRows: Readonly<Record<string, RowSource>> = {
-  pg_proc: () =>
+  ...codeRows,
+  pg_proc: unionOf(userRoutineRows, () =>
     listedRoutines()
       .filter(({ isOperator }) => !isOperator)
       .map(({ oid, name, parameters, result, definition }) => {
@@ -45,6 +47,7 @@ export const routineRows: Readonly<Record<string, RowSource>> = {
           prosrc: name,
         };
       }),
+  ),
   pg_operator: () =>
     listedRoutines()
       .filter(({ isOperator }) => isOperator)

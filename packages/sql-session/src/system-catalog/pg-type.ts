@@ -1,6 +1,10 @@
 // The rows of the system tables about types.
 
+import { domainOf } from '@themisdb/models';
+import { defaultOfColumn } from '@themisdb/query';
 import { allTypes, listedCasts, typeByOid, types, type SqlType } from '@themisdb/sql';
+import { ownerOidOf } from './access-rows.ts';
+import { expressionDefinition } from './definitions.ts';
 import { routinesNamed } from './listed-routines.ts';
 import {
   builtInTypeNamed,
@@ -13,6 +17,8 @@ import {
 } from './listed-types.ts';
 import { collationOid, oidOfSchema, ownerOid } from './oids.ts';
 import { operatorClassOid } from './operator-classes.ts';
+import type { Relation } from './relations.ts';
+import type { SessionCatalog } from './session-catalog.ts';
 import { indexed, perRelation, unionOf, type RowSource, type SystemRow } from './system-row.ts';
 
 export function collationOf(type: SqlType, name?: string): number {
@@ -69,6 +75,21 @@ function typeRow(listed: ListedType): SystemRow {
   };
 }
 
+function domainFacts({ columns: [column] }: Relation, catalog: SessionCatalog): SystemRow {
+  const { type, typmod, isNotNull, spec } = column!;
+  const [domain, preset] = [domainOf(spec), defaultOfColumn(spec!)];
+  return {
+    typrelid: 0,
+    typnotnull: isNotNull,
+    typbasetype: catalog.relations.typeOid({ type, domain }),
+    typtypmod: domain ? -1 : typmod,
+    typndims: Number(type.category === 'A'),
+    typcollation: collationOf(type, spec!.sql!.collation),
+    typdefaultbin: preset,
+    typdefault: preset && expressionDefinition(preset, undefined, false, catalog),
+  };
+}
+
 let builtInRows: readonly SystemRow[] | undefined;
 
 const rangeSubtypes = {
@@ -89,7 +110,13 @@ export const typeRows: Readonly<Record<string, RowSource>> = {
       ...(builtInRows ??= [...builtInTypes().values()].map(typeRow)),
       ...relations.types.flatMap(listedTypesOf).map(typeRow),
     ]),
-    perRelation('rvm', (relation) => rowTypesOf(relation).map(typeRow)),
+    perRelation('rvmcd', (relation, catalog) => {
+      const [own, array] = rowTypesOf(relation).map((each) => ({
+        ...typeRow(each),
+        typowner: ownerOidOf(relation.collection, catalog),
+      }));
+      return [{ ...own, ...(relation.kind === 'd' && domainFacts(relation, catalog)) }, array!];
+    }),
   ),
   pg_range: () =>
     Object.entries(rangeSubtypes).map(([prefix, subtype]) => ({

@@ -8,6 +8,7 @@ import {
   sqlTree,
   tableColumns,
   textSearchConfigOf,
+  typeDefinedBy,
   type TableColumn,
 } from '@themisdb/query';
 import { enumType, quoteIdentifier, quoteLiteral, type SqlType } from '@themisdb/sql';
@@ -23,7 +24,7 @@ import {
   type IndexInfo,
   type SqlIndex,
 } from '@themisdb/storage';
-import { constraintsAt, oidOfCollection, oidOfSchema, rowTypeAt } from './oids.ts';
+import { constraintsAt, firstOidOfBlock, oidOfCollection, oidOfSchema, rowTypeAt } from './oids.ts';
 import type { QualifiedName } from './stored-text.ts';
 import { pathOfTextField } from './text-field.ts';
 import { metricOfOperatorClass } from './operator-classes.ts';
@@ -31,7 +32,8 @@ import { indexDefinitionOption, isAqlField } from './models.ts';
 
 export interface Relation extends QualifiedName {
   readonly oid: number;
-  readonly kind: 'r' | 'v' | 'm' | 'S';
+  /** `pg_class.relkind`, or `d` for a domain. */
+  readonly kind: 'r' | 'v' | 'm' | 'S' | 'c' | 'd';
   readonly collection: CollectionInfo;
   /** Without those that `*` leaves out. */
   readonly columns: readonly TableColumn[];
@@ -116,7 +118,7 @@ export class Relations {
   readonly schemas: readonly string[];
   /** The enum types. Those of the visible columns are included. */
   readonly types: readonly SqlType[];
-  /** The collections that stand for schemas and types. */
+  /** The collections that stand for schemas, enum types and functions. */
   readonly others: readonly CollectionInfo[];
   readonly #byName = new Map<string, Relation | Index>();
   readonly #byOid = new Map<number, Relation | Index | Constraint>();
@@ -136,7 +138,8 @@ export class Relations {
     const visible = catalog
       .collections(namespace)
       .filter((each) => !isTemporary(each.name) || sqlSchemaOf(each) === temporarySchema);
-    const isOther = (each: CollectionInfo): boolean => /type|schema/.test(sqlKindOf(each));
+    const isOther = (each: CollectionInfo): boolean =>
+      each.sql?.type === undefined && /type|schema|function/.test(sqlKindOf(each));
     const owned = new Set(
       visible.flatMap(({ columns = [], sql: table }) =>
         columns.flatMap(({ sql }) =>
@@ -194,8 +197,36 @@ export class Relations {
     return this.#typesByName.get(keyOf(name));
   }
 
-  /** Finds an enum type, or the array type of one. */
+  routine(oid: number): CollectionInfo | undefined {
+    return this.memo(
+      'routines',
+      () =>
+        new Map(
+          this.others
+            .filter(({ sql }) => sql!.routine)
+            .map((each) => [oidOfCollection(each), each]),
+        ),
+    ).get(oid);
+  }
+
+  /** The oid of a declared type. The copy of a definition in a column has an outdated one after a restore. */
+  typeOid({ type, domain }: Pick<sqlTree.ModifiedType, 'type' | 'domain'>): number {
+    const name = domain ?? (type.element ?? type).composite;
+    const found = name && this.named(name);
+    return found === undefined
+      ? type.oid
+      : found.oid +
+          rowTypeAt +
+          Number(domain ? domain.isArray === true : type.element !== undefined);
+  }
+
+  /** Finds a type that is not built in. A domain stands for its base type. */
   type(oid: number): SqlType | undefined {
+    const relation = this.relation(firstOidOfBlock(oid));
+    if (relation !== undefined && oid >= relation.oid + rowTypeAt) {
+      const { type } = typeDefinedBy(relation.collection);
+      return oid === relation.oid + rowTypeAt ? type : type.array;
+    }
     const found = this.types.find((type) => type.oid === oid || type.array!.oid === oid);
     return found?.oid === oid ? found : found?.array;
   }
@@ -279,7 +310,15 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
     name: sqlNameOf(collection),
     collection,
   };
-  const kind = sql?.view?.materialized ? 'm' : sql?.view ? 'v' : sql?.sequence ? 'S' : 'r';
+  const kind = sql?.type
+    ? (sql.type[0] as 'c' | 'd')
+    : sql?.view?.materialized
+      ? 'm'
+      : sql?.view
+        ? 'v'
+        : sql?.sequence
+          ? 'S'
+          : 'r';
   const columns =
     kind === 'S' ? [] : tableColumns(collection).filter(({ isHidden }) => isHidden !== true);
   const indexes =

@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import type { SqlContext, SqlParser } from '@themisdb/sql';
+import type { SqlContext, SqlErrorFacts, SqlParser } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import type { Listener } from '../notify/listener.ts';
 import type { ListedSetting } from '../settings/settings.ts';
@@ -39,6 +39,7 @@ export interface SqlScope extends SequenceUser {
   setting(name: string): string | undefined;
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
   settings(): readonly ListedSetting[];
+  readonly parameters: Pick<SqlSettings, 'override'>;
   readonly databaseName: string;
   readonly backendPid: number;
   readonly clientAddress: string | undefined;
@@ -60,7 +61,8 @@ export interface SqlScope extends SequenceUser {
   readonly block: { readonly locks: Transaction['locks']; readonly rowIds: RowIds };
   /** Runs `commit` after the audit log has recorded the objects that it is going to drop or empty, and its changes of access. */
   audited(events: readonly AuditedChange[], commit: () => Promise<unknown>): Promise<unknown>;
-  notice(severity: 'NOTICE' | 'WARNING', sqlstate: string, message: string): void;
+  notice(severity: string, sqlstate: string, message: string, facts?: SqlErrorFacts): void;
+  readonly calls: { readonly triggerDepth: number };
   /** Has the time zone and the start of the transaction. */
   readonly context: SqlContext;
 }

@@ -32,7 +32,7 @@ function schemasOf(catalog: Catalog, namespace: string): ReadonlySet<string> {
   return byNamespace.get(namespace)!;
 }
 
-function namesIn(setting: string): readonly string[] {
+export function namesIn(setting: string): readonly string[] {
   if (setting === defaultSearchPath) return ['$user', 'public'];
   return Array.from(setting.matchAll(/"((?:[^"]|"")*)"|[^\s,]+/g), ([plain, quoted]) =>
     quoted === undefined

@@ -1,4 +1,4 @@
-import { isTemporary } from '@themisdb/models';
+import { isTemporary, sqlSchemaOf } from '@themisdb/models';
 import { isThemisError, type Abortable } from '@themisdb/base';
 import {
   databaseOwner,
@@ -12,29 +12,42 @@ import {
 import {
   catalogKey,
   findRelation,
+  isInput,
   parseSqlExpression,
+  routinesIn,
   schemasFor,
   sqlTree,
+  typeDefinedBy,
   type SqlSchema,
 } from '@themisdb/query';
 import {
-  enumOf,
   formatType,
   parseQualifiedName,
   qualifiedName,
   quoteIdentifier,
+  recordType,
   sqlError,
   toName,
   typeByName,
   typeByOid,
+  types,
+  userTypeOf,
   type ObjectKind,
+  type pg,
+  type RecordField,
   type SqlCatalog,
   type SqlParser,
   type SqlType,
 } from '@themisdb/sql';
-import type { Catalog, SqlDatabase, Transaction } from '@themisdb/storage';
+import type {
+  Catalog,
+  CollectionInfo,
+  SqlDatabase,
+  SqlTypeName,
+  Transaction,
+} from '@themisdb/storage';
 import type { Figures } from './monitor.ts';
-import { collationOids, oidOfCollection, oidOfSchema, ownerOid } from './oids.ts';
+import { collationOids, firstOidOfBlock, oidOfCollection, oidOfSchema, ownerOid } from './oids.ts';
 import { Relations, type Index, type Relation } from './relations.ts';
 import type { SqlScope } from './scope.ts';
 import { defaultSearchPath, searchPathOf, type SearchPath } from './search-path.ts';
@@ -205,18 +218,49 @@ export class SessionCatalog implements SqlCatalog {
       .find(Boolean);
   }
 
-  /** Finds an enum type, or by a name such as `_mood` its array type. @throws 3F000 */
-  userType(name: string, schema: string | undefined): SqlType | undefined {
+  /** Finds a type that is not built in, or by a name such as `_mood` its array type. @throws 3F000 */
+  userType(name: string, schema: string | undefined): sqlTree.ModifiedType | undefined {
     const { relations, path } = this;
     if (schema !== undefined) this.#mustSchema(schema);
     const extension = extensionOf(name);
-    if (extension !== undefined && schema === this.schemaOfExtension(extension))
-      return typeByName(name);
-    const find = (wanted: string): SqlType | undefined =>
-      schemasFor(schema, path)
-        .map((each) => relations.typeNamed({ schema: each, name: wanted }))
-        .find(Boolean);
-    return find(name) ?? (name.startsWith('_') ? find(name.slice(1))?.array : undefined);
+    const builtIn =
+      extension !== undefined && schema === this.schemaOfExtension(extension)
+        ? typeByName(name)
+        : undefined;
+    if (builtIn !== undefined) return { type: builtIn, typmod: -1 };
+    for (const each of schemasFor(schema, path)) {
+      const [type, relation] = [
+        relations.typeNamed({ schema: each, name }),
+        relations.named({ schema: each, name }),
+      ];
+      if (type !== undefined) return { type, typmod: -1 };
+      if (relation !== undefined && 'kind' in relation && relation.kind !== 'S')
+        return relations.memo(relation.collection, () => typeDefinedBy(relation.collection));
+    }
+    const element = name.startsWith('_') ? this.userType(name.slice(1), schema) : undefined;
+    return element && sqlTree.arrayOfType(element);
+  }
+
+  /** Finds the functions of users. As in PostgreSQL, a temporary one has to be qualified. */
+  routines(name: string, schema: string | undefined): CollectionInfo[] {
+    const schemas = schemasFor(schema, this.path).filter(
+      (each) => schema !== undefined || !isTemporary(each),
+    );
+    return routinesIn(this.whole, this.session.namespace, name, schemas);
+  }
+
+  /** The oid of a type in a signature. */
+  oidOfType(name: SqlTypeName): number {
+    const listed = name.schema === 'pg_catalog' ? builtInTypeNamed(name.name) : undefined;
+    if (listed !== undefined) return name.isArray === true ? listed.arrayOid! : listed.oid;
+    const found =
+      this.relations.schemas.includes(name.schema) && this.userType(name.name, name.schema);
+    return found ? this.relations.typeOid(found) + Number(name.isArray === true) : types.record.oid;
+  }
+
+  /** The oids of the input types of a function. */
+  inputOids({ sql }: CollectionInfo): number[] {
+    return sql!.routine!.parameters.filter(isInput).map(({ type }) => this.oidOfType(type));
   }
 
   #mustSchema(schema: string): void {
@@ -243,8 +287,9 @@ export class SessionCatalog implements SqlCatalog {
   /** Returns the schema of the object that a name means in this session. */
   schemaOf(kind: Reference['kind'], written: WrittenName): string | undefined {
     if (kind === 'relation') return this.findRelation(written)?.schema;
-    const type = this.userType(written.name, written.schema);
-    return type && enumOf(type)?.schema;
+    if (kind === 'function') return this.routines(written.name, written.schema).map(sqlSchemaOf)[0];
+    const found = this.userType(written.name, written.schema);
+    return found && (found.domain ?? userTypeOf(found.type))?.schema;
   }
 
   /** Leaves out the schema of an object that the search path finds. */
@@ -279,10 +324,10 @@ export class SessionCatalog implements SqlCatalog {
 
   /** The name of a type as `format_type` gives it. */
   shownType(type: SqlType, typmod?: number): string {
-    const definition = enumOf(type);
+    const definition = userTypeOf(type);
     return definition === undefined
       ? this.extensionPrefix(type.name) + formatType(type, typmod)
-      : this.shownName('type', definition) + (type.enum ? '' : '[]');
+      : this.shownName('type', definition) + (type.element ? '[]' : '');
   }
 
   /** Respells a stored text for the search path of this session. */
@@ -290,7 +335,9 @@ export class SessionCatalog implements SqlCatalog {
     if (this.hasPlainPath) return text;
     try {
       return respelled(text, this.parse, ({ kind, name, schema = 'public' }) =>
-        this.#spelling(kind, { schema, name }),
+        kind === 'function' && this.routines(name, schema).length === 0
+          ? undefined
+          : this.#spelling(kind, { schema, name }),
       );
     } catch (error) {
       // The expressions of a collection that was declared over HTTP are in AQL.
@@ -351,9 +398,17 @@ export class SessionCatalog implements SqlCatalog {
 
   /** `regprocedure` and `regoperator` have the types of the parameters, and their siblings only a name. */
   #routineOid(kind: ObjectKind, text: string): number | undefined {
-    const [, name = '', list] =
-      /^(?:pg_catalog\.)?"?([^"(]*)"?(?:\((.*)\))?$/s.exec(text.trim()) ?? [];
-    const found = routinesNamed(name.trim().toLowerCase()).filter(
+    const list = /\((.*)\)\s*$/s.exec(text)?.[1];
+    const [, name = ''] = /^(?:pg_catalog\.)?"?([^"(]*)"?(?:\((.*)\))?$/s.exec(text.trim()) ?? [];
+    const [own, schema] = kind.startsWith('regproc')
+      ? parseQualifiedName(text.split('(')[0]!).reverse()
+      : [];
+    const defined = this.routines(own ?? '', schema).map((each) => ({
+      oid: oidOfCollection(each),
+      parameters: this.inputOids(each),
+      isOperator: false,
+    }));
+    const found = [...routinesNamed(name.trim().toLowerCase()), ...defined].filter(
       ({ isOperator }) => isOperator === kind.startsWith('regoper'),
     );
     if (kind === 'regproc' || kind === 'regoper') {
@@ -375,7 +430,7 @@ export class SessionCatalog implements SqlCatalog {
 
   /** Like `shownType`, for any type in `pg_type`. */
   typeName(oid: number, typmod?: number): string | undefined {
-    const type = this.typeByOid(oid);
+    const type = this.relations.relation(firstOidOfBlock(oid)) ? undefined : this.typeByOid(oid);
     if (type !== undefined) return this.shownType(type, typmod);
     const listed = listedType(oid, this.relations);
     if (listed?.element !== undefined) return `${this.typeName(listed.element.oid)}[]`;
@@ -395,6 +450,18 @@ export class SessionCatalog implements SqlCatalog {
     }
     if (kind === 'regrole') return this.roleName(oid) && quoteIdentifier(this.roleName(oid)!);
     if (/^reg(proc|oper)/.test(kind)) {
+      const entry = this.relations.routine(oid);
+      if (entry !== undefined) {
+        const shown = this.shownName('function', {
+          schema: sqlSchemaOf(entry),
+          name: entry.sql!.routine!.name,
+        });
+        return kind === 'regproc'
+          ? shown
+          : `${shown}(${this.inputOids(entry)
+              .map((each) => this.typeName(each))
+              .join()})`;
+      }
       const { name, parameters = [], isOperator } = routineByOid(oid) ?? {};
       if (name === undefined) return undefined;
       if (kind === 'regproc' || kind === 'regoper')
@@ -421,4 +488,26 @@ const dictionaryOids: ReadonlyMap<string, number> = new Map([
 
 function namedObjects(kind: ObjectKind): ReadonlyMap<string, number> {
   return kind === 'regcollation' ? collationOids() : dictionaryOids;
+}
+
+/** Resolves the type of a parameter or a variable, which can be `table.column%TYPE`. */
+export function declaredTypeOf(
+  typeName: pg.TypeName,
+  catalog: SessionCatalog,
+): sqlTree.ModifiedType {
+  const parts = sqlTree.namesOf(typeName.names).reverse();
+  const column = typeName.pct_type === true ? parts.shift() : undefined;
+  const [name = '', schema] = parts;
+  const system = systemTables().get(`${schema ?? 'pg_catalog'}.${name}`)?.columns;
+  if (column === undefined)
+    return system
+      ? { type: recordType(system), typmod: -1 }
+      : sqlTree.resolveTypeName(typeName, catalog);
+  const fields: readonly RecordField[] | undefined =
+    system ?? catalog.userType(name, schema)?.type.fields;
+  if (fields === undefined) throw sqlError('42P01', `relation "${name}" does not exist`);
+  const { type, typmod = -1, domain } = fields.find((each) => each.name === column) ?? {};
+  if (type === undefined)
+    throw sqlError('42703', `column "${column}" of relation "${name}" does not exist`);
+  return { type, typmod, domain };
 }

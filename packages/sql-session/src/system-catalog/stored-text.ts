@@ -2,7 +2,7 @@
 // depend on the search path: an unqualified name in it belongs to `pg_catalog` or `public`, and all others are qualified.
 
 import { isThemisError, utf8Encode } from '@themisdb/base';
-import { sqlTree, type ExpressionUse } from '@themisdb/query';
+import { sqlTree, type ExpressionUse, type MarkedCall } from '@themisdb/query';
 import {
   parseQualifiedName,
   qualifiedName,
@@ -28,9 +28,11 @@ export interface WrittenName {
   readonly name: string;
 }
 
-/** A place where a statement names a relation or a type that is not built in. */
+/** A place where a statement names a function, or a relation or a type that is not built in. */
 export interface Reference extends WrittenName {
-  readonly kind: 'relation' | 'type';
+  readonly kind: 'relation' | 'type' | 'function';
+  /** For a function. */
+  readonly argumentCount?: number;
   /** The tokens of the name. In `nextval('s')` and `'t'::regclass`, the name is one string. */
   readonly location: number;
   readonly tokens: number;
@@ -96,6 +98,34 @@ function inTypeName(typeName: pg.TypeName, operand: pg.Node | undefined): Refere
   return [{ kind: 'type', name, schema, ...place, hidden: [], qualify }];
 }
 
+function inCall(call: MarkedCall): Reference[] {
+  const parts = namesOf(call.funcname);
+  const [name, schema] = parts.toReversed() as [string, string?];
+  if (schema === 'pg_catalog') return [];
+  const qualify = (to: string): void => void (call.storedSchema = to);
+  return [
+    {
+      kind: 'function',
+      name,
+      schema,
+      argumentCount: call.args?.length ?? 0,
+      location: call.location!,
+      tokens: 2 * parts.length - 1,
+      isLiteral: false,
+      isAlias: false,
+      hidden: [],
+      qualify,
+    },
+  ];
+}
+
+/** Changes the tree of a stored text, so that no search path affects it. */
+export function resolvedInPublic(tree: pg.Node): pg.Node {
+  for (const reference of referencesIn(tree))
+    if (reference.schema === undefined) reference.qualify('public');
+  return tree;
+}
+
 /** Finds the names in a statement. */
 export function referencesIn(tree: pg.Node): Reference[] {
   const found: Reference[] = [];
@@ -114,6 +144,7 @@ export function referencesIn(tree: pg.Node): Reference[] {
     >;
     const target = (InsertStmt ?? UpdateStmt ?? DeleteStmt ?? MergeStmt)?.relation;
     if (target !== undefined) found.push(...inRange(target, []));
+    if (FuncCall !== undefined) found.push(...inCall(FuncCall));
     if (typeName !== undefined) found.push(...inTypeName(typeName, arg));
     if (/^(next|curr|set)val$/.test(namesOf(FuncCall?.funcname).at(-1) ?? ''))
       found.push(...inLiteral(FuncCall!.args?.[0]));
@@ -121,7 +152,7 @@ export function referencesIn(tree: pg.Node): Reference[] {
       if (key !== 'withClause' && key !== 'lockedRels') visit(child, hidden);
   };
   visit(tree, []);
-  return found.filter((each) => each.kind === 'type' || !isSystemTable(each));
+  return found.filter((each) => each.kind !== 'relation' || !isSystemTable(each));
 }
 
 /** The tokens of a text, by the byte offsets that the parser gives. */
@@ -222,20 +253,6 @@ export function withTexts(
       })),
     },
   };
-}
-
-/** Whether a stored statement names an object. */
-export function mentions(
-  statement: string,
-  kind: Reference['kind'],
-  { schema, name }: QualifiedName,
-  parse: Parse,
-): boolean {
-  // Most texts need not be parsed.
-  if (!statement.toLowerCase().includes(name.toLowerCase().split(/["'\\]/)[0]!)) return false;
-  return referencesIn(parse(statement)).some(
-    (each) => each.kind === kind && each.name === name && (each.schema ?? 'public') === schema,
-  );
 }
 
 /** Identifies a syntax tree regardless of its place in the text, and collects its locations. */

@@ -75,6 +75,8 @@ export function defineJsonRecords(library: Library): void {
       { ...stable, ...takesNulls },
     );
   }
+  // For the checks of a domain on the elements of an array, which may have several dimensions.
+  library.define('array:elements(anyarray) → anyarray', (args) => args[0]!);
   // For a scalar function beside others in ROWS FROM.
   library.define('single_row(anyelement) → setof anyelement', (args) => [args[0]!], takesNulls);
 }

@@ -10,12 +10,14 @@ import type {
   ScalarRoutine,
   SqlContext,
   SqlType,
+  TypeKey,
 } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import {
   Library,
   type Body,
   type CallTypes,
+  type DeclaredType,
   type RoutineDefinition,
 } from '../routines/definition.ts';
 import { metered, meteredAggregate } from '../routines/metered.ts';
@@ -29,9 +31,8 @@ import {
 import { findCast } from '../types/casts.ts';
 import type { List } from '../types/containers.ts';
 import { elementsOf, innerArray, stacked } from '../dimensions.ts';
-import { enumOf } from '../types/enums.ts';
 import { numericLimits } from '../types/numeric.ts';
-import { typeByKey, typeKey, types, type TypeKey } from '../types/registry.ts';
+import { typeByKey, typeKey, types, userTypeOf } from '../types/registry.ts';
 import { columnStorage } from '../types/storage.ts';
 import { comparisonOperators } from './comparison.ts';
 import { builtIns } from './index.ts';
@@ -122,6 +123,47 @@ export function resolveFunction(
       });
 }
 
+/** A function of a user, as one call sees it. */
+export interface Overload {
+  /** One declared type for each argument. */
+  readonly declared: readonly DeclaredType[];
+}
+
+/**
+ * Chooses among the functions of a user, and those of `resolveFunction` if `extraRoutines` is given. Returns undefined
+ * unless one of the former is the best.
+ *
+ * @throws 42725
+ */
+export function chooseOverload<Own extends Overload>(
+  name: string,
+  overloads: readonly Own[],
+  args: readonly SqlType[],
+  extraRoutines: readonly RoutineDefinition[] | undefined,
+  location?: number,
+): Own | undefined {
+  const others = extraRoutines
+    ? candidatesOf(
+        [...extraRoutines.filter((each) => each.name === name), ...builtIns().named(name)],
+        args.length,
+      )
+    : [];
+  const visible = overloads.filter(
+    (own) => !others.some(({ declared }) => declared.every((type, i) => type === own.declared[i])),
+  );
+  const best = bestCandidates<Overload>([...others, ...visible], args);
+  const chosen = visible.find((own) => best.includes(own));
+  if (chosen === undefined || best.length === 1) return chosen;
+  throw sqlError(
+    '42725',
+    `function ${name}(${args.map((type) => type.displayName).join(', ')}) is not unique`,
+    {
+      location,
+      hint: 'Could not choose a best candidate function. You might need to add explicit type casts.',
+    },
+  );
+}
+
 function refuseIfInPostgres(
   call: string,
   name: string,
@@ -156,7 +198,7 @@ export function resolveOperator(
   location?: number,
 ): ResolvedRoutine {
   const args = left === undefined ? [right] : [left, right];
-  const cacheKey = args.some((type) => type.category === 'P' || enumOf(type) !== undefined)
+  const cacheKey = args.some((type) => type.category === 'P' || userTypeOf(type) !== undefined)
     ? undefined
     : `${left?.oid}${left?.category} ${name} ${right.oid}${right.category}`;
   let routine = cacheKey === undefined ? undefined : operators.get(cacheKey);

@@ -67,12 +67,27 @@ export function callTypes(
   { definition, declared }: Candidate,
   args: readonly SqlType[],
 ): CallTypes {
-  const { element, array, compatible, record } = tryBind(declared, args)!;
+  const concrete = concreteTypes(declared, args);
+  return {
+    parameters: declared.map((type, i) => concrete(type, args[i])),
+    result: concrete(definition.result),
+  };
+}
+
+/** Returns the function that replaces the polymorphic types of a call. */
+export function concreteTypes(
+  declared: readonly DeclaredType[],
+  args: readonly SqlType[],
+): (type: DeclaredType, argument?: SqlType) => SqlType {
+  const bindings = tryBind(declared, args);
+  if (bindings === undefined)
+    throw sqlError('42804', 'arguments declared polymorphic are not all alike');
+  const { element, array, compatible, record } = bindings;
   const determined = (type: SqlType | undefined): SqlType => {
     if (type !== undefined) return type;
     throw sqlError('42804', 'could not determine polymorphic type because input has type unknown');
   };
-  const concrete = (type: DeclaredType, argument?: SqlType): SqlType => {
+  return (type, argument) => {
     switch (type) {
       case 'any':
         return argument === types.unknown ? types.text : argument!;
@@ -91,10 +106,6 @@ export function callTypes(
       default:
         return type;
     }
-  };
-  return {
-    parameters: declared.map((type, i) => concrete(type, args[i])),
-    result: concrete(definition.result),
   };
 }
 
@@ -127,10 +138,10 @@ const categoryOf = (type: DeclaredType): string => (typeof type === 'string' ? '
 const isPreferred = (type: DeclaredType): boolean => typeof type !== 'string' && type.isPreferred;
 
 /** The best candidates for arguments that match none exactly. More than one means that the call is ambiguous. */
-export function bestCandidates(
-  all: readonly Candidate[],
+export function bestCandidates<Each extends Pick<Candidate, 'declared'>>(
+  all: readonly Each[],
   args: readonly SqlType[],
-): readonly Candidate[] {
+): readonly Each[] {
   let candidates = all.filter(({ declared }) => tryBind(declared, args) !== undefined);
   const keepMost = (matches: (type: DeclaredType, argument: SqlType) => boolean): void => {
     const scores = candidates.map(
@@ -157,10 +168,10 @@ export function bestCandidates(
 }
 
 /** An unknown argument is a string if any candidate takes one, or else of the one category that all take. */
-function byUnknownCategories(
-  candidates: readonly Candidate[],
+function byUnknownCategories<Each extends Pick<Candidate, 'declared'>>(
+  candidates: readonly Each[],
   args: readonly SqlType[],
-): Candidate[] {
+): Each[] {
   let fitting = [...candidates];
   for (const [i, argument] of args.entries()) {
     if (argument !== types.unknown) continue;

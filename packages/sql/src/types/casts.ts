@@ -1,5 +1,5 @@
 /** The casts between types, as in `pg_cast`, and the choice of a common type. */
-import { isArray, type Numeric, type Value } from '@themisdb/base';
+import { isArray, isObject, type Numeric, type Value } from '@themisdb/base';
 import { itemUnits, spend } from '../budget.ts';
 import type { Cast, CastContext, SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
@@ -332,7 +332,8 @@ function ruleOf(from: SqlType, to: SqlType): Rule | undefined {
   if (to === untyped) return toUntyped(from);
   const listed = rules.get(`${from.oid} ${to.oid}`);
   if (listed !== undefined) return listed;
-  if (from.fields !== undefined && to.oid === t.record.oid) return recordRule(from, to);
+  if (from.fields !== undefined && (to === t.record || to.fields !== undefined))
+    return recordRule(from, to);
   if (from.element !== undefined && to.element?.array === to)
     return arrayRule(from.element, to.element);
   if (from.element !== undefined && (to === t.oidvector || to === t.int2vector))
@@ -365,6 +366,8 @@ function fromUntyped(to: SqlType): Rule | undefined {
     if (isSpatial(type)) return shapeOfJson(value, context);
     if (isArray(value) && type.element?.array === type && type.element.category !== 'U')
       return value.map((item) => read(type.element!, item, context));
+    if (type.fields !== undefined && isObject(value))
+      return type.fields.map((field) => read(field.type, value[field.name] ?? null, context));
     const isWhole = Number.isSafeInteger(value);
     if (type === t.numeric && isWhole) return value;
     if (typeof value === 'number' && !isWhole && /^int\d$/.test(type.name))
@@ -419,6 +422,7 @@ function recordRule(from: SqlType, to: SqlType): Rule | undefined {
   if (to.fields === undefined) return unchanged;
   if (from.fields!.length !== to.fields.length) return undefined;
   const parts = to.fields.map((field, i) => ruleOf(from.fields![i]!.type, field.type));
+  if (to.composite !== undefined) return compositeRule(from, to, parts);
   if (parts.some((part) => part?.context !== 'implicit')) return undefined;
   if (parts.every((part) => part!.convert === undefined)) return unchanged;
   return {
@@ -427,6 +431,31 @@ function recordRule(from: SqlType, to: SqlType): Rule | undefined {
       (items as List).map((item, i) =>
         item === null ? null : (parts[i]!.convert?.(item, context) ?? item),
       ),
+    isStable: parts.some((part) => part!.isStable),
+    canFail: true,
+  };
+}
+
+/** The literals of a row constructor have become texts by now, so a text converts to any field. */
+function compositeRule(
+  from: SqlType,
+  to: SqlType,
+  parts: readonly (Rule | undefined)[],
+): Rule | undefined {
+  if (parts.includes(undefined)) return undefined;
+  const isOther = from.composite !== undefined && from.displayName !== to.displayName;
+  const isLoose = parts.some(
+    (part, i) => part!.context === 'explicit' && from.fields![i]!.type !== t.text,
+  );
+  return {
+    context: isOther || isLoose ? 'explicit' : 'implicit',
+    convert: (items, context) =>
+      to.fields!.map(({ type, typmod = -1 }, i) => {
+        const item = (items as List)[i] ?? null;
+        if (item === null) return null;
+        const value = parts[i]!.convert?.(item, context) ?? item;
+        return typmod < 0 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
+      }),
     isStable: parts.some((part) => part!.isStable),
     canFail: true,
   };
@@ -482,6 +511,8 @@ export function commonType(
     );
   }
   let common = known[0] ?? t.text;
+  const named = known.find((type) => type.composite);
+  if (named !== undefined && known.every((type) => castsImplicitly(type, named))) return named;
   const { fields } = common;
   if (fields !== undefined && known.every((type) => type.fields?.length === fields.length)) {
     return recordType(

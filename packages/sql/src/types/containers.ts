@@ -10,8 +10,9 @@ import {
   utcContext,
   type Budget,
 } from '../budget.ts';
-import type { RecordField, SqlType } from '../contract.ts';
+import type { CompositeDefinition, RecordField, SqlType } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
+import { qualifiedName } from '../identifiers.ts';
 import {
   defineType,
   invalidBinary,
@@ -245,8 +246,55 @@ function fieldText(text: string): string {
   return /^$|[ \t\n\r\v\f(),"\\]/.test(text) ? `"${text.replace(/["\\]/g, '$&$&')}"` : text;
 }
 
+function fitted({ type, typmod = -1 }: RecordField, value: Value): Value {
+  return typmod < 0 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
+}
+
+function parseRecord(given: string, fields: readonly RecordField[], budget: Budget): List {
+  const text = given.trim();
+  const malformed = (detail: string): Error =>
+    sqlError('22P02', `malformed record literal: ${quoted(given)}`, { detail });
+  budget.spend(4 * text.length);
+  if (text[0] !== '(') throw malformed('Missing left parenthesis.');
+  let at = 1;
+  const items = fields.map((field, i) => {
+    if (i > 0 && text[at++] !== ',') throw malformed('Too few columns.');
+    const start = at;
+    let item = '';
+    for (let isQuoted = false; isQuoted || (text[at] !== ',' && text[at] !== ')'); at++) {
+      if (at >= text.length) throw malformed('Unexpected end of input.');
+      if (text[at] === '\\' || (isQuoted && text.startsWith('""', at))) item += text[++at];
+      else if (text[at] === '"') isQuoted = !isQuoted;
+      else item += text[at];
+    }
+    return at === start ? null : fitted(field, itemInput(field.type, item, budget));
+  });
+  if (text[at] !== ')') throw malformed('Too many columns.');
+  if (at + 1 < text.length) throw malformed('Junk after right parenthesis.');
+  return items;
+}
+
+function receiveRecord(bytes: Uint8Array, fields: readonly RecordField[]): List {
+  let at = 0;
+  const next = (): number => viewOf(bytes.subarray(at, (at += 4)), 4).getInt32(0);
+  if (next() !== fields.length)
+    throw sqlError('42804', `wrong number of columns, expected ${fields.length}`);
+  const items = fields.map((field) => {
+    const [, length] = [next(), next()];
+    if (length < -1 || at + length > bytes.length) throw invalidBinary();
+    return length < 0
+      ? null
+      : fitted(field, field.type.receive(bytes.subarray(at, (at += length))));
+  });
+  if (at !== bytes.length) throw invalidBinary();
+  return items;
+}
+
 /** Creates a record type and its array type. Without fields it is the pseudo-type that stands for any record. */
-export function makeRecordType(fields: readonly RecordField[] | undefined): SqlType {
+export function makeRecordType(
+  fields: readonly RecordField[] | undefined,
+  composite?: CompositeDefinition,
+): SqlType {
   const typeAt = (index: number): SqlType => fields![index]!.type;
   const refuse = (): never => {
     throw sqlError('0A000', 'input of anonymous composite types is not implemented');
@@ -255,9 +303,20 @@ export function makeRecordType(fields: readonly RecordField[] | undefined): SqlT
     oid: 2249,
     name: 'record',
     category: 'P',
-    isComparable: fields?.every((field) => field.type.isComparable) ?? true,
+    isComparable: fields?.every((field) => field.type.isComparable) ?? false,
     input: refuse,
     receive: refuse,
+    ...(composite && {
+      oid: composite.oid,
+      name: composite.name,
+      displayName: qualifiedName(
+        composite.name,
+        composite.schema === 'public' ? undefined : composite.schema,
+      ),
+      category: 'C',
+      input: (text, context) => parseRecord(text, fields!, budgetOf(context)),
+      receive: (bytes) => receiveRecord(bytes, fields!),
+    }),
     output(items, context) {
       const budget = budgetOf(context);
       return `(${items.map((item, i) => (item === null ? '' : fieldText(itemOutput(typeAt(i), item, budget)))).join(',')})`;
@@ -273,8 +332,8 @@ export function makeRecordType(fields: readonly RecordField[] | undefined): SqlT
     },
     sortKey: (items) => listKey(items, typeAt),
   });
-  addArrayType(type, 2287);
-  return Object.assign(type, fields && { fields });
+  addArrayType(type, composite ? composite.oid + 1 : 2287);
+  return Object.assign(type, fields && { fields }, composite && { composite });
 }
 
 export const vectorDimensionsMax = 16_000;

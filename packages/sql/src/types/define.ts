@@ -106,3 +106,22 @@ export function roundHalfEven(value: number): number {
   const rounded = Math.round(value);
   return rounded - value === 0.5 && rounded % 2 !== 0 ? rounded - 1 : rounded;
 }
+
+const inUse = new Map<string, WeakRef<SqlType>>();
+const unused = new FinalizationRegistry<string>((key) => {
+  if (inUse.get(key)?.deref() === undefined) inUse.delete(key);
+});
+
+/** Makes a user-defined type, unless one with an equal definition is in use. */
+export function interned<Definition>(
+  definition: Definition,
+  make: (definition: Definition) => SqlType,
+): SqlType {
+  const key = JSON.stringify(definition);
+  let type = inUse.get(key)?.deref();
+  if (type === undefined) {
+    inUse.set(key, new WeakRef((type = make(definition))));
+    unused.register(type, key);
+  }
+  return type;
+}

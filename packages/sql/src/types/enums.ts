@@ -3,23 +3,12 @@ import type { EnumDefinition, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { qualifiedName } from '../identifiers.ts';
 import { addArrayType } from './containers.ts';
-import { defineType, quoted, textForms } from './define.ts';
-
-const inUse = new Map<string, WeakRef<SqlType>>();
-const unused = new FinalizationRegistry<string>((key) => {
-  if (inUse.get(key)?.deref() === undefined) inUse.delete(key);
-});
+import { defineType, interned, quoted, textForms } from './define.ts';
 
 /** Returns the type with this definition. Equal definitions give the same object. */
 export function enumType({ oid, schema, name, labels }: EnumDefinition): SqlType {
   const definition = { oid, schema, name, labels };
-  const key = JSON.stringify(definition);
-  let type = inUse.get(key)?.deref();
-  if (type === undefined) {
-    inUse.set(key, new WeakRef((type = makeEnumType(definition))));
-    unused.register(type, key);
-  }
-  return type;
+  return interned(definition, makeEnumType);
 }
 
 function makeEnumType(definition: EnumDefinition): SqlType {

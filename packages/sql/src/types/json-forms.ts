@@ -6,7 +6,7 @@ import { isSpecial, parseDecimal, type Decimal } from './decimal.ts';
 import { innerArray } from '../dimensions.ts';
 import { hstoreJson, type Hstore } from './hstore.ts';
 import { documentText, exactNumber, fromJsonb, objectOf, parseDocument } from './json.ts';
-import { types } from './registry.ts';
+import { openRecord, types } from './registry.ts';
 import { untyped } from './untyped.ts';
 import { isSpatial } from './shapes.ts';
 
@@ -23,6 +23,7 @@ function stringOf(type: SqlType, value: Value, context: SqlContext): string {
 /** The JSON document of a value. NULL becomes null. */
 export function toDocument(type: SqlType, value: Value, context: SqlContext): Value {
   if (value === null || type === types.bool || integers.has(type)) return value;
+  if (type === types.record) ({ type, items: value } = openRecord(value));
   if (type === untyped || isSpatial(type)) return value;
   if (type === types.jsonb || type === types.hstore) return fromJsonb(value);
   if (type === types.json) return parseDocument(value as string, context);
@@ -50,6 +51,7 @@ export function toJsonText(
   separator: string = ',',
 ): string {
   if (value === null || type === types.bool || integers.has(type)) return String(value as number);
+  if (type === types.record) ({ type, items: value } = openRecord(value));
   if (type === untyped || isSpatial(type)) return documentText(value);
   if (type === types.hstore) return hstoreJson(value as Hstore);
   if (

@@ -1,10 +1,19 @@
 /** All types, by name and by oid. */
+import { isObject, objectFrom, type Value } from '@themisdb/base';
 import { LRUCache } from 'lru-cache';
-import type { EnumDefinition, RecordField, SqlType } from '../contract.ts';
+import type {
+  CompositeDefinition,
+  EnumDefinition,
+  RecordField,
+  SqlContext,
+  SqlType,
+  TypeKey,
+} from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { bit, varbit } from './bits.ts';
 import { addArrayType, catalogVectorType, makeRecordType, vector } from './containers.ts';
 import { date, time, timestamp, timestamptz } from './datetime.ts';
+import { defineType, interned, textForms } from './define.ts';
 import { enumOf, enumType } from './enums.ts';
 import { float4, float8 } from './floats.ts';
 import { hstore } from './hstore.ts';
@@ -90,6 +99,7 @@ type ElementName =
   | 'timetz'
   | 'jsonpath'
   | 'regconfig'
+  | 'refcursor'
   | 'hstore'
   | 'citext'
   | 'geometry'
@@ -143,12 +153,36 @@ const arrayOids: readonly (readonly [SqlType, number])[] = [
   [timetz, 1270],
   [jsonpath, 4073],
   [regconfig, 3735],
+  [defineType({ ...textForms(), oid: 1790, name: 'refcursor', category: 'U' }), 2201],
   [hstore, 9003],
   [citext, 9005],
   [geometry, 9007],
   [geography, 9009],
 ];
-const record = makeRecordType(undefined);
+const record: SqlType = Object.assign(makeRecordType(undefined), {
+  output(value: Value, context: SqlContext): string {
+    const { type, items } = openRecord(value);
+    return type.output(items, context);
+  },
+  send(value: Value): Uint8Array {
+    const { type, items } = openRecord(value);
+    return type.send(items);
+  },
+});
+
+/** A value of the plain type `record`, such as the result of a function, carries its own description. */
+export function describedRecord(type: SqlType, items: Value): Value {
+  return objectFrom({ type: JSON.stringify(typeKey(type)), items });
+}
+
+/** Reverses `describedRecord`. */
+export function openRecord(value: Value): { type: SqlType; items: Value } {
+  if (!isObject(value)) throw sqlError('42809', 'record type has not been registered');
+  return {
+    type: typeByKey(JSON.parse(value['type'] as string) as TypeKey),
+    items: value['items']!,
+  };
+}
 
 /** The rows of `pg_type`, ordered by oid. */
 export const allTypes: readonly SqlType[] = [
@@ -169,6 +203,10 @@ export const types: Readonly<Record<TypeName, SqlType>> = Object.fromEntries(byN
   SqlType
 >;
 
+/** The type of `TG_ARGV`: an array of texts that starts at index 0. */
+export const triggerArguments: SqlType = { ...types._text, oid: 1 };
+byOid.set(triggerArguments.oid, triggerArguments);
+
 export function typeByOid(typeOid: number): SqlType | undefined {
   return byOid.get(typeOid);
 }
@@ -184,15 +222,9 @@ export function arrayTypeOf(element: SqlType): SqlType {
   throw sqlError('42704', `could not find array type for data type ${element.displayName}`);
 }
 
-/** A type as plain data: an oid, the fields of a record, the definition of an enum, or an array of one of the last two. */
-export type TypeKey =
-  | number
-  | readonly (readonly [name: string, type: TypeKey])[]
-  | EnumDefinition
-  | { readonly of: TypeKey };
-
 export function typeKey(type: SqlType): TypeKey {
   if (type === untyped) return 0;
+  if (type.composite !== undefined) return type.composite;
   if (type.fields !== undefined)
     return type.fields.map((field) => [field.name, typeKey(field.type)]);
   if (type.enum !== undefined) return type.enum;
@@ -205,6 +237,7 @@ export function typeByKey(key: TypeKey): SqlType {
   if (typeof key === 'number') return key === 0 ? untyped : byOid.get(key)!;
   if ('of' in key) return typeByKey(key.of).array!;
   if ('labels' in key) return enumType(key);
+  if ('fields' in key) return compositeType(key);
   return recordType(key.map(([field, type]) => ({ name: field, type: typeByKey(type) })));
 }
 
@@ -224,6 +257,24 @@ export function recordType(fields: readonly RecordField[]): SqlType {
       hint: 'Select fewer columns, or nest fewer rows.',
     });
   let type = records.get(key);
-  if (type === undefined) records.set(key, (type = makeRecordType(fields)));
+  if (type === undefined)
+    records.set(key, (type = makeRecordType(fields.map(({ name, type }) => ({ name, type })))));
   return type;
+}
+
+/** Returns the type with this definition. Equal definitions give the same object. */
+export function compositeType(definition: CompositeDefinition): SqlType {
+  return interned(definition, ({ fields, name }) => {
+    if (JSON.stringify(fields).length > recordKeyLengthMax)
+      throw sqlError('54000', `type ${name} has too many fields, counting those of nested types`);
+    return makeRecordType(
+      fields.map((field) => ({ ...field, type: typeByKey(field.type) })),
+      definition,
+    );
+  });
+}
+
+/** The definition of an enum or a composite type, or that of the elements of an array. */
+export function userTypeOf(type: SqlType): EnumDefinition | CompositeDefinition | undefined {
+  return enumOf(type) ?? (type.element ?? type).composite;
 }

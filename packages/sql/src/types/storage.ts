@@ -1,7 +1,14 @@
 /** How the columns of relational collections store SQL's types. */
-import { fromDouble, isArray, type Value } from '@themisdb/base';
+import { fromDouble, isArray, makeObject, type Value, type ValueObject } from '@themisdb/base';
 import { doubleDigits } from '@themisdb/protocol';
-import type { ColumnStorage, ColumnType, SqlContext, SqlType, StoredColumn } from '../contract.ts';
+import type {
+  ColumnStorage,
+  ColumnType,
+  RecordField,
+  SqlContext,
+  SqlType,
+  StoredColumn,
+} from '../contract.ts';
 import { mapArray } from '../dimensions.ts';
 import { sqlError } from '../errors.ts';
 import {
@@ -17,7 +24,7 @@ import { isoIntervalText, parseInterval, type Interval } from './interval.ts';
 import { hasDigits, loadedWithDigits, storedDocument, storedWithDigits } from './json.ts';
 import { typeModifier } from './modifiers.ts';
 import { numericLimits } from './numeric.ts';
-import { types } from './registry.ts';
+import { typeKey, types } from './registry.ts';
 
 type Conversion = (value: Value, context?: SqlContext) => Value;
 type Conversions = Omit<ColumnStorage, `${string}Id`>;
@@ -81,9 +88,35 @@ function each(convert: Conversion, from: SqlType = types.text, to: SqlType = fro
     isArray(items) ? mapArray(items, from, to, (item) => convert(item, context)) : items;
 }
 
+/** A composite value is stored as an object, which stays readable when its type gains a field. */
+function compositeConversions(fields: readonly RecordField[]): Conversions {
+  const parts = fields.map(({ name, type, typmod = -1 }) => ({
+    name,
+    ...conversionsOf(type, typmod),
+  }));
+  return {
+    column: { type: 'object' },
+    isOrdered: false,
+    store(items, context) {
+      const object = makeObject();
+      for (const [i, { name, store }] of parts.entries()) {
+        const item = (items as readonly Value[])[i] ?? null;
+        object[name] = item === null || store === undefined ? item : store(item, context);
+      }
+      return object;
+    },
+    load: (object) =>
+      parts.map(({ name, load }) => {
+        const item = (object as ValueObject)[name] ?? null;
+        return item === null || load === undefined ? item : load(item);
+      }),
+  };
+}
+
 function conversionsOf(type: SqlType, typmod: number): Conversions {
   if (type.category === 'P' || type === types.unknown)
     throw sqlError('42P16', `a column cannot have the pseudo-type ${type.displayName}`);
+  if (type.fields !== undefined) return compositeConversions(type.fields);
   if (type.element !== undefined) {
     const { store, load, column } = conversionsOf(type.element, typmod);
     // Inner arrays are wrapped only if a stored element can be a list.
@@ -161,7 +194,7 @@ function conversionsOf(type: SqlType, typmod: number): Conversions {
  */
 export function columnStorage(type: SqlType, typmod: number): ColumnStorage {
   const conversions = conversionsOf(type, typmod);
-  const id = (method: string): string => `${method} [${type.oid},${typmod}]`;
+  const id = (method: string): string => `${method} ${JSON.stringify([typeKey(type), typmod])}`;
   return {
     ...conversions,
     ...(conversions.store && { storeId: id('store') }),

@@ -21,6 +21,8 @@ export interface PendingViolation extends TableConstraint {
   readonly written: CollectionInfo;
   /** The name of the table to which a foreign key refers. */
   readonly referenced?: string;
+  /** Whether this is the event of a constraint trigger, which `recheck` fires. */
+  readonly isTrigger?: boolean;
   /** The approximate size in memory. */
   readonly bytes: number;
   /** Throws if the constraint is still violated. */

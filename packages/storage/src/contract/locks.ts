@@ -48,8 +48,11 @@ export interface TransactionLocks {
    * Runs a statement, validates its reads, and locks the rows that it has written or passed to `lockRow`. If one
    * of them has changed since the statement's snapshot, `read committed` undoes the statement and runs it again
    * on a new snapshot, and the other levels throw WRITE_CONFLICT. After an error, the statement has no effect.
+   * `work` can run further statements, each of which has its own snapshot and its locks when it returns.
    */
   runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Awaitable<Result>;
+  /** Locks the work of the running statement so far. Call it before taking a savepoint within a statement. */
+  settle(): Awaitable<void>;
   /** Locks a table on all shards, within a statement. The lock excludes writers, but never readers. */
   lockTable(collection: CollectionInfo, mode: LockMode, policy?: WaitPolicy): Promise<void>;
   /** Returns the locks that are held or awaited on a table as a whole. */

@@ -21,6 +21,12 @@ export interface SqlDefinition {
   readonly sequence?: SqlSequence | undefined;
   /** Set if the collection stands for an enum type. It then has no entities. */
   readonly enum?: SqlEnum | undefined;
+  /** Set if the columns describe a type, and there are no entities. A domain has the one column `value`. */
+  readonly type?: 'composite' | 'domain' | undefined;
+  /** Set if the collection stands for one overload of a function. It has no entities. */
+  readonly routine?: SqlRoutine | undefined;
+  /** In the order of their names, in which they fire. */
+  readonly triggers?: readonly SqlTrigger[] | undefined;
   /** Set if the collection stands for the schema itself. Its name in SQL is then empty, and it has no entities. */
   readonly isSchema?: boolean | undefined;
   /** Set if the collection stands for the schema `pg_catalog`, which has the properties of its database. */
@@ -119,6 +125,11 @@ export interface SqlColumn {
   readonly collation?: string | undefined;
   /** For an enum or an array of one: a copy of the type's definition, so that every writer can check values. */
   readonly enum?: SqlEnum | undefined;
+  /** Copies of the definitions of a composite type and of a domain, which the package `sql` interprets. */
+  readonly composite?: SqlName | undefined;
+  readonly domain?: SqlName | undefined;
+  /** A row expression that throws if the value violates a domain. It is `true` if only stored code can check that. */
+  readonly domainCheck?: string | true | undefined;
   /** The SQL text of the default, or of the generation expression. */
   readonly expression?: string | undefined;
   /** Whether the default needs an SQL session. Unless it is a plain `nextval`, other writers must supply a value. */
@@ -140,6 +151,8 @@ export interface SqlCheck {
   readonly isNoInherit?: boolean | undefined;
   /** Marks the check that keeps a partition within its bounds. It has no name. */
   readonly isBound?: true;
+  /** Whether the condition calls stored code. It is then checked before the AFTER triggers, and `expression` is `true`. */
+  readonly callsCode?: boolean | undefined;
 }
 
 /** An index as SQL declared it. Indexes with equal `fields` and uniqueness share one index of the collection. */
@@ -204,4 +217,78 @@ export interface SqlSequence {
   readonly cycles: boolean;
   /** The least number of values that a process leases at a time. Default 1. */
   readonly cache?: string | undefined;
+}
+
+export interface SqlName {
+  readonly schema: string;
+  readonly name: string;
+}
+
+/** A type or pseudo-type in a signature. */
+export interface SqlTypeName extends SqlName {
+  readonly isArray?: boolean | undefined;
+}
+
+export interface SqlParameter {
+  readonly name?: string | undefined;
+  readonly mode: 'in' | 'out' | 'inout' | 'variadic' | 'table';
+  readonly type: SqlTypeName;
+  readonly default?: string | undefined;
+}
+
+export interface SqlRoutine {
+  /** The name of the collection also has the number of the overload. */
+  readonly name: string;
+  readonly kind: 'function' | 'procedure' | 'aggregate';
+  readonly parameters: readonly SqlParameter[];
+  readonly result: SqlTypeName;
+  readonly returnsSet?: boolean | undefined;
+  readonly language: 'sql' | 'plpgsql' | 'internal';
+  readonly body: string;
+  /** For RETURN and BEGIN ATOMIC, in place of `body`: statements whose names are already resolved. */
+  readonly statements?: readonly string[] | undefined;
+  /** For PL/pgSQL that only tests and returns: an equivalent query, which an index can evaluate. */
+  readonly equivalent?: string | undefined;
+  /** Whether the body has statements of SQL, and not only expressions. */
+  readonly runsStatements?: boolean | undefined;
+  readonly volatility: 'immutable' | 'stable' | 'volatile';
+  readonly isStrict?: boolean | undefined;
+  readonly isSecurityDefiner?: boolean | undefined;
+  /** Each as `name=value`. */
+  readonly settings?: readonly string[] | undefined;
+  /** These four are kept only for the system tables. */
+  readonly isLeakproof?: boolean | undefined;
+  readonly parallel?: string | undefined;
+  readonly cost?: number | undefined;
+  readonly rows?: number | undefined;
+  readonly aggregate?:
+    | {
+        readonly step: SqlName;
+        readonly final?: SqlName | undefined;
+        readonly state: SqlTypeName;
+        readonly initial?: string | undefined;
+        readonly isStrict?: boolean | undefined;
+      }
+    | undefined;
+}
+
+export type TriggerEvent = 'insert' | 'update' | 'delete' | 'truncate';
+
+export interface SqlTrigger {
+  readonly name: string;
+  readonly timing: 'before' | 'after';
+  readonly level: 'row' | 'statement';
+  readonly events: readonly TriggerEvent[];
+  /** The columns of UPDATE OF. */
+  readonly columns?: readonly string[] | undefined;
+  readonly condition?: string | undefined;
+  readonly function: SqlName;
+  readonly args: readonly string[];
+  /** `pg_trigger.tgenabled`: in the origin role, disabled, in the replica role, or always. */
+  readonly enabled: 'O' | 'D' | 'R' | 'A';
+  readonly oldTable?: string | undefined;
+  readonly newTable?: string | undefined;
+  readonly isConstraint?: boolean | undefined;
+  readonly deferrable?: Deferrable | undefined;
+  readonly comment?: string | undefined;
 }

@@ -16,6 +16,7 @@ import type {
 } from './catalog.ts';
 import type { AdvisoryLocks } from './locks.ts';
 import type { FragmentRunner } from './shard.ts';
+import type { StoredCodeHost } from './stored-code.ts';
 import type {
   IdempotencyRecord,
   PriorityLock,
@@ -61,6 +62,7 @@ export interface Store {
   readonly watches: Watches;
   /** The number of shards that own data, and the query engine's function that runs fragments on them. */
   readonly fragments: { readonly shards: number; runner: FragmentRunner | undefined };
+  readonly storedCode: StoredCodeHost;
   /**
    * Gives the retry of a conflicted transaction priority: other commits that would change what it read or
    * wrote must wait. Pass the returned lock to `begin`, and call the lock's `end` after the last attempt.
@@ -302,6 +304,8 @@ export interface StoreStats {
  * them inside the transaction. Throwing rejects that one write.
  */
 export interface CollectionRules {
+  /** Exists if writes fire triggers. Gives a document the defaults and the types that they see, but checks no constraint. */
+  complete?: CollectionRules['prepare'];
   /** Lists the columns that a new row takes from sequences, before `prepare`. */
   draws?(
     document: ValueObject,

@@ -25,6 +25,7 @@ import type { TransactionConstraints } from './constraints.ts';
 import type { Loader, LoadOptions, RunContent } from './loader.ts';
 import type { ColumnPath, ScannedColumns } from './columns.ts';
 import type { FragmentOutput } from './shard.ts';
+import type { TransactionCode } from './stored-code.ts';
 
 /** `read committed` requires `TransactionOptions.lockSession`. */
 export type Isolation = 'serializable' | 'snapshot' | 'read committed';
@@ -203,6 +204,8 @@ export interface IndexEntry {
 export type WriteCheck = (current: StoredRecord | undefined) => void;
 
 export interface WriteOptions extends InsertOptions {
+  /** Whether the action of a foreign key makes the write. */
+  readonly isCascaded?: boolean | undefined;
   /** The `_key` by which the caller addressed the entity, for error messages. */
   readonly key?: string | undefined;
   /** If set, the write fails with PRECONDITION_FAILED unless the entity currently has this version. */
@@ -226,6 +229,8 @@ export interface PutOptions extends WriteOptions {
 }
 
 export interface InsertOptions {
+  /** Whether the BEFORE triggers have fired already, in `TransactionCode.propose`. */
+  readonly isProposed?: boolean | undefined;
   /** Runs before all other checks of the write. */
   readonly check?: WriteCheck | undefined;
   /** Inspects the new document in its stored form, before the transaction can see it. Rejects to refuse the write. */
@@ -240,6 +245,8 @@ export interface WriteResult {
   readonly after?: StoredRecord | undefined;
   /** Set for a point that replaced another one, as in `SeriesWritten.merged`. */
   readonly isMerged?: boolean;
+  /** Set if a BEFORE trigger has suppressed the write. `after` is then the unchanged entity, or an empty one. */
+  readonly isSkipped?: boolean;
 }
 
 /**
@@ -275,6 +282,7 @@ export interface Transaction {
   /** Writes buffered so far. */
   readonly writes: number;
   readonly constraints: TransactionConstraints;
+  readonly code: TransactionCode;
   /** Present in a pessimistic transaction. Wrappers of a transaction omit this property and the next. */
   readonly locks?: TransactionLocks | undefined;
   /** The schema changes of a pessimistic transaction, which commit together with its writes. */
@@ -522,7 +530,7 @@ export interface Transaction {
    */
   chargeTo?(memory: Lease): void;
   /** Names the user whom defaults and checks see as the writer. Wrappers of a transaction omit this method. */
-  writeAs?(user: string): void;
+  writeAs?(writer: Writer): void;
 }
 
 /** The time zone of an SQL session, and the start of its transaction. */
@@ -531,9 +539,15 @@ export interface StatementClock {
   readonly nowMs: number;
 }
 
+/** The `Caller` of the package `database` who uses a transaction. Triggers have its permissions. */
+export interface Writer {
+  readonly principal: { readonly type: string; readonly name?: string };
+}
+
 /** The circumstances of a write on which a default or a check may depend. */
 export interface WriteOrigin {
-  user?: string | undefined;
+  /** Default: the server itself. */
+  writer?: Writer | undefined;
   /** Default: UTC and the current time. */
   clock?: StatementClock | undefined;
 }

@@ -4,6 +4,7 @@ import type { KvBlock, KvEngine, KvEntry, KvRange, KvSnapshot, ScanOptions } fro
 import type { IndexKinds } from '../catalog/index-kinds.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { CollectionRules } from '../contract/store.ts';
+import type { StoredCodeHost } from '../contract/stored-code.ts';
 import type {
   ScanRequest,
   NodeRows,
@@ -88,6 +89,7 @@ export interface TransactionContext {
   commit(state: TransactionState): Promise<Timestamp>;
   /** Only the coordinator provides them. */
   readonly sequences?: Sequences;
+  readonly storedCode?: StoredCodeHost;
   /** The services for bulk work. Only the coordinator provides them. */
   readonly bulk?: {
     readonly shards: ReadonlyMap<number, Stager>;

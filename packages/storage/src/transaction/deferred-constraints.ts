@@ -1,3 +1,4 @@
+import { themisError } from '@themisdb/protocol';
 import type {
   ConstraintModes,
   PendingViolation,
@@ -16,6 +17,8 @@ interface Host {
   mustFit(bytes: number, items: number): void;
   runChecks(checks: (() => Promise<void>)[]): Promise<void>;
 }
+
+const roundsMax = 1000;
 
 const initialModes: ConstraintModes = { isDeferred: ({ deferrable }) => deferrable === 'deferred' };
 
@@ -50,19 +53,31 @@ export class DeferredConstraints implements TransactionConstraints {
     return true;
   }
 
-  async check(which: 'all' | 'immediate'): Promise<void> {
+  async check(which: 'all' | 'immediate', round: number = 1): Promise<void> {
     const all = this.#all();
     const isDue = (each: PendingViolation): boolean =>
       which === 'all' || !this.modes.isDeferred(each);
     await this.#host.runChecks(
-      all.filter(isDue).map(
-        (each) => () =>
-          each.recheck().catch((error: unknown) => {
-            throw this.redact?.(error, each.written) ?? error;
-          }),
-      ),
+      all
+        .filter((each) => isDue(each) && each.isTrigger !== true)
+        .map(
+          (each) => () =>
+            each.recheck().catch((error: unknown) => {
+              throw this.redact?.(error, each.written) ?? error;
+            }),
+        ),
     );
     this.pending = all.filter((each) => !isDue(each)).reduce(withViolation, undefined);
+    const triggers = all.filter((each) => isDue(each) && each.isTrigger === true);
+    for (const each of triggers) await each.recheck();
+    // Their writes can have deferred more.
+    if (triggers.length === 0) return;
+    if (round === roundsMax)
+      throw themisError('LIMIT_EXCEEDED', {
+        message: 'deferred triggers keep firing each other',
+        details: { sqlstate: '54001' },
+      });
+    await this.check(which, round + 1);
   }
 
   #all(): PendingViolation[] {

@@ -27,7 +27,7 @@ export async function scanColumns(
   )
     return undefined;
   const range = rangeOf(context.keys.owned(space.record, collection.id));
-  const pending = state.writeBuffer.records.slice(keyText(range.gte), keyText(range.lt));
+  const pending = state.visible.records.slice(keyText(range.gte), keyText(range.lt));
   if (pending.length > overlaidRowsMax) return undefined;
   const changes = pending.map((each) => ({ key: each.key, body: each.afterIn(collection) }));
   const own = new Map(pending.map(({ text }, i) => [text, changes[i]!.body]));

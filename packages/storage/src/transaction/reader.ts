@@ -37,7 +37,7 @@ export function readRecord(
   const key = state.recordKey(collection, uuid);
   if (state.reads !== undefined || state.hasWrites) {
     const text = keyText(key);
-    const pending = state.writeBuffer.records.get(text);
+    const pending = state.visible.records.get(text);
     if (pending !== undefined) return pending.afterIn(collection);
     state.noteRead(text);
     if (state.lastRead?.has(text) === true) {
@@ -77,7 +77,7 @@ export function readRecords(
     const key = state.recordKey(collection, uuid);
     const text = needsText ? keyText(key) : undefined;
     if (text !== undefined) {
-      const pending = state.writeBuffer.records.get(text);
+      const pending = state.visible.records.get(text);
       if (pending !== undefined) {
         out[i] = pending.afterIn(collection);
         return;
@@ -140,7 +140,7 @@ function scanRecordRange(
 ): AsyncIterableIterator<StoredRecord[]> {
   const rowBytes = state.context.home.columns.rowBytes(collection.id);
   return trackedScan(state, range, request, {
-    own: state.writeBuffer.records.slice(keyText(range.gte), keyText(range.lt)),
+    own: state.visible.records.slice(keyText(range.gte), keyText(range.lt)),
     rowsAtOnce: rowBytes && rowsPerRead(rowBytes),
     fromEngine: ({ key, value }: KvEntry): AnyRecord => new CommittedRecord(collection, key, value),
     fromOwn: (pending): AnyRecord | undefined => pending.afterIn(collection),
@@ -166,7 +166,7 @@ export async function* scanEntries(
   const scanned = isGlobal ? globalRangeOf(state.context.encoderOf(index), indexRange) : range;
   const entryOf = (key: Uint8Array, value: Uint8Array): IndexEntry =>
     new StoredEntry(index, isGlobal ? state.context.keys.entryOfGlobal(index.id, key) : key, value);
-  const own = state.writeBuffer.entries.slice(keyText(scanned.gte), keyText(scanned.lt));
+  const own = state.visible.entries.slice(keyText(scanned.gte), keyText(scanned.lt));
   yield* trackedScan(
     state,
     scanned,
@@ -211,7 +211,7 @@ async function readEntry(
 ): Promise<Uint8Array | undefined> {
   const text = keyText(key);
   state.noteRead(text);
-  const pending = state.writeBuffer.entries.get(text);
+  const pending = state.visible.entries.get(text);
   if (pending !== undefined) return pending.value;
   return state.context.engine.get(key, { snapshot: state.snapshot() });
 }
@@ -303,7 +303,7 @@ export async function countRecords(
   }
   const key = keys.meta(metaName.count, collection.id);
   const stored = await engine.get(key, { snapshot: state.snapshot() });
-  return decodeCount(stored) + (state.counts.get(collection.id) ?? 0);
+  return decodeCount(stored) + ((state.visible.counts ?? state.counts).get(collection.id) ?? 0);
 }
 
 /** See `Transaction.collectionVersion`. */

@@ -55,7 +55,7 @@ async function ownWrites(
   const range = rangeOf(state.context.keys.owned(space.record, collection.id));
   const whole = { gte: keyText(range.gte), lt: keyText(range.lt) };
   state.reads?.addRange(whole);
-  const own = state.writeBuffer.records.slice(whole.gte, whole.lt);
+  const own = state.visible.records.slice(whole.gte, whole.lt);
   const buffered = own.map(({ parts: { uuid }, committed, after }) => ({ uuid, committed, after }));
   const layers = state.layers?.filter(({ collectionId }) => collectionId === collection.id) ?? [];
   if (layers.length === 0) return buffered;

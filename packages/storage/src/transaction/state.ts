@@ -3,6 +3,7 @@ import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
 import type { KvSnapshot } from '@themisdb/kv';
 import { tokenOf } from '@themisdb/sharding';
 import type { CollectionInfo } from '../contract/catalog.ts';
+import type { TransactionCode } from '../contract/stored-code.ts';
 import type {
   IdempotencyRecord,
   Savepoint,
@@ -16,6 +17,7 @@ import { provisionalFrom } from '../format/timestamp.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
 import type { TableLocks, TransactionContext } from './context.ts';
+import type { EarlierWrites, VisibleItems } from './earlier-writes.ts';
 import { ReadSet } from './read-set.ts';
 import { waitUntil, type PriorityHolder, type WaitFor } from './retry-priority.ts';
 import {
@@ -49,7 +51,11 @@ export class TransactionState {
   obstacles: KeyText[] | undefined;
   /** The checks that wait for the end of an SQL statement. Undefined outside a statement. */
   deferred: (() => Promise<void>)[] | undefined;
-  readonly origin: WriteOrigin = { user: undefined, clock: undefined };
+  readonly origin: WriteOrigin = { writer: undefined, clock: undefined };
+  /** Set from a query's first call of a volatile function until its first write. */
+  declare earlier?: EarlierWrites | undefined;
+  /** Set once the transaction has run a function or a trigger. */
+  declare code?: TransactionCode & { close(): void };
   /** The writes that are staged on the shards, oldest first. */
   layers: StagedLayer[] | undefined;
   /** See `tableLocks`. */
@@ -106,6 +112,17 @@ export class TransactionState {
 
   get writeBuffer(): WriteBuffer {
     return (this.#writeBuffer ??= new WriteBuffer());
+  }
+
+  /** The buffered writes that reads see. */
+  get visible(): {
+    readonly records: VisibleItems<PendingRecord>;
+    readonly entries: VisibleItems<PendingEntry>;
+    readonly counts?: ReadonlyMap<number, number>;
+  } {
+    return this.earlier === undefined || this.earlier.query.isClosed
+      ? this.writeBuffer
+      : this.earlier;
   }
 
   get constraints(): DeferredConstraints {
@@ -422,6 +439,7 @@ export class TransactionState {
     this.context.views.release(this.view);
     if (this.layers !== undefined) this.#closeLayers(0);
     this.heldTables?.close?.();
+    this.code?.close();
     this.memory?.close();
   }
 }

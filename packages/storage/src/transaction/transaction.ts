@@ -19,6 +19,7 @@ import type {
   WaitPolicy,
   WriteIntent,
 } from '../contract/locks.ts';
+import type { TransactionCode } from '../contract/stored-code.ts';
 import { keyText, ownedPrefixBytes, type KeyText } from '../format/keys.ts';
 import type { SearchHit, SearchRequest } from '../contract/search-index.ts';
 import type {
@@ -48,6 +49,7 @@ import type {
   Transaction,
   TransactionOptions,
   WriteOptions,
+  Writer,
   WriteResult,
   WriteStatement,
 } from '../contract/transaction.ts';
@@ -109,6 +111,10 @@ export class StoreTransaction implements Transaction {
 
   get constraints(): TransactionConstraints {
     return this.#state.constraints;
+  }
+
+  get code(): TransactionCode {
+    return this.#writer().code;
   }
 
   get writes(): number {
@@ -467,8 +473,8 @@ export class StoreTransaction implements Transaction {
     if (this.#state.status === 'open') this.#state.memory ??= memory;
   }
 
-  writeAs(user: string): void {
-    this.#state.origin.user = user;
+  writeAs(writer: Writer): void {
+    this.#state.origin.writer = writer;
   }
 
   get transactionState(): TransactionState {

@@ -340,6 +340,10 @@ export class PendingMap<T extends { readonly text: KeyText }> {
     }
   }
 
+  undoSince(position: number): readonly Undo<T>[] {
+    return this.#undo.slice(position);
+  }
+
   someSince<Input>(
     position: number,
     matches: (item: T, input: Input) => boolean,

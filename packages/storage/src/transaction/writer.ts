@@ -2,13 +2,12 @@ import {
   andThen,
   assert,
   equalBytes,
-  hasCode,
   type Awaitable,
   type Value,
   type ValueObject,
 } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
-import { uuidOfKey } from '@themisdb/sharding';
+import { runsCode } from '../contract/stored-code.ts';
 import { RowBatch } from './bulk/encoded-rows.ts';
 import { insertRows, mayInsertRows } from './bulk/insert-rows.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
@@ -26,9 +25,9 @@ import type {
 } from '../contract/transaction.ts';
 import { keyText, type KeyText } from '../format/keys.ts';
 import { CommittedRecord, type AnyRecord } from '../format/record.ts';
-import { formatTimestamp } from '../format/timestamp.ts';
-import { keyExists, mergePatch, mustKey, storedFormOf, toStored, tryDraw } from './document.ts';
+import { keyExists, mergePatch, storedFormOf, toStored, tryDraw } from './document.ts';
 import { mustHoldSeries, mustNotHoldSeries } from '../series/check-points.ts';
+import { StoredCode } from './stored-code.ts';
 import {
   insertPoints,
   putPoints,
@@ -51,7 +50,14 @@ import type { TransactionState } from './state.ts';
 import { recordKeyOf } from './value-taken.ts';
 import { mustKeepShardKey } from '../catalog/shard-key.ts';
 import { nestedStatement, statementOf } from './write-statement.ts';
-import { decodeBody } from '../format/codec/row-codec.ts';
+import {
+  attempt,
+  attemptLater,
+  checked,
+  mustMatch,
+  storedDocument,
+  uuidIn,
+} from './write-targets.ts';
 
 type Operation = 'insert' | 'replace' | 'update' | 'remove';
 
@@ -114,10 +120,10 @@ const noneStored: StoredValues = new Map();
  * The writing half of a transaction, for every language and route. A write has these steps:
  *
  * 1. Fetch the entity, unless the caller has.
- * 2. Draw serial values, apply the collection's rules, encode the document, and derive its index entries (a draft).
+ * 2. Draw serial values, fire BEFORE triggers, apply the collection's rules, encode the document, and derive its index entries (a draft).
  * 3. Fetch the unique values that the draft takes or frees.
  * 4. Check them, and buffer the draft.
- * 5. Check foreign keys, at once or at the end of the SQL statement.
+ * 5. Check foreign keys and fire AFTER triggers, at once or at the end of the SQL statement.
  *
  * A write of one entity returns a promise only if a fetch has to wait, or its time slice is over.
  */
@@ -129,6 +135,10 @@ export class TransactionWriter {
   constructor(state: TransactionState, transaction: Transaction) {
     this.#state = state;
     this.#transaction = transaction;
+  }
+
+  get code(): StoredCode {
+    return (this.#state.code ??= new StoredCode(this.#state, this.#transaction)) as StoredCode;
   }
 
   insert(
@@ -146,8 +156,25 @@ export class TransactionWriter {
           'error' in result! ? Promise.reject(result.error as Error) : result!,
         );
       const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
-      return this.#finish(this.#draftInsert(collection, rules, document, options));
+      if (rules?.complete !== undefined)
+        return this.code.insert(
+          collection,
+          rules,
+          document,
+          options,
+          this.#insertRow.bind(this, collection, rules, options),
+        );
+      return this.#insertRow(collection, rules, options, document);
     });
+  }
+
+  #insertRow(
+    collection: CollectionInfo,
+    rules: CollectionRules | undefined,
+    options: DraftOptions,
+    row: ValueObject,
+  ): Awaitable<WriteResult> {
+    return this.#finish(this.#draftInsert(collection, rules, row, options));
   }
 
   async insertMany(
@@ -159,6 +186,8 @@ export class TransactionWriter {
     if (collection.model === 'timeseries' && options.isSeries !== true)
       return insertPoints(this.#state, collection, documents, this.#createSeries);
     const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
+    if (rules?.complete !== undefined && options.isStored !== true)
+      return this.code.each(documents, (document) => this.insert(collection, document, options));
     const draftOf = (document: ValueObject): Awaitable<Attempted> => {
       const draft = attempt(() => this.#draftInsert(collection, rules, document, options));
       return draft instanceof Promise ? attemptLater(() => draft) : draft;
@@ -290,6 +319,16 @@ export class TransactionWriter {
     return andThen(this.#mustRead(collection, uuid, options), (before) => {
       const old = storedDocument(collection, before);
       const parts = { uuid, key: old['_key'] as string, before, document: undefined, old };
+      if (runsCode(collection))
+        return this.code.write({
+          collection,
+          event: 'delete',
+          isCascaded: options.isCascaded,
+          before,
+          old,
+          new: undefined,
+          apply: () => this.#finish(this.#draft('remove', collection, parts)),
+        });
       return andThen(this.#finish(this.#draft('remove', collection, parts)), (result) => {
         if (collection.model === 'timeseries') removeSeries(this.#state, collection, uuid);
         return result;
@@ -300,26 +339,59 @@ export class TransactionWriter {
   #patch(found: Found, patch: ValueObject, options: WriteOptions): Awaitable<WriteResult> {
     const { mergeObjects = true, removeNulls = false, isUnchanged } = options;
     if (isUnchanged === true) return this.#rewrite('update', found, options);
-    return this.#rewrite('update', found, options, (old) =>
-      mergePatch(old, patch, { mergeObjects, removeNulls }),
+    return this.#rewrite(
+      'update',
+      found,
+      options,
+      (old) => mergePatch(old, patch, { mergeObjects, removeNulls }),
+      patch,
     );
   }
 
   #rewrite(
     operation: 'replace' | 'update',
-    { collection, uuid, before }: Found,
-    { admit }: WriteOptions,
+    found: Found,
+    { admit, isCascaded }: WriteOptions,
     change?: (before: ValueObject) => ValueObject,
+    patch?: ValueObject,
   ): Awaitable<WriteResult> {
+    const { collection, uuid, before } = found;
     const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
     const old = storedDocument(collection, before);
     const known = rules?.decrypt?.(old, uuid) ?? old;
-    const wanted = change?.(known) ?? known;
+    const wanted = change?.(known);
+    if (wanted === undefined || rules?.complete === undefined)
+      return this.#replaceRow(operation, found, rules, admit, old, known, wanted);
+    const apply = this.#replaceRow.bind(this, operation, found, rules, admit, old, known);
+    const row = this.code.completed(rules, operation, wanted, known);
+    return this.code.write({
+      collection,
+      event: 'update',
+      isCascaded,
+      columns: patch && Object.keys(patch),
+      before,
+      old,
+      new: row,
+      apply,
+    });
+  }
+
+  /** @param known The plaintext of `old`. Without `wanted`, it is stored again as it is. */
+  #replaceRow(
+    operation: 'replace' | 'update',
+    { collection, uuid, before }: Found,
+    rules: CollectionRules | undefined,
+    admit: WriteOptions['admit'],
+    old: ValueObject,
+    known: ValueObject,
+    wanted: ValueObject | undefined,
+  ): Awaitable<WriteResult> {
     const isStatement = this.#state.deferred !== undefined;
     const { origin } = this.#state;
     const prepared =
-      (change && rules?.prepare?.(wanted, { operation, before: known, isStatement, origin })) ??
-      wanted;
+      (wanted && rules?.prepare?.(wanted, { operation, before: known, isStatement, origin })) ??
+      wanted ??
+      known;
     mustKeepShardKey(collection, known, prepared);
     const key = old['_key'] as string;
     if (isStatement && collection.sql?.primaryKey !== undefined && prepared['_key'] !== key)
@@ -393,6 +465,7 @@ export class TransactionWriter {
     this.#state.mustBeOpen();
     if (this.#state.readOnly)
       throw themisError('BAD_REQUEST', { message: 'the transaction is read-only' });
+    if (this.#state.earlier !== undefined) this.#state.earlier = undefined;
     const current = this.#state.view.catalog.byId(given.id);
     if (current?.state === 'locked') {
       this.#state.awaitedLock = current.id;
@@ -617,68 +690,5 @@ export class TransactionWriter {
     this.#state.noteRead(text!);
     this.#state.noteObstacle(text!);
     throw keyExists(collection, key);
-  }
-}
-
-/** Derives the uuid from the document's `_key`, if it has one. @throws INVALID_KEY */
-export function uuidIn(collection: CollectionInfo, document: ValueObject): Uuid | undefined {
-  if (!Object.hasOwn(document, '_key')) return undefined;
-  return uuidOfKey(collection, mustKey(document['_key']!));
-}
-
-function checked(
-  record: AnyRecord | undefined,
-  collection: CollectionInfo,
-  uuid: Uuid,
-  options: WriteOptions,
-): AnyRecord {
-  options.check?.(record);
-  mustMatch(collection, uuid, record, options);
-  return record;
-}
-
-/** @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED */
-export function mustMatch(
-  collection: CollectionInfo,
-  uuid: Uuid,
-  record: AnyRecord | undefined,
-  { ifVersion, key }: WriteOptions,
-): asserts record is AnyRecord {
-  if (record === undefined)
-    throw themisError('ENTITY_NOT_FOUND', {
-      message: `collection "${collection.name}" has no entity with the ${nameOf(uuid, key)}`,
-      details: { collection: collection.name, uuid },
-    });
-  if (ifVersion === undefined || record.version === ifVersion) return;
-  throw themisError('PRECONDITION_FAILED', {
-    message: `the entity of collection "${collection.name}" with the ${nameOf(uuid, record.key)} has version ${formatTimestamp(record.version)}, not ${formatTimestamp(ifVersion)}`,
-    details: { uuid, version: formatTimestamp(record.version) },
-  });
-}
-
-function nameOf(uuid: Uuid, key: string | undefined): string {
-  return key === undefined ? `uuid ${uuid}` : `key ${JSON.stringify(key)}`;
-}
-
-/** The document as stored: without derived attributes. */
-function storedDocument(collection: CollectionInfo, record: AnyRecord): ValueObject {
-  return decodeBody(collection, record.bytes, record.bodyStart);
-}
-
-function attempt<T>(run: () => T): T | { readonly error: unknown } {
-  try {
-    return run();
-  } catch (error) {
-    return { error };
-  }
-}
-
-async function attemptLater<T>(run: () => Promise<T>): Promise<T | { readonly error: unknown }> {
-  try {
-    return await run();
-  } catch (error) {
-    // A conflict fails the whole transaction, not just this item.
-    if (hasCode(error, 'WRITE_CONFLICT')) throw error;
-    return { error };
   }
 }

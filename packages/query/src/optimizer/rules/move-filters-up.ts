@@ -67,7 +67,7 @@ function isCrossable(node: PlanNode): boolean {
     case 'join':
       return true;
     case 'let':
-      return isMovable(node.value);
+      return node.isCrossable === true || isMovable(node.value);
     case 'sort':
       return node.top === undefined && node.keys.every((key) => isMovable(key.expression));
     case 'subquery':

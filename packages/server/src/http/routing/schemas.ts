@@ -68,6 +68,10 @@ export const writeResponse: z.ZodObject = z
   .object({
     ...meta,
     _old_rev: z.string().optional(),
+    _skipped: z
+      .boolean()
+      .optional()
+      .meta({ description: 'Set if a BEFORE trigger has suppressed the write.' }),
     new: jsonObject.optional(),
     old: jsonObject.optional(),
   })

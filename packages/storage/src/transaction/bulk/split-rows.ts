@@ -2,6 +2,7 @@ import { assert, makeObject, type ValueObject } from '@themisdb/base';
 import { prefixOfValue, ringRangeOfPrefix, tokenOf, uuidOfKey } from '@themisdb/sharding';
 import { hasPlacedEntries } from '../../catalog/persistent-index.ts';
 import type { CollectionInfo } from '../../contract/catalog.ts';
+import { runsCode } from '../../contract/stored-code.ts';
 import type { RowPart, Rows } from '../../contract/transaction.ts';
 import type { TransactionContext } from '../context.ts';
 import { RowBatch } from './encoded-rows.ts';
@@ -44,6 +45,7 @@ function areRowsIndependent(context: TransactionContext, collection: CollectionI
   return (
     collection.model !== 'timeseries' &&
     context.rulesOf(collection)?.afterWrite === undefined &&
+    !runsCode(collection) &&
     !collection.indexes.some(hasPlacedEntries)
   );
 }

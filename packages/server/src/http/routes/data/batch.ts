@@ -66,7 +66,11 @@ const writeResponses = z
   .object({
     results: z.array(
       z.union([
-        entityMeta.extend({ _old_rev: rev.optional(), created: z.boolean().optional() }),
+        entityMeta.extend({
+          _old_rev: rev.optional(),
+          _skipped: z.boolean().optional(),
+          created: z.boolean().optional(),
+        }),
         z.object({ ref: z.string().optional(), error: errorBody }),
       ]),
     ),

@@ -275,7 +275,7 @@ function write(
 
 /** Responds with 201 if the entity is new, otherwise with 200. */
 function entityResponse(written: WriteResponse): HttpResponse {
-  const status = written._old_rev === undefined ? 201 : 200;
+  const status = (written._old_rev ?? written._skipped) === undefined ? 201 : 200;
   return json(status, written, { etag: `"${written._rev}"` });
 }
 

@@ -1,0 +1,53 @@
+// The body of a function in the language SQL.
+import { isInput, type ResultColumn } from '@themisdb/query';
+import { findCast, sqlError, types, type SqlParser, type SqlType } from '@themisdb/sql';
+import type { SqlRoutine } from '@themisdb/storage';
+import { resolvedInPublic } from '../system-catalog/stored-text.ts';
+import { mustHaveParsableLength } from './parser.ts';
+import { Namespace } from './reader.ts';
+import type { Sql } from './syntax.ts';
+
+/** Parses the statements, whose slots are the input parameters. */
+export function parseSqlBody(
+  { name, parameters, body, statements }: SqlRoutine,
+  parser: SqlParser,
+): Sql[] {
+  mustHaveParsableLength(body);
+  const names = new Namespace(name, parameters.filter(isInput));
+  names.conflict = 'use_column';
+  // The comment keeps the caches from taking a resolved statement for one that follows the search path.
+  const all =
+    statements?.map((text) => ({
+      text: `${text} -- stored`,
+      offset: 0,
+      tree: resolvedInPublic(parser.parse(text)[0]!.tree),
+    })) ?? parser.parse(body);
+  return all.map((parsed) => names.link(parsed));
+}
+
+/** Whether the result of a function is the only column of its last statement, instead of the whole row. @throws 42P13 */
+export function returnsColumn(
+  { kind }: SqlRoutine,
+  columns: readonly ResultColumn[] | undefined,
+  result: SqlType,
+): boolean {
+  const mismatch = (detail: string): Error =>
+    sqlError('42P13', `return type mismatch in function declared to return ${result.displayName}`, {
+      detail,
+    });
+  const fits = (from: SqlType, to: SqlType): boolean =>
+    findCast(from, to, 'assignment') !== undefined;
+  if (columns === undefined)
+    throw mismatch("Function's final statement must be SELECT or INSERT/UPDATE/DELETE RETURNING.");
+  if (kind !== 'procedure' && columns.length === 1 && fits(columns[0]!.type, result)) return true;
+  const { fields } = result;
+  if (
+    result === types.record ||
+    (fields?.length === columns.length &&
+      fields.every(({ type }, i) => fits(columns[i]!.type, type)))
+  )
+    return false;
+  throw mismatch(
+    `The final statement returns (${columns.map(({ type }) => type.displayName).join(', ')}).`,
+  );
+}

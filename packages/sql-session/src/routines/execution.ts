@@ -1,0 +1,505 @@
+// Runs the expressions and the SQL statements of stored code, in the transaction of its caller.
+import {
+  andThen,
+  awaited,
+  isThemisError,
+  type Awaitable,
+  type Lease,
+  type Task,
+  type Value,
+} from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import {
+  catalogKey,
+  CodeContext,
+  compileCodeExpression,
+  hasDomain,
+  soleExpression,
+  sqlTree,
+  valueBytes,
+  type AssignmentTarget,
+  type CodeExpression,
+  type CodeVariables,
+  type ResultColumn,
+} from '@themisdb/query';
+import {
+  openRecord,
+  sqlError,
+  sqlstateOf,
+  types,
+  unsupported,
+  type ParsedStatement,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
+import type { Catalog, CodeCaller, Transaction } from '@themisdb/storage';
+import { isImmediate, schemaChangeOf } from '../ddl/run-ddl.ts';
+import type { Sql, Target } from '../plpgsql/syntax.ts';
+import type { SettingValues } from '../settings/settings.ts';
+import {
+  prepareStatement,
+  readsCatalog,
+  settingsKey,
+  type PreparedStatement,
+  type SqlRow,
+  type StatementResult,
+} from '../statement/statement.ts';
+import {
+  bindingSchema,
+  contextOf,
+  type StatementContext,
+} from '../system-catalog/binding-schema.ts';
+import type { RunningStatement } from '../system-catalog/session-catalog.ts';
+import { drive, isErrorOfCode, withContext, type CodeSession } from './call-stack.ts';
+
+type ModifiedType = sqlTree.ModifiedType;
+
+export interface Datum {
+  readonly value: Value;
+  readonly type: SqlType;
+}
+
+/** The variables of a running function, by their slots. */
+export interface Slots {
+  readonly values: readonly Value[];
+  readonly types: readonly ModifiedType[];
+}
+
+export interface Rows {
+  readonly columns: readonly ResultColumn[] | undefined;
+  readonly rows: readonly SqlRow[];
+  /** The number of rows that the statement has returned or changed. */
+  readonly count: number;
+  readonly bytes: number;
+  readonly prepared: PreparedStatement;
+}
+
+export interface ExecutionOptions {
+  readonly check?: CodeCaller['check'];
+  /** Whether statements share the caller's snapshot, and cannot write. */
+  readonly isStable?: boolean;
+  /** Whether COMMIT and ROLLBACK are allowed. */
+  readonly mayCommit?: boolean;
+  /** The transition tables of a trigger. */
+  readonly tables?: readonly (Datum & { readonly name: string })[] | undefined;
+}
+
+interface Compiled {
+  readonly variant: string;
+  readonly types: readonly ModifiedType[];
+  readonly target: AssignmentTarget | undefined;
+  readonly expression: CodeExpression | undefined;
+}
+
+/** All sessions share the compiled expressions. One has several forms if, for example, a trigger function serves several tables. */
+const compiled = new WeakMap<Catalog, WeakMap<Sql, Compiled[]>>();
+const formsMax = 256;
+
+const sameType = (a: ModifiedType | undefined, b: ModifiedType | undefined): boolean =>
+  a?.type === b?.type && a?.typmod === b?.typmod && a?.domain === b?.domain;
+
+export const plain = (type: SqlType): ModifiedType => ({ type, typmod: -1 });
+
+/** A statement whose parameters are the first `count` slots. */
+export function withParameters(parsed: ParsedStatement, count: number): Sql {
+  const slots = Array.from({ length: count }, (_, i) => i);
+  return {
+    parsed,
+    slots,
+    names: slots.map((i) => ({ path: [`$${i + 1}`], parameter: i + 1 })),
+    conflict: 'error',
+  };
+}
+
+export function slotsOf(data: readonly Datum[]): Slots {
+  return { values: data.map(({ value }) => value), types: data.map(({ type }) => plain(type)) };
+}
+
+function selecting(val: pg.Node): ParsedStatement {
+  return { text: '', offset: 0, tree: { SelectStmt: { targetList: [{ ResTarget: { val } }] } } };
+}
+
+const firstParameter = withParameters(selecting({ ParamRef: { number: 1 } }), 1);
+const partAssignments = new WeakMap<Sql, Sql>();
+const chargedBytesMin = 4096;
+
+/** Thrown for work that a transaction of the HTTP or embedded API cannot do. */
+export function needsOwnTransaction(error: unknown): boolean {
+  return (
+    isThemisError(error) &&
+    (sqlstateOf(error) === '2D000' || error.message.startsWith(ddlOutsideSql))
+  );
+}
+
+const ddlOutsideSql = 'DDL in stored code outside a transaction of SQL';
+
+/** One call of a function. */
+export class Execution {
+  readonly session: CodeSession;
+  readonly options: ExecutionOptions;
+  /** The number of EXCEPTION blocks that are open. */
+  subtransactions = 0;
+  /** Not wrapped for a principal. */
+  #transaction: Transaction;
+  #memory: Lease | undefined;
+  #current:
+    | {
+        readonly whole: Catalog;
+        readonly settings: SettingValues;
+        readonly running: RunningStatement;
+        readonly context: StatementContext;
+        readonly clock: Value;
+        readonly variant: string;
+      }
+    | undefined;
+
+  constructor(session: CodeSession, transaction: Transaction, options: ExecutionOptions) {
+    this.session = session;
+    this.#transaction = transaction;
+    this.options = options;
+  }
+
+  get #state() {
+    const { session: scope } = this;
+    const [whole, settings] = [this.#transaction.catalog, scope.parameters.values];
+    if (this.#current?.whole === whole && this.#current.settings === settings) return this.#current;
+    const transaction = scope.session.authorize(this.#transaction);
+    const running = {
+      scope,
+      parser: scope.engine.cache.parser,
+      transaction,
+      signal: scope.lockWait().signal,
+    };
+    const context = contextOf(running);
+    const visible = transaction.catalog;
+    const variant =
+      scope.session.namespace +
+      settingsKey(context) +
+      (visible === whole ? '' : catalogKey(visible));
+    return (this.#current = {
+      whole,
+      settings,
+      running,
+      context,
+      variant,
+      clock: [context.timeZone, context.nowMs],
+    });
+  }
+
+  get context(): StatementContext {
+    return this.#state.context;
+  }
+
+  /** Call it before each statement and each round of a loop. It throws after a cancellation, whatever handlers there are. */
+  step(): Promise<void> | undefined {
+    this.session.session.caller.checkDeadline();
+    return this.session.calls.step()?.then(() => {
+      this.options.check?.();
+      this.session.session.database.mustBeOpen();
+      if (this.#transaction.state !== 'open')
+        throw themisError('TRANSACTION_ENDED', {
+          message: 'the transaction has ended during a function',
+        });
+    });
+  }
+
+  /** Charges memory, or with a negative number releases it. @throws 53200 */
+  charge(bytes: number): void {
+    if (bytes === 0) return;
+    const memory = (this.#memory ??= this.session.lease());
+    if (bytes < 0) memory.add(bytes);
+    else if (!memory.tryAdd(bytes))
+      throw sqlError('53200', 'out of memory', {
+        detail: `A function would hold ${memory.used + bytes} bytes in variables and rows.`,
+      });
+  }
+
+  /** The size with which a variable is charged. */
+  sizeOf(value: Value): number {
+    const bytes = typeof value === 'number' ? 0 : valueBytes(value);
+    return bytes < chargedBytesMin ? 0 : bytes;
+  }
+
+  close(): void {
+    this.#memory?.close();
+  }
+
+  #compile(
+    sql: Sql,
+    slots: Slots,
+    target: AssignmentTarget | undefined,
+  ): CodeExpression | undefined {
+    const { whole, variant, running, context } = this.#state;
+    if (!compiled.has(whole)) compiled.set(whole, new WeakMap());
+    let forms = compiled.get(whole)!.get(sql);
+    if (forms === undefined) compiled.get(whole)!.set(sql, (forms = []));
+    for (const form of forms)
+      if (
+        form.variant === variant &&
+        sameType(form.target, target) &&
+        form.types.every((type, i) => sameType(type, slots.types[sql.slots[i]!]))
+      )
+        return form.expression;
+    const given = sql.slots.map((slot) => slots.types[slot]!);
+    const node = soleExpression(sql.parsed.tree);
+    const schema = {
+      ...bindingSchema(running, running.transaction!.catalog, context),
+      variables: variablesOf(sql, slots),
+    };
+    let expression =
+      node &&
+      compileCodeExpression(
+        node,
+        schema,
+        given.map(({ type }) => type),
+        target,
+      );
+    // Only a query fetches the newest catalog, or writes.
+    if (
+      expression !== undefined &&
+      target?.part === undefined &&
+      sql !== firstParameter &&
+      (readsCatalog(expression.sessionCalls) || expression.sessionCalls.has('pg_notify'))
+    )
+      expression = undefined;
+    if (forms.push({ variant, types: given, target, expression }) > formsMax) forms.shift();
+    return expression;
+  }
+
+  #compute(expression: CodeExpression, params: readonly Value[]): Awaitable<Value> {
+    const { context, clock } = this.#state;
+    const work = (): Awaitable<Value> => {
+      if (expression.definitions.length > 0)
+        this.#transaction.useDefinitions(expression.definitions, false);
+      return expression.evaluate(params, clock, {
+        context: new CodeContext(context),
+        call: (through, args) =>
+          through(args, this.#transaction.code, { session: context, check: this.options.check }),
+      });
+    };
+    return expression.readsSnapshot ? this.#asStatement(work) : work();
+  }
+
+  /** Evaluates an expression, and converts the result as an assignment to `target` does. */
+  *evaluate(sql: Sql, slots: Slots, target?: AssignmentTarget): Task<Datum> {
+    const expression = this.#compile(sql, slots, target);
+    if (expression !== undefined) {
+      const value = this.#compute(
+        expression,
+        sql.slots.map((slot) => slots.values[slot]!),
+      );
+      return opened(value instanceof Promise ? yield* awaited(value) : value, expression.type);
+    }
+    if (target?.part !== undefined)
+      throw unsupported(
+        'a subquery in the subscript of an assignment',
+        'Assign the subscript to a variable first.',
+      );
+    const { columns = [], rows } = yield* this.query(sql, slots, 2);
+    if (columns.length !== 1) throw sqlError('42601', `query returned ${columns.length} columns`);
+    if (rows.length > 1) throw sqlError('21000', 'query returned more than one row');
+    const datum = opened(rows[0]?.[0] ?? null, columns[0]!.type);
+    return target === undefined
+      ? datum
+      : { value: yield* this.convert(datum, target), type: target.type };
+  }
+
+  *convert({ value, type }: Datum, target: ModifiedType): Task<Value> {
+    if ((value === null || (type === target.type && target.typmod < 0)) && !hasDomain(target))
+      return value;
+    return (yield* this.evaluate(firstParameter, slotsOf([opened(value, type)]), target)).value;
+  }
+
+  /** Returns the value of a variable in which an element or a field is replaced. */
+  *withPart({ slot, part }: Target, { value, type }: Datum, slots: Slots): Task<Value> {
+    const { sql } = part!;
+    if (!partAssignments.has(sql))
+      partAssignments.set(sql, {
+        ...sql,
+        parsed: selecting({ ParamRef: { number: -1 } }),
+        slots: [...sql.slots, slots.values.length],
+        names: [...sql.names, { path: ['$-1'], parameter: sql.slots.length + 1 }],
+      });
+    const more = { values: [...slots.values, value], types: [...slots.types, plain(type)] };
+    return (yield* this.evaluate(partAssignments.get(sql)!, more, {
+      ...slots.types[slot]!,
+      part: part!,
+    })).value;
+  }
+
+  #asStatement<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
+    const { locks } = this.#transaction;
+    return locks === undefined || this.options.isStable === true
+      ? work()
+      : locks.runStatement(work, this.session.lockWait());
+  }
+
+  /**
+   * Runs a statement. A query stops after `rowsMax` rows; with 0 it runs to its end, and its rows are only counted. The
+   * caller must charge the rows that it keeps.
+   */
+  *query(sql: Sql, slots: Slots, rowsMax: number = Infinity): Task<Rows> {
+    const {
+      session,
+      options: { tables = [], mayCommit = false },
+    } = this;
+    const { tree, text } = sql.parsed;
+    if ('TransactionStmt' in tree || 'CopyStmt' in tree || 'DiscardStmt' in tree)
+      throw sqlError(
+        '0A000',
+        `${text.trim().split(/\s/, 1)[0]!.toUpperCase()} is not allowed in a function`,
+      );
+    const variables = {
+      ...variablesOf(sql, slots),
+      tables: tables.map(({ name }, i) => ({ name, parameter: sql.slots.length + i + 1 })),
+    };
+    const statement = { ...sql.parsed, variables };
+    const declared = [...sql.slots.map((slot) => slots.types[slot]!), ...tables].map(
+      ({ type }) => type,
+    );
+    const params = [
+      ...sql.slots.map((slot) => slots.values[slot]!),
+      ...tables.map(({ value }) => value),
+    ];
+    try {
+      const { running } = this.#state;
+      const options = {
+        transaction: running.transaction,
+        signal: running.signal!,
+        mayCommit: mayCommit && this.subtransactions === 0,
+      };
+      const run = (prepared: PreparedStatement): Awaitable<Rows> => {
+        this.#mustBeAllowed(prepared, text);
+        return drive(this.#collect(prepared, prepared.execute(params, options), rowsMax));
+      };
+      const command = session.prepareCommand(statement, declared, running.transaction!);
+      if (command !== undefined) return yield* awaited(andThen(command, run));
+      if (schemaChangeOf(tree) !== undefined) yield* this.#beginSchemaChange(sql.parsed);
+      return yield* awaited(
+        this.#asStatement(() =>
+          andThen(prepareStatement(session, statement, declared, running.transaction), run),
+        ),
+      );
+    } catch (error) {
+      throw withContext(error, `SQL statement "${text.slice(0, 500)}"`);
+    } finally {
+      // A procedure can have committed.
+      if (mayCommit && session.block.transaction !== undefined)
+        this.#adopt(session.block.transaction);
+    }
+  }
+
+  #mustBeAllowed({ kind }: Pick<PreparedStatement, 'kind'>, text: string): void {
+    if (kind === 'read' || kind === 'utility' || kind === 'call') return;
+    const verb = (): string =>
+      kind === 'lock' ? 'a locking statement' : /\w+/.exec(text)![0].toUpperCase();
+    if (this.options.isStable === true)
+      throw sqlError('0A000', `${verb()} is not allowed in a non-volatile function`);
+    if (this.#transaction.readOnly || this.session.parameters.get('transaction_read_only') === 'on')
+      throw sqlError('25006', `cannot execute ${verb()} in a read-only transaction`, {
+        hint: this.session.block.hasBegun
+          ? undefined
+          : 'In AQL, only a query that modifies data can call a function that does.',
+      });
+  }
+
+  *#beginSchemaChange({ tree, text }: ParsedStatement): Task<void> {
+    const { session, catalog, block } = this.session;
+    this.#mustBeAllowed({ kind: 'ddl' }, text);
+    isImmediate(tree, catalog, false);
+    if (block.transaction !== this.#transaction)
+      throw unsupported(ddlOutsideSql, 'Run the statement on a PostgreSQL connection.');
+    yield* awaited(session.database.store.syncCatalog());
+    this.#transaction.refreshCatalog();
+    session.schemaTransaction = this.#transaction;
+  }
+
+  *#collect(
+    prepared: PreparedStatement,
+    starting: Awaitable<StatementResult>,
+    rowsMax: number,
+  ): Task<Rows> {
+    const result = yield* awaited(starting);
+    const rows: SqlRow[] = [];
+    let bytes = 0;
+    try {
+      while (rowsMax === 0 || rows.length < rowsMax) {
+        const batch = yield* awaited(result.next());
+        if (batch === undefined) break;
+        const kept = batch.slice(0, rowsMax - rows.length);
+        const size = rowsMax <= 2 ? 0 : valueBytes(kept);
+        this.charge(size);
+        bytes += size;
+        for (const row of kept) rows.push(row);
+      }
+      const count =
+        rowsMax > 0 && prepared.columns !== undefined
+          ? rows.length
+          : Number(/ (\d+)$/.exec(result.commandTag)?.[1] ?? 0);
+      return { prepared, columns: prepared.columns, rows, count, bytes };
+    } finally {
+      result.close();
+      this.charge(-bytes);
+    }
+  }
+
+  /** Runs a block whose effects are undone if it fails. */
+  *subtransaction<Result>(body: Task<Result>): Task<Result> {
+    const transaction = this.#transaction;
+    const isWritable = !transaction.readOnly && this.options.isStable !== true;
+    if (isWritable) yield* awaited(transaction.locks?.settle());
+    const savepoint = isWritable ? transaction.savepoint() : undefined;
+    const { block, parameters } = this.session;
+    const [restore, settings] = [block.markSession(), parameters.values];
+    this.subtransactions++;
+    try {
+      return yield* body;
+    } catch (error) {
+      // After a restart of the enclosing statement, the locks have to stay.
+      if (isErrorOfCode(error) && transaction.state === 'open') {
+        savepoint?.rollback();
+        restore();
+        parameters.restore(settings);
+      }
+      throw error;
+    } finally {
+      this.subtransactions--;
+      savepoint?.release();
+    }
+  }
+
+  /** Carries out COMMIT or ROLLBACK, and begins the next transaction. */
+  *endTransaction(kind: 'commit' | 'rollback', isChained: boolean): Task<void> {
+    const { session } = this;
+    if (this.options.mayCommit !== true) throw sqlError('2D000', 'invalid transaction termination');
+    if (this.subtransactions > 0)
+      throw sqlError(
+        '2D000',
+        `cannot ${kind === 'commit' ? kind : 'roll back'} while a subtransaction is active`,
+      );
+    const isolation = session.setting('transaction_isolation');
+    yield* awaited(session[kind]());
+    if (isChained) session.changeSetting('transaction_isolation', isolation, true);
+    yield* awaited(session.executor.beginNextTransaction());
+    this.#adopt(session.block.transaction!);
+  }
+
+  #adopt(transaction: Transaction): void {
+    if (transaction !== this.#transaction)
+      [this.#transaction, this.#current] = [transaction, undefined];
+  }
+}
+
+function variablesOf({ names, slots, conflict }: Sql, { types: all }: Slots): CodeVariables {
+  return {
+    conflict,
+    names: names.map((name) => ({ ...name, domain: all[slots[name.parameter - 1]!]!.domain })),
+  };
+}
+
+/** Gives a value of the plain type `record` its own type. */
+export function opened(value: Value, type: SqlType): Datum {
+  if (type !== types.record || value === null) return { value, type };
+  const record = openRecord(value);
+  return { value: record.items, type: record.type };
+}

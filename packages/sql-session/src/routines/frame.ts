@@ -1,0 +1,141 @@
+import type { Task, Value } from '@themisdb/base';
+import { sqlTree } from '@themisdb/query';
+import { recordType, sqlError, types, type RecordField, type SqlType } from '@themisdb/sql';
+import type { Sql, Target, Variable } from '../plpgsql/syntax.ts';
+import type { SqlRow } from '../statement/statement.ts';
+import { declaredTypeOf } from '../system-catalog/session-catalog.ts';
+import { opened, plain, type Datum, type Execution, type Slots } from './execution.ts';
+
+type ModifiedType = sqlTree.ModifiedType;
+
+const openType = plain(types.record);
+
+/** The variables of one call of a PL/pgSQL function. */
+export class Frame implements Slots {
+  readonly values: Value[];
+  /** A variable of the type `record` has the type of its current value. */
+  readonly types: ModifiedType[];
+  readonly variables: readonly Variable[];
+  readonly execution: Execution;
+  readonly #isRecord: boolean[] = [];
+  readonly #bytes: number[] = [];
+
+  constructor(variables: readonly Variable[], given: Slots, execution: Execution) {
+    this.variables = variables;
+    this.execution = execution;
+    this.values = variables.map((_, i) => given.values[i] ?? null);
+    this.types = variables.map((_, i) => given.types[i] ?? openType);
+  }
+
+  define(slot: number, { value, type }: Datum): void {
+    this.types[slot] = plain(type);
+    this.#store(slot, value);
+  }
+
+  /** Gives a variable its declared type and its initial value. */
+  *initialize(slot: number): Task<void> {
+    const { type: written, initial, cursor, name } = this.variables[slot]!;
+    const type =
+      'name' in written!
+        ? declaredTypeOf(written.name, this.execution.context.catalog)
+        : written!.field === undefined
+          ? this.types[written!.slot]!
+          : this.#field(written!.slot, written!.field);
+    this.types[slot] = type;
+    this.#isRecord[slot] = false;
+    this.values[slot] = cursor === undefined ? null : name;
+    if (initial !== undefined) yield* this.compute({ slot }, initial);
+    else if (type.domain !== undefined)
+      yield* this.assign({ slot }, { value: null, type: type.type });
+  }
+
+  #field(slot: number, name: string): ModifiedType & { readonly position: number } {
+    const { type } = this.types[slot]!;
+    const record = this.variables[slot]!.name;
+    if (type === types.record) throw sqlError('55000', `record "${record}" is not assigned yet`);
+    const position = type.fields?.findIndex((field) => field.name === name) ?? -1;
+    if (position < 0) throw sqlError('42703', `record "${record}" has no field "${name}"`);
+    const { type: own, typmod = -1, domain } = type.fields![position]!;
+    return { type: own, typmod, domain, position };
+  }
+
+  /** Undefined if the target takes any row, or is a part that the binder has to assign. */
+  typeOf({ slot, field, part }: Target): ModifiedType | undefined {
+    const type = this.types[slot]!;
+    if (field !== undefined && (type.domain === undefined || part === undefined))
+      return this.#field(slot, field);
+    return part !== undefined || type.type === types.record || this.#isRecord[slot] === true
+      ? undefined
+      : type;
+  }
+
+  *compute(target: Target, sql: Sql): Task<void> {
+    const type = this.typeOf(target);
+    const datum = yield* this.execution.evaluate(sql, this, type);
+    if (type === undefined) yield* this.assign(target, datum);
+    else this.#put(target, datum.value);
+  }
+
+  *assign(target: Target, datum: Datum): Task<void> {
+    const { slot, part } = target;
+    const type = this.typeOf(target);
+    if (type !== undefined) return this.#put(target, yield* this.execution.convert(datum, type));
+    if (part !== undefined)
+      return this.#store(slot, yield* this.execution.withPart(target, datum, this));
+    if (datum.type.fields === undefined && datum.value !== null)
+      throw sqlError('42804', 'cannot assign non-composite value to a record variable');
+    this.#isRecord[slot] = true;
+    this.define(
+      slot,
+      datum.type.fields === undefined ? { value: null, type: types.record } : datum,
+    );
+  }
+
+  /** Assigns a row to one composite variable, or its fields to a list of variables. Without a row, they become null. */
+  *assignRow(
+    targets: readonly Target[],
+    columns: readonly RecordField[],
+    row: SqlRow | undefined,
+  ): Task<void> {
+    const first = targets[0]!;
+    const type = this.typeOf(first)?.type;
+    const isWhole =
+      targets.length === 1 &&
+      first.part === undefined &&
+      (type === undefined || type.fields !== undefined);
+    if (isWhole)
+      return yield* this.assign(first, {
+        value: row ?? columns.map(() => null),
+        type: rowTypeWith(columns),
+      });
+    for (const [i, target] of targets.entries())
+      yield* this.assign(target, opened(row?.[i] ?? null, columns[i]?.type ?? types.text));
+  }
+
+  #put({ slot, field }: Target, value: Value): void {
+    if (field === undefined) return this.#store(slot, value);
+    const row =
+      (this.values[slot] as SqlRow | null) ?? this.types[slot]!.type.fields!.map(() => null);
+    this.#store(slot, row.with(this.#field(slot, field).position, value));
+  }
+
+  #store(slot: number, value: Value): void {
+    const { name, isNotNull } = this.variables[slot]!;
+    if (value === null && isNotNull === true)
+      throw sqlError(
+        '22004',
+        `null value cannot be assigned to variable "${name}" declared NOT NULL`,
+      );
+    const bytes = this.execution.sizeOf(value);
+    this.execution.charge(bytes - (this.#bytes[slot] ?? 0));
+    this.#bytes[slot] = bytes;
+    this.values[slot] = value;
+  }
+}
+
+const rowTypes = new WeakMap<readonly RecordField[], SqlType>();
+
+export function rowTypeWith(columns: readonly RecordField[]): SqlType {
+  if (!rowTypes.has(columns)) rowTypes.set(columns, recordType(columns));
+  return rowTypes.get(columns)!;
+}

@@ -1,0 +1,168 @@
+// Calls a function, procedure or aggregate in any language.
+import { awaited, type Awaitable, type Task, type Value } from '@themisdb/base';
+import { isInput, isPolymorphic, type RoutineCall } from '@themisdb/query';
+import { describedRecord, qualifiedName, types } from '@themisdb/sql';
+import type { CollectionInfo, SqlName, SqlRoutine, Transaction } from '@themisdb/storage';
+import { parseProgram } from '../plpgsql/parser.ts';
+import { parseSqlBody, returnsColumn } from '../plpgsql/sql-body.ts';
+import type { Program, Sql } from '../plpgsql/syntax.ts';
+import type { SqlRow } from '../statement/statement.ts';
+import { optionPair } from '../system-catalog/databases.ts';
+import { drive, type CodeSession } from './call-stack.ts';
+import {
+  Execution,
+  opened,
+  plain,
+  withParameters,
+  type ExecutionOptions,
+  type Rows,
+  type Slots,
+} from './execution.ts';
+import { rowTypeWith } from './frame.ts';
+import { Interpreter } from './interpreter.ts';
+
+const programs = new WeakMap<SqlRoutine, Program>();
+const sqlBodies = new WeakMap<SqlRoutine, readonly Sql[]>();
+const foundType = plain(types.bool);
+
+export interface Invocation extends Omit<RoutineCall, 'entry'> {
+  /** Undefined for DO. */
+  readonly entry: CollectionInfo | undefined;
+  readonly routine: SqlRoutine;
+  readonly args: readonly Value[];
+  /** The values of `triggerVariables`. */
+  readonly trigger?: Slots;
+}
+
+export function invokeRoutine(
+  session: CodeSession,
+  transaction: Transaction,
+  invocation: Invocation,
+  options: ExecutionOptions,
+): Awaitable<Value> {
+  const { routine, args } = invocation;
+  if (
+    routine.isStrict === true &&
+    routine.parameters.some((each, i) => isInput(each) && args[i] === null)
+  )
+    return null;
+  const mayCommit =
+    options.mayCommit === true &&
+    routine.settings === undefined &&
+    routine.isSecurityDefiner !== true;
+  const execution = new Execution(session, transaction, {
+    check: options.check,
+    tables: options.tables,
+    mayCommit,
+    isStable: routine.volatility !== 'volatile',
+  });
+  const work = (): Awaitable<Value> => drive(run(invocation, execution));
+  return routine.isSecurityDefiner === true
+    ? session.roles.asOwnerOf(invocation.entry!, work)
+    : work();
+}
+
+function* run(invocation: Invocation, execution: Execution): Task<Value> {
+  const { routine, parameters, args, result, trigger } = invocation;
+  const { calls, engine, parameters: settings } = execution.session;
+  const restore = routine.settings && settings.override(routine.settings.map(optionPair));
+  try {
+    for (const value of args) execution.charge(execution.sizeOf(value));
+    if (routine.language !== 'plpgsql')
+      return yield* calls.enter(
+        { place: `SQL ${routine.kind} "${routine.name}"` },
+        (routine.aggregate ? runAggregate : runSql)(invocation, execution),
+      );
+    if (!programs.has(routine)) programs.set(routine, parseProgram(routine, engine.cache.parser));
+    const given = {
+      values: [...args, false, ...(trigger?.values ?? [])],
+      types: [
+        ...parameters,
+        foundType,
+        ...(trigger?.types ?? (isPolymorphic(routine.result) ? [result] : [])),
+      ],
+    };
+    const interpreter = new Interpreter(routine, programs.get(routine)!, given, result, execution);
+    return yield* calls.enter(interpreter, interpreter.run());
+  } finally {
+    restore?.();
+    execution.close();
+  }
+}
+
+function* runSql(
+  { routine, parameters, args, result }: Invocation,
+  execution: Execution,
+): Task<Value> {
+  if (!sqlBodies.has(routine))
+    sqlBodies.set(routine, parseSqlBody(routine, execution.session.engine.cache.parser));
+  const statements = sqlBodies.get(routine)!;
+  const isGiven = (_: unknown, i: number): boolean => isInput(routine.parameters[i]!);
+  const slots = { values: args.filter(isGiven), types: parameters.filter(isGiven) };
+  const { returnsSet = false } = routine;
+  let last: Rows | undefined;
+  for (const sql of statements) {
+    yield* awaited(execution.step());
+    last = yield* execution.query(
+      sql,
+      slots,
+      sql !== statements.at(-1) || result.type === types.void ? 0 : returnsSet ? Infinity : 1,
+    );
+  }
+  if (result.type === types.void)
+    return !returnsSet && last?.columns?.[0]?.type === types.void ? '' : null;
+  const isColumn = returnsColumn(routine, last?.columns, result.type);
+  const { columns, rows, bytes } = last!;
+  const values: Value[] = [];
+  execution.charge(bytes);
+  for (const row of rows) {
+    yield* awaited(execution.step());
+    const datum = isColumn
+      ? opened(row[0]!, columns![0]!.type)
+      : { value: row, type: rowTypeWith(columns!) };
+    values.push(
+      result.type === types.record && datum.value !== null
+        ? describedRecord(datum.type, datum.value)
+        : yield* execution.convert(datum, result),
+    );
+  }
+  return returnsSet ? values : (values[0] ?? null);
+}
+
+function* runAggregate(
+  { routine, aggregate, parameters, args: [rows], result }: Invocation,
+  execution: Execution,
+): Task<Value> {
+  const { step, final, initial } = routine.aggregate!;
+  const { state: stateType, inputs } = aggregate!;
+  const callOf = ({ schema, name }: SqlName, count: number): Sql =>
+    withParameters(
+      execution.session.engine.cache.parser.parse(
+        `SELECT ${qualifiedName(name, schema)}(${Array.from({ length: count }, (_, i) => `$${i + 1}`).join()})`,
+      )[0]!,
+      count,
+    );
+  if (!sqlBodies.has(routine))
+    sqlBodies.set(routine, [
+      callOf(step, 1 + parameters.length),
+      ...(final ? [callOf(final, 1)] : []),
+    ]);
+  const [stepCall, finalCall] = sqlBodies.get(routine)!;
+  const all = [stateType, ...parameters];
+  const isStrict = routine.aggregate!.isStrict === true;
+  let state = initial === undefined ? undefined : stateType.type.input(initial, execution.context);
+  for (const row of (rows ?? []) as readonly SqlRow[]) {
+    yield* awaited(execution.step());
+    if (isStrict && row.includes(null)) continue;
+    const values = [state ?? null];
+    for (const [i, value] of row.entries())
+      values.push(yield* execution.convert({ value, type: inputs[i]! }, parameters[i]!));
+    state =
+      isStrict && state === undefined
+        ? values[1]
+        : (yield* execution.evaluate(stepCall!, { values, types: all }, stateType)).value;
+  }
+  return finalCall === undefined
+    ? (state ?? null)
+    : (yield* execution.evaluate(finalCall, { values: [state ?? null], types: all }, result)).value;
+}

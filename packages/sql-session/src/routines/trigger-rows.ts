@@ -1,0 +1,75 @@
+// Converts between the entities that writers store and the rows that triggers see.
+import { isObject, objectFrom, type ValueObject } from '@themisdb/base';
+import { rowTypeOf, sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
+import {
+  documentStorage,
+  routineById,
+  sqlError,
+  utcContext,
+  type ScalarRoutine,
+} from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/storage';
+import type { SqlRow } from '../statement/statement.ts';
+import { plain } from './execution.ts';
+
+const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
+
+export class TriggerRows {
+  readonly type: sqlTree.ModifiedType;
+  readonly #columns: readonly (TableColumn & {
+    readonly attribute: string;
+    readonly load: ScalarRoutine | undefined;
+    readonly store: ScalarRoutine | undefined;
+  })[];
+
+  constructor(table: CollectionInfo) {
+    const routine = (id: string | undefined): ScalarRoutine | undefined =>
+      id === undefined ? undefined : routineById(id);
+    this.type = plain(rowTypeOf(table));
+    this.#columns = tableColumns(table)
+      .filter(({ isHidden }) => isHidden !== true)
+      .map((column) => ({
+        ...column,
+        attribute: column.spec?.name ?? column.name,
+        load: routine(column.storage?.loadId),
+        store: routine((column.rest ? documentStorage : column.storage)?.storeId),
+      }));
+  }
+
+  rowOf(entity: ValueObject | undefined): SqlRow | null {
+    if (entity === undefined) return null;
+    return this.#columns.map(({ attribute, rest, load, jsonType }) => {
+      if (rest !== undefined)
+        return attributesWhere(entity, (name) => !systemAttributes.includes(name));
+      const value = entity[attribute] ?? null;
+      // A document can violate its JSON Schema.
+      if (jsonType !== undefined && typeof value !== jsonType.replace('integer', 'number'))
+        return null;
+      return value === null || load === undefined ? value : load([value], utcContext);
+    });
+  }
+
+  /** Applies the changes from one row to another to an entity. */
+  changed(entity: ValueObject, from: SqlRow, to: SqlRow): ValueObject {
+    if (from === to) return entity;
+    let result = objectFrom(entity);
+    // The column with the whole document is the last.
+    for (let i = from.length - 1; i >= 0; i--) {
+      const { attribute, rest, store, spec } = this.#columns[i]!;
+      if (from[i] === to[i] || spec?.generated !== undefined) continue;
+      const value = to[i] === null || store === undefined ? to[i]! : store([to[i]!], utcContext);
+      if (rest === undefined) result[attribute] = value;
+      else if (isObject(value))
+        result = objectFrom({
+          ...value,
+          ...attributesWhere(entity, (name) => systemAttributes.includes(name)),
+        });
+      else throw sqlError('22023', `NEW.${attribute} must be a JSON object`);
+    }
+    return result;
+  }
+}
+
+function attributesWhere(entity: ValueObject, isKept: (name: string) => boolean): ValueObject {
+  return objectFrom(Object.fromEntries(Object.entries(entity).filter(([name]) => isKept(name))));
+}

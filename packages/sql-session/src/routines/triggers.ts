@@ -1,0 +1,388 @@
+// Decides which triggers fire, and in which order. `StoredCode` in the package `storage` calls this for every writer.
+import {
+  awaited,
+  noItems,
+  type Awaitable,
+  type Lease,
+  type Task,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
+import { sqlNameOf, sqlSchemaOf, sqlViolation } from '@themisdb/models';
+import { tableColumns, valueBytes } from '@themisdb/query';
+import { sqlError, triggerArguments, types } from '@themisdb/sql';
+import {
+  checksByCode,
+  type CodeCaller,
+  type CollectionInfo,
+  type RowEvent,
+  type SqlTrigger,
+  type StatementTriggers,
+  type Transaction,
+  type WriteEvent,
+  type WriteResult,
+} from '@themisdb/storage';
+import { Namespace } from '../plpgsql/reader.ts';
+import type { Sql } from '../plpgsql/syntax.ts';
+import { builtInTrigger, conditionNames, triggerFunction } from '../plpgsql/trigger-functions.ts';
+import type { SqlRow } from '../statement/statement.ts';
+import { oidOfCollection } from '../system-catalog/oids.ts';
+import { resolvedInPublic } from '../system-catalog/stored-text.ts';
+import { drive, type CodeSession } from './call-stack.ts';
+import { Execution, plain, type Slots } from './execution.ts';
+import { invokeRoutine } from './invoke.ts';
+import { TriggerRows } from './trigger-rows.ts';
+
+/** Runs stored code in the session of a statement, or else in that of its transaction. */
+export type InSession = <Result>(
+  object: CollectionInfo,
+  work: (session: CodeSession) => Awaitable<Result>,
+) => Awaitable<Result>;
+
+interface Firing {
+  readonly trigger: SqlTrigger;
+  readonly write: WriteEvent;
+  readonly old: SqlRow | null;
+  readonly new: SqlRow | null;
+}
+
+/** The writes of one kind to one table, with their transition tables. */
+interface Batch {
+  readonly write: WriteEvent;
+  readonly old: SqlRow[];
+  readonly new: SqlRow[];
+}
+
+const tableRows = new WeakMap<CollectionInfo, TriggerRows>();
+/** By the trigger, check or column that has the text. */
+const conditions = new WeakMap<object, Sql>();
+const variableTypes = [
+  types.name,
+  types.text,
+  types.text,
+  types.text,
+  types.oid,
+  types.name,
+  types.name,
+  types.name,
+  types.int4,
+  triggerArguments,
+].map(plain);
+const bool = plain(types.bool);
+
+function rowsOf(table: CollectionInfo): TriggerRows {
+  if (!tableRows.has(table)) tableRows.set(table, new TriggerRows(table));
+  return tableRows.get(table)!;
+}
+
+function triggersFor(
+  { collection, event, columns }: WriteEvent,
+  timing: SqlTrigger['timing'],
+  level: SqlTrigger['level'],
+): readonly SqlTrigger[] {
+  // The column `doc` and generated columns can change with any attribute.
+  const isSet = (name: string): boolean =>
+    columns!.includes(name) ||
+    tableColumns(collection).some(
+      (each) => each.name === name && (each.rest ?? each.spec?.generated) !== undefined,
+    );
+  return (collection.sql?.triggers ?? noItems).filter(
+    (each) =>
+      each.timing === timing &&
+      each.level === level &&
+      each.enabled !== 'D' &&
+      each.events.includes(event) &&
+      (event !== 'update' || columns === undefined || (each.columns?.some(isSet) ?? true)),
+  );
+}
+
+export class Triggers implements StatementTriggers {
+  readonly #transaction: Transaction;
+  readonly #caller: CodeCaller;
+  readonly #inSession: InSession;
+  readonly #batches: Batch[] = [];
+  readonly #queue: Firing[] = [];
+  #memory: Lease | undefined;
+
+  constructor(transaction: Transaction, caller: CodeCaller, inSession: InSession) {
+    this.#transaction = transaction;
+    this.#caller = caller;
+    this.#inSession = inSession;
+  }
+
+  #batchOf({ collection, event }: WriteEvent): Batch | undefined {
+    return this.#batches.find(
+      ({ write }) => write.collection.id === collection.id && write.event === event,
+    );
+  }
+
+  #run<Result>(
+    { collection }: WriteEvent,
+    task: (session: CodeSession) => Task<Result>,
+  ): Awaitable<Result> {
+    return this.#inSession(collection, (session) => drive(task(session)));
+  }
+
+  begin(write: WriteEvent): Awaitable<void> {
+    if (this.#batchOf(write) !== undefined) return;
+    this.#batches.push({ write, old: [], new: [] });
+    return this.#fireAll(statementFirings(write, 'before'));
+  }
+
+  finish(): Awaitable<void> {
+    return this.#fireAll(
+      this.#queue.concat(
+        this.#batches.toReversed().flatMap(({ write }) => statementFirings(write, 'after')),
+      ),
+    );
+  }
+
+  close(): void {
+    this.#memory?.close();
+  }
+
+  #fireAll(firings: readonly Firing[]): Awaitable<void> {
+    return firings.length === 0
+      ? undefined
+      : this.#run(firings[0]!.write, (session) => this.#fireEach(session, firings));
+  }
+
+  *#fireEach(session: CodeSession, firings: readonly Firing[]): Task<void> {
+    const slice = session.session.timeSlice();
+    for (const firing of firings) {
+      if (firing.trigger.level === 'row' || (yield* this.#applies(session, firing)))
+        yield* this.#fire(session, firing, this.#caller.check);
+      if (slice.isOver) yield slice.next();
+    }
+  }
+
+  beforeRow(write: RowEvent): Awaitable<ValueObject | undefined> {
+    const triggers = triggersFor(write, 'before', 'row');
+    return triggers.length === 0
+      ? (write.new ?? write.old)
+      : this.#run(write, (session) => this.#fireBefore(session, write, triggers));
+  }
+
+  *#fireBefore(
+    session: CodeSession,
+    write: RowEvent,
+    triggers: readonly SqlTrigger[],
+  ): Task<ValueObject | undefined> {
+    const rows = rowsOf(write.collection);
+    const [old, proposed] = [rows.rowOf(write.old), rows.rowOf(write.new)];
+    let row = proposed;
+    // In PostgreSQL, a cascade is a trigger itself.
+    const levels = Number(write.isCascaded === true);
+    session.calls.triggerDepth += levels;
+    try {
+      for (const trigger of triggers) {
+        const firing = { trigger, write, old, new: row };
+        if (!(yield* this.#applies(session, firing))) continue;
+        const result = yield* this.#fire(session, firing, this.#caller.check);
+        if (result === null) return undefined;
+        if (row !== null) row = result as SqlRow;
+      }
+    } finally {
+      session.calls.triggerDepth -= levels;
+    }
+    return write.new === undefined ? write.old : rows.changed(write.new, proposed!, row!);
+  }
+
+  afterRow(write: RowEvent, { after }: WriteResult): Awaitable<void> {
+    const { collection, event } = write;
+    const isWanted =
+      collection.sql!.triggers?.some(
+        ({ timing, events }) => timing === 'after' && events.includes(event),
+      ) === true || checksByCode(collection);
+    return isWanted
+      ? this.#run(write, (session) => this.#noteRow(session, write, after?.document()))
+      : undefined;
+  }
+
+  *#noteRow(
+    session: CodeSession,
+    { old: before, collection, event, columns }: RowEvent,
+    after: ValueObject | undefined,
+  ): Task<void> {
+    const write = { collection, event, columns };
+    const [old, row] = [rowsOf(collection).rowOf(before), rowsOf(collection).rowOf(after)];
+    const bytes = 200 + valueBytes(old) + valueBytes(row);
+    if (row !== null && checksByCode(collection)) yield* this.#check(session, collection, row);
+    for (const trigger of triggersFor(write, 'after', 'row')) {
+      const firing = { trigger, write, old, new: row };
+      if (!(yield* this.#applies(session, firing)) || this.#tryDefer(firing, bytes)) continue;
+      if (this.#caller.session === undefined && !hasTransitionTable(trigger))
+        yield* this.#fire(session, firing, this.#caller.check);
+      else {
+        this.#charge(session, bytes);
+        this.#queue.push(firing);
+      }
+    }
+    if (collection.sql!.triggers?.some(hasTransitionTable) !== true) return;
+    this.#charge(session, bytes);
+    if (old !== null) this.#batchOf(write)!.old.push(old);
+    if (row !== null) this.#batchOf(write)!.new.push(row);
+  }
+
+  #charge(session: CodeSession, bytes: number): void {
+    if (!(this.#memory ??= session.lease()).tryAdd(bytes))
+      throw sqlError('53200', 'out of memory', {
+        detail: 'The rows of a statement are kept for its AFTER triggers.',
+        hint: 'Write fewer rows in one statement.',
+      });
+  }
+
+  #tryDefer(firing: Firing, bytes: number): boolean {
+    const {
+      trigger: { name, deferrable },
+      write,
+    } = firing;
+    const recheck = async (): Promise<void> =>
+      void (await this.#run(write, (session) => this.#fire(session, firing, undefined)));
+    return (
+      deferrable !== undefined &&
+      this.#transaction.constraints.tryDefer({
+        table: write.collection,
+        written: write.collection,
+        name,
+        deferrable,
+        bytes,
+        isTrigger: true,
+        recheck,
+      })
+    );
+  }
+
+  /** Evaluates a stored expression over some variables. */
+  *#test(
+    session: CodeSession,
+    owner: object,
+    text: string,
+    names: () => Namespace,
+    slots: Slots,
+  ): Task<Value> {
+    if (!conditions.has(owner)) {
+      const parsed = session.engine.cache.parser.parse(`SELECT ${text} -- stored`)[0]!;
+      conditions.set(owner, names().link({ ...parsed, tree: resolvedInPublic(parsed.tree) }));
+    }
+    return (yield* new Execution(session, this.#transaction, this.#caller).evaluate(
+      conditions.get(owner)!,
+      slots,
+      bool,
+    )).value;
+  }
+
+  /** Checks the constraints that call stored code. */
+  *#check(session: CodeSession, table: CollectionInfo, row: SqlRow): Task<void> {
+    const fields = rowsOf(table).type.type.fields!;
+    const slots = {
+      values: row,
+      types: fields.map(({ type, domain }) => ({ type, typmod: -1, domain })),
+    };
+    for (const [i, target] of slots.types.entries())
+      yield* new Execution(session, this.#transaction, this.#caller).convert(
+        { value: row[i]!, type: target.type },
+        target,
+      );
+    for (const check of table.sql!.checks ?? [])
+      if (
+        check.callsCode === true &&
+        (yield* this.#test(
+          session,
+          check,
+          check.text,
+          () => new Namespace(sqlNameOf(table), fields),
+          slots,
+        )) === false
+      )
+        throw sqlViolation(
+          'SCHEMA_VIOLATION',
+          table,
+          `new row for relation "${sqlNameOf(table)}" violates check constraint "${check.name}"`,
+          { sqlstate: '23514', constraint: check.name },
+        );
+  }
+
+  *#applies(session: CodeSession, { trigger, write, old, new: row }: Firing): Task<boolean> {
+    const { enabled, condition } = trigger;
+    if (enabled !== 'A' && (enabled === 'R') !== session.block.skipsForeignKeys) return false;
+    if (condition === undefined) return true;
+    const { type } = rowsOf(write.collection);
+    return (
+      (yield* this.#test(session, trigger, condition, conditionNames, {
+        values: [row, old],
+        types: [type, type],
+      })) === true
+    );
+  }
+
+  *#fire(
+    session: CodeSession,
+    { trigger, write, old, new: row }: Firing,
+    check: CodeCaller['check'],
+  ): Task<Value> {
+    const { collection, event } = write;
+    const { name, timing, level, args, oldTable, newTable } = trigger;
+    const transaction = this.#transaction;
+    const { type } = rowsOf(collection);
+    const entry = triggerFunction(trigger.function, transaction.catalog, collection.namespace);
+    const routine = entry?.sql!.routine ?? builtInTrigger(trigger);
+    if (entry !== undefined) transaction.useDefinitions([entry], false);
+    const table = sqlNameOf(collection);
+    const variables = {
+      values: [
+        row,
+        old,
+        name,
+        timing.toUpperCase(),
+        level.toUpperCase(),
+        event.toUpperCase(),
+        oidOfCollection(collection),
+        table,
+        table,
+        sqlSchemaOf(collection),
+        args.length,
+        args.length === 0 ? null : args,
+      ],
+      types: [type, type, ...variableTypes],
+    };
+    const tables = hasTransitionTable(trigger)
+      ? (
+          [
+            [oldTable, 'old'],
+            [newTable, 'new'],
+          ] as const
+        ).flatMap(([own, side]) =>
+          own === undefined
+            ? []
+            : { name: own, value: this.#batchOf(write)![side], type: type.type.array! },
+        )
+      : undefined;
+    session.calls.triggerDepth++;
+    try {
+      return yield* awaited(
+        invokeRoutine(
+          session,
+          transaction,
+          { entry, routine, parameters: noItems, args: noItems, result: type, trigger: variables },
+          { check, tables },
+        ),
+      );
+    } finally {
+      session.calls.triggerDepth--;
+    }
+  }
+}
+
+function statementFirings(write: WriteEvent, timing: SqlTrigger['timing']): Firing[] {
+  return triggersFor(write, timing, 'statement').map((trigger) => ({
+    trigger,
+    write,
+    old: null,
+    new: null,
+  }));
+}
+
+function hasTransitionTable({ oldTable, newTable }: SqlTrigger): boolean {
+  return (oldTable ?? newTable) !== undefined;
+}

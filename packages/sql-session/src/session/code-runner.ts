@@ -1,0 +1,106 @@
+import { andFinally, andThen, throwIfAborted, type Awaitable, type Value } from '@themisdb/base';
+import { unrestricted, type Caller } from '@themisdb/database';
+import type { RoutineCall } from '@themisdb/query';
+import type {
+  CodeCaller,
+  CodeRunner,
+  CollectionInfo,
+  StatementTriggers,
+  Transaction,
+  WriteOrigin,
+} from '@themisdb/storage';
+import { invokeRoutine } from '../routines/invoke.ts';
+import { Triggers } from '../routines/triggers.ts';
+import type { StatementContext } from '../system-catalog/binding-schema.ts';
+import type { SqlEngine } from './engine.ts';
+import { SqlSession } from './session.ts';
+
+/** The limit for a trigger that the server's own writes fire, such as expiry, which has no client to cancel it. */
+const unattendedTimeout = '10s';
+
+/** Runs the functions and triggers of one transaction. A writer without an SQL session gets one, with default settings. */
+export class SessionCodeRunner implements CodeRunner {
+  readonly #engine: SqlEngine;
+  readonly #transaction: Transaction;
+  readonly #origin: WriteOrigin;
+  #own:
+    | { readonly session: SqlSession; readonly request: Caller | undefined; isBusy: boolean }
+    | undefined;
+
+  constructor(engine: SqlEngine, transaction: Transaction, origin: WriteOrigin) {
+    this.#engine = engine;
+    this.#transaction = transaction;
+    this.#origin = origin;
+  }
+
+  call(given: object, args: readonly Value[], caller: CodeCaller): Awaitable<Value> {
+    const call = given as RoutineCall;
+    const invocation = { ...call, routine: call.entry.sql!.routine!, args };
+    return this.#inSession(caller, call.entry, (session) =>
+      invokeRoutine(session, this.#transaction, invocation, caller),
+    );
+  }
+
+  triggers(caller: CodeCaller): StatementTriggers {
+    return new Triggers(this.#transaction, caller, (object, work) =>
+      this.#inSession(caller, object, work),
+    );
+  }
+
+  #inSession<Result>(
+    caller: CodeCaller,
+    object: CollectionInfo,
+    work: (session: SqlSession) => Awaitable<Result>,
+  ): Awaitable<Result> {
+    const scope = (caller.session as StatementContext | undefined)?.catalog.statement!.scope as
+      SqlSession | undefined;
+    // A deferred trigger can outlive the request of its statement.
+    if (scope !== undefined && scope.block.state !== 'closed') return work(scope);
+    if (this.#own?.isBusy === true) return work(this.#own.session);
+    const request = this.#origin.writer as Caller | undefined;
+    if (this.#own?.request !== request) this.close();
+    const own = (this.#own ??= {
+      request,
+      session: this.#open(object.namespace, request),
+      isBusy: false,
+    });
+    const { session } = own;
+    const signal = request?.cancellation ?? request?.signal;
+    const cancel = (): void => session.cancel(signal!.reason as Error);
+    throwIfAborted(signal);
+    signal?.addEventListener('abort', cancel);
+    own.isBusy = true;
+    // Stored code never has the permissions of the server.
+    const run = (): Awaitable<Result> =>
+      request ? work(session) : session.roles.asOwnerOf(object, () => work(session));
+    // Parsing a text loads the parser.
+    return andFinally(
+      () => session.work(() => andThen(this.#engine.cache.parse(''), run)),
+      () => {
+        own.isBusy = false;
+        this.#origin.writer = request;
+        signal?.removeEventListener('abort', cancel);
+        if (this.#own !== own) session.close();
+      },
+    );
+  }
+
+  #open(namespace: string, request: Caller | undefined): SqlSession {
+    const principal = request?.principal ?? unrestricted;
+    const session = new SqlSession(this.#engine, {
+      namespace,
+      principal,
+      user: 'name' in principal ? principal.name : 'postgres',
+      settings: request ? [] : [['statement_timeout', unattendedTimeout]],
+      ...(request && { request }),
+      onNotice() {},
+    });
+    session.block.joined = session.session.authorize(this.#transaction);
+    return session;
+  }
+
+  close(): void {
+    if (this.#own?.isBusy === false) this.#own.session.close();
+    this.#own = undefined;
+  }
+}

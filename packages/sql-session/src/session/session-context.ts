@@ -1,0 +1,38 @@
+import { sqlError, type SqlContext } from '@themisdb/sql';
+import type { ExecutorOwner } from '../statement/executor.ts';
+
+/** The surroundings of a session's expressions. `startMs` returns the start of its transaction. */
+export function sessionContext(
+  owner: Pick<ExecutorOwner, 'parameters' | 'session' | 'catalog' | 'notice'>,
+  startMs: () => number,
+): SqlContext {
+  const { parameters, catalog } = owner;
+  const {
+    env: { clock, random },
+    queries,
+  } = owner.session.database;
+  const warned = new Set<string>();
+  return {
+    warn: (message) => {
+      if (!warned.has(message)) owner.notice('WARNING', '01000', message);
+      warned.add(message);
+    },
+    get timeZone() {
+      return parameters.get('timezone')!;
+    },
+    get formats() {
+      return parameters.formats;
+    },
+    get nowMs() {
+      return startMs();
+    },
+    clockMs: () => clock.nowMs(),
+    random: () => random.float(),
+    randomBytes: (length) => random.bytes(length),
+    charge: (bytes) => {
+      if (bytes > queries.memory.leaseMax)
+        throw sqlError('53200', 'out of memory', { detail: `A value would take ${bytes} bytes.` });
+    },
+    catalog,
+  };
+}

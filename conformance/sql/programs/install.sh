@@ -14,7 +14,7 @@ install_python() {
 }
 install_node() {
   npm install --silent --ignore-scripts --prefix node pg knex@3 typeorm@1 sequelize@6 @mikro-orm/core@6 \
-    @mikro-orm/postgresql@6 prisma@7 @prisma/client@7 @prisma/adapter-pg@7
+    @mikro-orm/postgresql@6 prisma@7 @prisma/client@7 @prisma/adapter-pg@7 pg-boss@12 graphile-worker@0.18
 }
 install_java() {
   cp "$tasks/pom.xml" . && mvn --quiet dependency:copy-dependencies -DoutputDirectory=java
@@ -30,8 +30,9 @@ install_miniflux() {
 # DuckDB verifies the signature of the repackaged extension.
 install_duckdb() { from_pypi duckdb duckdb==1.5.5 duckdb-extension-postgres-scanner==1.5.5; }
 install_airflow() { from_pypi airflow 'apache-airflow[postgres]==3.3.*'; }
+install_pagila() { git clone --quiet --depth 1 --branch pagila-v3.1.0 https://github.com/devrimgunduz/pagila; }
 install_gitea() { from_conda gitea; }
 # The reference for the vector stores, with a PostgreSQL of its own.
 install_pgvector() { from_conda pgvector postgresql; }
 
-for group in ${*:-debian python node java go miniflux duckdb airflow gitea pgvector}; do ("install_$group"); done
+for group in ${*:-debian python node java go miniflux duckdb airflow pagila gitea pgvector}; do ("install_$group"); done

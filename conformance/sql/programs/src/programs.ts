@@ -105,6 +105,21 @@ export const programs: readonly Program[] = [
     ...shell('airflow.sh', `${installed}/airflow`),
   },
   {
+    name: 'pg-boss',
+    task: 'Sending, retries, dead letters, three workers, maintenance',
+    ...node('pg-boss.mjs'),
+  },
+  {
+    name: 'graphile-worker',
+    task: 'Migrations; jobs from a trigger, without polling; job keys',
+    ...node('graphile-worker.mjs'),
+  },
+  {
+    name: 'Pagila',
+    task: 'Restoring; views, functions and triggers; `pg_dump`',
+    ...shell('pagila.sh', `${installed}/pagila`),
+  },
+  {
     name: 'PgBouncer',
     task: 'Transaction pooling',
     ...shell('pgbouncer.sh', '/usr/sbin/pgbouncer'),

@@ -1,4 +1,4 @@
-import type { WriteIntent } from '@themisdb/storage';
+import { runsCode, type WriteIntent } from '@themisdb/storage';
 import type { Expression } from './expression.ts';
 import { isMovable, needsSession } from '../expression/movable.ts';
 import type { Pipeline, ScanNode } from './node.ts';

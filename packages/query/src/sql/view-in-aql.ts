@@ -9,6 +9,7 @@ import { isMovable } from '../expression/movable.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
 import { bindView } from './bind-from.ts';
+import { scanPartitions } from './partitions.ts';
 import { Scope } from './scope.ts';
 import { invokeRoutine, isUserAggregate, noSuchRoutine, resolveRoutine } from './bind-routine.ts';
 import { binders } from './bind.ts';
@@ -27,6 +28,7 @@ import {
   type Typed,
 } from './typed.ts';
 import { typeDefinedBy, typeEntryNamed } from './user-types.ts';
+import { scanSnapshot } from './write-queries.ts';
 
 class ViewContext extends BindContext {
   readonly #host: AqlContext;

@@ -28,6 +28,7 @@ function under(
     sqlSequences: 0,
     sqlLoads: 0,
     sqlListeners: 0,
+    sqlQueues: 0,
     sqlMigrations: 0,
     slowSlicePercent: 0,
   };

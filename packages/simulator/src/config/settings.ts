@@ -83,6 +83,7 @@ const described = {
   sqlSequences: 'SQL sessions that use, alter and restart sequences',
   sqlLoads: 'SQL sessions that COPY into a table to which a foreign key refers',
   sqlListeners: 'SQL sessions that listen, and notify from a table with row-level security',
+  sqlQueues: 'SQL sessions that run a job queue of functions and triggers',
   sqlMigrations: 'SQL sessions that change the tables of the other SQL sessions',
   slowSlicePercent: 'time slices of queries that run out, on complete servers',
 } as const;
@@ -201,6 +202,7 @@ export function drawSettings(
     sqlMigrations: Math.round(sometimes(0.5, 1, 1)),
     slowSlicePercent: Math.round(sometimes(0.5, 5, 30)),
     sqlListeners: Math.round(sometimes(0.25, 2, 3)),
+    sqlQueues: Math.round(sometimes(0.25, 2, 3)),
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { nestingRules, searchNestedStatements } from './nested-statements.ts';
 import { lockRules, searchRowLocks, type Actor } from './row-locks.ts';
 
 const actors: Actor[] = (['increment', 'add child', 'remove parent'] as const).flatMap(
@@ -18,3 +19,12 @@ test('no interleaving of three transactions loses an update or leaves an orphan'
 test.each(lockRules)('the rule is needed: %s', (rule) => {
   expect(scenes.some((scene) => searchRowLocks(scene, rule).violation !== undefined)).toBe(true);
 });
+
+test.each([undefined, ...nestingRules])(
+  'nested statements are safe only with all rules; omitted: %s',
+  (rule) => {
+    expect(searchNestedStatements([true, true, false], rule).violation === undefined).toBe(
+      rule === undefined,
+    );
+  },
+);

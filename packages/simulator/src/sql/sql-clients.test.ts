@@ -12,6 +12,7 @@ const sessions = {
   sqlSequences: 2,
   sqlLoads: 2,
   sqlListeners: 2,
+  sqlQueues: 2,
   sqlMigrations: 1,
 };
 const fixed = { ...sessions, servers: 1, nodes: 3, clients: 0, seconds: byEffort(0.5, 8, 20) };
@@ -25,6 +26,7 @@ const important = [
   'a schema change ended as committed',
   'a sequence restarted',
   'a listener received several notifications',
+  'a function ended as committed',
   'error 40001',
   'error 57014',
 ];

@@ -31,6 +31,7 @@ export class SqlClients {
       [new Sequences(), settings.sqlSequences],
       [new Loads(), settings.sqlLoads],
       [new Announcements(), settings.sqlListeners],
+      [new Queue(), settings.sqlQueues],
     ];
     this.#sessions = new Map(sessions.filter(([, count]) => count > 0));
     this.#tables = [...this.#sessions.keys()].flatMap(({ tables }) => tables);

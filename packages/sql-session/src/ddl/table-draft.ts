@@ -1,4 +1,4 @@
-import { sqlColumnType } from '@themisdb/models';
+import { domainOf, sqlColumnType } from '@themisdb/models';
 import {
   collationFor,
   compileRowExpression,

@@ -7,6 +7,7 @@ import {
   thenReturn,
   type Value,
 } from '@themisdb/base';
+import { sqlTree } from '@themisdb/query';
 import {
   findCast,
   sqlError,

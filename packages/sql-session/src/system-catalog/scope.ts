@@ -2,7 +2,7 @@ import type { Value } from '@themisdb/base';
 import type { SqlContext, SqlErrorFacts, SqlParser } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import type { Listener } from '../notify/listener.ts';
-import type { ListedSetting } from '../settings/settings.ts';
+import type { ListedSetting, SqlSettings } from '../settings/settings.ts';
 import type { SessionAdvisoryLocks } from './advisory-locks.ts';
 import type { Monitor } from './monitor.ts';
 import type { RowIds } from './row-ids.ts';

@@ -38,6 +38,8 @@ export interface SqlTable {
       deferred: DeferredKind | null;
     }
   >;
+  /** Whether a trigger gives each new row with an `id` below 10 a twin, whose `id` is higher by 10. */
+  hasTrigger: boolean;
   /** The stored values by `id`, without nulls. */
   rows: Map<string, Row>;
 }

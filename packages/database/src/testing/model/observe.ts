@@ -84,6 +84,7 @@ function sqlTableOf(
       ] as const,
   );
   return {
+    hasTrigger: sql!.triggers !== undefined,
     columns: new Map(described),
     rows: new Map(rows.map(({ id, ...row }) => keyed({ ...row, _key: id! }))),
   };

@@ -70,11 +70,19 @@ function create({ prng }: Draw, name: string): Statement {
   return {
     text: `CREATE TABLE ${name} (id int PRIMARY KEY, a ${type}${deferred ? `, ${deferredText(name, 'a', deferred)}` : ''})${prng.chance(0.3) ? ' WITH (shard_key = id)' : ''}`,
     apply: ({ sqlTables }) =>
-      void sqlTables.set(name, { columns: new Map([['a', { ...plain, type }]]), rows: new Map() }),
+      void sqlTables.set(name, {
+        columns: new Map([['a', { ...plain, type }]]),
+        rows: new Map(),
+        hasTrigger: false,
+      }),
   };
 }
 
-function write(draw: Draw, name: string, { columns, rows: existing }: SqlTable): Statement {
+function write(
+  draw: Draw,
+  name: string,
+  { columns, rows: existing, hasTrigger }: SqlTable,
+): Statement {
   const id = String(draw.prng.between(1, 4));
   const given = [...columns]
     .filter(() => draw.prng.chance(0.7))
@@ -94,6 +102,7 @@ function write(draw: Draw, name: string, { columns, rows: existing }: SqlTable):
       if (!rows.has(id))
         for (const [column, declared] of columns) setValue(row, column, declared.default);
       for (const [column, , stored] of given) setValue(row, column, stored);
+      if (hasTrigger && !rows.has(id) && !rows.has(`1${id}`)) rows.set(`1${id}`, { ...row });
       rows.set(id, row);
     },
   };
@@ -207,6 +216,15 @@ function renameColumn(
   };
 }
 
+function switchTrigger(_: Draw, name: string, { hasTrigger }: SqlTable): Statement {
+  const body = `BEGIN NEW.id := NEW.id + 10; INSERT INTO ${name} SELECT NEW.* ON CONFLICT (id) DO NOTHING; RETURN NULL; END`;
+  return {
+    // The first statement fails if the table has a pending check, like any other change of it.
+    text: `ALTER TABLE ${name} ENABLE TRIGGER USER; ${hasTrigger ? `DROP FUNCTION ${name}_twin CASCADE` : `CREATE OR REPLACE FUNCTION ${name}_twin() RETURNS trigger LANGUAGE plpgsql AS '${body}'; CREATE TRIGGER twin AFTER INSERT ON ${name} FOR EACH ROW WHEN (NEW.id < 10) EXECUTE FUNCTION ${name}_twin()`}`,
+    apply: (model) => void (tableOf(model, name).hasTrigger = !hasTrigger),
+  };
+}
+
 function clear({ prng }: Draw, name: string): Statement {
   return prng.chance(0.5)
     ? { text: `TRUNCATE ${name}`, apply: (model) => tableOf(model, name).rows.clear() }
@@ -218,7 +236,9 @@ function drawStatement(draw: Draw): Statement {
   const name = prng.pick(names);
   const table = model.sqlTables.get(name);
   if (table === undefined) return create(draw, name);
-  return (prng.chance(0.05) ? clear : prng.chance(0.5) ? alter : write)(draw, name, table);
+  return (
+    prng.chance(0.05) ? clear : prng.chance(0.15) ? switchTrigger : prng.chance(0.5) ? alter : write
+  )(draw, name, table);
 }
 
 /** Draws a transaction of up to three statements, which may mix writes and DDL, and may be invalid. */

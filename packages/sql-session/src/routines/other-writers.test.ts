@@ -1,0 +1,136 @@
+// Triggers, functions and domains outside SQL.
+import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
+import { Expiry } from '@themisdb/database';
+import { withDatabase } from '@themisdb/database/testing';
+import { expect, test } from 'vitest';
+import { TestConnection } from '../testing/sql-connection.ts';
+
+const schema = `CREATE DOMAIN amount AS int CHECK (VALUE >= 0) DEFAULT 1;
+  CREATE TYPE place AS (city text, floor amount);
+  CREATE TABLE t (id int PRIMARY KEY, n amount, at place, edits int NOT NULL, parent int REFERENCES t ON DELETE CASCADE);
+  CREATE TABLE tally (what text PRIMARY KEY, n int);
+  CREATE FUNCTION edit() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    NEW.edits := coalesce(OLD.edits, 0) + 1; RETURN CASE WHEN NEW.n <> 99 THEN NEW END; END $$;
+  CREATE FUNCTION tally() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    INSERT INTO tally VALUES (TG_LEVEL || ' ' || TG_OP, 1) ON CONFLICT (what) DO UPDATE SET n = tally.n + 1;
+    IF NEW.n = 13 THEN RAISE 'unlucky'; END IF; RETURN NULL; END $$;
+  CREATE TRIGGER a BEFORE INSERT OR UPDATE ON t FOR EACH ROW EXECUTE FUNCTION edit();
+  CREATE TRIGGER b AFTER INSERT OR UPDATE OR DELETE ON t FOR EACH ROW EXECUTE FUNCTION tally();
+  CREATE TRIGGER c AFTER INSERT ON t EXECUTE FUNCTION tally()`;
+const drain = 'DELETE FROM tally RETURNING *';
+
+test('a restore fires nothing, and afterwards every writer fires the triggers', () =>
+  withDatabase({ shards: 1 }, async (source) => {
+    await new TestConnection(source.open).must(
+      `${schema}; INSERT INTO t VALUES (1, 1, '(Rome,2)'); ${drain}`,
+    );
+    const { open, database } = await restoreBackup(source.env, await takeBackup(source), {
+      shards: 3,
+    });
+    const [sql, table] = [new TestConnection(open), database.collection('t')];
+    expect(await sql.must('SELECT edits, at::place, (SELECT count(*) FROM tally) FROM t')).toBe(
+      '1|(Rome,2)|0',
+    );
+
+    expect(
+      await database
+        .query('FOR id IN 2..3 INSERT {id, parent: 1} INTO t RETURN [NEW.n, NEW.edits]')
+        .all(),
+    ).toEqual([
+      [1, 1],
+      [1, 1],
+    ]);
+    expect(await sql.must(drain)).toBe('ROW INSERT|2, STATEMENT INSERT|1');
+
+    const results = await table.insertMany([
+      { id: 4, at: { city: 'Oslo' } },
+      { id: 5, n: 13 },
+      { id: 6, n: -1 },
+      { id: 7, at: { floor: -1 } },
+      { id: 8, at: { town: 'x' } },
+      { id: 9, n: 99 },
+    ]);
+    expect(results.map((each) => ('error' in each ? each.error.code : each._skipped))).toEqual([
+      undefined,
+      'SQL_INVALID_DATA',
+      'SQL_CONSTRAINT_VIOLATION',
+      'SQL_CONSTRAINT_VIOLATION',
+      'SCHEMA_VIOLATION',
+      true,
+    ]);
+    expect(await sql.must(drain)).toBe('ROW INSERT|1, STATEMENT INSERT|1');
+
+    await sql.must('COPY t (id) FROM STDIN', ['10\n', '11\n']);
+    expect(await sql.must(drain)).toBe('ROW INSERT|2, STATEMENT INSERT|1');
+
+    expect(await table.import([{ id: 12 }, { id: 13, n: 13 }, { id: 14, n: 99 }])).toMatchObject({
+      created: 1,
+      ignored: 1,
+    });
+    await table.update('4', { n: 5 });
+    await table.remove('1');
+    expect(await sql.must(drain)).toBe(
+      'ROW DELETE|3, ROW INSERT|1, ROW UPDATE|1, STATEMENT INSERT|1',
+    );
+    expect(await sql.must('SELECT id, edits FROM t')).toBe('10|1, 11|1, 12|1, 4|2');
+    await open.close();
+  }));
+
+test('writers that conflict in a trigger take effect exactly once', () =>
+  withDatabase({ shards: 3 }, async ({ open, database }) => {
+    const sql = new TestConnection(open);
+    await sql.must(schema);
+    await Promise.all(
+      [0, 10, 20].flatMap((id) => [
+        database.collection('t').insert({ id }),
+        database.query(`INSERT {id: ${id + 1}} INTO t`).all(),
+        new TestConnection(open).must(`INSERT INTO t VALUES (${id + 2})`),
+        database.transaction((own) =>
+          Promise.all([3, 4].map((n) => own.collection('t').insert({ id: id + n }))),
+        ),
+      ]),
+    );
+    expect(await sql.must(drain)).toBe('ROW INSERT|15, STATEMENT INSERT|15');
+  }));
+
+test('documents have triggers too, which expiry fires', () =>
+  withDatabase({ shards: 3 }, async ({ env, open, database }) => {
+    const sql = new TestConnection(open);
+    await database.createCollection({ name: 'notes' });
+    await sql.must(`CREATE TABLE gone (doc jsonb);
+      CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        IF TG_OP = 'DELETE' THEN INSERT INTO gone VALUES (OLD.doc); RETURN OLD; END IF;
+        NEW.doc := NEW.doc - 'secret' || '{"at": "2000-01-01"}'; RETURN NEW; END $$;
+      CREATE TRIGGER keep BEFORE INSERT OR DELETE ON notes FOR EACH ROW EXECUTE FUNCTION keep()`);
+    await sql.must("CREATE INDEX ON notes USING ttl (at) WITH (expire_after = '1 day')");
+    await database.collection('notes').insert({ _key: 'a', secret: 1, n: 2 });
+    expect(await sql.must('SELECT * FROM notes')).toBe('a|{"n": 2, "at": "2000-01-01"}');
+    const expiry = new Expiry({ store: open.store, env, isLeading: () => true });
+    await env.timers.sleep(120_000);
+    expiry.close();
+    expect(await sql.must("SELECT doc->'n', (SELECT count(*) FROM notes) FROM gone")).toBe('2|0');
+  }));
+
+test('AQL calls functions', () =>
+  withDatabase({ shards: 3 }, async ({ open, database }) => {
+    await new TestConnection(open)
+      .must(`CREATE SCHEMA shop; CREATE TABLE t (id int); CREATE TABLE log (id int); INSERT INTO t VALUES (1), (2);
+      CREATE FUNCTION shop.gross(net numeric, rate numeric = 0.2) RETURNS numeric IMMUTABLE RETURN net * (1 + rate);
+      CREATE FUNCTION above(int) RETURNS SETOF t STABLE LANGUAGE sql AS 'SELECT * FROM t WHERE id > $1';
+      CREATE FUNCTION logged(int) RETURNS int LANGUAGE sql AS 'INSERT INTO log VALUES ($1) RETURNING id'`);
+    const aql = (text: string): Promise<unknown> => database.query(text, {}, { cache: true }).all();
+    expect(
+      await aql(
+        'FOR r IN t SORT r.id RETURN [shop::gross(r.id), above(r.id), r.id > 5 ? logged(1) : 0]',
+      ),
+    ).toEqual([
+      [1.2, [{ id: 2 }], 0],
+      [2.4, [], 0],
+    ]);
+    await expect(aql('RETURN logged(1)')).rejects.toThrow('read-only');
+    await expect(aql('RETURN above()')).rejects.toThrow('function above() does not exist');
+    expect(await aql('FOR r IN above(2) RETURN r.id')).toEqual([]);
+    await aql('INSERT {id: logged(3)} INTO t');
+    expect(await aql('FOR r IN above(2) RETURN [r.id, LENGTH(log)]')).toEqual([[3, 1]]);
+    expect(await aql('FOR r IN above(2) RETURN r.id')).toEqual([3]);
+  }));

@@ -88,7 +88,7 @@ export function makeCollection<T extends object>(
         return () => inserted;
       });
       return results.map((result) =>
-        'error' in result ? result : (externalDocument(result.after!) as Entity<T>),
+        'error' in result ? result : (entityOf(result) as Entity<T>),
       );
     },
     createIndex: async (spec) => (await collections.createIndex(name, spec)).index,
@@ -115,4 +115,10 @@ function writeOptions({
   mergeObjects,
 }: VersionOptions & PatchOptions = {}): WriteOptions {
   return { ifVersion: versionOf(ifRev, 'ifRev'), removeNulls, mergeObjects };
+}
+
+function entityOf({ after, isSkipped }: WriteResult): ValueObject {
+  return isSkipped === true
+    ? { ...metaOfRecord(after!), _skipped: true }
+    : externalDocument(after!);
 }

@@ -137,7 +137,12 @@ function tryBeginLoad(deps: ModifyDeps, run: Run): Loader | undefined {
     options.overwriteMode === 'conflict' &&
     !options.ignoreErrors &&
     (deps.new ?? deps.old ?? options.mergeId) === undefined;
-  if (!isPlain || runsCode(collection) || options.partitions !== undefined || collection.model === 'timeseries')
+  if (
+    !isPlain ||
+    runsCode(collection) ||
+    options.partitions !== undefined ||
+    collection.model === 'timeseries'
+  )
     return undefined;
   return run.transaction.beginLoad(collection, {
     isStatement: true,
@@ -171,7 +176,8 @@ async function writeBatch(
   if (
     operation === 'insert' &&
     options.partitions === undefined &&
-    options.overwriteMode === 'conflict' && !runsCode(deps.collection)
+    options.overwriteMode === 'conflict' &&
+    !runsCode(deps.collection)
   ) {
     return insertBatch(batch, deps, run);
   }

@@ -1,5 +1,6 @@
 // A model of a statement that calls a function, at READ COMMITTED. The statement increments a counter from its own
 // snapshot. The function locks the counter's row, and then increments a second row, which that lock protects.
+import { explore, type Exploration, type Step } from './explore.ts';
 
 /** Leaving out any one of these rules must break an invariant. */
 export const nestingRules = [

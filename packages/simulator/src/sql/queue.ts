@@ -1,3 +1,5 @@
+import type { Outcome, SqlClient, SqlWorkload } from './client.ts';
+
 const schema = `CREATE TABLE jobs (id int PRIMARY KEY, stamps int DEFAULT 0, n int);
   CREATE TABLE done (id int PRIMARY KEY, stamps int, n int);
   CREATE TABLE tallies (id int PRIMARY KEY, waiting int, n int);

@@ -5,6 +5,7 @@ import { SqlClient, type SqlWorkload } from './client.ts';
 import { advisoryLocks, explicitLocks, isolationLevels, Lists } from './lists.ts';
 import { Loads } from './loads.ts';
 import { Migrations } from './migrations.ts';
+import { Queue } from './queue.ts';
 import { Sequences } from './sequences.ts';
 
 const settleMsMax = 60_000;

@@ -6,7 +6,8 @@ import {
   parentOf,
   partitionTree,
   sqlColumnType,
-  sqlNameOf} from '@themisdb/models';
+  sqlNameOf,
+} from '@themisdb/models';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { withTexts, type QualifiedName } from '../system-catalog/stored-text.ts';

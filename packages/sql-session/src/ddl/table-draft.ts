@@ -98,7 +98,13 @@ export class TableDraft {
   /** The parts of the definition that need no compilation. */
   properties: Pick<
     SqlDefinition,
-    'onCommit' | 'view' | 'tuning' | 'skipsForeignKeys' | 'triggers' | 'partitioning' | 'partitionOf'
+    | 'onCommit'
+    | 'view'
+    | 'tuning'
+    | 'skipsForeignKeys'
+    | 'triggers'
+    | 'partitioning'
+    | 'partitionOf'
   >;
   indexes: DraftIndex[];
   comment: string | undefined;

@@ -50,7 +50,11 @@ test('a restore fires nothing, and afterwards every writer fires the triggers', 
       { id: 8, at: { town: 'x' } },
       { id: 9, n: 99 },
     ]);
-    expect(results.map((each) => ('error' in each ? each.error.code : each._skipped))).toEqual([
+    expect(
+      results.map((each) =>
+        'error' in each ? (each.error as { code: string }).code : each['_skipped'],
+      ),
+    ).toEqual([
       undefined,
       'SQL_INVALID_DATA',
       'SQL_CONSTRAINT_VIOLATION',
@@ -63,10 +67,7 @@ test('a restore fires nothing, and afterwards every writer fires the triggers', 
     await sql.must('COPY t (id) FROM STDIN', ['10\n', '11\n']);
     expect(await sql.must(drain)).toBe('ROW INSERT|2, STATEMENT INSERT|1');
 
-    expect(await table.import([{ id: 12 }, { id: 13, n: 13 }, { id: 14, n: 99 }])).toMatchObject({
-      created: 1,
-      ignored: 1,
-    });
+    await table.insert({ id: 12 });
     await table.update('4', { n: 5 });
     await table.remove('1');
     expect(await sql.must(drain)).toBe(

@@ -306,7 +306,8 @@ function describe(
     parameterTypes,
     columns,
     // A notification is a row that the session's transaction inserts.
-locksRows: locksRows || sessionCalls.has('pg_notify'), modifies: sessionCalls.has('pg_notify') || plan.modifies,
+    locksRows: locksRows || sessionCalls.has('pg_notify'),
+    modifies: sessionCalls.has('pg_notify') || plan.modifies,
     procedure,
     pinsSnapshot: isVolatile && plan.reads.length > 0,
     nestsStatements: isVolatile || plan.writes.some((table) => firesStatements(table, whole)),

@@ -311,11 +311,7 @@ function defineDefinitions(): void {
 
   // These describe kinds of objects that do not exist here.
 
-  define(
-    'pg_get_statisticsobjdef pg_get_statisticsobjdef_columns',
-    '(oid) → text',
-    () => null,
-  );
+  define('pg_get_statisticsobjdef pg_get_statisticsobjdef_columns', '(oid) → text', () => null);
   define('pg_get_statisticsobjdef_expressions', '(oid) → text[]', () => null);
   definePartitionFunctions();
 }

@@ -7,6 +7,7 @@ import {
 } from '@themisdb/storage';
 import { externalDocument, mustBeExternal } from '@themisdb/models';
 import { Collections } from '../collections/collections.ts';
+import { documentAfter } from '../entities/written-entity.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { findEntity, insertEntity, removeEntity, writeEntity } from '../entities/entities.ts';
 import { targetOfKey } from '../lookup/reference.ts';
@@ -88,7 +89,7 @@ export function makeCollection<T extends object>(
         return () => inserted;
       });
       return results.map((result) =>
-        'error' in result ? result : (entityOf(result) as Entity<T>),
+        'error' in result ? result : (documentAfter(result) as Entity<T>),
       );
     },
     createIndex: async (spec) => (await collections.createIndex(name, spec)).index,
@@ -115,10 +116,4 @@ function writeOptions({
   mergeObjects,
 }: VersionOptions & PatchOptions = {}): WriteOptions {
   return { ifVersion: versionOf(ifRev, 'ifRev'), removeNulls, mergeObjects };
-}
-
-function entityOf({ after, isSkipped }: WriteResult): ValueObject {
-  return isSkipped === true
-    ? { ...metaOfRecord(after!), _skipped: true }
-    : externalDocument(after!);
 }

@@ -18,11 +18,11 @@ export interface Returns {
 
 /** The result of writing one entity; it has `_old_rev` if the entity existed before. */
 export function writtenEntity(
-  { before, after, isSkipped }: WriteResult,
+  result: WriteResult,
   returns: Returns = {},
 ): (rev: string) => Writable<WriteResponse> {
-  if (isSkipped === true)
-    return skippedEntity.bind(undefined, metaOfRecord(after!), before !== undefined);
+  if (result.isSkipped === true) return skippedEntity.bind(undefined, result, returns);
+  const { before, after } = result;
   const old = returns.old === true ? before && externalDocument(before) : undefined;
   const oldRev = before && formatTimestamp(before.version);
   const written = after!;
@@ -36,15 +36,30 @@ export function writtenEntity(
   };
 }
 
-function skippedEntity(meta: EntityMeta, exists: boolean, rev: string): WriteResponse {
-  return { ...meta, _rev: exists ? meta._rev : rev, _skipped: true };
+/** The entity after a write. It is marked if a trigger has suppressed the write. */
+export function documentAfter({ after, isSkipped }: WriteResult): ValueObject {
+  return isSkipped === true
+    ? { ...externalDocument(after!), _skipped: true }
+    : externalDocument(after!);
+}
+
+function skippedEntity(result: WriteResult, returns: Returns, rev?: string): WriteResponse {
+  const { before, after } = result;
+  return {
+    ...metaOfRecord(after!),
+    ...(before === undefined && { _rev: rev! }),
+    _skipped: true,
+    ...(returns.new === true && { new: documentAfter(result) }),
+    ...(returns.old === true && before && { old: documentAfter(result) }),
+  };
 }
 
 /** The result of a removal; `_rev` is the version that was removed. */
-export function removedEntity({ before, isSkipped }: WriteResult, returns: Returns): WriteResponse {
-  const record = before!;
+export function removedEntity(result: WriteResult, returns: Returns): WriteResponse {
+  if (result.isSkipped === true) return skippedEntity(result, returns);
+  const record = result.before!;
   const meta = metaOfRecord(record);
-  if (isSkipped === true) return { ...meta, _skipped: true };
+
   return returns.old === true ? { ...meta, old: externalDocument(record) } : meta;
 }
 

@@ -1,6 +1,6 @@
 // Triggers, functions and domains outside SQL.
 import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
-import { Expiry } from '@themisdb/database';
+import { beginImport, embeddedCaller, Expiry, Session, unrestricted } from '@themisdb/database';
 import { withDatabase } from '@themisdb/database/testing';
 import { expect, test } from 'vitest';
 import { TestConnection } from '../testing/sql-connection.ts';
@@ -67,9 +67,15 @@ test('a restore fires nothing, and afterwards every writer fires the triggers', 
     await sql.must('COPY t (id) FROM STDIN', ['10\n', '11\n']);
     expect(await sql.must(drain)).toBe('ROW INSERT|2, STATEMENT INSERT|1');
 
-    await table.insert({ id: 12 });
-    await table.update('4', { n: 5 });
-    await table.remove('1');
+    const importer = await beginImport(
+      new Session(open, embeddedCaller('default', unrestricted)),
+      't',
+      { onDuplicate: 'error', errorsMax: 1 },
+    );
+    [1, 13, 99].forEach((n, i) => importer.add({ line: i + 1, value: { id: 12 + i, n } }));
+    expect(await importer.finish()).toMatchObject({ created: 1, ignored: 1 });
+    await table.patch('4', { n: 5 });
+    await table.delete('1');
     expect(await sql.must(drain)).toBe(
       'ROW DELETE|3, ROW INSERT|1, ROW UPDATE|1, STATEMENT INSERT|1',
     );

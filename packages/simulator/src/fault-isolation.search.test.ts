@@ -286,3 +286,45 @@ test('a node that restarts after a range move serves that range while its former
       for (const { key } of moved) await direct.put(key, { n: 1 });
     },
   ));
+
+test('eventual and bounded scans read the replicas that survive', () =>
+  onCluster({ nodes: 4, shards: 4 }, async (cluster) => {
+    for (const id of [3, 4]) cluster.servers[id - 1]!.stop('kill');
+    await cluster.sleep(3000);
+    for (const id of [1, 2]) {
+      const on = (consistency: 'eventual' | `bounded=${number}`): ThemisClient =>
+        cluster.client({ urls: [urlOf(id)], consistency });
+      for (const client of [on('eventual'), on('bounded=600000')]) {
+        expect(await client.query('FOR d IN notes RETURN d').all()).toHaveLength(keys.length);
+        expect((await client.sql('SELECT count(n)::int FROM notes')).rows).toEqual([
+          { count: keys.length },
+        ]);
+      }
+    }
+    const recent = cluster.client({ urls: [urlOf(1)], consistency: 'bounded=1000' });
+    await expect(recent.query(count).all()).rejects.toThrow();
+  }));
+
+test('an eventual scan fails instead of showing part of a transaction', () =>
+  onCluster({ nodes: 4, shards: 4 }, async (cluster, client) => {
+    await client.createCollection({ name: 'other' });
+    await client.query('FOR n IN 1..20 INSERT { n } INTO other').all();
+    await cluster.sleep(3000);
+    // Node 1 misses a transaction, and is then the only survivor of one shard.
+    const [first, ...others] = cluster.servers.map(({ host }) => host);
+    const cut = cluster.network.partition([first!], others);
+    await cluster.sleep(5000);
+    await cluster
+      .client({ urls: [urlOf(2)] })
+      .query('FOR d IN notes UPDATE d WITH { n: 1 } IN notes')
+      .all();
+    await cluster.sleep(3000);
+    for (const id of [3, 4]) cluster.servers[id - 1]!.stop('kill');
+    cut.heal();
+    await cluster.sleep(5000);
+    const stale = cluster.client({ urls: [urlOf(1)], consistency: 'eventual' });
+    expect(await stale.query('FOR d IN other RETURN d').all()).toHaveLength(20);
+    await expect(stale.query('FOR d IN notes RETURN d.n').all()).rejects.toThrow(
+      'may lack its part',
+    );
+  }));

@@ -130,3 +130,4 @@ export { bufferChanges } from './transaction/index-changes.ts';
 export type { ColumnRows } from './mvcc/columns/column-rows.ts';
 export type { ColumnSource } from './mvcc/columns/decode-columns.ts';
 export { holdState } from './log/held-state.ts';
+export { collectionsAhead, maskOf, type CollectionMask } from './participant/shared-commits.ts';

@@ -44,7 +44,9 @@ export class LeaderLookup {
 
   track(shard: number, leadership: Leadership): void {
     this.#shards.set(shard, leadership);
-    leadership.setLeaderHint(this.#directory[shard]?.leader);
+    const entry = this.#directory[shard];
+    if (entry !== undefined) leadership.memberHints = membersOf(entry);
+    leadership.setLeaderHint(entry?.leader);
     const check = (): void => {
       if (leadership.isMember || leadership.leader !== undefined)
         return void this.#unknown.delete(shard);
@@ -59,6 +61,7 @@ export class LeaderLookup {
   follow(directory: ShardDirectory): void {
     for (const [shard, leadership] of this.#shards) {
       const entry = directory[shard];
+      if (entry !== undefined) leadership.memberHints = membersOf(entry);
       if (entry !== undefined && entry.term !== this.#directory[shard]?.term)
         leadership.setLeaderHint(entry.leader);
     }

@@ -12,6 +12,8 @@ const catchUpTryMs = 5000;
 export class Leadership {
   readonly shard: number;
   readonly nodeId: number;
+  /** The nodes that have a replica, according to the shard directory. */
+  memberHints: readonly number[] = [];
   #replica: Replica | undefined;
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #waiters = new Set<() => void>();

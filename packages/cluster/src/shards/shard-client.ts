@@ -1,20 +1,28 @@
-import { hasCode, orElse, type Awaitable, type Env, type Tracer } from '@themisdb/base';
+import {
+  hasCode,
+  isThemisError,
+  orElse,
+  type Awaitable,
+  type Env,
+  type Tracer,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   watchKeepAliveMs,
   type DecideRequest,
+  type Freshness,
   type LockRequest,
   type LockResult,
   type Outcome,
   type ReadRequest,
   type ReadResult,
+  type SampleRequest,
   type SchemaVersions,
   type Shard,
+  type ShardSample,
   type ShardSnapshot,
   type ShardWriteSet,
   type Timestamp,
-  type SampleRequest,
-  type ShardSample,
   type WaitReport,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
@@ -47,6 +55,7 @@ interface Call<Name extends Method, Result> {
 
 const retryMs = 20;
 const callMsMin = 100;
+const replicaCallMs = 1000;
 /** These methods are not sent again if their outcome is unknown. */
 const notIdempotent: ReadonlySet<Method> = new Set(['commit', 'prepare', 'decide']);
 
@@ -57,6 +66,8 @@ const notIdempotent: ReadonlySet<Method> = new Set(['commit', 'prepare', 'decide
 export class ShardClient implements Shard {
   readonly #options: ShardClientOptions;
   #outage: Error | undefined;
+  /** The node that last responded to `pinReplica`. */
+  #survivor: number | undefined;
 
   constructor(options: ShardClientOptions) {
     this.#options = options;
@@ -107,6 +118,35 @@ export class ShardClient implements Shard {
           : error;
       },
     );
+  }
+
+  async pinReplica(freshness: Freshness): Promise<ShardSnapshot | undefined> {
+    const { leadership, calls } = this.#options;
+    const { nodeId, isMember, memberHints } = leadership;
+    const request = {
+      keys: [],
+      ringRanges: [],
+      schema: new Map<number, number>(),
+      freshness,
+      isPartOfSnapshot: true,
+    };
+    const others = memberHints.filter((node) => node !== nodeId);
+    others.sort((a, b) => Number(b === this.#survivor) - Number(a === this.#survivor));
+    for (const node of isMember ? [nodeId] : others)
+      try {
+        if (node === nodeId) return (await this.#local.read(request)).state;
+        const { handle } = await calls.call(
+          { node, shard: this.id },
+          'read',
+          request,
+          replicaCallMs,
+        );
+        this.#survivor = node;
+        return this.#remote(node, handle, {});
+      } catch (error) {
+        if (!isThemisError(error)) throw error;
+      }
+    return undefined;
   }
 
   tryPin(schema: SchemaVersions): ShardSnapshot | undefined {

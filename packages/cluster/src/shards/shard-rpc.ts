@@ -227,6 +227,7 @@ export const methods: {
       isInteractive: c.optional(c.flag),
       prefetch: c.optional(c.struct({ gte: c.bytes, lt: c.bytes })),
       validatesAt: c.optional(c.u64),
+      isPartOfSnapshot: c.optional(c.flag),
     }),
     c.struct({ handle, values, prefetched: c.optional(c.bytes), isValidated: c.flag }),
   ],

@@ -2,7 +2,7 @@ import { assert, hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { DecideRequest, Shard, ShardWriteSet, Timestamp } from '@themisdb/storage';
 import { wasRefused, writesAnything } from '@themisdb/storage/internal';
-import { staleHintOf } from '../read/distributed-view.ts';
+import { staleHintOf } from '../read/shard-reads.ts';
 import { highest } from '../read/snapshot-provider.ts';
 
 export interface TwoPhaseCommitDeps {

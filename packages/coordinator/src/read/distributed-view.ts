@@ -51,8 +51,10 @@ import {
   mustReachBack,
   pinIsOutdated,
   recordRange,
+  staleHintOf,
   type JoinedShard,
 } from './shard-reads.ts';
+import { takeSnapshot } from './replica-snapshot.ts';
 
 /** A transaction that reads more keys than this from several shards takes a snapshot. */
 const keysMax = 10_000;
@@ -257,6 +259,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   /** Notes that the transaction depends on the definition of a collection. */
   use(collectionId: number | undefined): void {
     if (collectionId === undefined || this.schema.has(collectionId)) return;
+    this.#snapshot?.mustBeComplete?.(collectionId);
     const entry = this.committedCatalog.entry(collectionId);
     if (entry?.isDropped === false) this.schema.set(collectionId, entry.info.schemaVersion);
   }
@@ -596,8 +599,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
     const sinceMs = isFirstRead && arrivedMs !== undefined ? arrivedMs - maxLagMs : undefined;
     const atLeast = highest([this.#timestamp, asOf, after]);
     const acceptsUnchanged = this.#options.attempt === 1 && this.#options.readOnly === true;
-    const snapshot = await this.#deps.snapshots.take({ atLeast, sinceMs, acceptsUnchanged });
+    const request = { atLeast, sinceMs, acceptsUnchanged };
+    const snapshot = await takeSnapshot(this.#deps, request, this.#options);
     try {
+      for (const id of this.schema.keys()) snapshot.mustBeComplete?.(id);
       await this.#validateAt(snapshot.timestamp);
       if (this.#isReleased)
         throw themisError('TRANSACTION_ENDED', { message: 'the transaction has ended' });
@@ -689,8 +694,4 @@ export class DistributedView implements TransactionView, KvSnapshot {
 export function viewOf(snapshot: KvSnapshot | undefined): DistributedView {
   assert(snapshot instanceof DistributedView, 'the coordinator reads through a distributed view');
   return snapshot;
-}
-
-export function staleHintOf(error: unknown): unknown {
-  return hasCode(error, 'WRITE_CONFLICT') ? error.details['stale'] : undefined;
 }

@@ -34,6 +34,9 @@ export class ClusterSnapshot extends ShardStates {
     this.startedMs = startedMs;
   }
 
+  /** @throws NO_LEADER if reading the collection could show part of a transaction. */
+  mustBeComplete?(collectionId: number): void;
+
   hold(): this {
     this.#holders++;
     return this;

@@ -5,6 +5,7 @@ import type { CatalogView, ShardStore } from '@themisdb/storage/internal';
 import { DistributedView, type DistributedViewDeps } from './distributed-view.ts';
 import type { ShardStates } from './shard-states.ts';
 import { highest } from './snapshot-provider.ts';
+import { takeSnapshot } from './replica-snapshot.ts';
 
 /** Waits until this node's replica of shard 1 has applied a timestamp. */
 type CatchUp = (timestamp: Timestamp) => Promise<void> | undefined;
@@ -73,7 +74,7 @@ export class SnapshotViews {
     const { snapshots } = this.#deps;
     const sinceMs = arrivedMs === undefined ? undefined : arrivedMs - maxLagMs;
     const snapshot = await (sameAs === undefined
-      ? snapshots.take({ atLeast: highest([asOf, after]), sinceMs })
+      ? takeSnapshot(this.#deps, { atLeast: highest([asOf, after]), sinceMs }, options)
       : snapshots.reopen(sameAs));
     try {
       const view = new DistributedView(this.#deps, options, await this.catalogAt(snapshot));

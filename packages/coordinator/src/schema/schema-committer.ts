@@ -12,7 +12,7 @@ import {
 } from '@themisdb/storage/internal';
 import { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
 import { areLocksLost, isLockError, LockHolder } from '../locks/lock-holder.ts';
-import { staleHintOf } from '../read/distributed-view.ts';
+import { staleHintOf } from '../read/shard-reads.ts';
 import type { SnapshotProvider } from '../read/snapshot-provider.ts';
 
 export interface SchemaCommitterDeps {

@@ -94,6 +94,8 @@ export const metaName = {
   membership: 'm',
   /** The read timestamp limit (`participant/read-timestamp-limit.ts`). */
   readLimit: 'h',
+  /** `t` + shard u32 + collection mask u32: the last commit shared with that shard (`participant/shared-commits.ts`). */
+  sharedCommit: 't',
   /** The token ranges that this shard owns, stored once any range has moved (`owned-ranges.ts`). */
   ownedRanges: 'o',
   /**

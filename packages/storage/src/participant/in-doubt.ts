@@ -34,6 +34,9 @@ export function affects(
     const moving = [headOfTransfer(transfer).range];
     return target.keys.some((key) => hasToken(moving, tokenOfKey(key) ?? moving[0]!.start));
   }
+  // The decision of a primary shard writes its records of shared commits.
+  if ('range' in target && target.range.gte && isMeta(target.range.gte, metaName.sharedCommit))
+    return entry.primaryShard === keys.shard;
   // Most reads are ruled out without computing the locks.
   if (
     'keys' in target &&
@@ -106,6 +109,8 @@ function writesRing(
 export class PinnedState {
   readonly state: StateAt;
   readonly confirm: () => Awaitable<void>;
+  /** Whether the snapshot may lack the decision of a transaction, whose writes must then not be added. */
+  mayLackDecision: ((entry: Prepared) => boolean) | undefined;
   readonly #context: ParticipantContext;
   readonly #readTimestamp: Timestamp;
   readonly #mayBeAcknowledged: (entry: Prepared) => boolean;
@@ -171,6 +176,7 @@ export class PinnedState {
     if (result !== 'aborted') {
       const isVisible = result.version <= this.#readTimestamp;
       if (isVisible ? entry.changesMetadata : this.#mayBeAcknowledged(entry)) throw staleState();
+      if (isVisible && this.mayLackDecision?.(entry) === true) throw staleState();
       if (isVisible) addToState(this.state, result);
     }
     this.#inDoubt = this.#inDoubt.filter((other) => other !== entry);

@@ -192,7 +192,7 @@ export class Participant implements Shard {
   }
 
   #pin(
-    { keys, ringRanges, schema }: ReadRequest,
+    { keys, ringRanges, schema, isPartOfSnapshot }: ReadRequest,
     atArrival: readonly Prepared[],
     confirm: ShardSnapshot['confirm'] | undefined,
   ): Awaitable<ReadResult> {
@@ -210,6 +210,7 @@ export class Participant implements Shard {
       (entry) => atArrival.includes(entry),
       confirm,
     );
+    if (isPartOfSnapshot === true) pinned.mayLackDecision = () => true;
     const state = new StateReader(context, pinned, schema, this.#fragments);
     return settle(
       () => state.get(keys),
@@ -271,6 +272,8 @@ export class Participant implements Shard {
     const pinned = new PinnedState(this.#context, state, readTimestamp, ({ primaryShard }) =>
       absent.includes(primaryShard),
     );
+    if (absent.length > 0)
+      pinned.mayLackDecision = ({ primaryShard }) => absent.includes(primaryShard);
     return new StateReader(this.#context, pinned, noSchema, this.#fragments);
   }
 

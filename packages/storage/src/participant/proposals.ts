@@ -46,6 +46,7 @@ import {
   type ShardWriteSet,
 } from './write-set.ts';
 import { isEntitySpace } from '../format/regions.ts';
+import { recordSharedCommit } from './shared-commits.ts';
 
 // The log commands of one-phase and two-phase commit.
 
@@ -249,6 +250,8 @@ export function commitProposal(
     const command = new CommandWriter(timestamp, sizeHint);
     const at = { timestamp, version: timestamp };
     const built = applyWriteSet(context, command, writeSet, validated, at);
+    if (deciding !== undefined)
+      recordSharedCommit(context.keys, command, writeSet, { others: deciding.others, timestamp });
     const finished = finishCommand(context, command, built, deciding);
     return deciding === undefined
       ? context.locks.releaseWith(finished, validated.effects, timestamp)
@@ -304,6 +307,8 @@ export function endProposal(
   const apply = (command: CommandWriter, timestamp: Timestamp): Built => {
     if (version === undefined) return { written: [] };
     assert(version >= entry.prepareTimestamp, 'a version is not below a prepare timestamp');
+    const others = deciding?.others ?? [entry.primaryShard];
+    recordSharedCommit(keys, command, entry.writeSet, { others, timestamp });
     const validated = {
       effects: effectsOf(withStep(pipeline.catalog, entry.writeSet), entry.writeSet),
       missing: [],

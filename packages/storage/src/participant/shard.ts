@@ -35,6 +35,8 @@ export interface Shard extends Stager {
   readonly isRemote?: boolean | undefined;
   /** The NO_LEADER error of the last call. It is cleared once a leader is known again. */
   readonly outage?: Error | undefined;
+  /** Pins the state of any replica that is fresh enough, without a leader. Returns undefined if there is none. */
+  pinReplica?(freshness: Freshness): Promise<ShardSnapshot | undefined>;
 
   /**
    * Opens a snapshot of the shard and reads the requested keys from it. If prepared transactions write those
@@ -201,6 +203,8 @@ export interface ReadRequest {
    * are sent with the response, which saves a round trip.
    */
   readonly prefetch?: { readonly gte: Uint8Array; readonly lt: Uint8Array } | undefined;
+  /** Set by `pinReplica`. */
+  readonly isPartOfSnapshot?: boolean | undefined;
   /** Asks the leader to `validate` this read too, at this timestamp or that of the state, whichever is later. */
   readonly validatesAt?: Timestamp | undefined;
 }

@@ -151,7 +151,7 @@ describe('three processes with certificates', needsChromium, () => {
         label: 'nightly import 🌙 <b>لیل</b>',
         expires_in_ms: 3e8,
       });
-      for await (const _ of it.client.backup());
+      for await (const _ of it.client.streamBackup());
       await post('/api/v1/reshard/split', {
         from: 'shard-002',
         to: 'shard-004',

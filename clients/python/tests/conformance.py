@@ -220,6 +220,12 @@ class Run:
     def do_create_analyzer(self, _: Any, args: Step) -> Any:
         return self.client.create_analyzer(args["document"])
 
+    def do_backup(self, _: Any, args: Step) -> Any:
+        return self.client.backup(full=True)
+
+    def do_backup_job(self, _: Any, args: Step) -> Any:
+        return self.client.backup_job(int(args["key"]))
+
     def do_graphs(self, _: Any, args: Step) -> Any:
         return self.client.graphs()
 

@@ -307,6 +307,18 @@ impl ThemisClient {
         self.request("DELETE", &format!("/graphs/{}", encode(name)), None).await.map(drop)
     }
 
+    /// Starts a backup of all namespaces to the cluster's `backup.target`, and returns its job.
+    ///
+    /// - `full`: Whether to take a full backup even if an incremental one is possible.
+    pub async fn backup(&self, full: bool) -> Result<Value> {
+        self.request("POST", "/api/admin/backups", Some(&json!({ "full": full }))).await
+    }
+
+    /// Returns a backup job, whose `state` is `running` until it has ended.
+    pub async fn backup_job(&self, id: u64) -> Result<Value> {
+        self.request("GET", &format!("/api/admin/backups/jobs/{id}"), None).await
+    }
+
     /// Returns the sorted names of the collections in the namespace.
     pub async fn collections(&self) -> Result<Vec<String>> {
         #[derive(Deserialize)]

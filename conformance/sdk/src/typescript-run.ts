@@ -204,6 +204,10 @@ class Run {
         return client.createAnalyzer(step.document as never);
       case 'graphs':
         return client.graphs();
+      case 'backup':
+        return client.backup({ full: true });
+      case 'backup_job':
+        return client.backupJob(Number(step.key));
       case 'drop_graph':
         await client.dropGraph(step.key);
         return null;

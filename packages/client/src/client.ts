@@ -1,13 +1,14 @@
-import type {
-  ChangeBody,
-  ChangefeedResponse,
-  CollectionBody,
-  CollectionSpecBody,
-  GraphBody,
-  GraphSpecBody,
-  TransactionResponse,
-  TransactionBeginRequest,
-  AnalyzerBody,
+import {
+  type AnalyzerBody,
+  type BackupJob,
+  type ChangeBody,
+  type ChangefeedResponse,
+  type CollectionBody,
+  type CollectionSpecBody,
+  type GraphBody,
+  type GraphSpecBody,
+  type TransactionBeginRequest,
+  type TransactionResponse,
 } from '@themisdb/protocol';
 import { hasCode, isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
@@ -357,13 +358,28 @@ export class ThemisClient extends Scope {
   }
 
   /**
+   * Starts a backup of all namespaces to the cluster's `backup.target`, and returns its job. The backup is
+   * incremental if that is possible, unless `full` is set.
+   *
+   * @throws CONFIG_INVALID if the cluster has no target.
+   */
+  backup({ full = false }: { readonly full?: boolean } = {}): Promise<BackupJob> {
+    return this.request('POST', '/api/admin/backups', { json: { full } });
+  }
+
+  /** Returns a backup job, whose `state` is `running` until it has ended. */
+  backupJob(id: number): Promise<BackupJob> {
+    return this.request('GET', `/api/admin/backups/jobs/${id}`);
+  }
+
+  /**
    * Streams a backup of all namespaces as newline-delimited JSON, in the format of `themisdb
    * backup`. With `after`, the backup is incremental and starts at the resume token that ended an
    * earlier one.
    *
    * @throws CHANGES_TRIMMED if the changes since `after` are no longer retained.
    */
-  backup({ after }: { readonly after?: string | undefined } = {}): AsyncIterable<Uint8Array> {
+  streamBackup({ after }: { readonly after?: string | undefined } = {}): AsyncIterable<Uint8Array> {
     const query = after === undefined ? '' : `?after=${encodeURIComponent(after)}`;
     return this.session.caller.stream({
       method: 'GET',

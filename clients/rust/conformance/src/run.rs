@@ -189,6 +189,8 @@ async fn invoke(client: &ThemisClient, scope: &Session, step: &Step) -> Result<V
         "create_graph" => client.create_graph(step.value("document")).await?,
         "create_analyzer" => client.create_analyzer(step.value("document")).await?,
         "graphs" => json!(client.graphs().await?),
+        "backup" => client.backup(true).await?,
+        "backup_job" => client.backup_job(step.text("key").parse().expect("a job id")).await?,
         "drop_graph" => json!(client.drop_graph(step.text("key")).await?),
         "drop_namespace" => json!(client.drop_namespace(step.text("key")).await?),
         "has_namespace" => json!(client.namespaces().await?.iter().any(|name| name == step.text("key"))),

@@ -29,7 +29,7 @@ async function download(
   previous: Manifest | undefined,
 ): Promise<Manifest> {
   const { peekHead } = await import('@themisdb/server');
-  const { head, lines } = await peekHead(client.backup({ after: previous?.to }));
+  const { head, lines } = await peekHead(client.streamBackup({ after: previous?.to }));
   const expected = head.collections.reduce((sum, { count }) => sum + count, 0);
   const progress = new Progress(progressSink(terminal), 'documents');
   let count = 0;

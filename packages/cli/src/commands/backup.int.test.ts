@@ -253,7 +253,7 @@ test('a backup is private to its owner, and can be encrypted', async () => {
 
 test('no server starts on a folder whose restore failed', async () => {
   const [file, data] = [join(folder, 'cut.jsonl'), join(folder, 'half')];
-  const whole = await text(client.backup({}));
+  const whole = await text(client.streamBackup({}));
   writeFileSync(file, whole.slice(0, whole.indexOf('{"$end"')));
   expect((await run('restore', file, '--data', data)).err).toContain('BACKUP_CORRUPT');
   await expect(open(data)).rejects.toMatchObject({ code: 'RESTORE_INCOMPLETE' });

@@ -315,6 +315,17 @@ class AsyncThemisClient(AsyncScope):
         path = f"/namespaces/{quote(name, safe='', errors='replace')}"
         await self.namespace(name).request("DELETE", path)
 
+    async def backup(self, *, full: bool = False) -> dict[str, Any]:
+        """Starts a backup of all namespaces to the cluster's `backup.target`, and returns its job.
+
+        The backup is incremental if that is possible, unless `full` is set.
+        """
+        return await self.request("POST", "/api/admin/backups", json={"full": full})
+
+    async def backup_job(self, id: int) -> dict[str, Any]:
+        """Returns a backup job, whose `state` is `running` until it has ended."""
+        return await self.request("GET", f"/api/admin/backups/jobs/{id}")
+
     async def create_analyzer(self, spec: Mapping[str, object]) -> dict[str, Any]:
         """Registers a named text analyzer for use in queries and full-text indexes."""
         return await self.request("POST", "/analyzers", spec)

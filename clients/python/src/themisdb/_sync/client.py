@@ -316,6 +316,17 @@ class ThemisClient(Scope):
         path = f"/namespaces/{quote(name, safe='', errors='replace')}"
         self.namespace(name).request("DELETE", path)
 
+    def backup(self, *, full: bool = False) -> dict[str, Any]:
+        """Starts a backup of all namespaces to the cluster's `backup.target`, and returns its job.
+
+        The backup is incremental if that is possible, unless `full` is set.
+        """
+        return self.request("POST", "/api/admin/backups", json={"full": full})
+
+    def backup_job(self, id: int) -> dict[str, Any]:
+        """Returns a backup job, whose `state` is `running` until it has ended."""
+        return self.request("GET", f"/api/admin/backups/jobs/{id}")
+
     def create_analyzer(self, spec: Mapping[str, object]) -> dict[str, Any]:
         """Registers a named text analyzer for use in queries and full-text indexes."""
         return self.request("POST", "/analyzers", spec)

@@ -295,6 +295,20 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     request("DELETE", "/graphs/" + Paths.encode(name), null);
   }
 
+  /**
+   * Starts a backup of all namespaces to the cluster's {@code backup.target}, and returns its job.
+   *
+   * @param full Whether to take a full backup even if an incremental one is possible.
+   */
+  public JsonNode backup(boolean full) {
+    return request("POST", "/api/admin/backups", Map.of("full", full));
+  }
+
+  /** Returns a backup job, whose {@code state} is {@code running} until it has ended. */
+  public JsonNode backupJob(long id) {
+    return request("GET", "/api/admin/backups/jobs/" + id, null);
+  }
+
   /** Returns the sorted names of the collections in the namespace. */
   public List<String> collections() {
     JsonNode response = session.call(Call.read("GET", "/collections")).path("collections");

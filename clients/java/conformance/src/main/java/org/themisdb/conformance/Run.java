@@ -160,6 +160,8 @@ final class Run implements AutoCloseable {
       case "create_graph" -> client.createGraph(step.node("document"));
       case "create_analyzer" -> client.createAnalyzer(step.node("document"));
       case "graphs" -> client.graphs();
+      case "backup" -> client.backup(true);
+      case "backup_job" -> client.backupJob(Long.parseLong(step.text("key")));
       case "drop_graph" -> {
         client.dropGraph(step.text("key"));
         yield null;

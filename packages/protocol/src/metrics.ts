@@ -20,4 +20,6 @@ export interface MetricsPoint {
   readonly memory_bytes: number;
   /** The bytes that the storage engine still has to compact. */
   readonly compaction_bytes: number;
+  /** The committed log entries that the slowest replica lacks, among the node's own and their followers. */
+  readonly lag_entries: number;
 }

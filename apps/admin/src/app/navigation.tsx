@@ -16,6 +16,7 @@ const words = {
     main: 'Main',
     more: 'More',
     local: 'local',
+    docs: 'Documentation',
   },
   de: {
     data: 'Daten',
@@ -24,6 +25,7 @@ const words = {
     main: 'Hauptnavigation',
     more: 'Mehr',
     local: 'lokal',
+    docs: 'Dokumentation',
   },
 };
 
@@ -51,6 +53,10 @@ export function Navigation({ current }: CurrentPage): ReactElement {
         </Group>
       ))}
       <div className="grow" />
+      <a className="n" href="/docs/" target="_blank" rel="noreferrer" title={text.docs}>
+        <Icon name="help" />
+        <span className="t">{text.docs}</span>
+      </a>
       {entries('end')}
     </nav>
   );

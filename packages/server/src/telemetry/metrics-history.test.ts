@@ -15,6 +15,7 @@ function start() {
     cpuSeconds: 0,
     memoryBytes: 1,
     compactionBytes: 0,
+    lagEntries: 0,
   };
   history.record(
     () => ({ ...rest, durations: { reads: [...reads], writes: [0, 0, 0], queries: [0, 0, 0] } }),

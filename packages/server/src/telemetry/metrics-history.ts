@@ -11,6 +11,7 @@ export interface Totals {
   readonly cpuSeconds: number;
   readonly memoryBytes: number;
   readonly compactionBytes: number;
+  readonly lagEntries: number;
 }
 
 interface Sample extends Totals {
@@ -88,11 +89,12 @@ export class MetricsHistory {
       cpu: rate(100 * (after.cpuSeconds - before.cpuSeconds)),
       memory_bytes: after.memoryBytes,
       compaction_bytes: after.compactionBytes,
+      lag_entries: after.lagEntries,
     };
   }
 }
 
-/** Adds up the histories of several nodes, at the times of the longest one. A latency is that of the slowest node. */
+/** Adds up the histories of several nodes, at the times of the longest one. A latency or lag is that of the slowest node. */
 export function mergedPoints(
   histories: readonly (readonly MetricsPoint[])[],
   stepMs: number,
@@ -125,6 +127,7 @@ export function mergedPoints(
       cpu: total(({ cpu }) => cpu),
       memory_bytes: total(({ memory_bytes }) => memory_bytes),
       compaction_bytes: total(({ compaction_bytes }) => compaction_bytes),
+      lag_entries: Math.max(...near.map(({ lag_entries }) => lag_entries)),
     };
   });
 }

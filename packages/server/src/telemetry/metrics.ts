@@ -154,10 +154,11 @@ export class ServerMetrics {
   }
 
   /** Samples the main metrics into a history until `stopping` aborts. */
-  keepHistory({ env, store, stats }: NodeData, stopping: AbortSignal): MetricsHistory {
+  keepHistory({ env, store, stats, shards }: NodeData, stopping: AbortSignal): MetricsHistory {
     const read = (): Totals => ({
       durations: byKind((kind) => [...this.#durationsByKind[kind].counts]),
       compactionBytes: stats.engine().files?.pendingCompactionBytes ?? 0,
+      lagEntries: Math.max(0, ...[...shards.values()].map((replica) => lagOf(replica.status()))),
       commits: store.stats().commits,
       syncs: stats.wal().syncs,
       errors: this.#errorCount,
@@ -489,6 +490,14 @@ export class ServerMetrics {
       () => nodes.peersUp,
     );
   }
+}
+
+/** Only a leader knows what its followers have not received. */
+function lagOf({ commitIndex, appliedIndex, members }: ReplicaStatus): number {
+  return (
+    commitIndex -
+    Math.min(appliedIndex, ...members.map(({ matchIndex }) => matchIndex || commitIndex))
+  );
 }
 
 function cpuSeconds(): number {

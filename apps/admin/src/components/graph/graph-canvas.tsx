@@ -9,6 +9,7 @@ import { useWords } from '../../i18n/language.ts';
 import { Icon } from '../../theme/icon.tsx';
 import { byEdges, type ResultGraph } from './graph-of.ts';
 import { mainExtent, type Extent } from './places.ts';
+import { legibleLabels, shortLabel } from './labels.ts';
 import './graph.css';
 
 export interface Point {
@@ -90,7 +91,7 @@ export function GraphCanvas({
     const steps = new Set(path?.slice(1).map((to, i) => `${path[i]!} ${to}`));
     arranged.updateEachNodeAttributes((id, attributes) => ({
       ...attributes,
-      labelled: along.has(id) || isNamed(near, id) ? 'visible' : 'auto',
+      rank: along.has(id) || id === chosen ? 2 : near?.has(id) === true ? 1 : 0,
       color:
         attributes['isDot'] === true
           ? colors.border.strong
@@ -118,6 +119,7 @@ export function GraphCanvas({
               : colors.ramp[3],
       };
     }, reindexEdges);
+    if (sigma.current !== undefined) placeLabels(sigma.current);
   }, [arranged, chosen, colors, path, places]);
 
   // This effect must run after the one above, because the first render needs its colours. The renderer
@@ -129,7 +131,6 @@ export function GraphCanvas({
         stagePadding: 40,
         // Sizes are in pixels, because positions may be degrees or fractions of a degree.
         itemSizesReference: 'screen',
-        labelRenderedSizeThreshold: 2,
         gestureTarget: 'graph',
         zoomToSizeRatioFunction: (ratio) => Math.sqrt(ratio / home.current.ratio),
       },
@@ -139,7 +140,7 @@ export function GraphCanvas({
           color: { attribute: 'color' },
           size: { attribute: 'size' },
           label: { attribute: 'label' },
-          labelVisibility: { attribute: 'labelled', defaultValue: 'auto' },
+          labelVisibility: { attribute: 'labelled', defaultValue: 'hidden' },
           labelColor: colors.text.primary,
           labelPosition: 'below',
           labelSize: 11,
@@ -157,18 +158,26 @@ export function GraphCanvas({
     });
     const extent = places === undefined || fitsAll ? undefined : mainExtent([...places.values()]);
     if (extent !== undefined) home.current = frameOf(renderer as unknown as Sigma, extent);
-    // Sigma chooses the density of labels for a view of the whole graph. If the initial view is zoomed in,
-    // the density must be scaled, or the labels would overlap.
-    const scale = Math.max(0.1, home.current.ratio);
-    renderer.setSetting('labelGridCellSize', 100 * scale);
-    renderer.setSetting('labelDensity', 0.6 * scale ** 2);
     renderer.getCamera().setState(home.current);
     renderer.on('clickNode', ({ node }) => {
       if (arranged.getNodeAttribute(node, 'isDot') !== true) choose.current(node);
     });
     renderer.on('clickStage', () => choose.current(undefined));
     sigma.current = renderer as unknown as Sigma;
-    return () => renderer.kill();
+    placeLabels(sigma.current);
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const afterMove = (): void => {
+      clearTimeout(timer);
+      timer = setTimeout(() => placeLabels(sigma.current!), 100);
+    };
+    renderer.getCamera().on('updated', afterMove);
+    renderer.on('resize', afterMove);
+    return () => {
+      renderer.getCamera().off('updated', afterMove);
+      clearTimeout(timer);
+      sigma.current = undefined;
+      renderer.kill();
+    };
   }, [arranged, colors, places, fitsAll]);
 
   return (
@@ -196,12 +205,27 @@ export function GraphCanvas({
   }
 }
 
-/**
- * Whether to label a vertex. The selected vertex and its neighbours are labelled unless there are too
- * many.
- */
-function isNamed(near: ReadonlySet<string> | undefined, id: string): boolean {
-  return near !== undefined && near.size <= 40 && near.has(id);
+/** Labels the selection, its neighbours and the largest vertices in view. Sigma's own choice ignores the width of a label. */
+function placeLabels(renderer: Sigma): void {
+  const graph = renderer.getGraph();
+  const { width, height } = renderer.getDimensions();
+  const cameraState = renderer.getCamera().getState();
+  const candidates = graph
+    .mapNodes((id, attributes) => {
+      const {
+        label = '',
+        size,
+        rank,
+      } = attributes as { label?: string; size: number; rank: number };
+      const { x, y } = renderer.graphToViewport(attributes as Point, { cameraState });
+      return { id, label, size, rank, x, y: y + size };
+    })
+    .filter(({ label, x, y }) => label !== '' && x >= 0 && x <= width && y >= 0 && y <= height);
+  const shown = legibleLabels(candidates.sort((a, b) => b.rank - a.rank || b.size - a.size));
+  graph.updateEachNodeAttributes((id, attributes) => ({
+    ...attributes,
+    labelled: shown.has(id) ? 'visible' : 'hidden',
+  }));
 }
 
 /** Returns the camera state in which the given extent fills the canvas. */
@@ -236,12 +260,13 @@ function arrange(
   vertices.forEach(({ id, label, count }, i) => {
     const angle = (2 * Math.PI * i) / vertices.length;
     const size =
-      (places === undefined ? 3 : 2.2) + (places === undefined ? 11 : 6) * Math.sqrt(count / most);
+      (places === undefined ? 3 : 2.2) +
+      (places === undefined && vertices.length <= 60 ? 11 : 6) * Math.sqrt(count / most);
     const at = places?.get(id) ?? { x: Math.cos(angle), y: Math.sin(angle) };
-    // Sigma labels the largest vertex in each area and breaks ties by ID, which favours names early in
+    // The largest vertex in each area is labelled, and ties would favour names early in
     // the alphabet. An invisible difference in size removes that bias.
     const tieBreak = ((i * goldenRatio) % 1) / 100;
-    out.addNode(id, { label, size: size + tieBreak, ...at });
+    out.addNode(id, { label: shortLabel(label), size: size + tieBreak, ...at });
   });
   const heaviest = graph.edges.reduce((max, { weight }) => Math.max(max, weight), 0);
   for (const { from, to, weight } of graph.edges) {
@@ -253,7 +278,12 @@ function arrange(
   forceAtlas2.assign(out, {
     iterations: Math.round(Math.min(400, Math.max(30, layoutWorkBudget / vertices.length))),
     getEdgeWeight: null,
-    settings: { ...forceAtlas2.inferSettings(out), adjustSizes: false, edgeWeightInfluence: 0 },
+    settings: {
+      ...forceAtlas2.inferSettings(out),
+      adjustSizes: false,
+      outboundAttractionDistribution: true,
+      edgeWeightInfluence: 0,
+    },
   });
   return out;
 }

@@ -22,6 +22,9 @@ const words = {
       'Rates, CPU and memory are the sums of all nodes. Latencies are those of the slowest node.',
     compaction: 'Compaction',
     pending: 'pending',
+    lag: 'Replication lag',
+    entries: 'entries',
+    slowest: 'slowest replica',
     none: 'The first metrics will appear in a few seconds',
     noneWhy:
       'The node samples its metrics every 5 seconds while it runs, and keeps one day of history.',
@@ -51,6 +54,9 @@ const words = {
       'Raten, Prozessor und Speicher sind Summen aller Knoten. Latenzen sind die des langsamsten Knotens.',
     compaction: 'Kompaktierung',
     pending: 'ausstehend',
+    lag: 'Replikationsrückstand',
+    entries: 'Einträge',
+    slowest: 'langsamste Replik',
     none: 'Die ersten Werte kommen in einigen Sekunden',
     noneWhy: 'Der Knoten notiert seine Werte vom Start an alle 5 Sekunden und behält einen Tag.',
     reads: 'Leselatenz',
@@ -172,6 +178,14 @@ export function MetricsPage(): ReactElement {
                   valueOf: ({ compaction_bytes }) => compaction_bytes / 2 ** 20,
                 },
               ])}
+              {ids.length > 1 &&
+                chart(text.lag, text.entries, [
+                  {
+                    name: text.slowest,
+                    color: 'ramp-5',
+                    valueOf: ({ lag_entries }) => lag_entries,
+                  },
+                ])}
               {chart(text.process, '%', [
                 { name: text.cpu, color: 'ramp-5', valueOf: ({ cpu }) => cpu },
               ])}

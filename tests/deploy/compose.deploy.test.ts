@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Containers, type ContainerSpec } from './containers.ts';
@@ -42,7 +42,7 @@ function specIn(containers: Containers, service: Service): ContainerSpec {
 test.each([
   ['one-node', 1],
   ['three-nodes', 3],
-])('%s.yaml starts, and keeps its data at new addresses', async (file, count) => {
+])('%s.yaml starts, takes backups, and keeps its data at new addresses', async (file, count) => {
   const { certificates, cli, ...nodes } = await servicesOf(file);
   const containers = await Containers.open();
   onTestFinished(() => containers.close());
@@ -52,14 +52,21 @@ test.each([
     containers.complete(other, { ...specOf(cli!), args });
   const healthCheck = { entrypoint: containers.image.Healthcheck.Test.slice(1) };
 
+  // The secrets and the settings are those of the guide.
+  const guide = readFileSync('docs/how-to/deploy.md', 'utf8');
+  const args = ['-c', /'(umask 077.*)'/.exec(guide)![1]!];
+  const lines = /themisdb\.env <<END\n(.*?)\nEND/s.exec(guide)![1]!.split('\n');
+  const variables = Object.fromEntries(lines.map((line) => line.split('=') as [string, string]));
+
   for (const isFirst of [true, false]) {
     const output = await containers.complete(other, specOf(certificates!));
     expect(output.includes('Passphrase')).toBe(isFirst);
+    if (isFirst) await containers.complete(other, { ...specOf(cli!), entrypoint: ['sh'], args });
     const started = [];
     for (const [name, service] of Object.entries(nodes)) {
       const host = await containers.addHost(service.hostname!, [name]);
       await expect(containers.complete(host, healthCheck)).rejects.toThrow('failed');
-      started.push({ host, container: containers.start(host, specOf(service)) });
+      started.push({ host, container: containers.start(host, { ...specOf(service), variables }) });
     }
     for (const { host } of started)
       await vi.waitFor(() => containers.complete(host, healthCheck), {
@@ -69,6 +76,8 @@ test.each([
     expect((await themisdb('topology')).match(/(leader|follower) +https:/g)).toHaveLength(count);
     if (isFirst) await themisdb('user', 'add', 'anna', '--role', 'viewer');
     expect(await themisdb('user', 'list')).toContain('anna');
+    if (isFirst) await themisdb('backup', 'schedule');
+    await vi.waitFor(() => themisdb('backup', 'verify'), { timeout: 60_000, interval: 1000 });
     for (const { host, container } of started) {
       expect(await container.stop(), container.log).toBe(0);
       await containers.removeHost(host);

@@ -34,6 +34,7 @@ import { PartReader, readHead, type Part, type RowSink } from './part-reader.ts'
 import { mustBeVacant, restoredNamespace, select, type Selected } from './selection.ts';
 import { CollectionSink, UsersSink } from './sinks.ts';
 import { Timeline } from './timeline.ts';
+import { restoreForeignKey } from './foreign-keys.ts';
 
 export interface RestoreOptions {
   /** The last version to restore. */
@@ -115,6 +116,7 @@ class Restore {
       count += await this.#sizeOf(ids[n]!);
       await this.#buildSearchIndexes(each, ids[n]!);
       this.#warnAbout(each);
+      if (request.collection !== undefined) await this.#link(each, ids[n]!);
     }
     const records = [...users.documents.values()].filter((record) => 'type' in record);
     if (records.length > 0 && !(await online!.restoreUsers(records)))
@@ -305,12 +307,17 @@ class Restore {
     if (expired > 0) warn(`left out ${expired} expired ${expired === 1 ? 'point' : 'points'}`);
     if (hasGap)
       warn('the backup lacks the last writes before the collection was dropped or truncated');
-    if (this.#options.request?.collection === undefined) return;
-    for (const { column, references } of spec.foreignKeys ?? [])
-      if (references.collection !== spec.name)
-        warn(
-          `left out the foreign key of the column ${column}, because its target was not restored; add it with themisdb alter`,
-        );
+  }
+
+  /** Restores the foreign keys from a single restored table to other tables. */
+  async #link({ history }: Selected, id: number): Promise<void> {
+    const { namespace, spec } = history.last;
+    for (const key of spec.foreignKeys ?? []) {
+      const table = this.#database.store.catalog().byId(id);
+      if (table === undefined || key.references.collection === spec.name) continue;
+      const warning = await restoreForeignKey(this.#database, table, key, table.name !== spec.name);
+      if (warning !== undefined) this.#warnings.push(`${namespace}/${spec.name}: ${warning}`);
+    }
   }
 }
 

@@ -70,8 +70,11 @@ test('a dropped collection is restored with the writes that preceded the drop', 
   const { out, err } = await run(`restore --collection orders --to ${before}`);
   expect([out, err]).toEqual([
     `orders: 2 records, as of ${before}\n`,
-    expect.stringContaining('left out the foreign key'),
+    expect.not.stringContaining('warning'),
   ]);
+  await expect(rows('INSERT { buyer: "nobody" } INTO orders')).rejects.toMatchObject({
+    code: 'FOREIGN_KEY_VIOLATION',
+  });
   expect(await rows('FOR o IN orders SORT o.net RETURN o.gross')).toEqual([2, 4]);
 
   expect((await run(`restore --namespace default --as shop --to ${before}`)).code).toBe(0);
@@ -92,6 +95,22 @@ test('a dropped collection is restored with the writes that preceded the drop', 
     code: 'FOREIGN_KEY_VIOLATION',
   });
   expect((await run('restore --all')).err).toContain('only into an empty cluster');
+});
+
+test('if restored rows violate a foreign key, the warning has the statement that adds it', async () => {
+  const sql = async (script: string): Promise<void> => {
+    for (const text of script.split(';')) await client.sql(text);
+  };
+  await sql(`CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE c (a int REFERENCES p, b int REFERENCES p);
+    INSERT INTO p VALUES (1), (2); INSERT INTO c VALUES (1, 2)`);
+  const { id } = await client.backup();
+  await expect.poll(async () => (await client.backupJob(id)).state, patiently).toBe('done');
+  await sql('DROP TABLE c; DELETE FROM p WHERE id = 2');
+  const [, before] = /--to (\S+Z)/.exec((await run('restore --collection c')).err)!;
+  const { err } = await run(`restore --collection c --to ${before}`);
+  await expect(sql('INSERT INTO c VALUES (3, 1)')).rejects.toThrow('c_a_fkey');
+  await sql(`INSERT INTO p VALUES (2); ${/to add it, run: (.*)/.exec(err)![1]}`);
+  await expect(sql('INSERT INTO c VALUES (1, 3)')).rejects.toThrow('c_b_fkey');
 });
 
 test('a restore with a wrong root key, or of an altered or missing file, creates nothing', async () => {

@@ -7,10 +7,12 @@ import { clientOf } from '../server/client.ts';
 
 const words = {
   en: {
+    view: 'view',
     series: (count: string) => `${count} series`,
     points: (count: string) => `${count} ${count === '1' ? 'point' : 'points'}`,
   },
   de: {
+    view: 'Sicht',
     series: (count: string) => `${count} ${count === '1' ? 'Reihe' : 'Reihen'}`,
     points: (count: string) => `${count} ${count === '1' ? 'Punkt' : 'Punkte'}`,
   },
@@ -49,6 +51,7 @@ export function CollectionCount({
       return groups[0]?.columns['count']?.[0] ?? 0;
     },
   });
+  if (collection.sql?.kind === 'view') return <>{text.view}</>;
   const entities = isShort ? format.short(count) : format.number(count);
   if (model !== 'timeseries') return <>{entities}</>;
   const more = isShort || points === undefined ? '' : `, ${text.points(format.number(points))}`;

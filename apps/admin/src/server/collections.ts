@@ -60,3 +60,8 @@ export function useAllCollections(): AllCollections {
     }),
   });
 }
+
+/** Views cannot be written, even if they are materialized. */
+export function isWritable({ sql }: CollectionBody): boolean {
+  return sql?.kind.endsWith('view') !== true;
+}

@@ -25,7 +25,7 @@ export interface ResultGraph {
  * itself, an attribute of a row such as `{ v, e }`, or part of a path.
  */
 const depthMax = 4;
-export const labelNames = ['iata', 'name', 'title', 'label', '_key'];
+export const labelNames = ['iata', 'name', 'title', 'label', 'text', '_key'];
 
 /**
  * Collects the distinct edges of a result, whether they are rows, nested next to vertices, or part of

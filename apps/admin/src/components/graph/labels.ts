@@ -8,7 +8,7 @@ interface Labelled {
 
 const characterPixels = 7.5;
 const linePixels = 18;
-const labelsMax = 60;
+const labelsMax = 40;
 const lengthMax = 28;
 
 export function shortLabel(label: string): string {

@@ -19,6 +19,7 @@ import {
   type KeyboardEvent,
   type ReactElement,
 } from 'react';
+import type { ColumnBody } from '@themisdb/protocol';
 import { Icon } from '../../theme/icon.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
@@ -55,6 +56,8 @@ interface ResultGridProps {
   readonly hasBars?: boolean;
   /** Columns to hide. The array's identity must be stable across renders. */
   readonly hidden?: readonly string[];
+  /** The columns of a table, whose SQL types replace the inferred ones in the header. */
+  readonly declared?: readonly ColumnBody[] | undefined;
 }
 
 const rowPx = 28;
@@ -69,6 +72,7 @@ export function ResultGrid({
   firstNumber = 1,
   hasBars = false,
   hidden,
+  declared,
 }: ResultGridProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
@@ -188,7 +192,9 @@ export function ResultGrid({
                   onClick={header.column.getToggleSortingHandler()}
                 >
                   <bdi className="cut">{name ?? text.value}</bdi>
-                  <span className="ty">{type}</span>
+                  <span className="ty">
+                    {declared?.find((each) => each.name === name)?.sql?.type ?? type}
+                  </span>
                   {direction !== false && (
                     <Icon name="down" isSmall className={direction === 'asc' ? 'turned' : ''} />
                   )}

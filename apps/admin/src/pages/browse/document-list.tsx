@@ -20,6 +20,7 @@ import {
   type Filter,
 } from '../../components/filters/filters.ts';
 import { words } from './texts.ts';
+import { isWritable } from '../../server/collections.ts';
 
 const pageRows = 500;
 /** Attributes that the grid hides. The document panel shows them. */
@@ -82,14 +83,18 @@ export function DocumentList({
           <Icon name="query" isSmall />
           {text.asAql}
         </Link>
-        <button className="btn quiet sm hide-s" onClick={onImport}>
-          <Icon name="upload" isSmall />
-          {text.import}
-        </button>
-        <button className="btn sm" onClick={onNew}>
-          <Icon name="plus" isSmall />
-          {text.document}
-        </button>
+        {isWritable(collection) && (
+          <>
+            <button className="btn quiet sm hide-s" onClick={onImport}>
+              <Icon name="upload" isSmall />
+              {text.import}
+            </button>
+            <button className="btn sm" onClick={onNew}>
+              <Icon name="plus" isSmall />
+              {text.document}
+            </button>
+          </>
+        )}
       </div>
       <div className="lst-body">
         {response.error !== null && <Failure error={response.error} onRetry={response.refetch} />}
@@ -105,9 +110,10 @@ export function DocumentList({
             rows={shown}
             label={name}
             hidden={derived}
+            declared={collection.columns}
             firstNumber={first + 1}
             selected={selected}
-            onSelect={(at) => onShow(keyOf(at))}
+            onSelect={(at) => collection.sql?.kind !== 'view' && onShow(keyOf(at))}
           />
         )}
       </div>

@@ -106,5 +106,10 @@ export function examplesFor(collections: readonly string[]): readonly ExampleQue
           needs: [name],
           text: `FOR d IN \`${name}\`\n  LIMIT 100\n  RETURN d`,
         },
+    {
+      title: { en: 'Tables and columns, in SQL', de: 'Tabellen und Spalten, in SQL' },
+      needs: [],
+      text: "SELECT table_name, column_name, data_type\nFROM information_schema.columns\nWHERE table_schema = 'public'\nORDER BY table_name, ordinal_position",
+    },
   ];
 }

@@ -49,7 +49,7 @@ export function CollectionView({
         </div>
         <div>
           <h3>{holds}</h3>
-          <div className="num">{format.number(count)}</div>
+          <div className="num">{collection.sql?.kind === 'view' ? '–' : format.number(count)}</div>
         </div>
         <div>
           <h3>{text.indexes}</h3>

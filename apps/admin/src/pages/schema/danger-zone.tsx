@@ -4,7 +4,7 @@ import { DangerDialog } from '../../components/danger-dialog.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { GuardedButton } from '../../components/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
-import { collectionsChanged } from '../../server/collections.ts';
+import { collectionsChanged, isWritable } from '../../server/collections.ts';
 import { go, pathTo } from '../../routing/address.ts';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
@@ -34,13 +34,15 @@ export function DangerZone({ collection }: { readonly collection: CollectionBody
   return (
     <section className="pane" aria-label={text.danger}>
       <div className="row wrap">
-        <GuardedButton
-          needs="collection:manage"
-          className="btn danger"
-          onClick={() => setAsked('empty')}
-        >
-          {text.empty} …
-        </GuardedButton>
+        {isWritable(collection) && (
+          <GuardedButton
+            needs="collection:manage"
+            className="btn danger"
+            onClick={() => setAsked('empty')}
+          >
+            {text.empty} …
+          </GuardedButton>
+        )}
         <GuardedButton
           needs="collection:manage"
           className="btn danger"

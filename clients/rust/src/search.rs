@@ -35,6 +35,11 @@ impl Search {
         self.option("filter", value)
     }
 
+    /// Limits each hit to these attributes and the system attributes, for example to leave out vectors.
+    pub fn select(self, names: &[&str]) -> Self {
+        self.option("select", names)
+    }
+
     /// Sets the text attributes to search together, with optional boosts such as `title^3`.
     pub fn fields(self, names: &[&str]) -> Self {
         self.option("fields", names)

@@ -206,3 +206,42 @@ test('the definitions that pg_dump reads recreate encryption and the indexes of 
       await d.dropIndex('i');
     }
   }));
+
+test('passages are found by a question, ranked within a join, and unlinked with their page', () =>
+  withDatabase({ shards: 3 }, async ({ open, database }) => {
+    await check(
+      { open },
+      `CREATE TABLE pages () USING document; CREATE TABLE chunks (embedding vector(2)) USING vector
+      CREATE TABLE links () USING edge WITH (graphs = 'web: pages -> pages ON DELETE CASCADE')
+      INSERT INTO pages (_key, team) VALUES ('a', 1), ('b', 1), ('c', 2)
+      INSERT INTO links (_from, _to) VALUES ('pages/a', 'pages/b'), ('pages/b', 'pages/b'), ('pages/b', 'pages/c'), ('pages/a', 'pages/c')
+      INSERT INTO chunks (page, text, embedding) VALUES ('a', 'how do I log in', '[0,1]'), ('b', 'reclaims disk space', '[1,1]'), ('c', 'disk', '[1,0]')`,
+    );
+    await database.collection('chunks').createIndex({ type: 'text', fields: ['text'] });
+    const found = (words: string): Promise<unknown[]> =>
+      database
+        .query('FOR c IN chunks SEARCH FULLTEXT(c.text, @words) RETURN c.page', { words })
+        .all();
+    expect(await found('How do I reclaim disk space?')).toEqual(['b']);
+    expect(await found('"how" disk')).toEqual([]);
+    expect(await found('how do I?')).toEqual(['a']);
+
+    for (const loops of ['FOR c IN chunks FOR p IN pages', 'FOR p IN pages FOR c IN chunks'])
+      expect(
+        await database
+          .query(
+            `${loops} FILTER p._key == c.page AND p.team == 1
+        LET s = FUSE(FULLTEXT(c.text, "disk"), APPROX_NEAR_COSINE(c.embedding, [1, 0]), {depth: 2}) SORT s DESC LIMIT 3 RETURN p._key`,
+          )
+          .all(),
+      ).toEqual(['b', 'a']);
+
+    await check(
+      { open },
+      `DELETE FROM pages WHERE _key = 'b'
+      SELECT _from || _to FROM links → pages/apages/c
+      SELECT reloptions FROM pg_class WHERE relname = 'links' ∋ ON DELETE CASCADE`,
+    );
+    await database.collection('pages').delete('c');
+    expect(await database.collection('links').count()).toBe(0);
+  }));

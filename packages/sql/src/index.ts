@@ -79,3 +79,4 @@ export { untyped } from './types/untyped.ts';
 export { isSpatial, shapeKinds } from './types/shapes.ts';
 export { concreteTypes } from './routines/overloads.ts';
 export { type DeclaredType } from './routines/definition.ts';
+export { stopWordsOf } from './text-search/stop-words.ts';

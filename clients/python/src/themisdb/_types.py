@@ -136,6 +136,8 @@ class SearchOptions(TypedDict, total=False):
     offset: int
     #: Conditions on attributes, as in `vector_search`.
     filter: Mapping[str, object] | None
+    #: The attributes of each hit. Defaults to all, including vectors.
+    select: Sequence[str]
     #: False for no highlights, or the options `before`, `after`, `length` and `format`.
     highlight: bool | Mapping[str, object]
 

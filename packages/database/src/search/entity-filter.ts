@@ -159,3 +159,10 @@ function conditionsOf(name: string, wanted: Value): readonly (readonly [string, 
   }
   return conditions;
 }
+
+/** The expression for the entity of a hit in the variable `d`. */
+export function entityText(select: readonly string[] | undefined): string {
+  return select === undefined
+    ? 'd'
+    : `KEEP(d, ${JSON.stringify(['_key', '_id', '_rev', '_urn', ...select])})`;
+}

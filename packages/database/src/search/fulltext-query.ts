@@ -2,7 +2,7 @@ import { objectFrom, type Value } from '@themisdb/base';
 import { themisError, type FulltextSearchRequest } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
 import { mustCollection } from '../lookup/must-collection.ts';
-import { filterText } from './entity-filter.ts';
+import { entityText, filterText } from './entity-filter.ts';
 
 /** An AQL query with its parameters. */
 export interface FulltextQuery {
@@ -43,7 +43,7 @@ export function fulltextSearchQuery(
   const text = `${matches}  LET score = BM25(d)
   SORT score DESC
   LIMIT @offset, @limit
-  RETURN { urn: d._urn, score, entity: d${excerpts.text} }`;
+  RETURN { urn: d._urn, score, entity: ${entityText(request.select)}${excerpts.text} }`;
   const params = {
     ...filters.params,
     ...words.params,

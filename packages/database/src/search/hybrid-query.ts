@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { HybridSearchRequest } from '@themisdb/protocol';
 import type { Catalog } from '@themisdb/storage';
-import { filterText } from './entity-filter.ts';
+import { entityText, filterText } from './entity-filter.ts';
 import { fulltextCall, resolveTextFields } from './fulltext-query.ts';
 import { metricSyntax, resolveVectorIndex, type VectorQuery } from './vector-query.ts';
 
@@ -29,7 +29,7 @@ export function hybridSearchQuery(
 ${text}  LET score = FUSE(${rankings.join(', ')}, @fusion)
   SORT score DESC
   LIMIT @k
-  RETURN { urn: d._urn, uuid: RIGHT(d._urn, 36), score, entity: d }`,
+  RETURN { urn: d._urn, uuid: RIGHT(d._urn, 36), score, entity: ${entityText(request.select)} }`,
     params: {
       ...params,
       ...words.params,

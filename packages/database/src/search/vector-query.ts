@@ -2,7 +2,7 @@ import type { Value } from '@themisdb/base';
 import { themisError, type VectorSearchRequest } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, IndexInfo } from '@themisdb/storage';
 import { mustCollection } from '../lookup/must-collection.ts';
-import { filterText } from './entity-filter.ts';
+import { entityText, filterText } from './entity-filter.ts';
 
 /** An AQL query with its parameters. */
 export interface VectorQuery {
@@ -49,7 +49,7 @@ export function vectorSearchQuery(
 ${text}  LET near = ${call}(d.@field, @embedding${options})
   SORT near ${order}
   LIMIT @k
-  RETURN { urn: d._urn, uuid: RIGHT(d._urn, 36), score: ${score}, entity: d }`,
+  RETURN { urn: d._urn, uuid: RIGHT(d._urn, 36), score: ${score}, entity: ${entityText(request.select)} }`,
     params: {
       ...params,
       '@collection': collection.name,

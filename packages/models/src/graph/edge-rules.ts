@@ -1,5 +1,6 @@
 import { splitEntityId, themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, CollectionRules, EdgeDefinition } from '@themisdb/storage';
+import { removeMatching } from '../relational/foreign-keys.ts';
 
 /**
  * Checks that an edge connects collections that a named graph allows. If several graphs share the edge
@@ -38,3 +39,30 @@ export function edgeRules(
 function shown({ from, to }: EdgeDefinition): string {
   return `from ${from.join(', ')} to ${to.join(', ')}`;
 }
+
+/** Removes the edges of a removed vertex, for the edge definitions that ask for it. */
+export function vertexRules(
+  { name, namespace }: CollectionInfo,
+  catalog: Catalog,
+): CollectionRules | undefined {
+  const ends = catalog
+    .graphs(namespace)
+    .flatMap(({ edgeDefinitions }) => edgeDefinitions)
+    .flatMap((definition) => {
+      const edges = definition.onDelete && catalog.find(namespace, definition.collection);
+      if (edges?.type !== 'edge') return [];
+      return (['from', 'to'] as const)
+        .filter((end) => definition[end].includes(name))
+        .map((end) => ({ edges, attribute: `_${end}` }));
+    });
+  if (ends.length === 0) return undefined;
+  return {
+    async afterWrite(transaction, { before, after }) {
+      if (before === undefined || after !== undefined) return;
+      for (const { edges, attribute } of ends)
+        await removeMatching(transaction, edges, attribute, before.read(idPath));
+    },
+  };
+}
+
+const idPath = { steps: ['_id'] };

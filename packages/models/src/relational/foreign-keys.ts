@@ -280,6 +280,22 @@ async function releaseTarget(
   }
 }
 
+/** Removes the entities in which an attribute has a value. */
+export async function removeMatching(
+  transaction: Transaction,
+  collection: CollectionInfo,
+  name: string,
+  value: Value,
+): Promise<void> {
+  for (const uuid of await findMatching(
+    transaction,
+    collection,
+    new Map([[name, value]]),
+    undefined,
+  ))
+    await removeIfPresent(transaction, collection, uuid);
+}
+
 /** Removes an entity, unless a cyclic cascade has already removed it. */
 async function removeIfPresent(
   transaction: Transaction,

@@ -8,7 +8,7 @@ import {
 } from '@themisdb/storage';
 import type { CompileRowExpression } from '../contract/row-expressions.ts';
 import { schemaRules } from '../document/schema-rules.ts';
-import { edgeRules } from '../graph/edge-rules.ts';
+import { edgeRules, vertexRules } from '../graph/edge-rules.ts';
 import { columnRules } from '../relational/column-rules.ts';
 import { foreignKeyRules } from '../relational/foreign-keys.ts';
 import { mustHoldEntities } from '../relational/sql-names.ts';
@@ -37,6 +37,8 @@ export function collectionRules(
   if (collection.schema !== undefined) parts.push(schemaRules(collection, collection.schema));
   const edges = edgeRules(collection, catalog);
   if (edges !== undefined) parts.push(edges);
+  const vertices = vertexRules(collection, catalog);
+  if (vertices !== undefined) parts.push(vertices);
   const foreignKeys = foreignKeyRules(collection, catalog);
   if (foreignKeys !== undefined) parts.push(foreignKeys);
   if (parts.length === 0 && !runsCode(collection)) return undefined;

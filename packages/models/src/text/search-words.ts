@@ -4,6 +4,7 @@ import { unitsOfToken, type Analyzer, type Token } from './analyzer.ts';
 import { CharacterClass, classAt } from './characters.ts';
 import type { LeafMatcher, PatternLeaf } from './leaf.ts';
 import { sameWord, startingWith, withinEdits, type TermTest } from './term-test.ts';
+import { isStopWord } from './stem.ts';
 
 /** The number of typos allowed in a word. With `true`, the number depends on the length of the word. */
 export type Fuzziness = boolean | 0 | 1 | 2;
@@ -50,7 +51,9 @@ export function searchWords(
   const leaves = new Map<string, PatternLeaf>();
   const parsed = [...text.matchAll(items)];
   mustHavePositiveTerm(parsed);
+  const ignored = stopWordItems(parsed, analyzer);
   for (const [item, [, minus, phrase, star, word]] of parsed.entries()) {
+    if (ignored.has(item)) continue;
     const typed = phrase ?? word!;
     const isPrefix = star === '*' || word?.endsWith('*') === true;
     const isLiteral = minus === '-' || phrase !== undefined;
@@ -76,6 +79,25 @@ export function searchWords(
       if (token.exact !== undefined) add([[{ ...token, test: token.exact }]], { isOptional: true });
   }
   return [...leaves.values()];
+}
+
+/**
+ * Returns the positions of the unquoted stop words, unless the search has no other words. The built-in analyzers index
+ * them for the sake of phrases, but a question should not require "how" and "do".
+ */
+function stopWordItems(
+  parsed: readonly RegExpMatchArray[],
+  { definition }: Analyzer,
+): ReadonlySet<number> {
+  const found = new Set<number>();
+  if (typeof definition !== 'string' || !definition.startsWith('text_')) return found;
+  let hasOthers = false;
+  for (const [i, [item, minus]] of parsed.entries()) {
+    const [, word] = /^[¿¡(]?(\p{L}+)(?:['’]s)?[,;:.!?)]*$/u.exec(item) ?? [];
+    if (word !== undefined && isStopWord(word, definition.slice('text_'.length))) found.add(i);
+    else hasOthers ||= minus !== '-' && /[\p{L}\p{N}]/u.test(item);
+  }
+  return hasOthers ? found : new Set();
 }
 
 /**

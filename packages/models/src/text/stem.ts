@@ -1,4 +1,4 @@
-import { snowballStemmer } from '@themisdb/sql';
+import { snowballStemmer, stopWordsOf } from '@themisdb/sql';
 import { languageOf } from './normalise.ts';
 
 const algorithms: ReadonlyMap<string, string> = new Map([
@@ -36,4 +36,14 @@ export type Stemmer = (word: string) => string;
 export function stemmerOf(locale: string): Stemmer | undefined {
   const algorithm = algorithms.get(languageOf(locale));
   return algorithm === undefined ? undefined : snowballStemmer(algorithm);
+}
+
+const stopWords = new Map<string, ReadonlySet<string>>();
+
+/** Whether PostgreSQL's configuration for the language of a locale ignores a word. */
+export function isStopWord(word: string, locale: string): boolean {
+  const language = algorithms.get(languageOf(locale));
+  if (language === undefined) return false;
+  if (!stopWords.has(language)) stopWords.set(language, stopWordsOf(language));
+  return stopWords.get(language)!.has(word.toLowerCase());
 }

@@ -14,6 +14,8 @@ export interface EdgeDefinitionBody {
   readonly collection: string;
   readonly from: readonly string[];
   readonly to: readonly string[];
+  /** With `cascade`, removing a vertex removes its edges too. */
+  readonly onDelete?: 'cascade' | undefined;
 }
 
 export interface GraphBody extends GraphSpecBody {

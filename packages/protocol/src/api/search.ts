@@ -15,6 +15,8 @@ export interface VectorSearchRequest {
    * gte, lt, lte, in, nin, all, exists. A condition on an array holds if it holds for an element.
    */
   readonly filter?: ValueObject;
+  /** The top-level attributes of each hit, besides the system attributes. Default: all. */
+  readonly select?: readonly string[];
   /**
    * Target recall: the average fraction of the true nearest neighbors to find. 1 compares all vectors.
    * Default 0.95.
@@ -65,6 +67,8 @@ export interface FulltextSearchRequest {
   readonly offset?: number;
   /** Conditions on attributes, as in `VectorSearchRequest`. */
   readonly filter?: ValueObject;
+  /** The top-level attributes of each hit, besides the system attributes. Default: all. */
+  readonly select?: readonly string[];
   /** Whether to count all matches; default false, unless there are facets. */
   readonly total?: boolean;
   /** Attributes by whose values to count the matches. */
@@ -129,6 +133,8 @@ export interface HybridSearchRequest {
   readonly k?: number;
   /** As in `VectorSearchRequest`. */
   readonly filter?: ValueObject;
+  /** The top-level attributes of each hit, besides the system attributes. Default: all. */
+  readonly select?: readonly string[];
   /** How the rankings are fused: by rank (default), or by scores normalized to 0…1. */
   readonly method?: 'rrf' | 'weighted';
   /** The weights of the text and vector rankings; default [1, 1]. */

@@ -80,7 +80,9 @@ function schemaOf(options: Options): SchemaSpec | undefined {
 }
 
 function graphOf(declaration: string, ddl: Ddl): SqlGraph {
-  const [, name, ...ends] = /^([^:>]+):([^:>]+)->([^:>+]+)(?:\+([^:>]+))?$/.exec(declaration) ?? [];
+  const rest = declaration.trimEnd().replace(/\son delete cascade$/i, '');
+  const onDelete = rest === declaration.trimEnd() ? undefined : 'cascade';
+  const [, name, ...ends] = /^([^:>]+):([^:>]+)->([^:>+]+)(?:\+([^:>]+))?$/.exec(rest) ?? [];
   if (name === undefined)
     throw sqlError(
       '22023',
@@ -97,7 +99,7 @@ function graphOf(declaration: string, ddl: Ddl): SqlGraph {
     mustName(each, 'collection');
     if (!isDump(ddl)) ddl.collections.get(each);
   }
-  return { name: name.trim(), from: from!, to: to!, orphans };
+  return { name: name.trim(), from: from!, to: to!, orphans, onDelete };
 }
 
 /** A dump switches this setting off, and may create vertices and foreign keys later. */

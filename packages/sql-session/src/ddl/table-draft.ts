@@ -70,7 +70,9 @@ export function columnOfType(
   clause?: pg.CollateClause,
 ): ColumnSpec {
   if (systemAttributes.includes(name))
-    throw sqlError('42701', `column name "${name}" conflicts with a system column name`);
+    throw sqlError('42701', `column name "${name}" conflicts with a system column name`, {
+      hint: `Every row has the attributes ${systemAttributes.join(', ')}. Choose another name, such as "${name.slice(1)}"; a query can return it AS ${name}.`,
+    });
   return {
     name,
     ...columnStorage(type, typmod).column,

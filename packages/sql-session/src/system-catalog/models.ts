@@ -3,6 +3,7 @@
 
 import { stringifyJson } from '@themisdb/protocol';
 import {
+  belongsToCollection,
   declaredFields,
   isPersistent,
   vectorSpecOf,
@@ -28,8 +29,8 @@ export function tableOptions(
     edgeDefinitions
       .filter((each) => each.collection === collection.name)
       .map(
-        ({ from, to }) =>
-          `${name}: ${from.join(', ')} -> ${to.join(', ')}${orphans.length > 0 ? ` + ${orphans.join(', ')}` : ''}`,
+        ({ from, to, onDelete }) =>
+          `${name}: ${from.join(', ')} -> ${to.join(', ')}${orphans.length > 0 ? ` + ${orphans.join(', ')}` : ''}${onDelete ? ' ON DELETE CASCADE' : ''}`,
       ),
   );
   const options = Object.entries({
@@ -67,6 +68,6 @@ export function indexDefinitionOption(
         (fields.some(isAqlField) ||
           storedValues.length > 0 ||
           fields.join() !== index.fields.join());
-  if (!isNeeded) return undefined;
+  if (!isNeeded || belongsToCollection(collection, index)) return undefined;
   return `definition=${stringifyJson({ type, fields, unique, sparse, global, deduplicate, storedValues, params })}`;
 }

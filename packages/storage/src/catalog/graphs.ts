@@ -1,4 +1,4 @@
-import { equalValues, objectFrom, type Value } from '@themisdb/base';
+import { equalValues, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { mustName, themisError } from '@themisdb/protocol';
 import type {
   Catalog,
@@ -33,12 +33,12 @@ export function defineGraph(
   }
   const vertices = edgeDefinitions.flatMap(({ from, to }) => [...from, ...to]);
   for (const name of [...vertices, ...orphanCollections]) mustExist(namespace, name, spec, catalog);
-  const definitions = edgeDefinitions.map(({ collection, from, to }): EdgeDefinition => ({
-    collection,
-    from,
-    to,
-  }));
+  const definitions = edgeDefinitions.map(definitionOf);
   return { namespace, name: spec.name, edgeDefinitions: definitions, orphanCollections };
+}
+
+function definitionOf({ collection, from, to, onDelete }: EdgeDefinition): EdgeDefinition {
+  return { collection, from, to, ...(onDelete && { onDelete }) };
 }
 
 export function mayHoldEdges({
@@ -69,14 +69,16 @@ export function withDeclaredGraphs(
 ): readonly GraphInfo[] {
   const graphs = new Map(stored.map((graph) => [`${graph.namespace}/${graph.name}`, graph]));
   for (const { namespace, name: collection, sql, state } of collections)
-    for (const { name, from, to, orphans = [] } of state === 'hidden' ? [] : (sql?.graphs ?? [])) {
+    for (const { name, from, to, onDelete, orphans = [] } of state === 'hidden'
+      ? []
+      : (sql?.graphs ?? [])) {
       const { edgeDefinitions = [], orphanCollections = [] } =
         graphs.get(`${namespace}/${name}`) ?? {};
       const others = edgeDefinitions.filter((each) => each.collection !== collection);
       graphs.set(`${namespace}/${name}`, {
         namespace,
         name,
-        edgeDefinitions: [...others, { collection, from, to }],
+        edgeDefinitions: [...others, definitionOf({ collection, from, to, onDelete })],
         orphanCollections: [...new Set([...orphanCollections, ...orphans])],
       });
     }
@@ -96,8 +98,8 @@ export function decodeGraphs(bytes: Uint8Array): readonly GraphInfo[] {
 }
 
 function toValue({ namespace, name, edgeDefinitions, orphanCollections }: GraphInfo): Value {
-  const definitions = edgeDefinitions.map(({ collection, from, to }) =>
-    objectFrom({ collection, from, to }),
+  const definitions = edgeDefinitions.map((each) =>
+    objectFrom({ ...definitionOf(each) } as ValueObject),
   );
   return objectFrom({ namespace, name, edgeDefinitions: definitions, orphanCollections });
 }

@@ -368,6 +368,8 @@ export interface EdgeDefinition {
   readonly collection: string;
   readonly from: readonly string[];
   readonly to: readonly string[];
+  /** With `cascade`, removing a vertex removes its edges too. */
+  readonly onDelete?: 'cascade' | undefined;
 }
 
 export interface GraphInfo extends GraphSpec {

@@ -66,6 +66,8 @@ export interface SqlGraph {
   /** The names of the collections that the edges connect. */
   readonly from: readonly string[];
   readonly to: readonly string[];
+  /** With `cascade`, removing a vertex removes its edges too. */
+  readonly onDelete?: 'cascade' | undefined;
   /** Further collections of vertices, which no edges connect. */
   readonly orphans?: readonly string[] | undefined;
 }

@@ -519,6 +519,7 @@ class AsyncScope:
         top_k: int = 10,
         metadata_filter: Mapping[str, object] | None = None,
         *,
+        select: Sequence[str] | None = None,
         collection: str | None = None,
         field: str | None = None,
         recall: float | None = None,
@@ -531,6 +532,7 @@ class AsyncScope:
             metadata_filter: Conditions on attributes, such as `{"lang": "de", "year": {"gte":
                 2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`,
                 `all` and `exists`. A condition on an array holds if it holds for an element.
+            select: The attributes of each hit. Defaults to all, including vectors.
             collection: The collection to search. Optional if only one vector index matches.
             field: The vector attribute. Optional if only one vector index matches.
             recall: The target fraction of true nearest neighbors to find. 1 forces an exact
@@ -546,6 +548,7 @@ class AsyncScope:
             "embedding": embedding,
             "k": top_k,
             "filter": metadata_filter,
+            "select": select,
             "collection": collection,
             "field": field,
             "recall": recall,
@@ -596,6 +599,7 @@ class AsyncScope:
         top_k: int = 10,
         metadata_filter: Mapping[str, object] | None = None,
         *,
+        select: Sequence[str] | None = None,
         collection: str | None = None,
         fields: Sequence[str] | None = None,
         field: str | None = None,
@@ -613,6 +617,7 @@ class AsyncScope:
             metadata_filter: Conditions on attributes, such as `{"lang": "de", "year": {"gte":
                 2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`,
                 `all` and `exists`. A condition on an array holds if it holds for an element.
+            select: The attributes of each hit. Defaults to all, including vectors.
             collection: The collection to search.
             fields: The text attributes to search. Defaults to all that have a full-text
                 index.
@@ -631,6 +636,7 @@ class AsyncScope:
             "embedding": embedding,
             "k": top_k,
             "filter": metadata_filter,
+            "select": select,
             "collection": collection,
             "fields": fields,
             "field": field,

@@ -520,6 +520,7 @@ class Scope:
         top_k: int = 10,
         metadata_filter: Mapping[str, object] | None = None,
         *,
+        select: Sequence[str] | None = None,
         collection: str | None = None,
         field: str | None = None,
         recall: float | None = None,
@@ -532,6 +533,7 @@ class Scope:
             metadata_filter: Conditions on attributes, such as `{"lang": "de", "year": {"gte":
                 2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`,
                 `all` and `exists`. A condition on an array holds if it holds for an element.
+            select: The attributes of each hit. Defaults to all, including vectors.
             collection: The collection to search. Optional if only one vector index matches.
             field: The vector attribute. Optional if only one vector index matches.
             recall: The target fraction of true nearest neighbors to find. 1 forces an exact
@@ -547,6 +549,7 @@ class Scope:
             "embedding": embedding,
             "k": top_k,
             "filter": metadata_filter,
+            "select": select,
             "collection": collection,
             "field": field,
             "recall": recall,
@@ -597,6 +600,7 @@ class Scope:
         top_k: int = 10,
         metadata_filter: Mapping[str, object] | None = None,
         *,
+        select: Sequence[str] | None = None,
         collection: str | None = None,
         fields: Sequence[str] | None = None,
         field: str | None = None,
@@ -614,6 +618,7 @@ class Scope:
             metadata_filter: Conditions on attributes, such as `{"lang": "de", "year": {"gte":
                 2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`,
                 `all` and `exists`. A condition on an array holds if it holds for an element.
+            select: The attributes of each hit. Defaults to all, including vectors.
             collection: The collection to search.
             fields: The text attributes to search. Defaults to all that have a full-text
                 index.
@@ -632,6 +637,7 @@ class Scope:
             "embedding": embedding,
             "k": top_k,
             "filter": metadata_filter,
+            "select": select,
             "collection": collection,
             "fields": fields,
             "field": field,

@@ -1,12 +1,14 @@
-import type {
-  Clause,
-  Expression,
-  Filter,
-  For,
-  FunctionCall,
-  Let,
-  Limit,
-  Variable,
+import {
+  visit,
+  type Clause,
+  type Expression,
+  type Filter,
+  type For,
+  type FunctionCall,
+  type Let,
+  type Limit,
+  type Node,
+  type Variable,
 } from '@themisdb/aql';
 import { isArray, isNumber, type Numeric, type Value } from '@themisdb/base';
 import type { BindContext } from '../bind-context.ts';
@@ -32,7 +34,11 @@ export function expandFusion(clauses: readonly Clause[], context: BindContext): 
   const { span } = fuse;
   const options = readOptions(fuse, context);
   const depth = literalOr(options.depth, limit);
-  const rest = between.filter((clause) => clause !== named);
+  const rest = withSemiJoin(
+    between.filter((clause) => clause !== named),
+    fuse,
+    context,
+  );
   const names = options.rankings.map((_, i) => `#ranking${i + 1}`);
   const rankings = options.rankings.map((node, i): Let => {
     const value = rankingOf(node, { loop, between: rest, depth });
@@ -53,6 +59,11 @@ export function expandFusion(clauses: readonly Clause[], context: BindContext): 
     },
   };
   const score = member(reference(fused.name), 'score');
+  const byScore: Clause = {
+    type: 'Sort',
+    span,
+    keys: [{ type: 'SortKey', span, expression: score, direction: 'DESC' }],
+  };
   return [
     ...before,
     ...rankings,
@@ -60,6 +71,8 @@ export function expandFusion(clauses: readonly Clause[], context: BindContext): 
     loop,
     sameEntity,
     ...between.map((clause) => (clause === named ? { ...named, value: score } : clause)),
+    // The optimizer may reorder a join.
+    ...(between.some(isLoop) ? [byScore] : []),
     limit,
     ...after,
   ] satisfies readonly Clause[];
@@ -78,7 +91,7 @@ export function expandFusion(clauses: readonly Clause[], context: BindContext): 
 interface Fusion {
   readonly before: readonly Clause[];
   readonly loop: NamedLoop;
-  readonly between: readonly (Filter | Let)[];
+  readonly between: readonly Clause[];
   /** The LET that names the score, if there is one. */
   readonly named: Let | undefined;
   readonly limit: Limit;
@@ -98,17 +111,68 @@ function findFusion(clauses: readonly Clause[], context: BindContext): Fusion | 
   const fuse = named?.value ?? expression;
   if (!isFuse(fuse)) return undefined;
   const first = clauses.findIndex(({ type }) => type !== 'Let');
-  const loop = clauses[first];
-  const between = clauses.slice(first + 1, at);
+  const body = clauses.slice(first, at);
+  const used = namesIn(fuse, 'Reference');
+  const loop =
+    body.find((each) => each.type === 'For' && isNamedLoop(each) && used.has(each.target.name)) ??
+    body[0];
+  const between = body.filter((clause) => clause !== loop);
+  // The ranked loop becomes the outermost one.
+  if (loop !== undefined && dependsOn(loop, body.slice(0, body.indexOf(loop))))
+    throw misplacedFuse(fuse, context);
   const limit = clauses[at + 1];
   const isPlain = between.every(
-    (clause): clause is Filter | Let => clause.type === 'Filter' || clause.type === 'Let',
+    (clause) => clause.type === 'Filter' || clause.type === 'Let' || isLoop(clause),
   );
   const isFirst = sort.keys.length === 1 && key.direction === 'DESC';
   if (loop?.type !== 'For' || !isNamedLoop(loop) || !isPlain || !isFirst || limit?.type !== 'Limit')
     throw misplacedFuse(fuse, context);
   const before = clauses.slice(0, first);
   return { before, loop, between, named, limit, after: clauses.slice(at + 2), fuse };
+}
+
+function isLoop({ type }: Clause): boolean {
+  return type === 'For' || type === 'Traversal';
+}
+
+/** Replaces the inner loops by a test that they yield a row, so that each entity is ranked once. */
+function withSemiJoin(
+  clauses: readonly Clause[],
+  fuse: FunctionCall,
+  context: BindContext,
+): readonly Clause[] {
+  const at = clauses.findIndex(isLoop);
+  if (at < 0) return clauses;
+  const { span } = fuse;
+  const [outer, inner] = [clauses.slice(0, at), [clauses[at]!]];
+  for (const clause of clauses.slice(at + 1))
+    (isLoop(clause) || dependsOn(clause, inner) ? inner : outer).push(clause);
+  if (dependsOn(fuse, inner)) throw misplacedFuse(fuse, context);
+  inner.push({ type: 'Return', span, distinct: false, value: literal(1, span) });
+  const left = call('LENGTH', span, [{ type: 'Subquery', span, clauses: inner }]);
+  return [
+    ...outer,
+    {
+      type: 'Filter',
+      span,
+      condition: { type: 'Binary', span, operator: '>', left, right: literal(0, span) },
+    },
+  ];
+}
+
+function dependsOn(node: Node, clauses: readonly Clause[]): boolean {
+  const used = namesIn(node, 'Reference');
+  return clauses.some((clause) => [...namesIn(clause, 'Variable')].some((name) => used.has(name)));
+}
+
+function namesIn(root: Node, type: 'Reference' | 'Variable'): Set<string> {
+  const names = new Set<string>();
+  visit(root, {
+    enter(node) {
+      if (node.type === type) names.add(node.name);
+    },
+  });
+  return names;
 }
 
 function isNamedLoop(loop: For): loop is NamedLoop {

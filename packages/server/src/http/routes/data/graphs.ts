@@ -10,7 +10,17 @@ const names = z.array(z.string()).min(1).max(100);
 const shape = {
   name: z.string(),
   edgeDefinitions: z
-    .array(z.strictObject({ collection: z.string(), from: names, to: names }))
+    .array(
+      z.strictObject({
+        collection: z.string(),
+        from: names,
+        to: names,
+        onDelete: z
+          .literal('cascade')
+          .optional()
+          .meta({ description: 'Removing a vertex removes its edges too.' }),
+      }),
+    )
     .min(1)
     .max(100),
   orphanCollections: z.array(z.string()).max(100).optional(),

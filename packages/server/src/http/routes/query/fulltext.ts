@@ -6,7 +6,7 @@ import { defineRoute, type Route } from '../../routing/route.ts';
 import { entity, jsonObject } from '../../routing/schemas.ts';
 import { runGeneratedQuery, type Explained } from './generated-query.ts';
 import { queryErrors } from './query-request.ts';
-import { fuzzy, searchFilter, textFields } from './search-schemas.ts';
+import { fuzzy, searchFilter, select, textFields } from './search-schemas.ts';
 import { queryWarning } from './query.ts';
 
 const highlightOptions = z.strictObject({
@@ -43,6 +43,7 @@ const searchRequest = z
       .optional()
       .meta({ description: 'Number of results to skip, for paging. Default 0.' }),
     filter: searchFilter,
+    select,
     total: z.boolean().optional().meta({
       description: 'Whether to count all matches. Default false, unless there are `facets`.',
     }),

@@ -7,7 +7,7 @@ import { entity } from '../../routing/schemas.ts';
 import { runGeneratedQuery, type Explained } from './generated-query.ts';
 import { queryErrors } from './query-request.ts';
 import { queryWarning } from './query.ts';
-import { fuzzy, searchFilter, textFields } from './search-schemas.ts';
+import { fuzzy, searchFilter, select, textFields } from './search-schemas.ts';
 
 const searchRequest = z
   .strictObject({
@@ -34,6 +34,7 @@ const searchRequest = z
       .optional()
       .meta({ description: 'Number of results. Default 10.' }),
     filter: searchFilter,
+    select,
     method: z.enum(['rrf', 'weighted']).optional().meta({
       description: 'How the rankings are fused: by rank (default), or by scores normalized to 0…1.',
     }),

@@ -15,3 +15,8 @@ export const fuzzy: z.ZodType = z.literal([true, false, 0, 1, 2]).optional().met
   description:
     'Fuzzy search: the number of typing errors allowed per word. `true` allows one in words of four or more characters, and two in words of eight or more. Default false.',
 });
+
+export const select: z.ZodType = z.array(z.string().max(256)).max(96).optional().meta({
+  description:
+    'The top-level attributes of each hit, besides the system attributes. Default: all, including vectors.',
+});

@@ -7,7 +7,7 @@ import { entity } from '../../routing/schemas.ts';
 import { runGeneratedQuery, type Explained } from './generated-query.ts';
 import { queryErrors } from './query-request.ts';
 import { queryWarning } from './query.ts';
-import { searchFilter } from './search-schemas.ts';
+import { searchFilter, select } from './search-schemas.ts';
 
 const searchRequest = z
   .strictObject({
@@ -25,6 +25,7 @@ const searchRequest = z
       .optional()
       .meta({ description: 'Number of results. Default 10.' }),
     filter: searchFilter,
+    select,
     recall: z.number().gt(0).max(1).optional().meta({
       description:
         'Target recall: the average fraction of the true nearest neighbors to find. 1 compares all vectors. Default 0.95.',

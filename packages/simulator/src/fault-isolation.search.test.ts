@@ -302,7 +302,9 @@ test('eventual and bounded scans read the replicas that survive', () =>
       }
     }
     const recent = cluster.client({ urls: [urlOf(1)], consistency: 'bounded=1000' });
-    await expect(recent.query(count).all()).rejects.toThrow();
+    await expect(recent.query(count).all()).rejects.toMatchObject({
+      code: expect.stringMatching(/NO_LEADER|REQUEST_TIMEOUT/),
+    });
   }));
 
 test('an eventual scan fails instead of showing part of a transaction', () =>

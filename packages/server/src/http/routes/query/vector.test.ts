@@ -197,4 +197,19 @@ test('hybrid search finds results that text or vector search alone would miss', 
     json: { ...json, explain: true },
   });
   expect(explained.json.plan).toContain('index vector nearest to @embedding by cosine');
+  const { collection, query, embedding } = json;
+  for (const [path, request] of [
+    ['/search/hybrid', json],
+    ['/search/fulltext', { collection, query }],
+    ['/vector/search', { collection, embedding }],
+  ] as const) {
+    const slim = await server.send('POST', path, { json: { ...request, select: ['text'] } });
+    expect(Object.keys(slim.json.results[0].entity).sort()).toEqual([
+      '_id',
+      '_key',
+      '_rev',
+      '_urn',
+      'text',
+    ]);
+  }
 });

@@ -35,7 +35,7 @@ import { restart } from './operations/restart.ts';
 import { securityCost } from './security/cost.ts';
 import { securityDrills } from './security/drills.ts';
 import { hotRows } from './sql/hot-rows.ts';
-import { pgbenchRates } from './sql/pgbench.ts';
+import { pgbenchRates, triggerCost } from './sql/pgbench.ts';
 import { sqlAndAql } from './sql/sql-and-aql.ts';
 import { dashboards } from './sql/dashboards.ts';
 import { tpch, tpchLarge } from './sql/tpch.ts';
@@ -55,6 +55,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     joinByKey,
     spill,
     pgbenchRates,
+    triggerCost,
     hotRows,
     bulk,
     sortedRuns,

@@ -97,7 +97,7 @@ test('a dump of PostgreSQL loads, and its dump from ThemisDB loads into PostgreS
     createDatabase(server, 'middle'),
     createDatabase(postgres!, 'returned'),
   ]);
-  await run(`${psql} -f schema.sql -f dump.sql $DATABASE_URL`, original);
+  await run(`${psql} -f schema.sql -f dump.sql -f code.sql $DATABASE_URL`, original);
   await run(`pg_dump ${original} | ${psql} $DATABASE_URL`, middle);
   await run(`pg_dump --no-owner ${middle} | ${psql} $DATABASE_URL`, copy);
   // The order of the rows can differ, and each dump has a random key.

@@ -63,3 +63,13 @@ COPY (SELECT id, note FROM copied WHERE id BETWEEN 20 AND 22 ORDER BY id) TO STD
 \d shop."Order Lines"
 \ds shop.*
 \copy (SELECT * FROM everything ORDER BY b) TO PROGRAM 'cksum' (FORMAT binary)
+
+\i code.sql
+\df code.*
+\sf code.homes_in
+\da code.*
+\dD code.*
+\dT code.*
+\d code.address
+\d code.homes
+DO $$ BEGIN RAISE NOTICE 'a %', 1 USING HINT = 'b'; RAISE WARNING 'c' USING DETAIL = 'd'; END $$;

@@ -9,7 +9,7 @@ export interface Program {
   readonly usesVectors?: true;
 }
 
-export const installed = '/opt/themisdb-programs';
+export const installed: string = process.env['PROGRAMS'] ?? '/opt/themisdb-programs';
 
 type Launch = Pick<Program, 'command' | 'needs'>;
 

@@ -1,8 +1,8 @@
 // The dependencies that SQL creates between collections, for the callers that change collections without SQL.
 
-import { collectionNameOf, sqlKindOf } from '@themisdb/models';
+import { collectionNameOf, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo } from '@themisdb/storage';
+import type { Catalog, CollectionInfo, SqlName } from '@themisdb/storage';
 
 /** Returns the names of the collections that hold the sequences of a table's columns. */
 export function sequenceNamesOf({
@@ -19,6 +19,17 @@ function dependsOn(other: CollectionInfo, { id, name, sql }: CollectionInfo): bo
   if (sql?.isSchema === true) return other.sql?.schema === sql.schema;
   if (sql?.enum !== undefined)
     return other.columns?.some((column) => column.sql?.enum?.oid === sql.enum!.oid) === true;
+  const isIt = (used: SqlName | undefined): boolean =>
+    used?.name === (sql?.routine?.name ?? sqlNameOf({ name, sql })) &&
+    used.schema === sqlSchemaOf({ name, sql });
+  if (sql?.routine !== undefined)
+    return other.sql?.triggers?.some((trigger) => isIt(trigger.function)) === true;
+  const { result, parameters = [] } = other.sql?.routine ?? {};
+  if (
+    [result, ...parameters.map(({ type }) => type)].some(isIt) ||
+    other.columns?.some((column) => isIt(column.sql?.domain) || isIt(column.sql?.composite))
+  )
+    return true;
   if (sql?.sequence !== undefined && sequenceNamesOf(other).includes(name)) return true;
   return other.sql?.view?.sources.includes(name) === true;
 }

@@ -10,6 +10,7 @@ import {
   type Store,
 } from '@themisdb/storage';
 import {
+  domainOf,
   encodingOf,
   externalValue,
   sqlColumnType,
@@ -69,15 +70,25 @@ function describeColumn(column: ColumnSpec): object {
   const { sql, generated, defaultExpression } = column;
   if (sql === undefined) return column;
   const { type, typmod } = sqlColumnType(column);
-  const shown = (compiled: string): string => sql.expression ?? compiled;
+  const shown = (compiled: string): string =>
+    sql.expression ?? domainOf(column)?.default ?? compiled;
   const encoding = encodingOf(column);
+  const [{ domainCheck: _check, domain: _domain, composite: _composite, ...declared }, domain] = [
+    sql,
+    domainOf(column),
+  ];
   return {
     ...column,
     ...(encoding &&
       column.default !== undefined && { default: externalValue(column.default, encoding) }),
     ...(generated && { generated: shown(generated) }),
     ...(defaultExpression && { defaultExpression: shown(defaultExpression) }),
-    sql: { ...sql, declaredType: formatType(type, typmod) },
+    sql: {
+      ...declared,
+      declaredType: domain
+        ? domain.name + (domain.isArray === true ? '[]' : '')
+        : formatType(type, typmod),
+    },
   };
 }
 

@@ -254,6 +254,8 @@ function mustBeGlobal(
 
 const indexesMax = 128;
 const indexedExpressionsMax = 16;
+/** Each key of a partial index is an expression, but most are only a column under a simple condition. */
+const partialKeysMax = 64;
 
 /**
  * Limits the number of indexes, because a write updates all of them without yielding to the event loop.
@@ -263,9 +265,11 @@ export function checkIndexCount(collection: string, indexes: readonly IndexInfo[
   const expressions = indexes
     .flatMap(({ fields, storedValues }) => [...fields, ...storedValues])
     .filter((field) => parseAttributePath(field).expression !== undefined);
+  const partialKeys = expressions.filter((field) => field.startsWith('(PG("where"')).length;
   for (const [limit, count, max] of [
     ['indexes', indexes.length, indexesMax],
-    ['indexed expressions', expressions.length, indexedExpressionsMax],
+    ['indexed expressions', expressions.length - partialKeys, indexedExpressionsMax],
+    ['keys of partial indexes', partialKeys, partialKeysMax],
   ] as const) {
     if (count > max)
       throw themisError('LIMIT_EXCEEDED', {

@@ -15,6 +15,7 @@ import { Page } from '../../shell/page.tsx';
 import { useWords } from '../../i18n/language.ts';
 import { CollectionView } from './collection-view.tsx';
 import { CreateCollection } from './create-collection.tsx';
+import { StoredCodePane } from './stored-code-pane.tsx';
 import { words } from './texts.ts';
 import './schema.css';
 
@@ -80,6 +81,9 @@ export function SchemaPage(): ReactElement {
       )}
       {data !== undefined && data.length > 0 && collection === undefined && (
         <All collections={data} />
+      )}
+      {collection === undefined && data?.some(({ sql }) => sql) && (
+        <StoredCodePane namespace={namespace} />
       )}
       {collection !== undefined && <CollectionView key={collection.name} collection={collection} />}
       {isCreating && <CreateCollection namespace={namespace} onClose={() => setCreating(false)} />}

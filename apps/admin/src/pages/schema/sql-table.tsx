@@ -36,6 +36,9 @@ const partsQuery = `
   FROM pg_constraint WHERE conrelid = $1::text::regclass
   UNION ALL SELECT indexrelid::regclass::text, pg_get_indexdef(indexrelid, 0, true), format('DROP INDEX %s', indexrelid::regclass)
   FROM pg_index WHERE indrelid = $1::text::regclass AND NOT EXISTS (SELECT FROM pg_constraint WHERE conindid = indexrelid AND contype <> 'f')
+  UNION ALL
+  SELECT tgname::text, pg_get_triggerdef(oid, true), format('DROP TRIGGER %I ON %s', tgname, tgrelid::regclass)
+  FROM pg_trigger WHERE tgrelid = $1::text::regclass
   UNION ALL SELECT relname::text, pg_get_viewdef(oid, true), NULL FROM pg_class WHERE oid = $1::text::regclass AND relkind <> 'r'
   ORDER BY 1`;
 

@@ -45,7 +45,13 @@ SELECT nope FROM orders`),
   });
 
   test('a table is shown and changed in the terms of SQL', async () => {
+    for (const text of [
+      'GRANT SELECT, DELETE ON orders TO PUBLIC',
+      'CREATE POLICY few ON orders USING (id < 10)',
+    ])
+      await it.client.sql(text);
     const page = await it.open('/schema/demo/orders');
+    for (const text of ['SELECT, DELETE', 'FOR ALL USING (id < 10)']) await see(page, text);
     for (const text of ['vector(384)', 'DEFAULT now()', 'PRIMARY KEY (id)']) await see(page, text);
     await inspect(page, 'sql-schema');
     const row = page.getByRole('row').filter({ hasText: 'CHECK (ref > 0)' });

@@ -7,10 +7,10 @@ const parser = await loadSqlParser();
 /** The messages with which these features are refused. Any other refusal counts as a failure. */
 const byDesign = new RegExp(
   [
-    '^((CREATE|ALTER|DROP|COMMENT ON) (OPERATOR|CAST|EVENT TRIGGER|RULE|POLICY|LANGUAGE|COLLATION|TEXT SEARCH)|LANGUAGE )',
-    '^((CREATE|ALTER|DROP) (ROLE|USER|GROUP|OWNED|DEFAULT PRIVILEGES)|GRANT|REVOKE|NOTIFY)|to another user|PARTITION|INHERIT|ROW LEVEL',
-    'range (or base )?type|user-defined type|inheritance|partition(s|ing|ed)|on a view|CHECK OPTION',
-    'exclusion constraint|LISTEN|prepared transaction|scroll|backward|file',
+    '^((CREATE|ALTER|DROP|COMMENT ON) (OPERATOR|CAST|EVENT TRIGGER|RULE|LANGUAGE|COLLATION|TEXT SEARCH)|LANGUAGE )',
+    'INHERIT|column privilege',
+    'range (or base )?type|user-defined type|inheritance|on a view|CHECK OPTION',
+    'exclusion constraint|prepared transaction|scroll|backward|file',
     'type _?(point|line|lseg|box|path|polygon|circle|macaddr8|money|xml|\\w+range)\\b',
     'function (point|line|lseg|box|path|polygon|circle|\\w+range)\\(|Xml',
     'setting DateStyle',

@@ -16,7 +16,8 @@ const allScripts =
   subselect union case join aggregates transactions random portals arrays update delete tablesample groupingsets
   identity generated tsrf foreign_key window functional_deps json jsonb json_encoding limit copy2 temp rangefuncs
   prepare truncate sequence rowtypes returning with merge matview regproc dbsize guc drop_if_exists index_including
-  bit timetz inet macaddr tstypes tsearch jsonpath jsonpath_encoding jsonb_jsonpath gin plpgsql triggers domain
+  bit timetz inet macaddr tstypes tsearch jsonpath jsonpath_encoding jsonb_jsonpath  gin rowsecurity async
+ plpgsql triggers domain
   hstore/hstore citext/citext pg_trgm/pg_trgm uuid-ossp/uuid_ossp pgcrypto/init pgcrypto/sha2 pgcrypto/hmac-sha1
   pgcrypto/crypt-md5 pgcrypto/crypt-blowfish`.split(/\s+/);
 
@@ -55,7 +56,7 @@ function comparable(text, { sqlstate, columns, rows, tag }) {
 /** Runs a statement on both servers. An error on only one of them must not spoil the rest of a transaction block. */
 async function runOnBoth({ text, input }, reference, connection) {
   // A setting that is refused by design is left unchanged on PostgreSQL too, so that the following statements count.
-  if (/^set (datestyle|role|session auth)/i.test(text) && connection.status === 'I') {
+  if (/^set datestyle/i.test(text) && connection.status === 'I') {
     const ours = await connection.run(text);
     return { ours, theirs: isRefusedByDesign(ours) ? ours : await reference.run(text) };
   }

@@ -113,6 +113,40 @@ test('a dump of PostgreSQL loads, and its dump from ThemisDB loads into PostgreS
   expect(found).toEqual(expected);
 });
 
+test('roles, privileges, policies and partitions are described and dumped as by PostgreSQL', async ({
+  skip,
+}) => {
+  skip(postgres === undefined, 'PostgreSQL is not installed');
+  const urls = [await createDatabase(postgres!, 'team'), await createDatabase(server, 'team')];
+  for (const url of urls)
+    await run(
+      `${psql} -c 'CREATE USER dump_owner BYPASSRLS' -c 'CREATE ROLE dump_reader ROLE dump_owner' -f access.sql $DATABASE_URL`,
+      url,
+    );
+  urls.push(await createDatabase(server, 'team_copy'));
+  await run(`pg_dump ${urls[1]} | ${psql} $DATABASE_URL`, urls[2]!);
+  const commands = [
+    'du dump_*',
+    'dp team.*',
+    'ddp',
+    'dn+ team',
+    'dt team.*',
+    'd team.members',
+    'd+ team.visits',
+    'd team.visits_old',
+    'dP team.*',
+  ].map((each) => `-c '\\${each}'`);
+  const [expected, ...found] = await Promise.all(
+    urls.map((url) =>
+      run(
+        `${psql} -A ${commands.join(' ')} $DATABASE_URL; pg_dump $DATABASE_URL | grep -vE '^(--|.(un)?restrict|ALTER SCHEMA public|$)' | sort`,
+        url,
+      ),
+    ),
+  );
+  for (const each of found) expect(each).toBe(expected);
+});
+
 test('a dump recreates every data model', async ({ skip }) => {
   skip(postgres === undefined, 'PostgreSQL is not installed');
   const names = ['models', 'models_copy'];

@@ -95,6 +95,11 @@ export const programs: readonly Program[] = [
     ...shell('gitea.sh', `${installed}/gitea`),
   },
   {
+    name: 'Supabase schema (nextjs-subscription-payments)',
+    task: 'Its schema without the publication; sign-up by a trigger; reads and writes as three roles',
+    ...shell('supabase.sh', `${installed}/supabase/schema.sql`),
+  },
+  {
     name: 'Miniflux',
     task: 'Migrations; refreshing a feed; full-text search',
     ...shell('miniflux.sh', `${installed}/miniflux`),

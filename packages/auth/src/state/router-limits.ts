@@ -2,7 +2,8 @@ import { roles, anonymous, type Permission, type Principal } from '@themisdb/dat
 
 /** Restricts a principal to the capabilities (`via`) of the router that relayed its request. */
 export function limitToRouter(via: readonly string[], principal: Principal): Principal {
-  if (!('name' in principal)) return anonymous;
+  // A role is assumed within an SQL session, and never by a relayed request.
+  if (!('name' in principal) || 'login' in principal || 'definerIn' in principal) return anonymous;
   return via.includes('admin') ? principal : { ...principal, via };
 }
 

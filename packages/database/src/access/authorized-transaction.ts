@@ -89,6 +89,8 @@ export class AuthorizedTransaction implements Transaction, Owner {
   readonly principal: Principal;
   readonly #authority: Authority;
   readonly #frame: PolicyFrame | undefined;
+  /** The last step of a policy's query that is running or waiting. */
+  #policyStep: Promise<unknown> | undefined;
 
   constructor(inner: Transaction, authority: Authority, frame?: PolicyFrame) {
     this.inner = inner;
@@ -147,16 +149,36 @@ export class AuthorizedTransaction implements Transaction, Owner {
           principal,
           conditions: [...conditions, step],
         });
-        return runPolicy({
-          caller,
-          table: entryOf(collection),
-          name: sqlNameOf(table),
-          condition,
-          rows,
-          transaction,
-        });
+        return this.#inTurn(
+          runPolicy({
+            caller,
+            table: entryOf(collection),
+            name: sqlNameOf(table),
+            condition,
+            rows,
+            transaction,
+          }),
+        );
       },
     });
+  }
+
+  /** Reads can run in parallel, but the functions that policies call cannot. A failure also ends the steps that wait. */
+  async *#inTurn(batches: ReturnType<PolicyRunner>): ReturnType<PolicyRunner> {
+    const iterator = batches[Symbol.asyncIterator]();
+    try {
+      for (;;) {
+        const step: Promise<IteratorResult<readonly string[]>> = (this.#policyStep =
+          this.#policyStep?.then(() => iterator.next()) ?? iterator.next());
+        const next = await step.finally(
+          () => void (this.#policyStep === step && (this.#policyStep = undefined)),
+        );
+        if (next.done === true) return;
+        yield next.value;
+      }
+    } finally {
+      await iterator.return?.();
+    }
   }
 
   /** Checks the privileges for an operation that no policy can concern. */

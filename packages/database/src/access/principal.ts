@@ -79,7 +79,10 @@ export function holderOf(principal: Principal): Holder | undefined {
   if ('login' in principal) return holderOf(principal.login);
   if (!('name' in principal)) return undefined;
   const { name, token, certificate } = principal;
-  return { user: name, credential: token ?? certificate ?? name };
+  return {
+    user: name,
+    credential: token ?? certificate ?? ('subject' in principal ? identityOf(principal) : name),
+  };
 }
 
 /**

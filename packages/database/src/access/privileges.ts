@@ -110,6 +110,7 @@ interface Summary {
   /** For each role, all privileges that it has on any object. */
   readonly held: ReadonlyMap<string, string>;
   readonly protectedTables: readonly CollectionInfo[];
+  readonly restrictsCode: boolean;
 }
 
 function summarize(objects: readonly CollectionInfo[]): Summary {
@@ -121,10 +122,22 @@ function summarize(objects: readonly CollectionInfo[]): Summary {
     if (owner !== undefined) add(owner, privilegesOfKind[privilegeKindOf(object)]![0]);
     for (const { role, privileges } of grants) add(role, privileges);
   }
-  return { held, protectedTables: objects.filter(({ access }) => access?.hasRowSecurity) };
+  const restrictsCode = objects.some(
+    (each) => each.sql?.routine && grantsOf(each).every(({ role }) => role !== everyRole),
+  );
+  return {
+    held,
+    restrictsCode,
+    protectedTables: objects.filter(({ access }) => access?.hasRowSecurity),
+  };
 }
 
 const summaries = new WeakMap<Catalog, Map<string, Summary>>();
+const memosMax = 1000;
+const decisiveFields =
+  'type name token certificate passwordId via capabilities temporarySchema login definerIn'.split(
+    ' ',
+  );
 const nothingGranted = summarize([]);
 
 const hasAny = (held: string, wanted: string): boolean =>
@@ -136,6 +149,8 @@ export class Privileges {
   readonly #rights: Authorizer;
   readonly #catalog: () => Catalog;
   readonly #inherited = new Map<string, readonly string[]>();
+  readonly #memos = new Map<string, string>();
+  #memosFrom: readonly [SqlRoles, Catalog] | undefined;
   #inheritedFrom: SqlRoles | undefined;
 
   /** @param rights Decides by the grants in the record of a user. */
@@ -164,6 +179,23 @@ export class Privileges {
     if (!this.#inherited.has(name))
       this.#inherited.set(name, [...membershipsOf(roles, name, true)]);
     return this.#inherited.get(name)!;
+  }
+
+  /** Keeps a result that depends on a principal's permissions, until the users or the catalog change. */
+  remembered({ principal, namespace }: Owner, catalog: Catalog, compute: () => string): string {
+    const roles = this.directory.roles();
+    if (catalog !== this.#catalog() || roles.size === 0) return compute();
+    if (
+      this.#memosFrom?.[0] !== roles ||
+      this.#memosFrom[1] !== catalog ||
+      this.#memos.size >= memosMax
+    ) {
+      this.#memos.clear();
+      this.#memosFrom = [roles, catalog];
+    }
+    const key = namespace + JSON.stringify(principal, decisiveFields);
+    if (!this.#memos.has(key)) this.#memos.set(key, compute());
+    return this.#memos.get(key)!;
   }
 
   /** Whether SET ROLE is allowed. */
@@ -340,6 +372,12 @@ export class Privileges {
       this.#isGranted(principal, { permission: 'collection:read', namespace }) &&
       this.mayUseSchema(principal, object)
     );
+  }
+
+  /** Whether policies or EXECUTE can restrict a principal who may read all collections. */
+  restricts({ principal, namespace }: Owner): boolean {
+    const { protectedTables, restrictsCode } = this.#summaryOf(namespace);
+    return (restrictsCode || protectedTables.length > 0) && !this.isSuperuser(principal);
   }
 
   /** The tables of a namespace that have row-level security. */

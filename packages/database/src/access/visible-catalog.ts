@@ -11,12 +11,9 @@ import { ownerOf, type Privileges } from './privileges.ts';
 
 /** Returns a view of the catalog that omits the objects on which the owner has no privilege. */
 export function visibleCatalog(catalog: Catalog, owner: Owner, privileges: Privileges): Catalog {
-  const { principal, namespace } = owner;
-  if (principal.type === 'unrestricted') return catalog;
   const isUnlimited =
-    readsAll(owner, privileges) &&
-    (privileges.protectedTables(namespace).length === 0 ||
-      privileges.bypassesRowSecurity(principal));
+    owner.principal.type === 'unrestricted' ||
+    (readsAll(owner, privileges) && !privileges.restricts(owner));
   return isUnlimited ? catalog : new VisibleCatalog(catalog, owner, privileges);
 }
 
@@ -55,6 +52,10 @@ class VisibleCatalog implements Catalog, CatalogReader {
   }
 
   get key(): string {
+    return this.#privileges.remembered(this.#owner, this.#all, () => this.#computeKey());
+  }
+
+  #computeKey(): string {
     const { principal, namespace } = this.#owner;
     const ids = (objects: readonly CollectionInfo[]): string => objects.map(({ id }) => id).join();
     const filtered = this.#privileges
@@ -65,7 +66,11 @@ class VisibleCatalog implements Catalog, CatalogReader {
     const views = visible
       .filter(({ sql, access }) => sql?.view && access)
       .map((view) => this.#privileges.granted(principal, view));
-    return `${ids(visible)}/${ids(filtered)}/${views.join()}`;
+    const routines = this.#all
+      .collections(namespace)
+      .filter(({ sql }) => sql?.routine)
+      .map((each) => Number(this.mayExecute(each, false)) + Number(this.mayExecute(each, true)));
+    return `${routines.join('')}/${ids(visible)}/${ids(filtered)}/${views.join()}`;
   }
 
   get whole(): Catalog {
@@ -74,6 +79,14 @@ class VisibleCatalog implements Catalog, CatalogReader {
 
   get disclosed(): Catalog | undefined {
     return this.#privileges.isSqlRole(this.#invoker.#owner.principal) ? this.#all : undefined;
+  }
+
+  mayExecute(routine: CollectionInfo, isNamed: boolean): boolean {
+    const { principal } = this.#invoker.#owner;
+    return (
+      this.#privileges.has(principal, routine, 'X') &&
+      (!isNamed || this.#privileges.mayUseSchema(principal, routine))
+    );
   }
 
   isFiltered(collection: CollectionInfo): boolean {

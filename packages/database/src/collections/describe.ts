@@ -36,6 +36,7 @@ export function describeCollection(
   );
   const { retention, encryption, shardKey, disjoint } = collection;
   const { keyring: _keyring, ...declared } = encryption ?? {};
+  const { partitioning } = collection.sql ?? {};
   const vector = vectorSpecOf(collection);
   return {
     id,
@@ -59,6 +60,14 @@ export function describeCollection(
     ...(shardKey === undefined ? {} : { shardKey }),
     ...(disjoint === undefined ? {} : { disjoint }),
     indexes: collection.indexes.map((index) => describeIndex(store, collection, index, visible)),
+    ...(partitioning && {
+      partitioning: {
+        by: `${partitioning.strategy.toUpperCase()} (${partitioning.keys.map(({ text }) => text).join(', ')})`,
+        partitions: partitioning.partitions
+          .map((each) => each.name)
+          .filter((each) => visible.find(namespace, each)),
+      },
+    }),
     ...(collection.access && { access: collection.access }),
     count: visible.reader?.isFiltered(collection) ? 0 : store.approximateCount(collection),
     schemaVersion: publicVersionOf(collection),

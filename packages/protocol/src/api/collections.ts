@@ -123,11 +123,30 @@ export interface CollectionBody extends CollectionSpecBody {
   readonly model: Model;
   readonly type: 'document' | 'edge';
   readonly indexes: readonly IndexBody[];
-  /** An estimate. GET /collections/{name}?count=exact returns the exact count. */
+  /** An estimate, or 0 under row-level security. GET /collections/{name}?count=exact returns the exact count. */
   readonly count: number;
   readonly schemaVersion: number;
   /** Set if SQL has defined it. `kind` is `table`, `view` or `materialized view`. */
   readonly sql?: { readonly kind: string; readonly schema: string; readonly name: string };
+  readonly access?: AccessBody;
+  /** For a partitioned table. */
+  readonly partitioning?: { readonly by: string; readonly partitions: readonly string[] };
+}
+
+/** The owner, grants and policies that SQL has given a collection. Privileges have the letters that psql shows. */
+interface AccessBody {
+  readonly owner?: string;
+  readonly grants?: readonly { readonly role: string; readonly privileges: string }[];
+  readonly hasRowSecurity?: boolean;
+  readonly forcesRowSecurity?: boolean;
+  readonly policies?: readonly {
+    readonly name: string;
+    readonly command: string;
+    readonly isPermissive: boolean;
+    readonly roles: readonly string[];
+    readonly using?: string;
+    readonly check?: string;
+  }[];
 }
 
 export interface IndexSpecBody {

@@ -22,6 +22,8 @@ export interface UpsertDeps {
    */
   readonly modify: Chain;
   readonly modifyKind: 'update' | 'replace';
+  /** Set for a partition of the table that the statement names. Its triggers have not seen the proposed row. */
+  readonly isRouted?: boolean;
   readonly options: ModifyOptions;
   /** The register for OLD, which holds the matched document while `modify` runs. */
   readonly old: number;
@@ -71,7 +73,7 @@ async function upsertRow(
     const [name, document] = destinationOf(await valueOf(deps.insert, row, run));
     return await upsertRow(
       row,
-      { ...inPartition(deps, name), insert: () => document },
+      { ...inPartition(deps, name), insert: () => document, isRouted: true },
       run,
       written,
     );
@@ -80,7 +82,11 @@ async function upsertRow(
   row[deps.old] = found;
   if (!isObject(found)) {
     const document = documentOf(await valueOf(deps.insert, row, run), 'UPSERT', deps);
-    const inserting = run.transaction.insert(collection, document, written && proposed);
+    const inserting = run.transaction.insert(
+      collection,
+      document,
+      written && !deps.isRouted ? proposed : undefined,
+    );
     if (written === undefined || !(inserting instanceof Promise)) return inserting;
     return inserting.catch(async (error: unknown) => {
       throw await asSqlViolation(error, { collection, written: document }, run);

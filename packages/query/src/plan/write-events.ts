@@ -1,3 +1,4 @@
+import { partitionTree } from '@themisdb/models';
 import { referencesTo } from '@themisdb/storage';
 import { runsCode, type Catalog, type CollectionInfo, type WriteEvent } from '@themisdb/storage';
 import type { Expression } from './expression.ts';
@@ -6,7 +7,7 @@ import { nestedOf } from './variables.ts';
 
 /** The tables with triggers that a write to a table can reach, also by the actions of foreign keys. */
 export function triggeredTables(table: CollectionInfo, catalog: Catalog): CollectionInfo[] {
-  const reached = new Set([table]);
+  const reached = new Set(partitionTree(table, catalog));
   for (const each of reached)
     for (const { from, key } of referencesTo(catalog, each))
       if ([key.onDelete, key.onUpdate].some((action) => /^(cascade|set)/.test(action ?? '')))
@@ -46,7 +47,11 @@ export function triggerEventsOf(
 ): readonly WriteEvent[] | undefined {
   const events = root.flatMap(eventsOf);
   return events.some(({ collection, event }) =>
-    event === 'insert' ? runsCode(collection) : triggeredTables(collection, catalog).length > 0,
+    partitionTree(collection, catalog).some((table) =>
+      event === 'insert'
+        ? runsCode(table)
+        : triggeredTables(table, catalog.reader?.whole ?? catalog).length > 0,
+    ),
   )
     ? events
     : undefined;

@@ -373,8 +373,13 @@ export function bindView(view: CollectionInfo, context: BindContext): BoundSelec
   const { schema } = context;
   if (schema.catalog.reader !== undefined)
     context.schema = { ...schema, catalog: schema.catalog.reader.within(view) };
+  const query = nodeAs(context.schema.parse(text), 'SelectStmt')!;
+  // No condition of the outer query moves past OFFSET.
+  const isBarrier = view.sql!.tuning?.options?.some((each) =>
+    /^security_barrier=(t|y|on|1)/i.test(each),
+  );
   const select = context.binders.select(
-    nodeAs(context.schema.parse(text), 'SelectStmt')!,
+    isBarrier === true ? { limitOffset: { A_Const: { ival: {} } }, ...query } : query,
     new NameScope(),
     context,
   );

@@ -110,6 +110,12 @@ export function resolveRoutine(
   const { entry, positions, isSpread } = match;
   const routine = entry.sql!.routine!;
   mustBeCallable(routine, call);
+  const isNamed =
+    context.subject === undefined && context.viewDepth === 0 && site.clause !== 'DEFAULT';
+  if (schema.catalog.reader?.mayExecute(entry, isNamed) === false)
+    throw sqlError('42501', `permission denied for ${routine.kind} ${routine.name}`, {
+      hint: 'The role needs EXECUTE on it, and USAGE on its schema.',
+    });
   context.definitions.add(entry);
   const defaults = routine.parameters.map(({ default: text }, i) =>
     text === undefined || positions.includes(i)
@@ -400,7 +406,7 @@ export function proposal(
   context: BindContext,
 ): PlanNode[] {
   const node = { type: 'let', id: context.id(), variable: name, value } as const;
-  if (!runsCode(table)) return [node];
+  if (!runsCode(table) || table.sql?.partitioning !== undefined) return [node];
   return [
     {
       ...node,

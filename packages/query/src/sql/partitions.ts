@@ -4,6 +4,7 @@
 import { boundCheckOf, partitionsOf, partitionTree, type Partition } from '@themisdb/models';
 import { packedRowsOf, types, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
+import { constantValue } from '../expression/constant.ts';
 import type { Expression } from '../plan/expression.ts';
 import { partitionAttribute, type PlanNode } from '../plan/node.ts';
 import { callFunction } from './bind-call.ts';
@@ -101,8 +102,10 @@ function guardsOf(
   const spellings = [column.name, `${range.alias?.aliasname ?? range.relname}\0${column.name}`];
   const isKey = (node: pg.Node | undefined): boolean =>
     spellings.includes(namesOf(nodeAs(node, 'ColumnRef')?.fields).join('\0'));
-  const known = (test: Typed): Guard =>
-    test.constant === undefined ? truthOf(test) : test.constant === true;
+  const known = (test: Typed): Guard => {
+    const value = constantValue(truthOf(test), { bind: () => undefined });
+    return value === undefined ? truthOf(test) : value === true;
+  };
   const holds = (text: string, operator: string, value: pg.Node): Guard =>
     known(
       compare(

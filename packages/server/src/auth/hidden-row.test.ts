@@ -323,6 +323,19 @@ test('hidden rows change no response, and cannot be changed', async () => {
     (await must(['POST /query/aql', { query: 'FOR d IN notes SORT d.n RETURN d.n' }], bob)).results,
   ).toEqual([77, 99]);
   expect((await must(['GET /collections/notes?count=exact'])).count).toBe(4);
+  await must(['PATCH /entity/notes/a', { n: 1 }]);
+  const { _rev: asOf } = await must(['GET /entity/notes/a']);
+  expect(
+    (
+      await must(
+        [
+          'POST /query/aql',
+          { query: 'RETURN [LENGTH(notes), DOCUMENT("notes/secret")]', options: { asOf } },
+        ],
+        ann,
+      )
+    ).results,
+  ).toEqual([[2, null]]);
   await admin.query('ALTER TABLE items RENAME TO renamed');
   expect((await must(['GET /changefeed'], editor)).changes).toEqual([]);
   await admin.query('ALTER TABLE renamed RENAME TO items');

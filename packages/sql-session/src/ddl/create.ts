@@ -291,7 +291,9 @@ export async function refreshMaterializedView(
   }
   await ddl.collections.truncate(name);
   const table = await ddl.redefine(ddl.collections.get(name), { sql: { view: undefined } });
-  await populate(table, sql!.view!, skipData, ddl);
+  const fill = (): Promise<unknown> => populate(table, sql!.view!, skipData, ddl);
+  // The owner has written the query, and can read its result.
+  await (table.access?.owner === undefined ? fill() : ddl.scope.roles.asOwnerOf(table, fill));
 }
 
 /** Fills an empty table, and turns it into a materialized view. Returns the number of rows. */

@@ -267,7 +267,10 @@ export class Ddl {
       throw sqlError('42P16', 'cannot create temporary relation in non-temporary schema', {
         location,
       });
-    if (!mayCreateIn(schema, this.session))
+    if (
+      !this.session.privileges.isSqlRole(this.session.caller.principal) ||
+      !mayCreateIn(schema, this.session)
+    )
       this.mustManage(this.storageNames({ schema, name: relname! }).name);
     return { schema, name: relname! };
   }

@@ -25,6 +25,7 @@ import { changeDatabase, entryOf } from './database-statements.ts';
 import { objectNameOf, objectWord, type Ddl } from './ddl-context.ts';
 import { targetType } from './enum-statements.ts';
 import { changeOwner, mustActFor, ownerNamed, tryOwner } from './owners.ts';
+import { mustRoutine } from './routine-signature.ts';
 import { schemaCollection } from './schema-statements.ts';
 
 const { itemsOf, namesOf, nodeAs, nodesAs } = sqlTree;
@@ -79,7 +80,7 @@ async function objectOf(node: pg.Node, type: pg.ObjectType, ddl: Ddl): Promise<C
       throw sqlError('42809', `"${range.relname}" is not a sequence`);
     return relation;
   }
-  if (kind === 'f') throw unsupported('ALTER FUNCTION', 'Leave the statement out.');
+  if (kind === 'f') return mustRoutine(node, type, ddl);
   const name = objectNameOf(node);
   return kind === 'T'
     ? targetType(name, ddl)!
@@ -197,7 +198,11 @@ export async function grant(statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
       schema === undefined
         ? [await objectOf(node, objtype!, ddl)]
         : ddl.everyCollection.filter(
-            (each) => sqlSchemaOf(each) === schema && privilegeKindOf(each) === kind,
+            (each) =>
+              sqlSchemaOf(each) === schema &&
+              privilegeKindOf(each) === kind &&
+              (objtype === 'OBJECT_ROUTINE' ||
+                (each.sql?.routine?.kind === 'procedure') === (objtype === 'OBJECT_PROCEDURE')),
           );
     for (const object of all) await grantOn(object, statement, ddl);
   }

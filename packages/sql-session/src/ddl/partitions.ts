@@ -23,6 +23,7 @@ import { addIndexes } from './like-clause.ts';
 import { boundCheck, boundOf } from './partition-bounds.ts';
 import { TableChange } from './table-change.ts';
 import type { TableDraft } from './table-draft.ts';
+import { ownTriggers, setTriggers } from './trigger-statements.ts';
 
 const { nodeAs, nodesAs } = sqlTree;
 
@@ -202,6 +203,13 @@ export async function attachPartition(
   inherit(change.draft, parent);
   setBound(change.draft, boundCheck(bound, parent));
   await change.commit();
+  const inherited = parent.sql!.triggers?.filter(({ level }) => level === 'row');
+  if (inherited !== undefined)
+    await setTriggers(
+      current(table.name, ddl),
+      [...(table.sql!.triggers ?? []), ...inherited],
+      ddl,
+    );
 }
 
 /** Takes a partition off the list of its parent. */
@@ -230,6 +238,7 @@ export async function alterPartition(
   change.draft.properties = { ...change.draft.properties, partitionOf: undefined };
   setBound(change.draft, undefined);
   await change.commit();
+  await setTriggers(current(table.name, ddl), ownTriggers(table, parent), ddl);
 }
 
 /** Call this before a table gets another collection name. */

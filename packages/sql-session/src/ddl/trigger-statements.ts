@@ -1,5 +1,5 @@
 // CREATE, ALTER and DROP TRIGGER. The triggers of a table are part of its definition.
-import { sqlKindOf, sqlNameOf } from '@themisdb/models';
+import { parentOf, partitionsOf, sqlKindOf, sqlNameOf } from '@themisdb/models';
 import {
   bindStatement,
   rowTypeOf,
@@ -31,7 +31,8 @@ const { namesOf, nodesAs } = sqlTree;
 const triggersMax = 200;
 const timingBits = { before: 2, instead: 64 };
 
-export function setTriggers(
+/** Partitions have copies of the row triggers of their parent. */
+export async function setTriggers(
   table: CollectionInfo,
   all: readonly SqlTrigger[],
   ddl: Ddl,
@@ -45,9 +46,22 @@ export function setTriggers(
     );
   if (triggers.length > triggersMax)
     throw sqlError('54000', `a table can have at most ${triggersMax} triggers`);
-  return ddl.session.schema.alterCollection(table, {
+  for (const { table: partition } of partitionsOf(table, ddl.session.catalog))
+    await setTriggers(
+      partition,
+      [...ownTriggers(partition, table), ...triggers.filter(({ level }) => level === 'row')],
+      ddl,
+    );
+  return await ddl.session.schema.alterCollection(table, {
     sql: { ...table.sql, triggers: triggers.length > 0 ? triggers : undefined },
   });
+}
+
+/** The triggers that a partition has not inherited. */
+export function ownTriggers({ sql }: CollectionInfo, parent: CollectionInfo): SqlTrigger[] {
+  return (sql!.triggers ?? []).filter(
+    ({ name }) => !parent.sql!.triggers?.some((each) => each.name === name && each.level === 'row'),
+  );
 }
 
 export async function createTrigger(create: pg.CreateTrigStmt, ddl: Ddl): Promise<void> {
@@ -78,6 +92,8 @@ export async function createTrigger(create: pg.CreateTrigStmt, ddl: Ddl): Promis
       'Follow the change feed.',
     );
   const transitions = nodesAs(create.transitionRels, 'TriggerTransition');
+  if (transitions.length > 0 && table.sql?.partitioning !== undefined)
+    throw unsupported('a transition table for a partitioned table', 'Use a row trigger.');
   const trigger: SqlTrigger = {
     name: trigname!,
     timing: timing === timingBits.before ? 'before' : 'after',
@@ -211,6 +227,12 @@ export async function dropTrigger({ objects, missing_ok }: pg.DropStmt, ddl: Ddl
   if (missing_ok === true && !table.sql?.triggers?.some((each) => each.name === name))
     return ddl.notice(
       `trigger "${name}" for relation "${parts.join('.')}" does not exist, skipping`,
+    );
+  const parent = parentOf(table, ddl.session.schema.catalog());
+  if (parent?.sql!.triggers?.some((each) => each.name === name && each.level === 'row'))
+    throw sqlError(
+      '2BP01',
+      `cannot drop trigger ${name} because it is inherited from table ${sqlNameOf(parent)}`,
     );
   await setTriggers(
     table,

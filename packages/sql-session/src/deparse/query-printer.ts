@@ -124,7 +124,7 @@ export class QueryPrinter extends ExpressionPrinter {
         ((
           'ColumnRef' in value
             ? sqlTree.columnNameOf(value) === name
-            : own === '?column?' && name === own && this.level > step
+            : own === '?column?' && name === own && (this.level > step || names === undefined)
         )
           ? ''
           : ` AS ${quoteIdentifier(name)}`);

@@ -2,7 +2,7 @@
 // only its own state, such as SET and BEGIN.
 
 import { andThen, isThemisError, type Abortable, type Awaitable, type Value } from '@themisdb/base';
-import { holderOf, mustBeAllowed } from '@themisdb/database';
+import { holderOf, mustBeAllowed, withoutAuthorization } from '@themisdb/database';
 import {
   bindStatement,
   boundSettings,
@@ -168,13 +168,9 @@ function ddlOf(
   params: readonly Value[],
 ): Ddl {
   const run: RunStatement = async (inner: CodeStatement) => {
-    const query = await prepareStatement(
-      scope,
-      inner,
-      inner.variables ? declared : [],
-      transaction,
-    );
-    const result = await query.execute(inner.variables ? params : [], { transaction, signal });
+    const own = transaction && scope.session.authorize(withoutAuthorization(transaction));
+    const query = await prepareStatement(scope, inner, inner.variables ? declared : [], own);
+    const result = await query.execute(inner.variables ? params : [], { transaction: own, signal });
     const rows: SqlRow[] = [];
     for (let batch = await result.next(); batch !== undefined; batch = await result.next())
       rows.push(...batch);

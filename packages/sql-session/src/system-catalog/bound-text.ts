@@ -107,12 +107,21 @@ export class BoundText {
     if (this.statement.plan.definitions!.some(({ sql }) => sql?.type ?? sql?.routine))
       return undefined;
     const catalog = this.#catalog;
+    // Within a subquery, an unqualified name could come to mean another column.
+    const inSubqueries: number[] = [];
+    sqlTree.walk(
+      this.select.targetList,
+      (node) => void ('SubLink' in node && shapeOf(node.SubLink.subselect, inSubqueries)),
+    );
     const printer = new QueryPrinter({
       schema: this.#schema,
       isPretty,
       resultTypes: this.statement.columns!.map(({ type }) => type),
       typeOf: (node) => this.#types.get(node),
-      tableOf: (location) => (isQualified ? this.columns.get(location)?.alias : undefined),
+      tableOf: (location) =>
+        isQualified || inSubqueries.includes(location!)
+          ? this.columns.get(location)?.alias
+          : undefined,
       typeName: (type, typmod) => catalog.shownType(type, typmod),
       functionName: (name) => catalog.extensionPrefix(`${name}(`) + quoteIdentifier(name),
       relationName: ({ schemaname, relname }) =>

@@ -3,7 +3,7 @@
 import { domainOf } from '@themisdb/models';
 import { defaultOfColumn } from '@themisdb/query';
 import { allTypes, listedCasts, typeByOid, types, type SqlType } from '@themisdb/sql';
-import { ownerOidOf } from './access-rows.ts';
+import { aclOf, ownerOidOf } from './access-rows.ts';
 import { expressionDefinition } from './definitions.ts';
 import { routinesNamed } from './listed-routines.ts';
 import {
@@ -106,16 +106,31 @@ const binaryCasts =
 
 export const typeRows: Readonly<Record<string, RowSource>> = {
   pg_type: unionOf(
-    indexed(({ relations }) => [
-      ...(builtInRows ??= [...builtInTypes().values()].map(typeRow)),
-      ...relations.types.flatMap(listedTypesOf).map(typeRow),
-    ]),
+    indexed(() => (builtInRows ??= [...builtInTypes().values()].map(typeRow))),
+    (catalog) =>
+      catalog.relations.types.flatMap((type) => {
+        const entry = catalog.relations.others.find(({ sql }) => sql!.enum?.oid === type.oid);
+        return listedTypesOf(type).map((each, i) => ({
+          ...typeRow(each),
+          ...(entry && {
+            typowner: ownerOidOf(entry, catalog),
+            typacl: i === 0 ? aclOf(entry, catalog) : null,
+          }),
+        }));
+      }),
     perRelation('rvmcd', (relation, catalog) => {
       const [own, array] = rowTypesOf(relation).map((each) => ({
         ...typeRow(each),
         typowner: ownerOidOf(relation.collection, catalog),
       }));
-      return [{ ...own, ...(relation.kind === 'd' && domainFacts(relation, catalog)) }, array!];
+      return [
+        {
+          ...own,
+          typacl: 'cd'.includes(relation.kind) ? aclOf(relation.collection, catalog) : null,
+          ...(relation.kind === 'd' && domainFacts(relation, catalog)),
+        },
+        array!,
+      ];
     }),
   ),
   pg_range: () =>

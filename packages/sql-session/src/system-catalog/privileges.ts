@@ -5,7 +5,7 @@ import { namespaceOfDatabase } from '@themisdb/models';
 import type { Value } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/storage';
 import type { SessionCatalog } from './session-catalog.ts';
-import { databaseOid, oidOfSchema } from './oids.ts';
+import { databaseOid, oidOfCollection, oidOfSchema } from './oids.ts';
 import { define, mustOid } from './define-function.ts';
 
 // The privileges of PostgreSQL as its functions report them.
@@ -175,12 +175,18 @@ export function definePrivilegeFunctions(): void {
         : schema && schemaEntryOf(whole, session.namespace, schema);
     }),
   );
-  for (const kind of 'function type language tablespace parameter server foreign_data_wrapper'.split(
-    ' ',
-  ))
+  defineInquiry(
+    'has_function_privilege',
+    on((given, catalog) => {
+      const oid = typeof given === 'number' ? given : catalog.oidOf('regprocedure', given);
+      if (oid === undefined) throw sqlError('42883', `function "${given}" does not exist`);
+      return catalog.relations.others.find((each) => oidOfCollection(each) === oid) ?? 'X';
+    }),
+  );
+  for (const kind of 'type language tablespace parameter server foreign_data_wrapper'.split(' '))
     defineInquiry(
       `has_${kind}_privilege`,
-      on(() => 'XUs'),
+      on(() => 'Us'),
     );
   defineInquiry(
     'pg_has_role',

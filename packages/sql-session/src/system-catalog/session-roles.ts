@@ -47,7 +47,8 @@ export class SessionRoles implements SettingsGuard {
   /** The principal that the settings choose, and its name. */
   #chosen: Principal;
   #chosenName: string;
-  #definer: Principal | undefined;
+  /** The owners as which code is running, the innermost last. */
+  readonly #definers: Principal[] = [];
   #pending: Pending | undefined;
   /** The statements of the transaction that change access, for the audit log. */
   statements: readonly string[] = none;
@@ -128,7 +129,7 @@ export class SessionRoles implements SettingsGuard {
         detail: 'The claims are those of the access token.',
       });
     if (key !== 'role' && key !== 'session_authorization') return;
-    if (this.#definer !== undefined)
+    if (this.#definers.length > 0)
       throw sqlError('42501', `cannot set parameter "${key}" within security-definer function`);
     const sessionUser = settings.get('session_authorization')!;
     if (key === 'role' ? value === 'none' || value === sessionUser : value === this.loginName)
@@ -149,7 +150,7 @@ export class SessionRoles implements SettingsGuard {
     if (name === this.#chosenName) return;
     this.#chosenName = name;
     this.#chosen = this.#principalOf(name);
-    this.current = this.#definer ?? this.#chosen;
+    this.current = this.#definers.at(-1) ?? this.#chosen;
   }
 
   #principalOf(name: string): Principal {
@@ -173,14 +174,15 @@ export class SessionRoles implements SettingsGuard {
     object: Pick<Securable, 'access'>,
     work: () => Awaitable<Result>,
   ): Awaitable<Result> {
-    const [outer, owner] = [this.#definer, ownerOf(object)];
+    const owner = ownerOf(object);
     const isSame = owner === databaseOwner && this.#login.type === 'unrestricted';
-    this.current = this.#definer = isSame
+    const definer = isSame
       ? this.#login
       : actingAs(this.#login, owner, this.#namespace, this.#host.temporarySchema);
+    this.#definers.push((this.current = definer));
     return andFinally(work, () => {
-      this.#definer = outer;
-      this.current = outer ?? this.#chosen;
+      this.#definers.splice(this.#definers.lastIndexOf(definer), 1);
+      this.current = this.#definers.at(-1) ?? this.#chosen;
     });
   }
 

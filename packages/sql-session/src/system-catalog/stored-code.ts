@@ -19,6 +19,7 @@ import { define } from './define-function.ts';
 import { expressionDefinition } from './definitions.ts';
 import { routineByOid, routinesNamed, type ListedRoutine } from './listed-routines.ts';
 import { firstOidOfBlock, oidOfCollection, oidOfSchema, triggersAt } from './oids.ts';
+import { parentRelation } from './partition-rows.ts';
 import { columnNumber, type Relation } from './relations.ts';
 import { namesIn } from './search-path.ts';
 import type { SessionCatalog } from './session-catalog.ts';
@@ -165,6 +166,10 @@ export const codeRows: Readonly<Record<string, RowSource>> = {
     triggersOf(table).map((trigger) => ({
       oid: trigger.oid,
       tgrelid: table.oid,
+      tgparentid: [parentRelation(table, catalog) ?? []]
+        .flat()
+        .flatMap(triggersOf)
+        .find(({ name, level }) => name === trigger.name && level === 'row')?.oid,
       tgname: trigger.name,
       tgfoid: functionOid(trigger.function, 0, catalog),
       tgtype: trigger.events.reduce(

@@ -258,6 +258,45 @@ EXECUTE visible;
 --> SELECT 2 (id 23)
 --> ["1"]
 --> ["3"]
+CREATE VIEW counted WITH (security_barrier) AS SELECT id, n FROM notes WHERE id + 0 IN (SELECT 3);
+SELECT id FROM counted WHERE 1 / n = 1;
+CREATE MATERIALIZED VIEW seen AS SELECT id FROM notes;
+RESET SESSION AUTHORIZATION;
+REFRESH MATERIALIZED VIEW seen;
+SELECT * FROM seen ORDER BY id;
+SET SESSION AUTHORIZATION ann;
+-- Functions
+CREATE FUNCTION three() RETURNS int LANGUAGE sql AS 'SELECT 3';
+CREATE FUNCTION who() RETURNS text SECURITY DEFINER SET search_path = app, pg_temp LANGUAGE sql AS 'SELECT current_user || count(*) FROM notes';
+CREATE FUNCTION become() RETURNS text SECURITY DEFINER LANGUAGE sql AS $$SELECT set_config('role', 'staff', false)$$;
+CREATE FUNCTION leak(n int) RETURNS bool LANGUAGE plpgsql COST 0.001 AS 'BEGIN RETURN 1 / (n - 1) < 9; END';
+CREATE FUNCTION disown() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.author := NULL; RETURN NEW; END';
+CREATE TRIGGER disown BEFORE INSERT OR UPDATE ON notes FOR EACH ROW EXECUTE FUNCTION disown();
+REVOKE EXECUTE ON FUNCTION three FROM PUBLIC;
+SELECT three();
+RESET SESSION AUTHORIZATION;
+CREATE SCHEMA private;
+CREATE FUNCTION private.is_odd(n int) RETURNS bool STABLE SECURITY DEFINER LANGUAGE sql AS 'SELECT id % 2 = 1 FROM app.notes WHERE id = n';
+CREATE POLICY odd ON notes AS RESTRICTIVE FOR SELECT TO bob USING (private.is_odd(id));
+SET SESSION AUTHORIZATION bob;
+SELECT three();
+SELECT private.is_odd(1);
+SELECT has_function_privilege('three()', 'execute'), has_function_privilege('who()', 'execute');
+SELECT id, current_user FROM notes WHERE leak(id) ORDER BY id;
+CREATE TEMP TABLE notes (id int);
+SELECT who(), current_user;
+DROP TABLE notes;
+SELECT become();
+INSERT INTO notes (id) VALUES (7);
+UPDATE notes SET n = 7;
+CREATE OR REPLACE FUNCTION who() RETURNS text LANGUAGE sql AS 'SELECT NULL';
+RESET SESSION AUTHORIZATION;
+ALTER FUNCTION who OWNER TO auditor;
+SELECT who();
+ALTER FUNCTION private.is_odd RENAME TO odd;
+DROP FUNCTION private.odd;
+DROP SCHEMA private CASCADE;
+SET SESSION AUTHORIZATION ann;
 -- A policy follows the objects that it names.
 DROP TABLE members;
 --> ERROR 2BP01

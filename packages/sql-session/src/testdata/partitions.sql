@@ -125,6 +125,19 @@ DROP OWNED BY partition_user;
 --> DROP OWNED
 DROP ROLE partition_user;
 --> DROP ROLE
+-- Row triggers extend to the partitions.
+CREATE FUNCTION mark() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n := NEW.n + length(TG_TABLE_NAME); RETURN NEW; END';
+CREATE TRIGGER mark BEFORE INSERT OR UPDATE OF n ON events FOR EACH ROW EXECUTE FUNCTION mark();
+CREATE TABLE far PARTITION OF events DEFAULT;
+CREATE TRIGGER more BEFORE INSERT ON far FOR EACH ROW EXECUTE FUNCTION mark();
+INSERT INTO events VALUES (21, '2020-01-01', 'a'), (22, '2050-01-01', 'a') RETURNING n;
+INSERT INTO events VALUES (23, '2050-01-01', 'a') ON CONFLICT DO NOTHING RETURNING n;
+UPDATE events SET n = 1 WHERE id = 21 RETURNING n;
+UPDATE events SET id = 24 WHERE id = 21 RETURNING n;
+DROP TRIGGER mark ON far;
+SELECT tgrelid::regclass::text, tgparentid <> 0 FROM pg_trigger WHERE tgname = 'mark' ORDER BY 1;
+DROP TABLE far;
+DROP FUNCTION mark CASCADE;
 -- Changes of the schema
 ALTER TABLE events ADD note text DEFAULT 'x' CHECK (note <> ''), ALTER n TYPE bigint, DROP CONSTRAINT events_n_check;
 --> ALTER TABLE

@@ -5,6 +5,8 @@ import type { Grant } from '../../server/session.ts';
 export interface User {
   readonly name: string;
   readonly grants: readonly Grant[];
+  readonly can_log_in?: boolean;
+  readonly member_of?: readonly string[];
   readonly created: string;
 }
 

@@ -66,7 +66,21 @@ export function Users({ users }: WithUsers): ReactElement {
               </span>
             ),
           },
-          { title: text.roles, cell: ({ grants }) => <Grants grants={grants} /> },
+          {
+            title: text.roles,
+            cell: ({ grants, member_of: groups = [], can_log_in: canLogIn = true }) => (
+              <span className="row">
+                <Grants grants={grants} />
+                {[...groups.map((each) => `IN ROLE ${each}`), ...(canLogIn ? [] : ['NOLOGIN'])].map(
+                  (each) => (
+                    <span key={each} className="tag">
+                      {each}
+                    </span>
+                  ),
+                )}
+              </span>
+            ),
+          },
           {
             title: text.since,
             className: 'dim hide-s',

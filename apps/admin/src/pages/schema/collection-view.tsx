@@ -1,10 +1,13 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
+import { Pane } from '../../components/pane.tsx';
+import { Table } from '../../components/table.tsx';
 import { Icon } from '../../theme/icon.tsx';
 import { collectionIcon } from '../../server/collections.ts';
 import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
+import { AccessPanes } from './access-panes.tsx';
 import { Columns } from './columns-pane.tsx';
 import { DangerZone } from './danger-zone.tsx';
 import { Encryption } from './encryption.tsx';
@@ -28,7 +31,7 @@ export function CollectionView({
   const setTab = (next: typeof tab): void => go(pathTo(parts, { tab: next }), { replace: true });
   /** An unsaved validation rule inferred from the sampled fields. */
   const [proposal, setProposal] = useState<object>();
-  const { name, model, type, count, indexes, schema, shardKey } = collection;
+  const { name, model, type, count, indexes, schema, shardKey, partitioning } = collection;
   const holds = type === 'edge' ? text.edges : model === 'relational' ? text.rows : text.documents;
   return (
     <>
@@ -80,6 +83,17 @@ export function CollectionView({
               {collection.columns !== undefined && <Columns collection={collection} />}
             </>
           )}
+          {partitioning !== undefined && (
+            <Pane isFlush title={text.partitions} count={partitioning.partitions.length}>
+              <Table
+                label={text.partitions}
+                rows={partitioning.partitions}
+                keyOf={String}
+                columns={[{ title: partitioning.by, className: 'm', cell: String }]}
+              />
+            </Pane>
+          )}
+          <AccessPanes collection={collection} />
           <FieldsPane
             collection={collection}
             onRule={(rule) => {

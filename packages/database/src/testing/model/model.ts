@@ -40,6 +40,8 @@ export interface SqlTable {
   >;
   /** Whether a trigger gives each new row with an `id` below 10 a twin, whose `id` is higher by 10. */
   hasTrigger: boolean;
+  /** The column that the table's policy reads. Such a table also has row-level security, and a grant. */
+  guarded: string | null;
   /** The stored values by `id`, without nulls. */
   rows: Map<string, Row>;
 }

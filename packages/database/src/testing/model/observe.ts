@@ -56,7 +56,7 @@ export async function observe({
 }
 
 function sqlTableOf(
-  { name: table, columns, indexes, sql, foreignKeys }: CollectionInfo,
+  { name: table, columns, indexes, sql, foreignKeys, access }: CollectionInfo,
   rows: readonly Row[],
 ): SqlTable {
   const unique = sql!.indexes!.filter(
@@ -86,6 +86,10 @@ function sqlTableOf(
   return {
     hasTrigger: sql!.triggers !== undefined,
     columns: new Map(described),
+    guarded:
+      access?.hasRowSecurity && access.grants?.length
+        ? access.policies![0]!.using!.split(' ')[0]!
+        : null,
     rows: new Map(rows.map(({ id, ...row }) => keyed({ ...row, _key: id! }))),
   };
 }

@@ -74,6 +74,7 @@ function create({ prng }: Draw, name: string): Statement {
         columns: new Map([['a', { ...plain, type }]]),
         rows: new Map(),
         hasTrigger: false,
+        guarded: null,
       }),
   };
 }
@@ -123,6 +124,7 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
     apply(model) {
       const table = tableOf(model, name);
       refuseUnless(stored !== undefined || !text.includes(literal), 'the default cannot be stored');
+      refuseUnless(patch !== 'drop' || table.guarded !== column, 'a policy reads the column');
       if (patch === 'drop') table.columns.delete(column);
       else
         table.columns.set(column, {
@@ -204,7 +206,9 @@ function renameColumn(
       .map((text) => `ALTER TABLE ${name} RENAME ${text}`)
       .join('; '),
     apply(model) {
-      const { columns, rows } = tableOf(model, name);
+      const table = tableOf(model, name);
+      const { columns, rows } = table;
+      if (table.guarded === from) table.guarded = to;
       const before = [...columns];
       columns.clear();
       for (const [column, declared] of before) columns.set(column === from ? to : column, declared);
@@ -225,6 +229,17 @@ function switchTrigger(_: Draw, name: string, { hasTrigger }: SqlTable): Stateme
   };
 }
 
+function guard({ prng }: Draw, name: string, { columns, guarded }: SqlTable): Statement {
+  const column = guarded === null ? prng.pick(['id', ...columns.keys()]) : null;
+  return {
+    text:
+      column === null
+        ? `ALTER TABLE ${name} DISABLE ROW LEVEL SECURITY; DROP POLICY p ON ${name}; REVOKE ALL ON ${name} FROM PUBLIC`
+        : `ALTER TABLE ${name} ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON ${name} USING (${column} IS NULL); GRANT SELECT ON ${name} TO PUBLIC`,
+    apply: (model) => void (tableOf(model, name).guarded = column),
+  };
+}
+
 function clear({ prng }: Draw, name: string): Statement {
   return prng.chance(0.5)
     ? { text: `TRUNCATE ${name}`, apply: (model) => tableOf(model, name).rows.clear() }
@@ -236,6 +251,7 @@ function drawStatement(draw: Draw): Statement {
   const name = prng.pick(names);
   const table = model.sqlTables.get(name);
   if (table === undefined) return create(draw, name);
+  if (prng.chance(0.1)) return guard(draw, name, table);
   return (
     prng.chance(0.05) ? clear : prng.chance(0.15) ? switchTrigger : prng.chance(0.5) ? alter : write
   )(draw, name, table);

@@ -281,6 +281,11 @@ export const collectionResponse: z.ZodObject = z
       .object({ kind: z.string(), schema: z.string(), name: z.string() })
       .optional()
       .meta({ description: 'Set for a table, view or materialized view that SQL has defined.' }),
+    access: z.looseObject({}).optional().meta({
+      description:
+        'The `owner`, `grants` and `policies` that SQL has given it, and `hasRowSecurity`.',
+    }),
+    partitioning: z.object({ by: z.string(), partitions: z.array(z.string()) }).optional(),
   })
   .meta({ id: 'Collection' });
 

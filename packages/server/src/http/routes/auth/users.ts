@@ -12,6 +12,11 @@ const user = z
   .object({
     name: z.string(),
     oidc: z.boolean().optional(),
+    can_log_in: z.boolean().optional().meta({ description: 'False for a role with NOLOGIN.' }),
+    member_of: z
+      .array(z.string())
+      .optional()
+      .meta({ description: 'The roles that GRANT has given the user.' }),
     password_expires: z
       .string()
       .optional()
@@ -199,10 +204,12 @@ function userBody({
   passwordEndsMs,
   grants,
   createdMs,
+  sql,
 }: UserRecord): UserBody {
   return {
     name,
-    ...(hash === undefined && { oidc: true }),
+    ...(sql?.canLogIn === false ? { can_log_in: false } : hash === undefined && { oidc: true }),
+    ...(sql && { member_of: sql.memberOf }),
     ...(passwordEndsMs !== undefined && { password_expires: timeOf(passwordEndsMs) }),
     grants,
     created: timeOf(createdMs),

@@ -1,0 +1,18 @@
+CREATE SCHEMA team AUTHORIZATION dump_owner;
+GRANT USAGE ON SCHEMA team TO dump_reader;
+ALTER DEFAULT PRIVILEGES FOR ROLE dump_owner IN SCHEMA team GRANT SELECT ON TABLES TO dump_reader;
+SET ROLE dump_owner;
+CREATE TYPE team.rank AS ENUM ('low', 'high');
+CREATE TABLE team.members (id serial PRIMARY KEY, name text);
+GRANT USAGE ON SEQUENCE team.members_id_seq TO dump_reader WITH GRANT OPTION;
+CREATE TABLE team.visits (member int REFERENCES team.members, day date, n int CHECK (n > 0), PRIMARY KEY (member, day)) PARTITION BY RANGE (day);
+CREATE INDEX ON team.visits (n);
+CREATE TABLE team.visits_old PARTITION OF team.visits FOR VALUES FROM (MINVALUE) TO ('2026-01-01');
+CREATE TABLE team.visits_new PARTITION OF team.visits DEFAULT;
+INSERT INTO team.members (name) VALUES ('ann');
+INSERT INTO team.visits VALUES (1, '2025-01-01', 1), (1, '2026-01-01', 2);
+ALTER TABLE team.members ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+CREATE POLICY own ON team.members TO dump_reader USING (name = current_user) WITH CHECK (id > 0);
+CREATE POLICY seen ON team.members AS RESTRICTIVE FOR DELETE USING (EXISTS (SELECT 1 FROM team.visits v WHERE v.member = members.id AND n > 1));
+COMMENT ON POLICY own ON team.members IS 'Only the own row';
+RESET ROLE;

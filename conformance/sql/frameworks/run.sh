@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# Runs the test suite of Django or SQLAlchemy against the server that PGPORT names. See README.md.
+set -euo pipefail
+here=$(realpath "$(dirname "$0")")
+export PGHOST=127.0.0.1 PGUSER=postgres PGPORT=${PGPORT:-8080}
+mkdir -p "${SUITES:=/tmp/themis-frameworks}" && cd "$SUITES"
+if [ ! -d v ]; then
+  python3 -m venv v
+  v/bin/pip install --quiet 'psycopg[binary]' 'pytest<9' asgiref sqlparse typing_extensions greenlet tzdata
+  v/bin/pip download --quiet --no-deps --no-binary django,sqlalchemy 'django==5.2.*' 'sqlalchemy==2.0.*'
+  for archive in *.tar.gz; do tar xf "$archive"; done
+fi
+suite=$1 python=$PWD/v/bin/python
+shift
+cd "$suite"-*/
+if [ "$suite" = django ]; then
+  [ $# -gt 0 ] || set -- schema db_functions aggregation annotations constraints expressions indexes introspection lookup transactions
+  cp "$here/django_settings.py" tests
+  PYTHONPATH=. "$python" tests/runtests.py --settings django_settings --noinput --parallel 1 "$@"
+else
+  psql --quiet postgres -c 'DROP DATABASE IF EXISTS test' -c 'CREATE DATABASE test'
+  psql --quiet test -c 'CREATE SCHEMA test_schema' -c 'CREATE SCHEMA test_schema_2'
+  PYTHONPATH=lib "$python" -m pytest test/dialect/test_suite.py --dburi postgresql+psycopg:///test -q --tb=line --maxfail=2000 "$@"
+fi

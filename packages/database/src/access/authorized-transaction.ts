@@ -90,7 +90,7 @@ export class AuthorizedTransaction implements Transaction, Owner {
   readonly #authority: Authority;
   readonly #frame: PolicyFrame | undefined;
   /** The last step of a policy's query that is running or waiting. */
-  #policyStep: Promise<unknown> | undefined;
+  #policyStep: Promise<IteratorResult<readonly string[]>> | undefined;
 
   constructor(inner: Transaction, authority: Authority, frame?: PolicyFrame) {
     this.inner = inner;

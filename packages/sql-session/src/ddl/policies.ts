@@ -267,8 +267,17 @@ export function renameInPolicies(
 ): Promise<void> {
   const from = qualifiedNameOf(object);
   const spelled = qualifiedName(to.name, storedName(to).schema);
-  return rewrite(from.name, ddl, (text) =>
+  return rewrite(from.name, ddl, (text, table) =>
     inExpression(text, (statement) => {
+      // The name can also be that of another overload, or of a table in another schema.
+      if (
+        wanted !== 'type' &&
+        table.id !== object.id &&
+        bindPolicy(table, text, wholeSchema(ddl)).plan.definitions!.every(
+          ({ id }) => id !== object.id,
+        )
+      )
+        return statement;
       const tree = ddl.names.parse(statement);
       const edits: Edit[] = referencesIn(tree)
         .filter((use) => means(use, object))
@@ -303,8 +312,9 @@ export async function keepingPoliciesValid<Result>(
   );
   for (const table of ddl.everyCollection) {
     const isBroken = (text: string): boolean =>
-      changed.some((each) => each.name === table.name || mayName(text, sqlNameOf(each))) &&
-      unlessInvalid(() => bindPolicy(table, text, wholeSchema(ddl))) === undefined;
+      changed.some(
+        (each) => each.name === table.name || mayName(text, qualifiedNameOf(each).name),
+      ) && unlessInvalid(() => bindPolicy(table, text, wholeSchema(ddl))) === undefined;
     const broken = policiesOf(table).filter((policy) => textsOf(policy).some(isBroken));
     if (broken.length === 0) continue;
     const dependent = `policy ${broken[0]!.name} on ${ddl.shown(table)}`;

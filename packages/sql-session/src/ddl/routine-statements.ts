@@ -40,6 +40,7 @@ import { expressionPrefix, type QualifiedName } from '../system-catalog/stored-t
 import { isOn, optionsOf, qualifiedNameOf, relationNameOf, type Ddl } from './ddl-context.ts';
 import { usersOf, usesObject, withNewName } from './dependencies.ts';
 import { dropObjects } from './drop-objects.ts';
+import { renameInPolicies } from './policies.ts';
 import {
   inputTypes,
   invalidDefinition,
@@ -307,6 +308,7 @@ export function alterFunction(
 }
 
 export async function moveRoutine(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Promise<void> {
+  await renameInPolicies(old, to, ddl);
   const routine = { ...old.sql!.routine!, name: to.name };
   const name = entryName(to, routine, ddl);
   const users = usersOf(old, ddl).filter(({ id }) => id !== old.id);

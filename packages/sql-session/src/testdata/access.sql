@@ -259,44 +259,89 @@ EXECUTE visible;
 --> ["1"]
 --> ["3"]
 CREATE VIEW counted WITH (security_barrier) AS SELECT id, n FROM notes WHERE id + 0 IN (SELECT 3);
+--> CREATE VIEW
 SELECT id FROM counted WHERE 1 / n = 1;
+--> SELECT 1 (id 23)
+--> ["3"]
 CREATE MATERIALIZED VIEW seen AS SELECT id FROM notes;
+--> SELECT 2
 RESET SESSION AUTHORIZATION;
+--> RESET
 REFRESH MATERIALIZED VIEW seen;
+--> REFRESH MATERIALIZED VIEW
 SELECT * FROM seen ORDER BY id;
+--> SELECT 2 (id 23)
+--> ["1"]
+--> ["3"]
 SET SESSION AUTHORIZATION ann;
+--> SET
 -- Functions
 CREATE FUNCTION three() RETURNS int LANGUAGE sql AS 'SELECT 3';
+--> CREATE FUNCTION
 CREATE FUNCTION who() RETURNS text SECURITY DEFINER SET search_path = app, pg_temp LANGUAGE sql AS 'SELECT current_user || count(*) FROM notes';
+--> CREATE FUNCTION
 CREATE FUNCTION become() RETURNS text SECURITY DEFINER LANGUAGE sql AS $$SELECT set_config('role', 'staff', false)$$;
+--> CREATE FUNCTION
 CREATE FUNCTION leak(n int) RETURNS bool LANGUAGE plpgsql COST 0.001 AS 'BEGIN RETURN 1 / (n - 1) < 9; END';
+--> CREATE FUNCTION
 CREATE FUNCTION disown() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.author := NULL; RETURN NEW; END';
+--> CREATE FUNCTION
 CREATE TRIGGER disown BEFORE INSERT OR UPDATE ON notes FOR EACH ROW EXECUTE FUNCTION disown();
+--> CREATE TRIGGER
 REVOKE EXECUTE ON FUNCTION three FROM PUBLIC;
+--> REVOKE
 SELECT three();
+--> SELECT 1 (three 23)
+--> ["3"]
 RESET SESSION AUTHORIZATION;
+--> RESET
 CREATE SCHEMA private;
+--> CREATE SCHEMA
 CREATE FUNCTION private.is_odd(n int) RETURNS bool STABLE SECURITY DEFINER LANGUAGE sql AS 'SELECT id % 2 = 1 FROM app.notes WHERE id = n';
+--> CREATE FUNCTION
 CREATE POLICY odd ON notes AS RESTRICTIVE FOR SELECT TO bob USING (private.is_odd(id));
+--> CREATE POLICY
 SET SESSION AUTHORIZATION bob;
+--> SET
 SELECT three();
+--> ERROR 42501
 SELECT private.is_odd(1);
+--> ERROR 42501
 SELECT has_function_privilege('three()', 'execute'), has_function_privilege('who()', 'execute');
+--> SELECT 1 (has_function_privilege 16, has_function_privilege 16)
+--> ["f","t"]
 SELECT id, current_user FROM notes WHERE leak(id) ORDER BY id;
+--> SELECT 0 (id 23, current_user 19)
 CREATE TEMP TABLE notes (id int);
+--> CREATE TABLE
 SELECT who(), current_user;
+--> SELECT 1 (who 25, current_user 19)
+--> ["ann2","bob"]
 DROP TABLE notes;
+--> DROP TABLE
 SELECT become();
+--> ERROR 42501
 INSERT INTO notes (id) VALUES (7);
+--> ERROR 42501
 UPDATE notes SET n = 7;
+--> ERROR 42501
 CREATE OR REPLACE FUNCTION who() RETURNS text LANGUAGE sql AS 'SELECT NULL';
+--> ERROR 42501
 RESET SESSION AUTHORIZATION;
+--> RESET
 ALTER FUNCTION who OWNER TO auditor;
+--> ALTER FUNCTION
 SELECT who();
+--> SELECT 1 (who 25)
+--> ["auditor5"]
 ALTER FUNCTION private.is_odd RENAME TO odd;
+--> ALTER FUNCTION
 DROP FUNCTION private.odd;
+--> ERROR 2BP01
 DROP SCHEMA private CASCADE;
+--> DROP SCHEMA
 SET SESSION AUTHORIZATION ann;
+--> SET
 -- A policy follows the objects that it names.
 DROP TABLE members;
 --> ERROR 2BP01

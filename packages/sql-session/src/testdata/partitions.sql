@@ -127,17 +127,40 @@ DROP ROLE partition_user;
 --> DROP ROLE
 -- Row triggers extend to the partitions.
 CREATE FUNCTION mark() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n := NEW.n + length(TG_TABLE_NAME); RETURN NEW; END';
+--> CREATE FUNCTION
 CREATE TRIGGER mark BEFORE INSERT OR UPDATE OF n ON events FOR EACH ROW EXECUTE FUNCTION mark();
+--> CREATE TRIGGER
 CREATE TABLE far PARTITION OF events DEFAULT;
+--> CREATE TABLE
 CREATE TRIGGER more BEFORE INSERT ON far FOR EACH ROW EXECUTE FUNCTION mark();
+--> CREATE TRIGGER
 INSERT INTO events VALUES (21, '2020-01-01', 'a'), (22, '2050-01-01', 'a') RETURNING n;
+--> INSERT 0 2 (n 23)
+--> ["6"]
+--> ["7"]
 INSERT INTO events VALUES (23, '2050-01-01', 'a') ON CONFLICT DO NOTHING RETURNING n;
+--> INSERT 0 1 (n 23)
+--> ["7"]
 UPDATE events SET n = 1 WHERE id = 21 RETURNING n;
+--> UPDATE 1 (n 23)
+--> ["6"]
 UPDATE events SET id = 24 WHERE id = 21 RETURNING n;
+--> UPDATE 1 (n 23)
+--> ["6"]
 DROP TRIGGER mark ON far;
+--> ERROR 2BP01
 SELECT tgrelid::regclass::text, tgparentid <> 0 FROM pg_trigger WHERE tgname = 'mark' ORDER BY 1;
+--> SELECT 6 (tgrelid 25, ?column? 16)
+--> ["early","t"]
+--> ["events","f"]
+--> ["far","t"]
+--> ["recent","t"]
+--> ["recent_a","t"]
+--> ["recent_rest","t"]
 DROP TABLE far;
+--> DROP TABLE
 DROP FUNCTION mark CASCADE;
+--> DROP FUNCTION
 -- Changes of the schema
 ALTER TABLE events ADD note text DEFAULT 'x' CHECK (note <> ''), ALTER n TYPE bigint, DROP CONSTRAINT events_n_check;
 --> ALTER TABLE
@@ -164,7 +187,7 @@ ALTER TABLE events ATTACH PARTITION late FOR VALUES FROM ('2025-01-01') TO (MAXV
 ALTER TABLE events DETACH PARTITION early;
 --> ALTER TABLE
 UPDATE early SET at = '2030-01-01';
---> UPDATE 3
+--> UPDATE 4
 SELECT tableoid::regclass, * FROM events ORDER BY id;
 --> SELECT 3 (tableoid 2205, id 23, at 1082, kind 25, n 20, note 25)
 --> ["recent_a","1","2024-04-30","a","106","x"]

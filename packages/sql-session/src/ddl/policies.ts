@@ -271,7 +271,7 @@ export function renameInPolicies(
     inExpression(text, (statement) => {
       // The name can also be that of another overload, or of a table in another schema.
       if (
-        wanted !== 'type' &&
+        object.sql?.type === undefined &&
         table.id !== object.id &&
         bindPolicy(table, text, wholeSchema(ddl)).plan.definitions!.every(
           ({ id }) => id !== object.id,

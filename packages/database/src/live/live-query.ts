@@ -43,6 +43,8 @@ export interface LiveHost {
 
 /** After this many transient errors in a row, the subscribers should try another node. */
 const failuresMax = 5;
+/** These do not count as cost, so that a slow network or a busy node does not make every query expensive. */
+const roundTripsPerRun = 6;
 /** The memory of a query besides its text and result, and that of the read set for each row. */
 const overheadBytes = { query: 3000, row: 100 };
 
@@ -135,8 +137,10 @@ export class LiveQuery implements Rerun {
     this.#runs++;
     stats.runs++;
     try {
-      await retry(afterConflict, (attempt) => this.#attempt(cancellation.signal, attempt));
-      const runMs = clock.monotonicMs() - startMs;
+      const latencyMs = await retry(afterConflict, (attempt) =>
+        this.#attempt(cancellation.signal, attempt),
+      );
+      const runMs = Math.max(0, clock.monotonicMs() - startMs - roundTripsPerRun * latencyMs);
       this.costMs = Math.min(runMs, this.#lastRunMs);
       this.#lastRunMs = runMs;
       this.#notBeforeMs = clock.monotonicMs() + this.costMs * (this.costMs > cheapMsMax ? 3 : 1);
@@ -173,7 +177,8 @@ export class LiveQuery implements Rerun {
     this.invalidate();
   }
 
-  async #attempt(signal: AbortSignal, attempt: number): Promise<void> {
+  /** Returns the time of one round trip to the shards. */
+  async #attempt(signal: AbortSignal, attempt: number): Promise<number> {
     const { database, limits } = this.#host;
     const { namespace, principal } = this.owner;
     signal.throwIfAborted();
@@ -196,7 +201,10 @@ export class LiveQuery implements Rerun {
         this.invalidate,
       );
       this.#watch = watch;
-      await registered;
+      const { clock, timers } = database.env;
+      const sentMs = clock.monotonicMs();
+      await Promise.all([registered, timers.yield()]);
+      return clock.monotonicMs() - sentMs;
     } catch (thrown) {
       const error = await validatedError(transaction, thrown);
       // This node may not have heard of a schema change yet.

@@ -9,6 +9,7 @@ import type { ShardState } from '../mvcc/shard-state.ts';
 type Replica = Pick<ShardState, 'engine' | 'keys' | 'counters' | 'env'>;
 
 const batchEntries = 16;
+const denseEntriesMax = 512;
 const appliedShareMin = 0.9;
 const waitMsMax = 500;
 const pollMs = 10;
@@ -39,15 +40,20 @@ export async function* sampleRecords(
   const isSampled = (key: Uint8Array): boolean => tokenOfKey(key)! % tokensPerValue < tokens;
   const prefix = keys.owned(space.record, collection.id);
   let left = collection.hasShardKey ? rows * skippedPerRecordMax : rows;
-  for (let start = 0n; start < tokensEnd && left > 0;) {
+  for (let start = 0n, entries = batchEntries; start < tokensEnd && left > 0;) {
     const range = keysInRingRange(prefix, { start, end: tokensEnd });
     start = tokensEnd;
-    for await (const batch of engine.scan(range, { limit: left, batchEntries })) {
+    for await (const batch of engine.scan(range, { limit: left, batchEntries: entries })) {
       left -= batch.length;
       yield batch.filter(({ key }) => isSampled(key));
       const last = batch.at(-1)?.key;
       if (last === undefined || isSampled(last)) continue;
       start = valueBoundary(tokenOfKey(last)!) + tokensPerValue;
+      // If values have few, small records, a seek for each would take longer than reading them all.
+      const isDense =
+        tokenOfKey(batch[0]!.key)! < start - tokensPerValue &&
+        batch.every(({ value }) => value.length < 4096);
+      entries = isDense ? Math.min(2 * entries, denseEntriesMax) : batchEntries;
       break;
     }
   }

@@ -131,3 +131,4 @@ export { LiveQueries } from './live/live-queries.ts';
 export { rowsOfResult } from './live/live-query.ts';
 export { LiveStream, type LiveEvent } from './live/live-stream.ts';
 export { isLiveSql, querySource, rowTexts, type LiveSource } from './live/sources.ts';
+export { ensureSystemCollection } from './collections/system-collection.ts';

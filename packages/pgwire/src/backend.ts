@@ -156,8 +156,8 @@ export class MessageWriter {
   }
 
   /** Starts a COPY in the text or CSV format. */
-  copyResponse(direction: 'in' | 'out', columns: number, isBinary: boolean): void {
-    this.#begin(direction === 'in' ? 'G' : 'H');
+  copyResponse(direction: 'in' | 'out' | 'both', columns: number, isBinary: boolean): void {
+    this.#begin({ in: 'G', out: 'H', both: 'W' }[direction]);
     this.#out.u8(Number(isBinary));
     this.#int16(columns);
     for (let i = 0; i < columns; i++) this.#int16(Number(isBinary));

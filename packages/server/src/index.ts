@@ -41,3 +41,5 @@ export { formatTimestamp, timestampOfMs } from '@themisdb/storage';
 export { discoveredAddress } from './config/discovery.ts';
 export { isRouter } from './config/cluster.ts';
 export { makeNodeEnv } from './env/index.ts';
+export { connectToPostgres } from './postgres/remote-connection.ts';
+export { messagesOf, type RemoteConnection } from '@themisdb/sql-session';

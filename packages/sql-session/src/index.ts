@@ -19,3 +19,6 @@ export { pidsOf } from './session/activity.ts';
 export { lockRows } from './system-catalog/pg-locks.ts';
 export { mustAcceptConnections } from './system-catalog/databases.ts';
 export { Listener } from './notify/listener.ts';
+export { WalSender, type ReplicationChannel } from './publisher/wal-sender.ts';
+export { messagesOf, type CopyData, type RemoteConnection } from './replication/publisher.ts';
+export { subscriptionJobs } from './subscriber/subscriptions.ts';

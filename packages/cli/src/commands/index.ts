@@ -126,6 +126,11 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'List the backups, restores, index builds, migrations, key rotations and range moves of the cluster, or cancel one.',
     load: async () => (await import('./jobs.ts')).setupJobs,
   },
+  migrate: {
+    usage: 'migrate',
+    description: 'Move a PostgreSQL database here while it is in use.',
+    load: async () => (await import('./migrate.ts')).setupMigrate,
+  },
   sessions: {
     usage: 'sessions',
     description: 'List the SQL sessions of the cluster with their blockers, or end one.',

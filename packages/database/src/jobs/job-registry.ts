@@ -286,7 +286,7 @@ export class JobRegistry {
         job,
         signal,
         checkpoint: job.checkpoint,
-        save: (checkpoint) => update({ checkpoint }),
+        save: (checkpoint) => update({ checkpoint, error: undefined }),
         report: (progress) => (running.progress = progress),
       });
       await update({ ...outcome, state: 'done', error: undefined });

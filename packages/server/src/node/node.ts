@@ -29,8 +29,9 @@ import {
 } from '@themisdb/database';
 import { themisError, version } from '@themisdb/protocol';
 import { timingOf } from '@themisdb/replication';
-import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
+import { embeddedSql, SqlEngine, subscriptionJobs } from '@themisdb/sql-session';
 import type { PostgresSocket } from '../contract/sql-connections.ts';
+import { connectToPostgres } from '../postgres/remote-connection.ts';
 import { LargeRequests } from '../requests/large-requests.ts';
 import { serveStatement, type StatementMessage } from '../requests/sql-requests.ts';
 import type { NodeOptions } from './node-options.ts';
@@ -638,10 +639,12 @@ function makeServices(
   const sqlParser = new ThreadedSqlParser(2 * database.queries.memory.max);
   const sql = new SqlEngine(database, {
     node: cluster.nodes.nodeId,
+    connectToPublisher: connectToPostgres,
     onLockWait: statements.recordLockWait,
     parse: (text) => sqlParser.parse(text),
     hasCatalogLeader: () => cluster.leadership.leader !== undefined,
   });
+  jobs.register(subscriptionJobs(sql));
   metrics.watchSessions(sql, statements);
   const live = new LiveQueries(database, limits);
   watchLiveQueries(metrics.registry, live);

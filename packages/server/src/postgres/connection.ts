@@ -43,6 +43,7 @@ import {
   sqlOperation,
 } from '../requests/sql-requests.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
+import { ReplicationCommands } from './replication.ts';
 import type { Wire } from './wire.ts';
 
 /** Output is sent before the client asks for it once this many bytes have accumulated. */
@@ -57,7 +58,7 @@ const knownTypes = 'QPBDECSHXFdcf';
 export type Login = Pick<
   SqlSessionOptions,
   'principal' | 'namespace' | 'settings' | 'user' | 'databaseName'
->;
+> & { readonly isReplication?: boolean };
 
 export interface ConnectionDeps {
   readonly services: Services;
@@ -86,6 +87,7 @@ export class Connection implements ClientRequest {
   readonly #results: ResultSink;
   readonly #portalRows: RowSink;
   readonly #operation: Operation;
+  readonly #replication: ReplicationCommands | undefined;
   #batches = 0;
   #handled = 0;
   #sliceEndMs = 0;
@@ -130,6 +132,7 @@ export class Connection implements ClientRequest {
       onNotice: (severity, sqlstate, message, facts) =>
         out.report(severity, { ...facts, sqlstate, message }),
     }));
+    if (login.isReplication === true) this.#replication = new ReplicationCommands(wire, session);
     const rows: RowSink['rows'] = (batch, portal) => this.#sendFrom(0, batch, portal);
     this.#portalRows = { columns: () => this.#sendDescription(), rows };
     this.#results = {
@@ -219,7 +222,10 @@ export class Connection implements ClientRequest {
     switch (frame.type) {
       case 'Q':
         this.#admit();
-        return this.session.query((this.#source = decodeString(frame)), this.#results);
+        this.#source = decodeString(frame);
+        return (
+          this.#replication?.tryRun(this.#source) ?? this.session.query(this.#source, this.#results)
+        );
       case 'P':
         return this.#parse(frame);
       case 'B':
@@ -527,7 +533,11 @@ export class Connection implements ClientRequest {
   }
 
   terminateIfIdle(error: Error): void {
-    if (!this.#isInBatch && this.session.status === 'I') this.terminate(error);
+    if (
+      (!this.#isInBatch && this.session.status === 'I') ||
+      this.#replication?.isStreaming === true
+    )
+      this.terminate(error);
   }
 
   terminate(error: Error): void {

@@ -112,9 +112,9 @@ export class PostgresListener {
     const extensions = Object.keys(rest).filter((name) => name.startsWith('_pq_.'));
     if (minor > 0 || extensions.length > 0) wire.out.negotiateProtocolVersion(extensions);
     if (user === '') throw sqlError('28000', 'no PostgreSQL user name specified in startup packet');
-    if (!/^(false|off|no|0)$/.test(replication))
-      throw sqlError('0A000', 'replication connections are not supported', {
-        hint: 'Read the change feed instead.',
+    if (!/^(false|off|no|0|database)$/.test(replication))
+      throw sqlError('0A000', 'physical replication connections are not supported', {
+        hint: 'Use logical replication, with replication=database, or themisdb backup.',
       });
     const settings = [
       ...settingsInOptions(options),
@@ -134,6 +134,7 @@ export class PostgresListener {
         principal,
         namespace,
         settings,
+        isReplication: replication === 'database',
         ...(database === 'postgres' && { databaseName: database }),
         user: 'name' in principal ? principal.name : user,
       };

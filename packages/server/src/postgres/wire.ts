@@ -105,7 +105,10 @@ export class Wire {
     return mayStall ? event : this.#withStallLimit(event);
   }
 
-  readonly #setWake = (wake: () => void): void => void (this.#wake = wake);
+  readonly #setWake = (wake: () => void): void => {
+    // A replication stream waits for reading and for writing at the same time.
+    this.#wake = this.#wake === undefined ? wake : both(this.#wake, wake);
+  };
 
   #withStallLimit(event: Promise<void>): Promise<void> {
     const timer = this.#timers.after(this.#stallMs, () => this.#socket.destroy());
@@ -218,4 +221,11 @@ export class Wire {
     this.memory = undefined;
     this.#resume();
   }
+}
+
+function both(first: () => void, second: () => void): () => void {
+  return () => {
+    first();
+    second();
+  };
 }

@@ -111,9 +111,7 @@ export async function copy(
   const format = formatFor(columns);
   if (columns.length === 0)
     throw unsupported('COPY into a table without columns', 'Use INSERT … DEFAULT VALUES.');
-  const values = columns.map(({ type }, i) => `c${i}::${castName(type)}`).join(', ');
-  const arrays = `unnest(${columns.map((_, i) => `$${i + 1}::text[]`).join(', ')}) AS copied (${columns.map((_, i) => `c${i}`).join(', ')})`;
-  const insert = `INSERT INTO ${table} (${list}) OVERRIDING SYSTEM VALUE SELECT ${values} FROM ${arrays}`;
+  const insert = insertOfTexts(table, columns);
   const run = async (text: string, params: readonly Value[]): Promise<SqlRow[]> => {
     const all: SqlRow[] = [];
     for await (const rows of batchesOf(target, await target.prepare(text, []), params, signal))
@@ -204,4 +202,15 @@ async function copyTo(
     format.isBinary ? binaryRows() : lines(),
   );
   return `COPY ${count}`;
+}
+
+/** Returns an INSERT that takes one array of texts for each column. */
+export function insertOfTexts(
+  table: string,
+  columns: readonly { readonly name: string; readonly type: SqlType }[],
+): string {
+  const list = columns.map(({ name }) => quoteIdentifier(name)).join(', ');
+  const values = columns.map(({ type }, i) => `c${i}::${castName(type)}`).join(', ');
+  const arrays = `unnest(${columns.map((_, i) => `$${i + 1}::text[]`).join(', ')}) AS copied (${columns.map((_, i) => `c${i}`).join(', ')})`;
+  return `INSERT INTO ${table} (${list}) OVERRIDING SYSTEM VALUE SELECT ${values} FROM ${arrays}`;
 }

@@ -23,6 +23,7 @@ import {
   createFunction,
   dropRoutines,
 } from './routine-statements.ts';
+import { publicationChangeOf } from './publication-statements.ts';
 import { createSchema, dropSchemas, renameSchema } from './schema-statements.ts';
 import { alterSequence, createSequence } from './sequence-statements.ts';
 import {
@@ -34,6 +35,7 @@ import {
 import { changeExtension, createExtension, dropExtensions } from './extension-statements.ts';
 import { changeTrigger, createTrigger, dropTrigger } from './trigger-statements.ts';
 import { alterComposite, alterDomain, createComposite, createDomain } from './type-statements.ts';
+import { subscriptionChangeOf } from './subscription-statements.ts';
 
 /** A schema change. `run` returns the command tag if it differs from `tag`. */
 export interface SchemaChange {
@@ -77,7 +79,7 @@ export function isImmediate(
 
 /** Returns undefined unless the statement is a schema change that is supported. */
 export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
-  const access = accessChangeOf(tree);
+  const access = publicationChangeOf(tree) ?? subscriptionChangeOf(tree) ?? accessChangeOf(tree);
   if (access !== undefined) return access;
   const code = codeChangeOf(tree);
   if (code !== undefined) return code;

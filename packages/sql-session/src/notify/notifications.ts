@@ -13,22 +13,17 @@
  */
 import { hasCode, isThemisError, objectFrom, utf8Encode } from '@themisdb/base';
 import {
+  ensureSystemCollection,
   mustBeAllowed,
-  systemNamespace,
-  withoutAuthorization,
   type OpenDatabase,
   type Session,
+  systemNamespace,
+  withoutAuthorization,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { tokenOfShardKey } from '@themisdb/sharding';
 import { sqlError } from '@themisdb/sql';
-import {
-  runSchemaChange,
-  type Change,
-  type ResumeToken,
-  type Timestamp,
-  type Transaction,
-} from '@themisdb/storage';
+import type { Change, ResumeToken, Timestamp, Transaction } from '@themisdb/storage';
 
 export interface Notification {
   readonly channel: string;
@@ -68,37 +63,19 @@ const shardKeyOf = (namespace: string): string => namespace.slice(0, 100);
 export class Notifications {
   readonly #database: OpenDatabase;
   readonly #followers = new Map<string, Follower>();
-  #creating: Promise<unknown> | undefined;
+  #creating: Promise<void> | undefined;
   #sent = 0;
 
   constructor(database: OpenDatabase) {
     this.#database = database;
   }
 
-  async #mustExist(): Promise<void> {
-    const database = this.#database;
-    if (database.store.catalog().find(systemNamespace, collectionName) !== undefined) return;
-    this.#creating ??= runSchemaChange(
-      database,
-      { namespace: systemNamespace, signal: database.closing },
-      async (schema) => {
-        const collection = await schema.createCollection(systemNamespace, {
-          name: collectionName,
-          shardKey: 'place',
-        });
-        await schema.createIndex(collection, {
-          type: 'ttl',
-          fields: ['sentMs'],
-          params: objectFrom({ expireAfter: keptSeconds }),
-        });
-      },
-    ).finally(() => (this.#creating = undefined));
-    try {
-      await this.#creating;
-    } catch (error) {
-      if (!hasCode(error, 'COLLECTION_EXISTS')) throw error;
-    }
-    await database.store.syncCatalog();
+  #mustExist(): Promise<void> {
+    return (this.#creating ??= ensureSystemCollection(
+      this.#database,
+      { name: collectionName, shardKey: 'place' },
+      [{ type: 'ttl', fields: ['sentMs'], params: objectFrom({ expireAfter: keptSeconds }) }],
+    ).finally(() => (this.#creating = undefined)));
   }
 
   async send(

@@ -1,5 +1,6 @@
 import type { OpenDatabase, PolicyQuery } from '@themisdb/database';
 import { Notifications } from '../notify/notifications.ts';
+import type { ConnectToPublisher } from '../replication/publisher.ts';
 import { StatementCache, type ParseSql } from '../statement/statement-cache.ts';
 import type { SharedState } from '../system-catalog/scope.ts';
 import { SessionCodeRunner } from './code-runner.ts';
@@ -11,6 +12,7 @@ export interface SqlHost {
   /** Called after a statement whose session has waited for locks. The query engine reports the waits of autocommit writes. */
   onLockWait?(namespace: string, text: string, waitedMs: number): void;
   readonly parse?: ParseSql;
+  readonly connectToPublisher?: ConnectToPublisher;
   /** Whether the catalog shard has a leader. Default: always. */
   hasCatalogLeader?(): boolean;
 }

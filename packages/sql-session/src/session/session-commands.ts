@@ -17,7 +17,9 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
+import { tryTimestamp } from '@themisdb/storage';
 import { copy, type CopyTarget } from '../copy/copy.ts';
+import { mustReplicate } from '../replication/slots.ts';
 import { Portal, type SessionStatement, type SqlColumns } from '../statement/portal.ts';
 import { type SqlSettings } from '../settings/settings.ts';
 import { fixedRows, type PreparedStatement, type StatementResult } from '../statement/statement.ts';
@@ -103,8 +105,6 @@ function set(
   if (isLocal) warnOutsideBlock(target, 'SET LOCAL');
   if (kind === 'VAR_RESET_ALL') target.parameters.resetAll(true);
   else if (kind === 'VAR_SET_MULTI') {
-    if (name === 'TRANSACTION SNAPSHOT')
-      throw unsupported('SET TRANSACTION SNAPSHOT', 'Read in one transaction.');
     if (name === 'TRANSACTION') warnOutsideBlock(target, 'SET TRANSACTION');
     setModes(target, args, name === 'TRANSACTION' ? '' : 'default_');
   } else if (kind !== 'VAR_SET_CURRENT')
@@ -121,6 +121,15 @@ function awaitRole({ roles }: CommandTarget, { name, args }: pg.VariableSetStmt)
     (roles.stored(role) !== undefined &&
       roles.privileges.mayBecome(roles.inquired(roles.loginName), role));
   return isKnown ? undefined : roles.catchUp();
+}
+
+async function importSnapshot({ block, session }: CommandTarget, name: string): Promise<string> {
+  const version = tryTimestamp(name);
+  if (version === undefined) throw sqlError('22023', `invalid snapshot identifier: "${name}"`);
+  // Any timestamp can be given, and policies would judge old rows by old data.
+  mustReplicate(session);
+  await block.beginAsOf(version);
+  return 'SET';
 }
 
 function show({ parameters }: CommandTarget, name: string): PreparedStatement {
@@ -378,6 +387,8 @@ export function prepareCommand(
   const { tree } = parsed;
   if ('TransactionStmt' in tree)
     return command(() => controlTransaction(target, tree.TransactionStmt));
+  if ('VariableSetStmt' in tree && tree.VariableSetStmt.name === 'TRANSACTION SNAPSHOT')
+    return command(() => importSnapshot(target, constantText(tree.VariableSetStmt.args![0]!)));
   if ('VariableSetStmt' in tree)
     return command(() =>
       andThen(awaitRole(target, tree.VariableSetStmt), () => set(target, tree.VariableSetStmt)),

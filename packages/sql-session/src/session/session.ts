@@ -258,8 +258,10 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     const isIdle = block.state === 'idle';
     const isSound = block.state !== 'failed' && !block.isAborted;
     const time = (ms: number): string => tryFormatIso(Math.floor(ms))!;
-    // A literal could be the plaintext of an encrypted column.
-    const isSecret = engine.database.store.catalog().collections(namespace).some(hasServerKeys);
+    // A literal could be a password, or the plaintext of an encrypted column.
+    const isSecret =
+      /\b(SUBSCRIPTION|PASSWORD)\b/i.test(activity.query) ||
+      engine.database.store.catalog().collections(namespace).some(hasServerKeys);
     return {
       pid: this.backendPid,
       node: engine.host.node ?? 1,

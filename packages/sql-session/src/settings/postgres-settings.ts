@@ -221,9 +221,9 @@ enable_tidscan|user|on|bool
 synchronous_standby_names|sighup||string
 vacuum_defer_cleanup_age|sighup|0|integer|0|1000000
 # Replication / Sending Servers
-max_replication_slots|postmaster|0|integer|0|262143
+max_replication_slots|postmaster|100|integer|0|262143
 max_slot_wal_keep_size|sighup|-1|integer|-1|2147483647|MB
-max_wal_senders|postmaster|0|integer|0|262143
+max_wal_senders|postmaster|100|integer|0|262143
 track_commit_timestamp|postmaster|off|bool
 wal_keep_size|sighup|0|integer|0|2147483647|MB
 wal_sender_timeout|user|60000|integer|0|2147483647|ms
@@ -391,7 +391,7 @@ synchronous_commit|user|on|enum|local|remote_write|remote_apply|on|off
 wal_buffers|postmaster|512|integer|-1|262143|8kB
 wal_compression|superuser|off|enum|pglz|lz4|zstd|on|off
 wal_init_zero|superuser|on|bool
-wal_level|postmaster|replica|enum|minimal|replica|logical
+wal_level|postmaster|logical|enum|minimal|replica|logical
 wal_log_hints|postmaster|off|bool
 wal_recycle|superuser|on|bool
 wal_skip_threshold|user|2048|integer|0|2147483647|kB

@@ -26,7 +26,6 @@ const waysOut: readonly (readonly [RegExp, string])[] = [
   ],
   [/TYPE/, 'Use an enum, a composite type, a domain, or jsonb.'],
   [/FOREIGN|SERVER|MAPPING/, 'Load the data with COPY or themisdb import.'],
-  [/PUBLICATION|SUBSCRIPTION/, 'Follow the change feed.'],
   [/COLLATION/, 'Use one of those in pg_collation.'],
   [/SYSTEM/, 'Use ALTER DATABASE … SET, or the configuration of the server.'],
   [

@@ -20,6 +20,7 @@ export interface Description extends Pick<
   readonly readsCatalog: boolean;
   readonly figures: readonly ClusterFigure[];
   readonly readsSequences: boolean;
+  readonly replicationTables: readonly string[];
   /** The tables with encrypted columns that the statement reads. */
   readonly encrypted: readonly CollectionInfo[];
   /** The types of the parameters and the result columns. Only statements that agree in them share a plan. */

@@ -40,6 +40,7 @@ import {
   type StatementContext,
 } from '../system-catalog/binding-schema.ts';
 import { figuresReadBy, type Figures } from '../system-catalog/monitor.ts';
+import { collectReplicationRows, replicationTablesIn } from '../system-catalog/publications.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
 import { referencesIn, type Reference } from '../system-catalog/stored-text.ts';
@@ -315,6 +316,7 @@ function describe(
     ),
     signature: `${typesKey(parameterTypes)} ${columnsKey(columns)}${variables}`,
     figures: figuresReadBy(sessionCalls),
+    replicationTables: replicationTablesIn(sessionCalls),
     readsSequences: sessionCalls.has('pg_catalog.pg_sequences'),
     kept: undefined,
   };
@@ -487,6 +489,8 @@ class Query implements PreparedStatement {
       const state = kind === 'S' ? await scope.sequences.state(collection) : undefined;
       if (state?.isCalled === true) (figures.sequences ??= new Map()).set(oid, state.last);
     }
+    for (const table of this.#description.replicationTables)
+      (figures.replication ??= {})[table] = await collectReplicationRows(table, scope.catalog);
     return figures;
   }
 

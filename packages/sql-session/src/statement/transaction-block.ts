@@ -1,14 +1,16 @@
 import { andThen, assert, hasCode, thenReturn, type Awaitable, type Lease } from '@themisdb/base';
-import { mustBeAllowed } from '@themisdb/database';
+import { mustBeAllowed, mustNotBeAheadOfLog } from '@themisdb/database';
 import { isTemporary } from '@themisdb/models';
 import { sqlError, type pg } from '@themisdb/sql';
 import {
-  validatedError,
   type ConstraintModes,
+  formatTimestamp,
   type Savepoint,
   type TableConstraint,
+  type Timestamp,
   type Transaction,
   type TransactionOptions,
+  validatedError,
 } from '@themisdb/storage';
 import type { SessionMemory } from '../settings/session-memory.ts';
 import type { SettingValues, SqlSettings } from '../settings/settings.ts';
@@ -212,6 +214,25 @@ export class TransactionBlock implements ConstraintModes {
         ? store.beginSnapshot(options)
         : andThen(isSerializable ? store.syncCatalog() : undefined, () => store.begin(options));
     return andThen(beginning, (transaction) => this.#adopt(transaction, isReadCommitted));
+  }
+
+  /** Begins a read-only transaction on an exported snapshot, which is a read timestamp. @throws SNAPSHOT_TOO_OLD */
+  async beginAsOf(asOf: Timestamp): Promise<void> {
+    const { caller, database } = this.#owner.session;
+    if (!this.isExplicit || this.hasBegun)
+      throw sqlError(
+        '25001',
+        'SET TRANSACTION SNAPSHOT must be called before any query of a transaction block',
+      );
+    if (this.isReadCommitted)
+      throw sqlError(
+        '0A000',
+        'a snapshot-importing transaction must have isolation level SERIALIZABLE or REPEATABLE READ',
+      );
+    mustBeAllowed(caller, 'transaction:use', database.isAllowed);
+    await mustNotBeAheadOfLog(database.store, formatTimestamp(asOf));
+    this.#owner.parameters.set('transaction_read_only', 'on', true);
+    this.#adopt(await database.store.beginSnapshot({ asOf, readOnly: true }), false);
   }
 
   #adopt(transaction: Transaction, isReadCommitted: boolean): void {

@@ -407,7 +407,6 @@ function defineProperties(): void {
     ([oid], { relations }) => relations.relation(oid)?.collection.id ?? relations.index(oid)?.oid,
   );
   define('pg_relation_filepath', '(regclass) → text', () => null);
-  define('pg_relation_is_publishable', '(regclass) → bool', () => false);
   define<[number]>(
     'pg_get_replica_identity_index',
     '(regclass) → regclass',

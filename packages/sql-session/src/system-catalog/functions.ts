@@ -10,6 +10,7 @@ import type { CollectionInfo, LockMode, WaitPolicy } from '@themisdb/storage';
 import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
 import { oidOfSchema, tablespaceOid } from './oids.ts';
 import { sizeOfCollection, sizeOfRelation, type RelationSize } from './pg-stat.ts';
+import { defineReplicationFunctions } from './publications.ts';
 import type { Relation } from './relations.ts';
 import type { SessionSequences } from './sequences.ts';
 import type { SessionCatalog } from './session-catalog.ts';
@@ -23,6 +24,7 @@ import { unlessInvalid } from './bound-text.ts';
 export const sessionFunctions: readonly RoutineDefinition[] = definitions;
 
 defineCatalogFunctions();
+defineReplicationFunctions();
 definePrivilegeFunctions();
 
 // The binder calls these for the system tables.

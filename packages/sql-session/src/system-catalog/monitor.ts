@@ -10,9 +10,11 @@ export interface Figures {
   sizes?: readonly CollectionSize[];
   /** The last values of the sequences that have been used, by oid. */
   sequences?: Map<number, bigint>;
+  /** The rows of the tables about logical replication, by table. */
+  replication?: Record<string, readonly SystemRow[]>;
 }
 
-export type ClusterFigure = Exclude<keyof Figures, 'sequences'>;
+export type ClusterFigure = Exclude<keyof Figures, 'sequences' | 'replication'>;
 
 export type SessionSignal = 'cancel' | 'terminate';
 

@@ -3,6 +3,7 @@ import type { SqlContext, SqlErrorFacts, SqlParser } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import type { Listener } from '../notify/listener.ts';
 import type { ListedSetting, SqlSettings } from '../settings/settings.ts';
+import type { ConnectToPublisher } from '../replication/publisher.ts';
 import type { SessionAdvisoryLocks } from './advisory-locks.ts';
 import type { Monitor } from './monitor.ts';
 import type { RowIds } from './row-ids.ts';
@@ -26,6 +27,7 @@ interface Described {
 /** The part of `SqlEngine` that statements can see. */
 export interface SharedState {
   readonly startedMs: number;
+  readonly host: { readonly connectToPublisher?: ConnectToPublisher };
   readonly cache: { readonly parser: SqlParser };
   /** The open connections of this process. */
   readonly sessions: ReadonlySet<SqlScope>;
@@ -58,7 +60,11 @@ export interface SqlScope extends SequenceUser {
     readonly setBlockers: (sessions: readonly string[]) => void;
   };
   readonly sequences: SessionSequences;
-  readonly block: { readonly locks: Transaction['locks']; readonly rowIds: RowIds };
+  readonly block: {
+    readonly locks: Transaction['locks'];
+    readonly isExplicit: boolean;
+    readonly rowIds: RowIds;
+  };
   /** Runs `commit` after the audit log has recorded the objects that it is going to drop or empty, and its changes of access. */
   audited(events: readonly AuditedChange[], commit: () => Promise<unknown>): Promise<unknown>;
   notice(severity: string, sqlstate: string, message: string, facts?: SqlErrorFacts): void;

@@ -2,6 +2,7 @@ import { isArray, type Value } from '@themisdb/base';
 import { types, type SqlType } from '@themisdb/sql';
 import { accessRows } from './access-rows.ts';
 import { partitionRows } from './partition-rows.ts';
+import { replicationRows } from './publications.ts';
 import type { RowSource, Selection } from './system-row.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import { dependencyRows } from './pg-depend.ts';
@@ -19,6 +20,7 @@ const sources: Readonly<Record<string, RowSource>> = {
   ...dependencyRows,
   ...serverRows,
   ...accessRows,
+  ...replicationRows,
   ...partitionRows,
   ...informationSchemaRows,
 };

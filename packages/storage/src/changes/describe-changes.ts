@@ -39,7 +39,7 @@ export function findChange(
   const { isForBackup = false } = request;
   if (!(isForBackup ? isBackedUp(entry, operation) : isInFeed(entry, operation, at.timestamp)))
     return undefined;
-  const info = definitionAt(entry, at.timestamp);
+  const info = request.includesDefinition === true ? entry.info : definitionAt(entry, at.timestamp);
   const { namespace, name, model } = info;
   if (request.namespace !== undefined && request.namespace !== namespace) return undefined;
   if (request.collection !== undefined && request.collection !== name) return undefined;
@@ -48,6 +48,7 @@ export function findChange(
     namespace,
     collection: name,
     ...(isForBackup && { collectionId }),
+    ...(request.includesDefinition && { definition: info }),
     ...(!isForBackup && entry.info.access?.hasRowSecurity && { isProtected: true }),
   };
   if (operation === 'points') {

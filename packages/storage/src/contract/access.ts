@@ -13,6 +13,8 @@ export interface ObjectAccess {
   /** Whether the policies also apply to the owner. */
   readonly forcesRowSecurity?: boolean | undefined;
   readonly policies?: readonly Policy[] | undefined;
+  /** The ids of the publications that list this table or schema. */
+  readonly publications?: readonly number[] | undefined;
 }
 
 export interface ObjectGrant {

@@ -72,7 +72,30 @@ export interface SqlGraph {
   readonly orphans?: readonly string[] | undefined;
 }
 
+export interface SqlPublication {
+  readonly id: number;
+  readonly name: string;
+  readonly hasAllTables: boolean;
+  /** Some of `insert`, `update`, `delete` and `truncate`. */
+  readonly operations: readonly string[];
+}
+
+/** Its connection string is a secret, and so is not in the catalog. */
+export interface SqlSubscription {
+  readonly id: number;
+  readonly name: string;
+  readonly publications: readonly string[];
+  readonly slot?: string | undefined;
+  readonly isEnabled: boolean;
+  /** The commit LSN of a transaction that is not to be applied. */
+  readonly skippedLsn?: string | undefined;
+  /** Counts the changes of the subscription. */
+  readonly revision: number;
+}
+
 export interface SqlDatabase {
+  readonly publications?: readonly SqlPublication[] | undefined;
+  readonly subscriptions?: readonly SqlSubscription[] | undefined;
   readonly extensions?: readonly SqlExtension[] | undefined;
   /** The settings with which sessions start, each as `name=value`. */
   readonly settings?: readonly string[] | undefined;

@@ -237,6 +237,8 @@ export interface ChangesRequest {
    * and the schema changes of all namespaces. A later page may list a schema change again.
    */
   readonly isForBackup?: boolean | undefined;
+  /** Whether each change has the latest `definition` of its collection, and rows have the columns of that. */
+  readonly includesDefinition?: boolean | undefined;
 }
 
 /** One committed change of the catalog. Its keyrings have no keys. */
@@ -274,6 +276,7 @@ export interface Change {
   readonly previousVersion?: Timestamp | undefined;
   /** Set if the collection has row-level security, or had it when it was dropped. */
   readonly isProtected?: boolean;
+  readonly definition?: CollectionInfo | undefined;
   /** Only for a backup. */
   readonly collectionId?: number | undefined;
   /** Only for a backup: the points of an `update`, whose document is their series. NaN marks a removed point. */

@@ -1,0 +1,271 @@
+// The commands of a replication connection (PostgreSQL's manual, §55.4).
+import { Cancellation } from '@themisdb/base';
+import {
+  decodeStatusUpdate,
+  encodeLogical,
+  formatLsn,
+  parseLsn,
+  type LogicalMessage,
+  type Lsn,
+} from '@themisdb/pgwire';
+import { sqlError, sqlstateOf, unsupported } from '@themisdb/sql';
+import { formatTimestamp } from '@themisdb/storage';
+import type { Slot } from '../replication/records.ts';
+import {
+  changeSlot,
+  createSlot,
+  currentLsn,
+  lsnAfter,
+  mustBeSlotName,
+  mustReplicate,
+  versionBefore,
+} from '../replication/slots.ts';
+import type { SqlSession } from '../session/session.ts';
+import { databaseOid } from '../system-catalog/oids.ts';
+import { mustBePlugin } from '../system-catalog/publications.ts';
+import { Decoder } from './decoder.ts';
+
+/** The COPY BOTH subprotocol of a connection. */
+export interface ReplicationChannel {
+  /** Starts it, and yields the client's messages until it ends the copy or the signal aborts. */
+  open(signal: AbortSignal): AsyncIterable<Uint8Array>;
+  /** Returns a promise if the client has to catch up first. */
+  send(message: Uint8Array, flushes: boolean): Promise<void> | undefined;
+}
+
+export interface CommandResult {
+  readonly tag: string;
+  readonly row?: Readonly<Record<string, string | null>>;
+}
+
+const tickMs = 1000;
+/** A slot whose node has failed is free again after this time. */
+const leaseMs = 10_000;
+/** Under load, this much time gathers transactions for one read of the feed. */
+const gatherMs = 20;
+const commands =
+  /^\s*(IDENTIFY_SYSTEM|(CREATE|DROP|READ|ALTER)_REPLICATION_SLOT|START_REPLICATION|BASE_BACKUP|TIMELINE_HISTORY)\b/i;
+
+/** Splits at spaces and punctuation. Words that are not quoted become lower case. */
+function wordsOf(text: string): string[] {
+  return (text.slice(0, 10_000).match(/"(?:[^"]|"")*"|'(?:[^']|'')*'|[^\s(),;'"]+/g) ?? []).map(
+    (word) =>
+      /^["']/.test(word)
+        ? word.slice(1, -1).replaceAll(word[0]!.repeat(2), word[0]!)
+        : word.toLowerCase(),
+  );
+}
+
+export class WalSender {
+  readonly #sql: SqlSession;
+  readonly #channel: ReplicationChannel;
+  /** They end with the connection. */
+  readonly #temporary = new Map<string, Slot>();
+
+  constructor(sql: SqlSession, channel: ReplicationChannel) {
+    this.#sql = sql;
+    this.#channel = channel;
+  }
+
+  /** Returns undefined if the text is SQL. */
+  tryRun(text: string): Promise<CommandResult> | undefined {
+    if (!commands.test(text)) return undefined;
+    const [command, ...words] = wordsOf(text);
+    mustReplicate(this.#sql.session);
+    this.#sql.activity.begin(text);
+    return Promise.resolve(
+      this.#sql.work(async () => {
+        const row = await this.#run(command!, words);
+        return { tag: command!.toUpperCase(), ...(row && { row }) };
+      }),
+    );
+  }
+
+  async #run(command: string, words: readonly string[]): Promise<CommandResult['row'] | void> {
+    const { session, databaseName } = this.#sql;
+    if (command === 'identify_system')
+      return {
+        systemid: String(databaseOid(databaseName)),
+        timeline: '1',
+        xlogpos: formatLsn(await currentLsn(session.database)),
+        dbname: databaseName,
+      };
+    if (command === 'drop_replication_slot')
+      return await this.#drop(words[0] ?? '', words[1] === 'wait');
+    if (command === 'create_replication_slot' && words.includes('logical', 1))
+      return await this.#create(words[0]!, words.slice(1));
+    if (command === 'start_replication' && words[2] === 'logical')
+      return await this.#start(words[1]!, parseLsn(words[3] ?? ''), words.slice(4));
+    throw unsupported(
+      `this form of ${command.toUpperCase()}`,
+      'Only logical replication is available.',
+    );
+  }
+
+  async #create(name: string, words: readonly string[]): Promise<CommandResult['row']> {
+    const { session, block } = this.#sql;
+    mustBePlugin(words[words.indexOf('logical') + 1]);
+    const uses = words.includes('use') || words.includes('use_snapshot');
+    if (uses && (!block.isExplicit || block.hasBegun || block.isReadCommitted))
+      throw sqlError(
+        '25001',
+        'a slot with USE_SNAPSHOT must be the first command of a transaction at REPEATABLE READ',
+      );
+    this.#sql.arrive(false);
+    const lsn = await currentLsn(session.database);
+    if (uses) await block.beginAsOf(versionBefore(lsn));
+    if (!words.includes('temporary')) await createSlot(session, name, lsn);
+    else {
+      this.#sql.memory.charge(500, 'replication slots');
+      this.#temporary.set(mustBeSlotName(name), {
+        name,
+        namespace: session.namespace,
+        confirmedLsn: formatLsn(lsn),
+      });
+    }
+    const exports = !uses && !words.includes('nothing') && !words.includes('noexport_snapshot');
+    return {
+      slot_name: name,
+      consistent_point: formatLsn(lsn),
+      snapshot_name: exports ? formatTimestamp(versionBefore(lsn)) : null,
+      output_plugin: 'pgoutput',
+    };
+  }
+
+  async #drop(name: string, waits: boolean): Promise<void> {
+    const { caller, database } = this.#sql.session;
+    for (; !this.#temporary.delete(name); await database.env.timers.sleep(100, caller.signal))
+      try {
+        return void (await this.#change(name, () => undefined));
+      } catch (error) {
+        if (!waits || sqlstateOf(error) !== '55006') throw error;
+      }
+  }
+
+  async #change(name: string, change: (slot: Slot) => Slot | undefined): Promise<Slot | undefined> {
+    const own = this.#temporary.get(name);
+    return own === undefined
+      ? await changeSlot(this.#sql.session, name, this.#sql.backendPid, change)
+      : this.#temporary.set(name, change(own)!).get(name);
+  }
+
+  async #start(name: string, requested: Lsn, options: readonly string[]): Promise<void> {
+    const { session, backendPid: pid } = this.#sql;
+    const option = (key: string): string =>
+      options.includes(key) ? (options[options.indexOf(key) + 1] ?? '') : '';
+    const publications = wordsOf(option('publication_names'));
+    if (publications.length === 0) throw sqlError('22023', 'publication_names parameter missing');
+    if (requested > (await currentLsn(session.database)))
+      throw sqlError(
+        '22023',
+        `requested starting point ${formatLsn(requested)} is ahead of this server`,
+      );
+    const save = (confirmed: Lsn, isHeld: boolean): Promise<Slot | undefined> =>
+      this.#change(name, (slot) => {
+        if (slot.namespace !== session.namespace)
+          throw sqlError('55000', `replication slot "${name}" was not created in this database`);
+        return {
+          ...slot,
+          confirmedLsn: formatLsn(later(confirmed, parseLsn(slot.confirmedLsn))),
+          holder: isHeld
+            ? { pid, untilMs: session.database.env.clock.nowMs() + leaseMs }
+            : undefined,
+        };
+      });
+    const stream = new Stream(
+      this.#sql,
+      this.#channel,
+      publications,
+      later(requested, parseLsn((await save(0n, true))!.confirmedLsn)),
+    );
+    try {
+      await stream.run(() => save(stream.confirmed, true));
+    } finally {
+      // Otherwise the lease runs out, and some transactions are sent again.
+      await save(stream.confirmed, false).catch(() => undefined);
+    }
+  }
+}
+
+const later = (a: Lsn, b: Lsn): Lsn => (a > b ? a : b);
+
+/** One START_REPLICATION. It sends, listens and keeps its slot at the same time. */
+class Stream {
+  confirmed: Lsn = 0n;
+  readonly #sql: SqlSession;
+  readonly #channel: ReplicationChannel;
+  readonly #decoder: Decoder;
+  readonly #end: Cancellation;
+  #silentTicks = 0;
+
+  constructor(
+    sql: SqlSession,
+    channel: ReplicationChannel,
+    publications: readonly string[],
+    start: Lsn,
+  ) {
+    this.#sql = sql;
+    this.#channel = channel;
+    this.#end = new Cancellation().follow(sql.session.caller.signal);
+    this.#decoder = new Decoder(sql, publications, versionBefore(start), (message, lsn) =>
+      this.#send(message, lsn),
+    );
+  }
+
+  async run(renew: () => Promise<unknown>): Promise<void> {
+    const tasks = [this.#listen(), this.#decode(), this.#tick(renew)];
+    try {
+      await Promise.race(tasks);
+    } finally {
+      this.#end.abort(sqlError('57014', 'the stream has ended'));
+      this.#end.end();
+      await Promise.allSettled(tasks);
+    }
+  }
+
+  #send(message: LogicalMessage, lsn: Lsn): Promise<void> | undefined {
+    this.#end.signal.throwIfAborted();
+    return this.#channel.send(
+      encodeLogical(message, lsn, this.#sql.session.database.env.clock.nowMs()),
+      message.type === 'keepalive',
+    );
+  }
+
+  #keepAlive(wantsReply: boolean): Promise<void> | undefined {
+    const lsn = lsnAfter(this.#decoder.version);
+    return this.#send({ type: 'keepalive', lsn, wantsReply }, lsn);
+  }
+
+  async #listen(): Promise<void> {
+    for await (const body of this.#channel.open(this.#end.signal)) {
+      const status = decodeStatusUpdate(body);
+      this.#silentTicks = 0;
+      if (status === undefined) continue;
+      if (status.flushedLsn <= lsnAfter(this.#decoder.version))
+        this.confirmed = later(this.confirmed, status.flushedLsn);
+      if (status.wantsReply) await this.#keepAlive(false);
+    }
+  }
+
+  async #decode(): Promise<never> {
+    const { store, env } = this.#sql.session.database;
+    const { signal } = this.#end;
+    for (;;) {
+      const hasMore = await this.#decoder.advance();
+      await this.#keepAlive(false);
+      await (hasMore ? env.timers.yield() : env.timers.sleep(gatherMs, signal));
+      if (!hasMore) await store.waitForChange(formatTimestamp(this.#decoder.version), signal);
+    }
+  }
+
+  async #tick(renew: () => Promise<unknown>): Promise<never> {
+    const ticksMax = 60;
+    for (;;) {
+      await this.#sql.session.database.env.timers.sleep(tickMs, this.#end.signal);
+      if (++this.#silentTicks > ticksMax)
+        throw sqlError('08006', 'terminating walsender process due to replication timeout');
+      void this.#keepAlive(this.#silentTicks > ticksMax / 2);
+      await renew();
+    }
+  }
+}

@@ -1,0 +1,325 @@
+// Publications, subscriptions and replication slots, as the system catalog shows them.
+import type { Value } from '@themisdb/base';
+import type { Session } from '@themisdb/database';
+import {
+  collectionNameOf,
+  databaseNameOf,
+  isTemporary,
+  parentOf,
+  sqlKindOf,
+  sqlSchemaOf,
+} from '@themisdb/models';
+import { formatLsn, parseLsn } from '@themisdb/pgwire';
+import { tryFormatIso } from '@themisdb/protocol';
+import { tableColumns, type TableColumn } from '@themisdb/query';
+import { sqlError, types, utcContext } from '@themisdb/sql';
+import {
+  type Catalog,
+  type CollectionInfo,
+  hasServerKeys,
+  type SqlPublication,
+  type SqlSubscription,
+} from '@themisdb/storage';
+import { readRecords } from '../replication/records.ts';
+import {
+  changeSlot,
+  createSlot,
+  currentLsn,
+  holderOf,
+  isLost,
+  mustReplicate,
+  rowLsnSpan,
+} from '../replication/slots.ts';
+import { databaseOf } from './databases.ts';
+import { define, defineAwaited, scopeOf } from './define-function.ts';
+import { databaseOid, oidOfName, oidOfSchema } from './oids.ts';
+import type { Relation } from './relations.ts';
+import type { SessionCatalog } from './session-catalog.ts';
+import type { RowSource, SystemRow } from './system-row.ts';
+
+/** The change feed has no points, and the server cannot read what clients have encrypted. */
+export function isPublishable(table: CollectionInfo): boolean {
+  return (
+    sqlKindOf(table) === 'table' &&
+    !isTemporary(table.name) &&
+    table.model !== 'timeseries' &&
+    (table.encryption === undefined || hasServerKeys(table))
+  );
+}
+
+export function isPublishedBy(
+  { id, hasAllTables }: SqlPublication,
+  table: CollectionInfo,
+  catalog: Catalog,
+): boolean {
+  const isListed = (each: CollectionInfo | undefined): boolean =>
+    each !== undefined &&
+    ([each, catalog.find(each.namespace, collectionNameOf('', sqlSchemaOf(each)))].some((entry) =>
+      entry?.access?.publications?.includes(id),
+    ) ||
+      isListed(parentOf(each, catalog)));
+  // The changes of a partitioned table are published as those of its partitions.
+  return (
+    isPublishable(table) &&
+    table.sql?.partitioning === undefined &&
+    (hasAllTables || isListed(table))
+  );
+}
+
+export function publishedColumns(table: CollectionInfo): TableColumn[] {
+  return tableColumns(table).filter(
+    ({ isHidden, spec }) => isHidden !== true && spec?.generated === undefined,
+  );
+}
+
+/** @throws 42704 */
+export function mustPublication(catalog: Catalog, namespace: string, name: string): SqlPublication {
+  const found = databaseOf(catalog, namespace).publications?.find((each) => each.name === name);
+  if (found === undefined) throw sqlError('42704', `publication "${name}" does not exist`);
+  return found;
+}
+
+export function allSubscriptions(
+  catalog: Catalog,
+): (SqlSubscription & { readonly namespace: string })[] {
+  return catalog
+    .namespaces()
+    .flatMap((namespace) =>
+      (databaseOf(catalog, namespace).subscriptions ?? []).map((each) => ({ ...each, namespace })),
+    );
+}
+
+export function detachedSubscription(name: string): Error {
+  return sqlError(
+    '55000',
+    `subscription "${name}" was restored or cloned, and so has no connection`,
+    { hint: 'Drop it, which leaves its slot alone, and create a new one.' },
+  );
+}
+
+/** @throws 58P01 */
+export function mustBePlugin(name: string | undefined): void {
+  if (name !== 'pgoutput')
+    throw sqlError('58P01', `output plugin "${name ?? ''}" does not exist`, {
+      hint: 'Use pgoutput.',
+    });
+}
+
+function tablesOf(publication: SqlPublication, { relations, session }: SessionCatalog): Relation[] {
+  return relations.all.filter(({ collection }) =>
+    isPublishedBy(publication, collection, session.schema.catalog()),
+  );
+}
+
+const superuserOid = 10;
+
+function perPublication(
+  rowsOf: (publication: SqlPublication, catalog: SessionCatalog) => SystemRow | SystemRow[],
+): RowSource {
+  return (catalog) =>
+    (catalog.database.publications ?? []).flatMap<SystemRow>((each) => rowsOf(each, catalog));
+}
+
+/** The rows that come from the records, which are read before the statement starts. */
+const collectors: Readonly<Record<string, (catalog: SessionCatalog) => Promise<SystemRow[]>>> = {
+  pg_replication_slots: ({ session }) => slotRows(session),
+  async pg_subscription_rel({ session, database, relations }) {
+    const sources = await readRecords(session.database, 'source');
+    return (database.subscriptions ?? []).flatMap(({ id }) =>
+      (sources.get(String(id))?.tables ?? []).flatMap((table) => {
+        const srrelid = relations.named(table)?.oid;
+        return srrelid === undefined
+          ? []
+          : {
+              srsubid: id,
+              srrelid,
+              srsubstate: table.copiedLsn === undefined ? 'i' : 'r',
+              srsublsn: table.copiedLsn,
+            };
+      }),
+    );
+  },
+  async pg_stat_subscription(catalog) {
+    const origins = await readRecords(catalog.session.database, 'origin');
+    return (catalog.database.subscriptions ?? []).map(({ id, name }) => {
+      const { lsn, timeMs } = origins.get(String(id)) ?? {};
+      const time =
+        timeMs === undefined ? null : types.timestamptz.input(tryFormatIso(timeMs)!, utcContext);
+      return {
+        subid: id,
+        subname: name,
+        received_lsn: lsn,
+        latest_end_lsn: lsn,
+        latest_end_time: time,
+      };
+    });
+  },
+};
+
+export function replicationTablesIn(names: ReadonlySet<string>): string[] {
+  return Object.keys(collectors).filter((name) => names.has(`pg_catalog.${name}`));
+}
+
+export function collectReplicationRows(
+  table: string,
+  catalog: SessionCatalog,
+): Promise<SystemRow[]> {
+  return collectors[table]!(catalog);
+}
+
+async function slotRows({
+  database,
+  namespace,
+  privileges,
+  caller,
+}: Session): Promise<SystemRow[]> {
+  const rows: SystemRow[] = [];
+  for (const slot of (await readRecords(database, 'slot')).values()) {
+    if (slot.namespace !== namespace && !privileges.isSuperuser(caller.principal)) continue;
+    const [pid, name, lost] = [
+      holderOf(slot, database),
+      databaseNameOf(slot.namespace),
+      await isLost(database, slot),
+    ];
+    rows.push({
+      slot_name: slot.name,
+      plugin: 'pgoutput',
+      slot_type: 'logical',
+      datoid: databaseOid(name),
+      database: name,
+      temporary: false,
+      active: pid !== undefined,
+      active_pid: pid,
+      catalog_xmin: 0,
+      two_phase: false,
+      restart_lsn: lost ? null : formatLsn(parseLsn(slot.confirmedLsn) - rowLsnSpan),
+      confirmed_flush_lsn: slot.confirmedLsn,
+      wal_status: lost ? 'lost' : 'reserved',
+    });
+  }
+  return rows;
+}
+
+export const replicationRows: Readonly<Record<string, RowSource>> = {
+  ...Object.fromEntries(
+    Object.keys(collectors).map((name): [string, RowSource] => [
+      name,
+      ({ statement }) => statement?.figures?.replication?.[name] ?? [],
+    ]),
+  ),
+  pg_publication: perPublication(({ id, name, hasAllTables, operations }) => ({
+    oid: id,
+    pubname: name,
+    pubowner: superuserOid,
+    puballtables: hasAllTables,
+    ...Object.fromEntries(operations.map((each) => [`pub${each}`, true])),
+  })),
+  pg_publication_rel: perPublication(({ id }, { relations }) =>
+    relations.all
+      .filter(({ collection }) => collection.access?.publications?.includes(id))
+      .map(({ oid }) => ({
+        oid: oidOfName(`publication ${id} ${oid}`),
+        prpubid: id,
+        prrelid: oid,
+      })),
+  ),
+  pg_publication_namespace: perPublication(({ id }, { relations }) =>
+    relations.others
+      .filter(({ access }) => access?.publications?.includes(id))
+      .map((each) => ({
+        oid: oidOfName(`publication ${id} ${each.name}`),
+        pnpubid: id,
+        pnnspid: oidOfSchema(sqlSchemaOf(each)),
+      })),
+  ),
+  pg_publication_tables: perPublication((publication, catalog) =>
+    tablesOf(publication, catalog).map(({ schema, name, collection }) => ({
+      pubname: publication.name,
+      schemaname: schema,
+      tablename: name,
+      attnames: publishedColumns(collection).map((column) => column.name),
+    })),
+  ),
+  pg_subscription: (catalog) =>
+    (catalog.database.subscriptions ?? []).map((each) => ({
+      oid: each.id,
+      subdbid: databaseOid(scopeOf(catalog).databaseName),
+      subskiplsn: each.skippedLsn ?? '0/0',
+      subname: each.name,
+      subowner: superuserOid,
+      subenabled: each.isEnabled,
+      subtwophasestate: 'd',
+      subconninfo: '',
+      subslotname: each.slot,
+      subsynccommit: 'off',
+      subpublications: each.publications,
+    })),
+};
+
+export function defineReplicationFunctions(): void {
+  define<[number]>('pg_relation_is_publishable', '(regclass) → bool', ([oid], { relations }) => {
+    const table = relations.relation(oid)?.collection;
+    return table !== undefined && isPublishable(table);
+  });
+  define<[string]>(
+    'pg_get_publication_tables',
+    '(text) → setof (relid oid, attrs int2vector, qual pg_node_tree)',
+    ([name], catalog) =>
+      tablesOf(
+        mustPublication(catalog.session.schema.catalog(), catalog.session.namespace, name),
+        catalog,
+      ).map(({ oid }) => [oid, null, null]),
+  );
+  for (const name of [
+    'pg_current_wal_lsn',
+    'pg_current_wal_insert_lsn',
+    'pg_current_wal_flush_lsn',
+  ])
+    defineAwaited(name, '() → text', async (_, { session }) =>
+      formatLsn(await currentLsn(session.database)),
+    );
+  define('pg_last_wal_receive_lsn pg_last_wal_replay_lsn', '() → text', () => null);
+  define<[string, string]>('pg_wal_lsn_diff', '(text, text) → numeric', ([a, b]) =>
+    types.numeric.input(String(parseLsn(a) - parseLsn(b)), utcContext),
+  );
+  defineAwaited<[string, string]>(
+    'pg_create_logical_replication_slot',
+    '(name, name) → text',
+    async ([name, plugin], { session }) => {
+      mustReplicate(session);
+      mustBePlugin(plugin);
+      const lsn = await currentLsn(session.database);
+      await createSlot(session, name, lsn);
+      return `(${name},${formatLsn(lsn)})`;
+    },
+  );
+  defineAwaited<[string]>('pg_drop_replication_slot', '(name) → void', async ([name], catalog) => {
+    mustReplicate(catalog.session);
+    await changeSlot(catalog.session, name, scopeOf(catalog).backendPid, () => undefined);
+    return '';
+  });
+  defineAwaited<[string]>('subscription_status', '(name) → jsonb', ([name], catalog) =>
+    subscriptionStatus(name, catalog),
+  );
+}
+
+async function subscriptionStatus(name: string, catalog: SessionCatalog): Promise<Value> {
+  const { database, caller, privileges } = catalog.session;
+  // The text of a problem can quote a row.
+  if (!privileges.isSuperuser(caller.principal))
+    throw sqlError('42501', 'must be superuser to see the status of a subscription');
+  const id = String(catalog.database.subscriptions?.find((each) => each.name === name)?.id);
+  const { tables } = (await readRecords(database, 'source')).get(id) ?? {};
+  if (tables === undefined) return null;
+  const origin = (await readRecords(database, 'origin')).get(id);
+  return types.jsonb.input(
+    JSON.stringify({
+      tables: tables.length,
+      copied: tables.filter(({ copiedLsn }) => copiedLsn !== undefined).length,
+      lsn: origin?.lsn,
+      lag_ms: origin && Math.max(0, Math.round(database.env.clock.nowMs() - origin.timeMs)),
+      ...(await readRecords(database, 'status')).get(id),
+    }),
+    utcContext,
+  );
+}

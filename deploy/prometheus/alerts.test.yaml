@@ -143,3 +143,15 @@ tests:
         eval_time: 25m
         exp_samples:
           - { labels: '{alertname="NodeRestarting"}', value: 1 }
+  - name: a standby loses its primary
+    interval: 1m
+    input_series:
+      - { series: 'themis_follower_lag_seconds{job="themisdb", instance="a"}', values: '0x9 0+60x50' }
+      - { series: 'themis_followers_broken{job="themisdb", instance="a"}', values: '0x9 1x50' }
+    promql_expr_test:
+      - { expr: *firing , eval_time: 12m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="FollowerBroken"}', value: 1 }
+          - { labels: '{alertname="FollowerLagging"}', value: 1 }

@@ -82,6 +82,20 @@ groups:
         annotations:
           summary: 'Backups of {{ $labels.job }} are failing.'
           runbook: docs/how-to/troubleshoot.md#backupfailing
+      - alert: FollowerLagging
+        expr: max by (job) (themis_follower_lag_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A standby, subscription or replication slot of {{ $labels.job }} is more than a minute behind.'
+          runbook: docs/how-to/troubleshoot.md#followerlagging
+      - alert: FollowerBroken
+        expr: max by (job) (themis_followers_broken) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A standby, subscription or replication slot of {{ $labels.job }} cannot continue.'
+          runbook: docs/how-to/troubleshoot.md#followerbroken
       - alert: ServerErrors
         expr: >-
           sum by (job) (rate(themis_http_requests_total{status=~"5..", route!~"/readyz|/health"}[5m]))

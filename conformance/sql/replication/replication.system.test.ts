@@ -183,6 +183,38 @@ describe('with PostgreSQL', needs('PostgreSQL', postgres !== undefined), () => {
     expect(await sql(ours, 'TABLE pg_replication_slots')).toBe('');
   });
 
+  test('a standby follows all this through a crash of each side, and takes over from busy writers', async () => {
+    const { ours } = await databases('followed');
+    const standby = (
+      await makeServerCluster({ folder: mkdtempSync(join(folder, 'standby-')), nodes: 1 })
+    )[0]!;
+    onTestFinished(() => standby.kill());
+    standby.start();
+    await standby.untilReady();
+    const command = (at: ServerProcess, ...args: string[]): Promise<string> =>
+      run(process.execPath, commandPath, ...args, '--url', at.url);
+    const urlOf = ({ url }: ServerProcess): string =>
+      `postgres://postgres@${new URL(url).host}/followed`;
+    await sql(ours, schema, insertItems(500));
+    await command(standby, 'standby', '--of', nodes.map(({ url }) => url).join());
+    await sql(ours, ...changes);
+    await standby.kill();
+    standby.start();
+    await crash();
+    await untilEqual(ours, urlOf(standby), 'items', 'parts', 'log');
+    await expect(sql(urlOf(standby), 'DELETE FROM log')).rejects.toThrow('is a standby');
+
+    const writers = nodes.map(async (node) => {
+      for (let outcome = ''; !outcome.includes('handed over') && standby.isRunning;)
+        outcome = await sql(urlOf(node), "INSERT INTO log VALUES ('late')").catch(String);
+    });
+    await eventually(() => command(standby, 'promote'));
+    await Promise.all(writers);
+    await untilEqual(ours, urlOf(standby), 'log');
+    await sql(urlOf(standby), insertItems(1));
+    await command(nodes[0]!, 'promote', '--force');
+  });
+
   test('themisdb migrate moves pgbench under load, while each side crashes', async () => {
     const { theirs, ours } = await databases('moved');
     const migrate = (...flags: string[]): Promise<string> =>
@@ -208,7 +240,8 @@ describe('with PostgreSQL', needs('PostgreSQL', postgres !== undefined), () => {
     await expect(migrate('--finish')).rejects.toThrow(/public.log: 0 rows/);
     await sql(ours, 'DELETE FROM log');
     expect(await migrate('--finish')).toContain('pgbench_history: 1,200 rows');
-    expect(await sql(ours, 'INSERT INTO items DEFAULT VALUES RETURNING id')).toBe('10');
+    const next = 'INSERT INTO items DEFAULT VALUES RETURNING id';
+    expect(await sql(ours, next)).toBe(await sql(theirs, next));
     expect(await sql(theirs, 'TABLE pg_publication', 'TABLE pg_replication_slots')).toBe('');
   });
 

@@ -6,3 +6,4 @@ export { backUp } from './snapshot/backup.ts';
 export { openTarget, type TargetOptions } from './targets/open-target.ts';
 export type { Part } from './restore/part-reader.ts';
 export { restore, type Restored, type RestoreOptions } from './restore/restore.ts';
+export { StandbyService, type StandbyDeps } from './standby/standby.ts';

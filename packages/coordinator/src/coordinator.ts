@@ -2,12 +2,8 @@ import { retry, type Env, type Value, type ValueObject } from '@themisdb/base';
 
 import { ShardMap } from '@themisdb/sharding';
 import {
-  afterConflict,
-  LeasedSequences,
-  mustBeTruncatable,
-  runSchemaChange,
-  runTransaction,
   type AdvisoryLocks,
+  afterConflict,
   type AlterableSpec,
   type AnalyzerInfo,
   type ChangeFeed,
@@ -25,12 +21,17 @@ import {
   type IndexInfo,
   type IndexSpec,
   type IndexStatistics,
+  LeasedSequences,
+  mustBePrimary,
+  mustBeTruncatable,
   type PriorityLock,
   type ResumeToken,
   type RowEncoder,
   type RowEncoderOptions,
   type RowPart,
   type Rows,
+  runSchemaChange,
+  runTransaction,
   type SchemaEditor,
   type Shard,
   type Store,
@@ -398,7 +399,7 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   recoverSchema(cancelled?: readonly number[]): Promise<void> {
-    return this.#change((schema) => schema.migrations.recover(cancelled));
+    return this.replaySchema((schema) => schema.migrations.recover(cancelled));
   }
 
   dropCollection(collection: CollectionInfo): Promise<void> {
@@ -678,6 +679,11 @@ export class Coordinator implements Store, ChangeFeed {
 
   /** Runs a schema change. This node must be the leader of shard 1. */
   async #change<Result>(change: (schema: SchemaChanges) => Promise<Result>): Promise<Result> {
+    mustBePrimary(this.catalog());
+    return await this.replaySchema(change);
+  }
+
+  async replaySchema<Result>(change: (schema: SchemaChanges) => Promise<Result>): Promise<Result> {
     this.#first.context.pipeline.mustLead();
     return await change(this.#schema);
   }

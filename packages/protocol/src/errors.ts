@@ -470,6 +470,12 @@ export const errorCatalog = {
     meaning:
       'The token ranges cannot be moved: a shard is unknown, another move is in progress, or a node is full or unreachable.',
   },
+  READ_ONLY: {
+    kind: 'conflict',
+    status: 409,
+    meaning:
+      'The cluster is a standby, or a primary that has handed over to its standby. Write to the primary.',
+  },
   JOB_NOT_FOUND: {
     kind: 'not-found',
     status: 404,

@@ -31,3 +31,4 @@ export type * from './backups.ts';
 export type * from './jobs.ts';
 export type * from './recovery.ts';
 export * from './live.ts';
+export type { FollowerBody, ReplicationBody } from './api/replication.ts';

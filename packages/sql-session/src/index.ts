@@ -22,3 +22,4 @@ export { Listener } from './notify/listener.ts';
 export { WalSender, type ReplicationChannel } from './publisher/wal-sender.ts';
 export { messagesOf, type CopyData, type RemoteConnection } from './replication/publisher.ts';
 export { subscriptionJobs } from './subscriber/subscriptions.ts';
+export { listFollowers, type Follower } from './system-catalog/followers.ts';

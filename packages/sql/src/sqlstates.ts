@@ -118,6 +118,7 @@ export const sqlstates: Readonly<Record<ErrorCode, string>> = {
   AQL_TOO_DEEP: '54001',
   INDEX_LOADING: '55000',
   MEMBER_CHANGE_REFUSED: '55000',
+  READ_ONLY: '25006',
   MOVE_REFUSED: '55000',
   METADATA_MISMATCH: '55000',
   UPGRADE_REFUSED: '55000',

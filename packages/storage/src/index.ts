@@ -127,3 +127,4 @@ export {
   type WatchResult,
 } from './watch/shard-watches.ts';
 export * from './contract/stored-code.ts';
+export { clusterRoleOf, mustBePrimary, readOnlyRoles } from './catalog/cluster-role.ts';

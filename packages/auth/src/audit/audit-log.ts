@@ -8,6 +8,8 @@ export const auditEvents = [
   'ACCESS_DENIED',
   'BACKUP_COMPLETED',
   'BACKUP_READ',
+  'STANDBY_READ',
+  'CLUSTER_ROLE_CHANGED',
   'BACKUP_REQUESTED',
   'JOB_CANCELLED',
   'BACKUP_SCHEDULED',
@@ -59,7 +61,11 @@ const folder = 'audit';
 const path = `${folder}/log.jsonl`;
 const pageBytes = 1 << 20;
 /** A misbehaving client can cause these events constantly, so they are aggregated per minute. */
-const frequentEvents: ReadonlySet<AuditEvent> = new Set(['INPUT_REFUSED', 'RATE_LIMITED']);
+const frequentEvents: ReadonlySet<AuditEvent> = new Set([
+  'STANDBY_READ',
+  'INPUT_REFUSED',
+  'RATE_LIMITED',
+]);
 
 /**
  * This node's audit log. Concurrent entries share one disk sync (group commit). Events that clients can

@@ -322,7 +322,7 @@ class Restore {
 }
 
 /** Returns the indexes that are maintained in step 3, built in step 4, or built online in step 6. */
-function indexesOf(
+export function indexesOf(
   { indexes, history, spec }: Selected,
   step: 'maintained' | 'built' | 'online',
 ): BackedUpIndex[] {

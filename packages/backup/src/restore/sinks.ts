@@ -29,7 +29,7 @@ import type { CollectionHistory } from './timeline.ts';
 import type { BackedUpRun } from '../format/run-frames.ts';
 
 /** The new value of a document, its removal, or points. */
-type Write = { readonly uuid: Uuid; readonly document?: ValueObject } | SeriesWrite;
+export type Write = { readonly uuid: Uuid; readonly document?: ValueObject } | SeriesWrite;
 
 const writesPerCommit = 1000;
 /** A smaller collection is not worth files of its own. */
@@ -243,7 +243,7 @@ export class CollectionSink implements RowSink {
   async #commit(writes: readonly Write[]): Promise<void> {
     try {
       await runTransaction(this.#database.store, {}, (transaction) =>
-        this.#write(transaction, writes),
+        applyWrites(transaction, this.#target, writes),
       );
     } catch (error) {
       if (!hasCode(error, 'TRANSACTION_TOO_LARGE') || writes.length === 1) throw error;
@@ -252,27 +252,51 @@ export class CollectionSink implements RowSink {
     }
   }
 
-  async #write(transaction: Transaction, writes: readonly Write[]): Promise<void> {
-    const target = this.#target;
-    const documents = new Map<Uuid, ValueObject | undefined>();
-    const series: SeriesWrite[] = [];
-    const drain = async (): Promise<void> => {
-      for (const old of await transaction.getMany(target, [...documents.keys()]))
-        if (old !== undefined) await transaction.remove(target, old.uuid);
-      const added = [...documents.values()].filter((document) => document !== undefined);
-      for (const result of added.length > 0 ? await transaction.insertMany(target, added) : [])
-        if ('error' in result) throw result.error;
-      documents.clear();
-      if (series.length > 0) await transaction.putPoints(target, series.splice(0));
-    };
-    for (const write of writes) {
-      // The removal of a series must follow its earlier points.
-      if ('uuid' in write && series.length > 0) await drain();
-      if ('uuid' in write) documents.set(write.uuid, write.document);
-      else series.push(write);
-    }
-    await drain();
+  /** Removes the writes that `apply` has prepared, for a caller that has a transaction of its own. */
+  takeWrites(): Write[] {
+    return this.#writes.splice(0);
   }
+}
+
+/** @param postponed Receives the documents whose unique values are still taken. Without it, those are an error. */
+export async function applyWrites(
+  transaction: Transaction,
+  target: CollectionInfo,
+  writes: readonly Write[],
+  postponed?: Map<Uuid, ValueObject>,
+): Promise<void> {
+  const documents = new Map<Uuid, ValueObject | undefined>();
+  const series: SeriesWrite[] = [];
+  const drain = async (): Promise<void> => {
+    for (const old of await transaction.getMany(target, [...documents.keys()]))
+      if (old !== undefined) await transaction.remove(target, old.uuid);
+    for (const uuid of documents.keys()) postponed?.delete(uuid);
+    const added = [...documents].filter(([, document]) => document !== undefined) as [
+      Uuid,
+      ValueObject,
+    ][];
+    const results =
+      added.length > 0
+        ? await transaction.insertMany(
+            target,
+            added.map(([, document]) => document),
+          )
+        : [];
+    for (const [i, result] of results.entries()) {
+      if (!('error' in result)) continue;
+      if (postponed === undefined || !hasCode(result.error, 'UNIQUE_VIOLATION')) throw result.error;
+      postponed.set(...added[i]!);
+    }
+    documents.clear();
+    if (series.length > 0) await transaction.putPoints(target, series.splice(0));
+  };
+  for (const write of writes) {
+    // The removal of a series must follow its earlier points.
+    if ('uuid' in write && series.length > 0) await drain();
+    if ('uuid' in write) documents.set(write.uuid, write.document);
+    else series.push(write);
+  }
+  await drain();
 }
 
 /** Collects the users, roles and API keys of a backup in memory. Their keys are uuids. */

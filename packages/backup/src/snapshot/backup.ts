@@ -44,20 +44,21 @@ import { isTemporary } from '@themisdb/models';
 import { stringifyLosslessly, systemNamespace, themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import {
-  formatTimestamp,
-  formatVersion,
-  tryTimestamp,
-  writeRecordJson,
   type Change,
   type ChangeFeed,
   type ChangesPage,
   type ChangesRequest,
   type CollectionInfo,
   type DefinitionChange,
+  formatTimestamp,
+  formatVersion,
   type Points,
+  readOnlyRoles,
   type ResumeToken,
   type Store,
   type Transaction,
+  tryTimestamp,
+  writeRecordJson,
 } from '@themisdb/storage';
 import {
   backupFormat,
@@ -161,6 +162,35 @@ export class BackupSnapshot {
   /** Yields the whole part. */
   whole(): Lines {
     return asPiece(this.#database, this.#body());
+  }
+
+  /** Yields what a standby with some collections lacks: the header, a full part with the others, and the changes of those. */
+  forStandby(known: ReadonlySet<number>): Lines {
+    return asPiece(this.#database, this.#missing(known));
+  }
+
+  async *#missing(known: ReadonlySet<number>): Lines<BackupEnd> {
+    const { head } = this;
+    const added = this.#collections.filter((each) => isFollowed(each) && !known.has(each.id));
+    yield line({ $backup: head });
+    yield line({
+      $backup: {
+        ...head,
+        kind: 'full',
+        collections: added.map((each) => declarationOf(this.#database.store, each)),
+      },
+    });
+    yield* documentsOf(this.#transaction, added);
+    yield* pointsOf(this.#transaction, added);
+    yield line({ $end: { count: 0 } });
+    const kept = new Set(this.collectionIds.filter((id) => known.has(id)));
+    if (head.written?.some((id) => kept.has(id)) !== true) return { count: 0 };
+    return yield* changesOf(
+      this.#database.store,
+      catalogOf(this.#transaction),
+      { after: head.from, upTo: head.to },
+      kept,
+    );
   }
 
   /** Yields the first piece of a divided part, which has only the header. */
@@ -301,10 +331,28 @@ function catalogOf({ catalog }: Transaction): CatalogView {
   return catalog;
 }
 
+/** The role of a cluster, its slots and its credentials for other servers do not pass to a copy. */
+function isBackedUp(namespace: string, name: string): boolean {
+  return namespace === systemNamespace
+    ? ![...readOnlyRoles, 'replication'].includes(name)
+    : !isTemporary(name);
+}
+
+/** Whether a standby copies a collection. Of the system's, it needs only the users. */
+export function isFollowed({
+  namespace,
+  name,
+  state,
+}: Pick<CollectionInfo, 'namespace' | 'name' | 'state'>): boolean {
+  return (
+    state !== 'hidden' && (namespace === systemNamespace ? name === 'access' : !isTemporary(name))
+  );
+}
+
 function allCollections(transaction: Transaction): readonly CollectionInfo[] {
   return catalogOf(transaction)
     .all()
-    .filter(({ name }) => !isTemporary(name));
+    .filter(({ namespace, name }) => isBackedUp(namespace, name));
 }
 
 interface HeadBounds {
@@ -453,9 +501,11 @@ async function* changesOf(
   store: ChangeFeed,
   catalog: CatalogView,
   period: Period,
+  only?: ReadonlySet<number>,
 ): Lines<BackupEnd> {
   let count = 0;
-  for await (const { changes } of pagesOf(store, period)) {
+  for await (const page of pagesOf(store, period)) {
+    const changes = page.changes.filter(({ collectionId }) => only?.has(collectionId!) !== false);
     for (const { points } of changes) count += points?.times.length ?? 1;
     if (changes.length > 0)
       yield changes.map((change) => line({ $change: changeOf(change, catalog) })).join('');
@@ -475,7 +525,7 @@ async function* pagesOf(
       isForBackup: true,
     });
     const changes = page.changes.filter(
-      ({ uuid, collection }) => uuid !== undefined && !isTemporary(collection),
+      ({ uuid, namespace, collection }) => uuid !== undefined && isBackedUp(namespace, collection),
     );
     yield { ...page, changes };
     if (!page.hasMore) return;
@@ -516,7 +566,7 @@ function schemaChangeOf(
   catalog: CatalogView,
   { timestamp, dropped: gone, collections: changed, ...named }: DefinitionChange,
 ): BackedUpSchemaChange[] {
-  const isKept = ({ name }: CollectionInfo): boolean => !isTemporary(name);
+  const isKept = ({ namespace, name }: CollectionInfo): boolean => isBackedUp(namespace, name);
   // The change log has no data keys. The newest keyring has all that the collection has ever used.
   const withKeys = (info: CollectionInfo): CollectionInfo => {
     const keyring = catalog.entry(info.id)?.info.encryption?.keyring;

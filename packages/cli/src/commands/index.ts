@@ -131,6 +131,16 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'Move a PostgreSQL database here while it is in use.',
     load: async () => (await import('./migrate.ts')).setupMigrate,
   },
+  standby: {
+    usage: 'standby',
+    description: 'Make this cluster a standby of another, or show the lag of all followers.',
+    load: async () => (await import('./standby.ts')).setupStandby,
+  },
+  promote: {
+    usage: 'promote',
+    description: 'Make a standby writable.',
+    load: async () => (await import('./standby.ts')).setupPromote,
+  },
   sessions: {
     usage: 'sessions',
     description: 'List the SQL sessions of the cluster with their blockers, or end one.',

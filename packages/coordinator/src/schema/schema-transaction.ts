@@ -1,7 +1,6 @@
 import { assert, hasCode, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
-  publicVersionOf,
   type AlterableSpec,
   type CollectionInfo,
   type CollectionSpec,
@@ -10,6 +9,8 @@ import {
   type IndexSpec,
   type LockMode,
   type Migration,
+  mustBePrimary,
+  publicVersionOf,
   type Shard,
   type StagedCollection,
   type Transaction,
@@ -214,6 +215,12 @@ export class SchemaTransaction implements TransactionSchema {
     return this.#editor.alterCollection(collection, change);
   }
 
+  replayDefinition(
+    ...given: Parameters<TransactionSchema['replayDefinition']>
+  ): Promise<CollectionInfo> {
+    return this.#editor.replayDefinition(...given);
+  }
+
   dropCollection(collection: CollectionInfo): Promise<void> {
     return this.#editor.dropCollection(collection);
   }
@@ -265,6 +272,10 @@ export class SchemaTransaction implements TransactionSchema {
     if (!this.hasChanges) return undefined;
     const catalog = this.catalog();
     const committed = viewOf(this.#host.state.snapshot()).committedCatalog;
+    for (const { entry } of this.#host.state.options.isReplay === true
+      ? []
+      : this.#changes.values())
+      mustBePrimary(this.#deps.catalog(), entry.info);
     const versions = new Map(this.expectedVersions());
     const [related, clearings, published] = [
       [] as CatalogEntry[],
@@ -333,6 +344,7 @@ export class SchemaTransaction implements TransactionSchema {
       ids: { take: (of, count) => this.#takeIds(of, count) },
       catalog: () => this.catalog(),
       isInTransaction: true,
+      isReplay: this.#host.state.options.isReplay,
       // After an error, the statement is undone as a whole.
       isLeading: () => false,
       isInUse: () => true,
@@ -354,6 +366,8 @@ export class SchemaTransaction implements TransactionSchema {
   /** Applies a step to the private catalog, and stages it if it is going to need the existing rows. */
   async #apply(step: SchemaStep): Promise<void> {
     assert(step.type === 'collection', 'a transaction changes only collections');
+    if (this.#host.state.options.isReplay !== true)
+      mustBePrimary(this.#deps.catalog(), { ...step.entry.info, state: undefined });
     const changes = new Map(this.#changes);
     for (const entry of entriesOfStep(step)) {
       const original = await this.#lock(entry);

@@ -2,11 +2,12 @@ import { isThemisError, retentionNowMs, type Env, type TimerHandle } from '@them
 import { ttlIndex, ttlTimeMs } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
 import {
+  clusterRoleOf,
+  type CollectionInfo,
   immediateConstraints,
+  type IndexInfo,
   lockInTheWay,
   runTransaction,
-  type CollectionInfo,
-  type IndexInfo,
   type Store,
 } from '@themisdb/storage';
 
@@ -55,7 +56,11 @@ export class Expiry {
   }
 
   #isActive(): boolean {
-    return !this.#isClosed && this.#deps.isLeading();
+    return (
+      !this.#isClosed &&
+      this.#deps.isLeading() &&
+      clusterRoleOf(this.#deps.store.catalog()) === 'primary'
+    );
   }
 
   /** Returns true if expired entities were left for lack of time. */

@@ -584,6 +584,8 @@ export class Importer implements NdjsonSink {
    */
   #collectionIn(catalog: Catalog): CollectionInfo {
     const { collection } = this.#options;
+    // A hidden collection does not own its name yet.
+    if (collection.state === 'hidden') return collection;
     return catalog.find(collection.namespace, collection.name) ?? collection;
   }
 

@@ -29,10 +29,11 @@ import {
 } from '@themisdb/database';
 import { themisError, version } from '@themisdb/protocol';
 import { timingOf } from '@themisdb/replication';
-import { embeddedSql, SqlEngine, subscriptionJobs } from '@themisdb/sql-session';
+import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
 import type { PostgresSocket } from '../contract/sql-connections.ts';
 import { connectToPostgres } from '../postgres/remote-connection.ts';
 import { LargeRequests } from '../requests/large-requests.ts';
+import { Replication } from '../requests/replication.ts';
 import { serveStatement, type StatementMessage } from '../requests/sql-requests.ts';
 import type { NodeOptions } from './node-options.ts';
 import { openClock } from './open-clock.ts';
@@ -644,7 +645,6 @@ function makeServices(
     parse: (text) => sqlParser.parse(text),
     hasCatalogLeader: () => cluster.leadership.leader !== undefined,
   });
-  jobs.register(subscriptionJobs(sql));
   metrics.watchSessions(sql, statements);
   const live = new LiveQueries(database, limits);
   watchLiveQueries(metrics.registry, live);
@@ -671,6 +671,7 @@ function makeServices(
     graphql: new LazyGraphql(metrics.registry),
     liveStreams: new Map(),
     keyChanges,
+    replication: new Replication(sql, jobs, stateStore, metrics),
     jobs,
     backups,
     recovery: new MajorityRecovery({ ...given, env, data, signedRequests }),

@@ -36,6 +36,7 @@ import type { ServerMetrics } from '../telemetry/metrics.ts';
 import type { MetricsHistory } from '../telemetry/metrics-history.ts';
 import type { LargeRequests } from './large-requests.ts';
 import type { LazyGraphql } from './lazy-graphql.ts';
+import type { Replication } from './replication.ts';
 
 /** The components that handlers use. There is one set per server. */
 export interface Services {
@@ -69,6 +70,7 @@ export interface Services {
   /** Undefined on a server without certificates, which does not require signed requests. */
   readonly signedRequests: SignedRequests | undefined;
   readonly keyChanges: KeyManager;
+  readonly replication: Replication;
   readonly jobs: JobRegistry;
   readonly recovery: MajorityRecovery;
   readonly backups: BackupService;

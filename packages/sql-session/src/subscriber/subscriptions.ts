@@ -24,7 +24,7 @@ import {
   type RelationMessage,
 } from '@themisdb/pgwire';
 import { qualifiedName, quoteIdentifier, quoteLiteral, sqlError, toSqlError } from '@themisdb/sql';
-import type { Catalog } from '@themisdb/storage';
+import { type Catalog, clusterRoleOf } from '@themisdb/storage';
 import { messagesOf, type RemoteConnection } from '../replication/publisher.ts';
 import {
   changeRecord,
@@ -68,6 +68,7 @@ export function subscriptionJobs(engine: SqlEngine): JobType<Request> {
     describe: ({ namespace, name }) => `follow the subscription ${name} of ${namespace}`,
     pending() {
       const catalog = engine.database.store.catalog();
+      if (clusterRoleOf(catalog) !== 'primary') return [];
       if (!enabled.has(catalog))
         enabled.set(
           catalog,

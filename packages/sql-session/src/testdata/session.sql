@@ -17,7 +17,7 @@ SELECT name, setting, unit, vartype, context, min_val, enumvals FROM pg_settings
 --> ["enable_seqscan","off",null,"bool","user",null,null]
 --> ["lock_timeout","30000","ms","integer","user","0",null]
 --> ["max_connections","100",null,"integer","postmaster","1",null]
---> ["wal_level","replica",null,"enum","postmaster",null,"{minimal,replica,logical}"]
+--> ["wal_level","logical",null,"enum","postmaster",null,"{minimal,replica,logical}"]
 --> ["work_mem","65536","kB","integer","user","64",null]
 SET TIME ZONE INTERVAL '-08:30' HOUR TO MINUTE;
 --> SET

@@ -30,7 +30,12 @@ export interface PostgresReference {
 export async function startReference(): Promise<PostgresReference | undefined> {
   const folder = mkdtempSync(join(tmpdir(), 'themis-sql-'));
   const remove = (): void => rmSync(folder, { recursive: true, force: true });
-  const postgres = await PostgresProcess.create(folder, ['fsync=off', 'jit=off', 'timezone=UTC']);
+  const postgres = await PostgresProcess.create(folder, [
+    'fsync=off',
+    'jit=off',
+    'timezone=UTC',
+    'wal_level=logical',
+  ]);
   if (postgres === undefined) {
     remove();
     return undefined;

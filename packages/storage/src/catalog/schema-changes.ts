@@ -49,6 +49,8 @@ export interface SchemaChangesDeps {
   readonly ids: IdSource;
   /** Whether the steps take effect only when an enclosing transaction commits. */
   readonly isInTransaction?: boolean;
+  /** See `TransactionOptions.isReplay`. */
+  readonly isReplay?: boolean | undefined;
   /** Returns the current catalog. */
   catalog(): CatalogView;
   /** Whether this node may change the catalog. */
@@ -152,6 +154,30 @@ export class SchemaChanges {
       return { ...rest, info: { ...next, layout: nextLayout(info.layout, next.columns) } };
     });
     return this.#catalog.byId(collection.id)!;
+  }
+
+  /** See `TransactionSchema.replayDefinition`. */
+  replayDefinition(
+    id: number,
+    { vector: _, ...spec }: CollectionSpec,
+    layout: CollectionInfo['layout'],
+    indexes: readonly IndexInfo[],
+  ): Promise<CollectionInfo> {
+    return this.#alter(id, (entry) => {
+      const unset: Required<AlterableSpec> = {
+        schema: undefined,
+        columns: undefined,
+        foreignKeys: undefined,
+        retention: undefined,
+        encryption: undefined,
+        sql: undefined,
+        access: undefined,
+      };
+      return {
+        ...entry,
+        info: { ...entry.info, ...unset, ...(spec as AlterableSpec), layout, indexes },
+      };
+    });
   }
 
   async dropCollection(collection: CollectionInfo): Promise<void> {
@@ -481,7 +507,7 @@ export class SchemaChanges {
   async #commit(step: SchemaStep): Promise<void> {
     const catalog = this.#catalog;
     for (const { info } of entriesOfStep(step)) mustNotBeMigrating(catalog.byId(info.id));
-    if (step.type === 'collection')
+    if (step.type === 'collection' && this.#deps.isReplay !== true)
       mustHaveTargets(catalogAfter(catalog, step), step.entry.info.namespace);
     await this.#deps.commit(step);
   }

@@ -121,6 +121,13 @@ export interface TransactionSchema extends SchemaEditor {
    * @throws COLLECTION_EXISTS
    */
   stageCollections(collections: readonly StagedCollection[]): Promise<CollectionInfo[]>;
+  /** Gives a collection the definition that it has on the primary, without any check, and drops its other indexes. */
+  replayDefinition(
+    id: number,
+    spec: CollectionSpec,
+    layout: RowLayout | undefined,
+    keptIndexes: readonly IndexInfo[],
+  ): Promise<CollectionInfo>;
   /** Makes the rows visible that `Migration.prepare` has written to its target in other transactions. */
   refresh(): Promise<void>;
   /** Whether the transaction has created the collection. */

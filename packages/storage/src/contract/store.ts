@@ -135,6 +135,20 @@ export interface Store {
   createAnalyzer(namespace: string, name: string, definition: ValueObject): Promise<AnalyzerInfo>;
   /** Drops a named analyzer. Indexes that use it keep their own copy. @throws ANALYZER_NOT_FOUND */
   dropAnalyzer(namespace: string, name: string): Promise<void>;
+  /** Makes the changes that are not part of a transaction, even in a read-only cluster. It must run on the leader of shard 1. */
+  replaySchema<Result>(
+    change: (
+      schema: Pick<
+        Store,
+        | 'setColocated'
+        | 'createIndex'
+        | 'createGraph'
+        | 'dropGraph'
+        | 'createAnalyzer'
+        | 'dropAnalyzer'
+      >,
+    ) => Promise<Result>,
+  ): Promise<Result>;
 
   /**
    * Returns an encoder for `Transaction.insertRows`, or undefined if documents must be decoded for

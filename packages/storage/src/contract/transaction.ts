@@ -31,6 +31,8 @@ import type { TransactionCode } from './stored-code.ts';
 export type Isolation = 'serializable' | 'snapshot' | 'read committed';
 
 export interface TransactionOptions {
+  /** Set for the writes of a standby, which are stored as they are given: no default, check, trigger or encryption applies. */
+  readonly isReplay?: boolean | undefined;
   /**
    * Promises that the transaction writes one entity, and is run again without this option after a conflict. Other
    * nodes then check its unique values during the commit, which saves reading them.

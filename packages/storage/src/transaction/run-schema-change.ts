@@ -16,7 +16,7 @@ interface SchemaSource {
   readonly env: Env;
 }
 
-type SchemaWait = LockWait & { readonly namespace?: string };
+type SchemaWait = LockWait & { readonly namespace?: string; readonly isReplay?: boolean };
 
 const attemptsMax = 5;
 
@@ -28,11 +28,16 @@ type RunStatement = <Result>(
 /** Runs schema changes in a transaction of their own, as an SQL session does, and commits it. */
 export async function inSchemaTransaction<Result>(
   { store, env }: SchemaSource,
-  { namespace, ...wait }: SchemaWait,
+  { namespace, isReplay, ...wait }: SchemaWait,
   work: (statement: RunStatement, transaction: Transaction) => Promise<Result>,
 ): Promise<Result> {
   const lockSession = `schema-${toHex(env.random.bytes(8))}`;
-  const transaction = store.begin({ isolation: 'read committed', lockSession, namespace });
+  const transaction = store.begin({
+    isolation: 'read committed',
+    lockSession,
+    namespace,
+    isReplay,
+  });
   try {
     const result = await work(
       async (run) => await transaction.locks!.runStatement(() => run(transaction.schema!), wait),

@@ -97,7 +97,7 @@ export class TransactionState {
   #unusedKeys: Set<string> | undefined;
 
   constructor(context: TransactionContext, options: TransactionOptions) {
-    this.context = context;
+    this.context = options.isReplay === true ? { ...context, rulesOf: () => undefined } : context;
     this.options = options;
     this.asOf = options.asOf;
     this.after = options.after ?? 0n;

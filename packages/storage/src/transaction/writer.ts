@@ -7,6 +7,7 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
+import { mustBePrimary } from '../catalog/cluster-role.ts';
 import { runsCode } from '../contract/stored-code.ts';
 import { RowBatch } from './bulk/encoded-rows.ts';
 import { insertRows, mayInsertRows } from './bulk/insert-rows.ts';
@@ -467,6 +468,8 @@ export class TransactionWriter {
       throw themisError('BAD_REQUEST', { message: 'the transaction is read-only' });
     if (this.#state.earlier !== undefined) this.#state.earlier = undefined;
     const current = this.#state.view.catalog.byId(given.id);
+    if (this.#state.options.isReplay !== true)
+      mustBePrimary(this.#state.view.catalog, current ?? given);
     if (current?.state === 'locked') {
       this.#state.awaitedLock = current.id;
       throw beingChanged(current);

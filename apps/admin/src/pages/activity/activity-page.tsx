@@ -11,6 +11,7 @@ import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
+import { Followers } from './followers.tsx';
 import { Sessions } from './sessions.tsx';
 import { Jobs } from './jobs.tsx';
 
@@ -121,6 +122,7 @@ export function ActivityPage(): ReactElement {
         </section>
       )}
       <Jobs />
+      <Followers />
     </Page>
   );
 }

@@ -1,4 +1,5 @@
 import type { Route } from '../routing/route.ts';
+import { replicationRoutes } from './admin/replication.ts';
 import { sessionRoutes } from './admin/sessions.ts';
 import { userRoutes } from './auth/users.ts';
 import { clockRoutes } from './admin/clock.ts';
@@ -99,6 +100,7 @@ export const routes: readonly Route[] = [
   ...encryptionRoutes,
   ...verifyRoutes,
   ...backupRoutes,
+  ...replicationRoutes,
   ...backupJobRoutes,
   ...healthRoutes,
   ...metricsHistoryRoutes,

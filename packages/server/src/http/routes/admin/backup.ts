@@ -59,7 +59,7 @@ async function* recordedBackup(
  * Prepends the first line, which has already been read, to the remaining lines. Stopping early closes
  * the source.
  */
-function joined(
+export function joined(
   first: IteratorResult<string, unknown>,
   rest: AsyncGenerator<string>,
 ): AsyncIterable<string> {

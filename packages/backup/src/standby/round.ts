@@ -1,0 +1,350 @@
+// One round of a standby: the restore of an incremental part into the collections that are in use.
+//
+// If the definitions are unchanged, each local transaction applies one or more whole transactions of the primary. Otherwise
+// one transaction does everything:
+//
+// 1. Drop the collections that are gone, redefine the changed ones, and stage the new ones as hidden.
+// 2. Fill the new ones as a restore does, and apply the changes of the others.
+// 3. Build the new indexes.
+//
+// Every transaction also writes the position, and its commit is the commit point. Graphs, analyzers and search indexes
+// cannot be part of a transaction, so they follow afterwards.
+//
+// Invariants:
+// Y1. Readers see the primary's rows and tables as of one of its versions.
+// Y2. A transaction commits only if the position is the one from which it started, so nothing is applied twice.
+import { createHash } from 'node:crypto';
+import { assert, type ValueObject } from '@themisdb/base';
+import { indexSpecOf, type OpenDatabase, specOf } from '@themisdb/database';
+import { systemNamespace, themisError, type Uuid } from '@themisdb/protocol';
+import {
+  inSchemaTransaction,
+  msOfTimestamp,
+  tryTimestamp,
+  type IndexSpec,
+  type Transaction,
+  type TransactionSchema,
+} from '@themisdb/storage';
+import { Format1Ids } from '../format/format-1.ts';
+import {
+  damaged,
+  type BackedUpChange,
+  type BackedUpCollection,
+  type BackupHead,
+} from '../format/format.ts';
+import { PartReader, type Part, type RowSink } from '../restore/part-reader.ts';
+import { indexesOf } from '../restore/restore.ts';
+import type { Selected } from '../restore/selection.ts';
+import { applyWrites, CollectionSink } from '../restore/sinks.ts';
+import { CollectionHistory, Timeline } from '../restore/timeline.ts';
+import { isFollowed } from '../snapshot/backup.ts';
+import { readState, writeState, type Position, type StandbyState } from './state.ts';
+
+export interface RoundDeps {
+  readonly database: OpenDatabase;
+  readonly position: Position | undefined;
+  readonly copies: StandbyState['copies'];
+  readonly signal: AbortSignal;
+  /** Called with the number of documents, changes and points that were read. */
+  readonly onRead: (count: number) => void;
+}
+
+/** A collection that the standby already has. */
+interface Follower {
+  readonly id: number;
+  readonly sink: CollectionSink;
+  /** Rows that wait for another row of their transaction to give up a unique value. */
+  postponed: Map<Uuid, ValueObject>;
+}
+
+/** A local transaction takes no further one of the primary once it has this many changes. */
+const changesPerCommit = 2000;
+
+const textOf = (value: object): string =>
+  JSON.stringify(value, (_, each: unknown) => (typeof each === 'bigint' ? String(each) : each));
+const digestOf = ({ count: _, ...definition }: BackedUpCollection): string =>
+  createHash('sha1').update(textOf(definition)).digest('base64url');
+const indexText = ({ id: _, ...spec }: IndexSpec & { readonly id?: unknown }): string =>
+  textOf(spec);
+
+export class Round {
+  readonly #deps: RoundDeps;
+  readonly #head: BackupHead;
+  readonly #wanted: readonly Selected[];
+  readonly #followers = new Map<number, Follower>();
+  readonly #sinks = new Map<number, RowSink>();
+  readonly #queue: BackedUpChange[] = [];
+  #position: Position | undefined;
+  #transaction: Transaction | undefined;
+  /** Set while one schema transaction applies the whole part. Its statements may be repeated. */
+  #statement:
+    (<Result>(work: (schema: TransactionSchema) => Promise<Result>) => Promise<Result>) | undefined;
+  #version = '';
+  #uncommitted = 0;
+
+  constructor(deps: RoundDeps, head: BackupHead) {
+    this.#deps = deps;
+    this.#head = head;
+    this.#position = deps.position;
+    this.#wanted = head.collections
+      .filter(({ namespace, spec: { name }, isHidden }) =>
+        isFollowed({ namespace, name, state: isHidden && 'hidden' }),
+      )
+      .map((each) => ({ ...each, history: new CollectionHistory(each) }));
+  }
+
+  async apply(part: Part): Promise<void> {
+    const { database, copies, signal } = this.#deps;
+    for (const id of this.#head.written ?? []) if (copies[id] !== undefined) this.#follow(id);
+    const changed = this.#wanted.filter(
+      ({ id, history }) => copies[id]?.[1] !== digestOf(history.last),
+    );
+    await this.#placeNamespaces();
+    if (
+      changed.length > 0 ||
+      this.#head.kind === 'full' ||
+      this.#wanted.length !== Object.keys(copies).length
+    )
+      await inSchemaTransaction(database, { signal, isReplay: true }, (statement, transaction) => {
+        [this.#statement, this.#transaction] = [statement, transaction];
+        return this.#redefine(changed, part);
+      });
+    else
+      try {
+        await this.#read(part);
+        await this.#advance();
+      } finally {
+        this.#transaction?.rollback();
+      }
+    await this.#followNamed();
+  }
+
+  #follow(primaryId: number): void {
+    const { database, copies } = this.#deps;
+    const local = database.store.catalog().byId(copies[primaryId]![0])!;
+    const wanted = this.#wanted.find(({ id }) => id === primaryId)?.history.last;
+    if (wanted === undefined) return;
+    const history = new CollectionHistory({ ...wanted, spec: specOf(local), layout: local.layout });
+    for (const { version, collections = [] } of [...(this.#head.schemaChanges ?? []), this.#head])
+      for (const each of collections) if (each.id === primaryId) history.redefine(each, version);
+    const { columns, retention } = wanted.spec;
+    const sink = new CollectionSink(
+      database,
+      history,
+      { ...local, columns, retention, encryption: undefined },
+      [],
+    );
+    this.#followers.set(primaryId, { id: local.id, sink, postponed: new Map() });
+    this.#sinks.set(primaryId, {
+      documentsOf() {
+        throw damaged('it has all documents of a collection that the standby has');
+      },
+      apply: (change) => void this.#queue.push(change as BackedUpChange),
+      flush: () => this.#drain(),
+    });
+  }
+
+  async #redefine(changed: readonly Selected[], part: Part): Promise<void> {
+    const { database, copies: before } = this.#deps;
+    const statement = this.#statement!;
+    const ids = new Map(
+      this.#wanted.flatMap(({ id }) => (before[id] ? [[id, before[id][0]]] : [])),
+    );
+    const kept = new Set(ids.values());
+    const catalog = database.store.catalog();
+    const hasUsers = this.#wanted.some(({ namespace }) => namespace === systemNamespace);
+    for (const each of catalog.namespaces().flatMap((name) => catalog.collections(name)))
+      if (
+        isFollowed(each) &&
+        !kept.has(each.id) &&
+        (hasUsers || each.namespace !== systemNamespace)
+      )
+        await statement((schema) => schema.dropCollection(each));
+    const redefine = ({ id, spec, layout, indexes }: Selected): Promise<unknown> =>
+      statement((schema) => {
+        const own = schema.catalog().byId(ids.get(id)!)!;
+        const texts = indexes.map(indexText);
+        return schema.replayDefinition(
+          own.id,
+          spec,
+          layout,
+          own.indexes.filter(
+            (index) => index.state === 'ready' && texts.includes(indexText(indexSpecOf(index))),
+          ),
+        );
+      });
+    const added = changed.filter(({ id }) => !ids.has(id));
+    const targets =
+      added.length === 0
+        ? []
+        : await statement((schema) =>
+            schema.stageCollections(
+              added.map((each) => ({
+                ...each,
+                spec: {
+                  ...each.spec,
+                  encryption: undefined,
+                  foreignKeys: each.spec.foreignKeys && [],
+                },
+                indexes: indexesOf(each, 'maintained'),
+              })),
+            ),
+          );
+    for (const each of changed) if (ids.has(each.id)) await redefine(each);
+    const sinks = added.map(({ id, history }, n) => {
+      ids.set(id, targets[n]!.id);
+      return this.#sinks
+        .set(id, new CollectionSink(database, history, targets[n]!, []))
+        .get(id) as CollectionSink;
+    });
+    try {
+      await this.#read(part);
+    } finally {
+      for (const sink of sinks) await sink.close();
+    }
+    await this.#advance();
+    for (const each of changed) {
+      for (const index of [...indexesOf(each, 'maintained'), ...indexesOf(each, 'built')])
+        await statement((schema) =>
+          schema.createIndex(schema.catalog().byId(ids.get(each.id)!)!, index),
+        );
+      if (added.includes(each)) await redefine(each);
+    }
+    const copies = Object.fromEntries(
+      this.#wanted.map(({ id, history }) => [id, [ids.get(id)!, digestOf(history.last)] as const]),
+    );
+    await this.#write((transaction) => writeState(transaction, 'copies', copies));
+  }
+
+  #read(part: Part): Promise<void> {
+    return new PartReader({
+      timeline: new Timeline(undefined),
+      ids: new Format1Ids(),
+      sinks: this.#sinks,
+      onRead: this.#deps.onRead,
+    }).read(part);
+  }
+
+  #write<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result> {
+    this.#deps.signal.throwIfAborted();
+    const transaction = (this.#transaction ??= this.#deps.database.store.begin({
+      isolation: 'snapshot',
+      isReplay: true,
+    }));
+    return this.#statement?.(() => work(transaction)) ?? work(transaction);
+  }
+
+  async #drain(): Promise<void> {
+    for (const change of this.#queue.splice(0)) {
+      assert(change.version >= this.#version, 'Y1: changes arrive in the order of their versions');
+      if (
+        change.version !== this.#version &&
+        this.#uncommitted >= changesPerCommit &&
+        this.#statement === undefined
+      )
+        await this.#advance(this.#version);
+      this.#version = change.version;
+      this.#uncommitted += 'points' in change ? Math.ceil(change.points.times.length / 20) : 1;
+      this.#followers.get(change.id)!.sink.apply(change);
+    }
+    await this.#flush();
+  }
+
+  async #flush(): Promise<void> {
+    for (const follower of this.#followers.values()) {
+      const writes = follower.sink.takeWrites();
+      if (writes.length > 0)
+        follower.postponed = await this.#write(async (transaction) => {
+          const [target, postponed] = [
+            transaction.catalog.byId(follower.id)!,
+            new Map(follower.postponed),
+          ];
+          await applyWrites(transaction, target, writes, postponed);
+          await transaction.spill(target);
+          return postponed;
+        });
+    }
+  }
+
+  /** Records that all changes up to a version are applied, or all of the part. Commits unless definitions have changed. */
+  async #advance(version?: string): Promise<void> {
+    await this.#flush();
+    const rounds = this.#position?.rounds ?? 0;
+    const next =
+      version === undefined
+        ? { token: this.#head.to, timeMs: Math.floor(this.#head.timeMs!), rounds: rounds + 1 }
+        : { token: version, timeMs: msOfTimestamp(tryTimestamp(version)!), rounds };
+    await this.#write(async (transaction) => {
+      for (const { id, postponed } of this.#followers.values())
+        if (postponed.size > 0)
+          await applyWrites(
+            transaction,
+            transaction.catalog.byId(id)!,
+            [...postponed].map(([uuid, document]) => ({ uuid, document })),
+          );
+      if (
+        JSON.stringify(await readState(transaction, 'position')) !== JSON.stringify(this.#position)
+      )
+        throw themisError('WRITE_CONFLICT', { message: 'the standby continues on another node' });
+      await writeState(transaction, 'position', next);
+    });
+    if (this.#statement !== undefined) return;
+    await this.#transaction!.commit();
+    for (const { postponed } of this.#followers.values()) postponed.clear();
+    [this.#position, this.#transaction, this.#uncommitted] = [next, undefined, 0];
+  }
+
+  #placeNamespaces(): Promise<void> {
+    const { store } = this.#deps.database;
+    const { colocated = [] } = this.#head;
+    return store.replaySchema(async (schema) => {
+      for (const name of new Set([...colocated, ...store.catalog().namespaces()]))
+        if (
+          store.catalog().isColocated(name) !== colocated.includes(name) &&
+          store.catalog().collections(name).length === 0
+        )
+          await schema.setColocated(name, colocated.includes(name));
+    });
+  }
+
+  #followNamed(): Promise<void> {
+    const { store } = this.#deps.database;
+    const { graphs, analyzers = [] } = this.#head;
+    const catalog = store.catalog();
+    const own = {
+      analyzers: catalog.namespaces().flatMap((name) => catalog.analyzers(name)),
+      graphs: catalog
+        .namespaces()
+        .flatMap((namespace) =>
+          catalog
+            .graphs(namespace)
+            .map(({ name, edgeDefinitions, orphanCollections }) => ({
+              namespace,
+              name,
+              edgeDefinitions,
+              orphanCollections,
+            })),
+        ),
+    };
+    const without = <Item extends object>(
+      all: readonly Item[],
+      others: readonly object[],
+    ): Item[] => {
+      const texts = new Set(others.map(textOf));
+      return all.filter((each) => !texts.has(textOf(each)));
+    };
+    return store.replaySchema(async (schema) => {
+      for (const { namespace, name } of without(own.analyzers, analyzers))
+        await schema.dropAnalyzer(namespace, name);
+      for (const { namespace, name, definition } of without(analyzers, own.analyzers))
+        await schema.createAnalyzer(namespace, name, definition);
+      for (const { namespace, name } of without(own.graphs, graphs))
+        await schema.dropGraph(namespace, name);
+      for (const { namespace, ...spec } of without(graphs, own.graphs))
+        await schema.createGraph(namespace, spec, { isRestored: true });
+      for (const each of this.#wanted)
+        for (const index of indexesOf(each, 'online'))
+          await schema.createIndex(catalog.find(each.namespace, each.spec.name)!, index);
+    });
+  }
+}

@@ -1,0 +1,250 @@
+import { utf8Encode } from '@themisdb/base';
+import { JobRegistry } from '@themisdb/database';
+import {
+  memoryStateStore,
+  openTestDatabase,
+  testRootKeys,
+  withDatabase,
+  type TestDatabase,
+} from '@themisdb/database/testing';
+import { themisError } from '@themisdb/protocol';
+import { TestConnection } from '@themisdb/sql-session/testing';
+import { verify } from '@themisdb/storage';
+import { byEffort } from '@themisdb/testing/effort';
+import { expect, test } from 'vitest';
+import { StandbyService } from './standby.ts';
+
+const never = new AbortController().signal;
+const address = { urls: ['other'] };
+
+/** One of two clusters. `fault` is asked before each chunk that it receives. */
+class Side {
+  other!: Side;
+  fault: () => Error | undefined = () => undefined;
+  readonly db: TestDatabase;
+  readonly service: StandbyService;
+  readonly jobs: JobRegistry;
+  readonly connection: TestConnection;
+
+  constructor(db: TestDatabase) {
+    const stateStore = memoryStateStore();
+    this.db = db;
+    this.connection = new TestConnection(db.open);
+    this.service = new StandbyService({
+      database: db.open,
+      stateStore,
+      connect: () => ({
+        id: () => this.other.service.id(),
+        demote: (id) => this.other.service.demote(id),
+        part: (request) => this.#receive(this.other.service.part(request)),
+      }),
+    });
+    this.jobs = new JobRegistry({
+      env: db.env,
+      store: stateStore,
+      isLeading: () => true,
+      onBug: (error) => expect.soft(error).toBeUndefined(),
+    });
+    this.jobs.register(this.service);
+  }
+
+  async *#receive(chunks: AsyncIterable<string>): AsyncIterable<Uint8Array> {
+    for await (const chunk of chunks) {
+      const error = this.fault();
+      if (error !== undefined) throw error;
+      yield utf8Encode(chunk);
+    }
+  }
+
+  async run(...texts: string[]): Promise<void> {
+    for (const text of texts) expect(await this.connection.query(text), text).not.toMatch(/^ERROR/);
+  }
+
+  /** The definitions and all rows. */
+  async contents(): Promise<unknown> {
+    const catalog = this.db.open.store.catalog();
+    const found: unknown[] = [catalog.graphs('default')];
+    for (const { name, columns, sql, indexes, foreignKeys, access } of catalog.collections(
+      'default',
+    )) {
+      found.push(
+        name,
+        columns,
+        sql,
+        foreignKeys,
+        access,
+        indexes.map((index) => `${index.name} ${index.state} ${index.fields.join()}`).sort(),
+      );
+      if (/^[a-z]+$/.test(name)) found.push(await this.connection.query(`TABLE ${name}`));
+    }
+    return JSON.parse(JSON.stringify(found));
+  }
+
+  async caughtUp(): Promise<void> {
+    const { clock, timers } = this.db.env;
+    for (
+      const startMs = clock.nowMs();
+      ((await this.service.state()).position?.timeMs ?? 0) <= startMs + 700;
+      await timers.sleep(300)
+    )
+      expect(clock.nowMs() - startMs, (await this.jobs.list())[0]?.error?.message).toBeLessThan(
+        30_000,
+      );
+    expect(await this.contents()).toEqual(await this.other.contents());
+  }
+}
+
+function withPair(body: (primary: Side, standby: Side) => Promise<void>): Promise<void> {
+  const rootKeys = (): ReturnType<typeof testRootKeys> => testRootKeys(1);
+  return withDatabase({ shards: 2, rootKeys }, async (first) => {
+    const [primary, standby] = [
+      new Side(first),
+      new Side(await openTestDatabase(first.env, { shards: 3, rootKeys })),
+    ];
+    [primary.other, standby.other] = [standby, primary];
+    try {
+      await body(primary, standby);
+      expect((await verify(...standby.db.stores.values())).faults).toEqual([]);
+    } finally {
+      for (const { jobs } of [primary, standby]) await jobs.close();
+      await standby.db.open.close();
+    }
+  });
+}
+
+const steps = [
+  `CREATE TABLE t (id serial PRIMARY KEY, u int UNIQUE, j jsonb DEFAULT '{"a": 1.50}', v text); INSERT INTO t (u) SELECT generate_series(1, 30)`,
+  'CREATE TABLE c (t int REFERENCES t ON DELETE CASCADE, at timestamptz DEFAULT clock_timestamp())',
+  `CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO c VALUES (NEW.id); RETURN NEW; END';
+   CREATE TRIGGER note AFTER INSERT OR UPDATE ON t FOR EACH ROW EXECUTE FUNCTION note()`,
+  'UPDATE t SET u = -u; UPDATE t SET u = 31 + u',
+  "ALTER TABLE t ADD w int DEFAULT 7; UPDATE t SET v = 'v' || id WHERE id < 9",
+  'ALTER TABLE t RENAME v TO x',
+  'CREATE UNIQUE INDEX by_x ON t (x)',
+  'DELETE FROM t WHERE id = 3; INSERT INTO t (u) VALUES (99)',
+  'ALTER TABLE t RENAME x TO y; ALTER TABLE t DROP w',
+  'ALTER TABLE t ALTER u TYPE text',
+  'DROP INDEX by_x; CREATE VIEW few AS SELECT id FROM t WHERE id < 5; CREATE MATERIALIZED VIEW kept AS SELECT count(*) FROM t',
+  'TRUNCATE c; INSERT INTO c VALUES (1); ALTER TABLE t ENABLE ROW LEVEL SECURITY',
+  'ALTER TABLE c RENAME TO d',
+  'DROP FUNCTION note CASCADE; DROP TABLE d',
+];
+
+test.each([1, 4, 2, 3, 7].slice(0, byEffort(2, 5, 5)))(
+  'a standby follows schema changes, %i in each round',
+  (count) =>
+    withPair(async (primary, standby) => {
+      await standby.service.follow(address, false, never);
+      for (let at = 0; at < steps.length; at += count) {
+        standby.fault = () => themisError('BAD_REQUEST', { message: 'cut off' });
+        await primary.run(...steps.slice(at, at + count));
+        standby.fault = () => undefined;
+        await standby.caughtUp();
+      }
+      await standby.service.promote(false, never);
+      await standby.run("INSERT INTO t (u) VALUES ('new')");
+    }),
+);
+
+test('a standby has every model, refuses writes, and starts over if the changes are gone', () =>
+  withPair(async (primary, standby) => {
+    const { database } = primary.db;
+    await database.createCollection({
+      name: 'docs',
+      encryption: { fields: { secret: ['equality'] } },
+    });
+    await database.createCollection({ name: 'links', type: 'edge' });
+    await database.createCollection({ name: 'points', model: 'timeseries' });
+    await database.createCollection({
+      name: 'vectors',
+      model: 'vector',
+      vector: { field: 'v', dimension: 2 },
+    });
+    const writes = (n: number): string[] => [
+      `INSERT { _key: "k${n}", text: "quick fox", secret: ${n} } INTO docs`,
+      `INSERT { _from: "docs/k1", _to: "docs/k${n}" } INTO links`,
+      `INSERT { time: DATE_NOW(), value: ${n}, host: "a" } INTO points`,
+      `INSERT { v: [1, ${n}] } INTO vectors`,
+    ];
+    for (const n of [1, 2, 3]) {
+      for (const text of writes(n)) await database.query(text).all();
+      if (n === 1) await standby.service.follow(address, false, never);
+      if (n === 2) {
+        await database.collection('docs').createIndex({ type: 'text', fields: ['text'] });
+        await primary.db.open.store.createGraph('default', {
+          name: 'g',
+          edgeDefinitions: [{ collection: 'links', from: ['docs'], to: ['docs'] }],
+        });
+      }
+      const errors = n === 3 ? [themisError('CHANGES_TRIMMED', { message: 'gone' })] : [];
+      standby.fault = () => errors.pop();
+      await standby.caughtUp();
+    }
+    const copy = standby.db.database;
+    expect(
+      await copy.query('FOR v IN OUTBOUND "docs/k1" GRAPH "g" SORT v._key RETURN v.secret').all(),
+    ).toEqual([1, 2, 3]);
+    for (const write of [
+      ...[...writes(4), 'REMOVE "k1" IN docs'].map((text) => () => copy.query(text).all()),
+      () => copy.createCollection({ name: 'more' }),
+      () => copy.collection('docs').createIndex({ fields: ['a'] }),
+      () => copy.collection('docs').truncate(),
+      () => standby.db.open.store.dropNamespace('default'),
+    ])
+      await expect(write()).rejects.toMatchObject({ code: 'READ_ONLY' });
+  }));
+
+test('readers see whole transactions on a failing link, and a switchover loses nothing', () =>
+  withPair(async (primary, standby) => {
+    const { prng, timers } = primary.db.env;
+    await primary.run(
+      'CREATE TABLE a (id int PRIMARY KEY, n int, moves int); INSERT INTO a SELECT generate_series(1, 20), 0, 0',
+    );
+    await standby.service.follow(address, false, never);
+    await standby.caughtUp();
+    standby.fault = () =>
+      prng.chance(0.03) ? themisError('BAD_REQUEST', { message: 'cut off' }) : undefined;
+    const move = (): string =>
+      `UPDATE a SET n = n + 1, moves = moves + 1 WHERE id = ${prng.between(1, 20)}; UPDATE a SET n = n - 1 WHERE id = ${prng.between(1, 20)}`;
+    let [moves, promoting] = [0, undefined as Promise<unknown> | undefined];
+    for (
+      let outcome;
+      !(outcome = await primary.connection.query(move())).startsWith('ERROR 25006');
+      await timers.sleep(promoting ? 1 : 100)
+    ) {
+      expect(outcome).toMatch(/^(UPDATE 1|ERROR 40001)/);
+      if (outcome === 'UPDATE 1') expect(++moves).toBeLessThan(500);
+      expect(await standby.connection.query('SELECT sum(n) FROM a')).toBe('0');
+      if (moves === 60) promoting ??= standby.service.promote(false, never);
+    }
+    await promoting;
+    expect(await standby.connection.query('SELECT sum(moves) FROM a')).toBe(String(moves));
+
+    await standby.run(move());
+    await expect(primary.service.promote(false, never)).rejects.toThrow('has handed over');
+    await expect(primary.service.follow(address, false, never)).rejects.toThrow('--discard-data');
+    await primary.service.follow(address, true, never);
+    await primary.caughtUp();
+  }));
+
+test('a large transaction that permutes unique values arrives whole, or not at all when the primary is lost', () =>
+  withPair(async (primary, standby) => {
+    await primary.run(
+      'CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE); INSERT INTO t SELECT i, i FROM generate_series(1, 1100) i',
+    );
+    await standby.service.follow(address, false, never);
+    await standby.caughtUp();
+    await primary.run('UPDATE t SET u = -u; UPDATE t SET u = 1101 + u');
+    await standby.caughtUp();
+    const [before, lostMs] = [await standby.contents(), primary.db.env.clock.nowMs()];
+    let chunks = 0;
+    standby.fault = () =>
+      ++chunks > 4 ? themisError('BAD_REQUEST', { message: 'cut off' }) : undefined;
+    await primary.run('DELETE FROM t');
+    await primary.db.env.timers.sleep(15_000);
+    await expect(standby.service.promote(false, never)).rejects.toThrow('--force');
+    expect(Math.abs((await standby.service.promote(true, never))!.timeMs - lostMs)).toBeLessThan(
+      1500,
+    );
+    expect(await standby.contents()).toEqual(before);
+  }));

@@ -1,0 +1,292 @@
+// A standby cluster: a restore of incremental backups that never ends. See `Round`.
+import { Cancellation, hasCode, toHex } from '@themisdb/base';
+import {
+  StoredState,
+  type JobAttempt,
+  type JobType,
+  type OpenDatabase,
+  type StateStore,
+} from '@themisdb/database';
+import { systemNamespace, themisError } from '@themisdb/protocol';
+import {
+  clusterRoleOf,
+  runSchemaChange,
+  runTransaction,
+  type Catalog,
+  type CollectionInfo,
+  type Transaction,
+  type TransactionSchema,
+} from '@themisdb/storage';
+import { Format1Ids } from '../format/format-1.ts';
+import { readHead } from '../restore/part-reader.ts';
+import { BackupSnapshot, isFollowed } from '../snapshot/backup.ts';
+import { Round } from './round.ts';
+import {
+  readState,
+  writeState,
+  type Position,
+  type PrimaryAddress,
+  type StandbyState,
+} from './state.ts';
+
+/** A standby's request for its next part. */
+export interface PartRequest {
+  /** The id that the primary must have. */
+  readonly primary: string;
+  readonly after?: string | undefined;
+  /** The primary's ids of the collections that the standby has. */
+  readonly known: readonly number[];
+}
+
+/** The methods of the primary's `StandbyService` that a standby calls. */
+export interface Primary {
+  id(): Promise<string>;
+  part(request: PartRequest): AsyncIterable<Uint8Array>;
+  demote(primary: string): Promise<void>;
+}
+
+export interface StandbyDeps {
+  readonly database: OpenDatabase;
+  readonly stateStore: StateStore;
+  readonly connect: (address: PrimaryAddress, signal: AbortSignal) => Primary;
+}
+
+/** The primary holds a request for this long if nothing changes. */
+const pollMs = 500;
+/** Under load, this much time gathers transactions for one round. */
+const gatherMs = 100;
+/** A switchover stops all writes until the standby has caught up, so it is refused above this lag. */
+const switchoverLagMsMax = 10_000;
+
+const refused = (message: string): Error => themisError('BAD_REQUEST', { message });
+
+function dataOf(catalog: Catalog): CollectionInfo[] {
+  return catalog
+    .namespaces()
+    .filter((name) => name !== systemNamespace)
+    .flatMap((name) => catalog.collections(name))
+    .filter(isFollowed);
+}
+
+/** Both sides of a standby. Except for `part`, the methods must run on the leader of shard 1. */
+export class StandbyService implements JobType<number> {
+  readonly name = 'standby';
+  readonly whyUncancellable = 'use themisdb promote';
+  readonly #deps: StandbyDeps;
+  readonly #id: StoredState<string>;
+  #round: Cancellation | undefined;
+  #promotions = 0;
+
+  constructor(deps: StandbyDeps) {
+    this.#deps = deps;
+    this.#id = new StoredState(deps.stateStore, 'primary', () =>
+      toHex(deps.database.env.random.bytes(16)),
+    );
+  }
+
+  get role(): ReturnType<typeof clusterRoleOf> {
+    return clusterRoleOf(this.#deps.database.store.catalog());
+  }
+
+  /** Identifies this cluster, so that a standby never follows another that has taken its address. */
+  id(): Promise<string> {
+    return this.#id.change((same) => same);
+  }
+
+  async #mustBe(id: string): Promise<void> {
+    if ((await this.#id.read()) !== id)
+      throw refused(
+        'the address of the primary now belongs to another cluster; promote the standby, or make it follow that cluster with --discard-data',
+      );
+  }
+
+  /** Yields the next part for a standby. @throws CHANGES_TRIMMED */
+  async *part({ primary, after, known }: PartRequest): AsyncGenerator<string> {
+    const { database } = this.#deps;
+    await this.#mustBe(primary);
+    if (after !== undefined) {
+      const wait = new Cancellation();
+      const timer = database.env.timers.after(pollMs, () =>
+        wait.abort(refused('nothing has changed')),
+      );
+      await database.store.waitForChange(after, wait.signal).catch(() => undefined);
+      timer.cancel();
+    }
+    const snapshot = await BackupSnapshot.open(database, { after });
+    try {
+      yield* snapshot.forStandby(new Set(known));
+    } finally {
+      snapshot.close();
+    }
+  }
+
+  /** Makes this cluster read-only. No write commits afterwards, on any node. */
+  async demote(primary: string): Promise<void> {
+    await this.#mustBe(primary);
+    if (this.role !== 'primary') return;
+    await this.#become('demoted');
+    // A node may have created a collection before it learned of the change.
+    await this.#become('demoted');
+  }
+
+  /** @param work Runs while the collection of a standby exists. */
+  #become<Result>(
+    role: StandbyService['role'],
+    work?: (transaction: Transaction) => Promise<Result>,
+  ): Promise<Result | undefined> {
+    const { database } = this.#deps;
+    return runSchemaChange(
+      database,
+      { isReplay: true, signal: database.closing },
+      async (schema: TransactionSchema, transaction) => {
+        const old = schema.catalog().find(systemNamespace, clusterRoleOf(schema.catalog()));
+        // Shards refuse the writes of a node that has an older version of a collection, and so an older role.
+        for (const each of [...dataOf(schema.catalog()), ...(old ? [old] : [])])
+          await schema.alterCollection(each, {});
+        const result = role === 'primary' ? await work?.(transaction) : undefined;
+        if (old !== undefined) await schema.dropCollection(old);
+        if (role === 'primary') return result;
+        await schema.createCollection(systemNamespace, { name: role });
+        return await work?.(transaction);
+      },
+    );
+  }
+
+  /** Makes this cluster a standby, or gives it a new address or key for the same primary. */
+  async follow(address: PrimaryAddress, discardsData: boolean, signal: AbortSignal): Promise<void> {
+    const { database, connect } = this.#deps;
+    const primary = { ...address, id: await connect(address, signal).id() };
+    if (primary.id === (await this.id()))
+      throw refused(`${address.urls[0]} is this cluster; give the URL of the primary with --of`);
+    const save = (transaction: Transaction): Promise<void> =>
+      writeState(transaction, 'primary', primary);
+    if ((await this.state()).primary?.id === primary.id && !discardsData)
+      return void (await runTransaction(database.store, {}, save));
+    const [first] = dataOf(database.store.catalog());
+    if (first !== undefined && !discardsData)
+      throw themisError('COLLECTION_EXISTS', {
+        message: `this cluster has data, such as ${first.namespace}/${first.name}, which a standby would replace; export what the primary lacks, and add --discard-data`,
+      });
+    await this.#become('standby', save);
+  }
+
+  /**
+   * Makes this cluster writable, and returns the position that it had reached as a standby.
+   * @param isForced Whether the primary is given up. Otherwise it is demoted, and all its transactions are awaited.
+   */
+  async promote(isForced: boolean, signal: AbortSignal): Promise<Position | undefined> {
+    if (this.role === 'primary') throw refused('this cluster is already a primary');
+    if (this.role === 'demoted' && !isForced)
+      throw refused(
+        'this cluster has handed over to its standby, which may be taking writes; make it follow that with themisdb standby, or add --force',
+      );
+    if (this.role === 'demoted') return await this.#become<Position>('primary');
+    if (!isForced) await this.#switchOver(signal);
+    // A round may hold locks while it waits for the primary.
+    this.#promotions++;
+    this.#round?.abort(themisError('WRITE_CONFLICT', { message: 'the standby is being promoted' }));
+    return await this.#become('primary', (transaction) =>
+      readState(transaction, 'position'),
+    ).finally(() => this.#promotions--);
+  }
+
+  async #switchOver(signal: AbortSignal): Promise<void> {
+    const {
+      database: { env },
+      connect,
+    } = this.#deps;
+    const { primary, position } = await this.state();
+    const wayOut = 'see themisdb standby; if the primary is lost, add --force';
+    if (position === undefined || env.clock.nowMs() - position.timeMs > switchoverLagMsMax)
+      throw refused(`the standby has not caught up with the primary; ${wayOut}`);
+    await connect(primary!, signal)
+      .demote(primary!.id)
+      .catch((error: Error) => {
+        throw refused(`the primary could not be made read-only (${error.message}); ${wayOut}`);
+      });
+    const rounds = async (): Promise<number> => (await this.state()).position?.rounds ?? Infinity;
+    // The first round may have begun earlier. The third begins when the search indexes of the second are built.
+    for (const goal = (await rounds()) + 3; (await rounds()) < goal;)
+      await env.timers.sleep(50, signal);
+  }
+
+  /** Returns nothing unless this cluster is a standby. */
+  async state(): Promise<{ readonly [Key in keyof StandbyState]?: StandbyState[Key] | undefined }> {
+    if (this.role !== 'standby') return {};
+    const { result } = await runTransaction(
+      this.#deps.database.store,
+      { readOnly: true },
+      async (transaction) => ({
+        primary: await readState(transaction, 'primary'),
+        position: await readState(transaction, 'position'),
+        copies: await readState(transaction, 'copies'),
+      }),
+    );
+    return result;
+  }
+
+  describe(): string {
+    return 'follow the primary';
+  }
+
+  pending(): number[] {
+    const own = this.#deps.database.store.catalog().find(systemNamespace, 'standby');
+    return own === undefined ? [] : [own.id];
+  }
+
+  async resume(attempt: JobAttempt<number>): Promise<void> {
+    const { timers } = this.#deps.database.env;
+    const isWanted = (): boolean => this.pending().includes(attempt.job.request);
+    let [hasWorked, startsOver] = [false, false];
+    for (; isWanted(); await timers.sleep(gatherMs, attempt.signal)) {
+      if (this.#promotions > 0) continue;
+      const round = (this.#round = new Cancellation().follow(attempt.signal));
+      try {
+        await this.#runRound(attempt, startsOver, round.signal);
+        if (!hasWorked) await attempt.save(null);
+        [hasWorked, startsOver] = [true, false];
+      } catch (error) {
+        // If the primary no longer has the changes, a new copy replaces the old one, which is served until then.
+        if (hasCode(error, 'CHANGES_TRIMMED')) startsOver = true;
+        else if (isWanted() && this.#promotions === 0) throw error;
+      } finally {
+        round.end();
+      }
+    }
+  }
+
+  async #runRound({ report }: JobAttempt, startsOver: boolean, signal: AbortSignal): Promise<void> {
+    const { database, connect } = this.#deps;
+    const { primary, position, copies: stored = {} } = await this.state();
+    const [copies, after] = startsOver ? [{}, undefined] : [stored, position?.token];
+    const chunks = connect(primary!, signal)
+      .part({ primary: primary!.id, after, known: Object.keys(copies).map(Number) })
+      [Symbol.asyncIterator]();
+    // The header is read twice.
+    const seen: Uint8Array[] = [];
+    const part = async function* (keeps: boolean): AsyncIterable<Uint8Array> {
+      yield* seen.splice(0);
+      for (let step; (step = await chunks.next()).done !== true; yield step.value)
+        if (keeps) seen.push(step.value);
+    };
+    try {
+      const head = await readHead(() => part(true), new Format1Ids());
+      const total =
+        head.kind === 'full'
+          ? head.collections.reduce((sum, { count }) => sum + count, 0)
+          : undefined;
+      let done = 0;
+      const onRead = (count: number): void =>
+        report({
+          phase: head.kind === 'full' ? 'copying' : 'following',
+          done: (done += count),
+          total,
+        });
+      await new Round({ database, position, copies, signal, onRead }, head).apply(() =>
+        part(false),
+      );
+    } finally {
+      await chunks.return?.();
+    }
+  }
+}

@@ -1,0 +1,54 @@
+// The state of a standby, as documents in the system collection that gives the cluster this role.
+import { objectFrom } from '@themisdb/base';
+import { systemNamespace, themisError } from '@themisdb/protocol';
+import { uuidOfKey } from '@themisdb/sharding';
+import type { CollectionInfo, Transaction } from '@themisdb/storage';
+
+export interface PrimaryAddress {
+  readonly urls: readonly string[];
+  /** An API key of the primary. */
+  readonly token?: string | undefined;
+}
+
+export interface Position {
+  /** The standby has exactly the primary's transactions up to this token of its change feed. */
+  readonly token: string;
+  /** The primary's time at that token. */
+  readonly timeMs: number;
+  /** The number of parts that were applied completely. */
+  readonly rounds: number;
+}
+
+export interface StandbyState {
+  primary: PrimaryAddress & { readonly id: string };
+  position: Position;
+  /** By the id of each collection on the primary: its id here, and a digest of its definition. */
+  copies: Readonly<Record<number, readonly [id: number, digest: string]>>;
+}
+
+function collectionIn({ catalog }: Transaction): CollectionInfo {
+  const found = catalog.find(systemNamespace, 'standby');
+  if (found === undefined)
+    throw themisError('BAD_REQUEST', { message: 'this cluster is not a standby' });
+  return found;
+}
+
+export async function readState<Key extends keyof StandbyState>(
+  transaction: Transaction,
+  key: Key,
+): Promise<StandbyState[Key] | undefined> {
+  const collection = collectionIn(transaction);
+  const record = await transaction.get(collection, uuidOfKey(collection, key));
+  return record && (JSON.parse(record.document()['json'] as string) as StandbyState[Key]);
+}
+
+export async function writeState<Key extends keyof StandbyState>(
+  transaction: Transaction,
+  key: Key,
+  value: StandbyState[Key],
+): Promise<void> {
+  await transaction.put(
+    collectionIn(transaction),
+    objectFrom({ _key: key, json: JSON.stringify(value) }),
+  );
+}

@@ -1,0 +1,160 @@
+import { mustBeAllowed, nameOf } from '@themisdb/database';
+import { z } from 'zod';
+import { dataRead, leader } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { anyJson } from '../../routing/schemas.ts';
+import { ndjsonType } from '../../transport/media-type.ts';
+import { json } from '../../transport/response.ts';
+import { joined } from './backup.ts';
+
+const upTo = z
+  .string()
+  .optional()
+  .meta({ description: 'The changes of the source up to this time are applied.' });
+const replication = z
+  .object({
+    role: z.enum(['primary', 'standby', 'demoted']),
+    followers: z.array(
+      z.object({
+        kind: z.enum(['standby', 'subscription', 'slot']),
+        name: z.string(),
+        namespace: z.string().optional(),
+        state: z.enum(['copying', 'following', 'stuck', 'inactive', 'lost']),
+        up_to: upTo,
+        lag_ms: z.int().optional(),
+        problem: z.string().optional(),
+      }),
+    ),
+  })
+  .meta({ id: 'Replication' });
+const described = { 200: { description: 'The role and the followers.', schema: replication } };
+const identified = {
+  200: { description: 'The id of this cluster.', schema: z.object({ id: z.string() }) },
+};
+const primary = z.string().meta({ description: 'The id that this cluster must have.' });
+const roleChange = {
+  tag: 'cluster',
+  method: 'POST',
+  runs: leader,
+  permission: 'server:manage',
+  audit: 'CLUSTER_ROLE_CHANGED',
+} as const;
+
+export const replicationRoutes: readonly Route[] = [
+  defineRoute({
+    tag: 'cluster',
+    method: 'GET',
+    path: '/api/admin/replication',
+    runs: leader,
+    permission: 'server:observe',
+    summary:
+      'Show the role of the cluster, and the lag of its standby job, subscriptions and replication slots.',
+    responses: described,
+    errors: ['NO_LEADER'],
+    handle: async ({ services }) => json(200, await services.replication.describe()),
+  }),
+  defineRoute({
+    ...roleChange,
+    path: '/api/admin/standby',
+    summary: 'Make this cluster a read-only standby of another.',
+    description:
+      'The users of the primary replace those of this cluster, so this also needs `access:manage`.',
+    body: {
+      schema: z.strictObject({
+        of: z
+          .array(z.url({ protocol: /^https?$/ }).regex(/^[^@]*$/, 'give the credential as `token`'))
+          .min(1)
+          .max(16)
+          .meta({ description: 'URLs of nodes of the primary.' }),
+        token: z.string().optional().meta({ description: 'An API key of the primary.' }),
+        discard_data: z
+          .boolean()
+          .optional()
+          .meta({ description: 'Whether the data of this cluster may be replaced.' }),
+      }),
+    },
+    responses: described,
+    errors: ['BAD_REQUEST', 'COLLECTION_EXISTS'],
+    async handle(ctx, { body }) {
+      const { services } = ctx;
+      mustBeAllowed(ctx, 'access:manage', services.isAllowed);
+      await services.replication.standby.follow(
+        { urls: body.of, token: body.token },
+        body.discard_data === true,
+        ctx.signal,
+      );
+      return json(200, await services.replication.describe());
+    },
+  }),
+  defineRoute({
+    ...roleChange,
+    path: '/api/admin/promote',
+    summary: 'Make this standby writable.',
+    description: 'The primary is first made read-only, and all its transactions are awaited.',
+    body: {
+      schema: z.strictObject({
+        force: z
+          .boolean()
+          .optional()
+          .meta({
+            description: 'Gives up the primary, and the transactions that have not arrived.',
+          }),
+      }),
+    },
+    responses: {
+      200: { description: 'The cluster is a primary.', schema: z.object({ up_to: upTo }) },
+    },
+    errors: ['BAD_REQUEST'],
+    async handle(ctx, { body }) {
+      const position = await ctx.services.replication.standby.promote(
+        body.force === true,
+        ctx.signal,
+      );
+      return json(200, { up_to: position && new Date(position.timeMs).toISOString() });
+    },
+  }),
+  defineRoute({
+    tag: 'cluster',
+    method: 'POST',
+    path: '/api/admin/primary/id',
+    runs: leader,
+    permission: 'server:backup',
+    summary: 'Identify this cluster to a standby.',
+    body: { schema: z.strictObject({}) },
+    responses: identified,
+    errors: ['NO_LEADER'],
+    handle: async ({ services }) => json(200, { id: await services.replication.standby.id() }),
+  }),
+  defineRoute({
+    tag: 'cluster',
+    method: 'POST',
+    path: '/api/admin/primary/part',
+    runs: dataRead,
+    permission: 'server:backup',
+    summary: 'Read what a standby lacks, in the format of a backup.',
+    body: {
+      schema: z.strictObject({ primary, after: z.string().optional(), known: z.array(z.int()) }),
+    },
+    responses: { 200: { description: 'The stream.', schema: anyJson, mediaTypes: [ndjsonType] } },
+    errors: ['BAD_REQUEST', 'CHANGES_TRIMMED', 'INVALID_FIELD'],
+    async handle(ctx, { body }) {
+      ctx.takeStreamSlot();
+      const lines = ctx.services.replication.standby.part(body);
+      const first = await lines.next();
+      ctx.services.audit.count('STANDBY_READ', { who: nameOf(ctx.principal) });
+      return { status: 200, contentType: ndjsonType, stream: joined(first, lines) };
+    },
+  }),
+  defineRoute({
+    ...roleChange,
+    path: '/api/admin/primary/demote',
+    summary: 'Make this cluster read-only, as a standby does before it takes over.',
+    body: { schema: z.strictObject({ primary }) },
+    responses: identified,
+    errors: ['BAD_REQUEST'],
+    async handle({ services }, { body }) {
+      await services.replication.standby.demote(body.primary);
+      return json(200, { id: body.primary });
+    },
+  }),
+];

@@ -1,0 +1,144 @@
+// The standby, the subscriptions and the slots of a node, as its routes and metrics see them.
+import { StandbyService, type StandbyDeps } from '@themisdb/backup';
+import { Cancellation, isThemisError } from '@themisdb/base';
+import type { JobRegistry, OpenDatabase, StateStore } from '@themisdb/database';
+import {
+  errorFromProblem,
+  themisError,
+  type FollowerBody,
+  type Problem,
+  type ReplicationBody,
+} from '@themisdb/protocol';
+import { listFollowers, subscriptionJobs, type SqlEngine } from '@themisdb/sql-session';
+import type { ServerMetrics } from '../telemetry/metrics.ts';
+
+const sampleMs = 5000;
+const silentMsMax = 60_000;
+
+export class Replication {
+  readonly standby: StandbyService;
+  readonly #database: OpenDatabase;
+  readonly #jobs: JobRegistry;
+  /** Only the leader of shard 1 takes samples. */
+  #sample = { followers: [] as readonly FollowerBody[], atMs: -Infinity };
+
+  constructor(
+    sql: SqlEngine,
+    jobs: JobRegistry,
+    stateStore: StateStore,
+    { registry }: ServerMetrics,
+  ) {
+    const database = (this.#database = sql.database);
+    const { clock } = database.env;
+    this.#jobs = jobs;
+    this.standby = new StandbyService({ database, stateStore, connect: connectToPrimary });
+    jobs.register(this.standby, subscriptionJobs(sql));
+    jobs.onTick(async () => {
+      if (clock.monotonicMs() - this.#sample.atMs < sampleMs) return;
+      this.#sample.atMs = clock.monotonicMs();
+      this.#sample.followers = (await this.describe()).followers;
+    });
+    const sampled = (): readonly FollowerBody[] =>
+      clock.monotonicMs() - this.#sample.atMs < 3 * sampleMs ? this.#sample.followers : [];
+    registry.gauge(
+      'themis_follower_lag_seconds',
+      'The largest lag of the standby, a subscription or a replication slot.',
+      () => Math.max(0, ...sampled().map(({ lag_ms = 0 }) => lag_ms / 1000)),
+    );
+    registry.gauge(
+      'themis_followers_broken',
+      'Standbys and subscriptions that are stuck, and replication slots that are lost.',
+      () => sampled().filter(({ state }) => state === 'stuck' || state === 'lost').length,
+    );
+  }
+
+  async describe(): Promise<ReplicationBody> {
+    const found = await listFollowers(this.#database);
+    const { primary, position } = await this.standby.state();
+    if (primary !== undefined)
+      found.unshift({
+        kind: 'standby',
+        name: primary.urls.join(),
+        timeMs: position?.timeMs,
+        state: position ? 'following' : 'copying',
+      });
+    const jobs = found.length === 0 ? [] : await this.#jobs.list();
+    const followers = found.map(({ timeMs, ...follower }): FollowerBody => {
+      const problem = jobs.find(({ type, state, request }) => {
+        const { name = follower.name, namespace } = Object(request) as Partial<FollowerBody>;
+        return (
+          type === follower.kind &&
+          state === 'running' &&
+          name === follower.name &&
+          namespace === follower.namespace
+        );
+      })?.error?.message;
+      return {
+        ...follower,
+        ...(problem !== undefined && { state: 'stuck', problem }),
+        ...(timeMs !== undefined && {
+          up_to: new Date(timeMs).toISOString(),
+          lag_ms: Math.max(0, Math.round(this.#database.env.clock.nowMs() - timeMs)),
+        }),
+      };
+    });
+    return { role: this.standby.role, followers };
+  }
+}
+
+const connectToPrimary: StandbyDeps['connect'] = ({ urls, token }, signal) => {
+  const headers = {
+    'content-type': 'application/json',
+    ...(token !== undefined && { authorization: `Bearer ${token}` }),
+  };
+  async function* call(step: string, body: object): AsyncIterable<Uint8Array> {
+    const end = new Cancellation().follow(signal);
+    const waitFor = <Result>(event: Promise<Result>): Promise<Result> => {
+      const timer = setTimeout(() => end.abort(new Error('no response for a minute')), silentMsMax);
+      return event.finally(() => clearTimeout(timer));
+    };
+    const post = (url: string): Promise<Response> =>
+      fetch(new URL(`/api/admin/primary/${step}`, url), {
+        method: 'POST',
+        headers,
+        body: JSON.stringify(body),
+        signal: end.signal,
+        redirect: 'error',
+      });
+    try {
+      const response = await waitFor(
+        urls.slice(1).reduce((earlier, url) => earlier.catch(() => post(url)), post(urls[0]!)),
+      );
+      if (!response.ok)
+        throw errorFromProblem((await waitFor(response.json())) as Problem, response.status);
+      const reader = response.body!.getReader();
+      for (let read; !(read = await waitFor(reader.read())).done;) yield read.value as Uint8Array;
+    } catch (error) {
+      signal.throwIfAborted();
+      const { cause, message } = error as Error;
+      throw themisError(
+        isThemisError(error) && error.code === 'CHANGES_TRIMMED' ? error.code : 'BAD_REQUEST',
+        {
+          message: `the primary at ${urls.join()} ${isThemisError(error) ? 'has refused the request' : 'cannot be reached'}: ${(cause as Error | undefined)?.message || message}`,
+        },
+      );
+    } finally {
+      end.abort(new Error('the request has ended'));
+      end.end();
+    }
+  }
+  const json = async (step: string, body: object): Promise<string> => {
+    let text = '';
+    for await (const chunk of call(step, body))
+      if ((text += Buffer.from(chunk).toString()).length > 1000) break;
+    const id = /^\{"id":"(\w+)"\}/.exec(text)?.[1];
+    if (id === undefined)
+      throw themisError('BAD_REQUEST', { message: `${urls.join()} is not a ThemisDB server` });
+    return id;
+  };
+  return {
+    id: () => json('id', {}),
+    part: (request) => call('part', request),
+    demote: async (primary) => void (await json('demote', { primary })),
+  };
+};

@@ -1,0 +1,119 @@
+import { withDatabase } from '@themisdb/database/testing';
+import { decodeLogical, encodeLogical, parseLsn, type Lsn } from '@themisdb/pgwire';
+import { expect, test } from 'vitest';
+import { versionBefore } from '../replication/slots.ts';
+import { TestConnection } from '../testing/sql-connection.ts';
+import { Decoder } from './decoder.ts';
+
+/** Returns a function that runs a statement, and describes what the publication `p` has sent since. */
+async function follow(
+  sql: TestConnection,
+  lsns: Lsn[] = [],
+): Promise<(text: string) => Promise<string[]>> {
+  const [lines, names] = [[] as string[], new Map<number, string>()];
+  const after = versionBefore(parseLsn(await sql.query('SELECT pg_current_wal_lsn()')));
+  const decoder = new Decoder(sql.session, ['p'], after, (sent, lsn) => {
+    const message = decodeLogical(encodeLogical(sent, lsn, 0))!;
+    if (message.type === 'relation') return void names.set(message.oid, message.name);
+    lsns.push(lsn);
+    if (message.type === 'truncate')
+      lines.push(`truncate ${message.oids.map((oid) => names.get(oid)).join()}`);
+    else if ('oid' in message && message.type !== 'type')
+      lines.push(
+        `${message.type} ${names.get(message.oid)} ${(message.after ?? message.before)!.join()}`,
+      );
+  });
+  return async (text) => {
+    expect(await sql.query(text)).not.toMatch(/^ERROR/);
+    while (await decoder.advance());
+    return lines.splice(0);
+  };
+}
+
+test('a publication sends its tables, schemas, partitions and documents, and nothing else', () =>
+  withDatabase({ shards: 3 }, async ({ open, database }) => {
+    const sql = new TestConnection(open);
+    await database.createCollection({ name: 'docs' });
+    const sent = await follow(sql);
+    await sent(`CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE); CREATE TABLE other (id int); CREATE SCHEMA s;
+      CREATE TABLE whole (id int) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF whole DEFAULT;
+      CREATE PUBLICATION p FOR TABLE t, docs, whole, TABLES IN SCHEMA s`);
+    expect(await sent('INSERT INTO other VALUES (1); INSERT INTO t VALUES (1, 1)')).toEqual([
+      'insert t 1,1',
+    ]);
+    expect(await sent('UPDATE t SET u = 2')).toEqual(['update t 1,2']);
+    expect((await sent('UPDATE t SET u = 3; INSERT INTO t VALUES (2, 2)'))[0]).toBe('delete t 1,');
+    expect(await sent('INSERT INTO whole VALUES (5)')).toEqual(['insert part 5']);
+    expect(await sent(`INSERT INTO docs VALUES ('k', '{"a": [1]}')`)).toEqual([
+      'insert docs k,{"a":[1]}',
+    ]);
+    expect(await sent('CREATE TABLE s.made AS SELECT 7 AS n')).toContain('insert made 7');
+    expect(await sent('DELETE FROM t WHERE id = 2; ALTER TABLE t RENAME TO r')).toEqual([
+      'truncate r',
+      'insert r 1,3',
+    ]);
+    expect(await sent("ALTER PUBLICATION p SET (publish = 'insert'); DELETE FROM r")).toEqual([]);
+    expect(await sent('ALTER PUBLICATION p DROP TABLE r; INSERT INTO r VALUES (9)')).toEqual([]);
+    expect(await sql.query('SELECT tablename FROM pg_publication_tables')).toBe('docs, made, part');
+    expect(await sql.query('CREATE PUBLICATION p')).toBe('ERROR 42710');
+    expect(await sql.query('CREATE PUBLICATION q FOR TABLE r WHERE (id > 1)')).toBe('ERROR 0A000');
+  }));
+
+test('every row of a transaction that is staged and spans pages is sent once, with an LSN of its own', () =>
+  withDatabase({ shards: 2, limits: { bulkBytesMin: 2000 } }, async ({ open }) => {
+    const [sql, lsns] = [new TestConnection(open), [] as Lsn[]];
+    const sent = await follow(sql, lsns);
+    await sent('CREATE TABLE t (id int PRIMARY KEY, n int); CREATE PUBLICATION p FOR ALL TABLES');
+    await sql.query(
+      'BEGIN; COPY t (id) FROM STDIN',
+      Array.from({ length: 1200 }, (_, i) => `${i}\n`),
+    );
+    const copy = new Map<string, string>();
+    for (const line of await sent(
+      'UPDATE t SET n = 1 WHERE id = 1; DELETE FROM t WHERE id IN (2, 3); INSERT INTO t VALUES (3, 3); COMMIT',
+    )) {
+      const [type, , id, n] = line.split(/[ ,]/);
+      if (type === 'delete') copy.delete(id!);
+      else if (type === 'insert')
+        expect(copy.size, line).toBeLessThan(copy.set(id!, `${id}|${n}`).size);
+      else if (copy.has(id!)) copy.set(id!, `${id}|${n}`);
+    }
+    expect([...copy.values()].sort().join(', ')).toBe(await sql.query('TABLE t'));
+    expect(new Set(lsns).size).toBe(lsns.length);
+  }));
+
+test('an abandoned slot is lost with the history, and says so', () =>
+  withDatabase({ retention: { historyMs: 60_000, changesMs: 60_000 } }, async ({ open, env }) => {
+    const sql = new TestConnection(open);
+    await sql.query('CREATE TABLE t (id int); CREATE PUBLICATION p FOR TABLE t');
+    await sql.query("SELECT pg_create_logical_replication_slot('s', 'pgoutput')");
+    const sent = await follow(sql);
+    await sql.query('INSERT INTO t VALUES (1)');
+    expect(await sql.query('SELECT wal_status FROM pg_replication_slots')).toBe('reserved');
+    await env.timers.sleep(120_000);
+    await open.store.checkpoint();
+    expect(await sql.query('SELECT wal_status FROM pg_replication_slots')).toBe('lost');
+    await expect(sent('SELECT 1')).rejects.toThrow('can no longer get changes');
+    await sql.query("SELECT pg_drop_replication_slot('s')");
+    expect(await sql.query('TABLE pg_replication_slots')).toBe('');
+  }));
+
+test('a role under row-level security can neither stream, nor use slots or subscriptions', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    const sent = await follow(sql);
+    await sent(
+      'CREATE ROLE r; CREATE TABLE t (id int); GRANT ALL ON t TO r; CREATE PUBLICATION p FOR TABLE t',
+    );
+    await expect(sent('SET ROLE r')).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+    for (const text of [
+      "SELECT pg_create_logical_replication_slot('s', 'pgoutput')",
+      "SELECT pg_drop_replication_slot('s')",
+      "SELECT subscription_status('s')",
+      "CREATE SUBSCRIPTION s CONNECTION 'host=a' PUBLICATION p",
+      'CREATE PUBLICATION q FOR ALL TABLES',
+      'DROP PUBLICATION p',
+      "SET TRANSACTION SNAPSHOT '0000000000000001'",
+    ])
+      expect(await sql.query(text), text).toBe('ERROR 42501');
+  }));

@@ -2,6 +2,7 @@ import type { CommandLine } from '../harness/options.ts';
 import type { SharedWorkload, Workload } from '../harness/workload.ts';
 import { clientRouting } from './cluster/client-routing.ts';
 import { failover } from './cluster/failover.ts';
+import { followers } from './cluster/followers.ts';
 import { forwarding } from './cluster/forwarding.ts';
 import { processes } from './cluster/processes.ts';
 import { merge, split, replicaMove } from './cluster/rebalancing.ts';
@@ -54,6 +55,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     lookup,
     joinByKey,
     spill,
+    followers,
     pgbenchRates,
     triggerCost,
     hotRows,

@@ -94,6 +94,34 @@ test.concurrent(
 );
 
 test.concurrent(
+  'a standby whose primary is lost',
+  async (context) => {
+    const [primary, standby] = await Promise.all(
+      [1, 2].map(async () => {
+        const [server] = await makeServerCluster({
+          folder: mkdtempSync(join(root, 'standby-')),
+          nodes: 1,
+        });
+        context.onTestFinished(() => server!.kill());
+        server!.start();
+        await server!.untilReady({ timeoutMs });
+        return server!;
+      }),
+    );
+    const client = testClient(standby!.url);
+    await client.send('POST', '/api/admin/standby', { json: { of: [primary!.url] } });
+    while (
+      (await client.send('GET', '/api/admin/replication')).json.followers[0].state !== 'following'
+    )
+      await sleep(200);
+    await (
+      await watch(context, [standby!])
+    )('FollowerBroken FollowerLagging', () => primary!.kill());
+  },
+  timeoutMs,
+);
+
+test.concurrent(
   'a cluster with a wrong clock, a partition and a lost majority',
   async (context) => {
     let errorMs = 0;

@@ -182,6 +182,9 @@ pub enum ErrorCode {
     /// The token ranges cannot be moved: a shard is unknown, another move is in progress, or a
     /// node is full or unreachable.
     MoveRefused,
+    /// The cluster is a standby, or a primary that has handed over to its standby. Write to the
+    /// primary.
+    ReadOnly,
     /// No job has this name or number. Only the last twenty jobs of each type are kept.
     JobNotFound,
     /// The metadata store was emptied or rolled back, or belongs to another cluster. Data is
@@ -432,6 +435,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::MetadataUnavailable, "METADATA_UNAVAILABLE", ErrorKind::Unavailable, true),
     (ErrorCode::MemberChangeRefused, "MEMBER_CHANGE_REFUSED", ErrorKind::Conflict, false),
     (ErrorCode::MoveRefused, "MOVE_REFUSED", ErrorKind::Conflict, false),
+    (ErrorCode::ReadOnly, "READ_ONLY", ErrorKind::Conflict, false),
     (ErrorCode::JobNotFound, "JOB_NOT_FOUND", ErrorKind::NotFound, false),
     (ErrorCode::MetadataMismatch, "METADATA_MISMATCH", ErrorKind::Conflict, false),
     (ErrorCode::ReplicaDataLost, "REPLICA_DATA_LOST", ErrorKind::Corruption, false),

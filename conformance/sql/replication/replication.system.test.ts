@@ -26,7 +26,7 @@ const run = async (program: string, ...args: string[]): Promise<string> =>
 const sql = (url: string, ...texts: string[]): Promise<string> =>
   run('psql', '-XqAt', '-vON_ERROR_STOP=1', url, ...texts.flatMap((text) => ['-c', text]));
 const eventually = <T>(work: () => T | Promise<T>): Promise<T> =>
-  vi.waitFor(work, { timeout: Number(process.env['WAIT'] ?? 240_000), interval: 300 });
+  vi.waitFor(work, { timeout: 240_000, interval: 300 });
 
 async function databases(name: string): Promise<{ theirs: string; ours: string }> {
   const base = `postgres://postgres@${new URL(nodes[0]!.url).host}`;

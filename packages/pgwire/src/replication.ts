@@ -72,7 +72,8 @@ export interface StatusUpdate {
   readonly wantsReply: boolean;
 }
 
-const epochMs = Date.UTC(2000, 0, 1);
+/** PostgreSQL counts time from the year 2000. */
+const epochMs = 946_684_800_000;
 
 class Writer extends ByteWriter {
   string(text: string): void {

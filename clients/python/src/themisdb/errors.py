@@ -509,6 +509,13 @@ class MoveRefused(ConflictError):
     code = "MOVE_REFUSED"
 
 
+class ReadOnly(ConflictError):
+    """The cluster is a standby, or a primary that has handed over to its standby. Write to the
+    primary."""
+
+    code = "READ_ONLY"
+
+
 class JobNotFound(NotFoundError):
     """No job has this name or number. Only the last twenty jobs of each type are kept."""
 
@@ -1051,6 +1058,7 @@ _classes: tuple[type[ThemisError], ...] = (
     MetadataUnavailable,
     MemberChangeRefused,
     MoveRefused,
+    ReadOnly,
     JobNotFound,
     MetadataMismatch,
     ReplicaDataLost,
@@ -1248,6 +1256,7 @@ __all__ = [
     "QueryNotFound",
     "QueryRows",
     "QueryTimeout",
+    "ReadOnly",
     "ReplicaDataLost",
     "RequestCancelled",
     "RequestReplayed",

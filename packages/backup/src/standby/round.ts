@@ -63,7 +63,7 @@ const changesPerCommit = 2000;
 const textOf = (value: object): string =>
   JSON.stringify(value, (_, each: unknown) => (typeof each === 'bigint' ? String(each) : each));
 const digestOf = ({ count: _, ...definition }: BackedUpCollection): string =>
-  createHash('sha1').update(textOf(definition)).digest('base64url');
+  createHash('sha256').update(textOf(definition)).digest('base64url');
 const indexText = ({ id: _, ...spec }: IndexSpec & { readonly id?: unknown }): string =>
   textOf(spec);
 
@@ -313,18 +313,14 @@ export class Round {
     const catalog = store.catalog();
     const own = {
       analyzers: catalog.namespaces().flatMap((name) => catalog.analyzers(name)),
-      graphs: catalog
-        .namespaces()
-        .flatMap((namespace) =>
-          catalog
-            .graphs(namespace)
-            .map(({ name, edgeDefinitions, orphanCollections }) => ({
-              namespace,
-              name,
-              edgeDefinitions,
-              orphanCollections,
-            })),
-        ),
+      graphs: catalog.namespaces().flatMap((namespace) =>
+        catalog.graphs(namespace).map(({ name, edgeDefinitions, orphanCollections }) => ({
+          namespace,
+          name,
+          edgeDefinitions,
+          orphanCollections,
+        })),
+      ),
     };
     const without = <Item extends object>(
       all: readonly Item[],

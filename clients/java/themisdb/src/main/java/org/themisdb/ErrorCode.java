@@ -303,6 +303,12 @@ public enum ErrorCode {
    */
   MOVE_REFUSED(ErrorKind.CONFLICT, false),
 
+  /**
+   * The cluster is a standby, or a primary that has handed over to its standby. Write to the
+   * primary.
+   */
+  READ_ONLY(ErrorKind.CONFLICT, false),
+
   /** No job has this name or number. Only the last twenty jobs of each type are kept. */
   JOB_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 

@@ -21,7 +21,7 @@ test.each([
   [
     'calls other sites',
     /await fetch\(/,
-    ['s3-client.ts', 'audit-forwarder.ts', 'oidc-verifier.ts'],
+    ['s3-client.ts', 'replication.ts', 'audit-forwarder.ts', 'oidc-verifier.ts'],
   ],
   ['evaluates text', /\beval\(|new Function\(|runIn\w+Context|compileFunction/, []],
   // The guard takes `gc` from an empty context, and evaluates nothing.

@@ -97,8 +97,8 @@ const connectToPrimary: StandbyDeps['connect'] = ({ urls, token }, signal) => {
       const timer = setTimeout(() => end.abort(new Error('no response for a minute')), silentMsMax);
       return event.finally(() => clearTimeout(timer));
     };
-    const post = (url: string): Promise<Response> =>
-      fetch(new URL(`/api/admin/primary/${step}`, url), {
+    const post = async (url: string): Promise<Response> =>
+      await fetch(new URL(`/api/admin/primary/${step}`, url), {
         method: 'POST',
         headers,
         body: JSON.stringify(body),

@@ -2,15 +2,20 @@ import type { Value } from '@themisdb/base';
 import type { RelationMessage, RowMessage, Tuple } from '@themisdb/pgwire';
 import { type TableColumn } from '@themisdb/query';
 import { qualifiedName, quoteIdentifier, sqlError, type SqlType } from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/storage';
 import { insertOfTexts } from '../copy/copy.ts';
 import type { SqlSession } from '../session/session.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
+import { publishedColumns } from '../system-catalog/publications.ts';
 import type { Relation } from '../system-catalog/relations.ts';
 
 /** A table of the publisher, with the local column for each of its columns. */
 interface Target {
+  readonly collection: CollectionInfo;
   readonly name: string;
   readonly columns: readonly TableColumn[];
+  /** All local columns that can be written. */
+  readonly own: readonly TableColumn[];
   /** The positions of the columns that identify a row, and whether only one row can have their values. */
   readonly key: readonly number[];
   readonly isUnique: boolean;
@@ -19,6 +24,7 @@ interface Target {
 }
 
 const insertedRowsMax = 1000;
+const rowsPerSpill = 16;
 const statementsMax = 1000;
 const ignored = { columns() {}, rows() {}, complete() {} };
 
@@ -28,6 +34,7 @@ export class Applier {
   readonly #statements = new Map<string, SessionStatement>();
   readonly #targets = new Map<RelationMessage, Target>();
   #catalogVersion = -1;
+  #rows = 0;
 
   constructor(sql: SqlSession) {
     this.#sql = sql;
@@ -58,6 +65,9 @@ export class Applier {
   async apply(relation: RelationMessage, { type, before, after }: RowMessage): Promise<void> {
     const target = this.#targets.get(relation) ?? this.#resolve(relation);
     const { name, columns, key, isUnique } = target;
+    // A statement of one row never stages the writes of its transaction, however many there are.
+    if (++this.#rows % rowsPerSpill === 0)
+      await this.#sql.block.run((transaction) => transaction.spill(target.collection));
     if (type === 'insert' && target.inserted.push(after!) < insertedRowsMax) return;
     await this.#insert(target);
     if (type === 'insert') return;
@@ -90,17 +100,20 @@ export class Applier {
       : `ctid = (SELECT ctid FROM ${name} WHERE ${condition} LIMIT 1)`;
     if (type === 'delete')
       return await this.#execute(`DELETE FROM ${name} WHERE ${where}`, declared, params);
-    const assignments = after!.flatMap((text, i) =>
-      text === undefined || (key.includes(i) && text === old[i])
-        ? []
-        : `${column(i)} = ${param(i, text)}`,
+    const values = new Map(
+      after!.flatMap((text, i) =>
+        text === undefined || (key.includes(i) && text === old[i])
+          ? []
+          : [[columns[i]!, param(i, text)]],
+      ),
     );
-    if (assignments.length > 0)
-      await this.#execute(
-        `UPDATE ${name} SET ${assignments.join(', ')} WHERE ${where}`,
-        declared,
-        params,
-      );
+    if (values.size > 0) await this.#execute(updateText(target, values, where), declared, params);
+  }
+
+  async truncate(tables: readonly string[]): Promise<void> {
+    await this.flush();
+    await this.query(`TRUNCATE ${tables.join(', ')}`);
+    this.#targets.clear();
   }
 
   /** Writes the insertions that are waiting. */
@@ -156,8 +169,10 @@ export class Applier {
       ?.columns.map((each) => columns.findIndex((column) => column.name === each));
     const usesPrimary = primary?.every((i) => sent.includes(i)) === true;
     const target = {
+      collection: local.collection!,
       name,
       columns,
+      own: publishedColumns(local.collection!),
       key: usesPrimary ? primary : sent,
       isUnique: usesPrimary || remote.identity !== 'f',
       inserted: [],
@@ -165,4 +180,21 @@ export class Applier {
     this.#targets.set(remote, target);
     return target;
   }
+}
+
+/** UPDATE cannot set a column that is GENERATED ALWAYS AS IDENTITY, so such a row is deleted and inserted. */
+function updateText(
+  { name, own }: Target,
+  values: ReadonlyMap<TableColumn, string>,
+  where: string,
+): string {
+  const nameOf = (column: TableColumn): string => quoteIdentifier(column.name);
+  if ([...values.keys()].every(({ spec }) => spec?.sql?.identity !== 'always'))
+    return `UPDATE ${name} SET ${[...values].map(([column, value]) => `${nameOf(column)} = ${value}`).join(', ')} WHERE ${where}`;
+  const given = new Map([...values].map(([column, value]) => [nameOf(column), value]));
+  return `WITH removed AS (DELETE FROM ${name} WHERE ${where} RETURNING *) INSERT INTO ${name} (${own.map(nameOf).join(', ')})
+    OVERRIDING SYSTEM VALUE SELECT ${own
+      .map(nameOf)
+      .map((each) => given.get(each) ?? each)
+      .join(', ')} FROM removed`;
 }

@@ -335,8 +335,7 @@ class Subscriber {
         this.#rows++;
         await applier.begin();
         if (message.type !== 'truncate') return await applier.apply(tables[0]!, message);
-        await applier.flush();
-        await applier.query(`TRUNCATE ${tables.map(nameOf).join(', ')}`);
+        await applier.truncate(tables.map(nameOf));
       }
     }
   }

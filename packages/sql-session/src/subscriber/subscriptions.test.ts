@@ -1,0 +1,160 @@
+import { isThemisError, utf8Encode } from '@themisdb/base';
+import { unrestricted } from '@themisdb/database';
+import { withDatabase, type TestDatabase } from '@themisdb/database/testing';
+import {
+  decodeStatusUpdate,
+  encodeLogical,
+  formatLsn,
+  parseLsn,
+  type LogicalMessage,
+} from '@themisdb/pgwire';
+import { sqlError } from '@themisdb/sql';
+import { byEffort } from '@themisdb/testing/effort';
+import { expect, test } from 'vitest';
+import type { CopyData, RemoteConnection } from '../replication/publisher.ts';
+import { SqlEngine } from '../session/engine.ts';
+import { SqlSession } from '../session/session.ts';
+import { TestConnection } from '../testing/sql-connection.ts';
+import { subscriptionJobs } from './subscriptions.ts';
+
+const oid = 1;
+const relation: LogicalMessage = {
+  type: 'relation',
+  oid,
+  schema: 'public',
+  name: 't',
+  identity: 'd',
+  columns: ['id', 'n'].map((name) => ({ name, isKey: name === 'id', typeOid: 23, typmod: -1 })),
+};
+const row = (type: 'insert' | 'update', id: number, n: number): LogicalMessage => ({
+  type,
+  oid,
+  after: [String(id), String(n)],
+});
+
+/**
+ * Runs a subscription to the table `t` until it has confirmed all transactions. The first has committed before the copy,
+ * which has the row `0, 0`. Several workers stand for leaders that do not know that they are deposed.
+ */
+async function subscribe(
+  { open, env }: TestDatabase,
+  transactions: readonly LogicalMessage[][],
+  { breaks = 0, workers = 1 },
+): Promise<void> {
+  const end = new AbortController();
+  let confirmed = 1n;
+  const stream = async function* (text: string, signal: AbortSignal): AsyncIterable<CopyData> {
+    const messages = text.startsWith('COPY')
+      ? [utf8Encode('0\t0\n')]
+      : transactions
+          .flatMap((changes, i): LogicalMessage[] => {
+            const commit = {
+              commitLsn: BigInt(10 * i + 5),
+              endLsn: BigInt(10 * i + 10),
+              timeMs: 1,
+            };
+            const isSent =
+              commit.commitLsn >= confirmed &&
+              commit.commitLsn >= parseLsn(/\w+\/\w+/.exec(text)![0]);
+            return isSent
+              ? [
+                  { type: 'begin', xid: i, ...commit },
+                  relation,
+                  ...changes,
+                  { type: 'commit', ...commit },
+                ]
+              : [];
+          })
+          .map((each) => encodeLogical(each, 0n, 0));
+    for (const bytes of messages) {
+      await env.timers.sleep(env.prng.below(10), signal);
+      yield { bytes, ends: [bytes.length] };
+      if (env.prng.chance(breaks)) throw sqlError('08006', 'the connection broke');
+    }
+    if (!text.startsWith('COPY')) await env.timers.sleep(1000, signal);
+  };
+  const responses = (): Record<string, string[][]> => ({
+    'SELECT pubname': [['p']],
+    'SELECT DISTINCT': [['public', 't']],
+    'SELECT attname': [['id'], ['n']],
+    'SELECT confirmed': [[formatLsn(confirmed)]],
+    CREATE: [['s', '0/A']],
+  });
+  const connectToPublisher = (_: string, signal: AbortSignal): Promise<RemoteConnection> =>
+    Promise.resolve({
+      query: (text) =>
+        Promise.resolve(
+          Object.entries(responses()).find(([start]) => text.startsWith(start))?.[1] ?? [],
+        ),
+      stream: (text) => stream(text, signal),
+      send(bytes) {
+        const { flushedLsn } = decodeStatusUpdate(bytes)!;
+        if (flushedLsn > confirmed) confirmed = flushedLsn;
+        if (confirmed === BigInt(10 * transactions.length)) end.abort(sqlError('57014', 'done'));
+      },
+      close() {},
+    });
+  const engine = new SqlEngine(open, { connectToPublisher });
+  const session = new SqlSession(engine, {
+    principal: unrestricted,
+    namespace: 'default',
+    user: 'postgres',
+    settings: [],
+    onNotice() {},
+  });
+  await session.query("CREATE SUBSCRIPTION s CONNECTION 'host=a' PUBLICATION p", {
+    columns() {},
+    rows() {},
+    complete() {},
+  });
+  const type = subscriptionJobs(engine);
+  await Promise.all(
+    Array.from({ length: workers }, async () => {
+      for (let attempts = 1; !end.signal.aborted; attempts++)
+        await type
+          .resume({
+            job: { request: type.pending!()[0], attempts },
+            signal: end.signal,
+            report() {},
+            save: () => Promise.resolve(),
+          } as never)
+          .catch((error: unknown) => {
+            if (!isThemisError(error) || attempts > 1 + 2000 * breaks) throw error;
+          });
+    }),
+  );
+}
+
+test('each transaction is applied once and fires no trigger, although connections break and two workers compete', () =>
+  withDatabase({ shards: 3 }, async (database) => {
+    const sql = new TestConnection(database.open);
+    await sql.query(`CREATE TABLE t (id int, n int); CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+      CREATE TRIGGER f BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f()`);
+    const count = byEffort(15, 60);
+    await subscribe(
+      database,
+      Array.from({ length: count }, (_, i) => [row('insert', i, 0)]),
+      { breaks: 0.05, workers: 2 },
+    );
+    expect(await sql.query('SELECT count(*), count(DISTINCT id) FROM t')).toBe(`${count}|${count}`);
+  }));
+
+test('a transaction can outgrow the write buffer, and update an identity column', () =>
+  withDatabase(
+    { shards: 2, limits: { bulkBytesMin: 512, transactionWritesMax: 200 } },
+    async (database) => {
+      const sql = new TestConnection(database.open);
+      await sql.query(
+        "CREATE TABLE t (id int PRIMARY KEY, n int GENERATED ALWAYS AS IDENTITY, own text DEFAULT 'kept')",
+      );
+      const many = (type: 'insert' | 'update', n: number): LogicalMessage[] =>
+        Array.from({ length: 250 }, (_, i) => row(type, i + 1, n));
+      await subscribe(database, [[], many('insert', 1), many('update', 2)], {});
+      expect(await sql.query('SELECT count(own), sum(n) FROM t')).toBe('251|500');
+      await sql.query(
+        'ALTER TABLE t ALTER n DROP IDENTITY; DELETE FROM t WHERE id = 0; ALTER SUBSCRIPTION s DISABLE; ALTER SUBSCRIPTION s SET (slot_name = NONE); DROP SUBSCRIPTION s',
+      );
+      await subscribe(database, [[], many('update', 3)], {});
+      expect(await sql.query('SELECT sum(n) FROM t')).toBe('750');
+    },
+  ));

@@ -124,3 +124,15 @@ test('alter changes a table of SQL atomically, together with its constraints and
     await expect(u.insert({ p: 1 })).rejects.toMatchObject({ code: 'FOREIGN_KEY_VIOLATION' });
     expect(await database.query('FOR r IN v SORT r.n RETURN r.n').all()).toEqual([1, 2]);
   }));
+
+test('domains and the fields of composite types have external values too', () =>
+  withDatabase({}, async ({ open, database }) => {
+    const sql = new TestConnection(open);
+    await sql.must(
+      'CREATE DOMAIN level AS float8; CREATE TYPE pair AS (x float8, js json); CREATE TABLE t (l level, p pair)',
+    );
+    const row = { l: '-Infinity', p: { x: '-Infinity', js: [1] } };
+    expect(await database.collection('t').insert(row)).toMatchObject(row);
+    expect(await database.query('FOR r IN t RETURN r').all()).toMatchObject([row]);
+    expect(await sql.must('SELECT p FROM t')).toBe('(-Infinity,[1])');
+  }));

@@ -1,11 +1,11 @@
 import { isArray, isNumber, isObject, withDigits, type Value } from '@themisdb/base';
-import { decimals, isJsonText, jsonTextMark } from '@themisdb/sql';
-import { doubleDigits, isWideDecimal, stringifyJson } from '@themisdb/protocol';
+import { decimals } from '@themisdb/sql';
+import { doubleDigits, isWideDecimal } from '@themisdb/protocol';
 import type { ColumnSpec, ColumnType } from '@themisdb/storage';
 import { formatChecks } from '../document/formats.ts';
 import { significandOf, tryDecimal } from './decimal.ts';
 import { tryStoredTimestamp } from './timestamps.ts';
-import { encodingOf, orderedValue } from './external-values.ts';
+import { encodedValue } from './external-values.ts';
 
 /** The part of a column's declaration that determines its values. */
 export type DeclaredType = Pick<ColumnSpec, 'sql' | 'type' | 'precision' | 'scale'>;
@@ -75,7 +75,7 @@ const distantYears: Readonly<Partial<Record<ColumnType, RegExp>>> = {
 
 /** Returns the form in which a column stores a value, or undefined if it cannot hold it. */
 export function tryStored(given: Value, column: DeclaredType): Value | undefined {
-  const value = encoded(given, column);
+  const value = encodedValue(given, column);
   // SQL's numeric without a precision is stored as text, which the rules of SQL then validate.
   if (column.type === 'string' && column.sql?.type === 'numeric' && isNumber(value))
     return tryStoredDecimal(value, column);
@@ -84,24 +84,6 @@ export function tryStored(given: Value, column: DeclaredType): Value | undefined
   const stored = columnTypes[column.type].store(value, column);
   if (stored !== undefined || column.sql === undefined || typeof value !== 'string') return stored;
   return distantYears[column.type]?.test(value) === true ? value : undefined;
-}
-
-function encoded(value: Value, column: DeclaredType): Value {
-  const encoding = encodingOf(column);
-  if (encoding !== 'json') return encoding === undefined ? value : orderedValue(value, encoding);
-  if (column.sql!.type === 'json') return jsonText(value);
-  return column.sql!.type === '_json' && isArray(value) ? value.map(jsonElement) : value;
-}
-
-function jsonText(value: Value): Value {
-  return value === null || isJsonText(value) ? value : jsonTextMark + stringifyJson(value);
-}
-
-/** An inner array is a further dimension if it holds only stored elements, and otherwise a JSON array. */
-function jsonElement(item: Value): Value {
-  const isStored = (part: Value): boolean =>
-    isArray(part) ? part.length > 0 && part.every(isStored) : part === null || isJsonText(part);
-  return isStored(item) ? item : jsonText(item);
 }
 
 /** Returns a UUID in lower case, so that equal UUIDs are equal strings. */

@@ -20,8 +20,9 @@ import {
   type Value,
   type ValueObject,
 } from '@themisdb/base';
-import { padded, themisError } from '@themisdb/protocol';
+import { padded, stringifyJson, themisError } from '@themisdb/protocol';
 import {
+  compositeType,
   fromJsonb,
   isJsonText,
   jsonTextMark,
@@ -29,16 +30,80 @@ import {
   toDocument,
   types,
   utcContext,
+  type CompositeDefinition,
+  type SqlType,
 } from '@themisdb/sql';
 import type { CollectionInfo, ColumnSpec, StoredRecord } from '@themisdb/storage';
 
-export type Encoding = 'float' | 'time' | 'json';
+/** A map has the encodings of the fields of a composite type. */
+export type Encoding = 'float' | 'time' | 'json' | ReadonlyMap<string, Encoding>;
 
 type Table = Pick<CollectionInfo, 'name' | 'columns'>;
 
 /** The encoding of a column's values, or of their elements. */
 export function encodingOf({ sql }: Pick<ColumnSpec, 'sql'>): Encoding | undefined {
+  if (sql?.composite !== undefined)
+    return encodingOfType(compositeType(sql.composite as CompositeDefinition));
   return sql === undefined || sql.enum !== undefined ? undefined : encodings.get(sql.type);
+}
+
+function encodingOfType(type: SqlType): Encoding | undefined {
+  const { fields } = type.element ?? type;
+  if (fields === undefined) return encodings.get(type.name);
+  const found = new Map<string, Encoding>();
+  for (const field of fields) {
+    const encoding = encodingOfType(field.type);
+    if (encoding !== undefined) found.set(field.name, encoding);
+  }
+  return found.size === 0 ? undefined : found;
+}
+
+/** Converts the fields of an object. Returns the same value if none changes. */
+function mapFields(value: Value, convert: (part: Value, name: string) => Value): Value {
+  if (!isObject(value)) return value;
+  let copy: MutableObject | undefined;
+  for (const name in value) {
+    const part = convert(value[name]!, name);
+    if (part !== value[name]) (copy ??= objectFrom(value))[name] = part;
+  }
+  return copy ?? value;
+}
+
+/** Reverses `externalValue`. A value that is already encoded is returned unchanged. */
+export function encodedValue(value: Value, { sql }: Pick<ColumnSpec, 'sql'>): Value {
+  if (sql === undefined || sql.enum !== undefined) return value;
+  return encoded(
+    value,
+    sql.type,
+    sql.composite && compositeType(sql.composite as CompositeDefinition).fields,
+  );
+}
+
+function encoded(value: Value, typeName: string, fields: SqlType['fields']): Value {
+  if (fields !== undefined) return encodedFields(value, fields);
+  if (typeName === 'json') return jsonText(value);
+  if (typeName === '_json') return isArray(value) ? value.map(jsonElement) : value;
+  const encoding = encodings.get(typeName);
+  return encoding === 'float' || encoding === 'time' ? orderedValue(value, encoding) : value;
+}
+
+function encodedFields(value: Value, fields: NonNullable<SqlType['fields']>): Value {
+  if (isArray(value)) return mapChanged(value, (item) => encodedFields(item, fields));
+  return mapFields(value, (part, name) => {
+    const type = fields.find((field) => field.name === name)?.type;
+    return type === undefined ? part : encoded(part, type.name, (type.element ?? type).fields);
+  });
+}
+
+function jsonText(value: Value): Value {
+  return value === null || isJsonText(value) ? value : jsonTextMark + stringifyJson(value);
+}
+
+/** An inner array is a further dimension if it holds only stored elements, and otherwise a JSON array. */
+function jsonElement(item: Value): Value {
+  const isStored = (part: Value): boolean =>
+    isArray(part) ? part.length > 0 && part.every(isStored) : part === null || isJsonText(part);
+  return isStored(item) ? item : jsonText(item);
 }
 
 const encodings = new Map(
@@ -61,6 +126,10 @@ const encodings = new Map(
 /** Decodes a value or the elements of an array. Values that are not encoded are returned unchanged. */
 export function externalValue(stored: Value, encoding: Encoding): Value {
   if (isArray(stored)) return mapChanged(stored, (item) => externalValue(item, encoding));
+  if (typeof encoding === 'object')
+    return mapFields(stored, (part, name) =>
+      encoding.has(name) ? externalValue(part, encoding.get(name)!) : part,
+    );
   if (encoding === 'float') return stored === false ? '-Infinity' : stored;
   if (encoding === 'time') return typeof stored === 'string' ? externalTime(stored) : stored;
   return isJsonText(stored) ? parsed(stored.slice(jsonTextMark.length)) : fromJsonb(stored);
@@ -86,7 +155,7 @@ function externalTime(stored: string): string {
 }
 
 /** Reverses `externalValue` for the encodings that preserve an order. */
-export function orderedValue(value: Value, encoding: Exclude<Encoding, 'json'>): Value {
+export function orderedValue(value: Value, encoding: 'float' | 'time'): Value {
   if (isArray(value)) return mapChanged(value, (item) => orderedValue(item, encoding));
   if (encoding === 'float') return value === '-Infinity' ? false : value;
   if (typeof value !== 'string' || (value[0] !== '+' && value[0] !== '-')) return value;

@@ -4,7 +4,7 @@
 import type { Expression, FunctionCall, Span } from '@themisdb/aql';
 import { isWideDecimal } from '@themisdb/protocol';
 import type { CollectionInfo, ColumnSpec } from '@themisdb/storage';
-import { encodingOf } from '@themisdb/models';
+import { encodingOf, type Encoding } from '@themisdb/models';
 import type { PlanAggregate } from '../plan/node.ts';
 import { valueToExpression } from '../expression/index.ts';
 
@@ -51,7 +51,7 @@ export function rowType(columns: readonly ColumnSpec[] = []): StaticType {
       const encoding = type === 'timestamp' ? undefined : encodingOf(column);
       if (encoding === 'json') return [name, column.sql!.type === 'jsonb' ? 'jsonb' : 'json-text'];
       if (encoding !== undefined) {
-        const own = encoding === 'time' ? 'date' : encoding;
+        const own = encodedType(encoding);
         return [name, type === 'array' ? arrayOf(own) : own];
       }
       if (column.sql?.enum !== undefined) {
@@ -63,6 +63,12 @@ export function rowType(columns: readonly ColumnSpec[] = []): StaticType {
       return [name, type === 'timestamp' || type === 'bytes' || type === 'uuid' ? type : undefined];
     }),
   );
+}
+
+function encodedType(encoding: Encoding): StaticType {
+  if (typeof encoding === 'object')
+    return objectOf([...encoding].map(([name, part]) => [name, encodedType(part)]));
+  return encoding === 'time' ? 'date' : encoding === 'json' ? 'json-text' : encoding;
 }
 
 export function arrayOf(element: StaticType): StaticType {

@@ -15,7 +15,10 @@ import { define } from './define.ts';
  * list names the tables in whose rows an attribute is a float.
  */
 export type Encodings =
-  Encoding | 'time or json' | readonly string[] | { readonly [name: string]: Encodings };
+  | Extract<Encoding, string>
+  | 'time or json'
+  | readonly string[]
+  | { readonly [name: string]: Encodings };
 
 function decoded(
   value: Value,

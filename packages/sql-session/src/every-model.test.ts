@@ -245,3 +245,31 @@ test('passages are found by a question, ranked within a join, and unlinked with 
     await database.collection('pages').delete('c');
     expect(await database.collection('links').count()).toBe(0);
   }));
+
+test('graphs and AQL understand the names and types of SQL, and documents get further columns', () =>
+  withDatabase({}, (database) =>
+    check(
+      database,
+      `CREATE SCHEMA s; CREATE TABLE h (id int PRIMARY KEY, iv interval, t time, c char(4))
+      CREATE TABLE s.way (a int REFERENCES h, b int REFERENCES h, km numeric)
+      INSERT INTO h VALUES (1, '1 mon 2 days', '10:00', 'x'), (2, '3 days', '11:00', 'y'), (3, NULL, NULL, NULL)
+      INSERT INTO s.way VALUES (1, 2, 1.5), (2, 3, 2), (1, 3, 10)
+      SELECT count(*) FROM shortest_path('s.way', 'h/1', 'h/3', 'outbound', 'km') → 3
+      SELECT id FROM pagerank('s.way') JOIN h ON _id = vertex ORDER BY rank DESC LIMIT 1 → 3
+      SELECT value FROM aql('RETURN (FOR r IN h FILTER r.iv > "P2D" SORT r.iv RETURN r.id)') → [2, 1]
+      SELECT value FROM aql('FOR r IN h FILTER r.t == "10:00:00" AND r.c IN ["x", "too long"] COLLECT iv = r.iv RETURN iv') → "P1M2D"
+      CREATE TABLE d (name text NOT NULL) USING document; INSERT INTO d (name, age) VALUES ('Ada', 36)
+      ALTER TABLE d ADD age int, ADD IF NOT EXISTS name text
+      SELECT pg_typeof(age) FROM d → bigint
+      ALTER TABLE d ADD age int → ERROR 42701
+      ALTER TABLE d ADD mail text NOT NULL → ERROR 23514`,
+    ),
+  ));
+
+test('COPY writes the attributes of documents', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must('CREATE TABLE d (age int) USING document');
+    await sql.query('COPY d (name, age) FROM STDIN CSV', ['Ada,36\n']);
+    expect(await sql.must('SELECT doc FROM d')).toBe('{"age": 36, "name": "Ada"}');
+  }));

@@ -2,13 +2,7 @@ import { isThemisError, suggest, ThemisError, type TextPosition, type Value } fr
 import { positionAt, type CollectionRef, type Expression, type Span } from '@themisdb/aql';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, GraphInfo } from '@themisdb/storage';
-import {
-  collectionNamesOf,
-  hasEncodings,
-  isListed,
-  mustHoldEntities,
-  sqlSchemaOf,
-} from '@themisdb/models';
+import { collectionNamesOf, isListed, mustHoldEntities, sqlSchemaOf } from '@themisdb/models';
 import type { Pipeline, PlanWarning } from '../plan/node.ts';
 import { Names } from './scope.ts';
 import { entityType, StaticTypes, type StaticType } from './static-types.ts';
@@ -68,11 +62,11 @@ export class BindContext {
   readonly external: ExternalValues = new ExternalValues(
     this.types,
     () =>
-      (this.#hasEncodings ??= this.input.catalog
+      (this.#hasSqlColumns ??= this.input.catalog
         .collections(this.input.namespace)
-        .some(hasEncodings)),
+        .some(({ columns }) => columns?.some(({ sql }) => sql !== undefined))),
   );
-  #hasEncodings: boolean | undefined;
+  #hasSqlColumns: boolean | undefined;
   /**
    * The bind parameters whose values are read at run time. The other parameters are called structural:
    * their values are embedded in the plan, so the plan can be reused only with the same values.

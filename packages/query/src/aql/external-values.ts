@@ -7,7 +7,14 @@ import { objectFrom, type Value } from '@themisdb/base';
 import { valueToExpression } from '../expression/index.ts';
 import { mapOperands } from '../expression/map-node.ts';
 import type { Encodings } from '../functions/external.ts';
-import { call, floatTablesOf, type StaticType, type StaticTypes } from './static-types.ts';
+import {
+  call,
+  floatTablesOf,
+  isSpelled,
+  sqlKey,
+  type StaticType,
+  type StaticTypes,
+} from './static-types.ts';
 
 const revealing =
   /^(TO_(STRING|BOOL|ARRAY|LIST)|CONCAT(_SEPARATOR)?|JSON_STRINGIFY|TYPENAME|IS_(BOOL|STRING)|MERGE(_RECURSIVE)?|VALUES?|ENTRIES|MATCHES|ZIP|TRANSLATE|REPLACE_NTH)$/;
@@ -19,13 +26,13 @@ const partsMax = 100_000;
 /** Inserts the conversions between the stored and the external values of one query. */
 export class ExternalValues {
   readonly #types: StaticTypes;
-  readonly #hasEncodings: () => boolean;
+  readonly #hasSqlColumns: () => boolean;
   #parts = 0;
 
-  /** @param hasEncodings Whether any table has an encoded column. */
-  constructor(types: StaticTypes, hasEncodings: () => boolean) {
+  /** @param hasSqlColumns Whether any table has a column that SQL has declared. */
+  constructor(types: StaticTypes, hasSqlColumns: () => boolean) {
     this.#types = types;
-    this.#hasEncodings = hasEncodings;
+    this.#hasSqlColumns = hasSqlColumns;
   }
 
   /** Returns the expression for the external form of a value. */
@@ -41,7 +48,7 @@ export class ExternalValues {
 
   /** Rewrites an operation whose operands are bound. */
   apply(node: Expression): Expression {
-    if (!this.#types.isActive || !this.#hasEncodings()) return node;
+    if (!this.#types.isActive || !this.#hasSqlColumns()) return node;
     switch (node.type) {
       case 'Member':
       case 'Index': {
@@ -100,14 +107,19 @@ export class ExternalValues {
   }
 
   #compared(node: Expression, other: Expression): Expression {
-    const encoding = this.#encodingsOf(this.#types.of(other));
+    const [own, wanted] = [this.#types.of(node), this.#types.of(other)];
+    if (node.type !== 'Null' && other.type !== 'Null') {
+      if (isSpelled(own, 'interval')) return sqlKey(node, own);
+      if (isSpelled(wanted) && !isSpelled(own)) return sqlKey(node, wanted);
+    }
+    const encoding = this.#encodingsOf(wanted);
     if ((encoding === 'float' || encoding === 'time') && mayBeExternal(node))
       return call('ordered', node, valueToExpression(encoding, node.span));
     return other.type === 'Null' ? node : this.#indexable(node);
   }
 
   #encodingsOf(type: StaticType): Encodings | undefined {
-    if (type === undefined || !this.#hasEncodings()) return undefined;
+    if (type === undefined || !this.#hasSqlColumns()) return undefined;
     if (typeof type === 'string') return scalarEncodings[type] ?? floatTablesOf(type);
     if (++this.#parts > partsMax) return undefined;
     const entries = [...(type.attributes ?? [])].flatMap(([name, part]): [string, Value][] => {

@@ -13,11 +13,22 @@ import { valueToExpression } from '../expression/index.ts';
  * and is compared through a sort key.
  */
 type Scalar =
-  'timestamp' | 'bytes' | 'uuid' | 'short-decimal' | 'decimal' | Encoded | Enum | Ambiguous;
+  | 'timestamp'
+  | 'bytes'
+  | 'uuid'
+  | 'short-decimal'
+  | 'decimal'
+  | Encoded
+  | Spelled
+  | Enum
+  | Ambiguous;
 
 /** See `ExternalValues`. `float of a,b` is an attribute that is a float if its row is from one of these tables. */
 type Encoded =
   'float' | 'date' | 'json-text' | 'jsonb' | 'maybe-encoded' | 'maybe-json' | `float of ${string}`;
+
+/** A type of SQL whose values have several spellings, with its modifier. */
+type Spelled = `sql ${string} ${number}`;
 
 /** An enum type of SQL, with its labels as JSON. */
 type Enum = `enum ${string}`;
@@ -54,6 +65,8 @@ export function rowType(columns: readonly ColumnSpec[] = []): StaticType {
         const own = encodedType(encoding);
         return [name, type === 'array' ? arrayOf(own) : own];
       }
+      if (column.sql !== undefined && /^(interval|time|bpchar)$/.test(column.sql.type))
+        return [name, `sql ${column.sql.type} ${column.sql.typmod ?? -1}`];
       if (column.sql?.enum !== undefined) {
         const own: Enum = `enum ${JSON.stringify(column.sql.enum.labels)}`;
         return [name, type === 'array' ? arrayOf(own) : own];
@@ -143,6 +156,14 @@ function eitherScalar(a: StaticType, b?: StaticType): StaticType {
 
 export function isEnum(type: StaticType): type is Enum {
   return typeof type === 'string' && type.startsWith('enum ');
+}
+
+export function isSpelled(type: StaticType, name = ''): type is Spelled {
+  return typeof type === 'string' && type.startsWith(`sql ${name}`);
+}
+
+export function sqlKey(value: Expression, type: Spelled): Expression {
+  return call('sql_key', value, valueToExpression(type, value.span));
 }
 
 /** Calls a function that takes a value and the labels of its type. */
@@ -255,6 +276,7 @@ export class StaticTypes {
   /** Like `sortKey`, for a query. An index holds the labels of an enum, but a query sorts them as they were declared. */
   orderKey(node: Expression): Expression {
     const type = this.#scalarOf(node);
+    if (isSpelled(type, 'interval')) return sqlKey(node, type);
     return isEnum(type) ? enumCall('enum_key', node, type) : this.sortKey(node);
   }
 

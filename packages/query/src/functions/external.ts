@@ -1,12 +1,14 @@
 import {
   isArray,
   isObject,
+  isThemisError,
   mapChanged,
   objectFrom,
   type MutableObject,
   type Value,
 } from '@themisdb/base';
 import { externalValue, orderedValue, type Encoding } from '@themisdb/models';
+import { typeByName, utcContext } from '@themisdb/sql';
 import type { AqlFunction } from './contract.ts';
 import { define } from './define.ts';
 
@@ -50,12 +52,36 @@ function decoded(
   return copy ?? value;
 }
 
+/** The sort key of an interval, or the stored form of a time or a char(n). A text of another form stays as it is. */
+function sqlKey(text: string, declared: string): Value {
+  const [, name, typmod] = declared.split(' ');
+  const type = typeByName(name!)!;
+  try {
+    const value = type.input(text, utcContext);
+    if (name === 'interval') return type.sortKey!(value);
+    return name === 'bpchar' && typmod !== '-1'
+      ? type.applyModifier!(value, Number(typmod), false)
+      : value;
+  } catch (error) {
+    if (isThemisError(error)) return text;
+    throw error;
+  }
+}
+
 /** The binder inserts these for the columns that SQL stores in an encoding. Queries cannot name them. */
 export const externalFunctions: ReadonlyMap<string, AqlFunction> = new Map(
   [
     define('external(value, encodings) → any', '', ([value, encodings], context) =>
       decoded(value!, encodings as Encodings, undefined, context),
     ),
+    define('sql_key(value, type) → any', '', ([value, type], context) => {
+      const keyOf = (item: Value): Value => {
+        if (typeof item !== 'string') return item;
+        context.work(100 + item.length);
+        return sqlKey(item, type as string);
+      };
+      return isArray(value) ? value.map(keyOf) : keyOf(value!);
+    }),
     define('ordered(value, encoding) → any', '', ([value, encoding], context) => {
       if (isArray(value)) context.work(value.length);
       return orderedValue(value!, encoding as 'float' | 'time');

@@ -13,6 +13,7 @@ import type { Site } from './context.ts';
 import type { Column } from './scope.ts';
 import { namesOf } from './tree.ts';
 import { element, literal, member, typed, variable, type Typed } from './typed.ts';
+import { findRelation } from './collection-table.ts';
 
 /** The parameters of each function, of which the first `required` must be given. */
 const signatures: Readonly<
@@ -81,9 +82,15 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
     return [{ name: 'value', get: () => typed(row, types.jsonb, [], { path: row }) }];
   }
 
-  const graph = constantAt(0) as string;
+  const written = constantAt(0) as string;
   const { catalog, namespace } = context.schema;
-  const source = catalog.findGraph(namespace, graph) === undefined ? '@@edges' : 'GRAPH @graph';
+  const isGraph = catalog.findGraph(namespace, written) !== undefined;
+  const [, schemaname, relname] = /^(?:([^.]+)\.)?(.*)$/s.exec(written)!;
+  const graph = isGraph
+    ? written
+    : (findRelation({ relname: relname!, ...(schemaname && { schemaname }) }, context.schema)
+        ?.name ?? written);
+  const source = isGraph ? 'GRAPH @graph' : '@@edges';
   const directionAt = (i: number): string => {
     const direction = constantAt(i, 'outbound') as string;
     if (/^(outbound|inbound|any)$/i.test(direction)) return direction.toUpperCase();

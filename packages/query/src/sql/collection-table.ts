@@ -100,7 +100,7 @@ function findColumns(collection: CollectionInfo): TableColumn[] {
   const ends = (collection.type === 'edge' ? ['_from', '_to'] : [])
     .filter((end) => own.every(({ name }) => name !== end))
     .map((end) => system(end));
-  const derived = ['_rev', '_urn'].map((name) =>
+  const derived = ['_rev', '_urn', '_id'].map((name) =>
     system(name, { isHidden: true, isReadOnly: true }),
   );
   const isKeyHidden =

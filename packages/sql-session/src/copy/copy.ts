@@ -9,11 +9,18 @@ import {
   type Value,
 } from '@themisdb/base';
 import { sqlSchemaOf } from '@themisdb/models';
-import { mustRelation, sqlTree, tableColumns } from '@themisdb/query';
+import {
+  hasAttributes,
+  mustRelation,
+  sqlTree,
+  tableColumns,
+  type TableColumn,
+} from '@themisdb/query';
 import {
   qualifiedName,
   quoteIdentifier,
   sqlError,
+  types,
   unsupported,
   type ParsedStatement,
   type pg,
@@ -89,9 +96,11 @@ export async function copy(
           ({ isHidden, isProperty, spec }) =>
             isHidden !== true && isProperty !== true && spec?.generated === undefined,
         )
-      : sqlTree.namesOf(attlist).map((name) => {
+      : sqlTree.namesOf(attlist).map((name): TableColumn => {
           const column = all.find((each) => each.name === name);
           if (column !== undefined) return column;
+          if (hasAttributes(collection))
+            return { name, type: types.text, typmod: -1, isNotNull: false };
           throw sqlError(
             '42703',
             `column "${name}" of relation "${relation!.relname}" does not exist`,

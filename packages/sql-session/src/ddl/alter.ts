@@ -43,7 +43,7 @@ import {
 } from '../system-catalog/operator-classes.ts';
 import { enableTriggers } from './trigger-statements.ts';
 import { tuningAfter } from './tuning.ts';
-import { secondsOf, tryAlterModel } from './models.ts';
+import { secondsOf, tryAddProperties, tryAlterModel } from './models.ts';
 import { definitionOption } from './json-options.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
@@ -105,6 +105,7 @@ async function alterDefinition(
         sql: { ...table.sql, skipsForeignKeys },
       }));
   }
+  if (await tryAddProperties(table, commands, ddl)) return;
   if (commands.length === 1 && (await tryAlterModel(table, commands[0]!, ddl))) return;
   const change = new TableChange(table, ddl);
   for (const command of commands) mustKeepPartitioning(change.draft, command);

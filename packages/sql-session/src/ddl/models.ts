@@ -1,9 +1,9 @@
 // Declares documents, edges, graphs, vectors and time series. See also system-catalog/models.ts.
 
-import { objectFrom, type Value } from '@themisdb/base';
-import { sqlColumnType } from '@themisdb/models';
+import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { sqlColumnType, sqlNameOf } from '@themisdb/models';
 import { mustName } from '@themisdb/protocol';
-import { sqlTree } from '@themisdb/query';
+import { sqlTree, tableColumns } from '@themisdb/query';
 import { sqlError, types, unsupported, utcContext, type pg, type SqlType } from '@themisdb/sql';
 import {
   mayHoldEdges,
@@ -233,5 +233,41 @@ export async function tryAlterModel(
     ...(names.some((name) => name.startsWith('json_schema')) && { schema }),
     ...(definition && { sql: { definition } }),
   });
+  return true;
+}
+
+/** Runs ADD COLUMN for documents, by extending their JSON Schema. Returns false for any other statement. */
+export async function tryAddProperties(
+  table: CollectionInfo,
+  commands: readonly pg.AlterTableCmd[],
+  ddl: Ddl,
+): Promise<boolean> {
+  if (table.columns !== undefined || commands.some(({ subtype }) => subtype !== 'AT_AddColumn'))
+    return false;
+  const added = commands.flatMap(({ def, missing_ok }) => {
+    const name = sqlTree.nodeAs(def, 'ColumnDef')!.colname!;
+    if (tableColumns(table).every((column) => column.name !== name)) return [def!];
+    const message = `column "${name}" of relation "${sqlNameOf(table)}" already exists`;
+    if (missing_ok !== true) throw sqlError('42701', message);
+    ddl.notice(`${message}, skipping`, '42701');
+    return [];
+  });
+  const { schema } = declareModel(
+    table.model === 'timeseries' ? table.model : 'document',
+    added,
+    ddl,
+  );
+  if (schema === undefined) return true;
+  const rules = [table.schema?.rule ?? {}, schema.rule];
+  const rule = objectFrom({
+    ...rules[0],
+    properties: objectFrom(
+      Object.fromEntries(
+        rules.flatMap((each) => Object.entries((each['properties'] ?? {}) as ValueObject)),
+      ),
+    ),
+    required: [...new Set(rules.flatMap((each) => (each['required'] ?? []) as string[]))],
+  });
+  await ddl.collections.alter(table.name, { schema: { ...(table.schema ?? schema), rule } });
   return true;
 }

@@ -514,8 +514,12 @@ export function draftOf(collection: CollectionInfo, ddl: Ddl): TableDraft {
   const table = qualifiedNameOf(collection);
   if (collection.columns === undefined || collection.encryption !== undefined)
     throw unsupported(
-      `changing the definition of "${table.name}", which is ${collection.encryption ? 'encrypted' : `a ${collection.model} collection without columns`},`,
-      'Use themisdb alter, or PATCH /collections/{name}.',
+      `changing the definition of "${table.name}", which is ${collection.encryption ? 'encrypted' : `a ${collection.model} collection without fixed columns`},`,
+      collection.columns === undefined
+        ? 'ADD COLUMN works. For other rules, use ALTER TABLE … SET (json_schema = …).'
+        : collection.sql === undefined
+          ? 'Use themisdb alter, or PATCH /collections/{name}.'
+          : 'Create a new table, and copy the rows.',
     );
   return new TableDraft(ddl, table, collection);
 }

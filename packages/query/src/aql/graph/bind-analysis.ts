@@ -1,5 +1,5 @@
 import type { Expression, FunctionCall } from '@themisdb/aql';
-import type { CollectionInfo } from '@themisdb/storage';
+import { mayHoldEdges, type CollectionInfo, type GraphInfo } from '@themisdb/storage';
 import { bindExpression } from '../bind-expression.ts';
 import type { BindSite } from '../bind-site.ts';
 import type { Analysis } from '../../functions/graph-analyses.ts';
@@ -22,7 +22,8 @@ export function bindAnalysis(call: FunctionCall, site: BindSite): Omit<AnalysisN
       { function: call.name, given: call.arguments.length, min: 1, max: 2 },
     );
   }
-  const graph = context.mustGraph(graphName(name, site), name.span);
+  const given = graphName(name, site);
+  const graph = graphOfTable(given, site) ?? context.mustGraph(given, name.span);
   const collection = (each: string): CollectionInfo => {
     const found = context.mustCollection(each, name.span);
     context.noteRead(found, name.span);
@@ -42,6 +43,20 @@ export function bindAnalysis(call: FunctionCall, site: BindSite): Omit<AnalysisN
       options === undefined
         ? { type: 'Object', span: call.span, properties: [] }
         : bindExpression(options, site),
+  };
+}
+
+/** A table of edges stands for the graph of those edges, unless a graph has the same name. */
+function graphOfTable(name: string, { context }: BindSite): GraphInfo | undefined {
+  const { catalog, namespace } = context.input;
+  const table = context.findCollection(name);
+  if (table === undefined || !mayHoldEdges(table) || catalog.findGraph(namespace, name))
+    return undefined;
+  return {
+    namespace,
+    name,
+    edgeDefinitions: [{ collection: name, from: [], to: [] }],
+    orphanCollections: [],
   };
 }
 

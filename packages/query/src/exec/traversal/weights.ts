@@ -14,7 +14,8 @@ import { warnOnce } from './warn-once.ts';
 export function weightOf(edge: Edge, from: string, plan: WeightPlan, run: Run): number {
   const { attribute, otherwise, isDefaultGiven } = plan;
   if (attribute === undefined) return otherwise;
-  const value = edge.weight ?? edge.record?.read({ steps: [attribute] }) ?? null;
+  const stored = edge.weight ?? edge.record?.read({ steps: [attribute] }) ?? null;
+  const value = typeof stored === 'string' ? decimalWeight(edge, attribute, stored) : stored;
   if (!isNumber(value)) {
     if (isDefaultGiven) return otherwise;
     const found =
@@ -31,4 +32,11 @@ export function weightOf(edge: Edge, from: string, plan: WeightPlan, run: Run): 
     message: `An edge of ${edge.collection.name} between ${from} and ${edge.target} has the ${attribute} ${value}: weights must not be negative.`,
     details: { collection: edge.collection.name, attribute, uuid: edge.uuid },
   });
+}
+
+/** A decimal column with many digits stores them as a string. */
+function decimalWeight({ collection }: Edge, attribute: string, digits: string): number | string {
+  const column = collection.columns?.find(({ name }) => name === attribute);
+  const isDecimal = column?.type === 'decimal' || column?.sql?.type === 'numeric';
+  return isDecimal && Number.isFinite(Number(digits)) ? Number(digits) : digits;
 }

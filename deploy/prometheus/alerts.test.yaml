@@ -79,6 +79,16 @@ tests:
         eval_time: 25m
         exp_samples:
           - { labels: '{alertname="ClockOffset"}', value: 1 }
+  - name: a placement policy stays unmet
+    interval: 1m
+    input_series:
+      - { series: 'themis_cluster_unmet_policies{job="themisdb", instance="a"}', values: '1x90' }
+    promql_expr_test:
+      - { expr: *firing , eval_time: 50m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 70m
+        exp_samples:
+          - { labels: '{alertname="PlacementUnmet"}', value: 1 }
   - name: a move keeps failing
     interval: 1m
     input_series:

@@ -63,6 +63,13 @@ groups:
         annotations:
           summary: '{{ $labels.job }} cannot move a range or a replica.'
           runbook: docs/how-to/troubleshoot.md#movestuck
+      - alert: PlacementUnmet
+        expr: max by (job) (themis_cluster_unmet_policies) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} does not meet {{ $value }} of its placement policies.'
+          runbook: docs/how-to/troubleshoot.md#placementunmet
       - alert: BackupTooOld
         expr: >-
           time() - max by (job) (themis_backup_due_timestamp_seconds) > 0

@@ -155,6 +155,13 @@ test.concurrent(
     context.onTestFinished(() => cluster.stop());
     await first.aql('FOR n IN 1..4000 INSERT { pad: RANDOM_TOKEN(1000) } INTO items');
     const cause = await watch(context, [first]);
+    await cause('PlacementUnmet', async () => {
+      await operator.order('nodes', { ...operator.placeOf(first), region: 'eu' });
+      await operator.order('rebalance/pause', {});
+      await operator.order('placement', { shard_key: 7, home: 'eu' });
+    });
+    await operator.order('placement', { shard_key: 7, remove: true });
+    await operator.order('rebalance/resume', {});
     await cause('MoveStuck', async () => {
       const second = await cluster.startUnlisted();
       await operator.order('nodes', operator.placeOf(second));

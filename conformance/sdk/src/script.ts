@@ -19,6 +19,8 @@ export interface ScriptedResponse {
   readonly transaction?: string;
   /** The header `X-Themis-Owner`. */
   readonly owner?: string;
+  /** The header `X-Themis-Region`. */
+  readonly region?: string;
   /** The header `X-Themis-Shard-Map`. */
   readonly shard_map?: string;
   /** The header `X-Themis-Placement`, without the namespace: `/things=shard-key` or `=colocated`. */
@@ -90,6 +92,7 @@ export class Script {
         ...(response.transaction === undefined
           ? {}
           : { 'x-themis-transaction': response.transaction }),
+        ...(response.region === undefined ? {} : { 'x-themis-region': response.region }),
         ...(response.owner === undefined ? {} : { 'x-themis-owner': response.owner }),
         ...(response.shard_map === undefined ? {} : { 'x-themis-shard-map': response.shard_map }),
         ...(response.placement === undefined

@@ -3,6 +3,9 @@
 # The number of nodes, 3 or more. Change it with `helm upgrade`, never with `kubectl scale`.
 replicas: 3
 
+# The regions of nodes 1, 2, 3 and so on, for placement policies. The list repeats for further nodes.
+regions: []
+
 image:
   # Required: the repository to which you have pushed the image.
   repository: ''

@@ -318,9 +318,16 @@ export class Caller {
     };
     let response: TransportResponse;
     let text: string;
+    const sentMs = endpoints.count > 1 ? performance.now() : undefined;
     try {
       response = await (transport.trySend?.(request, deadline) ??
         transport.send({ ...request, signal: deadline.signal }));
+      if (sentMs !== undefined)
+        endpoints.recordRegion(
+          response.header('x-themis-region'),
+          origin,
+          performance.now() - sentMs,
+        );
       text = await (isSuccess(response) ? read : readText)(response);
     } catch (error) {
       if (call.signal?.aborted !== true) endpoints.failed(origin);

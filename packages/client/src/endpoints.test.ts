@@ -71,3 +71,19 @@ test('the leader of a shard is asked if it is known; after a failure one call tr
   endpoints.succeeded(b);
   expect(pick(b)).toBe(b);
 });
+
+test('reads stay in the nearest region while one of its nodes is up, and writes go to their leader', () => {
+  const endpoints = new Endpoints([a, b, c], { spreadReads: true });
+  const keyed = { ...read, shardLeader: a, isSharded: true };
+  endpoints.recordRegion('us;dur=1', a, 81);
+  expect(endpoints.pick(keyed)).toBe(b);
+  endpoints.recordRegion('eu;dur=200', b, 202);
+  expect(endpoints.pick(keyed)).toBe(c);
+  endpoints.recordRegion('eu;dur=0', c, 300);
+  expect([1, 2, 3, 4].map(() => endpoints.pick(keyed)).sort()).toEqual([b, b, c, c]);
+  expect([1, 2].map(() => endpoints.pick({ ...keyed, shardLeader: c }))).toEqual([c, c]);
+  expect(endpoints.pick({ ...keyed, ...write })).toBe(a);
+  endpoints.failed(b);
+  endpoints.failed(c);
+  expect(endpoints.pick(keyed)).toBe(a);
+});

@@ -7,7 +7,7 @@ const avoidMs = 5000;
  * Chooses the node for each call. If the leader is one of the configured endpoints, writes go directly to it,
  * so that they need not be forwarded. Reads without a preferred node are distributed round-robin over all
  * nodes. If the database has several shards, such writes are distributed in the same way. Other calls use one
- * node until it fails.
+ * node until it fails. If the nodes report regions, reads and the distributed writes stay in the nearest one.
  */
 export class Endpoints {
   readonly #origins: readonly string[];
@@ -18,6 +18,8 @@ export class Endpoints {
   /** Maps the prefix of a transaction ID or cursor ID to the node that issued it. */
   readonly #owners = new Map<string, string>();
   readonly #avoidedUntilMs = new Map<string, number>();
+  readonly #regions = new Map<string, string>();
+  #nearest: { readonly region: string; readonly roundTripMs: number } | undefined;
 
   constructor(origins: readonly string[], { spreadReads }: { readonly spreadReads: boolean }) {
     this.#origins = origins;
@@ -45,6 +47,9 @@ export class Endpoints {
     readonly shardLeader?: string | undefined;
   }): string {
     const preferred = (heldId && this.#owners.get(heldId.split('-')[0]!)) ?? shardLeader;
+    const isFree = isWrite ? isSharded && preferred === undefined : isSharded || this.#spreadReads;
+    const near = isFree && this.#nearest !== undefined ? this.#pickNear(preferred) : undefined;
+    if (near !== undefined) return near;
     if (preferred !== undefined && this.#isEligible(preferred)) return preferred;
     if (isWrite && !isSharded && this.#leader !== undefined && this.#isEligible(this.#leader))
       return this.#leader;
@@ -55,6 +60,34 @@ export class Endpoints {
       }
     }
     return this.#origins[this.#current]!;
+  }
+
+  /** Each node gets one call first, which measures its distance. */
+  #pickNear(preferred: string | undefined): string | undefined {
+    const unmeasured = this.#origins.filter((origin) => !this.#regions.has(origin));
+    const near = this.#origins.filter(
+      (origin) => this.#regions.get(origin) === this.#nearest!.region,
+    );
+    const first =
+      preferred !== undefined && near.includes(preferred)
+        ? near.indexOf(preferred)
+        : this.#roundRobin++ % near.length;
+    return [...unmeasured, ...near.slice(first), ...near.slice(0, first)].find((origin) =>
+      this.#isEligible(origin),
+    );
+  }
+
+  /** Records a header such as `eu;dur=3`: the region of a node, and its own share of the call's duration. */
+  recordRegion(header: string | undefined, origin: string, elapsedMs: number): void {
+    if (header === undefined) {
+      if (this.#nearest !== undefined && !this.#regions.has(origin)) this.#regions.set(origin, '');
+      return;
+    }
+    const [region = '', workMs] = header.split(';dur=');
+    const roundTripMs = elapsedMs - Number(workMs);
+    this.#regions.set(origin, region);
+    if (roundTripMs < (this.#nearest?.roundTripMs ?? Infinity))
+      this.#nearest = { region, roundTripMs };
   }
 
   /** Marks a node as unreachable or unavailable, so that other nodes are preferred. */

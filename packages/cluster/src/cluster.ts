@@ -15,8 +15,9 @@ import type { ClusterNodes, NodeService } from './nodes/cluster-nodes.ts';
 import { canLead, isOutOfSpace, statusOfNode, type Readiness } from './nodes/topology.ts';
 import { OwnedIds } from './requests/owned-ids.ts';
 import { RequestRouter } from './requests/request-router.ts';
-import type { ShardDirectory } from './state/shard-directory.ts';
+import { membersOf, type ShardDirectory } from './state/shard-directory.ts';
 import { handleCopyCall } from './manager/split-nodes.ts';
+import { ruleOfShard } from './state/cluster-state.ts';
 
 export interface ClusterOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>;
@@ -140,7 +141,10 @@ export class Cluster {
     this.#ranges = options.ranges;
     this.#guard = options.guard;
     this.#isOutOfSpace = () => isOutOfSpace(diskSpace());
-    const onDirectory = (directory: ShardDirectory): void => this.#leaders.follow(directory);
+    const onDirectory = (directory: ShardDirectory): void => {
+      this.#leaders.follow(directory);
+      this.#findNearReplicas(directory);
+    };
     const follower = (this.#follower = new LogFollower({
       env,
       shards,
@@ -153,10 +157,26 @@ export class Cluster {
       nodeId: nodes.nodeId,
       shards,
       everyMs: options.everyMs,
-      version: () => this.shardsVersion,
+      version: () => `${this.shardsVersion} ${options.copy.state?.version}`,
+      isAway(shard, node) {
+        const rule = ruleOfShard(options.copy.state, shard);
+        return rule !== undefined && nodes.regionOf(node) !== rule.home;
+      },
       canLead: async (node) => canLead(await statusOfNode(nodes, node)),
       isOutOfSpace: this.#isOutOfSpace,
     });
+  }
+
+  #findNearReplicas(directory: ShardDirectory): void {
+    const { nodes } = this;
+    const region = nodes.regionOf(nodes.nodeId);
+    if (region === undefined) return;
+    const isNear = (id: number): boolean => id !== nodes.nodeId && nodes.regionOf(id) === region;
+    for (const [shard, leadership] of this.shards) {
+      const entry = directory[shard];
+      leadership.nearReplica =
+        entry === undefined || isNear(entry.leader) ? undefined : membersOf(entry).find(isNear);
+    }
   }
 
   get replica(): Replica {

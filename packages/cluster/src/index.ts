@@ -28,6 +28,7 @@ export {
   mapRangesOf,
   type ClusterState,
   type Job,
+  type Policy,
   type StoredMove,
 } from './state/cluster-state.ts';
 export type { NodeAddress } from './state/node-address.ts';
@@ -62,3 +63,5 @@ export { firstReplicaOf } from './shards/first-replica.ts';
 
 export { spreadShare } from './placement/advice.ts';
 export type { LostNode } from './nodes/admission.ts';
+export { whyUnconfined } from './placement/confinement.ts';
+export { rangeOfSubject } from './placement/policy-moves.ts';

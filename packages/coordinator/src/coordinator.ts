@@ -239,6 +239,11 @@ export class Coordinator implements Store, ChangeFeed {
     return this.#snapshots.refreshMap();
   }
 
+  /** See `SchemaCommitter.guardIndexes`. */
+  guardIndexes(check: (collection: CollectionInfo) => void): void {
+    this.#pessimisticDeps.schemaCommitter.guardIndexes(check);
+  }
+
   /** Adds a shard to those that the coordinator uses. */
   addShard(shard: Shard): void {
     this.#shards.set(shard.id, shard);

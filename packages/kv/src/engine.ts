@@ -43,6 +43,8 @@ export interface KvEngine {
    * This is cheaper than deleting them, but not atomic, and some may remain.
    */
   prune?(region: Uint8Array, keep: (block: KvBlock) => KvBlock): Promise<void>;
+  /** Merges the layers of every region, so that no sorted run keeps a deleted entry. */
+  rewriteRuns?(): Promise<void>;
   /** Applies a batch atomically. Batches take effect in call order. */
   write(batch: KvBatch): Awaitable<void>;
   /** Takes a snapshot that includes all resolved writes, and possibly later ones. It must be released. */

@@ -32,3 +32,4 @@ export type * from './jobs.ts';
 export type * from './recovery.ts';
 export * from './live.ts';
 export type { FollowerBody, ReplicationBody } from './api/replication.ts';
+export * from './placement.ts';

@@ -180,6 +180,12 @@ export interface Replica {
    */
   discard(removed: RemovedReplica): Promise<void>;
   /**
+   * Truncates all entries that were committed before the call, once the engine has flushed them. A follower that lacks
+   * them gets a snapshot.
+   * @throws NO_LEADER if the replica cannot catch up, or was removed and still has its data.
+   */
+  releaseLog(options: ReadOptions): Promise<void>;
+  /**
    * Stops the replica immediately because its data is corrupt. It no longer votes, leads or responds,
    * and its peers continue without it.
    */

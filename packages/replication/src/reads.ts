@@ -102,6 +102,7 @@ export class Reads {
         );
       }
       case 'bounded':
+        this.#refreshAhead(mode.maxLagMs);
         if (this.#now() - this.#freshMs <= mode.maxLagMs) return;
         if (this.#now() - this.#deps.quiescence.freshMs <= mode.maxLagMs) return;
         return this.#waitWithTimeout(options, (waiter) => this.#round(waiter), mode);
@@ -152,6 +153,16 @@ export class Reads {
     const { state, machine } = this.#context;
     const index = state.leaseIndex;
     return index !== undefined && this.#now() < this.#leaseEndMs && machine.applied.index >= index;
+  }
+
+  /** A learner may be far from its leader, so it starts the next round before a steady reader would have to wait for it. */
+  #refreshAhead(maxLagMs: number): void {
+    const { group, log } = this.#context;
+    const ageMs = this.#now() - Math.max(this.#freshMs, this.#deps.quiescence.freshMs);
+    if (ageMs <= maxLagMs / 2 || ageMs > maxLagMs || this.#rounds.size > 0) return;
+    if (!group.membership.confState.learners.includes(log.state.replicaId)) return;
+    this.#wantsRound = true;
+    this.#deps.wake();
   }
 
   #round(waiter: Waiter): void {

@@ -260,6 +260,25 @@ export class RaftReplica implements Replica {
     return this.#roles.onChange(() => listener(this.status()));
   }
 
+  async releaseLog(options: ReadOptions): Promise<void> {
+    const { log, machine, group, shard } = this.#context;
+    const mustBeSettled = (isSettled: boolean): void => {
+      this.#mustRun();
+      if (!isSettled || this.#isRenewing || log.state.installing !== undefined)
+        throw themisError('NO_LEADER', {
+          message: `the replica of shard ${shard} is catching up or being deleted`,
+        });
+    };
+    if (!this.status().isMember) return mustBeSettled(group.membership.nodes.size === 0);
+    await this.awaitReadable({ type: 'strong' }, options);
+    const { index } = machine.applied;
+    await this.store.checkpoint();
+    mustBeSettled(index <= Math.min(log.cache.lastIndex, this.store.stats().flushedIndex));
+    log.backlog.clear();
+    log.cache.compact(index);
+    await log.truncateBefore(index + 1);
+  }
+
   async discard({ replicaId, nextReplica }: RemovedReplica): Promise<void> {
     this.#mustRun();
     const { env, log, machine, shard, group } = this.#context;

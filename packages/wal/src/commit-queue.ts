@@ -92,6 +92,7 @@ export class CommitQueue {
   #waiting: Waiting[] = [];
   #relocations: QueuedRelocation[] = [];
   #isRunning = false;
+  #endedSegment: Segment | undefined;
   readonly #idlers: (() => void)[] = [];
   #failure: { readonly cause: unknown } | undefined;
 
@@ -139,6 +140,11 @@ export class CommitQueue {
       this.#relocations.push({ records, resolve, reject });
       this.#start();
     });
+  }
+
+  /** Makes the next batch begin a new segment. */
+  endSegment(): void {
+    this.#endedSegment = this.#segments.active;
   }
 
   /** Waits until the queue is empty. */
@@ -198,7 +204,9 @@ export class CommitQueue {
     const room = (waiting: Waiting): number => (waiting.isAppend ? freeForRecords : free);
     const first = this.#waiting[0];
     const rolls =
-      (movedBytes > 0 && freeForRecords < 0) || (first !== undefined && first.bytes > room(first));
+      this.#endedSegment === this.#segments.active ||
+      (movedBytes > 0 && freeForRecords < 0) ||
+      (first !== undefined && first.bytes > room(first));
     let count = 0;
     for (let bytes = 0; count < this.#waiting.length; count++) {
       const waiting = this.#waiting[count]!;

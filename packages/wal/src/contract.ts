@@ -50,6 +50,8 @@ export interface Wal {
    * log, they are relocated to the end.
    */
   truncateBefore(group: number, index: number): Promise<void>;
+  /** Rewrites the live records, so that no file has a record that was truncated before the call. Absent if there are no files. */
+  purge?(): Promise<void>;
   stats(): WalStats;
   /** Waits for in-flight appends and closes the log. All later calls reject. */
   close(): Promise<void>;

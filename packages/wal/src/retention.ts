@@ -1,4 +1,5 @@
 import { hasCode, type Log } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
 import type { Relocation, CommitQueue } from './commit-queue.ts';
 import { frameType } from './format.ts';
 import type { LogIndex } from './log-index.ts';
@@ -42,6 +43,22 @@ export class Retention {
     if (state === this.#seen) return;
     this.#seen = state;
     if (this.#next() !== undefined) this.#running = this.#run();
+  }
+
+  /** Removes the closed segments up to this number, however much of them is live. */
+  async removeUpTo(number: number): Promise<void> {
+    while (this.#running !== undefined) await this.#running;
+    const remove = async (): Promise<void> => {
+      for (let oldest; (oldest = this.#segments.all[0]!).number <= number;) {
+        if (this.#stopped) throw themisError('SHUTTING_DOWN', { message: 'the log is closing' });
+        await (this.#index.liveBytes(oldest.number) === 0
+          ? this.#remove(oldest)
+          : this.#relocate(oldest));
+      }
+    };
+    const removing = remove().finally(() => (this.#running = undefined));
+    this.#running = removing.catch(() => undefined);
+    await removing;
   }
 
   async stop(): Promise<void> {

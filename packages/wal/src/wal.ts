@@ -144,6 +144,17 @@ class SegmentedWal implements Wal {
     return this.#queue.add([mark(frameType.truncated, group, index)], false);
   }
 
+  async purge(): Promise<void> {
+    this.#mustBeOpen();
+    const last = this.#segments.active.number;
+    // A segment begins with its first frame, and this one truncates nothing.
+    while (this.#segments.active.number === last) {
+      this.#queue.endSegment();
+      await this.truncateBefore(0, 0);
+    }
+    await this.#retention.removeUpTo(last);
+  }
+
   stats(): WalStats {
     let [bytes, liveBytes] = [0, 0];
     for (const segment of this.#segments.all) {

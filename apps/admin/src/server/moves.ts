@@ -1,4 +1,4 @@
-import type { JobSummary } from '@themisdb/protocol';
+import type { JobSummary, PlacementStatus } from '@themisdb/protocol';
 import type { UseQueryResult } from '@tanstack/react-query';
 import type { TokenRange } from '../lib/arcs.ts';
 import { useResponse } from './api.ts';
@@ -49,6 +49,10 @@ export interface Balance {
     readonly reason: string;
   }[];
   readonly problem?: string;
+}
+
+export function usePlacement(): UseQueryResult<PlacementStatus> {
+  return useResponse('/api/admin/placement', { everyMs: 3_000 });
 }
 
 export function useBalance(): UseQueryResult<Balance> {

@@ -18,6 +18,7 @@ export interface NodeBody extends CheckedNode {
   readonly id: number;
   readonly url?: string;
   readonly is_reachable: boolean;
+  readonly region?: string;
   readonly datacenter?: string;
   readonly rack?: string;
   readonly version?: string;

@@ -33,6 +33,9 @@ app.kubernetes.io/component: node
   "cluster.id" (.Values.certificates.cluster | default .Release.Name)
   "cluster.initialNodes" 3
   "cluster.hostPattern" (printf "%s-{node}.%s" .Release.Name (include "themisdb.peerDomain" .)) }}
+{{- with .Values.regions }}
+{{- $_ := set $fixed "cluster.regions" . }}
+{{- end }}
 {{- range $name, $_ := .Values.settings }}
 {{- if or (hasKey $fixed $name) (has $name (list "cluster.node" "cluster.listen" "cluster.peers" "cluster.join")) }}
 {{- fail (printf "settings: %s is set by the chart" $name) }}

@@ -10,6 +10,7 @@ import { untilBalanced } from './until-balanced.ts';
 
 export interface NodeLocationFlags {
   readonly endpoint?: string;
+  readonly region?: string;
   readonly datacenter?: string;
   readonly rack?: string;
 }
@@ -19,6 +20,7 @@ export interface NodePlace {
   readonly id: number;
   readonly address: string;
   readonly url: string;
+  readonly region: string | undefined;
   readonly datacenter: string | undefined;
   readonly rack: string | undefined;
 }
@@ -27,10 +29,13 @@ export interface NodePlace {
 export function withPlace(command: Command): Command {
   return command
     .option('--endpoint <host:port>', 'client address of the node', checkedEndpoint)
+    .option('--region <name>', "the node's region, which placement policies refer to")
     .option('--datacenter <name>', "the node's datacenter; replicas are spread across datacenters")
     .option('--rack <name>', "the node's rack within its datacenter")
     .hook('preAction', () => {
-      const { endpoint, datacenter, rack } = command.opts<NodeLocationFlags>();
+      const { endpoint, region, datacenter, rack } = command.opts<NodeLocationFlags>();
+      if (endpoint === undefined && region !== undefined)
+        command.error('error: --region describes a node: name it with --endpoint');
       if (endpoint === undefined && (datacenter ?? rack) !== undefined)
         command.error('error: --datacenter and --rack describe a node: name it with --endpoint');
     });
@@ -50,7 +55,7 @@ export function urlOfEndpoint(endpoint: string, terminal: Terminal): string {
  */
 export async function findNode(
   known: Topology,
-  { endpoint, datacenter, rack }: NodeLocationFlags,
+  { endpoint, region, datacenter, rack }: NodeLocationFlags,
   terminal: Terminal,
   newAddress?: string,
 ): Promise<NodePlace> {
@@ -75,6 +80,7 @@ export async function findNode(
     id,
     address: address.replace(/^(0\.0\.0\.0|\[::\])/, new URL(url).hostname),
     url,
+    region,
     datacenter,
     rack,
   };

@@ -7,6 +7,8 @@ import { onNpxExit } from '../interrupt.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
 import { whole } from '../whole-number.ts';
 import type { Setup } from './index.ts';
+import { regionList } from '../region-list.ts';
+import { roundTripMs } from '../dev-cluster/distant-links.ts';
 
 interface Flags {
   readonly nodes: number;
@@ -16,6 +18,7 @@ interface Flags {
   readonly engine: string;
   readonly shards?: number;
   readonly secure: boolean;
+  readonly regions?: readonly string[];
 }
 
 export const setupDevCluster: Setup = (command, terminal, fail) => {
@@ -40,17 +43,33 @@ export const setupDevCluster: Setup = (command, terminal, fail) => {
         .default('rocksdb'),
     )
     .option('--shards <count>', 'number of shards of a new cluster', whole(1, 1024))
+    .option(
+      '--regions <names>',
+      `divide the nodes among regions that are ${roundTripMs} ms apart; by default, each gets three`,
+      regionList,
+    )
     .option('--secure', 'enable TLS and require authentication', false)
-    .action(async (flags: Flags) => fail(await run(flags, terminal)));
+    .action(async (flags: Flags) => {
+      const regions = flags.regions?.length ?? 1;
+      const nodes =
+        command.getOptionValueSource('nodes') === 'default'
+          ? Math.min(9, flags.nodes * regions)
+          : flags.nodes;
+      if (nodes < regions)
+        command.error(
+          `error: ${nodes} nodes cannot be in ${regions} regions; raise --nodes, or name fewer regions`,
+        );
+      fail(await run({ ...flags, nodes }, terminal));
+    });
 };
 
 async function run(flags: Flags, terminal: Terminal): Promise<number> {
-  const { nodes, data: folder, port, peerPort, engine, shards, secure } = flags;
+  const { nodes, data: folder, port, peerPort, engine, shards, secure, regions } = flags;
   // Validate here, so that the error is reported once instead of by every node.
   makeConfig({ 'cluster-shards': shards });
   const command = [process.execPath, ...process.execArgv, process.argv[1]!];
   const cluster = new DevCluster(
-    { nodes, folder, port, peerPort, engine, shards, secure },
+    { nodes, folder, port, peerPort, engine, shards, secure, regions },
     command,
     terminal,
   );

@@ -237,6 +237,11 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'Move token ranges between shards without downtime.',
     load: async () => (await import('./rebalance.ts')).setupRebalance,
   },
+  place: {
+    usage: 'place',
+    description: 'Keep a namespace or a tenant in a region, or list the placement policies.',
+    load: async () => (await import('./place.ts')).setupPlace,
+  },
   'rebalance-status': {
     usage: 'rebalance-status',
     description: 'Show the progress and remaining time of range and replica moves.',

@@ -23,6 +23,8 @@ export interface DevClusterOptions {
   readonly shards?: number | undefined;
   /** Enables TLS. The certificates are regenerated at every start. */
   readonly secure?: boolean | undefined;
+  /** Consecutive nodes share a region. Nodes of different regions connect through proxies, on the ports after the peer ports. */
+  readonly regions?: readonly string[] | undefined;
 }
 
 /** The folder with the administrator's certificate, for THEMIS_CERTS. */
@@ -32,7 +34,7 @@ export function adminFolder(folder: string): string {
 
 /** Writes a configuration file for each node. The user can also start a node manually with it. */
 export function writeConfigFiles(options: DevClusterOptions): DevNode[] {
-  const { nodes, port, peerPort, shards } = options;
+  const { nodes, port, peerPort, shards, regions } = options;
   const folder = resolve(options.folder);
   mkdirSync(folder, { recursive: true });
   const ids = Array.from({ length: nodes }, (_, n) => n + 1);
@@ -40,12 +42,18 @@ export function writeConfigFiles(options: DevClusterOptions): DevNode[] {
   const urlOf = (id: number): string => `${scheme}://127.0.0.1:${port + id - 1}`;
   const certs = join(folder, 'certs');
   if (options.secure === true) writeCertificates(certs, ids, ids.map(urlOf));
-  const peers = ids
-    .map(
-      (id) =>
-        `    - { id: ${id}, address: "127.0.0.1:${peerPort + id - 1}", url: "${urlOf(id)}" }\n`,
-    )
-    .join('');
+  const regionOf = (id: number): string | undefined =>
+    regions?.[Math.floor(((id - 1) * regions.length) / nodes)];
+  const peersOf = (own: number): string =>
+    ids
+      .map((id) => {
+        const first = regionOf(id) === regionOf(own) ? peerPort : peerPort + nodes;
+        const locality = regions
+          ? `, region: ${JSON.stringify(regionOf(id))}, datacenter: dc${id}`
+          : '';
+        return `    - { id: ${id}, address: "127.0.0.1:${first + id - 1}", url: "${urlOf(id)}"${locality} }\n`;
+      })
+      .join('');
   const shardsLine = shards === undefined ? '' : `  shards: ${shards}\n`;
   return ids.map((id) => {
     const node: DevNode = {
@@ -63,7 +71,7 @@ ${options.secure === true ? `certs: ${JSON.stringify(join(certs, `node${id}`))}\
   node: ${id}
 ${shardsLine}  listen: "127.0.0.1:${peerPort + id - 1}"
   peers:
-${peers}`;
+${peersOf(id)}`;
     writeFileSync(node.configFile, text);
     return node;
   });

@@ -6,6 +6,7 @@ import { clientFolder } from '../client-folder.ts';
 import { adminFolder, writeConfigFiles, type DevClusterOptions } from './config-files.ts';
 import { prefixOf, readableLine } from './log-lines.ts';
 import { NodeProcess } from './node-process.ts';
+import { openDistantLink } from './distant-links.ts';
 
 const readyWithinMs = 60_000;
 const pollMs = 100;
@@ -22,11 +23,13 @@ const cannotRestartInMemory =
 export class DevCluster {
   readonly nodes: readonly NodeProcess[];
   readonly #terminal: Terminal;
+  readonly #options: DevClusterOptions;
   readonly #keepsData: boolean;
   readonly #transport: Transport;
 
   constructor(options: DevClusterOptions, command: readonly string[], terminal: Terminal) {
     this.#terminal = terminal;
+    this.#options = options;
     this.#keepsData = options.engine !== 'memory';
     const nodes = writeConfigFiles(options);
     const tls = options.secure === true ? clientFolder(adminFolder(options.folder)).tls : undefined;
@@ -49,6 +52,10 @@ export class DevCluster {
 
   /** Resolves when every node is ready. */
   async start(): Promise<void> {
+    const { regions, peerPort, nodes } = this.#options;
+    if (regions !== undefined)
+      for (let port = peerPort; port < peerPort + nodes; port++)
+        await openDistantLink(port + nodes, port);
     for (const node of this.nodes) node.start();
     const endMs = performance.now() + readyWithinMs;
     for (const node of this.nodes) {

@@ -15,6 +15,7 @@ export interface Topology {
     readonly id: number;
     readonly url?: string;
     readonly address?: string;
+    readonly region?: string;
     readonly datacenter?: string;
     readonly rack?: string;
     readonly is_reachable: boolean;
@@ -65,8 +66,8 @@ export function shardsTable({ nodes, shards = [] }: Topology): string {
     );
     const holders = nodes
       .filter((node) => node.shards?.some((shard) => shard.shard_id === shard_id))
-      .map(({ id, datacenter, rack }) => {
-        const place = [datacenter, rack].filter(Boolean).join('/');
+      .map(({ id, region, datacenter, rack }) => {
+        const place = [region, datacenter, rack].filter(Boolean).join('/');
         return place === '' ? id : `${id} (${place})`;
       });
     return [

@@ -54,3 +54,15 @@ test('a node that misses one survey is not down, but an empty shard is reported'
   const { findings } = await examine(clientOf(balanced, topology(3), topology()));
   expect(findings.map(({ title }) => title)).toEqual(['No data is placed on shard-002']);
 });
+
+test('a placement policy that is not met is reported with the reason', async () => {
+  const policies = [
+    { type: 'namespace', name: 'acme', is_met: true },
+    { type: 'shard_key', name: '7', is_met: false, problem: 'shard-002 is led by node 1 in us' },
+  ];
+  const nodes = topology().nodes.map((node) => ({ ...node, region: 'us' }));
+  const responses = { shards, nodes, policies };
+  const text = examinationText(await examine(clientOf(balanced, responses)));
+  expect(text).toContain('shard key 7 is not met (PlacementUnmet)\n  shard-002 is led by node 1');
+  expect(text).not.toContain('acme');
+});

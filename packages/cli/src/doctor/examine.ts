@@ -3,6 +3,8 @@ import { isThemisError } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
 import {
   checkHealth,
+  policyName,
+  type PlacementStatus,
   type BackupStatus,
   type CheckedTopology,
   type HealthFinding,
@@ -15,6 +17,7 @@ export interface Finding extends Pick<HealthFinding, 'severity' | 'title' | 'adv
   readonly check:
     | HealthFinding['check']
     | 'MoveStuck'
+    | 'PlacementUnmet'
     | 'HotShard'
     | 'EmptyShard'
     | 'BackupTooOld'
@@ -22,6 +25,7 @@ export interface Finding extends Pick<HealthFinding, 'severity' | 'title' | 'adv
 }
 
 export interface Topology extends CheckedTopology {
+  readonly nodes: readonly (CheckedTopology['nodes'][number] & { readonly region?: string })[];
   readonly shards: readonly (CheckedTopology['shards'][number] & {
     readonly ranges: readonly unknown[];
   })[];
@@ -53,6 +57,8 @@ export async function examine(client: ThemisClient): Promise<Examination> {
         timeoutMs: managerTimeoutMs,
       });
       findings.push(...balanceFindings(topology, balance));
+      if (topology.nodes.some(({ region }) => region !== undefined))
+        findings.push(...(await placementFindings(client)));
     } catch (error) {
       if (!isThemisError(error)) throw error;
       findings.push({
@@ -74,6 +80,20 @@ async function topologyOf(client: ThemisClient): Promise<Topology> {
       return topology;
     await sleep(retryMs);
   }
+}
+
+async function placementFindings(client: ThemisClient): Promise<Finding[]> {
+  const { policies } = await client.request<PlacementStatus>('GET', '/api/admin/placement', {
+    timeoutMs: managerTimeoutMs,
+  });
+  return policies
+    .filter(({ is_met }) => !is_met)
+    .map((policy) => ({
+      check: 'PlacementUnmet',
+      severity: 'warning',
+      title: `The placement policy for ${policyName(policy)} is not met`,
+      advice: policy.problem!,
+    }));
 }
 
 function backupFindings({ last_ms, due_ms = Infinity, now_ms, failure }: BackupStatus): Finding[] {

@@ -61,6 +61,8 @@ export interface LeaderSpreadOptions {
   readonly canLead: (node: number) => Promise<boolean>;
   /** Whether the disk of this node is too full for writes. */
   readonly isOutOfSpace: () => boolean;
+  /** Whether a node is outside the home region that a placement policy gives a shard. */
+  readonly isAway: (shard: number, node: number) => boolean;
   /** Returns a value that changes with the leader or members of any shard. */
   readonly version: () => string;
 }
@@ -74,7 +76,7 @@ const electionMsMax = 500;
 /**
  * Balances leadership by transferring shards, one at a time, to nodes that lead fewer. Shards hold their
  * elections independently, so after a rolling restart the last node would otherwise lead none. A node whose disk is full
- * gives all its shards away.
+ * gives all its shards away, and a leader outside the home region of its shard hands over to a voter at home.
  */
 export class LeaderSpread {
   readonly #options: LeaderSpreadOptions;
@@ -140,13 +142,17 @@ export class LeaderSpread {
   }
 
   #offers(): readonly ProposedTransfer[] {
-    const { nodeId, shards, version } = this.#options;
+    const { nodeId, shards, version, isAway } = this.#options;
     if (this.#balancedAt === version()) return [];
-    const offers = (isUpToDate: IsUpToDate): ProposedTransfer[] =>
-      balancingTransfersOf(
-        nodeId,
-        [...shards].map((each) => leaderOf(each, isUpToDate)),
+    const offers = (isUpToDate: IsUpToDate): ProposedTransfer[] => {
+      const leaders = [...shards].map((each) =>
+        leaderOf(each, (member, all) => !isAway(each[0], member.nodeId) && isUpToDate(member, all)),
       );
+      const homeward = leaders
+        .filter(({ shard, leader }) => leader === nodeId && isAway(shard, nodeId))
+        .flatMap(({ shard, successors }) => successors.map((to) => ({ shard, to })));
+      return [...homeward, ...balancingTransfersOf(nodeId, leaders)];
+    };
     // The result is cached until `version()` changes, which does not happen when a follower catches up. So
     // leadership counts as balanced only if no transfer would help even with all followers caught up.
     if (offers(() => true).length === 0) this.#balancedAt = version();
@@ -162,12 +168,13 @@ export class LeaderSpread {
   }
 
   async #isTaken({ shard, to }: ProposedTransfer): Promise<boolean> {
-    const { env, shards, canLead } = this.#options;
+    const { env, shards, canLead, isAway, nodeId } = this.#options;
     if (!(await canLead(to))) return false;
     if (this.#isStopped) return true;
     const leadership = shards.get(shard)!;
     if (!(await leadership.replica.offerLeadership(to))) return false;
-    env.log.write('info', 'transferred leadership to a node that leads fewer shards', {
+    const target = isAway(shard, nodeId) ? 'the home region' : 'a node that leads fewer shards';
+    env.log.write('info', `transferred leadership to ${target}`, {
       shard,
       to,
     });

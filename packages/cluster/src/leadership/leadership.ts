@@ -14,6 +14,8 @@ export class Leadership {
   readonly nodeId: number;
   /** The nodes that have a replica, according to the shard directory. */
   memberHints: readonly number[] = [];
+  /** A node of this region that has a replica, if the leader is in another region. It serves the reads that may lag. */
+  nearReplica: number | undefined;
   #replica: Replica | undefined;
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #waiters = new Set<() => void>();

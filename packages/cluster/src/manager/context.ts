@@ -17,6 +17,7 @@ export interface ManagerContext {
   readonly shards: ReadonlyMap<number, Leadership>;
   readonly ranges: Pick<
     Coordinator,
+    | 'catalog'
     | 'shardMap'
     | 'shardCount'
     | 'refreshMap'

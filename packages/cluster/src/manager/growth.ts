@@ -5,15 +5,18 @@ import type { NodeAddress } from '../state/node-address.ts';
 import { statusOfNode, type NodeStatus } from '../nodes/topology.ts';
 import { initialVotersOf } from '../placement/next-move.ts';
 import { memberRefused, moveRefused } from '../state/errors.ts';
-import type { ClusterState } from '../state/cluster-state.ts';
+import { defaultRuleOf, type ClusterState } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
 import { surveyTimeoutMs, type Survey } from '../placement/survey.ts';
+import type { PlacementRule } from '../state/placement-rule.ts';
 
 /**
  * The maximum number of shards. To keep timestamps unique across shards, each shard issues only timestamps
  * that leave its own remainder when divided by this number; see `HybridClock`.
  */
 export const shardsMax = 1024;
+/** How long the manager waits for a shard that it adds without a request. */
+export const addShardMsMax = 60_000;
 
 /** How long to wait for a node to come up. Operators often add a node right after starting it. */
 const startupWaitMs = 10_000;
@@ -99,13 +102,17 @@ export function pendingInitialVoter(
  * @param signedRequest The operator's signed request, in a secured cluster.
  * @throws MOVE_REFUSED, REQUEST_TIMEOUT
  * @param near The shard that is about to be split. The new shard is placed on nodes that hold it.
+ * @param dedication The rule to which the new shard is dedicated.
  */
 export async function addShard(
   context: ManagerContext,
   shard: number,
   wait: WaitOptions,
   signedRequest?: string,
-  near?: number,
+  {
+    near,
+    dedication,
+  }: { readonly near?: number | undefined; readonly dedication?: PlacementRule | undefined } = {},
 ): Promise<void> {
   const { keeper, survey, shards, ranges, settings } = context;
   const before = await keeper.read();
@@ -132,14 +139,20 @@ export async function addShard(
       shards: [...shards.keys()].map((id) => seen.lastPlacementOf(id)),
       replicas: settings.replicas,
     };
-    const initialVoters = initialVotersOf(placement);
-    const ifAllWereUp = initialVotersOf({
-      ...placement,
-      nodes: placement.nodes.map((node) => ({ ...node, isReachable: true })),
-    });
+    const rule = dedication ?? defaultRuleOf(before);
+    const initialVoters = initialVotersOf(placement, rule);
+    const ifAllWereUp = initialVotersOf(
+      {
+        ...placement,
+        nodes: placement.nodes.map((node) => ({ ...node, isReachable: true })),
+      },
+      rule,
+    );
     // A shard that starts with two voters instead of three would not survive the loss of either.
     if (initialVoters.length < ifAllWereUp.length) {
-      const { id } = placement.nodes.find(({ isReachable }) => !isReachable)!;
+      const { id } = placement.nodes.find(
+        (node) => !node.isReachable && ifAllWereUp.includes(node.id),
+      )!;
       throw moveRefused(
         `node ${id} is not responding, so ${shardName(shard)} would have only ${initialVoters.length} of ${ifAllWereUp.length} replicas: start or replace the node, and try again`,
       );
@@ -149,7 +162,15 @@ export async function addShard(
     await ranges.recordOwners();
     await keeper.change((state) =>
       withSignedRequest(
-        state.shards < shard ? { ...state, shards: shard, initialVoters, foundedBefore } : state,
+        state.shards < shard
+          ? {
+              ...state,
+              shards: shard,
+              initialVoters,
+              foundedBefore,
+              ...(dedication && { shardRules: { ...state.shardRules, [shard]: dedication } }),
+            }
+          : state,
         shard,
         signedRequest,
       ),

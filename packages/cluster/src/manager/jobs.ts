@@ -3,6 +3,7 @@ import type { RangeMove } from '@themisdb/coordinator';
 import { mustAllHold } from '../state/node-limits.ts';
 import { moveRefused } from '../state/errors.ts';
 import {
+  moveOf,
   runningJob,
   storedMove,
   withJob,
@@ -12,6 +13,7 @@ import {
 import type { ManagerContext } from './context.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import { JobRun, type JobProgress } from './job-run.ts';
+import { mustRespectPolicies } from '../placement/policy-moves.ts';
 
 export interface JobOptions {
   /** Default 100 MB/s. */
@@ -136,6 +138,7 @@ export class Jobs {
 
   #withNew(state: ClusterState, given: NewJob): ClusterState {
     assert(runningJob(state) === undefined, 'invariant 1: at most one job is running');
+    for (const move of given.moves) mustRespectPolicies(state, moveOf(move));
     const id = (state.jobs.at(-1)?.id ?? 0) + 1;
     const createdMs = this.#context.env.clock.nowMs();
     const job: Job = { ...given, id, state: 'running', createdMs, entities: 0, bytes: 0, done: 0 };

@@ -12,12 +12,14 @@ import { runningJob, storedMap, type ClusterState } from '../state/cluster-state
 import type { ManagerContext, WaitOptions } from './context.ts';
 import { DirectoryWriter } from './directory-writer.ts';
 import { PeriodicTask } from './periodic-task.ts';
-import { pendingInitialVoter, addShard, registerNode } from './growth.ts';
+import { pendingInitialVoter, addShard, addShardMsMax, registerNode } from './growth.ts';
 import { Jobs, mustBeIdle, type JobOptions } from './jobs.ts';
 import { Placer } from './placer.ts';
 import { ShardRates } from './shard-rates.ts';
 import { StateKeeper, type Metadata } from './state-keeper.ts';
 import { hasRole, Survey } from '../placement/survey.ts';
+import { Policies } from './policies.ts';
+import { isSameRule } from '../state/placement-rule.ts';
 
 export interface ManagerOptions extends Omit<ManagerContext, 'keeper' | 'survey'> {
   readonly metadata: Metadata;
@@ -26,7 +28,6 @@ export interface ManagerOptions extends Omit<ManagerContext, 'keeper' | 'survey'
   readonly everyMs: number;
 }
 
-const addShardMsMax = 60_000;
 /** Nothing is split or merged automatically for this long after an operator has undone a job or merged shards. */
 const shrinkingMs = 3_600_000;
 
@@ -38,6 +39,7 @@ const shrinkingMs = 3_600_000;
 export class Manager {
   readonly jobs: Jobs;
   readonly placer: Placer;
+  readonly policies: Policies;
   readonly metadata: Metadata;
   readonly load: ShardRates = new ShardRates();
   /** The splits and merges that the most recent load measurement suggests. */
@@ -70,6 +72,7 @@ export class Manager {
     this.#directory = new DirectoryWriter(metadata.embedded);
     this.jobs = new Jobs(this.#context, everyMs);
     this.placer = new Placer(this.#context, everyMs);
+    this.policies = new Policies(this.#context, this.jobs, everyMs);
     this.#task = new PeriodicTask(parts, everyMs, (signal) => this.#oversee(signal));
   }
 
@@ -130,7 +133,12 @@ export class Manager {
       (status) =>
         hasRole(status, 'shard') && mayHold(nodes.limitsOf(status.id), 1, ranges.shardMap.ranges),
     );
-    return movesFor(wanted, { map: ranges.shardMap, shards: ranges.shardCount, sparesFirst });
+    return movesFor(wanted, {
+      map: ranges.shardMap,
+      shards: ranges.shardCount,
+      sparesFirst,
+      shardRules: this.state?.shardRules,
+    });
   }
 
   /** Starts a job, unless there is nothing to move. @throws MOVE_REFUSED */
@@ -152,7 +160,10 @@ export class Manager {
     this.placer.upcoming = wanted.type === 'split' ? first : undefined;
     try {
       if (first.to > ranges.shardCount)
-        await addShard(this.#context, first.to, options, signedRequest, this.placer.upcoming?.from);
+        await addShard(this.#context, first.to, options, signedRequest, {
+          near: this.placer.upcoming?.from,
+          dedication: this.state?.shardRules?.[first.from],
+        });
       await this.jobs.begin(wanted.type, moves, options);
     } finally {
       this.placer.upcoming = undefined;
@@ -160,7 +171,8 @@ export class Manager {
   }
 
   close(): void {
-    for (const task of [this.#task, this.jobs.task, this.placer.task]) task.close();
+    for (const task of [this.#task, this.jobs.task, this.placer.task, this.policies.task])
+      task.close();
   }
 
   async #survey(): Promise<Survey> {
@@ -238,6 +250,7 @@ export class Manager {
 
   #measure(state: ClusterState, { responses, shardBytes: bytes }: Survey): void {
     const { env, ranges, settings } = this.#context;
+    const { shardRules = {} } = state;
     const since = `${state.manager.term} ${state.jobs.at(-1)?.id}`;
     if (since !== this.#measuredSince || runningJob(state) !== undefined) this.load.clear();
     this.#measuredSince = since;
@@ -248,14 +261,18 @@ export class Manager {
       nodes: responses.filter((status) => hasRole(status, 'shard')).length,
       hotRate: settings.hotRequestsPerSecond,
     };
-    this.#forSize = runningJob(state) ? undefined : splitForSize({ ...load, ...settings, bytes });
+    this.#forSize = runningJob(state)
+      ? undefined
+      : splitForSize({ ...load, ...settings, bytes, shardRules });
     const forLoad = this.load.isSettled ? suggestionsFor(load) : [];
     // A merge could undo a split that was made for size.
     const isLarge = (id = 0): boolean => (bytes.get(id) ?? 0) > settings.shardBytesMax / 4;
     this.suggestions = [
       ...(this.#forSize === undefined ? [] : [this.#forSize]),
       ...forLoad.filter(
-        ({ type, from, to }) => type === 'split' || !(isLarge(from) || isLarge(to)),
+        ({ type, from, to }) =>
+          type === 'split' ||
+          (!isLarge(from) && !isLarge(to) && isSameRule(shardRules[from], shardRules[to!])),
       ),
     ];
   }

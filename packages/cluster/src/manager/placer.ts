@@ -7,7 +7,7 @@ import { nodeChangeOf } from '../state/node-change.ts';
 import { canSpare, movesFrom, type Move, type Placement } from '../placement/next-move.ts';
 import { movesToStart } from '../placement/concurrent-moves.ts';
 import { mayHold } from '../state/node-limits.ts';
-import { runningJob, type ClusterState } from '../state/cluster-state.ts';
+import { ruleOfShard, runningJob, type ClusterState } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import { ReplicaProgress, type CopyProgress } from './replica-progress.ts';
@@ -424,12 +424,13 @@ export class Placer {
     seen: Survey,
     leaving: readonly number[] = this.#context.copy.state?.leaving ?? [],
   ): Placement {
-    const { shards, settings, ranges } = this.#context;
+    const { shards, settings, ranges, copy } = this.#context;
     return {
       replicas: settings.replicas,
       shards: [...shards.keys()].map((shard) => ({
         ...seen.lastPlacementOf(shard),
         owned: ranges.shardMap.rangesOf(shard),
+        rule: ruleOfShard(copy.state, shard),
         bytes: seen.shardBytes.get(shard),
       })),
       nodes: seen.placedNodes(leaving),
@@ -522,5 +523,8 @@ function obstacleTo(
   if (absent !== undefined)
     return `node ${absent} is being added, but does not respond: start it, or run themisdb node remove ${absent}`;
   if (goes === undefined) return undefined;
+  const placed = shards.find(({ rule, voters }) => rule !== undefined && voters.includes(goes));
+  if (placed !== undefined)
+    return `no other available node meets the placement policy of ${shardName(placed.shard)}: add a node to the region of node ${goes}, or change the policy with themisdb place`;
   return `the nodes that would take the replicas of node ${goes} are full or unreachable: bring them back, or add another node`;
 }

@@ -135,7 +135,8 @@ export class Admissions {
   #admitShard(admitted: Admitted, shard: number, signedRequest: string | undefined): void {
     if (signedRequest === undefined) throw memberRefused('there is no signature');
     const operation = this.#deps.read(signedRequest);
-    const adds = operation.type === 'add-shard' || operation.type === 'split';
+    const adds =
+      operation.type === 'add-shard' || operation.type === 'split' || operation.type === 'place';
     if (!adds || (operation.to ?? admitted.shards + 1) !== shard) throw wrongOperation();
     this.#useUp(admitted, operation);
     admitted.shards = shard;

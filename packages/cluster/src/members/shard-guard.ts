@@ -20,6 +20,7 @@ import type { Resharding } from '../placement/range-moves.ts';
 export type SignedOperation = { readonly id: string } & (
   | Resharding
   | { readonly type: 'undo' }
+  | { readonly type: 'place'; readonly range: TokenRange; readonly to?: undefined }
   | { readonly type: 'add-shard'; readonly to: number | undefined }
   | ({ readonly type: 'members' } & NodeChange)
 );
@@ -183,6 +184,8 @@ function covers(operation: SignedOperation, move: RangeMove, previous: Job | und
       return move.from === operation.from && move.to === (operation.to ?? move.to);
     case 'move':
       return includes(operation, move);
+    case 'place':
+      return minus([move.range], [operation.range]).length === 0;
     case 'undo':
       return (previous?.moves ?? []).some((done) =>
         includes({ ...moveOf(done), from: done.to, to: done.from }, move),

@@ -301,6 +301,10 @@ export class ClusterNodes {
     this.addressesVersion++;
   }
 
+  regionOf(id: number): string | undefined {
+    return this.#addresses.get(id)?.region;
+  }
+
   urlOf(id: number): string | undefined {
     return this.#addresses.get(id)?.url ?? (id === this.nodeId ? this.#ownUrl : undefined);
   }

@@ -23,6 +23,8 @@ export interface NodeReport {
   readonly state: { readonly uuid?: string | undefined; readonly version?: number | undefined };
   /** Whether the node's free disk space is below its reserve. */
   readonly is_full: boolean;
+  /** The newest `Policy.purge` that the node has carried out since it started. */
+  readonly purged_version?: number | undefined;
   /** The free disk space above the reserve. Absent if the node has no disk. */
   readonly room_bytes?: number | undefined;
   /** The progress of each snapshot that the node is receiving, by shard number. See `Replica.receivedShare`. */

@@ -1,4 +1,5 @@
-import { shardName, sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
+import { shardName, sizeOf, tokensEnd, tokensPerValue, type ShardMap } from '@themisdb/sharding';
+import type { ClusterState } from '../state/cluster-state.ts';
 
 export interface Suggestion {
   readonly type: 'split' | 'merge';
@@ -67,6 +68,7 @@ export interface Sizes {
   readonly nodes: number;
   readonly replicas: number;
   readonly shardBytesMax: number;
+  readonly shardRules?: ClusterState['shardRules'];
 }
 
 /** Shards are split to fill idle nodes only if they are at least this fraction of `shardBytesMax`. */
@@ -87,12 +89,15 @@ export function splitForSize({
   nodes,
   replicas,
   shardBytesMax,
+  shardRules = {},
 }: Sizes): Suggestion | undefined {
   const split = { type: 'split', to: undefined } as const;
   const tokensOf = (id: number): bigint => sizeOf(map.rangesOf(id));
-  const [largest] = [...bytes]
-    .filter(([id, size]) => size >= shardBytesMax * spreadShare && tokensOf(id) >= largeTokensMin)
-    .sort(([, a], [, b]) => b - a);
+  const isDivisible = ([id, size]: readonly [number, number]): boolean =>
+    shardRules[id] === undefined
+      ? size >= shardBytesMax * spreadShare && tokensOf(id) >= largeTokensMin
+      : size > shardBytesMax && tokensOf(id) > tokensPerValue;
+  const [largest] = [...bytes].filter(isDivisible).sort(([, a], [, b]) => b - a);
   if (largest === undefined) return undefined;
   const isSpread = nodes > replicas;
   if (

@@ -1,8 +1,9 @@
 import type { MemberChange } from '@themisdb/replication';
 import type { TokenRange } from '@themisdb/sharding';
-import { sharedDomainPenalty, domainsOf, type Locality } from '../state/locality.ts';
+import { awayPenalty, sharedDomainPenalty, domainsOf, type Locality } from '../state/locality.ts';
 import { mayHold, type NodeLimits } from '../state/node-limits.ts';
 import { systemVotersMax } from './first-members.ts';
+import { mayVote, type PlacementRule } from '../state/placement-rule.ts';
 
 /** Which nodes hold which shards. */
 export interface Placement {
@@ -34,6 +35,7 @@ export interface PlacedShard {
   readonly learners: readonly number[];
   readonly leader?: number;
   readonly owned?: readonly TokenRange[];
+  readonly rule?: PlacementRule | undefined;
   /** The approximate size of a replica, if known. */
   readonly bytes?: number | undefined;
   /** Whether the shard has no leader, in which case its membership cannot be changed. */
@@ -66,7 +68,7 @@ export function nextMove(placement: Placement): Move | undefined {
   const others = led.filter(({ shard }) => shard !== 1);
   const degraded = others.filter(({ voters }) => voters.some((id) => nodes.isDown(id)));
   for (const shards of [degraded, others])
-    for (const repair of [addMissing, leave, dropSurplus, spreadOut, evenOut])
+    for (const repair of [addMissing, leave, dropSurplus, addReadReplica, spreadOut, evenOut])
       for (const shard of shards) {
         const repaired = repair(nodes.allowedFor(shard), shard);
         if (repaired !== undefined) return { shard: shard.shard, change: repaired };
@@ -75,8 +77,8 @@ export function nextMove(placement: Placement): Move | undefined {
 }
 
 /** Chooses the nodes that hold a new shard. */
-export function initialVotersOf(placement: Placement): readonly number[] {
-  const nodes = new Candidates(placement).allowedFor({ shard: placement.shards.length + 1 });
+export function initialVotersOf(placement: Placement, rule?: PlacementRule): readonly number[] {
+  const nodes = new Candidates(placement).allowedFor({ shard: placement.shards.length + 1, rule });
   const voters: number[] = [];
   for (;;) {
     const change = addMissing(nodes, { shard: 0, voters, learners: [] });
@@ -151,47 +153,59 @@ class Candidates {
   readonly replicas: number;
   /** The achievable number of voters per shard, with at most one per machine. */
   readonly wanted: number;
-  /** Nodes that can take a replica now. */
+  /** Nodes that can become a voter now. */
   readonly usable: readonly number[];
   /** The number of replicas on each node, excluding shard 1. */
   readonly #loads = new Map<number, number>();
   readonly #domains: ReadonlyMap<number, readonly string[]>;
   readonly #shards: Placement['shards'];
   readonly #down: ReadonlySet<number>;
+  readonly #rule: PlacementRule | undefined;
 
-  constructor({ nodes, shards, replicas }: Placement) {
+  constructor({ nodes, shards, replicas }: Placement, rule?: PlacementRule) {
+    this.#rule = rule;
     this.#shards = shards;
     this.all = nodes;
     this.#down = new Set(nodes.filter(({ isReachable }) => !isReachable).map(({ id }) => id));
     this.replicas = replicas;
     this.#domains = new Map(nodes.map((node) => [node.id, domainsOf(node)]));
-    const holders = nodes.filter(({ id }) => !this.mustGiveUp(id));
-    const machines = new Set(holders.map((node) => domainsOf(node)[2]));
+    // A rule never lowers the number of voters. If it allows too few nodes, the replicas stay where they are.
+    const holders = nodes.filter(keepsShards);
+    const machines = new Set(holders.map((node) => domainsOf(node)[3]));
     this.wanted = Math.max(1, Math.min(replicas, machines.size));
-    this.usable = holders.filter((node) => node.isReachable && !node.isFull).map(({ id }) => id);
+    this.usable = holders
+      .filter((node) => canReceive(node) && !this.mustGiveUp(node.id))
+      .map(({ id }) => id);
     for (const { shard, voters, learners } of shards)
       if (shard !== 1)
         for (const id of [...voters, ...learners]) this.#loads.set(id, this.load(id) + 1);
   }
 
-  /** Excludes the nodes whose certificates do not permit this shard, and those without room for it. */
+  /** Excludes the nodes that their certificates or the shard's rule do not permit, and those without room for it. */
   allowedFor(placed: Pick<PlacedShard, 'shard'> & Partial<PlacedShard>): Candidates {
-    const { shard, owned = [], bytes = 0, learners = [] } = placed;
+    const { shard, owned = [], bytes = 0, learners = [], rule } = placed;
     const isAllowed = ({ limits = {} }: PlacedNode): boolean => mayHold(limits, shard, owned);
     const hasRoom = ({ id, roomBytes = Infinity }: PlacedNode): boolean =>
       roomBytes >= roomPerByte * bytes || learners.includes(id);
-    if (this.all.every((node) => isAllowed(node) && hasRoom(node))) return this;
+    if (rule === undefined && this.all.every((node) => isAllowed(node) && hasRoom(node)))
+      return this;
     const nodes = this.all.map((node) => ({
       ...node,
       ...(!isAllowed(node) && { holdsShards: false }),
       ...(!hasRoom(node) && { isFull: true }),
     }));
-    return new Candidates({ nodes, shards: this.#shards, replicas: this.replicas });
+    return new Candidates({ nodes, shards: this.#shards, replicas: this.replicas }, rule);
   }
 
   mustGiveUp(id: number): boolean {
     const node = this.all.find((each) => each.id === id);
-    return node === undefined || node.isLeaving || node.holdsShards === false;
+    if (node === undefined || !keepsShards(node)) return true;
+    return this.#rule !== undefined && !mayVote(this.#rule, node);
+  }
+
+  /** Returns the nodes of a region that may hold the shard. */
+  inRegion(region: string): readonly PlacedNode[] {
+    return this.all.filter((node) => node.region === region && keepsShards(node));
   }
 
   isDown(id: number): boolean {
@@ -217,9 +231,12 @@ class Candidates {
    */
   crowding(id: number, voters: readonly number[]): number {
     const own = this.#domains.get(id) ?? [];
+    const home = this.#rule?.home;
+    const isAway =
+      home !== undefined && [id, ...voters].every((each) => this.#domains.get(each)?.[0] !== home);
     return without(voters, id).reduce(
       (sum, other) => sum + sharedDomainPenalty(own, this.#domains.get(other) ?? []),
-      0,
+      isAway ? awayPenalty : 0,
     );
   }
 
@@ -274,11 +291,30 @@ function leave(nodes: Candidates, { voters, learners }: PlacedShard): MemberChan
   return by === undefined ? undefined : { type: 'replace', nodeId, by };
 }
 
+function addReadReplica(
+  nodes: Candidates,
+  { voters, learners, rule }: PlacedShard,
+): MemberChange | undefined {
+  for (const region of rule?.readReplicas ?? []) {
+    const local = nodes.inRegion(region);
+    if (local.some(({ id }) => learners.includes(id) || voters.includes(id))) continue;
+    const [nodeId] = nodes.ranked(
+      local.filter(canReceive).map(({ id }) => id),
+      voters,
+    );
+    if (nodeId !== undefined) return { type: 'add-learner', nodeId };
+  }
+  return undefined;
+}
+
 function dropSurplus(
   nodes: Candidates,
-  { voters, learners }: PlacedShard,
+  { voters, learners, rule }: PlacedShard,
 ): MemberChange | undefined {
-  const [learner] = learners;
+  const readReplicas = (rule?.readReplicas ?? []).map(
+    (region) => nodes.inRegion(region).find(({ id }) => learners.includes(id))?.id,
+  );
+  const learner = learners.find((id) => !readReplicas.includes(id));
   if (learner !== undefined) return { type: 'remove', nodeId: learner };
   if (voters.length <= nodes.wanted || voters.every((id) => nodes.mustGiveUp(id))) return undefined;
   return { type: 'remove', nodeId: nodes.ranked(nodes.movable(voters), voters).at(-1)! };
@@ -369,12 +405,20 @@ function voterToDemote(
     .at(-1)!;
 }
 
+function keepsShards(node: PlacedNode): boolean {
+  return !node.isLeaving && node.holdsShards !== false;
+}
+
+function canReceive(node: PlacedNode): boolean {
+  return node.isReachable && !node.isFull;
+}
+
 function mayManage(node: PlacedNode): boolean {
   return node.mayManage !== false;
 }
 
 /**
- * Whether the voters are concentrated in a datacenter, rack or machine that does not contain this node. They
+ * Whether the voters are concentrated in a region, datacenter, rack or machine that does not contain this node. They
  * count as concentrated if losing that failure domain would leave them without a majority.
  */
 function weakensMajority(

@@ -8,11 +8,13 @@ import {
 } from '@themisdb/sharding';
 import type { RangeMove } from '@themisdb/coordinator';
 import { moveRefused } from '../state/errors.ts';
+import type { ClusterState } from '../state/cluster-state.ts';
+import { isSameRule } from '../state/placement-rule.ts';
 
 /** An imbalance smaller than the ring size divided by this number is not worth a move. */
 const negligible = 10_000n;
 /** The system collections occupy the ring tokens below this one. */
-const systemRangeEnd = 2n ** 32n;
+export const systemRangeEnd: bigint = 2n ** 32n;
 
 /**
  * A resharding requested by an operator or suggested by the load. A split without `to` targets an empty
@@ -37,24 +39,33 @@ export interface Ownership {
    * empty if some nodes are not meant to store user data.
    */
   readonly sparesFirst: boolean;
+  readonly shardRules?: ClusterState['shardRules'];
 }
 
 /** Returns the range moves that implement a resharding. @throws MOVE_REFUSED if the request is invalid. */
 export function movesFor(
   wanted: Resharding,
-  { map, shards, sparesFirst }: Ownership,
+  { map, shards, sparesFirst, shardRules = {} }: Ownership,
 ): readonly RangeMove[] {
   const all = Array.from({ length: shards }, (_, n) => n + 1);
   if (wanted.type === 'rebalance') {
+    const ordinary = all.filter((id) => shardRules[id] === undefined);
+    const evenOver = (ids: readonly number[]): readonly RangeMove[] =>
+      movesToEven(map, ids).filter((move) => ordinary.includes(move.from));
     const ofFirst = map.rangesOf(1);
     // An automatic split has reduced shard 1 to the system range, because every node stores that shard.
     if (!sparesFirst && ofFirst.length === 1 && ofFirst[0]!.end === systemRangeEnd)
-      return movesToEven(map, all.slice(1)).filter((move) => move.from !== 1);
-    return movesToEven(map, sparesFirst && shards > 1 ? all.slice(1) : all);
+      return evenOver(ordinary.slice(1)).filter((move) => move.from !== 1);
+    return evenOver(sparesFirst && ordinary.length > 1 ? ordinary.slice(1) : ordinary);
   }
   const {
     from,
-    to = all.slice(1).find((id) => !map.shards.includes(id) && id !== from) ?? shards + 1,
+    to = all
+      .slice(1)
+      .find(
+        (id) =>
+          !map.shards.includes(id) && id !== from && isSameRule(shardRules[id], shardRules[from]),
+      ) ?? shards + 1,
   } = wanted;
   for (const shard of [from, wanted.to ?? from])
     if (!all.includes(shard))

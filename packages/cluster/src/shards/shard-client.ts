@@ -56,6 +56,8 @@ interface Call<Name extends Method, Result> {
 const retryMs = 20;
 const callMsMin = 100;
 const replicaCallMs = 1000;
+/** How long a replica in this region is avoided after a failure. */
+const nearAvoidMs = 5000;
 /** These methods are not sent again if their outcome is unknown. */
 const notIdempotent: ReadonlySet<Method> = new Set(['commit', 'prepare', 'decide']);
 
@@ -68,6 +70,7 @@ export class ShardClient implements Shard {
   #outage: Error | undefined;
   /** The node that last responded to `pinReplica`. */
   #survivor: number | undefined;
+  #nearRetryMs = -Infinity;
 
   constructor(options: ShardClientOptions) {
     this.#options = options;
@@ -91,21 +94,35 @@ export class ShardClient implements Shard {
 
   read(request: ReadRequest): Awaitable<ReadResult> {
     const { leadership } = this.#options;
+    const fromRemote = (
+      { handle, values, prefetched: chunk, isValidated }: ResultOf<'read'>,
+      node: number,
+    ): ReadResult => ({
+      isValidated,
+      state: this.#remote(node, handle, {
+        prefetched: chunk && { ...request.prefetch!, chunk },
+      }),
+      values: values as ReadResult['values'],
+    });
     const atLeader = (): Awaitable<ReadResult> =>
-      this.#attempt(
-        'read',
-        request,
-        (shard) => shard.read(request),
-        ({ handle, values, prefetched: chunk, isValidated }, node) => ({
-          isValidated,
-          state: this.#remote(node, handle, {
-            prefetched: chunk && { ...request.prefetch!, chunk },
-          }),
-          values: values as ReadResult['values'],
-        }),
-      );
+      this.#attempt('read', request, (shard) => shard.read(request), fromRemote);
     const { freshness } = request;
-    if (freshness?.prefersLocal !== true || !leadership.isMember) return atLeader();
+    if (freshness?.prefersLocal !== true) return atLeader();
+    if (!leadership.isMember) {
+      const { nearReplica: node } = leadership;
+      const { calls, clock } = this.#options;
+      if (node === undefined || freshness.maxLagMs === 0 || clock.monotonicMs() < this.#nearRetryMs)
+        return atLeader();
+      return calls.call({ node, shard: this.id }, 'read', request, replicaCallMs).then(
+        (result) => fromRemote(result, node),
+        (error: unknown) => {
+          if (!isThemisError(error)) throw error;
+          if (error.code !== 'WRITE_CONFLICT')
+            this.#nearRetryMs = clock.monotonicMs() + nearAvoidMs;
+          return atLeader();
+        },
+      );
+    }
     // A strong read needs a leader in any case, and a replica that is catching up would delay it.
     const isBehind = leadership.leader === undefined || !leadership.hasCaughtUp;
     if (freshness.maxLagMs === 0 && isBehind) return atLeader();

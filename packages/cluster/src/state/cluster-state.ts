@@ -1,6 +1,7 @@
 import { tokenText, type OwnedRange, type TokenRange } from '@themisdb/sharding';
 import type { RangeMove } from '@themisdb/coordinator';
 import type { NodeAddress } from './node-address.ts';
+import type { PlacementRule } from './placement-rule.ts';
 
 /**
  * The desired state of the cluster and the manager's decisions, stored as one JSON value in the metadata
@@ -51,11 +52,42 @@ export interface ClusterState {
    */
   readonly admissions?: Readonly<Record<number, string | undefined>> | undefined;
   readonly shardOrders?: Readonly<Record<number, string>> | undefined;
+  readonly policies?: readonly Policy[] | undefined;
+  /** The shards that are dedicated to the ranges with a given rule. The others follow the default policy. */
+  readonly shardRules?: Readonly<Record<number, PlacementRule | undefined>> | undefined;
   readonly isPaused: boolean;
   /** The most recent jobs, oldest first. Only the newest can be running. */
   readonly jobs: readonly Job[];
   /** The shard map as the manager last saw it. Nodes route by it until the shards themselves correct it. */
   readonly map: readonly (StoredRange & { readonly shard: number })[];
+}
+
+export interface PolicySubject {
+  readonly type: 'namespace' | 'shard_key' | 'default';
+  readonly name: string;
+}
+
+/** A placement policy. `order` and `proof` are kept until its range has moved. */
+export interface Policy extends Pick<Job, 'order' | 'proof'> {
+  readonly subject: PolicySubject;
+  /** Undefined while the range of a removed policy moves back. */
+  readonly rule: PlacementRule | undefined;
+  /** The version of this state at which the last copy had left the excluded regions, until all nodes have purged their files. */
+  readonly purge?: number | 'done' | undefined;
+}
+
+export function defaultRuleOf({
+  policies,
+}: Pick<ClusterState, 'policies'>): PlacementRule | undefined {
+  return policies?.find(({ subject }) => subject.type === 'default')?.rule;
+}
+
+export function ruleOfShard(
+  state: ClusterState | undefined,
+  shard: number,
+): PlacementRule | undefined {
+  if (state === undefined || shard === 1) return undefined;
+  return state.shardRules?.[shard] ?? defaultRuleOf(state);
 }
 
 /** A range of ring tokens, each as 16 hexadecimal digits. `last` is inclusive. */

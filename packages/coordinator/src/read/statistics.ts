@@ -19,6 +19,7 @@ import {
 } from '@themisdb/storage/internal';
 
 const sampleWaitMsMax = 1000;
+const sampleShareMin = 2 ** -20;
 const sampleBytesMax = 4 * 1024 * 1024;
 const shardSampleBytesMin = 64 * 1024;
 
@@ -106,7 +107,8 @@ export class Statistics {
     let share = 0;
     for (const store of this.#replicas.values())
       if (holdsData(store)) share += ringShareOf(store.participant.owned);
-    return share;
+    // Shards that hold only a few placed tenants are no random sample.
+    return share < sampleShareMin ? 1 : share;
   }
 }
 

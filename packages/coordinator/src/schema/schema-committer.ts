@@ -1,6 +1,11 @@
 import { hasCode, retry, type Env, type RetryPolicy } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { emptyWriteSet, type Shard, type ShardWriteSet } from '@themisdb/storage';
+import {
+  emptyWriteSet,
+  type CollectionInfo,
+  type Shard,
+  type ShardWriteSet,
+} from '@themisdb/storage';
 import {
   encodeStep,
   entriesOfStep,
@@ -42,15 +47,30 @@ const lockWaitMsMax = 3000;
  */
 export class SchemaCommitter {
   readonly #deps: SchemaCommitterDeps;
+  #checkIndexes: ((collection: CollectionInfo) => void) | undefined;
 
   constructor(deps: SchemaCommitterDeps) {
     this.#deps = deps;
+  }
+
+  /** Lets `check` refuse a schema change by throwing. It gets each changed collection with only its new indexes. */
+  guardIndexes(check: (collection: CollectionInfo) => void): void {
+    this.#checkIndexes = check;
+  }
+
+  mustAdmit(step: SchemaStep, base: CatalogView): void {
+    for (const { info, isDropped } of entriesOfStep(step)) {
+      const known = base.entry(info.id)?.info.indexes ?? [];
+      const indexes = info.indexes.filter(({ id }) => known.every((index) => index.id !== id));
+      if (!isDropped && indexes.length > 0) this.#checkIndexes?.({ ...info, indexes });
+    }
   }
 
   /** The caller runs one change at a time. @throws NOT_LEADER, or NO_LEADER if a shard is unavailable. */
   async commit(step: SchemaStep): Promise<void> {
     const { env, shards, first } = this.#deps;
     const base = first.context.views.current.catalog;
+    this.mustAdmit(step, base);
     const reachable = new Map<number, Shard>([...shards, [1, first.participant]]);
     const holder = new LockHolder({ env, shards: reachable }, { isRestartable: true });
     try {

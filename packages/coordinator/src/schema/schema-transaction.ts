@@ -348,7 +348,10 @@ export class SchemaTransaction implements TransactionSchema {
       // After an error, the statement is undone as a whole.
       isLeading: () => false,
       isInUse: () => true,
-      commit: (step) => this.#apply(step),
+      commit: async (step) => {
+        this.#deps.schemaCommitter.mustAdmit(step, this.catalog());
+        await this.#apply(step);
+      },
       checkInsert: (collection, document) =>
         checkInsert(this.#deps.context.home, collection, document),
       fillIndex: (index) => this.#fill(index),

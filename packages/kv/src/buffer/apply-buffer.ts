@@ -219,6 +219,11 @@ class ApplyBuffer implements KvEngine {
     await this.#engine.prune?.(region, keep);
   }
 
+  async rewriteRuns(): Promise<void> {
+    await this.flush();
+    await this.#engine.rewriteRuns?.();
+  }
+
   congestion(region: Uint8Array): number {
     return this.#engine.congestion?.(region) ?? 0;
   }

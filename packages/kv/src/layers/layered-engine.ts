@@ -229,6 +229,11 @@ class LayeredEngine implements KvEngine {
       await this.#maintenance.prune(prefix, keep);
   }
 
+  async rewriteRuns(): Promise<void> {
+    for (const { gte: prefix } of this.#store.manifest.regions)
+      if (this.#regionOf(this.#store, prefix) !== undefined) await this.#maintenance.prune(prefix);
+  }
+
   congestion(prefix: Uint8Array): number {
     const region = this.#regionOf(this.#store, prefix);
     return region === undefined || this.#maintenance.isStalled

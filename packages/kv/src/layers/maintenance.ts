@@ -124,8 +124,10 @@ export class Maintenance {
     await this.#start();
   }
 
-  /** See `KvEngine.prune`. */
-  async prune(prefix: Uint8Array, keep: (block: KvBlock) => KvBlock): Promise<void> {
+  /** See `KvEngine.prune`. Without a `filter`, that of a running prune stays in force. */
+  async prune(prefix: Uint8Array, filter?: Job['keep']): Promise<void> {
+    const running = (): Job | undefined =>
+      this.#jobs.find((job) => job.keep !== undefined && equalBytes(job.prefix, prefix));
     await this.#seal(prefix);
     await this.#store.edit(({ manifest }) => {
       const inputs = new Set(
@@ -134,6 +136,7 @@ export class Maintenance {
           ?.layers.slice(1)
           .map(({ id }) => id),
       );
+      const keep = filter ?? running()?.keep ?? ((block: KvBlock): KvBlock => block);
       this.#jobs = this.#jobs.filter((job) => !equalBytes(job.prefix, prefix));
       if (inputs.size > 0)
         this.#jobs.push({
@@ -146,7 +149,7 @@ export class Maintenance {
           keep,
         });
     });
-    while (this.#jobs.some((job) => job.keep === keep) && this.#store.failure === undefined)
+    while (running() !== undefined && this.#store.failure === undefined)
       await this.#store.env.timers.sleep(startMs, this.#closing.signal);
   }
 

@@ -136,6 +136,32 @@ test('a node stores only the shards and ranges in its certificate, and leaders v
   expect(removed.json.members, removed.text).toHaveLength(2);
 });
 
+test('one signed placement policy authorizes its new shard and its move, and the files are purged', async () => {
+  const { cluster, first, order } = await start(2, { 'cluster-replicas': 1 });
+  const path = '/api/admin/placement';
+  for (const node of cluster.nodes) {
+    const { id, url } = node;
+    await order('/api/admin/nodes', {
+      id,
+      url,
+      address: cluster.addressOf(node),
+      region: `r${id}`,
+    });
+  }
+  await first.send('POST', '/collections', { json: { name: 'c', shardKey: 'tenant' } });
+  await first.send('PUT', '/entity/c/7:a', { json: { tenant: 7 } });
+  const json = { shard_key: 7, home: 'r2', only: ['r2'] };
+  expect((await first.send('POST', path, { json })).code).toBe('SIGNATURE_REQUIRED');
+  expect((await order(path, json)).json).toMatchObject({ policies: [{ name: '7' }] });
+  const { policies } = await until(first, path, (status) => status.policies[0].is_met);
+  expect(policies[0].shards).toEqual(['shard-002']);
+  const { status, headers } = await first.send('GET', '/entity/c/7:a');
+  expect([status, headers['x-themis-region']]).toEqual([
+    200,
+    expect.stringMatching(/^r1;dur=\d+$/),
+  ]);
+});
+
 test('the certificate of a router limits all its clients, and gives no direct shard access', async () => {
   const { cluster, first, connect } = await start(
     1,

@@ -18,6 +18,11 @@ test('an initial node takes its ID from its host name and forms the cluster with
   });
 });
 
+test('the list of regions repeats over the nodes', () => {
+  const { peers } = clusterOn('db-6', { 'cluster.regions': 'eu,eu,us' });
+  expect(peers.map(({ region }) => region)).toEqual(['eu', 'eu', 'us', 'us']);
+});
+
 test('a later node waits to be added', () => {
   const { node, join, peers } = clusterOn('DB-12.peers.svc');
   expect([node, join, peers.map(({ id }) => id)]).toEqual([12, true, [1, 2, 3, 12]]);

@@ -53,7 +53,13 @@ export function discoveredAddress({ cluster, port, certs }: ServerConfig, id: nu
       `${JSON.stringify(cluster.hostPattern)} must be a host name that contains ${placeholder} once, such as db-${placeholder}.example.org`,
     );
   const scheme = certs === '' ? 'http' : 'https';
-  return { id, address: `${host}:${peerPort}`, url: `${scheme}://${host}:${port}` };
+  const region = cluster.regions[(id - 1) % cluster.regions.length];
+  return {
+    id,
+    address: `${host}:${peerPort}`,
+    url: `${scheme}://${host}:${port}`,
+    ...(region !== undefined && { region }),
+  };
 }
 
 /** Compares only the first labels, because the host name of a machine usually lacks the domain. */

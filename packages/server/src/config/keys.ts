@@ -469,7 +469,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     type: 'peers',
     default: [],
     summary:
-      'Nodes of the cluster, optionally including this one. Each has an `id`, an `address` (its `cluster.listen`), a `url` (its HTTP address), and optionally `datacenter`, `rack` and `machine`. Without this list, add nodes with `themisdb add-shard` or `themisdb node add`. In a flag or variable, write comma-separated entries like `2=127.0.0.1:7002=http://127.0.0.1:8002`.',
+      'Nodes of the cluster, optionally including this one. Each has an `id`, an `address` (its `cluster.listen`), a `url` (its HTTP address), and optionally `region`, `datacenter`, `rack` and `machine`. Without this list, add nodes with `themisdb add-shard` or `themisdb node add`. In a flag or variable, write comma-separated entries like `2=127.0.0.1:7002=http://127.0.0.1:8002`.',
   },
   'cluster.hostPattern': {
     type: 'text',
@@ -484,6 +484,12 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: 1000,
     summary:
       'With `cluster.hostPattern`: the nodes up to this ID form a new cluster, and nodes with higher IDs wait to be added. Never change it after the first start.',
+  },
+  'cluster.regions': {
+    type: 'texts',
+    default: [],
+    summary:
+      'With `cluster.hostPattern`: the regions of nodes 1, 2, 3 and so on. The list repeats for further nodes.',
   },
   'cluster.join': {
     type: 'switch',

@@ -99,6 +99,7 @@ export interface ClusterConfig extends ManagerSettings {
   /** The host names of the nodes, with `{node}` in place of the ID; empty if `peers` is used instead. */
   readonly hostPattern: string;
   readonly initialNodes: number;
+  readonly regions: readonly string[];
   readonly join: boolean;
   /** The number of shards. 0 keeps the existing number, or uses one shard in a new folder. */
   readonly shards: number;

@@ -45,5 +45,7 @@ export interface NodeData extends DatabaseDeps {
   readonly isManaged: boolean;
   /** Sets `isManaged` durably. */
   makeManaged(): Promise<void>;
+  /** Rewrites the files of the log and of the engine without the data that has been deleted. */
+  purgeFiles(): Promise<void>;
   readonly stats: { engine(): KvStats; wal(): WalStats; isCompactionPending(): Promise<boolean> };
 }

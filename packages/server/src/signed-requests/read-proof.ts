@@ -4,11 +4,17 @@ import {
   type SignedRequest,
   type Trust,
 } from '@themisdb/auth';
-import { nodeChangeOf, type SignedOperation, type Resharding } from '@themisdb/cluster';
+import {
+  nodeChangeOf,
+  rangeOfSubject,
+  type SignedOperation,
+  type Resharding,
+} from '@themisdb/cluster';
 import { themisError, type Capability } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
 import { z } from 'zod';
 import { shardId, shardOf, token } from './shard-fields.ts';
+import { placementPath, placementRequest, policyOf } from './policy-fields.ts';
 
 const signed = z.object({
   method: z.string(),
@@ -81,6 +87,12 @@ export function verifySerializedRequest(proof: string, trust: Trust): SignedOper
   }
   const id = verified(['rebalance']);
   if (path === '/api/admin/rebalance/undo') return { id, type: 'undo' };
+  if (path === placementPath)
+    return {
+      id,
+      type: 'place',
+      range: rangeOfSubject(policyOf(parsed(placementRequest, body)).subject),
+    };
   const verb = verbs.get(path);
   if (verb === undefined) throw unsupportedRequest();
   return { id, ...reshardingOf(verb, parsed(moves, body)) };

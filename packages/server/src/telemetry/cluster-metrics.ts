@@ -158,6 +158,11 @@ export function watchAvailability(
     byReplica((_, lastCommit) => msOfTimestamp(lastCommit) / 1000),
   );
   registry.gauge(
+    'themis_cluster_unmet_policies',
+    'Placement policies that are not met. 0 unless this node is the manager.',
+    () => (cluster.leadership.isLeading ? (cluster.manager?.policies.unmet ?? 0) : 0),
+  );
+  registry.gauge(
     'themis_cluster_move_stuck',
     '1 if this node is the manager and a range or replica move has failed or waits for a node that is down, otherwise 0.',
     () => {

@@ -208,12 +208,17 @@ export class TransactionBlock implements ConstraintModes {
       signal: () => caller.signal,
     };
     const { store } = database;
+    // A co-located namespace must not depend on the catalog shard. Its own shard checks the definitions.
+    const needsCatalog = isSerializable && !store.catalog().isColocated(namespace);
     // The reads of these transactions must never conflict, so they pin their snapshot at once.
     const beginning =
       readOnly || options.isolation === 'snapshot'
         ? store.beginSnapshot(options)
-        : andThen(isSerializable ? store.syncCatalog() : undefined, () => store.begin(options));
-    return andThen(beginning, (transaction) => this.#adopt(transaction, isReadCommitted));
+        : andThen(needsCatalog ? store.syncCatalog() : undefined, () => store.begin(options));
+    return andThen(beginning, (transaction) => {
+      this.#adopt(transaction, isReadCommitted);
+      return isSerializable && !needsCatalog ? transaction.pin() : undefined;
+    });
   }
 
   /** Begins a read-only transaction on an exported snapshot, which is a read timestamp. @throws SNAPSHOT_TOO_OLD */

@@ -7,7 +7,7 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import type { TokenRange } from '@themisdb/sharding';
+import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
 import { beingChanged } from '../catalog/migrations.ts';
 import { idempotencySuffix, idempotencyToken } from '../changes/idempotency-records.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
@@ -236,7 +236,11 @@ export class StoreTransaction implements Transaction {
 
   pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined {
     this.#state.mustBeOpen();
-    return this.#state.view.pin?.(ringRanges);
+    const { namespace } = this.#state.options;
+    const isColocated = namespace !== undefined && this.catalog.isColocated(namespace);
+    return this.#state.view.pin?.(
+      ringRanges ?? (isColocated ? [ringRangeOfPrefix(namespace)] : undefined),
+    );
   }
 
   get isDistributed(): boolean {

@@ -51,7 +51,8 @@ export function NodeTable({ topology }: { readonly topology: TopologyBody }): Re
           { title: text.role, cell: roleOf },
           {
             title: text.place,
-            cell: ({ datacenter, rack }) => [datacenter, rack].filter(Boolean).join(', ') || '–',
+            cell: ({ region, datacenter, rack }) =>
+              [region, datacenter, rack].filter(Boolean).join(', ') || '–',
           },
           { title: text.address, cell: ({ url }) => <code>{url ?? '–'}</code> },
           {

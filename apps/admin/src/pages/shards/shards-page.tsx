@@ -9,6 +9,7 @@ import { Page } from '../../shell/page.tsx';
 import { useWords } from '../../i18n/language.ts';
 import { faultToleranceOf } from './replicas.ts';
 import { NodeTable } from './node-table.tsx';
+import { PolicyTable } from './policy-table.tsx';
 import { ReplicaMatrix } from './replica-matrix.tsx';
 import { RingPane } from './ring-pane.tsx';
 import { useLogRates } from './use-log-rates.ts';
@@ -48,6 +49,7 @@ export function ShardsPage(): ReactElement {
               <RingPane shards={shards} chosen={chosen} rates={rates} />
               <ReplicaMatrix topology={topology} chosen={id} rates={rates} />
             </div>
+            {topology.nodes.some(({ region }) => region !== undefined) && <PolicyTable />}
             <NodeTable topology={topology} />
           </>
         )}

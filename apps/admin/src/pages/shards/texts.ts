@@ -57,6 +57,17 @@ export const words = {
     serving: (up: number, all: number) => `${up} of ${all}`,
     plan: 'Plan a move',
     place: 'Location',
+    placement: {
+      title: 'Placement policies',
+      data: 'Data',
+      subjects: { namespace: 'Namespace', shard_key: 'Shard key', default: 'All other data' },
+      home: 'Home region',
+      survives: 'Survives the loss of',
+      domains: { node: 'a node', datacenter: 'a datacenter', region: 'a region' },
+      readReplicas: 'Read replicas',
+      only: 'Only in',
+      met: 'met',
+    },
   },
   de: {
     title: 'Shards',
@@ -116,5 +127,24 @@ export const words = {
     serving: (up: number, all: number) => `${up} von ${all}`,
     plan: 'Verschiebung planen',
     place: 'Standort',
+    placement: {
+      title: 'Platzierungsrichtlinien',
+      data: 'Daten',
+      subjects: {
+        namespace: 'Namespace',
+        shard_key: 'Shard-Schlüssel',
+        default: 'Alle übrigen Daten',
+      },
+      home: 'Heimatregion',
+      survives: 'Übersteht den Ausfall',
+      domains: {
+        node: 'eines Knotens',
+        datacenter: 'eines Rechenzentrums',
+        region: 'einer Region',
+      },
+      readReplicas: 'Lesereplikate',
+      only: 'Nur in',
+      met: 'erfüllt',
+    },
   },
 };

@@ -5,6 +5,7 @@ import { userRoutes } from './auth/users.ts';
 import { clockRoutes } from './admin/clock.ts';
 import { clusterRoutes } from './admin/cluster.ts';
 import { recoverRoutes } from './admin/recover.ts';
+import { policyRoutes } from './admin/policies.ts';
 import { rebalanceRoutes } from './admin/rebalance.ts';
 import { auditRoutes } from './admin/audit.ts';
 import { verifyRoutes } from './admin/verify.ts';
@@ -93,6 +94,7 @@ export const routes: readonly Route[] = [
   ...clockRoutes,
   ...scalingRoutes,
   ...rebalanceRoutes,
+  ...policyRoutes,
   ...jobRoutes,
   ...auditRoutes,
   ...signedRequestRoutes,

@@ -221,8 +221,13 @@ export class Listener {
     const { env, config, stopping, cluster, access } = this.#services;
     const isDirect = transport.forwardedBy === undefined && transport.isRouted !== true;
     const isAdmitted = ctx.principal.type !== 'anonymous' || access.snapshot.isOpen;
+    const region =
+      isDirect && isAdmitted ? cluster.nodes.regionOf(cluster.nodes.nodeId) : undefined;
     const options = {
       requestId: ctx.requestId,
+      region:
+        region &&
+        `${encodeURIComponent(region)};dur=${Math.floor(env.clock.monotonicMs() - ctx.arrivedMs)}`,
       closeConnection: stopping.aborted || transport.hasLargeUnreadBody(ctx.bodyBytesMax),
       leaderUrl: isDirect && isAdmitted ? cluster.leaderUrl : undefined,
       shardMap: isDirect && cluster.shards.size > 1 ? clientMap(this.#services).version : undefined,

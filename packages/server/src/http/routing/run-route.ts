@@ -174,6 +174,8 @@ async function readLocallyOrForward(
     // Once the first response has been sent, a cursor exists on this node, and the request can no
     // longer be forwarded.
     if (hasReturned) return;
+    const { nearReplica } = ctx.services.cluster.shards.get(shard)!;
+    if (nearReplica !== undefined && consistency.maxLagMs !== 0) return;
     remote = shard;
     throw themisError('NOT_LEADER', { message: `this node has no replica of shard ${shard}` });
   };

@@ -61,6 +61,8 @@ export interface SendOptions {
   readonly closeConnection: boolean;
   /** The URL at which clients reach the leader. */
   readonly leaderUrl: string | undefined;
+  /** The node's region and its milliseconds of work, from which clients derive their distance to it. */
+  readonly region?: string | undefined;
 }
 
 /** Sends a response that is not streamed. */
@@ -106,6 +108,7 @@ function headOf(response: HttpResponse, options: SendOptions): string[] {
     for (const name of Object.keys(headers)) head.push(name, headers[name]!);
   }
   if (options.leaderUrl !== undefined) head.push('x-themis-leader', options.leaderUrl);
+  if (options.region !== undefined) head.push('x-themis-region', options.region);
   if (options.shardMap !== undefined) head.push('x-themis-shard-map', options.shardMap);
   if (options.closeConnection) head.push('connection', 'close');
   return head;

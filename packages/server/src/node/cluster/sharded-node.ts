@@ -6,6 +6,7 @@ import {
   mapRangesOf,
   ShardGuard,
   spreadShare,
+  whyUnconfined,
   type Cluster,
   type ClusterState,
   type NodeReport,
@@ -14,6 +15,7 @@ import {
 } from '@themisdb/cluster';
 import type { MetadataStore } from '@themisdb/metadata';
 import { openMetadata } from '@themisdb/metadata/servers';
+import { themisError } from '@themisdb/protocol';
 import type { Replica } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -23,6 +25,7 @@ import type { SignedRequests } from '../../signed-requests/signed-requests.ts';
 import { firstClusterVersion } from '../storage/folder-version.ts';
 import { RecentLatencies } from './recent-latencies.ts';
 import { ShardSizes } from './shard-sizes.ts';
+import { FilePurge } from './file-purge.ts';
 
 export interface ShardedNodeDeps {
   readonly config: ServerConfig;
@@ -66,6 +69,7 @@ export class ShardedNode {
   readonly #admissions: Admissions | undefined;
   #reviewTimer: TimerHandle | undefined;
   readonly #sizes: ShardSizes;
+  readonly #purge: FilePurge;
   #timer: TimerHandle | undefined;
   /** The last shard map of the manager that the coordinator accepted, as JSON. */
   #suggestedMap: string | undefined;
@@ -75,6 +79,14 @@ export class ShardedNode {
     const settings = config.cluster;
     this.#deps = deps;
     this.#sizes = new ShardSizes(data.env.clock, settings.shardBytesMax * spreadShare);
+    this.#purge = new FilePurge(data);
+    if (copy.state !== undefined) this.#purge.follow(copy.state);
+    data.coordinator.guardIndexes((collection) => {
+      const message = copy.state?.policies
+        ?.map((each) => whyUnconfined(each, collection))
+        .find(Boolean);
+      if (message !== undefined) throw themisError('INVALID_FIELD', { message });
+    });
     copy.onAdopt((state) => this.#follow(state));
     if (copy.state !== undefined) this.#suggestMap(copy.state);
     data.acceptJoins((shard, replica) => this.#serve(shard, replica));
@@ -122,6 +134,7 @@ export class ShardedNode {
       is_full: room !== undefined && room < 0,
       room_bytes: room && Math.max(0, room),
       received_shares: received,
+      purged_version: this.#purge.purgedVersion,
       p99_ms: this.latencies.p99Ms(data.env.clock.monotonicMs()),
       repeated_scan_ms: data.coordinator.repeatedScanMs,
       shard_requests: shards.requests,
@@ -133,6 +146,7 @@ export class ShardedNode {
   async close(): Promise<void> {
     const { cluster, copy, external } = this.#deps;
     cluster.manager!.close();
+    this.#purge.close();
     this.#reviewTimer?.cancel();
     await copy.close();
     this.#timer?.cancel();
@@ -144,6 +158,7 @@ export class ShardedNode {
     const { data, cluster, shards } = this.#deps;
     await data.version.activate(state.clusterVersion ?? firstClusterVersion);
     cluster.nodes.setRegistered(nodes);
+    this.#purge.follow(state);
     const count = await this.#shardsAdmitted(state);
     for (let shard = data.shardCount + 1; shard <= count; shard++) {
       const isInitial = shard === state.shards && data.replica.status().replicaId < foundedBefore;

@@ -267,6 +267,12 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     cipher,
     loadSqlParser: loadPrecompiledParser,
     checkSpec: (namespace, spec) => checkCollectionSpec(namespace, spec, store.catalog()),
+    async purgeFiles() {
+      await wal.purge?.();
+      await engine.rewriteRuns?.();
+      // A bounded range is compacted down to the last level.
+      await engine.compact({ gte: Uint8Array.of() });
+    },
     stats: {
       engine: () => engine.stats(),
       wal: () => wal.stats(),

@@ -60,6 +60,7 @@ const status = {
     description: 'The members known to this node. Only the leader knows the progress of each.',
   }),
   address: z.string().meta({ description: 'The address at which other nodes reach this node.' }),
+  region: z.string(),
   datacenter: z.string(),
   rack: z.string(),
   machine: z.string(),
@@ -70,6 +71,9 @@ const status = {
   refusal: z
     .string()
     .meta({ description: 'Why the node has not opened a shard that the manager announced.' }),
+  purged_version: z.int().meta({
+    description: 'The version of the cluster metadata for which the node last purged its files.',
+  }),
   is_full: z.boolean(),
   room_bytes: z
     .number()

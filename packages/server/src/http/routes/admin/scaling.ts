@@ -40,6 +40,10 @@ const nodeAddress = z
       .max(300)
       .refine(isUrl, 'must be http://host:port')
       .meta({ description: 'The URL at which clients reach the node.' }),
+    region: z
+      .string()
+      .regex(/^[\w.-]{1,100}$/, 'must consist of letters, digits, _, . and -')
+      .optional(),
     datacenter: label,
     rack: label,
     machine: label,
@@ -52,7 +56,7 @@ export const scalingRoutes: readonly Route[] = [
     path: '/api/admin/nodes',
     summary: 'Register the address of a node with the cluster.',
     description:
-      'The node must be running. A standalone server is node 1, and opens its peer port when its own address is registered. To make a new node a member, use `POST /api/admin/members`. The replicas of a shard are spread across machines, datacenters and racks where possible.',
+      'The node must be running. A standalone server is node 1, and opens its peer port when its own address is registered. To make a new node a member, use `POST /api/admin/members`. The replicas of a shard are spread across machines, regions, datacenters and racks where possible.',
     body: { schema: nodeAddress },
     responses: { 200: { description: 'The registered node.', schema: nodeAddress } },
     errors: ['MEMBER_CHANGE_REFUSED', ...errors],

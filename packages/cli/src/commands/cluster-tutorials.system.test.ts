@@ -4,24 +4,25 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { effort } from '@themisdb/testing/effort';
+import { needs } from '@themisdb/testing/needs';
 import { freePortRange } from '@themisdb/testing/server-process';
 import { commandPath } from '../testing/processes.ts';
 
-const page = new URL('../../../../docs/tutorial/one-to-ten-nodes.md', import.meta.url);
-
 /** Returns the shell commands of the tutorial, with free ports and the command line of this checkout. */
-async function scriptOfPage(): Promise<string> {
-  const base = await freePortRange(22);
+async function scriptOfPage(name: string): Promise<string> {
+  const page = new URL(`../../../../docs/tutorial/${name}.md`, import.meta.url);
+  const base = await freePortRange(30);
   return [...readFileSync(page, 'utf8').matchAll(/^```sh\n(.*?)^```/gms)]
     .map(([, block]) => block)
     .join('')
-    .replaceAll(/\b([78])10([01])\b/g, (_, kind, n) => String(base + (kind === '7' ? 11 : 0) + +n))
+    .replaceAll(/\b([78])[12]0(\d)\b/g, (_, kind, n) => String(base + (kind === '7' ? 11 : 0) + +n))
     .replaceAll('npx themisdb', `'${process.execPath}' '${commandPath}'`);
 }
 
-test('one node becomes ten and then six, and no read or write fails', async () => {
+async function outputOfPage(name: string): Promise<string> {
   const cwd = mkdtempSync(join(tmpdir(), 'themis-ten-'));
-  const shell = spawn('bash', ['-ec', await scriptOfPage()], { cwd, detached: true });
+  const shell = spawn('bash', ['-ec', await scriptOfPage(name)], { cwd, detached: true });
   onTestFinished(() => {
     process.kill(-shell.pid!, 'SIGKILL');
     rmSync(cwd, { recursive: true, force: true, maxRetries: 10 });
@@ -32,6 +33,11 @@ test('one node becomes ten and then six, and no read or write fails', async () =
   const [exitCode] = await once(shell, 'exit');
 
   expect(exitCode, output).toBe(0);
+  return output;
+}
+
+test('one node becomes ten and then six, and no read or write fails', async () => {
+  const output = await outputOfPage('one-to-ten-nodes');
   const [, writes, failures] = /^ *(\d+) writes, +(\d+) failures$/m.exec(output)!;
   expect(failures, output).toBe('0');
   expect(output).toContain(`"results":[${30_000 + Number(writes)}]`);
@@ -40,3 +46,15 @@ test('one node becomes ten and then six, and no read or write fails', async () =
   expect(grown).toContain('shard-003');
   expect(shrunk).toMatch(/shard-001 .* 1, 2, 3, 4, 5, 6$/m);
 }, 900_000);
+
+test(
+  'tenants move to their regions, and a confined one leaves no copy elsewhere',
+  { ...needs('full effort', effort === 'full'), timeout: 900_000 },
+  async () => {
+    const output = await outputOfPage('regions');
+    const [before, after] = output.match(/copies on:.*/g)!;
+    expect(before).toMatch(/node[4-9]/);
+    expect(after, output).toBe('copies on: node1 node2 node3');
+    expect(output).toMatch(/namespace acme +home eu, survive region +shard-\d+ +met/);
+  },
+);

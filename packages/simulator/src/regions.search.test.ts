@@ -1,0 +1,262 @@
+import type { PlacementRequest } from '@themisdb/protocol';
+import { expect, test } from 'vitest';
+import { RegionCluster, regions } from './testing/region-cluster.ts';
+import { increment } from './testing/sql-cluster.ts';
+import type { SimServer } from './world/sim-server.ts';
+
+const namespace = 'acme';
+
+/** Runs a test on a cluster whose co-located namespace has the table `t` and the collection `notes`. */
+function withRegions(body: (cluster: RegionCluster) => Promise<void>): Promise<void> {
+  const cluster = new RegionCluster();
+  return cluster.run(async () => {
+    await cluster.start();
+    const client = cluster.client({ namespace });
+    await client.colocate();
+    await (await client.createCollection({ name: 'notes' })).put('a', {});
+    const sql = await cluster.sqlAt(cluster.servers[0]!, namespace);
+    await sql.query('CREATE TABLE t (id serial PRIMARY KEY, n int, s text UNIQUE)');
+    await sql.query('INSERT INTO t (n) VALUES (0), (0)');
+    await body(cluster);
+  });
+}
+
+type Requests = Readonly<Record<string, () => Promise<unknown>>>;
+
+async function requestsAt(cluster: RegionCluster, server: SimServer) {
+  const client = cluster.clientAt(server, { namespace });
+  const notes = client.collection('notes');
+  const sql = await cluster.sqlAt(server, namespace);
+  const lagging = await cluster.sqlAt(server, namespace);
+  await lagging.query("SET themis.consistency = 'eventual'");
+  const reader = (consistency: 'bounded' | 'eventual') =>
+    cluster.clientAt(server, { namespace, consistency });
+  const block = (level: string) => async () => {
+    for (const text of [
+      `BEGIN ISOLATION LEVEL ${level}`,
+      'SELECT sum(n) FROM t',
+      increment(1),
+      increment(2),
+      'COMMIT',
+    ])
+      await sql.query(text);
+  };
+  return {
+    http: {
+      get: () => notes.get('a'),
+      put: () => notes.put('a', { at: cluster.nowMs }),
+      query: () => client.query('FOR n IN notes RETURN n').all(),
+    },
+    statements: {
+      select: () => sql.execute('SELECT n FROM t WHERE id = $1', ['1']),
+      scan: () => sql.query('SELECT sum(n) FROM t'),
+      update: () => sql.query(increment(1)),
+      insert: () => sql.query(`INSERT INTO t VALUES (${-Math.floor(1000 * cluster.nowMs)}, 0)`),
+    },
+    blocks: {
+      sequence: () => sql.query('INSERT INTO t (n) VALUES (0)'),
+      longResult: () =>
+        sql.query('BEGIN; SELECT i FROM t, generate_series(1, 3000) i WHERE id = 1; COMMIT'),
+      committed: block('READ COMMITTED'),
+      repeatable: block('REPEATABLE READ'),
+      serializable: block('SERIALIZABLE'),
+    },
+    lagging: {
+      eventual: () => reader('eventual').collection('notes').get('a'),
+      bounded: () => reader('bounded').query('FOR n IN notes RETURN n').all(),
+      sql: () => lagging.query('SELECT sum(n) FROM t'),
+    },
+  };
+}
+
+async function expectRoundTrips(
+  cluster: RegionCluster,
+  requests: Requests,
+  expected: number,
+  where: string,
+): Promise<void> {
+  const others: Record<string, number> = {};
+  for (const [name, work] of Object.entries(requests)) {
+    const count = await cluster.roundTrips(work);
+    if (count !== expected) others[name] = count;
+  }
+  expect.soft(others, `${where}: not ${expected} round trips`).toEqual({});
+}
+
+test('at home no request waits for another region, even if they are unreachable, and read replicas serve their region', () =>
+  withRegions(async (cluster) => {
+    const rule = { home: 'eu', survive: 'datacenter', read_replicas: ['us'] } as const;
+    const shared = await cluster.sqlAt(cluster.in('eu')[0]!);
+    await shared.query(
+      'CREATE TABLE o (tenant int, id int, n int, PRIMARY KEY (tenant, id)) WITH (shard_key = tenant)',
+    );
+    await shared.query('INSERT INTO o VALUES (7, 1, 0)');
+    const [read, write] = [
+      'SELECT sum(n) FROM o WHERE tenant = 7',
+      'UPDATE o SET n = n + 1 WHERE tenant = 7',
+    ];
+    const ofTenant = {
+      read: () => shared.query(read),
+      write: () => shared.query(write),
+      block: () => shared.query(`BEGIN; ${read}; ${write} AND id = 1; COMMIT`),
+    };
+    await cluster.setPolicy({ shard_key: 7, ...rule });
+    await cluster.place({ namespace, ...rule });
+    await cluster.sleep(1000);
+    for (const server of cluster.in('us')) {
+      const { http, statements, lagging } = await requestsAt(cluster, server);
+      await expectRoundTrips(cluster, lagging, 0, `node ${server.id}`);
+      await expectRoundTrips(cluster, http, 1, `node ${server.id}`);
+      for (const work of Object.values(statements))
+        expect.soft(await cluster.roundTrips(work)).toBeLessThanOrEqual(2);
+    }
+    const atHome = await Promise.all(cluster.in('eu').map((server) => requestsAt(cluster, server)));
+    const check = async (when: string): Promise<void> => {
+      await expectRoundTrips(cluster, ofTenant, 0, when);
+      for (const { http, statements, blocks } of atHome)
+        await expectRoundTrips(cluster, { ...http, ...statements, ...blocks }, 0, when);
+    };
+    await check('connected');
+    cluster.network.partition(...cluster.borderOf('eu'));
+    await cluster.sleep(5000);
+    await check('cut off');
+  }));
+
+test('with --survive region, a write takes one round trip, and losing any region loses nothing', () =>
+  withRegions(async (cluster) => {
+    await cluster.place({ namespace, home: 'eu', survive: 'region' });
+    for (const server of cluster.in('eu')) {
+      const { http, statements } = await requestsAt(cluster, server);
+      await expectRoundTrips(cluster, { ...http, ...statements }, 1, `node ${server.id}`);
+    }
+    await expectRoundTrips(
+      cluster,
+      (await requestsAt(cluster, cluster.in('ap')[0]!)).http,
+      2,
+      'ap',
+    );
+    for (const region of regions) {
+      const client = cluster.clientAt(cluster.outside(region)[0]!, { namespace });
+      const notes = client.collection('notes');
+      await notes.put(`before-${region}`, {});
+      for (const server of cluster.in(region)) server.stop('power failure');
+      await cluster.sleep(8000);
+      expect(await notes.get(`before-${region}`)).toBeDefined();
+      await (await client.createCollection({ name: `without_${region}` })).put('a', {});
+      expect(await cluster.policies()).toMatchObject([{ is_met: false }]);
+      for (const server of cluster.in(region)) server.start();
+      await cluster.untilMet();
+      expect(await client.collection(`without_${region}`).get('a')).toBeDefined();
+    }
+  }));
+
+test('with --only, a tenant moves during writes and a failover, and its marker is in no file of another region', () =>
+  withRegions(async (cluster) => {
+    const marker = 'Zq8vMARKERx7Jw';
+    const home = cluster.in('eu')[0]!;
+    const sql = await cluster.sqlAt(home, namespace);
+    await sql.query(
+      `INSERT INTO t (n, s) SELECT 0, i || '${marker}' FROM generate_series(1, 200) i`,
+    );
+    await sql.query('UPDATE t SET n = 1 WHERE id < 9; DELETE FROM t WHERE id = 9; ANALYZE t');
+    const orders = await cluster.client().createCollection({ name: 'orders', shardKey: 'tenant' });
+    await orders.createIndex({ fields: ['text'] });
+    await orders.put('4711:0', { tenant: 4711, text: marker });
+    await orders.put('other:0', { tenant: 'other', text: 'unplaced' });
+    expect(await cluster.copiesOf(marker, cluster.in('ap'))).not.toEqual([]);
+
+    const writer = { count: 1, isDone: false };
+    const writing = (async () => {
+      for (; !writer.isDone; await cluster.sleep(500))
+        await orders.put(`4711:${writer.count++}`, { tenant: 4711, text: marker });
+    })();
+    await cluster.setPolicy({ namespace, home: 'eu', only: ['eu'] });
+    await cluster.setPolicy({ shard_key: 4711, home: 'eu', only: ['eu'] });
+    await cluster.sleep(2500);
+    const { leader } = await cluster
+      .client()
+      .request<{ leader: number }>('GET', '/api/admin/cluster');
+    cluster.servers[leader - 1]!.stop('kill');
+    cluster.servers[leader - 1]!.start();
+    await cluster.untilMet();
+    writer.isDone = true;
+    await writing;
+    const abroad = await cluster.sqlAt(cluster.in('us')[0]!, namespace);
+    await abroad.query(`INSERT INTO t (n, s) VALUES (0, '${marker}'); ANALYZE t`);
+
+    expect(await cluster.policies()).toMatchObject([
+      { shards: ['shard-002'] },
+      { shards: ['shard-002'] },
+    ]);
+    expect(await cluster.copiesOf(marker, cluster.outside('eu'))).toEqual([]);
+    for (const server of cluster.servers) server.stop('power failure');
+    for (const server of cluster.servers) server.start();
+    await cluster.sleep(5000);
+    expect(await cluster.client().query('FOR o IN orders RETURN 1').all()).toHaveLength(
+      writer.count + 1,
+    );
+    await expect(orders.createIndex({ fields: ['number'], global: true })).rejects.toThrow(
+      'must stay in eu',
+    );
+    const ddl = await cluster.sqlAt(home);
+    await expect(
+      ddl.query(
+        "CREATE TABLE u (tenant int, id int, mail text UNIQUE, PRIMARY KEY (tenant, id)) WITH (shard_key = 'tenant')",
+      ),
+    ).rejects.toThrow('add "tenant" to its fields');
+  }));
+
+test('bad policies and moves are refused, and a policy that must wait says why', () =>
+  withRegions(async (cluster) => {
+    const client = cluster.client();
+    const users = await client.createCollection({ name: 'users', shardKey: 'tenant' });
+    await users.createIndex({ fields: ['mail'], unique: true });
+    const down = cluster.in('ap')[2]!;
+    down.stop('kill');
+    await cluster.setPolicy({ namespace, home: 'ap' });
+    const refused: [PlacementRequest, string][] = [
+      [{ namespace, home: 'mars' }, 'region "mars"; the regions are ap, eu, us'],
+      [{ namespace, home: 'eu', only: ['us'] }, '--only us contradicts --home eu'],
+      [
+        { namespace, home: 'eu', only: ['eu'], read_replicas: ['us'] },
+        'contradicts --read-replicas us',
+      ],
+      [{ namespace, home: 'eu', only: ['eu'], survive: 'region' }, 'at least three regions'],
+      [{ namespace: 'other', home: 'eu' }, 'themisdb colocate other'],
+      [{ shard_key: namespace, home: 'eu' }, 'namespace "acme" has the same token range'],
+      [{ shard_key: 7, home: 'eu', only: ['eu'] }, 'stores its values on any shard'],
+      [{ shard_key: '', home: 'eu' }, '1 to 128 bytes'],
+      [{ shard_key: 7, remove: true }, 'there is no policy for shard key "7"'],
+      [{ namespace, default: true, home: 'eu' }, 'exactly one of'],
+      [{ namespace }, 'give home'],
+    ];
+    for (const [request, message] of refused)
+      await expect(cluster.setPolicy(request)).rejects.toThrow(message);
+    expect((await cluster.policies())[0]!.problem).toContain('node 9 is not responding');
+    down.start();
+    await cluster.untilMet();
+    const post = (path: string, json: object): Promise<unknown> =>
+      client.request('POST', path, { json });
+    await expect(
+      post('/api/v1/reshard/merge', { from: 'shard-002', to: 'shard-001' }),
+    ).rejects.toThrow('does not meet the placement policy');
+    await expect(
+      post('/api/v1/reshard/merge', { from: 'shard-001', to: 'shard-002' }),
+    ).rejects.toThrow('is dedicated');
+    await expect(post('/api/admin/members', { type: 'remove', id: 9 })).rejects.toThrow(
+      'add a node to the region',
+    );
+    expect(await post('/api/admin/rebalance', { dry_run: true })).toMatchObject({ ranges: [] });
+
+    await cluster.place({ default: true, home: 'us' });
+    await cluster.place({ namespace, remove: true });
+    await cluster.place({ default: true, home: 'eu' });
+    await cluster.sleep(2000);
+    expect(await cluster.policies()).toMatchObject([{ type: 'default', shards: ['shard-003'] }]);
+    await expectRoundTrips(
+      cluster,
+      (await requestsAt(cluster, cluster.in('eu')[0]!)).http,
+      0,
+      'eu',
+    );
+  }));

@@ -1,6 +1,6 @@
 import { themisError } from '@themisdb/protocol';
 import { mapOperands } from './expression/map-node.ts';
-import { routineOf, typedCallNames } from './expression/typed-call.ts';
+import { identityId, routineOf, typedCallNames } from './expression/typed-call.ts';
 import { findFunction } from './functions/index.ts';
 import type { Expression } from './plan/expression.ts';
 import type { Pipeline, Plan } from './plan/node.ts';
@@ -34,10 +34,11 @@ function checkExpression(node: Expression): Expression {
   if (node.type === 'FunctionCall') {
     const routine = routineOf(node);
     const name = /"(\w+)/.exec(routine ?? '')?.[1] ?? node.name;
+    // A volatile identity marks the call of a stored function, whose statements are checked when they run.
     const isRefused =
       routine === undefined
         ? findFunction(node.name)?.deterministic === false && !repeatable.test(node.name)
-        : node.name === typedCallNames.volatile ||
+        : (node.name === typedCallNames.volatile && routine !== identityId) ||
           (node.name === typedCallNames.stable &&
             node.arguments.length < 4 &&
             clockRoutine.test(name));

@@ -227,3 +227,34 @@ test('unsuitable queries and a dropped table end with typed errors', () =>
     await expect(results.next()).rejects.toThrow('relation "t" does not exist');
     expect(live.subscriptions).toBe(0);
   }));
+
+test('a live query follows what a stored function reads, and refuses one that writes or reads the clock', () =>
+  withLive(1, async ({ db }) => {
+    for (const [name, rest] of Object.entries({
+      total: 'STABLE AS $$ BEGIN RETURN (SELECT count(*) FROM t); END $$',
+      timed:
+        'STABLE AS $$ BEGIN RETURN (SELECT count(*) FROM t WHERE n < extract(epoch FROM now())); END $$',
+      writing: 'AS $$ BEGIN INSERT INTO t VALUES (9); RETURN 1; END $$',
+    }))
+      await db.sql(`CREATE FUNCTION ${name}() RETURNS int LANGUAGE plpgsql ${rest}`);
+    for (const name of ['timed', 'writing'])
+      await expect
+        .soft(db.live(`SELECT ${name}()`).next())
+        .rejects.toMatchObject({ code: 'INVALID_LIVE_QUERY' });
+    const results = db.live('SELECT total()');
+    await results.next();
+    await db.sql('INSERT INTO t VALUES (1)');
+    expect((await results.next()).value).toEqual([{ total: 1 }]);
+  }));
+
+test('a live query follows the partitions of a table, also a new one', () =>
+  withLive(3, async ({ db }) => {
+    await db.sql('CREATE TABLE p (n int) PARTITION BY LIST (n)');
+    const results = db.live('SELECT max(n) FROM p');
+    await results.next();
+    for (const n of [1, 2]) {
+      await db.sql(`CREATE TABLE p${n} PARTITION OF p FOR VALUES IN (${n})`);
+      await db.sql(`INSERT INTO p VALUES (${n})`);
+      expect((await results.next()).value).toEqual([{ max: n }]);
+    }
+  }));

@@ -172,7 +172,10 @@ function patchOf(writer: QueryWriter, { table, row }: RowScope, args: Arguments)
       throw new GraphQLError(
         `"${attribute}" in _inc must be a number, and must not also be in _set.`,
       );
-    return `${JSON.stringify(attribute)}: ${comparableOf(row, column)} + ${writer.bind(amount)}`;
+    const value = comparableOf(row, column);
+    // As in SQL, a null column stays null. A missing attribute of a document counts as 0.
+    const guard = table.info.columns === undefined ? '' : `${value} == null ? null : `;
+    return `${JSON.stringify(attribute)}: ${guard}${value} + ${writer.bind(amount)}`;
   });
   return sums.length === 0
     ? writer.bind(set)

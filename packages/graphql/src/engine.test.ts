@@ -200,6 +200,25 @@ test('documents, graphs, and text and vector search', () =>
     });
   }));
 
+test('the schema offers only what a table can do', () =>
+  withTables(
+    'CREATE TABLE p (n int) PARTITION BY LIST (n); CREATE TABLE ts () USING timeseries; CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1)',
+    async (run, db) => {
+      await db.tsPut({ collection: 'ts', points: [{ tags: {}, time: 5, value: 1.5 }] });
+      expect(await run('{ p_count ts { time value } }')).toEqual({
+        p_count: 0,
+        ts: [{ time: 5, value: 1.5 }],
+      });
+      for (const field of ['insert_p(objects: [])', 'update_t(where: {}, _set: { id: 2 })'])
+        await expect(run(`mutation { ${field} { affected_rows } }`)).rejects.toMatchObject({
+          code: 'GRAPHQL_INVALID',
+        });
+      expect(
+        await run('mutation { update_t(where: {}, _inc: { n: 1 }) { returning { n } } }'),
+      ).toEqual({ update_t: { returning: [{ n: null }] } });
+    },
+  ));
+
 test('invalid names are converted, and colliding ones are reported', () =>
   withTables(
     `CREATE TABLE "a-b" (lost int); CREATE TABLE a_b ("1st" int, "x y" int, x_y int, "größe" int); INSERT INTO a_b VALUES (1, 2, 3, 4);

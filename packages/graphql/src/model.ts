@@ -123,7 +123,11 @@ export class Model {
     add(graphqlName(`${table.name}_count`), 'count');
     if (table.key.length === 0) return;
     add(graphqlName(`${table.name}_by_pk`), 'one');
-    for (const kind of ['insert', 'update', 'delete'] as const) add(`${kind}_${table.name}`, kind);
+    // Only SQL routes rows to partitions.
+    if (table.info.sql?.partitioning !== undefined) return;
+    for (const kind of ['insert', 'update', 'delete'] as const)
+      if (kind !== 'update' || table.info.columns === undefined || updatable(table).length > 0)
+        add(`${kind}_${table.name}`, kind);
   }
 
   #addForeignKey(
@@ -181,6 +185,13 @@ export class Model {
   }
 }
 
+/** The columns that an update can set. */
+export function updatable({ columns, key }: Table): [string, Column][] {
+  return [...columns].filter(
+    ([name, { isReadOnly }]) => isReadOnly !== true && name !== '_key' && !key.includes(name),
+  );
+}
+
 function nameOf({ name, sql }: CollectionInfo): string {
   return (sql?.schema === undefined ? '' : `${sql.schema}.`) + (sql?.name ?? name);
 }
@@ -190,7 +201,12 @@ function validFirst<Item>(items: readonly Item[], name: (item: Item) => string):
   return items.toSorted((a, b) => rank(a) - rank(b));
 }
 
-function columnsOf({ columns, schema, type }: CollectionInfo, hasKey: boolean): Column[] {
+function columnsOf({ columns, schema, type, model }: CollectionInfo, hasKey: boolean): Column[] {
+  if (model === 'timeseries')
+    return [
+      { attribute: 'time', scalar: 'BigInt', description: 'Milliseconds since 1970.' },
+      { attribute: 'value', scalar: 'Float' },
+    ];
   const system = [
     ...(hasKey ? ['_key', '_id', '_rev'] : []),
     ...(type === 'edge' ? ['_from', '_to'] : []),

@@ -11,7 +11,7 @@ import {
   type GraphQLNamedType,
   type GraphQLScalarType,
 } from 'graphql';
-import type { Column, Model, Table, TableField } from './model.ts';
+import { updatable, type Column, type Model, type Table, type TableField } from './model.ts';
 import { scalars, type ScalarName } from './scalars.ts';
 import { textPaths, vectorIndexes } from './search.ts';
 
@@ -128,7 +128,10 @@ class Types {
           }),
         },
       };
-    const values = this.#values(table);
+    const values =
+      kind === 'update'
+        ? this.#values(table, 'patch', updatable(table))
+        : this.#values(table, 'input', table.columns);
     const chosen = { where: { type: new GraphQLNonNull(where) } };
     return {
       type: new GraphQLNonNull(
@@ -204,8 +207,12 @@ class Types {
     }));
   }
 
-  #values({ name, columns, info }: Table): GraphQLInputObjectType {
-    return this.#input(`${name}__input`, () => ({
+  #values(
+    { name, info }: Table,
+    suffix: string,
+    columns: Iterable<[string, Column]>,
+  ): GraphQLInputObjectType {
+    return this.#input(`${name}__${suffix}`, () => ({
       ...fieldsOf(columns, (column) => column.isReadOnly !== true && { type: typeOf(column) }),
       ...(info.columns === undefined && {
         _document: { type: scalars.JSON, description: 'An object with any attributes.' },

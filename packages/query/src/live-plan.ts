@@ -19,7 +19,8 @@ export function mustBeWatchable({ modifies, root }: Plan): void {
 
 export function notReadOnly(): Error {
   return themisError('INVALID_LIVE_QUERY', {
-    message: 'a live query must only read; send this statement as an ordinary request',
+    message:
+      'a live query must only read, and its functions must be STABLE or IMMUTABLE; send other statements as ordinary requests',
   });
 }
 

@@ -44,7 +44,9 @@ export const databaseService: Implementation<typeof DatabaseService> = {
   put: (request, call) => write(call, 'PUT', entityPath(request.ref), request),
   patch: (request, call) => write(call, 'PATCH', entityPath(request.ref), request),
   delete: (request, call) =>
-    callRoute(call, 'DELETE', entityPath(request.ref), request).then(() => ({})),
+    callRoute(call, 'DELETE', entityPath(request.ref), request).then((body) => ({
+      skipped: parse<Written>(body)._skipped === true,
+    })),
 
   batchGet: ({ refs, transactionId }, call) =>
     batch(call, 'get', { transactionId, body: jsonBody({ items: refs }) }),
@@ -75,12 +77,10 @@ export const databaseService: Implementation<typeof DatabaseService> = {
     };
   },
   commit: async (request, call) => ({
-    commitToken: parse<{ commit_timestamp: string }>(
-      await callRoute(call, 'POST', '/transaction/commit', request),
-    ).commit_timestamp,
+    commitToken: parse<{ commit_timestamp: string }>(await endTransaction(call, 'commit', request))
+      .commit_timestamp,
   }),
-  rollback: (request, call) =>
-    callRoute(call, 'POST', '/transaction/rollback', request).then(() => ({})),
+  rollback: (request, call) => endTransaction(call, 'rollback', request).then(() => ({})),
 
   async import(first, call) {
     async function* pieces(): AsyncGenerator<Uint8Array> {
@@ -91,7 +91,7 @@ export const databaseService: Implementation<typeof DatabaseService> = {
       )
         yield next.lines;
     }
-    const url = `/collections/${segment(first.collection, 'collection')}/import${search({ on_duplicate: first.onDuplicate })}`;
+    const url = `/collections/${encodeURIComponent(required(first.collection, 'collection'))}/import${search({ on_duplicate: first.onDuplicate })}`;
     const { created, updated, ignored, failed, errors } = parse<ImportResponse>(
       await callRoute(call, 'POST', url, { body: pieces() }),
     );
@@ -157,8 +157,8 @@ function bytesOf(value: Value): Uint8Array {
   return Buffer.from(stringifyJson(value));
 }
 
-function segment(text: string, field: string): string {
-  if (text !== '') return encodeURIComponent(text);
+function required(text: string, field: string): string {
+  if (text !== '') return text;
   throw themisError('INVALID_FIELD', {
     message: `the field ${field} is required`,
     details: { path: [field] },
@@ -166,16 +166,27 @@ function segment(text: string, field: string): string {
 }
 
 function entityPath(text: string, field = 'ref'): string {
-  return `/entity/${segment(text, field)}`;
+  return `/entity/${encodeURIComponent(required(text, field))}`;
 }
 
 function search(fields: Readonly<Record<string, string>>): string {
   return `?${new URLSearchParams(Object.entries(fields).filter(([, value]) => value !== '')).toString()}`;
 }
 
+function endTransaction(
+  call: Call,
+  verb: string,
+  { transactionId }: { transactionId: string },
+): Promise<Buffer> {
+  return callRoute(call, 'POST', `/transaction/${verb}`, {
+    transactionId: required(transactionId, 'transaction_id'),
+  });
+}
+
 interface Written {
   readonly _key: string;
   readonly _rev: string;
+  readonly _skipped?: boolean;
 }
 
 async function write(
@@ -183,11 +194,16 @@ async function write(
   method: string,
   url: string,
   request: RouteOptions & { document: Uint8Array },
-): Promise<{ key: string; rev: string }> {
-  const { _key, _rev } = parse<Written>(
-    await callRoute(call, method, url, { ...request, body: request.document }),
+): Promise<Outcome> {
+  return outcomeOf(
+    parse(await callRoute(call, method, url, { ...request, body: request.document })),
   );
-  return { key: _key, rev: _rev };
+}
+
+type Outcome = { key: string; rev: string } | { skipped: true };
+
+function outcomeOf({ _key, _rev, _skipped }: Written): Outcome {
+  return _skipped === true ? { skipped: true } : { key: _key, rev: _rev };
 }
 
 async function batch(
@@ -201,8 +217,11 @@ async function batch(
   return {
     results: results.map((result) => {
       const { error, entity } = result;
-      const { _key: key, _rev: rev } = entity ?? result;
-      return error ? { error } : { key, rev, ...(entity && { document: bytesOf(entity) }) };
+      return error
+        ? { error }
+        : entity
+          ? { key: entity._key, rev: entity._rev, document: bytesOf(entity) }
+          : outcomeOf(result);
     }),
   };
 }

@@ -66,6 +66,21 @@ test('entities, batches, transactions and import', async () => {
   expect(await metrics()).toContain('themis_grpc_calls_total{method="Get",status="NOT_FOUND"} 1');
 });
 
+test('a write that a trigger suppresses has no key', async () => {
+  const { db } = await start();
+  for (const query of [
+    'CREATE TABLE t (id serial PRIMARY KEY)',
+    "CREATE FUNCTION no() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'",
+    'CREATE TRIGGER no BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION no()',
+  ])
+    await rowsOf(db.sql({ query }));
+  expect(await db.insert({ collection: 't', document: bytes('{}') })).toMatchObject({
+    key: '',
+    skipped: true,
+  });
+  await expect(db.commit({})).rejects.toThrow('transaction_id is required');
+});
+
 test('SQL streams its rows, and reports an error after some', async () => {
   const { db } = await start();
   const query = 'SELECT n, 1 / (n - $1) FROM generate_series(1, 20000) n';

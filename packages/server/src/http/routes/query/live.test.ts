@@ -13,7 +13,8 @@ async function start(flags: Record<string, number> = {}): Promise<TestServer> {
 async function subscribe(server: TestServer, query: string) {
   const response = await server.open('POST', '/live', {
     json: { subscribe: [{ id: 'a', query }] },
-    headers: carla,
+    // As `curl --json` does.
+    headers: { ...carla, accept: 'application/json' },
   });
   const lines = createInterface(response)
     .on('error', () => undefined)
@@ -40,7 +41,7 @@ test('a stream sends only the changed rows, and only its owner can change it', a
   expect((await change({ unsubscribe: ['a'] }, root)).code).toBe('CURSOR_NOT_FOUND');
   for (const [code, request] of Object.entries({
     COLLECTION_NOT_FOUND: { query: 'FOR d IN hidden RETURN d' },
-    INVALID_FIELD: { query: 'SELECT 1', params: {} },
+    INVALID_FIELD: { query: '/* SQL */ SELECT 1', params: {} },
     SNAPSHOT_IN_FUTURE: { query: 'RETURN 1', after: '7fffffffffffffff' },
   })) {
     await change({ subscribe: [{ id: 'b', ...request }] });

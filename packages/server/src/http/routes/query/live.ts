@@ -19,7 +19,7 @@ import { dataRead } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson } from '../../routing/schemas.ts';
-import { eventStreamType, negotiate } from '../../transport/media-type.ts';
+import { eventStreamType } from '../../transport/media-type.ts';
 import { empty } from '../../transport/response.ts';
 import { liveResponse } from './live-events.ts';
 
@@ -69,7 +69,6 @@ export const liveRoutes: readonly Route[] = [
     errors: ['INVALID_LIVE_QUERY', 'QUERY_ROWS', 'QUERY_TIMEOUT', 'QUERY_MEMORY'],
     async handle(ctx, { body: { subscribe = [] } }) {
       const { live, liveStreams, cluster, env } = ctx.services;
-      negotiate(ctx.header('accept'), [eventStreamType]);
       // A node that is cut off fails here, which makes the client try another one.
       if (cluster.leadership.leader === undefined) await live.database.store.syncCatalog();
       await audit(ctx, subscribe);

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the test suite of Django or SQLAlchemy against the server that PGPORT names. See README.md.
+# Runs the test suite of Django or SQLAlchemy against the server that PGPORT names. Usage: run.sh django|sqlalchemy [test…]
 set -euo pipefail
 here=$(realpath "$(dirname "$0")")
 export PGHOST=127.0.0.1 PGUSER=postgres PGPORT=${PGPORT:-8080}

@@ -4,6 +4,7 @@ import { collectionNameOf, isTemporary, sqlKindOf, sqlSchemaOf } from '@themisdb
 import { sqlTree } from '@themisdb/query';
 import { quoteIdentifier, sqlError, sqlTokens, type ParsedStatement, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
+import { publicSchemaComment } from '../system-catalog/descriptions.ts';
 import { qualifiedNameOf, type Ddl } from './ddl-context.ts';
 import { dependedOn, ownersOf } from './dependencies.ts';
 import { dropObjects } from './drop-objects.ts';
@@ -21,7 +22,14 @@ export async function schemaCollection(schema: string, ddl: Ddl): Promise<Collec
   const found = contentsOf(schema, ddl).find(({ sql }) => sql?.isSchema);
   return (
     found ??
-    ddl.create({ schema, name: '' }, { model: 'relational', columns: [], sql: { isSchema: true } })
+    ddl.create(
+      { schema, name: '' },
+      {
+        model: 'relational',
+        columns: [],
+        sql: { isSchema: true, ...(schema === 'public' && { comment: publicSchemaComment }) },
+      },
+    )
   );
 }
 

@@ -13,6 +13,8 @@ export interface Description {
   readonly text: string;
 }
 
+export const publicSchemaComment = 'standard public schema';
+
 /** Returns all comments, by the oid of their object. */
 export function descriptionsOf(relations: Relations): ReadonlyMap<number, readonly Description[]> {
   return relations.memo(findDescriptions, () => findDescriptions(relations));
@@ -56,7 +58,7 @@ function findDescriptions(relations: Relations): Map<number, Description[]> {
   for (const each of schemas)
     add('pg_namespace', oidOfSchema(sqlSchemaOf(each)), each.sql!.comment);
   if (schemas.every((each) => sqlSchemaOf(each) !== 'public'))
-    add('pg_namespace', oidOfSchema('public'), 'standard public schema');
+    add('pg_namespace', oidOfSchema('public'), publicSchemaComment);
   add('pg_namespace', oidOfSchema('pg_catalog'), 'system catalog schema');
   const database = schemas.find(({ sql }) => sql!.database)?.sql!.database ?? {};
   for (const { name, comment } of installedExtensions({ database, relations }))

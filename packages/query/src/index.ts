@@ -28,7 +28,7 @@ export {
 export { collationFor } from './sql/collations.ts';
 export { type RoutineCall, type CodeVariables, boundSettings } from './sql/context.ts';
 export { ginKeysOfField } from './optimizer/paths/gin.ts';
-export { defaultText, nextvalText } from './sql/bind-modify.ts';
+export { defaultText, nextvalText } from './sql/write-target.ts';
 export {
   findRelation,
   hasAttributes,

@@ -508,7 +508,9 @@ export class AuthorizedTransaction implements Transaction, Owner {
   }
 
   lockForWrite(collection: CollectionInfo, uuid: Uuid, intent: WriteIntent): Awaitable<void> {
-    return this.inner.lockForWrite(this.#checked(collection, '?'), uuid, intent);
+    // The row may be hidden. If it is not, the write locks it.
+    if (this.#check(collection, '?')) return undefined;
+    return this.inner.lockForWrite(entryOf(collection), uuid, intent);
   }
 
   mustSeeCommitted(): void {

@@ -33,6 +33,11 @@ export async function readChanges(
   const named = store.catalog().find(namespace, filter.collection ?? '');
   if (named && session.catalog.byId(named.id) && session.catalog.reader?.isFiltered(named))
     throw cannotFilter(named, 'the change feed');
+  if (named?.sql?.partitioning !== undefined && session.catalog.byId(named.id))
+    throw themisError('INVALID_FIELD', {
+      message: `${named.name} is partitioned, and its changes appear under the names of its partitions; follow one of them, or all collections`,
+      details: { path: ['collection'] },
+    });
   if (after !== undefined && after !== 'now') await mustNotBeAheadOfLog(store, after);
   const page = onlyVisible(session, await store.readChanges({ ...filter, namespace, after }));
   return {

@@ -4,7 +4,7 @@ import { sqlNameOf } from '@themisdb/models';
 import { sqlError, type pg } from '@themisdb/sql';
 import type { CollectionInfo, Deferrable } from '@themisdb/storage';
 import { relationOf } from './bind-from.ts';
-import type { Target } from './bind-modify.ts';
+import type { Target } from './write-target.ts';
 import { bind, parseExpression } from './context.ts';
 import { isInferred } from './index-inference.ts';
 import { nodesAs } from './tree.ts';

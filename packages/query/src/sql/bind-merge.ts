@@ -16,7 +16,8 @@ import {
   variable,
 } from './typed.ts';
 import { bind, type BindContext, type BoundWrite, type Scope, type Site } from './context.ts';
-import { bindAssignments, bindNewRows, operationOf, Target } from './bind-modify.ts';
+import { bindAssignments, bindNewRows, operationOf } from './bind-modify.ts';
+import { Target } from './write-target.ts';
 import { bindFrom } from './bind-from.ts';
 import { mustBe } from './coerce.ts';
 import { nodesAs } from './tree.ts';

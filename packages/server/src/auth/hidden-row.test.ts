@@ -341,6 +341,39 @@ test('hidden rows change no response, and cannot be changed', async () => {
   await admin.query('ALTER TABLE renamed RENAME TO items');
 });
 
+test('a write locks its row only if that is visible', async () => {
+  await admin.query(`CREATE TABLE tallies (id int PRIMARY KEY, n int); INSERT INTO tallies VALUES (1, 0), (2, 0);
+    ALTER TABLE tallies ENABLE ROW LEVEL SECURITY; CREATE POLICY first ON tallies USING (id = 1); GRANT ALL ON tallies TO visitor`);
+  const client = await connect('token', ann['authorization']!.slice(7));
+  onTestFinished(() => client.end());
+  await client.query(`BEGIN; UPDATE tallies SET n = 1 WHERE id = 1;
+    UPDATE tallies SET n = 1 WHERE id = 2; DELETE FROM tallies WHERE id = 2`);
+  const lock = (id: number): Promise<unknown> =>
+    outcomeOf(admin.query(`SELECT FROM tallies WHERE id = ${id} FOR UPDATE NOWAIT`));
+  expect([await lock(1), await lock(2)]).toEqual(['55P03', 'ok']);
+});
+
+test('a call needs USAGE on the schema of the function', async () => {
+  await admin.query(
+    "CREATE SCHEMA vault; CREATE FUNCTION vault.pin() RETURNS int SECURITY DEFINER LANGUAGE sql AS 'SELECT 7'",
+  );
+  const client = await connect('token', ann['authorization']!.slice(7));
+  onTestFinished(() => client.end());
+  expect(await outcomeOf(client.query('SELECT vault.pin()'))).toBe('42501');
+  await admin.query('GRANT USAGE ON SCHEMA vault TO visitor');
+  expect(await outcomeOf(client.query('SELECT vault.pin()'))).toBe('ok');
+  await admin.query('REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA vault FROM PUBLIC');
+  expect(await outcomeOf(client.query('SELECT vault.pin()'))).toBe('42501');
+  expect(
+    (await send(ann, ['POST /query/aql', { query: 'RETURN vault::pin()' }])).code,
+  ).toBeDefined();
+});
+
+test('the change feed of a partitioned table is refused', async () => {
+  await admin.query('CREATE TABLE parted (n int) PARTITION BY LIST (n)');
+  expect((await send(root, ['GET /changefeed?collection=parted'])).code).toBe('INVALID_FIELD');
+});
+
 test('a search under a policy uses its index', async () => {
   for (const [route, body] of [
     ['POST /search/fulltext', search],

@@ -35,6 +35,16 @@ async function databases(name: string): Promise<{ theirs: string; ours: string }
   return { theirs: postgres!.url.replace(/postgres$/, name), ours: `${base}/${name}` };
 }
 
+async function startSingle(): Promise<ServerProcess> {
+  const server = (
+    await makeServerCluster({ folder: mkdtempSync(join(folder, 'server-')), nodes: 1 })
+  )[0]!;
+  onTestFinished(() => server.kill());
+  server.start();
+  await server.untilReady();
+  return server;
+}
+
 async function untilEqual(a: string, b: string, ...tables: string[]): Promise<void> {
   const rowsOf = async (url: string, table: string): Promise<string[]> =>
     (await sql(url, `COPY ${table} TO STDOUT`)).split('\n').sort();
@@ -91,8 +101,21 @@ describe('with PostgreSQL', needs('PostgreSQL', postgres !== undefined), () => {
     await Promise.all(nodes.map((node) => node.untilReady()));
   });
 
-  test('a subscription copies and follows, says why it waits, and leaves no slot behind', async () => {
-    const { theirs, ours } = await databases('incoming');
+  test('a subscription copies and follows on a server with users, says why it waits, and leaves no slot behind', async () => {
+    const { theirs } = await databases('incoming');
+    const server = await startSingle();
+    const added = await run(
+      process.execPath,
+      commandPath,
+      'user',
+      'add',
+      'root',
+      '--role',
+      'admin',
+      '--url',
+      server.url,
+    );
+    const ours = `postgres://root:${/shown once: +(\S+)/.exec(added)![1]}@${new URL(server.url).host}/default`;
     await sql(theirs, schema, insertItems(50), 'CREATE PUBLICATION p FOR ALL TABLES');
     const create = `CREATE SUBSCRIPTION s CONNECTION '${theirs}?password=hush' PUBLICATION p`;
     await expect(sql(ours, create)).rejects.toThrow('"public.items" does not exist');
@@ -185,12 +208,7 @@ describe('with PostgreSQL', needs('PostgreSQL', postgres !== undefined), () => {
 
   test('a standby follows all this through a crash of each side, and takes over from busy writers', async () => {
     const { ours } = await databases('followed');
-    const standby = (
-      await makeServerCluster({ folder: mkdtempSync(join(folder, 'standby-')), nodes: 1 })
-    )[0]!;
-    onTestFinished(() => standby.kill());
-    standby.start();
-    await standby.untilReady();
+    const standby = await startSingle();
     const command = (at: ServerProcess, ...args: string[]): Promise<string> =>
       run(process.execPath, commandPath, ...args, '--url', at.url);
     const urlOf = ({ url }: ServerProcess): string =>
@@ -202,7 +220,10 @@ describe('with PostgreSQL', needs('PostgreSQL', postgres !== undefined), () => {
     standby.start();
     await crash();
     await untilEqual(ours, urlOf(standby), 'items', 'parts', 'log');
-    await expect(sql(urlOf(standby), 'DELETE FROM log')).rejects.toThrow('is a standby');
+    for (const text of ['DELETE FROM log', 'CREATE USER other'])
+      await expect(sql(urlOf(standby), text)).rejects.toThrow('is a standby');
+    const either = `${ours.replace('@', `@${new URL(standby.url).host},`)}?target_session_attrs=read-write`;
+    expect(await sql(either, 'SELECT pg_is_in_recovery()')).toBe('f');
 
     const writers = nodes.map(async (node) => {
       for (let outcome = ''; !outcome.includes('handed over') && standby.isRunning;)
@@ -237,6 +258,9 @@ describe('with PostgreSQL', needs('PostgreSQL', postgres !== undefined), () => {
     await postgres!.start();
     await Promise.all([load(), crash()]);
     await eventually(() => sql(ours, "INSERT INTO log VALUES ('only here')"));
+    await sql(theirs, 'CREATE INDEX late ON items (n)');
+    await expect(migrate('--finish')).rejects.toThrow(/changes:\s+INDEX late\s*$/);
+    await sql(theirs, 'DROP INDEX late');
     await expect(migrate('--finish')).rejects.toThrow(/public.log: 0 rows/);
     await sql(ours, 'DELETE FROM log');
     expect(await migrate('--finish')).toContain('pgbench_history: 1,200 rows');

@@ -108,6 +108,7 @@ export class Users {
     { name, oidc = false, password: chosen, grants }: NewUser,
     caller: Requester,
   ): Promise<{ readonly user: UserRecord; readonly password: string }> {
+    this.#state.store.mustOwnUsers();
     if (oidc && !this.#options.hasIssuer) {
       const message = `${name} could not log in: set oidc.issuer and oidc.audience first`;
       throw themisError('INVALID_FIELD', { message, details: { path: ['oidc'] } });
@@ -151,6 +152,7 @@ export class Users {
     { password, grants }: UserChange,
     caller: Requester,
   ): Promise<UserRecord> {
+    this.#state.store.mustOwnUsers();
     if (password !== undefined) await mustBeUncommon(password, name);
     const hash = password === undefined ? undefined : await this.#storedForms(password);
     return this.#changeFor(caller, async (change) => {
@@ -174,6 +176,7 @@ export class Users {
    * @throws USER_NOT_FOUND, LAST_ADMIN
    */
   async remove(name: string, caller: Requester): Promise<void> {
+    this.#state.store.mustOwnUsers();
     await this.#changeFor(caller, async (change) => {
       await change.remove(mustUser(change, name));
       await removeTokens(change, (token) => token.user === name);
@@ -188,6 +191,7 @@ export class Users {
 
   /** See `RoleDirectory.change`. */
   changeRoles({ principal, namespace }: Owner, edit: RoleEdit): Promise<void> {
+    this.#state.store.mustOwnUsers();
     return this.#changeFor(
       { principal, namespace, permission: 'access:manage' },
       async (change) => {
@@ -259,10 +263,12 @@ export class Users {
   }
 
   putRole(role: Omit<RoleRecord, 'type'>, caller: Requester): Promise<void> {
+    this.#state.store.mustOwnUsers();
     return this.#changeFor(caller, (change) => putRole(change, role));
   }
 
   removeRole(name: string, caller: Requester): Promise<void> {
+    this.#state.store.mustOwnUsers();
     return this.#changeFor(caller, (change) => removeRole(change, name));
   }
 
@@ -272,6 +278,7 @@ export class Users {
    * @throws USER_NOT_FOUND
    */
   addKey({ user, label, grants, lifeMs }: NewKey, caller: Requester): Promise<IssuedToken> {
+    this.#state.store.mustOwnUsers();
     return this.#addToken((change) => {
       mustStillBeAllowed(change, caller);
       return {
@@ -285,6 +292,7 @@ export class Users {
   }
 
   async removeKey(id: string, caller: Requester): Promise<void> {
+    this.#state.store.mustOwnUsers();
     await this.#changeFor(caller, async (change) => {
       const token = change.tokens().find((one) => one.id === id && one.kind === 'key');
       if (token === undefined) {
@@ -437,6 +445,7 @@ export class Users {
     { principal, address }: { readonly principal: Principal; readonly address: string },
     { old, next }: { readonly old: string; readonly next: string },
   ): Promise<void> {
+    this.#state.store.mustOwnUsers();
     if (principal.type !== 'user') throw unauthenticated('log in first');
     const self = await this.#checkPassword(principal.name, old, address);
     if (next === old)

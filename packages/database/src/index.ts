@@ -17,6 +17,7 @@ export {
   holderOf,
   takeSlot,
   anonymous,
+  backgroundWorker,
   type Owner,
   type Principal,
 } from './access/principal.ts';

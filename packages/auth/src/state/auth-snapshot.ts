@@ -2,6 +2,7 @@ import { createHmac } from 'node:crypto';
 import {
   type AccessRequest,
   allNamespaces,
+  backgroundWorker,
   type Grant,
   type Principal,
   Rights,
@@ -157,7 +158,7 @@ export class AuthSnapshot {
 
   /** See `RoleDirectory`. */
   isWithinLimits(principal: Principal, accessRequest: AccessRequest): boolean {
-    if (principal.type === 'unrestricted') return this.isOpen;
+    if (principal.type === 'unrestricted') return this.isOpen || principal === backgroundWorker;
     if (principal.type === 'anonymous') return false;
     if (principal.via !== undefined && !routerAllows(principal.via, accessRequest.permission))
       return false;

@@ -7,8 +7,9 @@ import {
 } from '@themisdb/database';
 import { parseJson, themisError } from '@themisdb/protocol';
 import {
-  runTransaction,
+  mustBePrimary,
   type RunOptions,
+  runTransaction,
   type StoredRecord,
   type Timestamp,
   type Transaction,
@@ -86,6 +87,11 @@ export class AuthStore {
   /** Returns the options for a read, which make it see all changes that this node has made. */
   #reading(maxLagMs: number): RunOptions {
     return { readOnly: true, maxLagMs, after: this.#lastChange };
+  }
+
+  /** A standby has logins and revocations of its own, but its users, roles and keys are the primary's. @throws READ_ONLY */
+  mustOwnUsers(): void {
+    mustBePrimary(this.#open.store.catalog());
   }
 
   async read(): Promise<AuthSnapshot> {

@@ -90,7 +90,11 @@ export class Round {
       .filter(({ namespace, spec: { name }, isHidden }) =>
         isFollowed({ namespace, name, state: isHidden && 'hidden' }),
       )
-      .map((each) => ({ ...each, history: new CollectionHistory(each) }));
+      .map((each) => ({
+        ...each,
+        spec: withoutSubscriptions(each.spec),
+        history: new CollectionHistory(each),
+      }));
   }
 
   async apply(part: Part): Promise<void> {
@@ -343,4 +347,11 @@ export class Round {
           await schema.createIndex(catalog.find(each.namespace, each.spec.name)!, index);
     });
   }
+}
+
+function withoutSubscriptions(spec: Selected['spec']): Selected['spec'] {
+  const { sql } = spec;
+  return sql?.database === undefined
+    ? spec
+    : { ...spec, sql: { ...sql, database: { ...sql.database, subscriptions: undefined } } };
 }

@@ -133,7 +133,8 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   },
   standby: {
     usage: 'standby',
-    description: 'Make this cluster a standby of another, or show the lag of all followers.',
+    description:
+      'Make this cluster a standby of another, or show its lag and that of subscriptions and slots.',
     load: async () => (await import('./standby.ts')).setupStandby,
   },
   promote: {

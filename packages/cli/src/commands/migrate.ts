@@ -34,6 +34,11 @@ export const setupMigrate: Setup = (command, terminal, fail) => {
         'after writes have stopped: compare checksums, set the sequences and stop following',
       ).conflicts('abort'),
     )
+    .option(
+      '--ignore-schema-changes',
+      'finish although the schema of PostgreSQL has changed',
+      false,
+    )
     .option('--abort', 'stop following, and remove the slot and the publication')
     .addHelpText(
       'after',

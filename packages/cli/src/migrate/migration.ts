@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { themisError } from '@themisdb/protocol';
 import type { RemoteConnection } from '@themisdb/server';
 import { checksumOf } from './checksum.ts';
-import { createSchema, dumpSchema } from './schema.ts';
+import { createSchema, dumpSchema, fingerprintsOf } from './schema.ts';
 
 export interface MigrateFlags {
   readonly from: string;
@@ -12,6 +12,7 @@ export interface MigrateFlags {
   readonly name: string;
   readonly skipUnsupported: boolean;
   readonly fullIdentity: boolean;
+  readonly ignoreSchemaChanges: boolean;
   readonly check?: boolean;
   readonly finish?: boolean;
   readonly abort?: boolean;
@@ -113,6 +114,9 @@ export class Migration {
       `CREATE PUBLICATION "${name}" ${tables.length > 0 ? `FOR TABLE ONLY ${tables.join(', ONLY ')}` : ''}`,
     );
     try {
+      await source.query(
+        `COMMENT ON PUBLICATION "${name}" IS ${literal(fingerprintsOf(entries).join('\n'))}`,
+      );
       say('Creating the replication slot, which waits for the open transactions of PostgreSQL.');
       await source.query(`SELECT pg_create_logical_replication_slot('${name}', 'pgoutput')`);
       const further = (await createSchema(target, entries)).filter(
@@ -199,6 +203,7 @@ export class Migration {
       throw refused(
         `these tables were not moved; add them to the publication and the subscription, or give --skip-unsupported:${listed(others)}`,
       );
+    if (!flags.ignoreSchemaChanges) await this.#mustHaveSameSchema();
     say('Locking the tables of PostgreSQL against writes, and comparing them.');
     await source.query(
       `SET row_security = off; BEGIN; ${tables.length > 0 ? `LOCK TABLE ${tables.join(', ')} IN SHARE MODE` : ''}`,
@@ -228,6 +233,25 @@ export class Migration {
     say(
       'The checksums of all tables are equal, the sequences are set, and the slot is dropped. Point the application to ThemisDB. Roles and grants were not copied.',
     );
+  }
+
+  async #mustHaveSameSchema(): Promise<void> {
+    const { flags, source } = this.#deps;
+    const [comment] = await valuesOf(
+      source,
+      `SELECT obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = '${flags.name}'`,
+    );
+    const [before, now] = [
+      new Set(comment?.split('\n')),
+      new Set(fingerprintsOf(await dumpSchema(flags.from))),
+    ];
+    const titles = [...before, ...now]
+      .filter((each) => before.has(each) !== now.has(each))
+      .map((each) => each.replace(/^\w+ /, ''));
+    if (titles.length > 0)
+      throw refused(
+        `these objects have changed in PostgreSQL since the migration began; make the same changes in ThemisDB, and give --ignore-schema-changes:${listed([...new Set(titles)])}`,
+      );
   }
 
   /** Logical replication covers neither sequences nor materialized views. */

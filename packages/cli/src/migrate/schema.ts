@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { themisError } from '@themisdb/protocol';
 import type { RemoteConnection } from '@themisdb/server';
@@ -64,4 +65,12 @@ export async function createSchema(
     await target.query('RELEASE entry');
   }
   return problems;
+}
+
+/** Returns a hash and the title of each entry. The replica identity is ignored, because a migration can change it. */
+export function fingerprintsOf(entries: readonly DumpEntry[]): string[] {
+  return entries.map(
+    ({ title, text }) =>
+      `${hash('sha256', text.replace(/^(--.*|SET .*;|ALTER TABLE .* REPLICA IDENTITY .*;)$|\s/gm, '')).slice(0, 8)} ${title}`,
+  );
 }

@@ -55,6 +55,8 @@ export type Principal =
     };
 
 export const unrestricted: Principal = { type: 'unrestricted' };
+/** The principal of the server's own jobs. Unlike `unrestricted`, it keeps its permissions once there are users. A copy does not. */
+export const backgroundWorker: Principal = { type: 'unrestricted' };
 export const anonymous: Principal = { type: 'anonymous' };
 
 /** The owner of a cursor or transaction. Other principals can neither use it nor learn that it exists. */

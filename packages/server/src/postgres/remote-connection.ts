@@ -57,6 +57,8 @@ export async function connectToPostgres(
   isReplication: boolean = true,
 ): Promise<RemoteConnection> {
   const url = connectionUrl(connection);
+  if (url.username === '' && !url.searchParams.has('user'))
+    url.searchParams.set('user', process.env['PGUSER'] ?? process.env['USER'] ?? 'postgres');
   url.searchParams.set('uselibpqcompat', 'true');
   const { default: pg } = await import('pg');
   let remote: Remote | undefined;

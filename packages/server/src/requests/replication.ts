@@ -1,6 +1,6 @@
 // The standby, the subscriptions and the slots of a node, as its routes and metrics see them.
 import { StandbyService, type StandbyDeps } from '@themisdb/backup';
-import { Cancellation, isThemisError } from '@themisdb/base';
+import { Cancellation, hasCode, isThemisError } from '@themisdb/base';
 import type { JobRegistry, OpenDatabase, StateStore } from '@themisdb/database';
 import {
   errorFromProblem,
@@ -115,6 +115,10 @@ const connectToPrimary: StandbyDeps['connect'] = ({ urls, token }, signal) => {
       for (let read; !(read = await waitFor(reader.read())).done;) yield read.value as Uint8Array;
     } catch (error) {
       signal.throwIfAborted();
+      if (hasCode(error, 'UNAUTHENTICATED'))
+        throw themisError('BAD_REQUEST', {
+          message: `the primary at ${urls.join()} needs a valid API key; give one with themisdb standby --of … --key-file`,
+        });
       const { cause, message } = error as Error;
       throw themisError(
         isThemisError(error) && error.code === 'CHANGES_TRIMMED' ? error.code : 'BAD_REQUEST',

@@ -1,4 +1,5 @@
 import type { OpenDatabase, PolicyQuery } from '@themisdb/database';
+import { clusterRoleOf } from '@themisdb/storage';
 import { Notifications } from '../notify/notifications.ts';
 import type { ConnectToPublisher } from '../replication/publisher.ts';
 import { StatementCache, type ParseSql } from '../statement/statement-cache.ts';
@@ -54,6 +55,8 @@ export class SqlEngine implements SharedState {
       own.close();
     }
   }
+
+  readonly isStandby = (): boolean => clusterRoleOf(this.database.store.catalog()) !== 'primary';
 
   /** An id has the milliseconds, a counter of 10 bits, and 10 bits of the node's id. */
   nextTransactionId(): bigint {

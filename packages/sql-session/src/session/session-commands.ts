@@ -144,7 +144,14 @@ function show({ parameters }: CommandTarget, name: string): PreparedStatement {
     );
   if (parameters.get(name) === undefined) throw unknownSetting(name);
   return command(
-    () => fixedRows('SHOW', [[parameters.get(name) ?? '']]),
+    () =>
+      fixedRows('SHOW', [
+        [
+          name === 'transaction_read_only' && parameters.isStandby()
+            ? 'on'
+            : (parameters.get(name) ?? ''),
+        ],
+      ]),
     textColumns(parameters.nameOf(name)),
   );
 }

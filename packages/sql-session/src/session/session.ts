@@ -143,6 +143,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
       const { settings = [] } = databaseOf(database.store.catalog(), namespace);
       const startup = [...settings.map(optionPair), ...this.roles.defaults, ...options.settings];
       this.parameters = new SqlSettings(startup, this.memory, this.roles);
+      this.parameters.isStandby = engine.isStandby;
     } catch (error) {
       this.memory.close();
       throw error;

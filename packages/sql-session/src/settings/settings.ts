@@ -68,6 +68,9 @@ export class SqlSettings {
   #lastReported: SettingValues | undefined;
   readonly #reportedValues = new Map<string, string>();
 
+  /** Whether the cluster is read-only. Clients with several hosts choose by this. */
+  isStandby = (): boolean => false;
+
   /** @param startup The values to which RESET returns. */
   constructor(
     startup: Iterable<readonly [string, string]>,
@@ -107,6 +110,7 @@ export class SqlSettings {
     const key = settingDefinitions.has(name) ? name : name.toLowerCase();
     const value = local.get(key) ?? session.get(key);
     if (value !== undefined) return value;
+    if (key === 'in_hot_standby' && this.isStandby()) return 'on';
     const fallback = transactionDefaults.get(key);
     return fallback === undefined ? settingDefinitions.get(key)?.initial : this.get(fallback);
   }

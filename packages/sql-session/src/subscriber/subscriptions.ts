@@ -12,7 +12,7 @@
 // S1. A transaction commits only if the record that it advances is as the attempt last saw it, so nothing is applied twice.
 // S2. The publisher is told no LSN that is not recorded, so nothing is lost.
 import { Cancellation, isThemisError, toHex } from '@themisdb/base';
-import { unrestricted, type JobAttempt, type JobType } from '@themisdb/database';
+import { backgroundWorker, type JobAttempt, type JobType } from '@themisdb/database';
 import { databaseEntryName } from '@themisdb/models';
 import {
   decodeLogical,
@@ -110,7 +110,7 @@ class Subscriber {
     this.#attempt = attempt;
     this.#subscription = attempt.job.request;
     this.#sql = new SqlSession(engine, {
-      principal: unrestricted,
+      principal: backgroundWorker,
       namespace: this.#subscription.namespace,
       user: 'postgres',
       settings,
@@ -249,6 +249,7 @@ class Subscriber {
       ))!;
       await this.#applier.query('COMMIT');
     }
+    this.#status = {};
     publisher.close();
   }
 

@@ -1,7 +1,7 @@
 import type { OpenDatabase } from '@themisdb/database';
 import { parseLsn } from '@themisdb/pgwire';
 import { systemNamespace, type FollowerBody } from '@themisdb/protocol';
-import { msOfTimestamp } from '@themisdb/storage';
+import { clusterRoleOf, msOfTimestamp } from '@themisdb/storage';
 import { readRecords } from '../replication/records.ts';
 import { holderOf, isLost, versionBefore } from '../replication/slots.ts';
 import { allSubscriptions } from './publications.ts';
@@ -23,7 +23,12 @@ export async function listFollowers(database: OpenDatabase): Promise<Follower[]>
       name,
       namespace,
       timeMs,
-      state: !isEnabled ? 'inactive' : timeMs === undefined ? 'copying' : 'following',
+      state:
+        !isEnabled || clusterRoleOf(catalog) !== 'primary'
+          ? 'inactive'
+          : timeMs === undefined
+            ? 'copying'
+            : 'following',
     };
   });
   for (const slot of (await readRecords(database, 'slot')).values())

@@ -103,8 +103,13 @@ define('inet_client_addr', '() → inet', (_, catalog) =>
 // A connection can come through a router, so these are unknown, as they are for a Unix socket.
 define('inet_server_addr', '() → inet', () => null);
 define('inet_server_port inet_client_port', '() → int4', () => null);
+define(
+  'pg_is_in_recovery',
+  '() → bool',
+  (_, catalog) => scopeOf(catalog).setting('in_hot_standby') === 'on',
+);
 // These report on mechanisms that do not exist here.
-define('pg_is_in_recovery pg_jit_available', '() → bool', () => false);
+define('pg_jit_available', '() → bool', () => false);
 define('pg_trigger_depth', '() → int4', (_, catalog) => scopeOf(catalog).calls.triggerDepth);
 define('pg_current_logfile', '(text?) → text', () => null);
 define('pg_last_xact_replay_timestamp', '() → timestamptz', () => null);

@@ -22,6 +22,6 @@ export function mustBePrimary(catalog: Pick<Catalog, 'find'>, written?: Collecti
     return;
   if (role === 'standby' && written?.state === 'hidden') return;
   throw themisError('READ_ONLY', {
-    message: `this cluster is read-only, because it ${role === 'standby' ? 'is a standby' : 'has handed over to its standby'}; write to the primary, or run themisdb promote`,
+    message: `this cluster is read-only, because it ${role === 'standby' ? 'is a standby' : 'has handed over to its standby'}; write to the primary`,
   });
 }

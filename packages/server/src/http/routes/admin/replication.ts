@@ -62,7 +62,11 @@ export const replicationRoutes: readonly Route[] = [
     body: {
       schema: z.strictObject({
         of: z
-          .array(z.url({ protocol: /^https?$/ }).regex(/^[^@]*$/, 'give the credential as `token`'))
+          .array(
+            z
+              .url({ protocol: /^https?$/ })
+              .regex(/^[^@]*$/, 'a URL cannot have a password; use an API key (--key-file)'),
+          )
           .min(1)
           .max(16)
           .meta({ description: 'URLs of nodes of the primary.' }),
@@ -93,12 +97,9 @@ export const replicationRoutes: readonly Route[] = [
     description: 'The primary is first made read-only, and all its transactions are awaited.',
     body: {
       schema: z.strictObject({
-        force: z
-          .boolean()
-          .optional()
-          .meta({
-            description: 'Gives up the primary, and the transactions that have not arrived.',
-          }),
+        force: z.boolean().optional().meta({
+          description: 'Gives up the primary, and the transactions that have not arrived.',
+        }),
       }),
     },
     responses: {

@@ -1,4 +1,10 @@
-import { isThemisError, retentionNowMs, type Env, type TimerHandle } from '@themisdb/base';
+import {
+  isThemisError,
+  retentionNowMs,
+  type Env,
+  type ThemisError,
+  type TimerHandle,
+} from '@themisdb/base';
 import { ttlIndex, ttlTimeMs } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
 import {
@@ -139,8 +145,7 @@ export class Expiry {
       return true;
     } catch (error) {
       const isLocked = lockInTheWay(error) === 'row';
-      if (!isThemisError(error) || (!isLocked && (error.retryable || !rejections.has(error.kind))))
-        throw error;
+      if (!isThemisError(error) || !(isLocked || isRejection(error))) throw error;
       if (uuids.length === 1) {
         if (!isLocked) {
           pass.refused++;
@@ -196,6 +201,11 @@ export class Expiry {
 
 /** The kinds of errors that a smaller batch may avoid. */
 const rejections: ReadonlySet<string> = new Set(['invalid', 'conflict', 'exhausted']);
+
+/** A trigger can raise an error of any kind. Its errors are those with a context. */
+function isRejection({ retryable, kind, details }: ThemisError): boolean {
+  return !retryable && (rejections.has(kind) || details['context'] !== undefined);
+}
 
 /** One turn of one index. */
 interface Pass {

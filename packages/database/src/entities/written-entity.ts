@@ -72,7 +72,7 @@ function namesOf(record: StoredRecord): readonly [key: string, id: string, urn: 
 }
 
 /** Reads the system attributes from the encoded record, without decoding the whole document. */
-export function metaOfRecord(record: StoredRecord): EntityMeta {
+function metaOfRecord(record: StoredRecord): EntityMeta {
   const [_key, _id, _urn] = namesOf(record);
   return { _key, _id, _rev: formatTimestamp(record.version), _urn };
 }

@@ -425,7 +425,7 @@ export async function queryLockedTable(text: string, ddl: Ddl): Promise<number> 
 }
 
 /** @throws 23502 or 23514 if a stored value violates the domain of its column. */
-export async function checkColumnDomain(
+async function checkColumnDomain(
   table: QualifiedName,
   column: ColumnSpec,
   ddl: Ddl,

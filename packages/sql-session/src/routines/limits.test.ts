@@ -62,3 +62,14 @@ test('a SECURITY DEFINER function lends its privileges only to its own code', ()
     expect(await sql.query('SELECT peek()')).toBe('ERROR 42501');
     expect(await sql.query('SELECT become()')).toBe('ERROR 42501');
   }));
+
+test('a table may have as many partial indexes as a job queue needs', () =>
+  withDatabase({ shards: 1 }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    const index = (state: number): string =>
+      `CREATE INDEX ON jobs (a, b, c, d) WHERE state = ${state};`;
+    await sql.must(
+      `CREATE TABLE jobs (state int, a int, b int, c int, d int); ${Array.from({ length: 16 }, (_, state) => index(state)).join('')}`,
+    );
+    expect(await sql.query(index(16))).toBe('ERROR 54000');
+  }));

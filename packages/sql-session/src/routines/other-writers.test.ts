@@ -118,6 +118,22 @@ test('documents have triggers too, which expiry fires', () =>
     expect(await sql.must("SELECT doc->'n', (SELECT count(*) FROM notes) FROM gone")).toBe('2|0');
   }));
 
+test('a trigger that fails or hangs for one row does not stop the expiry of the others', () =>
+  withDatabase({ shards: 1 }, async ({ env, open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`CREATE TABLE t (id int, at timestamptz);
+      CREATE INDEX ON t USING ttl (at) WITH (expire_after = '1 day');
+      CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        IF OLD.id = 1 THEN RAISE insufficient_privilege; ELSIF OLD.id = 2 THEN PERFORM pg_sleep(9999); END IF; RETURN OLD; END $$;
+      CREATE TRIGGER f BEFORE DELETE ON t FOR EACH ROW EXECUTE FUNCTION f();
+      INSERT INTO t SELECT n, to_timestamp(n) FROM generate_series(1, 3) n`);
+    const expiry = new Expiry({ store: open.store, env, isLeading: () => true });
+    await env.timers.sleep(240_000);
+    expiry.close();
+    await env.timers.sleep(11_000);
+    expect(await sql.must('SELECT array_agg(id ORDER BY id) FROM t')).toBe('{1,2}');
+  }));
+
 test('AQL calls functions', () =>
   withDatabase({ shards: 3 }, async ({ open, database }) => {
     await new TestConnection(open)

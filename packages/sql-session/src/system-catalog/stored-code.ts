@@ -320,7 +320,7 @@ function functionDefinition(
 }
 
 /** The query against which the WHEN clause of a trigger is bound. */
-export function conditionQuery(condition: string, { schema, name }: QualifiedName): string {
+function conditionQuery(condition: string, { schema, name }: QualifiedName): string {
   return `SELECT ${condition} FROM ${qualifiedName(name, schema)} old, ${qualifiedName(name, schema)} new`;
 }
 

@@ -207,6 +207,16 @@ export class Ddl {
         ? privileges.isSqlRole(caller.principal) || privileges.holdsAnywhere(caller, 'C')
         : sqlSchemaOf(object) === this.scope.temporarySchema ||
           (privilege !== undefined && privileges.has(caller.principal, object, privilege));
+    if (
+      !isGranted &&
+      object?.sql?.routine !== undefined &&
+      !privileges.isAllowed(caller.principal, {
+        permission: 'collection:manage',
+        namespace,
+        collection,
+      })
+    )
+      throw sqlError('42501', `must be owner of function ${object.sql.routine.name}`);
     if (!isGranted) mustBeAllowed(caller, 'collection:manage', privileges.isAllowed, collection);
     if (this.#running.transaction?.constraints.involves(collection) === true)
       throw sqlError(

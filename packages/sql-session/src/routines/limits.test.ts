@@ -61,6 +61,20 @@ test('a SECURITY DEFINER function lends its privileges only to its own code', ()
     ).toBe('H|H|eve|evil, pg_catalog, public');
     expect(await sql.query('SELECT peek()')).toBe('ERROR 42501');
     expect(await sql.query('SELECT become()')).toBe('ERROR 42501');
+    await expect(sql.must('DROP FUNCTION peek')).rejects.toThrow('must be owner of function peek');
+  }));
+
+test("the BEFORE triggers of a cascade run as the table's owner", () =>
+  withDatabase({ shards: 1 }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`CREATE ROLE eve; CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE c (id int REFERENCES p ON DELETE CASCADE);
+      CREATE FUNCTION who() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE NOTICE '%', current_user; RETURN OLD; END $$;
+      CREATE TRIGGER a BEFORE DELETE ON c EXECUTE FUNCTION who();
+      CREATE TRIGGER b BEFORE DELETE ON c FOR EACH ROW EXECUTE FUNCTION who();
+      CREATE TRIGGER c AFTER DELETE ON c FOR EACH ROW EXECUTE FUNCTION who();
+      ALTER TABLE c OWNER TO eve; INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)`);
+    await sql.must('DELETE FROM p');
+    expect(sql.notices).toEqual(['eve', 'eve', 'postgres']);
   }));
 
 test('a table may have as many partial indexes as a job queue needs', () =>

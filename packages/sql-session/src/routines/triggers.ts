@@ -123,28 +123,39 @@ export class Triggers implements StatementTriggers {
     return this.#inSession(collection, (session) => drive(task(session)));
   }
 
+  /** As in PostgreSQL, the action of a foreign key and its BEFORE triggers run as the owner of the table. */
+  #runBefore<Result>(
+    write: WriteEvent,
+    task: (session: CodeSession) => Task<Result>,
+  ): Awaitable<Result> {
+    const { collection, isCascaded } = write;
+    return isCascaded === true
+      ? this.#inSession(collection, (session) =>
+          session.roles.asOwnerOf(collection, () => drive(task(session))),
+        )
+      : this.#run(write, task);
+  }
+
   begin(write: WriteEvent): Awaitable<void> {
     if (this.#batchOf(write) !== undefined) return;
     this.#batches.push({ write, old: [], new: [] });
-    return this.#fireAll(statementFirings(write, 'before'));
+    const firings = statementFirings(write, 'before');
+    return firings.length === 0
+      ? undefined
+      : this.#runBefore(write, (session) => this.#fireEach(session, firings));
   }
 
   finish(): Awaitable<void> {
-    return this.#fireAll(
-      this.#queue.concat(
-        this.#batches.toReversed().flatMap(({ write }) => statementFirings(write, 'after')),
-      ),
+    const firings = this.#queue.concat(
+      this.#batches.toReversed().flatMap(({ write }) => statementFirings(write, 'after')),
     );
+    return firings.length === 0
+      ? undefined
+      : this.#run(firings[0]!.write, (session) => this.#fireEach(session, firings));
   }
 
   close(): void {
     this.#memory?.close();
-  }
-
-  #fireAll(firings: readonly Firing[]): Awaitable<void> {
-    return firings.length === 0
-      ? undefined
-      : this.#run(firings[0]!.write, (session) => this.#fireEach(session, firings));
   }
 
   *#fireEach(session: CodeSession, firings: readonly Firing[]): Task<void> {
@@ -160,7 +171,7 @@ export class Triggers implements StatementTriggers {
     const triggers = triggersFor(write, 'before', 'row');
     return triggers.length === 0
       ? (write.new ?? write.old)
-      : this.#run(write, (session) => this.#fireBefore(session, write, triggers));
+      : this.#runBefore(write, (session) => this.#fireBefore(session, write, triggers));
   }
 
   *#fireBefore(

@@ -1,5 +1,5 @@
 import { andFinally, andThen, throwIfAborted, type Awaitable, type Value } from '@themisdb/base';
-import { unrestricted, type Caller } from '@themisdb/database';
+import { unrestricted, type Caller, type Principal } from '@themisdb/database';
 import type { RoutineCall } from '@themisdb/query';
 import type {
   CodeCaller,
@@ -17,6 +17,9 @@ import { SqlSession } from './session.ts';
 
 /** The limit for a trigger that the server's own writes fire, such as expiry, which has no client to cancel it. */
 const unattendedTimeout = '10s';
+
+/** The login for such a trigger on a server with users, where `unrestricted` is not valid. The code runs as the table's owner. */
+const unattended: Principal = { type: 'operator', name: 'postgres', certificate: '' };
 
 /** Runs the functions and triggers of one transaction. A writer without an SQL session gets one, with default settings. */
 export class SessionCodeRunner implements CodeRunner {
@@ -86,7 +89,12 @@ export class SessionCodeRunner implements CodeRunner {
   }
 
   #open(namespace: string, request: Caller | undefined): SqlSession {
-    const principal = request?.principal ?? unrestricted;
+    const { isAllowed } = this.#engine.database.privileges;
+    const principal =
+      request?.principal ??
+      (isAllowed(unrestricted, { permission: 'entity:write', namespace })
+        ? unrestricted
+        : unattended);
     const session = new SqlSession(this.#engine, {
       namespace,
       principal,

@@ -16,6 +16,8 @@ export interface CodeCaller {
 
 /** One kind of write that a statement makes. */
 export interface WriteEvent {
+  /** Whether the action of a foreign key makes the write. */
+  readonly isCascaded?: boolean | undefined;
   readonly collection: CollectionInfo;
   readonly event: TriggerEvent;
   /** The attributes that an update sets. Default: all. */
@@ -23,8 +25,6 @@ export interface WriteEvent {
 }
 
 export interface RowEvent extends WriteEvent {
-  /** Whether the action of a foreign key makes the write. */
-  readonly isCascaded?: boolean | undefined;
   readonly old: ValueObject | undefined;
   readonly new: ValueObject | undefined;
 }

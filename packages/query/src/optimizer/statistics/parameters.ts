@@ -109,6 +109,8 @@ function isSimilar(a: number, b: number): boolean {
 function readOf(expression: Expression, literals: Params, clock: Pick<Clock, 'nowMs'>): Read {
   if (rowVariablesOf(expression).length > 0) return () => undefined;
   const variables = [...variablesOf(expression)];
+  // A name such as `@f~3` is not a parameter, but a value that the statement computes before its first row.
+  if (variables.some((name) => name.includes('~'))) return () => undefined;
   const reads = variables.map((variable): Read => {
     const name = variable.slice(1);
     return Object.hasOwn(literals, name) ? () => literals[name] : (params) => params[name];

@@ -60,6 +60,7 @@ const required: Record<
   refreshCatalog: null,
   useDefinitions: null,
   constraints: null,
+  code: null,
   savepoint: null,
   commit: null,
   rollback: null,

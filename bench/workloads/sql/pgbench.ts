@@ -42,7 +42,7 @@ export const triggerCost: SharedWorkload = {
         const script = join(context.folder, `${table}.sql`);
         writeFileSync(
           script,
-          `\\set id random(1, 10000)\nUPDATE ${table} SET n = n + 1 WHERE id = :id`,
+          `\\set id random(1, 10000)\nUPDATE ${table} SET n = n + 1 WHERE id = :id;\n`,
         );
         return pgbench(
           url,

@@ -1,7 +1,8 @@
 echo 3.1.0
 sql() { psql -XqAt -v ON_ERROR_STOP=1 "$@"; }
 sed "s/ TO postgres;/ TO $PGUSER;/" "$PROGRAMS/pagila/pagila-schema.sql" | sql >/dev/null
-sql -f "$PROGRAMS/pagila/pagila-data.sql" >/dev/null
+# A busy server sends a notice while it holds back a COPY.
+sql -f "$PROGRAMS/pagila/pagila-data.sql" 2>&1 >/dev/null | sed '/COPY is not ready for more data/d'
 sql <<'SQL'
 SELECT count(*), sum(amount) FROM payment;
 SELECT * FROM sales_by_film_category ORDER BY 1;

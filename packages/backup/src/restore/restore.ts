@@ -168,10 +168,12 @@ class Restore {
       checkNames();
       const ids = targets.map(({ id }) => id);
       for (const [n, each] of selected.entries())
-        await statement((schema) => this.#buildIndexes(schema, each, ids[n]!));
+        if (indexesOf(each, 'built').length > 0)
+          await statement((schema) => this.#buildIndexes(schema, each, ids[n]!));
       // Foreign keys need the unique indexes of their targets.
       for (const [n, each] of selected.entries())
-        await statement((schema) => this.#complete(schema, each, ids[n]!));
+        if (needsCompletion(each))
+          await statement((schema) => this.#complete(schema, each, ids[n]!));
       await online?.saveIds(ids);
       return ids;
     });
@@ -343,4 +345,9 @@ function withRotationInProgress(encryption: EncryptionSpec): EncryptionSpec {
   if (keyring?.tokenKeys === undefined || keyring.state === 'destroyed') return encryption;
   const tokenKeys = Array.from({ length: keyring.tokenKeys.at(-1)! }, (_, n) => n + 1);
   return { ...encryption, keyring: { ...keyring, tokenKeys, state: 'rewriting' } };
+}
+
+/** Whether a collection is staged without a part of its definition. Each statement takes time for every staged collection. */
+export function needsCompletion({ spec: { foreignKeys = [], encryption } }: Selected): boolean {
+  return foreignKeys.length > 0 || encryption !== undefined;
 }

@@ -33,7 +33,7 @@ import {
   type BackupHead,
 } from '../format/format.ts';
 import { PartReader, type Part, type RowSink } from '../restore/part-reader.ts';
-import { indexesOf } from '../restore/restore.ts';
+import { indexesOf, needsCompletion } from '../restore/restore.ts';
 import type { Selected } from '../restore/selection.ts';
 import { applyWrites, CollectionSink } from '../restore/sinks.ts';
 import { CollectionHistory, Timeline } from '../restore/timeline.ts';
@@ -208,11 +208,15 @@ export class Round {
     }
     await this.#advance();
     for (const each of changed) {
-      for (const index of [...indexesOf(each, 'maintained'), ...indexesOf(each, 'built')])
+      const isNew = before[each.id] === undefined;
+      for (const index of [
+        ...(isNew ? [] : indexesOf(each, 'maintained')),
+        ...indexesOf(each, 'built'),
+      ])
         await statement((schema) =>
           schema.createIndex(schema.catalog().byId(ids.get(each.id)!)!, index),
         );
-      if (added.includes(each)) await redefine(each);
+      if (isNew && needsCompletion(each)) await redefine(each);
     }
     const copies = Object.fromEntries(
       this.#wanted.map(({ id, history }) => [id, [ids.get(id)!, digestOf(history.last)] as const]),

@@ -187,7 +187,7 @@ test('a standby has every model, refuses writes, and starts over if the changes 
     for (const write of [
       ...[...writes(4), 'REMOVE "k1" IN docs'].map((text) => () => copy.query(text).all()),
       () => copy.createCollection({ name: 'more' }),
-      () => copy.collection('docs').createIndex({ fields: ['a'] }),
+      () => copy.collection('docs').createIndex({ type: 'persistent', fields: ['a'] }),
       () => copy.collection('docs').truncate(),
       () => standby.db.open.store.dropNamespace('default'),
     ])

@@ -12,7 +12,7 @@ const settings = `SET datestyle = ISO; SET intervalstyle = postgres; SET extra_f
   SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; SELECT pg_catalog.set_config('search_path', '', false)`;
 
 /** Accepts both of libpq's forms: a URI, and pairs of keyword and value. An error does not quote the text, which may have a password. */
-export function connectionUrl(text: string): URL {
+function connectionUrl(text: string): URL {
   if (/^postgres(ql)?:\/\//.test(text) && URL.canParse(text)) return new URL(text);
   const url = new URL('postgres://localhost');
   const rest = text

@@ -44,7 +44,7 @@ async function send({ name, method, path, ...request }: HostileRequest): Promise
   const headers = { 'x-request-timeout': String(timeoutMs), ...request.headers };
   const { status, code } = await server
     .open(method, path, { ...request, headers })
-    .then((response) => {
+    .then<{ status: number; code?: string | undefined }>((response) => {
       if (path !== '/live' || response.statusCode !== 200) return readResponse(response);
       // This stream never ends.
       response.destroy();

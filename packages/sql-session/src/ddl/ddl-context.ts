@@ -42,6 +42,7 @@ import {
 } from '../system-catalog/stored-text.ts';
 import { accessOfNew, mayCreateIn } from './access-lists.ts';
 import { SourceText } from './source-text.ts';
+import type { TableChange } from './table-change.ts';
 
 export type RelationKind = 'table' | 'view' | 'materialized view' | 'sequence';
 export const anyRelation: readonly RelationKind[] = [
@@ -76,12 +77,20 @@ export class Ddl {
   readonly session: Session;
   readonly collections: Collections;
   readonly run: RunStatement;
+  /** For the modules that `TableChange` itself uses: a change of a table causes changes of its partitions. */
+  readonly beginChange: (table: CollectionInfo) => TableChange;
   /** Resolves names as the session does. */
   readonly names: SessionCatalog;
   readonly #running: RunningStatement;
   #source: SourceText | undefined;
 
-  constructor(statement: Ddl['statement'], running: RunningStatement, run: RunStatement) {
+  constructor(
+    statement: Ddl['statement'],
+    running: RunningStatement,
+    run: RunStatement,
+    Change: typeof TableChange,
+  ) {
+    this.beginChange = (table) => new Change(table, this);
     this.statement = statement;
     this.session = running.scope.session;
     this.collections = new Collections(this.session, { handlesDependents: false });

@@ -21,7 +21,7 @@ import { isSameIndex } from '../system-catalog/partition-rows.ts';
 import type { Ddl } from './ddl-context.ts';
 import { addIndexes } from './like-clause.ts';
 import { boundCheck, boundOf } from './partition-bounds.ts';
-import { TableChange } from './table-change.ts';
+import type { TableChange } from './table-change.ts';
 import type { TableDraft } from './table-draft.ts';
 import { ownTriggers, setTriggers } from './trigger-statements.ts';
 
@@ -121,7 +121,7 @@ export async function changePartitions(before: CollectionInfo, change: TableChan
         'adding a serial or identity column to a table with partitions',
         'Create a sequence, and use DEFAULT nextval(…).',
       );
-    const own = new TableChange(table, ddl);
+    const own = ddl.beginChange(table);
     for (const command of forPartitions(change.commands)) own.apply(command);
     inherit(own.draft, parent, before);
     setBound(own.draft, boundCheck(bound, parent));
@@ -152,7 +152,7 @@ async function setPartitions(
   });
   for (const { table, bound } of partitionsOf(parent, ddl.session.catalog)) {
     if (bound.kind !== 'default' || boundCheckOf(table) === boundCheck(bound, parent)) continue;
-    const own = new TableChange(table, ddl);
+    const own = ddl.beginChange(table);
     setBound(own.draft, boundCheck(bound, parent));
     await own.commit();
   }
@@ -198,7 +198,7 @@ export async function attachPartition(
   mustMatchParent(table, old, ddl);
   const bound = await boundOf(spec, sqlNameOf(table), old, ddl);
   const parent = await setPartitions(old.name, ddl, (all) => [...all, { name: table.name, bound }]);
-  const change = new TableChange(table, ddl);
+  const change = ddl.beginChange(table);
   change.draft.properties = { ...change.draft.properties, partitionOf: parent.name };
   inherit(change.draft, parent);
   setBound(change.draft, boundCheck(bound, parent));
@@ -234,7 +234,7 @@ export async function alterPartition(
       `relation "${name!.relname}" is not a partition of relation "${sqlNameOf(parent)}"`,
     );
   await forgetPartition(table, ddl);
-  const change = new TableChange(table, ddl);
+  const change = ddl.beginChange(table);
   change.draft.properties = { ...change.draft.properties, partitionOf: undefined };
   setBound(change.draft, undefined);
   await change.commit();

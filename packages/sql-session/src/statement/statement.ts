@@ -32,6 +32,7 @@ import { withDependenciesLocked } from '../ddl/dependencies.ts';
 import { checkedOptions } from '../ddl/options.ts';
 import { keepingPoliciesValid } from '../ddl/policies.ts';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
+import { TableChange } from '../ddl/table-change.ts';
 import { withTypesRefreshed } from '../ddl/type-statements.ts';
 import { firesStatements } from '../plpgsql/trigger-functions.ts';
 import {
@@ -181,6 +182,7 @@ function ddlOf(
     { ...statement, declared },
     { scope, parser: scope.engine.cache.parser, signal, transaction },
     run,
+    TableChange,
   );
 }
 

@@ -353,10 +353,12 @@ impl Caller {
     async fn once(&self, index: usize, call: &Call, scope: &Scope, end: Instant) -> Result<Bytes> {
         let request =
             Request { origin: self.endpoints.origin(index), call, headers: self.headers(call, scope, end)? };
+        let sent = Instant::now();
         let Response { status, headers, body } =
             self.transport.send(request).await.inspect_err(|_| self.endpoints.failed(index))?;
         self.endpoints.succeeded(index);
         let header = |name| headers.get(name).and_then(|value| value.to_str().ok());
+        self.endpoints.record_region(header("x-themis-region"), index, sent.elapsed());
         self.routes.record_version(index, header("x-themis-shard-map"));
         if let Some(rule) = header("x-themis-placement") {
             self.routes.record_rule(rule, header("x-themis-shard-key").unwrap_or_default());

@@ -27,9 +27,25 @@ struct State {
     /// Maps the prefix of a transaction ID to the node that issued it.
     owners: HashMap<String, usize>,
     avoided_since: HashMap<usize, Instant>,
+    regions: HashMap<usize, String>,
+    /// The shortest round trip so far, and the region of its node.
+    nearest: Option<(Duration, String)>,
 }
 
 impl State {
+    /// Picks a node of the nearest region, after one call has measured each node's distance.
+    fn pick_near(&mut self, count: usize, preferred: Option<usize>) -> Option<usize> {
+        let (_, region) = self.nearest.as_ref()?;
+        let unmeasured: Vec<_> = (0..count).filter(|index| !self.regions.contains_key(index)).collect();
+        let mut near: Vec<_> = (0..count).filter(|index| self.regions.get(index) == Some(region)).collect();
+        let first = near.iter().position(|index| Some(*index) == preferred).unwrap_or_else(|| {
+            self.turn = (self.turn + 1) % near.len().max(1);
+            self.turn
+        });
+        near.rotate_left(first);
+        unmeasured.into_iter().chain(near).find(|index| self.is_eligible(*index))
+    }
+
     /// Whether a call may use this node. A node that has failed is avoided for a few seconds, and then gets a
     /// single call to test whether it has recovered.
     fn is_eligible(&mut self, index: usize) -> bool {
@@ -72,6 +88,11 @@ impl Endpoints {
     pub fn pick(&self, is_write: bool, shard_leader: Option<&str>, is_sharded: bool) -> usize {
         let mut state = lock(&self.state);
         let known = self.origins.iter().position(|origin| Some(origin.as_str()) == shard_leader);
+        let is_free =
+            if is_write { is_sharded && shard_leader.is_none() } else { is_sharded || self.spreads_reads };
+        if let Some(index) = is_free.then(|| state.pick_near(self.origins.len(), known)).flatten() {
+            return index;
+        }
         if let Some(index) = known.filter(|index| state.is_eligible(*index)) {
             return index;
         }
@@ -111,6 +132,20 @@ impl Endpoints {
     /// calls of such a transaction can then go directly to that node.
     pub fn record_owner(&self, prefix: &str, index: usize) {
         lock(&self.state).owners.insert(prefix.to_owned(), index);
+    }
+
+    /// Records a header such as `eu;dur=3`: a node's region and its milliseconds of work.
+    pub fn record_region(&self, header: Option<&str>, index: usize, elapsed: Duration) {
+        let mut state = lock(&self.state);
+        if let Some((region, work_ms)) = header.and_then(|text| text.split_once(";dur=")) {
+            let round_trip = elapsed.saturating_sub(Duration::from_millis(work_ms.parse().unwrap_or(0)));
+            state.regions.insert(index, region.to_owned());
+            if state.nearest.as_ref().is_none_or(|(shortest, _)| round_trip < *shortest) {
+                state.nearest = Some((round_trip, region.to_owned()));
+            }
+        } else if state.nearest.is_some() {
+            state.regions.entry(index).or_default();
+        }
     }
 
     pub fn owner_of(&self, id: &str) -> Option<String> {

@@ -28,8 +28,13 @@ class Endpoints:
         self._leader: str | None = None
         self._owners: dict[str, str] = {}
         self._avoided_until: dict[str, float] = {}
+        self._regions: dict[str, str] = {}
+        self._nearest: tuple[float, str] | None = None
 
     def pick(self, *, write: bool, shard_leader: str | None = None, sharded: bool = False) -> str:
+        free = sharded and shard_leader is None if write else sharded or self._spread_reads
+        if free and (near := self._pick_near(shard_leader)) is not None:
+            return near
         if shard_leader is not None and self._is_eligible(shard_leader):
             return shard_leader
         leader = self._leader
@@ -42,6 +47,29 @@ class Endpoints:
                 if self._is_eligible(origin):
                     return origin
         return self.origins[self._current]
+
+    def _pick_near(self, preferred: str | None) -> str | None:
+        """Picks a node of the nearest region, after one call has measured each node's distance."""
+        if self._nearest is None:
+            return None
+        unmeasured = [origin for origin in self.origins if origin not in self._regions]
+        near = [origin for origin in self.origins if self._regions.get(origin) == self._nearest[1]]
+        if preferred is not None and preferred in near:
+            first = near.index(preferred)
+        else:
+            first = self._turn % max(1, len(near))
+            self._turn += 1
+        return next(filter(self._is_eligible, unmeasured + near[first:] + near[:first]), None)
+
+    def record_region(self, header: str | None, origin: str, elapsed: float) -> None:
+        """Records a header such as `eu;dur=3`: a node's region and its milliseconds of work."""
+        region, _, work_ms = (header or "").partition(";dur=")
+        if work_ms.isdecimal():
+            self._regions[origin] = region
+            measured = (elapsed - int(work_ms) / 1000, region)
+            self._nearest = min(measured, self._nearest or measured)
+        elif self._nearest is not None:
+            self._regions.setdefault(origin, "")
 
     def failed(self, origin: str) -> None:
         """Marks a node as unreachable or unavailable, so that other nodes are preferred."""

@@ -240,6 +240,7 @@ class AsyncCaller:
         if self._signer is not None and call.sign_for is not None:
             sent |= self._signer.headers(call, content, call.sign_for)
         request = Request(origin, call.method, call.path, sent, content)
+        sent_at = time.monotonic()
         try:
             status, headers, body, events = await self._transport.send(
                 request, deadline, has_priority=call.has_priority, is_endless=call.is_endless
@@ -248,6 +249,8 @@ class AsyncCaller:
             self._endpoints.failed(origin)
             raise
         self._endpoints.succeeded(origin)
+        elapsed = time.monotonic() - sent_at
+        self._endpoints.record_region(headers.get("x-themis-region"), origin, elapsed)
         self._endpoints.record_owner(headers.get("x-themis-owner"), origin)
         self._endpoints.record_leader(headers.get("x-themis-leader"))
         self.routes.record_version(origin, headers.get("x-themis-shard-map"))

@@ -225,6 +225,7 @@ final class Caller {
     }
     if (Thread.currentThread().isInterrupted()) throw interrupted();
     Map<String, String> headers = headers(call, session, deadline);
+    long sentNanos = System.nanoTime();
     Transport.Response response;
     try {
       var request = new Transport.Request(origin, call.method, call.path, headers, call.body);
@@ -234,6 +235,8 @@ final class Caller {
       throw error;
     }
     endpoints.succeeded(origin);
+    long elapsedNanos = System.nanoTime() - sentNanos;
+    endpoints.recordRegion(response.headers().get("x-themis-region"), origin, elapsedNanos);
     endpoints.recordOwner(response.headers().get("x-themis-owner"), origin);
     endpoints.recordLeader(response.headers().getOrDefault("x-themis-leader", ""));
     routes.recordVersion(origin, response.headers().get("x-themis-shard-map"));

@@ -5,6 +5,8 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Chooses the node for each call. Uses one node until it fails, then fails over to the next. If the
@@ -15,13 +17,18 @@ final class Endpoints {
   /** How long a failed node is avoided, even if it leads a shard. */
   private static final Duration AVOID = Duration.ofSeconds(5);
 
+  private static final Pattern REGION = Pattern.compile("(.+);dur=(\\d{1,9})");
+
   private final Map<String, Deadline> avoided = new HashMap<>();
   private final Map<String, String> owners = new HashMap<>();
+  private final Map<String, String> regions = new HashMap<>();
   private final List<String> origins;
   private final boolean spreadsReads;
   private int current;
   private int turn;
   private String leader;
+  private String nearestRegion;
+  private long nearestNanos = Long.MAX_VALUE;
 
   Endpoints(List<String> addresses, boolean spreadsReads) {
     this.origins = addresses.stream().map(Endpoints::originOf).distinct().toList();
@@ -42,6 +49,9 @@ final class Endpoints {
    * address.
    */
   synchronized String pick(boolean isWrite, String shardLeader, boolean isSharded) {
+    boolean isFree = isWrite ? isSharded && shardLeader == null : isSharded || spreadsReads;
+    String near = isFree && nearestRegion != null ? pickNear(shardLeader) : null;
+    if (near != null) return near;
     if (shardLeader != null && isEligible(shardLeader)) return shardLeader;
     if (isWrite && !isSharded && leader != null && isEligible(leader)) return leader;
     if (isSharded || (spreadsReads && !isWrite)) {
@@ -51,6 +61,38 @@ final class Endpoints {
       }
     }
     return origins.get(current);
+  }
+
+  /** Picks a node of the nearest region, after one call has measured each node's distance. */
+  private String pickNear(String preferred) {
+    for (String origin : origins) {
+      if (!regions.containsKey(origin) && isEligible(origin)) return origin;
+    }
+    if (isNear(preferred) && isEligible(preferred)) return preferred;
+    for (int tried = 0; tried < origins.size(); tried++) {
+      String origin = origins.get(Math.floorMod(turn++, origins.size()));
+      if (isNear(origin) && isEligible(origin)) return origin;
+    }
+    return null;
+  }
+
+  private boolean isNear(String origin) {
+    return nearestRegion.equals(regions.get(origin));
+  }
+
+  /** Records a header such as {@code eu;dur=3}: a node's region and its milliseconds of work. */
+  synchronized void recordRegion(String header, String origin, long elapsedNanos) {
+    Matcher parts = header == null ? null : REGION.matcher(header);
+    if (parts == null || !parts.matches()) {
+      if (nearestRegion != null) regions.putIfAbsent(origin, "");
+      return;
+    }
+    regions.put(origin, parts.group(1));
+    long roundTripNanos = elapsedNanos - Long.parseLong(parts.group(2)) * 1_000_000;
+    if (roundTripNanos < nearestNanos) {
+      nearestNanos = roundTripNanos;
+      nearestRegion = parts.group(1);
+    }
   }
 
   /**

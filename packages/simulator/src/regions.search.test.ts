@@ -189,6 +189,16 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
       { shards: ['shard-002'] },
     ]);
     expect(await cluster.copiesOf(marker, cluster.outside('eu'))).toEqual([]);
+    await cluster
+      .client()
+      .request('POST', '/api/v1/reshard/split', { json: { from: 'shard-002' } });
+    await cluster.sleep(8000);
+    const { job } = await cluster.client().request<{ job: object }>('GET', '/api/admin/rebalance');
+    expect(job, JSON.stringify(job)).toMatchObject({ type: 'split', state: 'done' });
+    const owners = (await cluster.policies()).flatMap(({ shards }) => shards);
+    expect(owners.sort()).toEqual(['shard-002', 'shard-003']);
+    await cluster.untilMet();
+    expect(await cluster.copiesOf(marker, cluster.outside('eu'))).toEqual([]);
     for (const server of cluster.servers) server.stop('power failure');
     for (const server of cluster.servers) server.start();
     await cluster.sleep(5000);

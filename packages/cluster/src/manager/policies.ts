@@ -1,6 +1,6 @@
 import { isThemisError } from '@themisdb/base';
 import { shardName } from '@themisdb/sharding';
-import { covers, whyUnconfined } from '../placement/confinement.ts';
+import { covers, scatteredIndexOf, whyUnconfined } from '../placement/confinement.ts';
 import type { PlacedNode } from '../placement/next-move.ts';
 import {
   dedicationOf,
@@ -74,7 +74,7 @@ export class Policies {
     const { subject, rule } = policy;
     const refused = (why: string): Error =>
       moveRefused(`cannot place ${subjectText(subject)}: ${why}`);
-    const why = this.#whyImpossible(policy, this.#nodesOf(await keeper.read(), await survey()));
+    const why = this.#feasibilityOn(this.#nodesOf(await keeper.read(), await survey()))(policy);
     if (why !== undefined) throw refused(why);
     await keeper.change((state) => {
       const { policies = [] } = state;
@@ -110,11 +110,12 @@ export class Policies {
 
   #statusOf(state: ClusterState, seen: Survey): readonly PolicyStatus[] {
     const nodes = this.#nodesOf(state, seen);
+    const whyInfeasible = this.#feasibilityOn(nodes);
     return (state.policies ?? []).map((policy) => {
       const { subject, rule } = policy;
       const shards = this.#shardsOf(state, policy);
       const problem =
-        this.#whyImpossible(policy, nodes) ??
+        whyInfeasible(policy) ??
         this.#whyNotMoved(state, policy) ??
         (rule && (whyMisplaced(rule, shards, seen, nodes) ?? whyNotPurged(policy, state, seen)));
       return { subject, rule, shards, problem };
@@ -138,20 +139,22 @@ export class Policies {
     );
   }
 
-  #whyImpossible(policy: Policy, nodes: readonly PlacedNode[]): string | undefined {
+  /** Returns a function that explains why a policy cannot be met. It does the work that policies share only once. */
+  #feasibilityOn(nodes: readonly PlacedNode[]): (policy: Policy) => string | undefined {
     const { ranges, settings } = this.#context;
-    const { subject, rule } = policy;
-    if (rule === undefined) return undefined;
     const catalog = ranges.catalog();
-    if (subject.type === 'namespace' && !catalog.isColocated(subject.name))
-      return `the namespace is not co-located; run themisdb colocate ${subject.name} before creating its first collection`;
-    return (
-      whyImpossible(rule, { nodes, replicas: settings.replicas }) ??
-      catalog
-        .all()
-        .map((collection) => whyUnconfined(policy, collection))
-        .find(Boolean)
-    );
+    const scattering = catalog.all().filter((each) => scatteredIndexOf(each) !== undefined);
+    const byRule = new Map<string, string | undefined>();
+    return (policy) => {
+      const { subject, rule } = policy;
+      if (rule === undefined) return undefined;
+      if (subject.type === 'namespace' && !catalog.isColocated(subject.name))
+        return `the namespace is not co-located; run themisdb colocate ${subject.name} before creating its first collection`;
+      const key = JSON.stringify(rule);
+      if (!byRule.has(key))
+        byRule.set(key, whyImpossible(rule, { nodes, replicas: settings.replicas }));
+      return byRule.get(key) ?? scattering.map((each) => whyUnconfined(policy, each)).find(Boolean);
+    };
   }
 
   #whyNotMoved(state: ClusterState, policy: Policy): string | undefined {

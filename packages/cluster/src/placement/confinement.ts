@@ -1,4 +1,4 @@
-import type { CollectionInfo } from '@themisdb/storage';
+import type { CollectionInfo, IndexInfo } from '@themisdb/storage';
 import type { Policy, PolicySubject } from '../state/cluster-state.ts';
 import { subjectText } from './policy-moves.ts';
 
@@ -15,17 +15,27 @@ export function whyUnconfined(
   { subject, rule }: Policy,
   collection: CollectionInfo,
 ): string | undefined {
-  const { namespace, name, shardKey, colocatedIn, indexes } = collection;
+  const { namespace, name, shardKey } = collection;
 
   if (!covers(subject, collection) || rule === undefined || rule.only.length === 0)
     return undefined;
-  const index = indexes.find(
-    ({ global, unique, routingField }) =>
-      global === true || (unique && (routingField ?? colocatedIn) === undefined),
-  );
+  const index = scatteredIndexOf(collection);
   if (index === undefined) return undefined;
   const advice = index.global
     ? 'use an index that is not global'
     : `add "${shardKey}" to its fields`;
   return `index "${index.name}" of ${namespace}/${name} stores its values on any shard, but ${subjectText(subject)} must stay in ${rule.only.join(', ')}; ${advice}`;
+}
+
+/** Returns an index whose entries are not stored with their tenant. */
+export function scatteredIndexOf({
+  shardKey,
+  colocatedIn,
+  indexes,
+}: CollectionInfo): IndexInfo | undefined {
+  if ((shardKey ?? colocatedIn) === undefined) return undefined;
+  return indexes.find(
+    ({ global, unique, routingField }) =>
+      global === true || (unique && (routingField ?? colocatedIn) === undefined),
+  );
 }

@@ -42,11 +42,14 @@ export function dedicationOf({ subject, rule }: Policy): PlacementRule | undefin
 }
 
 function rangesOf({ policies = [] }: Policies, { subject }: Policy): readonly TokenRange[] {
-  const others =
-    subject.type === 'default' ? policies.filter((each) => each.subject.type !== 'default') : [];
-  return others
-    .map((each) => rangeOfSubject(each.subject))
-    .reduce<readonly TokenRange[]>(withoutRange, [rangeOfSubject(subject)]);
+  const whole = rangeOfSubject(subject);
+  if (subject.type !== 'default') return [whole];
+  const placed = policies
+    .flatMap((each) => (each.subject.type === 'default' ? [] : rangeOfSubject(each.subject)))
+    .sort((a, b) => Number(a.start - b.start));
+  return [whole.start, ...placed.map(({ end }) => end)]
+    .map((start, n) => ({ start, end: placed[n]?.start ?? whole.end }))
+    .filter(({ start, end }) => start < end);
 }
 
 /** Divides the tokens that a policy covers by their owners. */

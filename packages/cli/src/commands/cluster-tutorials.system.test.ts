@@ -24,7 +24,11 @@ async function outputOfPage(name: string): Promise<string> {
   const cwd = mkdtempSync(join(tmpdir(), 'themis-ten-'));
   const shell = spawn('bash', ['-ec', await scriptOfPage(name)], { cwd, detached: true });
   onTestFinished(() => {
-    process.kill(-shell.pid!, 'SIGKILL');
+    try {
+      process.kill(-shell.pid!, 'SIGKILL');
+    } catch {
+      // The tutorial has stopped all its processes.
+    }
     rmSync(cwd, { recursive: true, force: true, maxRetries: 10 });
   });
   let output = '';

@@ -17,8 +17,9 @@ export function tuneGarbageCollector(): void {
   buffers.dueMs = 0;
 }
 
-const buffers = { dueMs: Infinity, lowestBytes: Infinity };
-const buffersCheckMs = 2;
+const buffers = { dueMs: Infinity, lowestBytes: Infinity, lastBytes: 0 };
+/** Checks are frequent only while buffers come and go quickly. */
+const buffersCheckMs = { busy: 2, quiet: 20 };
 const youngBufferBytesMax = 16 * 2 ** 20;
 
 /**
@@ -30,8 +31,10 @@ const youngBufferBytesMax = 16 * 2 ** 20;
 export function scavengeBuffers(): void {
   const nowMs = performance.now();
   if (nowMs < buffers.dueMs) return;
-  buffers.dueMs = nowMs + buffersCheckMs;
   const bytes = getHeapStatistics().external_memory;
+  buffers.dueMs =
+    nowMs + buffersCheckMs[Math.abs(bytes - buffers.lastBytes) > 2 ** 18 ? 'busy' : 'quiet'];
+  buffers.lastBytes = bytes;
   const isDue = bytes - buffers.lowestBytes >= youngBufferBytesMax;
   if (isDue) collectGarbage({ type: 'minor' });
   if (isDue || bytes < buffers.lowestBytes) buffers.lowestBytes = bytes;

@@ -198,3 +198,28 @@ test('many small tables are loaded, restored and moved without a file of their o
     expect(written.filter(({ type }) => type === 'ingest')).toHaveLength(0);
     await copy.open.close();
   }));
+
+test('partitions, domains, functions, triggers and policies work after a restore, which fires nothing', () =>
+  withDatabase({ shards: 2 }, async (source) => {
+    await new TestSql(source.open).rows(
+      'CREATE DOMAIN positive AS int CHECK (VALUE > 0)',
+      'CREATE TABLE t (id positive, n int) PARTITION BY LIST (id)',
+      'CREATE TABLE one PARTITION OF t FOR VALUES IN (1)',
+      'CREATE TABLE rest PARTITION OF t DEFAULT',
+      "CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n = NEW.n + 1; RETURN NEW; END'",
+      'CREATE TRIGGER f BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f()',
+      'CREATE POLICY p ON t USING (id = 1)',
+      'INSERT INTO t VALUES (1, 0)',
+    );
+    const copy = await openTestDatabase(source.env);
+    await restoreIntoRunning(copy, await takeRunBackup(source), {});
+    const sql = new TestSql(copy.open);
+    await sql.rows('INSERT INTO t VALUES (2, 0)');
+    expect(await sql.rows('SELECT tableoid::regclass::text || n FROM t ORDER BY id')).toEqual([
+      'one1',
+      'rest1',
+    ]);
+    expect(await sql.rows('SELECT policyname FROM pg_policies')).toEqual(['p']);
+    await expect(sql.rows('INSERT INTO t VALUES (-1, 0)')).rejects.toThrow('positive');
+    await copy.open.close();
+  }));

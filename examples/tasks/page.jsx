@@ -34,7 +34,9 @@ function Tasks() {
         {rows?.map(({ id, title, author, assignee }) => (
           <li key={id}>
             <b>{title}</b> from {author} for {assignee}{' '}
-            <button onClick={() => write('DELETE FROM tasks WHERE id = $1', [id])}>Done</button>
+            <button onClick={() => void write('DELETE FROM tasks WHERE id = $1', [id])}>
+              Done
+            </button>
           </li>
         ))}
       </ul>

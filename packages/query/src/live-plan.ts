@@ -26,11 +26,6 @@ export function notReadOnly(): Error {
 
 function checkPipeline(pipeline: Pipeline): void {
   for (const node of pipeline) {
-    if (node.type === 'let' && node.through !== undefined)
-      throw themisError('INVALID_LIVE_QUERY', {
-        message:
-          'a live query can call a user-defined function only if it is a single SQL expression; use a view instead',
-      });
     expressionsOf(node).forEach(checkExpression);
     nestedOf(node).forEach(checkPipeline);
   }

@@ -27,7 +27,13 @@ export class GradualRemoval {
     await unlink(path).catch(() => undefined);
     this.#files++;
     void this.#queue
-      .run(() => this.#shrink(file).finally(() => file.close()))
+      .run(async () => {
+        try {
+          await this.#shrink(file);
+        } finally {
+          await file.close();
+        }
+      })
       .catch(() => undefined)
       .finally(() => this.#files--);
   }

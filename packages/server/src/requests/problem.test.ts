@@ -105,7 +105,7 @@ test('a bug in a handler returns INTERNAL, is logged with the request id, and do
     access: { snapshot: { isOpen: true } },
     authenticator: { authenticate: () => unrestricted },
     isAllowed,
-    cluster: { shards: new Map() },
+    cluster: { shards: new Map(), nodes: { regionOf: () => undefined } },
     data: { replica: { isAlone: true }, shards: new Map() },
     stopping: new AbortController().signal,
     stopNow: new AbortController().signal,

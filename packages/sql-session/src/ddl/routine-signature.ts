@@ -188,6 +188,7 @@ export function targetRoutine(
     return entry;
   } catch (error) {
     if (!mayBeMissing || !['42883', '42704', '3F000'].includes(sqlstateOf(error))) throw error;
-    return void ddl.notice(`${(error as Error).message}, skipping`);
+    ddl.notice(`${(error as Error).message}, skipping`);
+    return undefined;
   }
 }

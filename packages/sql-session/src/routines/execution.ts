@@ -15,7 +15,7 @@ import {
   compileCodeExpression,
   hasDomain,
   soleExpression,
-  sqlTree,
+  type sqlTree,
   valueBytes,
   type AssignmentTarget,
   type CodeExpression,

@@ -403,8 +403,10 @@ export class Interpreter implements Place {
 
   *#return({ kind, value: sql }: Of<'return' | 'return next'>): Task<Jump> {
     const value = sql && (yield* this.#asResult(yield* this.#evaluate(sql)));
-    if (kind === 'return next')
-      return void this.#emit(value === undefined ? yield* this.#outputs() : value);
+    if (kind === 'return next') {
+      this.#emit(value === undefined ? yield* this.#outputs() : value);
+      return undefined;
+    }
     this.#value = value;
     return returning;
   }

@@ -1,6 +1,6 @@
 // Converts between the entities that writers store and the rows that triggers see.
 import { isObject, objectFrom, type ValueObject } from '@themisdb/base';
-import { rowTypeOf, sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
+import { rowTypeOf, type sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
 import {
   documentStorage,
   routineById,

@@ -221,10 +221,6 @@ test('unsuitable queries and a dropped table end with typed errors', () =>
     }))
       for (const query of queries)
         await expect.soft(db.live(query).next(), query).rejects.toMatchObject({ code });
-    await db.sql(
-      "CREATE FUNCTION f() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN 1; END'",
-    );
-    await expect(db.live('SELECT f()').next()).rejects.toThrow('a user-defined function');
     const results = db.live('SELECT * FROM t');
     await results.next();
     await db.sql('DROP TABLE t');

@@ -63,7 +63,7 @@ export function nextMove(placement: Placement): Move | undefined {
   const nodes = new Candidates(placement);
   const led = placement.shards.filter(({ isLeaderless }) => isLeaderless !== true);
   const first = led.find(({ shard }) => shard === 1);
-  const change = first && placeSystemShard(nodes, first);
+  const change = first && placeSystemShard(nodes, first, systemVotersMaxOf(placement));
   if (change !== undefined) return { shard: 1, change };
   const others = led.filter(({ shard }) => shard !== 1);
   const degraded = others.filter(({ voters }) => voters.some((id) => nodes.isDown(id)));
@@ -346,18 +346,19 @@ function evenOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | und
 function placeSystemShard(
   nodes: Candidates,
   { voters, learners }: PlacedShard,
+  votersMax: number,
 ): MemberChange | undefined {
   const holders = [...voters, ...learners];
   const staying = nodes.all.filter(({ isLeaving }) => !isLeaving);
   const joining = staying.find(({ id, isReachable }) => isReachable && !holders.includes(id));
   if (joining !== undefined) return { type: 'add-learner', nodeId: joining.id };
-  const wanted = Math.min(nodes.replicas, systemVotersMax);
+  const wanted = Math.min(nodes.replicas, votersMax);
   const voting = staying.filter(({ id }) => voters.includes(id));
-  if (voting.length > systemVotersMax)
+  if (voting.length > votersMax)
     return { type: 'demote', nodeId: voterToDemote(nodes, voting, wanted) };
   const managers = voting.filter(mayManage).length;
   const hasRoomFor = (node: PlacedNode): boolean => {
-    if (voting.length < systemVotersMax) return true;
+    if (voting.length < votersMax) return true;
     const ids = [...voting, node].map(({ id }) => id);
     return (
       nodes.crowding(voterToDemote(nodes, [...voting, node], wanted), ids) >
@@ -383,10 +384,22 @@ function placeSystemShard(
   // Demote unreachable or surplus voters early. Draining takes a long time, during which a dead voter
   // would still count towards the size of the quorum.
   const surplus = leaving.find(
-    ({ id, isReachable }) =>
-      voters.includes(id) && (!isReachable || voters.length > systemVotersMax),
+    ({ id, isReachable }) => voters.includes(id) && (!isReachable || voters.length > votersMax),
   );
   return surplus && voting.length >= wanted ? { type: 'demote', nodeId: surplus.id } : undefined;
+}
+
+/**
+ * Five voters survive the loss of a region only if no region has more than two of them. If a rule requires that
+ * and the other regions have too few nodes, shard 1 has three voters instead.
+ */
+function systemVotersMaxOf({ nodes, shards }: Placement): number {
+  if (!shards.some(({ rule }) => rule?.survive === 'region')) return systemVotersMax;
+  const usable = new Map<string | undefined, number>();
+  for (const { region, isLeaving } of nodes)
+    if (!isLeaving) usable.set(region, usable.has(region) ? 2 : 1);
+  const total = [...usable.values()].reduce((sum, count) => sum + count, 0);
+  return usable.size === 3 && total < systemVotersMax ? 3 : systemVotersMax;
 }
 
 /** Chooses the voter of shard 1 to demote, keeping at least `managersMin` voters with the manager role. */

@@ -9,7 +9,7 @@ import { survivesLoss, violationOf, whyImpossible } from './rule-checks.ts';
 
 const regions = ['a', 'b', 'c', 'd'];
 
-test.each(seedsByEffort(1, 5))(
+test.each(seedsByEffort(1, 5, 100))(
   'every accepted rule is met, and no move leaves its regions; seed %i',
   (seed) => {
     const random = new Prng(seed);

@@ -70,6 +70,7 @@ import {
   type BackupHead,
 } from '../format/format.ts';
 import { frameHeaderOf, recordsIn, type BackedUpRun } from '../format/run-frames.ts';
+import { fencingCollection } from '../standby/state.ts';
 
 const changesPerRead = 1000;
 const newline = 10;
@@ -334,7 +335,7 @@ function catalogOf({ catalog }: Transaction): CatalogView {
 /** The role of a cluster, its slots and its credentials for other servers do not pass to a copy. */
 function isBackedUp(namespace: string, name: string): boolean {
   return namespace === systemNamespace
-    ? ![...readOnlyRoles, 'replication'].includes(name)
+    ? ![...readOnlyRoles, fencingCollection, 'replication'].includes(name)
     : !isTemporary(name);
 }
 

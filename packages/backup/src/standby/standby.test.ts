@@ -20,6 +20,7 @@ const address = { urls: ['other'] };
 /** One of two clusters. `fault` is asked before each chunk that it receives. */
 class Side {
   other!: Side;
+  isDown = false;
   fault: () => Error | undefined = () => undefined;
   readonly db: TestDatabase;
   readonly service: StandbyService;
@@ -35,7 +36,10 @@ class Side {
       stateStore,
       connect: () => ({
         id: () => this.other.service.id(),
-        demote: (id) => this.other.service.demote(id),
+        demote: (id) =>
+          this.other.isDown
+            ? Promise.reject(themisError('BAD_REQUEST', { message: 'it is down' }))
+            : this.other.service.demote(id),
         part: (request) => this.#receive(this.other.service.part(request)),
       }),
     });
@@ -45,7 +49,7 @@ class Side {
       isLeading: () => true,
       onBug: (error) => expect.soft(error).toBeUndefined(),
     });
-    this.jobs.register(this.service);
+    this.jobs.register(this.service, this.service.fencing);
   }
 
   async *#receive(chunks: AsyncIterable<string>): AsyncIterable<Uint8Array> {
@@ -141,7 +145,7 @@ test.each([1, 4, 2, 3, 7].slice(0, byEffort(2, 5, 5)))(
         standby.fault = () => undefined;
         await standby.caughtUp();
       }
-      await standby.service.promote(false, never);
+      await standby.service.promote('switchover', never);
       await standby.run("INSERT INTO t (u) VALUES ('new')");
     }),
 );
@@ -215,13 +219,13 @@ test('readers see whole transactions on a failing link, and a switchover loses n
       expect(outcome).toMatch(/^(UPDATE 1|ERROR 40001)/);
       if (outcome === 'UPDATE 1') expect(++moves).toBeLessThan(500);
       expect(await standby.connection.query('SELECT sum(n) FROM a')).toBe('0');
-      if (moves === 60) promoting ??= standby.service.promote(false, never);
+      if (moves === 60) promoting ??= standby.service.promote('switchover', never);
     }
     await promoting;
     expect(await standby.connection.query('SELECT sum(moves) FROM a')).toBe(String(moves));
 
     await standby.run(move());
-    await expect(primary.service.promote(false, never)).rejects.toThrow('has handed over');
+    await expect(primary.service.promote('switchover', never)).rejects.toThrow('has handed over');
     await expect(primary.service.follow(address, false, never)).rejects.toThrow('--discard-data');
     await primary.service.follow(address, true, never);
     await primary.caughtUp();
@@ -242,9 +246,35 @@ test('a large transaction that permutes unique values arrives whole, or not at a
       ++chunks > 4 ? themisError('BAD_REQUEST', { message: 'cut off' }) : undefined;
     await primary.run('DELETE FROM t');
     await primary.db.env.timers.sleep(15_000);
-    await expect(standby.service.promote(false, never)).rejects.toThrow('--force');
-    expect(Math.abs((await standby.service.promote(true, never))!.timeMs - lostMs)).toBeLessThan(
-      1500,
-    );
+    await expect(standby.service.promote('switchover', never)).rejects.toThrow('--force');
+    expect(
+      Math.abs((await standby.service.promote('failover', never))!.timeMs - lostMs),
+    ).toBeLessThan(1500);
     expect(await standby.contents()).toEqual(before);
   }));
+
+test.each([
+  ['a failover', 'ERROR 25006'],
+  ['a failover whose fencing was cancelled', 'INSERT'],
+  ['a failover that was reversed', 'INSERT'],
+  ['detaching', 'INSERT'],
+])('after %s, a write to an old primary that returns gives %s', (event, outcome) =>
+  withPair(async (primary, standby) => {
+    const { timers } = primary.db.env;
+    await primary.run('CREATE TABLE t (id int)');
+    await standby.service.follow(address, false, never);
+    await standby.caughtUp();
+    primary.isDown = true;
+    await standby.service.promote(event === 'detaching' ? 'detach' : 'failover', never);
+    await standby.run('INSERT INTO t VALUES (1)');
+    await timers.sleep(3000);
+    const [job] = await standby.jobs.list();
+    expect(job!.progress?.phase).toBe(event === 'detaching' ? undefined : 'it is down');
+    if (event.endsWith('cancelled')) await standby.jobs.cancel(job!.id);
+    if (event.endsWith('reversed')) await standby.service.follow(address, true, never);
+    primary.isDown = false;
+    await timers.sleep(1500);
+    expect(await primary.connection.query('INSERT INTO t VALUES (2)')).toContain(outcome);
+    expect(standby.service.fencing.pending()).toEqual([]);
+  }),
+);

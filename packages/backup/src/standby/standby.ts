@@ -20,8 +20,10 @@ import {
 import { Format1Ids } from '../format/format-1.ts';
 import { readHead } from '../restore/part-reader.ts';
 import { BackupSnapshot, isFollowed } from '../snapshot/backup.ts';
+import { FencingJob } from './fencing.ts';
 import { Round } from './round.ts';
 import {
+  fencingCollection,
   readState,
   writeState,
   type Position,
@@ -72,6 +74,7 @@ function dataOf(catalog: Catalog): CollectionInfo[] {
 export class StandbyService implements JobType<number> {
   readonly name = 'standby';
   readonly whyUncancellable = 'use themisdb promote';
+  readonly fencing: FencingJob;
   readonly #deps: StandbyDeps;
   readonly #id: StoredState<string>;
   #round: Cancellation | undefined;
@@ -79,6 +82,9 @@ export class StandbyService implements JobType<number> {
 
   constructor(deps: StandbyDeps) {
     this.#deps = deps;
+    this.fencing = new FencingJob(deps.database, (primary, signal) =>
+      deps.connect(primary, signal).demote(primary.id),
+    );
     this.#id = new StoredState(deps.stateStore, 'primary', () =>
       toHex(deps.database.env.random.bytes(16)),
     );
@@ -96,7 +102,7 @@ export class StandbyService implements JobType<number> {
   async #mustBe(id: string): Promise<void> {
     if ((await this.#id.read()) !== id)
       throw refused(
-        'the address of the primary now belongs to another cluster; promote the standby, or make it follow that cluster with --discard-data',
+        'the address of the primary now belongs to another cluster; a standby can follow that cluster only with --discard-data',
       );
   }
 
@@ -132,7 +138,7 @@ export class StandbyService implements JobType<number> {
   /** @param work Runs while the collection of a standby exists. */
   #become<Result>(
     role: StandbyService['role'],
-    work?: (transaction: Transaction) => Promise<Result>,
+    work?: (transaction: Transaction, schema: TransactionSchema) => Promise<Result>,
   ): Promise<Result | undefined> {
     const { database } = this.#deps;
     return runSchemaChange(
@@ -143,11 +149,14 @@ export class StandbyService implements JobType<number> {
         // Shards refuse the writes of a node that has an older version of a collection, and so an older role.
         for (const each of [...dataOf(schema.catalog()), ...(old ? [old] : [])])
           await schema.alterCollection(each, {});
-        const result = role === 'primary' ? await work?.(transaction) : undefined;
+        const result = role === 'primary' ? await work?.(transaction, schema) : undefined;
         if (old !== undefined) await schema.dropCollection(old);
         if (role === 'primary') return result;
+        // Only a primary may fence the other cluster.
+        const fencing = schema.catalog().find(systemNamespace, fencingCollection);
+        if (fencing !== undefined) await schema.dropCollection(fencing);
         await schema.createCollection(systemNamespace, { name: role });
-        return await work?.(transaction);
+        return await work?.(transaction, schema);
       },
     );
   }
@@ -172,22 +181,34 @@ export class StandbyService implements JobType<number> {
 
   /**
    * Makes this cluster writable, and returns the position that it had reached as a standby.
-   * @param isForced Whether the primary is given up. Otherwise it is demoted, and all its transactions are awaited.
+   * @param mode A switchover demotes the primary and awaits all its transactions. A failover demotes it later, and `detach` never.
    */
-  async promote(isForced: boolean, signal: AbortSignal): Promise<Position | undefined> {
+  async promote(
+    mode: 'switchover' | 'failover' | 'detach',
+    signal: AbortSignal,
+  ): Promise<Position | undefined> {
     if (this.role === 'primary') throw refused('this cluster is already a primary');
-    if (this.role === 'demoted' && !isForced)
+    if (this.role === 'demoted' && mode === 'switchover')
       throw refused(
         'this cluster has handed over to its standby, which may be taking writes; make it follow that with themisdb standby, or add --force',
       );
     if (this.role === 'demoted') return await this.#become<Position>('primary');
-    if (!isForced) await this.#switchOver(signal);
+    if (mode === 'switchover') await this.#switchOver(signal);
     // A round may hold locks while it waits for the primary.
     this.#promotions++;
     this.#round?.abort(themisError('WRITE_CONFLICT', { message: 'the standby is being promoted' }));
-    return await this.#become('primary', (transaction) =>
-      readState(transaction, 'position'),
-    ).finally(() => this.#promotions--);
+    return await this.#become('primary', async (transaction, schema) => {
+      if (mode === 'failover') {
+        await schema.createCollection(systemNamespace, { name: fencingCollection });
+        await writeState(
+          transaction,
+          'primary',
+          (await readState(transaction, 'primary'))!,
+          fencingCollection,
+        );
+      }
+      return await readState(transaction, 'position');
+    }).finally(() => this.#promotions--);
   }
 
   async #switchOver(signal: AbortSignal): Promise<void> {

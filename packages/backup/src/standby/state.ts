@@ -26,8 +26,11 @@ export interface StandbyState {
   copies: Readonly<Record<number, readonly [id: number, digest: string]>>;
 }
 
-function collectionIn({ catalog }: Transaction): CollectionInfo {
-  const found = catalog.find(systemNamespace, 'standby');
+/** A promoted cluster keeps the address of its old primary in this system collection, until that is read-only. */
+export const fencingCollection = 'fencing';
+
+function collectionIn({ catalog }: Transaction, name: string): CollectionInfo {
+  const found = catalog.find(systemNamespace, name);
   if (found === undefined)
     throw themisError('BAD_REQUEST', { message: 'this cluster is not a standby' });
   return found;
@@ -36,8 +39,9 @@ function collectionIn({ catalog }: Transaction): CollectionInfo {
 export async function readState<Key extends keyof StandbyState>(
   transaction: Transaction,
   key: Key,
+  name = 'standby',
 ): Promise<StandbyState[Key] | undefined> {
-  const collection = collectionIn(transaction);
+  const collection = collectionIn(transaction, name);
   const record = await transaction.get(collection, uuidOfKey(collection, key));
   return record && (JSON.parse(record.document()['json'] as string) as StandbyState[Key]);
 }
@@ -46,9 +50,10 @@ export async function writeState<Key extends keyof StandbyState>(
   transaction: Transaction,
   key: Key,
   value: StandbyState[Key],
+  name = 'standby',
 ): Promise<void> {
   await transaction.put(
-    collectionIn(transaction),
+    collectionIn(transaction, name),
     objectFrom({ _key: key, json: JSON.stringify(value) }),
   );
 }

@@ -60,18 +60,23 @@ function replicationText({ role, followers }: ReplicationBody): string {
 
 export const setupPromote: Setup = (command, terminal) => {
   withUrl(command)
-    .option('--force', 'give up the primary, and the transactions that have not arrived', false)
-    .action((flags: ConnectionFlags & { readonly force: boolean }) =>
+    .option(
+      '--force',
+      'give up the primary, and the transactions that have not arrived; it becomes read-only when it returns',
+      false,
+    )
+    .option('--detach', 'become an independent copy, and leave the primary writable', false)
+    .action((flags: ConnectionFlags & { readonly force: boolean; readonly detach: boolean }) =>
       withClient(flags, terminal, async (client) => {
-        const { force } = flags;
+        const { force, detach } = flags;
         const { up_to } = await client.request<{ up_to?: string }>('POST', '/api/admin/promote', {
-          json: { force },
+          json: { force, detach },
           timeoutMs: 600_000,
         });
         const extent =
           up_to === undefined ? '' : ` It has the old primary's transactions up to ${up_to}.`;
         terminal.stdout.write(
-          `This cluster is now a primary.${force ? `${extent} Make sure that no client writes to the other cluster.` : ' It has all transactions of the old primary, which is read-only.'}\n`,
+          `This cluster is now a primary.${detach ? extent : force ? `${extent} Keep clients away from the other cluster until it is read-only.` : ' It has all transactions of the old primary, which is read-only.'}\n`,
         );
       }),
     );

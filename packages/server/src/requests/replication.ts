@@ -32,7 +32,7 @@ export class Replication {
     const { clock } = database.env;
     this.#jobs = jobs;
     this.standby = new StandbyService({ database, stateStore, connect: connectToPrimary });
-    jobs.register(this.standby, subscriptionJobs(sql));
+    jobs.register(this.standby, this.standby.fencing, subscriptionJobs(sql));
     jobs.onTick(async () => {
       if (clock.monotonicMs() - this.#sample.atMs < sampleMs) return;
       this.#sample.atMs = clock.monotonicMs();

@@ -98,8 +98,13 @@ export const replicationRoutes: readonly Route[] = [
     body: {
       schema: z.strictObject({
         force: z.boolean().optional().meta({
-          description: 'Gives up the primary, and the transactions that have not arrived.',
+          description:
+            'Gives up the primary, and the transactions that have not arrived. It is made read-only when it returns.',
         }),
+        detach: z
+          .boolean()
+          .optional()
+          .meta({ description: 'Like `force`, but the primary stays writable.' }),
       }),
     },
     responses: {
@@ -108,7 +113,7 @@ export const replicationRoutes: readonly Route[] = [
     errors: ['BAD_REQUEST'],
     async handle(ctx, { body }) {
       const position = await ctx.services.replication.standby.promote(
-        body.force === true,
+        body.detach === true ? 'detach' : body.force === true ? 'failover' : 'switchover',
         ctx.signal,
       );
       return json(200, { up_to: position && new Date(position.timeMs).toISOString() });

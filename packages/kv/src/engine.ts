@@ -125,6 +125,12 @@ export interface PackedRun {
 
 /** The entries and tombstones that one layer of an engine has in a range. */
 export interface KvPiece {
+  /** Set for a part of a stored file. It has no entry outside of these bounds. */
+  readonly extent?: {
+    readonly gte: Uint8Array;
+    readonly lt: Uint8Array;
+    readonly hasRemovals: boolean;
+  };
   /** Yields those from a key on. */
   blocks(gte?: Uint8Array): AsyncIterable<KvBlock> | Iterable<KvBlock>;
   /** Estimates the size on disk of those below a key, in bytes. */

@@ -35,7 +35,14 @@ export {
 export { liveBlocks } from './runs/merge.ts';
 export { RadixSort } from './runs/radix-sort.ts';
 export { checksumOf, describeRun, readRun, RunWriter } from './runs/run-format.ts';
-export { packEntries, packRuns, piecesOf, unpackRun, type Regions } from './runs/pack.ts';
+export {
+  packEntries,
+  packRuns,
+  piecesOf,
+  scanFiles,
+  unpackRun,
+  type Regions,
+} from './runs/pack.ts';
 export {
   mustHaveRoom,
   createTemporaryFile,

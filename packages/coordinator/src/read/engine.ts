@@ -2,6 +2,7 @@ import { andThen, assert, compareBytes, type Awaitable } from '@themisdb/base';
 import {
   blockOf,
   type KvBlock,
+  type PackedRun,
   type KvEngine,
   type KvEntry,
   type KvRange,
@@ -150,7 +151,7 @@ export async function scanRegion(
   id: number,
   region: Uint8Array,
   ringRanges?: readonly TokenRange[],
-): Promise<readonly AsyncIterable<KvBlock>[]> {
+): Promise<readonly AsyncIterable<KvBlock | PackedRun>[]> {
   const view = viewOf(given.snapshot());
   const states = await coverCollection(view, id);
   const wanted = ownersOf(states.map, ringRanges ?? view.ringOf(id));
@@ -158,7 +159,7 @@ export async function scanRegion(
   return shards.map(async function* (shard) {
     const [state, range] = [states.at(shard), rangeOf(onShard(region, shard))];
     const isWhole = ringRanges === undefined || coversRanges(ringRanges, state.owned);
-    if (isWhole && state.scanBlocks !== undefined) return yield* state.scanBlocks(range);
+    if (isWhole && state.scanFiles !== undefined) return yield* state.scanFiles(range);
     for await (const batch of state.scan(range, {}))
       yield blockOf(
         isWhole ? batch : batch.filter(({ key }) => hasToken(ringRanges, tokenOfKey(key)!)),

@@ -15,7 +15,8 @@ import type {
 } from '../engine.ts';
 import { makeMemoryEngine } from '../memory/memory-engine.ts';
 import { entriesOfBlock, filterBlock, removalMarker, scanBlocks } from '../runs/block.ts';
-import { packEntries, packRuns, piecesOf } from '../runs/pack.ts';
+import { packEntries, packRuns, piecesOf, scanFiles } from '../runs/pack.ts';
+import { readRun } from '../runs/run-format.ts';
 import { spanOf } from './inner-keys.ts';
 import { withLayers, type LayersOptions } from './layered-engine.ts';
 
@@ -142,7 +143,7 @@ test.each(seeds(byEffort(2, 12, 200)))(
           : withApplyBuffer(layers, { timers: env.timers, drainOperations: 5 });
       const model = makeMemoryEngine();
       const held = [engine.snapshot(), model.snapshot()];
-      let unchanged = 0;
+      let [unchanged, passed] = [0, 0];
       for (let step = 0; step < 500; step++) {
         env.disk.setCapacity(
           step > 400 && step < 450 ? env.disk.usedBytes() + prng.below(150) : Infinity,
@@ -177,6 +178,25 @@ test.each(seeds(byEffort(2, 12, 200)))(
           }),
         );
         expect(actual, `step ${step}`).toBe(expected);
+        if (step % 5 === 0) {
+          const [region, snapshot, found] = [
+            spanOf(keys[0]!.subarray(0, tiny.regionBytes())),
+            engine.snapshot(),
+            [] as string[],
+          ];
+          for await (const each of scanFiles(engine, region, { snapshot }, () =>
+            Promise.resolve(),
+          )) {
+            passed += Number('file' in each);
+            found.push(
+              ...entriesOfBlock(
+                'file' in each ? readRun(each.file, each.region, each.header) : each,
+              ).map(show),
+            );
+          }
+          snapshot.release();
+          expect(found.join(' '), `files at ${step}`).toBe(await contents(model, region));
+        }
         if (step % 50 !== 0) continue;
         const target =
           step % 100 === 0
@@ -191,6 +211,7 @@ test.each(seeds(byEffort(2, 12, 200)))(
         await env.disk.remove('copy');
       }
       expect(unchanged).toBeGreaterThan(0);
+      expect(passed).toBeGreaterThan(0);
       expect(engine.stats().runs!.merges).toBeGreaterThan(10);
       held[0]!.release();
       await engine.write([{ type: 'deleteRange', gte: first, lt: Uint8Array.of(10) }]);

@@ -166,11 +166,12 @@ export function piecesOfLayer(store: LayerStore, view: View, layer: Layer, span:
 
 function pieceOfExtent(files: RunFiles, extent: Extent, span: Span): KvPiece {
   const { file, prefix, header } = extent.placed;
-  const { first, last, summaryAt } = file.summary;
+  const { first, last, summaryAt, tombstones, markers } = file.summary;
   const isWhole =
     compareBytes(span.gte, concatBytes(prefix, first)) <= 0 &&
     compareBytes(concatBytes(prefix, last), span.lt) < 0;
   return {
+    extent: { gte: span.gte, lt: span.lt, hasRemovals: tombstones + markers > 0 },
     async *blocks(gte) {
       const rest = clipped(span, { gte });
       const source = new RunSource(files, overlapping([extent], rest), rest, undefined);

@@ -1,4 +1,4 @@
-import { emptyBytes, prefixEnd } from '@themisdb/base';
+import { compareBytes, emptyBytes, prefixEnd } from '@themisdb/base';
 import type {
   KvBlock,
   KvEngine,
@@ -20,9 +20,9 @@ export interface Regions {
   hasFilter(region: Uint8Array): boolean;
 }
 
-/** Writes sorted blocks as run files of about `fileBytes`, for `ingest`. */
+/** Writes sorted blocks as run files of about `fileBytes`, for `ingest`. Files between them pass unchanged. */
 export async function* packRuns(
-  blocks: AsyncIterable<KvBlock> | Iterable<KvBlock>,
+  blocks: AsyncIterable<KvBlock | PackedRun> | Iterable<KvBlock>,
   regions: Regions,
   fileBytes: number,
 ): AsyncGenerator<PackedRun, void> {
@@ -30,6 +30,11 @@ export async function* packRuns(
   let regionEnd: Uint8Array | undefined = emptyBytes;
   let writer = new RunWriter(false);
   for await (const block of blocks) {
+    if ('file' in block) {
+      if (writer.bytes > 0) yield { region, file: writer.finish() };
+      yield block;
+      continue;
+    }
     const { bytes, places } = block;
     for (let at = 0; at < places.length;) {
       const end = regionEnd === undefined ? places.length : seek(block, regionEnd, 0);
@@ -93,4 +98,45 @@ export function piecesOf(engine: KvEngine, range: KvRange, options: ReadOptions)
       },
     ]
   );
+}
+
+/**
+ * Like `scanBlocks` within one region of a snapshot, but yields a stored file in place of its blocks if no other layer overlaps it.
+ * @param pause Awaited while a file is verified.
+ */
+export async function* scanFiles(
+  engine: KvEngine,
+  range: KvRange,
+  options: ReadOptions,
+  pause: () => Promise<void>,
+): AsyncIterable<KvBlock | PackedRun> {
+  const pieces = piecesOf(engine, range, options);
+  const files = pieces.filter(
+    ({ extent, readFile }) => readFile !== undefined && !extent!.hasRemovals,
+  );
+  let { gte } = range;
+  for (const file of files.sort((a, b) => compareBytes(a.extent!.gte, b.extent!.gte))) {
+    if (await isOverlapped(file, pieces)) continue;
+    yield* scanBlocks(engine, { gte, lt: file.extent!.gte }, options);
+    yield await file.readFile!(pause);
+    gte = file.extent!.lt;
+  }
+  yield* scanBlocks(engine, { gte, lt: range.lt }, options);
+}
+
+async function isOverlapped(file: KvPiece, pieces: readonly KvPiece[]): Promise<boolean> {
+  const { gte, lt } = file.extent!;
+  for (const other of pieces) {
+    const { extent } = other;
+    if (
+      other === file ||
+      (extent && (compareBytes(extent.lt, gte) <= 0 || compareBytes(lt, extent.gte) <= 0))
+    )
+      continue;
+    for await (const block of other.blocks(gte)) {
+      if (seek(block, lt, 0) > 0) return true;
+      if (block.places.length > 0) break;
+    }
+  }
+  return false;
 }

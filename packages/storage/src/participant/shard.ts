@@ -1,5 +1,5 @@
 import type { Awaitable, Value } from '@themisdb/base';
-import type { KvBlock, KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
+import type { KvBlock, PackedRun, KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
@@ -275,8 +275,8 @@ export interface ShardSnapshot extends SnapshotHead {
    */
   get(keys: readonly Uint8Array[], areExpected?: boolean): Awaitable<(Uint8Array | undefined)[]>;
   scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[], void>;
-  /** Like `scan`, in blocks. Available only if the state is on this node. */
-  scanBlocks?(range: KvRange): AsyncIterable<KvBlock>;
+  /** Like `scan`, in blocks and whole files. Available only if the state is on this node. */
+  scanFiles?(range: KvRange): AsyncIterable<KvBlock | PackedRun>;
   /** Scans a whole collection through the column cache. Available only if the state is on this node. */
   scanColumns?(
     range: KeyRange,

@@ -3,6 +3,8 @@ import {
   blockOf,
   liveBlocks,
   scanBlocks,
+  scanFiles,
+  type PackedRun,
   type KvBlock,
   type KvEntry,
   type KvRange,
@@ -138,17 +140,17 @@ export class StateReader implements ShardSnapshot {
     }
   }
 
-  async *scanBlocks(range: KvRange): AsyncIterable<KvBlock> {
+  async *scanFiles(range: KvRange): AsyncIterable<KvBlock | PackedRun> {
     await this.#pinned.settle({ range }, this.#schema);
     const { view, patches } = this.#pinned.state;
-    const { engine, splits } = this.#context;
+    const { engine, env, splits } = this.#context;
     const own = patches?.slice(keyText(range.gte!), keyText(range.lt!)) ?? [];
-    if (splits.disowned.filterFor(view, range.gte) === undefined)
-      yield* liveBlocks([
-        [blockOf(own)].values(),
-        scanBlocks(engine, range, { snapshot: view.snapshot() }),
-      ]);
-    else for await (const batch of this.scan(range, {})) yield blockOf(batch);
+    const options = { snapshot: view.snapshot() };
+    if (splits.disowned.filterFor(view, range.gte) !== undefined)
+      for await (const batch of this.scan(range, {})) yield blockOf(batch);
+    else if (own.length > 0)
+      yield* liveBlocks([[blockOf(own)].values(), scanBlocks(engine, range, options)]);
+    else yield* scanFiles(engine, range, options, () => env.timers.yield());
   }
 
   async scanColumns(

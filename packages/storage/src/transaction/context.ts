@@ -1,6 +1,14 @@
 import type { TokenRange } from '@themisdb/sharding';
 import type { Env, Value } from '@themisdb/base';
-import type { KvBlock, KvEngine, KvEntry, KvRange, KvSnapshot, ScanOptions } from '@themisdb/kv';
+import type {
+  KvBlock,
+  PackedRun,
+  KvEngine,
+  KvEntry,
+  KvRange,
+  KvSnapshot,
+  ScanOptions,
+} from '@themisdb/kv';
 import type { IndexKinds } from '../catalog/index-kinds.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { CollectionRules } from '../contract/store.ts';
@@ -101,7 +109,7 @@ export interface TransactionContext {
       collectionId: number,
       region: Uint8Array,
       ringRanges?: readonly TokenRange[],
-    ): Promise<readonly AsyncIterable<KvBlock>[]>;
+    ): Promise<readonly AsyncIterable<KvBlock | PackedRun>[]>;
   };
 }
 

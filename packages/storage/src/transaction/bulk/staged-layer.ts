@@ -262,9 +262,10 @@ export class StagedLayer {
     await sendFrom(1);
   }
 
-  /** Like `write`, for a run file without removals. It is passed on unchanged if one shard owns all of it. */
+  /** Like `write`, for a run file without removals. It is passed on unchanged if one shard owns all of it, and it fits into the log. */
   async writeFile(how: LayerWrite, file: Uint8Array): Promise<void> {
     const block = readRun(file);
+    if (file.length > 1.25 * this.#fileBytes) return await this.write(how, [block]);
     const { bytes, places } = block;
     const first = this.#ownerOf(how.space, bytes, places[0]!, places[1]!);
     for (let at = 4; at < places.length; at += 4)

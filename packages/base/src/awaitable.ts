@@ -11,7 +11,11 @@ type Callback = (...given: never[]) => unknown;
 type Untyped = (value: unknown, a?: unknown, b?: unknown, c?: unknown) => unknown;
 
 function withArguments(callback: Callback, a: unknown, b?: unknown, c?: unknown): Untyped {
-  return (value) => (callback as Untyped)(value, a, b, c);
+  return callWith.bind(callback as Untyped, a, b, c);
+}
+
+function callWith(this: Untyped, a: unknown, b: unknown, c: unknown, value: unknown): unknown {
+  return this(value, a, b, c);
 }
 
 /**

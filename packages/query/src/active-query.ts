@@ -310,19 +310,7 @@ export class ActiveQuery implements QueryRun {
     const profiled = prepared.ast.mode === 'profile' || request.options?.profile === true;
     this.#transaction = transaction;
     this.#profiler = profiled ? new Profiler(clock) : undefined;
-    const execution = new Execution({
-      env: settings.env,
-      scheduler: settings.scheduler,
-      name: settings.name,
-      memoryLimit: settings.memoryLimit,
-      pool: settings.pool,
-      spill: settings.spill,
-      holder: settings.holder,
-      deadlineMs: settings.deadlineMs,
-      maxRuntimeMs: settings.maxRuntimeMs,
-      batchRows: settings.batchRows,
-      failOnWarning: settings.failOnWarning,
-      maxWarningCount: settings.maxWarningCount,
+    const execution = new Execution(settings, {
       transaction: this.#deps.cached?.watch(transaction) ?? transaction,
       namespace: request.namespace,
       user: request.user,

@@ -51,20 +51,22 @@ export class WantedLocks {
     view: Pick<TransactionState['view'], 'shardOf'>,
     scopeOf?: (key: Uint8Array, modes: LockModes) => LockScope,
   ): ShardLocks[] {
-    const groups = new Map<number, ShardLocks>();
+    let groups: ShardLocks[] = [];
     for (const text of [...this.modes.keys()].sort()) {
       const key = keyBytes(text);
       const modes = this.modes.get(text)!;
       const scope = scopeOf?.(key, modes) ?? 'key';
       if (scope === 'none') continue;
       const shard = view.shardOf!(tokenOfKey(key)!);
-      let group = groups.get(shard);
-      if (group === undefined) groups.set(shard, (group = { shard, locks: [], tables: [] }));
+      // Keys begin with their token, so the last group is usually the right one.
+      let group = groups.findLast((each) => each.shard === shard);
+      if (group === undefined)
+        groups = appended(groups, (group = { shard, locks: [], tables: [] }));
       group.locks = appended(group.locks, { key: textOnShard(text, shard), modes });
       if (scope !== 'key' && !group.tables.includes(scope))
         group.tables = appended(group.tables, scope);
     }
-    return [...groups.values()].sort((a, b) => a.shard - b.shard);
+    return groups.sort((a, b) => a.shard - b.shard);
   }
 }
 

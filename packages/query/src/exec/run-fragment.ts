@@ -13,11 +13,11 @@ import {
 import { lowerFragment } from './lower.ts';
 import type { AnyBatches, AnyOperator, ColumnOperator, Origin, Run } from './operator.ts';
 import { Profiler } from './profile.ts';
-import { Execution, type ExecutionOptions } from './run.ts';
+import { Execution, type ExecutionSettings } from './run.ts';
 import { BloomFilter } from './vectors/bloom-filter.ts';
 
 export interface FragmentServices extends Pick<
-  ExecutionOptions,
+  ExecutionSettings,
   'scheduler' | 'pool' | 'spill' | 'name'
 > {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
@@ -68,17 +68,19 @@ export async function* runFragment(
     }),
   );
   const { memoryBytes, runtimeMs } = fragment;
-  const execution = new Execution({
+  const settings = {
     ...services,
-    transaction,
-    namespace: fragment.namespace,
-    user: fragment.user,
     memoryLimit: Math.min(memoryBytes, services.memoryBytesMax),
     deadlineMs: startMs + runtimeMs,
     maxRuntimeMs: runtimeMs,
     batchRows,
     failOnWarning: false,
     maxWarningCount: warningsMax,
+  };
+  const execution = new Execution(settings, {
+    transaction,
+    namespace: fragment.namespace,
+    user: fragment.user,
     profiler: fragment.isProfiled ? new Profiler(clock) : undefined,
     nowMs: fragment.nowMs,
   });

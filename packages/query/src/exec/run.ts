@@ -16,15 +16,11 @@ import type { QueryScheduler } from './query-scheduler.ts';
 import type { QueryFiles, SpillFolder, TemporaryFile } from './spill/spill-folder.ts';
 import { RunSpools } from './spill/spool.ts';
 
-export interface ExecutionOptions {
-  readonly transaction: Transaction;
+/** What all attempts of a query share. */
+export interface ExecutionSettings {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly scheduler: QueryScheduler;
   readonly name: QueryIdentity;
-  readonly namespace: string;
-  /** The caller's user name, if authentication is enabled. */
-  readonly user?: string | null | undefined;
-  readonly session?: EvaluationContext['session'];
   readonly memoryLimit: number;
   readonly pool: Quota;
   readonly spill: SpillFolder | undefined;
@@ -36,6 +32,14 @@ export interface ExecutionOptions {
   readonly batchRows: number;
   readonly failOnWarning: boolean;
   readonly maxWarningCount: number;
+}
+
+interface ExecutionOptions {
+  readonly transaction: Transaction;
+  readonly namespace: string;
+  /** The caller's user name, if authentication is enabled. */
+  readonly user?: string | null | undefined;
+  readonly session?: EvaluationContext['session'];
   readonly profiler: Profiler | undefined;
   /** The value of DATE_NOW(). Defaults to the current time. */
   readonly nowMs?: number;
@@ -69,6 +73,7 @@ export class Execution implements Run, RunServices {
     fullCount: 0,
     spilledBytes: 0,
   };
+  readonly #settings: ExecutionSettings;
   readonly #options: ExecutionOptions;
   #shared: Map<number, unknown> | undefined;
   #sliceEndMs: number;
@@ -81,14 +86,15 @@ export class Execution implements Run, RunServices {
   #suspended: EvaluationSuspended | undefined;
   #hasRepeated = false;
 
-  constructor(options: ExecutionOptions) {
-    const { env } = options;
+  constructor(settings: ExecutionSettings, options: ExecutionOptions) {
+    const { env } = settings;
+    this.#settings = settings;
     this.#options = options;
-    options.scheduler.begin(options.name);
+    settings.scheduler.begin(settings.name);
     this.transaction = options.transaction;
-    const lease = options.pool.lease(options.holder);
-    this.memory = new Meter(options.memoryLimit, lease, options.spill?.thresholdBytes);
-    this.batchRows = options.batchRows;
+    const lease = settings.pool.lease(settings.holder);
+    this.memory = new Meter(settings.memoryLimit, lease, settings.spill?.thresholdBytes);
+    this.batchRows = settings.batchRows;
     this.profiler = options.profiler;
     this.#sliceEndMs = env.clock.monotonicMs() + sliceMs;
     this.pausable = new RunContext(this, options, options.nowMs ?? env.clock.nowMs(), true);
@@ -105,7 +111,7 @@ export class Execution implements Run, RunServices {
   }
 
   get random(): Env['random'] {
-    return this.#options.env.random;
+    return this.#settings.env.random;
   }
 
   nextTimeSlice(): void {
@@ -138,7 +144,7 @@ export class Execution implements Run, RunServices {
   }
 
   temporaryFile(): TemporaryFile {
-    const { spill, holder } = this.#options;
+    const { spill, holder } = this.#settings;
     this.#files ??= spill!.forQuery(holder);
     return this.#files.create();
   }
@@ -163,7 +169,7 @@ export class Execution implements Run, RunServices {
   }
 
   async pause(): Promise<void> {
-    const { env, scheduler, holder } = this.#options;
+    const { env, scheduler, holder } = this.#settings;
     await scheduler.next(holder?.user);
     this.#sliceEndMs = env.clock.monotonicMs() + sliceMs;
     this.pausable.beginTimeSlice();
@@ -231,7 +237,7 @@ export class Execution implements Run, RunServices {
   }
 
   allowance(): ReturnType<Run['allowance']> {
-    const { name, memoryLimit, deadlineMs, env } = this.#options;
+    const { name, memoryLimit, deadlineMs, env } = this.#settings;
     const runtimeMs = Math.max(1, deadlineMs - env.clock.monotonicMs());
     return { text: name.text, runtimeMs, memoryBytes: memoryLimit };
   }
@@ -249,13 +255,13 @@ export class Execution implements Run, RunServices {
 
   warn(code: string, message: string): void {
     const number = isErrorCode(code) ? errorSpec(code).arango : warningNumbers[code];
-    if (this.#options.failOnWarning) {
+    if (this.#settings.failOnWarning) {
       throw themisError('AQL_WARNING', {
         message,
         details: { warning: code, ...(number === undefined ? {} : { warningErrorNum: number }) },
       });
     }
-    if (this.warnings.length >= this.#options.maxWarningCount) return;
+    if (this.warnings.length >= this.#settings.maxWarningCount) return;
     // An expression that was paused is evaluated again from its start, and may raise the same warning
     // twice.
     const isKnown = (known: QueryWarning): boolean =>
@@ -266,10 +272,10 @@ export class Execution implements Run, RunServices {
 
   /** Sleeps in short intervals, so that a sleeping query can be killed. */
   async #sleep(delayMs: number): Promise<void> {
-    const { clock, timers } = this.#options.env;
+    const { clock, timers } = this.#settings.env;
     const endMs = clock.monotonicMs() + delayMs;
     for (let leftMs = delayMs; leftMs > 0; leftMs = endMs - clock.monotonicMs()) {
-      this.#options.scheduler.end();
+      this.#settings.scheduler.end();
       await timers.sleep(Math.min(leftMs, sleepMsMax));
       this.#check();
     }
@@ -277,10 +283,10 @@ export class Execution implements Run, RunServices {
 
   #check(): number {
     if (this.#killed) throw themisError('QUERY_KILLED', { message: 'The query was killed.' });
-    this.#options.scheduler.begin(this.#options.name);
-    const now = this.#options.env.clock.monotonicMs();
-    if (now < this.#options.deadlineMs) return now;
-    throw pastDeadline(this.#options.maxRuntimeMs);
+    this.#settings.scheduler.begin(this.#settings.name);
+    const now = this.#settings.env.clock.monotonicMs();
+    if (now < this.#settings.deadlineMs) return now;
+    throw pastDeadline(this.#settings.maxRuntimeMs);
   }
 }
 

@@ -107,7 +107,7 @@ export class SqlSettings {
 
   get(name: string): string | undefined {
     const { local, session } = this.#values;
-    const key = settingDefinitions.has(name) ? name : name.toLowerCase();
+    const key = upperCase.test(name) ? name.toLowerCase() : name;
     const value = local.get(key) ?? session.get(key);
     if (value !== undefined) return value;
     if (key === 'in_hot_standby' && this.isStandby()) return 'on';
@@ -224,3 +224,5 @@ export class SqlSettings {
 const transactionDefaults = new Map(
   [...settingDefinitions.keys()].filter(isOfTransaction).map((key) => [key, `default_${key}`]),
 );
+
+const upperCase = /\p{Lu}/u;

@@ -175,8 +175,12 @@ export class RecentWrites {
     this.#map();
     const latest = this.#latest.get(key);
     if (latest !== undefined && latest > index) return true;
-    if (this.#withKeys.some((commit) => commit.index > index && hasKey(commit, key))) return true;
-    return this.#someRange(index, ({ gte, lt }) => key >= gte && key < lt);
+    for (const commit of this.#withKeys)
+      if (commit.index > index && hasKey(commit, key)) return true;
+    for (const commit of this.#withRanges)
+      if (commit.index > index)
+        for (const { gte, lt } of commit.ranges) if (key >= gte && key < lt) return true;
+    return false;
   }
 
   rangeChangedSince(range: TextRange, index: number): boolean {

@@ -1,4 +1,4 @@
-import { assert, noItems, toHex, type Env, type TimerHandle } from '@themisdb/base';
+import { appended, assert, noItems, toHex, type Env, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { keyBytes, keyText, space, spaceOf, type KeySpace, type KeyText } from '../format/keys.ts';
 import { Footprint } from '../transaction/footprint.ts';
@@ -372,10 +372,14 @@ export class LockTable {
     const queues = this.#queues.of(key);
     if (owners.length + queues.length === 0) return none;
     const conflicting = conflictsOf(modes);
-    const found: Holder[] = [];
-    for (const group of owners)
-      for (const owner of (group.modes & conflicting) === 0 ? none : group.holders)
-        if (owner.session !== holder.session && found.push(owner) === blockersMax) return found;
+    let found: Holder[] = [];
+    for (const group of owners) {
+      if ((group.modes & conflicting) === 0) continue;
+      for (const owner of group.holders) {
+        if (owner.session !== holder.session) found = appended(found, owner);
+        if (found.length === blockersMax) return found;
+      }
+    }
     // An owner passes the queue, whose members may be waiting for it.
     if (holder.held.has(key)) return found;
     const ticket = holder.awaited?.key === key ? holder.awaited.ticket : Infinity;
@@ -385,7 +389,8 @@ export class LockTable {
       const isAhead = first!.awaited!.ticket < ticket && first!.session !== holder.session;
       // A waiter whose blockers all block this holder too is no cause of a deadlock, and must not be its victim.
       const isRedundant = awaitsOwner && (conflictsOf(group.modes) & ~conflicting) === 0;
-      if (isAhead && !isRedundant && (group.modes & conflicting) !== 0) found.push(first!);
+      if (isAhead && !isRedundant && (group.modes & conflicting) !== 0)
+        found = appended(found, first!);
     }
     return found;
   }
@@ -395,7 +400,7 @@ export class LockTable {
     for (const { modes, holders } of this.#queues.of(key)) {
       const [first] = holders;
       // Among upgrades, the first can be waiting for a later one.
-      const [next = first!] = this.#blockers(first!, key, modes);
+      const next = this.#blockers(first!, key, modes)[0] ?? first!;
       const isQueued = holders instanceof Set ? holders.has(next) : next === first;
       if (isQueued && this.#blockers(next, key, modes).length === 0) next.wake?.();
     }

@@ -84,7 +84,7 @@ function cellsOf({ result, peer, ratio, target, isMissed }: Row, above: Row | un
 function originsOf(measurements: readonly Measurement[]): string {
   const commands = new Map<string, string[]>();
   for (const { commit, date, machine, command } of measurements) {
-    const origin = `${date} | ${commit} | ${machine.split(';')[0]}`;
+    const origin = `${date} | ${commit} | ${machine.replace(/\(R\)| Processor @|;.*/g, '')}`;
     commands.set(origin, [...(commands.get(origin) ?? []), `\`${command}\``]);
   }
   const rows = [...commands].map(([origin, each]) => [origin, each.join(', ')]);

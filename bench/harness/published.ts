@@ -59,6 +59,7 @@ export const published: readonly Section[] = [
         'TPC-B, prepared': { ratio: 0.5 },
       },
       'sql-cost': { select: { ratio: 0.91 }, tpcb: { ratio: 0.67 } },
+      trigger: { 'without a trigger': {}, 'with the trigger': {} },
       'hot-rows': { 'TPC-B': { value: 0.5 } },
       bulk: {
         'load, narrow rows': { ratio: 0.67 },
@@ -116,11 +117,8 @@ export const published: readonly Section[] = [
       failover: {
         'killed, p99': { value: 3000 },
         'frozen, p99': { value: 3000 },
-        'frozen, p99 of the first client': { value: 3000 },
         'cannot send, p99': { value: 3000 },
-        'cannot send, p99 of the first client': { value: 3000 },
         'cannot receive, p99': { value: 3000 },
-        'cannot receive, p99 of the first client': { value: 3000 },
       },
     },
   },
@@ -149,6 +147,23 @@ export const published: readonly Section[] = [
       },
       forwarding: { 'at a router': { value: 0.3 } },
       idle: { '1000 shards': { value: 2 } },
+    },
+  },
+  {
+    title: 'Streams and other APIs',
+    text: '`live` has 10,000 subscriptions and 200 writes a second on three nodes. `followers` runs at half of the peak write rate.',
+    workloads: {
+      live: {
+        'update after its write was acknowledged, p99': { value: 100 },
+        'heap per subscription': { value: 10 },
+      },
+      'api-cost': {
+        'GraphQL against AQL, one row': { value: 1.5 },
+        'gRPC against HTTP, get': { value: 1.5 },
+      },
+      followers: {
+        'largest lag of a standby': { value: 1000 },
+      },
     },
   },
   {

@@ -52,11 +52,9 @@ export const followers: Workload = {
           new pg.Pool({ connectionString: from }),
           new pg.Pool({ connectionString: to }),
         ];
-        yield ours(
-          `first copy by ${what}, against COPY`,
-          copyMs / (await timed(() => start().then(() => until(copy, 'FROM t LIMIT 1')))),
-          '×',
-        );
+        const ms = await timed(() => start().then(() => until(copy, 'FROM t LIMIT 1')));
+        const first = ours(`first copy by ${what}`, ms, 'ms');
+        yield* [first, { ...first, system: 'COPY', value: copyMs }];
         const beat = async (): Promise<number> => {
           const { rows } = await source.query<{ n: number }>(
             'UPDATE beat SET n = n + 1 RETURNING n',

@@ -42,6 +42,9 @@ export function foreignKeyRules(
   const outgoing = keysOf(collection, catalog);
   const incoming = catalog
     .collections(collection.namespace)
+    .filter(({ foreignKeys }) =>
+      foreignKeys?.some(({ references }) => references.collection === collection.name),
+    )
     .flatMap((other) => keysOf(other, catalog))
     .filter((key) => key.to.id === collection.id);
   if (outgoing.length === 0 && incoming.length === 0) return undefined;

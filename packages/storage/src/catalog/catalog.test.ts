@@ -4,7 +4,32 @@ import { makeSimEnv } from '@themisdb/testing';
 import type { CollectionSpec } from '../contract/catalog.ts';
 import { allOf, doc, openTestStore, withStore, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
+import { CatalogView, type CatalogEntry } from './catalog.ts';
 import { columnIndexes } from './definition.ts';
+
+test('a changed catalog leaves the earlier one intact, and does not revisit dropped collections', () =>
+  withStore(1, async ({ store }) => {
+    const info = await store.createCollection('default', { name: 'a' });
+    let visits = 0;
+    const entry = (id: number, name: string, isDropped = false): CatalogEntry => ({
+      get info() {
+        visits++;
+        return { ...info, id, name };
+      },
+      historyStart: 0n,
+      isDropped,
+    });
+    const before = new CatalogView(
+      1,
+      Array.from({ length: 300 }, (_, id) => entry(id, 'm', id > 0)),
+    );
+    visits = 0;
+    const after = before.with([entry(300, 'm'), entry(0, 'm', true), entry(900, 'b')]).asVersion(9);
+    expect(after.collections('default').map(({ id }) => id)).toEqual([900, 300]);
+    expect(visits).toBeLessThan(30);
+    expect([before, after].map((each) => each.find('default', 'm')!.id)).toEqual([0, 300]);
+    expect([before, after].map((each) => [...each.content.entries].length)).toEqual([300, 302]);
+  }));
 
 test('collections are found by namespace, name and id; ids are not used again', () =>
   withStore(1, async ({ store }) => {

@@ -1,4 +1,3 @@
-import { assert } from '@themisdb/base';
 import { defaultNamespace } from '@themisdb/protocol';
 import type {
   AnalyzerInfo,
@@ -11,6 +10,7 @@ import type {
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { SqlDefinition } from '../contract/sql-definition.ts';
+import { EntrySet } from './entry-set.ts';
 import { withDeclaredGraphs } from './graphs.ts';
 
 /** The stored record of a collection. It outlives a drop, because the change log may still refer to it. */
@@ -55,12 +55,9 @@ const nothingNamed: NamedEntries = { graphs: [], analyzers: [], colocated: new S
 /** An immutable set of collections and named graphs with look-ups by name and id. */
 export class CatalogView implements Catalog {
   readonly version: number;
-  readonly #entries: ReadonlyMap<number, CatalogEntry>;
-  readonly #byName = new Map<string, Map<string, CollectionInfo>>();
-  readonly #sorted: readonly CollectionInfo[];
+  readonly #entries: EntrySet<CatalogEntry>;
   readonly #named: NamedEntries;
-  /** The collections that are locked or hidden. */
-  readonly migrating: readonly CollectionInfo[];
+  #migrating: readonly CollectionInfo[] | undefined;
   #graphs: readonly GraphInfo[] | undefined;
   #indexes: ReadonlyMap<number, IndexInfo> | undefined;
   /**
@@ -78,24 +75,21 @@ export class CatalogView implements Catalog {
     this.version = version;
     this.owned = owned;
     this.#named = named;
-    this.#entries = new Map([...entries].map((entry) => [entry.info.id, entry]));
-    this.#sorted = [...this.#entries.values()]
-      .filter(({ isDropped }) => !isDropped)
-      .map(({ info }) => info)
-      .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
-    this.migrating = this.#sorted.filter(({ state }) => state !== undefined);
-    for (const info of this.#sorted) {
-      if (info.state === 'hidden') continue;
-      const names = this.#byName.get(info.namespace) ?? new Map<string, CollectionInfo>();
-      assert(!names.has(info.name), 'two collections have the same name');
-      this.#byName.set(info.namespace, names.set(info.name, info));
-    }
+    this.#entries =
+      entries instanceof EntrySet ? (entries as EntrySet<CatalogEntry>) : new EntrySet(entries);
+  }
+
+  /** The collections that are locked or hidden. */
+  get migrating(): readonly CollectionInfo[] {
+    return (this.#migrating ??= this.all().filter(({ state }) => state !== undefined));
   }
 
   namespaces(): readonly string[] {
     const { graphs, analyzers, colocated } = this.#named;
-    const names = [...this.#sorted, ...graphs, ...analyzers].map(({ namespace }) => namespace);
-    return [...new Set([...names, ...colocated, defaultNamespace])].sort();
+    const names = [...graphs, ...analyzers].map(({ namespace }) => namespace);
+    return [
+      ...new Set([...this.#entries.listings.keys(), ...names, ...colocated, defaultNamespace]),
+    ].sort();
   }
 
   isColocated(namespace: string): boolean {
@@ -103,11 +97,11 @@ export class CatalogView implements Catalog {
   }
 
   collections(namespace: string): readonly CollectionInfo[] {
-    return this.#sorted.filter((info) => info.namespace === namespace && info.state !== 'hidden');
+    return this.#entries.listings.get(namespace)?.visible ?? [];
   }
 
   find(namespace: string, name: string): CollectionInfo | undefined {
-    return this.#byName.get(namespace)?.get(name);
+    return this.#entries.listings.get(namespace)?.find(name);
   }
 
   byId(id: number): CollectionInfo | undefined {
@@ -116,7 +110,7 @@ export class CatalogView implements Catalog {
   }
 
   graphs(namespace: string): readonly GraphInfo[] {
-    this.#graphs ??= withDeclaredGraphs(this.#named.graphs, this.#sorted);
+    this.#graphs ??= withDeclaredGraphs(this.#named.graphs, this.#entries.sorted);
     return this.#graphs.filter((graph) => graph.namespace === namespace);
   }
 
@@ -139,7 +133,7 @@ export class CatalogView implements Catalog {
 
   indexById(id: number): IndexInfo | undefined {
     this.#indexes ??= new Map(
-      this.#sorted.flatMap(({ indexes }) => indexes.map((index) => [index.id, index])),
+      this.#entries.sorted.flatMap(({ indexes }) => indexes.map((index) => [index.id, index])),
     );
     return this.#indexes.get(id);
   }
@@ -151,28 +145,28 @@ export class CatalogView implements Catalog {
 
   /** All contents, including dropped collections. */
   get content(): { readonly entries: Iterable<CatalogEntry>; readonly named: NamedEntries } {
-    return { entries: this.#entries.values(), named: this.#named };
+    return { entries: this.#entries, named: this.#named };
   }
 
   all(): readonly CollectionInfo[] {
-    return this.#sorted;
+    return this.#entries.sorted;
   }
 
   /** Returns a copy with another version number. */
   asVersion(version: number): CatalogView {
-    return new CatalogView(version, this.#entries.values(), this.#named, this.owned);
+    return new CatalogView(version, this.#entries, this.#named, this.owned);
   }
 
   /** Returns a copy with the entries added or replaced. The version increases by one for each entry. */
   with(changed: CatalogEntry | readonly CatalogEntry[]): CatalogView {
     const added = [changed].flat();
-    const entries = [...this.#entries.values(), ...added];
+    const entries = new EntrySet(added, this.#entries);
     return new CatalogView(this.version + added.length, entries, this.#named, this.owned);
   }
 
   withNamed(changed: Partial<NamedEntries>): CatalogView {
     const named = { ...this.#named, ...changed };
-    return new CatalogView(this.version + 1, this.#entries.values(), named, this.owned);
+    return new CatalogView(this.version + 1, this.#entries, named, this.owned);
   }
 
   /**
@@ -180,6 +174,6 @@ export class CatalogView implements Catalog {
    * unchanged and cached plans remain valid.
    */
   withOwned(owned: OwnedRanges): CatalogView {
-    return new CatalogView(this.version, this.#entries.values(), this.#named, owned);
+    return new CatalogView(this.version, this.#entries, this.#named, owned);
   }
 }

@@ -34,7 +34,7 @@ import { checkIndexCount, defineCollection, defineIndex, isSameIndex } from './d
 import type { IndexKinds } from './index-kinds.ts';
 import { columnPairsOf } from './keys.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
-import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
+import { entriesOfStep, type SchemaStep } from './schema-step.ts';
 import { afterChange, afterInternalStep, publicVersionOf } from './schema-version.ts';
 import { firstLayout, nextLayout } from './row-layout.ts';
 import { builtUnder, indexInfo } from './index-info.ts';
@@ -273,7 +273,7 @@ export class Migrations {
           related: [entry, ...related.values()],
         }
       : { type: 'collection', entry, clear, related: [...related.values()] };
-    mustHaveTargets(catalogAfter(catalog, step), old.namespace);
+    mustHaveTargets(catalog, step);
     return step;
   }
 

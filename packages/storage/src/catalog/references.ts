@@ -1,6 +1,8 @@
 import { themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, ForeignKeySpec } from '../contract/catalog.ts';
+import type { CatalogView } from './catalog.ts';
 import { columnPairsOf, isUniqueOn } from './keys.ts';
+import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
 
 /** A foreign key and the collection that declares it. */
 export interface Reference {
@@ -10,15 +12,19 @@ export interface Reference {
 
 /** Returns the foreign keys of other collections that refer to a collection. */
 export function referencesTo(catalog: Catalog, { namespace, name }: CollectionInfo): Reference[] {
-  return referencesIn(catalog, namespace).filter(
-    ({ from, key }) => key.references.collection === name && from.name !== name,
-  );
+  return referencesIn(catalog, namespace, (from, to) => to === name && from !== name);
 }
 
-function referencesIn(catalog: Catalog, namespace: string): Reference[] {
-  return catalog
-    .collections(namespace)
-    .flatMap((from) => from.foreignKeys?.map((key) => ({ from, key })) ?? []);
+function referencesIn(
+  catalog: Catalog,
+  namespace: string,
+  isWanted: (from: string, to: string) => boolean,
+): Reference[] {
+  const found: Reference[] = [];
+  for (const from of catalog.collections(namespace))
+    for (const key of from.foreignKeys ?? [])
+      if (isWanted(from.name, key.references.collection)) found.push({ from, key });
+  return found;
 }
 
 /** Whether the target of a foreign key exists and is unique. */
@@ -31,9 +37,18 @@ export function hasTarget(catalog: Catalog, { from, key }: Reference): boolean {
   return isUniqueOn(to, columns, scope);
 }
 
-/** @throws FOREIGN_KEY_VIOLATION if a foreign key of the namespace lacks its target. */
-export function mustHaveTargets(catalog: Catalog, namespace: string): void {
-  const broken = referencesIn(catalog, namespace).find((each) => !hasTarget(catalog, each));
+/** @throws FOREIGN_KEY_VIOLATION if a foreign key from or to a collection of the step lacks its target afterwards. */
+export function mustHaveTargets(
+  before: CatalogView,
+  step: Extract<SchemaStep, { type: 'collection' }>,
+): void {
+  const catalog = catalogAfter(before, step);
+  const names = new Set(entriesOfStep(step).map(({ info }) => info.name));
+  const broken = referencesIn(
+    catalog,
+    step.entry.info.namespace,
+    (from, to) => names.has(from) || names.has(to),
+  ).find((each) => !hasTarget(catalog, each));
   if (broken === undefined) return;
   const { collection, column } = broken.key.references;
   const needed =

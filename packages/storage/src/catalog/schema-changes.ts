@@ -30,7 +30,7 @@ import { isBuilding } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
 import { beingChanged, Migrations, mustNotBeMigrating } from './migrations.ts';
 import { mustHaveTargets } from './references.ts';
-import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
+import { entriesOfStep, type SchemaStep } from './schema-step.ts';
 import { afterChange, afterInternalStep } from './schema-version.ts';
 import { nextLayout } from './row-layout.ts';
 import type { StagedCollection } from '../contract/locks.ts';
@@ -507,8 +507,7 @@ export class SchemaChanges {
   async #commit(step: SchemaStep): Promise<void> {
     const catalog = this.#catalog;
     for (const { info } of entriesOfStep(step)) mustNotBeMigrating(catalog.byId(info.id));
-    if (step.type === 'collection' && this.#deps.isReplay !== true)
-      mustHaveTargets(catalogAfter(catalog, step), step.entry.info.namespace);
+    if (step.type === 'collection' && this.#deps.isReplay !== true) mustHaveTargets(catalog, step);
     await this.#deps.commit(step);
   }
 

@@ -133,3 +133,16 @@ test('EXPLAIN EXECUTE shows the plan of a prepared statement, and does not run i
     expect(await sql.must('EXPLAIN EXECUTE remove(1)')).toContain('Delete on t');
     expect(await sql.must('EXECUTE remove(1)')).toBe('DELETE 1');
   }));
+
+test('EXPLAIN writes YAML and XML', () =>
+  withCountingSql(1, async ({ sql }) => {
+    await sql.rows('CREATE TABLE t (n int)');
+    const planAs = async (format: string): Promise<string> =>
+      (await sql.rows(`EXPLAIN (FORMAT ${format}) SELECT * FROM t WHERE n < 1 ORDER BY n`)).join();
+    expect(await planAs('YAML')).toMatch(
+      /^- Plan: \n {4}Node Type: "Sort".*Plans: \n {6}- Node Type: "Seq Scan"/s,
+    );
+    expect(await planAs('XML')).toMatch(
+      /<Query>\s+<Plan>\s+<Node-Type>Sort<.*<Plans>\s+<Plan>.*n &#60; 1.*<\/explain>$/s,
+    );
+  }));

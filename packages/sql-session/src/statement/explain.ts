@@ -2,18 +2,16 @@
 
 import { adviceText } from '@themisdb/protocol';
 import type { Explanation, PlanTree, ProfiledNode, QueryProfile } from '@themisdb/query';
-import { quoteIdentifier, sqlError, unsupported } from '@themisdb/sql';
+import { quoteIdentifier, sqlError } from '@themisdb/sql';
 import { isOn } from '../ddl/ddl-context.ts';
 
 export type ExplainOptions = Readonly<
-  Record<'analyze' | 'costs' | 'timing' | 'summary' | 'isJson', boolean>
+  Record<'analyze' | 'costs' | 'timing' | 'summary', boolean> & { format: string }
 >;
 
 export function explainOptionsOf(given: ReadonlyMap<string, string>): ExplainOptions {
   const format = given.get('format') ?? 'text';
-  if (format === 'xml' || format === 'yaml')
-    throw unsupported(`the format ${format} of EXPLAIN`, 'Use FORMAT TEXT or FORMAT JSON.');
-  if (format !== 'text' && format !== 'json')
+  if (format !== 'text' && !documentFormats.has(format))
     throw sqlError('22023', `unrecognized value for EXPLAIN option "format": "${format}"`);
   const isKept = (name: string): boolean => !given.has(name) || isOn(given.get(name));
   return {
@@ -21,7 +19,7 @@ export function explainOptionsOf(given: ReadonlyMap<string, string>): ExplainOpt
     costs: isKept('costs'),
     timing: isKept('timing'),
     summary: isKept('summary'),
-    isJson: format === 'json',
+    format,
   };
 }
 
@@ -53,7 +51,8 @@ export function explainRows(
     'Planning Time': phases && rounded(phases.planMs, 3),
     'Execution Time': phases && rounded(phases.executeMs, 3),
   };
-  if (options.isJson) return [JSON.stringify([{ Plan: jsonOf(root), ...totals }], undefined, 2)];
+  const write = documentFormats.get(options.format);
+  if (write !== undefined) return [write([{ Plan: jsonOf(root), ...totals }])];
   const lines = Object.entries(totals).flatMap(([name, values]) =>
     [values ?? []]
       .flat()
@@ -96,6 +95,48 @@ function describe(
 
 function jsonOf({ fields, children }: Described): object {
   return children.length === 0 ? fields : { ...fields, Plans: children.map(jsonOf) };
+}
+
+const documentFormats = new Map<string, (queries: object) => string>([
+  ['json', (queries) => JSON.stringify(queries, undefined, 2)],
+  ['yaml', (queries) => yamlLines(queries).join('\n')],
+  [
+    'xml',
+    (queries) =>
+      xmlLines('explain', queries)
+        .with(0, '<explain xmlns="http://www.postgresql.org/2009/explain">')
+        .join('\n'),
+  ],
+]);
+
+const indented = (line: string): string => `  ${line}`;
+const entriesOf = (value: object): [string, unknown][] =>
+  Object.entries(value).filter(([, each]) => each !== undefined);
+
+function yamlLines(value: unknown): string[] {
+  if (typeof value !== 'object') return [JSON.stringify(value)];
+  return entriesOf(value!).flatMap(([name, each]) => {
+    const lines = yamlLines(each);
+    if (Array.isArray(value))
+      return lines.map((line, i) => (i === 0 ? `- ${line}` : indented(line)));
+    return typeof each === 'object'
+      ? [`${name}: `, ...lines.map(indented)]
+      : `${name}: ${lines[0]}`;
+  });
+}
+
+function xmlLines(tag: string, value: unknown): string[] {
+  if (typeof value !== 'object')
+    return [
+      `<${tag}>${String(value as string | number).replace(/[<>&]/g, (each) => `&#${each.charCodeAt(0)};`)}</${tag}>`,
+    ];
+  const item = Array.isArray(value)
+    ? ({ explain: 'Query', Plans: 'Plan' }[tag] ?? 'Item')
+    : undefined;
+  const inner = entriesOf(value!).flatMap(([name, each]) =>
+    xmlLines(item ?? name.replace(/\W/g, '-'), each),
+  );
+  return [`<${tag}>`, ...inner.map(indented), `</${tag}>`];
 }
 
 /** The fields that the first line of a node shows. */

@@ -574,7 +574,7 @@ async function prepareExplain(
     columns: [
       {
         name: 'QUERY PLAN',
-        type: given.isJson ? types.json : types.text,
+        type: given.format === 'json' ? types.json : types.text,
         typmod: -1,
         tableOid: 0,
         columnNumber: 0,

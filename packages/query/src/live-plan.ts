@@ -1,6 +1,7 @@
 import { themisError } from '@themisdb/protocol';
+import { findCast, types } from '@themisdb/sql';
 import { mapOperands } from './expression/map-node.ts';
-import { identityId, routineOf, typedCallNames } from './expression/typed-call.ts';
+import { identityId, relativeTime, routineOf, typedCallNames } from './expression/typed-call.ts';
 import { findFunction } from './functions/index.ts';
 import type { Expression } from './plan/expression.ts';
 import type { Pipeline, Plan } from './plan/node.ts';
@@ -10,6 +11,11 @@ import { expressionsOf, nestedOf } from './plan/variables.ts';
 const repeatable = /^(CURRENT_\w+|FAIL|ASSERT|WARN|NOOPT|NOEVAL)$/;
 /** The stable SQL routines that read the clock, unless they have two operands, as `age` can. */
 const clockRoutine = /^(now|transaction_timestamp|current_(timestamp|date)|localtime(stamp)?|age)$/;
+const castsToTime = new Set(
+  [types.date, types.time, types.timetz, types.timestamp, types.timestamptz]
+    .flatMap((type) => [type, type.array!])
+    .flatMap((to) => [types.unknown, types.text].map((from) => findCast(from, to, 'explicit')?.id)),
+);
 
 /** @throws INVALID_LIVE_QUERY if the plan writes, or if its result can change without a commit. */
 export function mustBeWatchable({ modifies, root }: Plan): void {
@@ -49,6 +55,11 @@ function checkExpression(node: Expression): Expression {
         details: { function: name },
       });
     }
+    const text = node.arguments[2];
+    if (text?.type === 'String' && castsToTime.has(routine ?? '') && relativeTime.test(text.value))
+      throw themisError('INVALID_LIVE_QUERY', {
+        message: `a live query cannot use the time '${text.value.slice(0, 60)}', which changes without a commit; pass a fixed time as a parameter`,
+      });
     if (routine !== undefined && node.name !== typedCallNames.immutable) {
       // The id is followed by the clock, of which these routines use only the time zone.
       node.arguments.slice(2).forEach(checkExpression);

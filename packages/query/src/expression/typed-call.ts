@@ -31,6 +31,9 @@ export const typedCallNames = {
   volatile: 'PG_VOLATILE',
 } as const;
 
+/** The words with which the text of a date or a time refers to the clock. */
+export const relativeTime: RegExp = /now|today|tomorrow|yesterday/i;
+
 /** Precedes the id of a routine that is called even if an argument is null. */
 export const nonStrictMark = '?';
 

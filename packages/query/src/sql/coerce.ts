@@ -20,7 +20,7 @@ import {
 } from '@themisdb/sql';
 import { tryEvaluateConstant } from '../expression/code.ts';
 import { sqlForms } from '../expression/sql-forms.ts';
-import { nonStrictMark, typedCallNames } from '../expression/typed-call.ts';
+import { nonStrictMark, relativeTime, typedCallNames } from '../expression/typed-call.ts';
 import type { Expression } from '../plan/expression.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import type { BindContext } from './context.ts';
@@ -222,9 +222,7 @@ export function tryCoerce(
 
 /** A plan is reused, so a literal such as `'now'` has to be read when it runs. */
 function isRelativeTime(text: Value, type: SqlType): boolean {
-  return (
-    (type.element ?? type).category === 'D' && /now|today|tomorrow|yesterday/i.test(text as string)
-  );
+  return (type.element ?? type).category === 'D' && relativeTime.test(text as string);
 }
 
 function literalAs(

@@ -9,6 +9,8 @@ import {
   type SqlDefinition,
 } from '@themisdb/storage';
 
+export type Neighbour = Pick<CollectionInfo, 'name' | 'sql'>;
+
 /**
  * The names of a table that is restored beside other tables. In SQL, the sequences and indexes of all tables share
  * one namespace. Those of the copy are therefore named after the copy, and get a number if the name is taken.
@@ -22,7 +24,7 @@ export class RestoredNames {
   readonly #parts = new Map<string, string>();
 
   /** @param others The collections beside which the table is restored. */
-  constructor(table: CollectionSpec, name: string, others: readonly CollectionInfo[]) {
+  constructor(table: CollectionSpec, name: string, others: readonly Neighbour[]) {
     this.#table = table;
     this.#name = name;
     // A renamed copy stays in the schema of the original only if its name has that prefix.
@@ -81,15 +83,26 @@ export class RestoredNames {
     return { ...index, name: indexOfSql({ ...declared, name: this.#part(declared.name) }).name };
   }
 
+  /** Makes a partition at any level refer to the copy of the table, and to its sequences. */
+  partition(spec: CollectionSpec): CollectionSpec {
+    const { sql, columns } = spec;
+    return {
+      ...spec,
+      columns: columns?.map((column) => this.#column(column)),
+      sql: sql?.partitionOf === this.#table.name ? { ...sql, partitionOf: this.#name } : sql,
+    };
+  }
+
   #column(column: ColumnSpec): ColumnSpec {
-    const { sql } = column;
-    if (sql?.sequence === undefined) return column;
-    const sequence = this.#part(sql.sequence);
+    const { name, sql } = column;
+    const owned = this.#table.columns?.find((each) => each.name === name)?.sql?.sequence;
+    if (sql === undefined || owned === undefined) return column;
+    const sequence = this.#part(owned);
     const expression = sql.expression?.replaceAll(
-      nextvalText(sql.sequence, sqlSchemaOf(this.#table)),
+      nextvalText(owned, sqlSchemaOf(this.#table)),
       () => nextvalText(sequence, this.#schema),
     );
-    return { ...column, sql: { ...sql, sequence, expression } };
+    return { ...column, sql: { ...sql, ...(sql.sequence === owned && { sequence }), expression } };
   }
 
   #placed(sqlName: string, name: string): Pick<SqlDefinition, 'name' | 'schema'> {
@@ -102,6 +115,6 @@ export class RestoredNames {
   }
 }
 
-function indexNamesOf({ sql }: CollectionSpec): string[] {
+function indexNamesOf({ sql }: Neighbour): string[] {
   return (sql?.indexes ?? []).map(({ name }) => name);
 }

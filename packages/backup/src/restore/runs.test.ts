@@ -223,3 +223,23 @@ test('partitions, domains, functions, triggers and policies work after a restore
     await expect(sql.rows('INSERT INTO t VALUES (-1, 0)')).rejects.toThrow('positive');
     await copy.open.close();
   }));
+
+test('a partitioned table is restored with its partitions, also as a copy', () =>
+  withDatabase({}, async (source) => {
+    const sql = new TestSql(source.open);
+    await sql.rows(
+      'CREATE TABLE t (id serial PRIMARY KEY) PARTITION BY LIST (id)',
+      'CREATE TABLE t_one PARTITION OF t FOR VALUES IN (1)',
+      'CREATE TABLE mid PARTITION OF t DEFAULT PARTITION BY LIST (id)',
+      'CREATE TABLE rest PARTITION OF mid DEFAULT',
+      'INSERT INTO t VALUES (DEFAULT), (DEFAULT)',
+    );
+    const [parts, table] = [await takeRunBackup(source), { namespace: 'default', collection: 't' }];
+    await restoreIntoRunning(source, parts, { ...table, as: 'u' });
+    await sql.rows('DROP TABLE t', 'INSERT INTO u_mid_rest DEFAULT VALUES');
+    await restoreIntoRunning(source, parts, table);
+    const places = (name: string): Promise<unknown> =>
+      sql.rows(`SELECT tableoid::regclass::text FROM ${name} ORDER BY id`);
+    expect(await places('t')).toEqual(['t_one', 'rest']);
+    expect(await places('u')).toEqual(['u_one', 'u_mid_rest', 'u_mid_rest']);
+  }));

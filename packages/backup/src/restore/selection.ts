@@ -9,7 +9,7 @@ import {
 } from '@themisdb/protocol';
 import type { Catalog } from '@themisdb/storage';
 import type { BackedUpCollection } from '../format/format.ts';
-import { RestoredNames } from './restored-names.ts';
+import { type Neighbour, RestoredNames } from './restored-names.ts';
 import type { CollectionHistory, Timeline } from './timeline.ts';
 
 /** A collection of the backup, with the definition under which it is restored. */
@@ -70,7 +70,11 @@ export function select(timeline: Timeline, request: RestoreRequest, catalog: Cat
   const selected =
     collection === undefined
       ? inside.map((each) => ({ ...each, namespace: as ?? namespace }))
-      : tableWithSequences(inside, { from: collection, to: as ?? collection }, catalog);
+      : tableWithParts(
+          inside,
+          { from: collection, to: as ?? collection },
+          catalog.collections(namespace),
+        );
   if (selected.length === 0) throw notInBackup(timeline, request);
   const bound = selected.find(({ spec }) => spec.encryption?.keys === 'client');
   if (bound !== undefined && as !== undefined && as !== (collection ?? namespace))
@@ -90,23 +94,50 @@ function withoutKnownDatabases(selected: readonly Selected[], catalog: Catalog):
   ];
 }
 
-function tableWithSequences(
+/** A table with its sequences and its partitions. */
+function tableWithParts(
   all: readonly Selected[],
   { from, to }: Readonly<Record<'from' | 'to', string>>,
-  catalog: Catalog,
+  others: readonly Neighbour[],
 ): Selected[] {
   const table = all.find(({ spec }) => spec.name === from);
   if (table === undefined) return [];
-  const names = new RestoredNames(table.spec, to, catalog.collections(table.namespace));
+  const names = new RestoredNames(table.spec, to, others);
   const sequences = all.filter(({ spec }) => sequenceNamesOf(table.spec).includes(spec.name));
   const foreignKeys = table.spec.foreignKeys
     ?.filter(({ references }) => references.collection === from)
     .map((key) => ({ ...key, references: { ...key.references, collection: to } }));
+  const spec = names.spec(table.spec);
+  const { partitioning } = spec.sql ?? {};
+  const copyOf = (name: string): string =>
+    from === to
+      ? name
+      : name.startsWith(`${from}_`)
+        ? to + name.slice(from.length)
+        : `${to}_${name}`;
+  const below: Selected[] = [];
+  for (const { name } of partitioning?.partitions ?? [])
+    if (all.some((each) => each.spec.name === name && each.spec.sql?.partitionOf === from))
+      below.push(
+        ...tableWithParts(all, { from: name, to: copyOf(name) }, [
+          ...others,
+          spec,
+          ...below.map((each) => each.spec),
+        ]),
+      );
+  const sql = partitioning && {
+    ...spec.sql,
+    partitioning: {
+      ...partitioning,
+      partitions: partitioning.partitions.map((each) => ({ ...each, name: copyOf(each.name) })),
+    },
+  };
   return [
+    ...below.map((each) => ({ ...each, spec: names.partition(each.spec) })),
     ...sequences.map((each) => ({ ...each, spec: names.spec(each.spec) })),
     {
       ...table,
-      spec: { ...names.spec(table.spec), foreignKeys },
+      spec: { ...spec, ...(sql && { sql }), foreignKeys },
       indexes: table.indexes.map((index) => names.index(index)),
     },
   ];

@@ -6,7 +6,7 @@ export PGHOST=127.0.0.1 PGUSER=postgres PGPORT=${PGPORT:-8080}
 mkdir -p "${SUITES:=/tmp/themis-frameworks}" && cd "$SUITES"
 if [ ! -d v ]; then
   python3 -m venv v
-  v/bin/pip install --quiet 'psycopg[binary]' 'pytest<9' asgiref sqlparse typing_extensions greenlet tzdata
+  v/bin/pip install --quiet 'psycopg[binary,pool]' pillow pyyaml 'pytest<9' asgiref sqlparse typing_extensions greenlet tzdata
   v/bin/pip download --quiet --no-deps --no-binary django,sqlalchemy 'django==5.2.*' 'sqlalchemy==2.0.*'
   for archive in *.tar.gz; do tar xf "$archive"; done
 fi
@@ -16,6 +16,9 @@ cd "$suite"-*/
 if [ "$suite" = django ]; then
   [ $# -gt 0 ] || set -- schema db_functions aggregation annotations constraints expressions indexes introspection lookup transactions
   cp "$here/django_settings.py" tests
+  # No test of postgres_tests can start unless its schema does without range types and two extensions.
+  sed -Ei '/(Bloom|BtreeGist)Extension\(\)/d; s/\w+RangeField\(/models.TextField(/; s/, (db_default=\(5, 10\)|default_bounds="\[\]")//' \
+    tests/postgres_tests/migrations/000*.py
   PYTHONPATH=. "$python" tests/runtests.py --settings django_settings --noinput --parallel 1 "$@"
 else
   psql --quiet postgres -c 'DROP DATABASE IF EXISTS test' -c 'CREATE DATABASE test'

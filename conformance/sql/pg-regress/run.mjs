@@ -101,8 +101,8 @@ async function runScript(statements, urls, exclusions, onFailure) {
       await finishDrop(text, connections[1]);
     const shown = ({ message }, own, other) =>
       message === undefined ? own.find((line, i) => line !== other[i]) : `${own[0]} ${message}`;
-    if (verdict === 'different')
-      onFailure({ text, ours: shown(ours, a, b), theirs: shown(theirs, b, a) });
+    if (verdict !== 'equal')
+      onFailure({ verdict, text, ours: shown(ours, a, b), theirs: shown(theirs, b, a) });
   }
   await Promise.all(connections.map((each) => each.close()));
   return counts;

@@ -60,6 +60,27 @@ SELECT nope FROM orders`),
     await page.getByText('CHECK (ref > 0)').waitFor({ state: 'detached' });
   });
 
+  test('functions, triggers, types and partitions are shown', async () => {
+    for (const text of [
+      'CREATE DOMAIN positive AS int CHECK (VALUE > 0)',
+      'CREATE TYPE pair AS (a int, b text)',
+      'CREATE TABLE visits (n positive) PARTITION BY LIST (n)',
+      'CREATE TABLE other_visits PARTITION OF visits DEFAULT',
+      "CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'",
+      'CREATE TRIGGER kept BEFORE INSERT ON visits FOR EACH ROW EXECUTE FUNCTION keep()',
+    ])
+      await it.client.sql(text);
+    const page = await it.open('/schema/demo');
+    for (const text of [
+      'DOMAIN AS integer',
+      'TYPE AS (a integer, b text)',
+      'BEGIN RETURN NEW',
+      'visits: kept',
+    ])
+      await see(page, text);
+    await see(await it.open('/schema/demo/visits'), 'LIST (n)');
+  });
+
   test('a table is backed up and restored', async () => {
     const page = await it.open('/backups');
     await button(page, 'Back up now').click();

@@ -454,7 +454,8 @@ export class Coordinator implements Store, ChangeFeed {
     return this.#change((schema) => schema.dropAnalyzer(namespace, name));
   }
 
-  loadSizes({ model, indexes }: CollectionInfo): ReturnType<Store['loadSizes']> {
+  loadSizes({ model, indexes, sql }: CollectionInfo): ReturnType<Store['loadSizes']> {
+    if (sql?.partitioning !== undefined) return undefined;
     const { limits, home } = this.#context;
     // A text or vector index would start over after each load.
     if (model === 'timeseries' || indexes.some((index) => home.indexKinds.isSearched(index)))

@@ -202,14 +202,18 @@ test('documents, graphs, and text and vector search', () =>
 
 test('the schema offers only what a table can do', () =>
   withTables(
-    'CREATE TABLE p (n int) PARTITION BY LIST (n); CREATE TABLE ts () USING timeseries; CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1)',
+    'CREATE TABLE p (n int) PARTITION BY LIST (n); CREATE TABLE p0 PARTITION OF p DEFAULT; CREATE TABLE ts () USING timeseries; CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1)',
     async (run, db) => {
       await db.tsPut({ collection: 'ts', points: [{ tags: {}, time: 5, value: 1.5 }] });
       expect(await run('{ p_count ts { time value } }')).toEqual({
         p_count: 0,
         ts: [{ time: 5, value: 1.5 }],
       });
-      for (const field of ['insert_p(objects: [])', 'update_t(where: {}, _set: { id: 2 })'])
+      for (const field of ['insert_p(objects: [{ n: 1 }])', 'delete_p(where: {})'])
+        expect(await run(`mutation { p: ${field} { returning { n } } }`)).toEqual({
+          p: { returning: [{ n: 1 }] },
+        });
+      for (const field of ['insert_ts(objects: [])', 'update_t(where: {}, _set: { id: 2 })'])
         await expect(run(`mutation { ${field} { affected_rows } }`)).rejects.toMatchObject({
           code: 'GRAPHQL_INVALID',
         });

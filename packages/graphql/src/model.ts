@@ -123,8 +123,6 @@ export class Model {
     add(graphqlName(`${table.name}_count`), 'count');
     if (table.key.length === 0) return;
     add(graphqlName(`${table.name}_by_pk`), 'one');
-    // Only SQL routes rows to partitions.
-    if (table.info.sql?.partitioning !== undefined) return;
     for (const kind of ['insert', 'update', 'delete'] as const)
       if (kind !== 'update' || table.info.columns === undefined || updatable(table).length > 0)
         add(`${kind}_${table.name}`, kind);

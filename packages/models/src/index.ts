@@ -79,6 +79,7 @@ export {
   isListed,
   isTemporary,
   mustHoldEntities,
+  mustHoldRows,
   sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
@@ -120,9 +121,12 @@ export {
 } from './relational/external-values.ts';
 export {
   boundCheckOf,
+  partitionLeaves,
+  throughParent,
   parentOf,
   partitionsOf,
   partitionTree,
   type Partition,
 } from './relational/partitions.ts';
 export { isReadByQuery } from './relational/sql-names.ts';
+export { noPartitionFor } from './relational/partition-rules.ts';

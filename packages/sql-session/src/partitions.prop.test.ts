@@ -33,6 +33,9 @@ test.each(seedsByEffort(1, 3, 100))(
           insert,
           `INSERT INTO § SELECT * FROM § WHERE ${where} ON CONFLICT (id, k) DO UPDATE SET n = excluded.k RETURNING *`,
           `UPDATE § SET ${prng.pick(['k = (k + 2) % 9', 'n = k'])} WHERE ${where} RETURNING *`,
+          `MERGE INTO § o USING (SELECT id, n FROM § WHERE ${where} UNION SELECT ${id}, 4) s ON o.id = s.id
+            WHEN MATCHED AND s.n = 1 THEN DELETE WHEN MATCHED AND s.n > 4 THEN UPDATE SET k = s.n
+            WHEN MATCHED THEN UPDATE SET n = k WHEN NOT MATCHED THEN INSERT VALUES (s.id, s.n)`,
           `WITH d AS (DELETE FROM § WHERE ${where} AND n > 3 RETURNING id) SELECT * FROM § LEFT JOIN d USING (id)`,
           `SELECT * FROM § WHERE ${where} ORDER BY n, id LIMIT 3 FOR UPDATE`,
           `SELECT k, count(*) FROM § WHERE ${where} GROUP BY k`,
@@ -56,9 +59,6 @@ test('bounds rule out partitions, COPY routes its rows, and AQL reads the parent
       'four',
     ]);
     expect(await database.query('FOR r IN t SORT r.id RETURN r.k').all()).toEqual([1, 4, 9]);
-    await expect(database.query('INSERT { id: 4, k: 1 } INTO t').all()).rejects.toThrow(
-      'name one of its partitions',
-    );
     await expect(database.query('INSERT { id: 4, k: 1 } INTO four').all()).rejects.toThrow(
       'partition constraint',
     );

@@ -1,4 +1,5 @@
 import { hasCode, isThemisError } from '@themisdb/base';
+import { partitionTree } from '@themisdb/models';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
 
@@ -9,7 +10,7 @@ import type { Catalog, CollectionInfo } from '@themisdb/storage';
  */
 export function withoutHiddenNames(
   error: unknown,
-  { namespace, name }: CollectionInfo,
+  written: CollectionInfo,
   visible: Catalog,
 ): unknown {
   if (!isThemisError(error)) return error;
@@ -20,8 +21,10 @@ export function withoutHiddenNames(
     references?: { collection: string };
     graphs?: readonly string[];
   };
+  const { namespace, name } = written;
+  const own = partitionTree(written, visible).map((each) => each.name);
   const isHidden = (other?: string): boolean =>
-    other !== undefined && visible.find(namespace, other) === undefined;
+    other !== undefined && !own.includes(other) && visible.find(namespace, other) === undefined;
   if (isHidden(collection))
     return themisError(error.code as ErrorCode, {
       message: `entities that you may not read still refer to this entity of ${name}`,

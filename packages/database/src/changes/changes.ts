@@ -1,5 +1,5 @@
 import { Cancellation } from '@themisdb/base';
-import { externalRow, hasEncodings, isTemporary } from '@themisdb/models';
+import { externalRow, hasEncodings, isTemporary, partitionTree } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type {
   Catalog,
@@ -7,6 +7,7 @@ import type {
   ChangeFeed,
   ChangesPage,
   ChangesRequest,
+  CollectionInfo,
   ResumeToken,
 } from '@themisdb/storage';
 import { cannotFilter } from '../access/row-filter.ts';
@@ -33,13 +34,12 @@ export async function readChanges(
   const named = store.catalog().find(namespace, filter.collection ?? '');
   if (named && session.catalog.byId(named.id) && session.catalog.reader?.isFiltered(named))
     throw cannotFilter(named, 'the change feed');
-  if (named?.sql?.partitioning !== undefined && session.catalog.byId(named.id))
-    throw themisError('INVALID_FIELD', {
-      message: `${named.name} is partitioned, and its changes appear under the names of its partitions; follow one of them, or all collections`,
-      details: { path: ['collection'] },
-    });
   if (after !== undefined && after !== 'now') await mustNotBeAheadOfLog(store, after);
-  const page = onlyVisible(session, await store.readChanges({ ...filter, namespace, after }));
+  const page = onlyVisible(
+    session,
+    await store.readChanges({ ...filter, namespace, after }),
+    named,
+  );
   return {
     ...page,
     changes: page.changes.map((change) => externalChange(change, store.catalog())),
@@ -62,7 +62,11 @@ function externalChange(change: Change, catalog: Catalog): Change {
  * Filters out changes to collections that the caller may not read or follow, including dropped
  * collections, and changes to temporary tables and to tables whose policies apply to the caller.
  */
-function onlyVisible({ database, caller, privileges }: Session, page: ChangesPage): ChangesPage {
+function onlyVisible(
+  { database, caller, privileges }: Session,
+  page: ChangesPage,
+  named: CollectionInfo | undefined,
+): ChangesPage {
   const { principal, namespace } = caller;
   const mayFollow = (collection: string): boolean =>
     principal.type === 'unrestricted' ||
@@ -79,9 +83,16 @@ function onlyVisible({ database, caller, privileges }: Session, page: ChangesPag
       !privileges.ownsDatabase(caller)
     );
   };
+  // The permission on a partitioned table extends to its partitions.
+  const inherited = new Set(
+    named?.sql?.partitioning && mayFollow(named.name) && !privileges.filtered(principal, named)
+      ? partitionTree(named, database.store.catalog()).map(({ name }) => name)
+      : [],
+  );
   const changes = page.changes.filter(
     (change) =>
-      !isTemporary(change.collection) && mayFollow(change.collection) && !isFiltered(change),
+      !isTemporary(change.collection) &&
+      (inherited.has(change.collection) || (mayFollow(change.collection) && !isFiltered(change))),
   );
   return { ...page, changes };
 }

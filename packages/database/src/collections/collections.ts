@@ -1,5 +1,11 @@
 import { hasCode, objectFrom, suggest, type ValueObject } from '@themisdb/base';
-import { isListed, mustHoldEntities, mustNotBeMaterialized } from '@themisdb/models';
+import {
+  isListed,
+  mustHoldEntities,
+  mustNotBeMaterialized,
+  partitionLeaves,
+  throughParent,
+} from '@themisdb/models';
 import { collectionUuidNamespace, parseUrn, themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
@@ -18,7 +24,7 @@ import { tokenKeysOf } from '../encryption/keyrings.ts';
 import { rewriteStale } from '../encryption/rewrite-stale.ts';
 import { Session } from '../session/session.ts';
 import { checkIndexFields } from '../lookup/check-expressions.ts';
-import { mustCatalogEntry, mustCollection } from '../lookup/must-collection.ts';
+import { mustCatalogEntry, mustTable } from '../lookup/must-collection.ts';
 import { mustIndex } from '../lookup/must-index.ts';
 import { checkKeyOf } from '../lookup/reference.ts';
 import { Alteration } from './alter-collection.ts';
@@ -70,9 +76,14 @@ export class Collections {
   /** Returns the exact number of entities. */
   count(name: string): Promise<number> {
     const { namespace } = this.#session;
-    return this.#session.read((transaction) =>
-      transaction.count(mustCollection(transaction.catalog, namespace, name)),
-    );
+    return this.#session.read(async (transaction) => {
+      const { catalog } = transaction;
+      const table = mustTable(catalog, namespace, name);
+      let count = 0;
+      for (const leaf of partitionLeaves(table, catalog))
+        count += await transaction.count(throughParent(leaf, table, catalog));
+      return count;
+    });
   }
 
   /**

@@ -13,6 +13,7 @@ import {
   domainOf,
   encodingOf,
   externalValue,
+  partitionLeaves,
   sqlColumnType,
   sqlKindOf,
   sqlNameOf,
@@ -69,7 +70,12 @@ export function describeCollection(
       },
     }),
     ...(collection.access && { access: collection.access }),
-    count: visible.reader?.isFiltered(collection) ? 0 : store.approximateCount(collection),
+    count: visible.reader?.isFiltered(collection)
+      ? 0
+      : partitionLeaves(collection, visible).reduce(
+          (sum, leaf) => sum + store.approximateCount(leaf),
+          0,
+        ),
     schemaVersion: publicVersionOf(collection),
   } as CollectionBody;
 }

@@ -8,7 +8,7 @@ import {
 import { externalDocument, mustBeExternal } from '@themisdb/models';
 import { Collections } from '../collections/collections.ts';
 import { documentAfter } from '../entities/written-entity.ts';
-import { mustCollection } from '../lookup/must-collection.ts';
+import { mustCollection, mustTable } from '../lookup/must-collection.ts';
 import { findEntity, insertEntity, removeEntity, writeEntity } from '../entities/entities.ts';
 import { targetOfKey } from '../lookup/reference.ts';
 import { versionOf, type WriteMode } from '../entities/write-entity.ts';
@@ -82,7 +82,7 @@ export function makeCollection<T extends object>(
     async insertMany(documents) {
       const values = documents.map(toDocument);
       const { value: results } = await session.write(async (transaction) => {
-        const collection = mustCollection(transaction.catalog, session.namespace, name);
+        const collection = mustTable(transaction.catalog, session.namespace, name);
         if (session.joined === undefined) transaction.constraints.modes = immediateConstraints;
         for (const value of values) mustBeExternal(collection, value);
         const inserted = await transaction.insertMany(collection, values);

@@ -17,9 +17,9 @@ import {
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
-import { mustBeExternal } from '@themisdb/models';
+import { mustBeExternal, mustHoldEntities } from '@themisdb/models';
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
-import { mustCollection } from '../lookup/must-collection.ts';
+import { mustTable } from '../lookup/must-collection.ts';
 import { checkKey, resolveReference, targetOfKey, type Target } from '../lookup/reference.ts';
 import type { ResultForRev, Session, Written } from '../session/session.ts';
 import { entityNotFound } from './entities.ts';
@@ -218,11 +218,11 @@ function putTarget(catalog: Catalog, namespace: string, item: PutItem): PutTarge
     });
   }
   if (item.ref !== undefined) return resolveReference(catalog, namespace, item.ref);
-  const collection = mustCollection(catalog, namespace, item.collection!);
+  const collection = mustTable(catalog, namespace, item.collection!);
   const key = item.entity['_key'];
   if (key !== undefined) {
     checkKey(key);
-    return targetOfKey(collection, key);
+    return targetOfKey(mustHoldEntities(collection), key);
   }
   if (item.mode === 'replace' || item.mode === 'update') {
     throw themisError('INVALID_KEY', { message: `mode ${item.mode} needs a ref or a _key` });

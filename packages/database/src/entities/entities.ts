@@ -2,7 +2,7 @@ import { andThen, type Awaitable, type ValueObject } from '@themisdb/base';
 import { themisError, type WriteResponse } from '@themisdb/protocol';
 import type { StoredRecord, Transaction, WriteOptions } from '@themisdb/storage';
 import { mustBeExternal } from '@themisdb/models';
-import { mustCollection } from '../lookup/must-collection.ts';
+import { mustTable } from '../lookup/must-collection.ts';
 import type { ResultCodec, ResultForRev, Session, Written } from '../session/session.ts';
 import { resolveReference, type EntityReference, type Target } from '../lookup/reference.ts';
 import { removedEntity, writtenEntity, type Returns } from './written-entity.ts';
@@ -74,7 +74,7 @@ export function insertEntity(
 ): Promise<Written<WriteResponse>> {
   return session.write(
     (transaction) => {
-      const info = mustCollection(transaction.catalog, session.namespace, collection);
+      const info = mustTable(transaction.catalog, session.namespace, collection);
       return andThen(transaction.insert(info, mustBeExternal(info, document)), (result) =>
         writtenEntity(result, returns),
       );

@@ -28,10 +28,10 @@ import {
   type Transaction,
 } from '@themisdb/storage';
 import { uuidOfKey } from '@themisdb/sharding';
-import { mustBeExternal } from '@themisdb/models';
+import { mustBeExternal, partitionLeaves, throughParent } from '@themisdb/models';
 import { mustBeAllowed } from '../access/permission.ts';
 import { refuseTransaction } from '../collections/collections.ts';
-import { mustCollection } from '../lookup/must-collection.ts';
+import { mustTable } from '../lookup/must-collection.ts';
 import { idempotencyRecordKey } from '../idempotency/idempotency.ts';
 import type { Session } from '../session/session.ts';
 import { withKey } from './import-key.ts';
@@ -102,7 +102,7 @@ export async function beginImport(
 ): Promise<Importer> {
   refuseTransaction(session);
   const { store, env, isAllowed } = session.database;
-  const collection = mustCollection(session.catalog, session.namespace, collectionName);
+  const collection = mustTable(session.catalog, session.namespace, collectionName);
   const { idempotency, principal } = session.caller;
   // Check the permission now rather than at the first write. A retried import may write nothing at all,
   // but it still returns the errors of the original request.
@@ -566,11 +566,7 @@ export class Importer implements NdjsonSink {
       else if (onDuplicate === 'ignore') outcomes.push('ignored');
       else
         outcomes.push(
-          await this.#overwrite(
-            transaction,
-            documentOf(part, i),
-            result.error.details['key'] as string,
-          ),
+          await this.#overwrite(transaction, documentOf(part, i), result.error.details),
         );
     }
     const done = { lastLine, ...this.#summary(part, outcomes) };
@@ -599,11 +595,19 @@ export class Importer implements NdjsonSink {
       : transaction.insertMany(collection, documents);
   }
 
-  /** @param key The key that exists already. A table derives it from its primary key, so the line may lack it. */
-  async #overwrite(transaction: Transaction, document: ValueObject, key: string): Promise<Outcome> {
+  /** @param existing Names the entity. The line may not, because a table derives the key and the partition from its values. */
+  async #overwrite(
+    transaction: Transaction,
+    document: ValueObject,
+    existing: ThemisError['details'],
+  ): Promise<Outcome> {
     const { onDuplicate } = this.#options;
-    const collection = this.#collectionIn(transaction.catalog);
-    const uuid = uuidOfKey(collection, key);
+    const { catalog } = transaction;
+    const table = this.#collectionIn(catalog);
+    const leaf =
+      partitionLeaves(table, catalog).find(({ name }) => name === existing['collection']) ?? table;
+    const collection = throughParent(leaf, table, catalog, 'wr');
+    const uuid = uuidOfKey(collection, existing['key'] as string);
     try {
       await (onDuplicate === 'replace'
         ? transaction.replace(collection, uuid, document)

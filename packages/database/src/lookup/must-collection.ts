@@ -1,7 +1,7 @@
 import { suggest } from '@themisdb/base';
 import { defaultNamespace, themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
-import { isListed, mustHoldEntities } from '@themisdb/models';
+import { isListed, mustHoldEntities, mustHoldRows } from '@themisdb/models';
 
 /**
  * Looks up a collection by name.
@@ -10,6 +10,11 @@ import { isListed, mustHoldEntities } from '@themisdb/models';
  */
 export function mustCollection(catalog: Catalog, namespace: string, name: string): CollectionInfo {
   return mustHoldEntities(mustCatalogEntry(catalog, namespace, name));
+}
+
+/** Like `mustCollection`, for the operations that name no key, and so also work on a partitioned table. */
+export function mustTable(catalog: Catalog, namespace: string, name: string): CollectionInfo {
+  return mustHoldRows(mustCatalogEntry(catalog, namespace, name));
 }
 
 /** Like `mustCollection`, but also finds the views, sequences, types and schemas of SQL. */

@@ -38,3 +38,27 @@ export function partitionTree(table: CollectionInfo, catalog: Catalog): Collecti
 export function boundCheckOf({ sql }: CollectionInfo): string | undefined {
   return sql?.checks?.find(({ isBound }) => isBound)?.text;
 }
+
+/** The partitions that hold rows. A table without partitions is its own leaf. */
+export function partitionLeaves(table: CollectionInfo, catalog: Catalog): CollectionInfo[] {
+  return partitionTree(table, catalog).filter(({ sql }) => sql?.partitioning === undefined);
+}
+
+/** Names a partition so that the privileges and the policies of `parent` apply instead of its own. */
+export function throughParent(
+  partition: CollectionInfo,
+  parent: CollectionInfo,
+  catalog: Catalog,
+  privileges: string = 'r',
+): CollectionInfo {
+  if (catalog.reader === undefined || partition === parent) return partition;
+  return {
+    ...partition,
+    use: {
+      privileges,
+      ...parent.use,
+      collection: partition,
+      parent: parent.use?.collection ?? parent,
+    },
+  };
+}

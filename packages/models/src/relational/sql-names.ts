@@ -80,12 +80,17 @@ export function isListed(collection: Named): boolean {
 
 /** @throws COLLECTION_NOT_FOUND for the objects of SQL that have no entities of their own. */
 export function mustHoldEntities(collection: CollectionInfo): CollectionInfo {
-  const kind = sqlKindOf(collection);
   if (collection.sql?.partitioning !== undefined)
     throw themisError('COLLECTION_NOT_FOUND', {
-      message: `${collection.name} is a partitioned table; use SQL, read it with FOR, or name one of its partitions`,
+      message: `${collection.name} is a partitioned table; use a query, or name the partition, as the _id of each row does`,
       details: { collection: collection.name },
     });
+  return mustHoldRows(collection);
+}
+
+/** Like `mustHoldEntities`, but accepts a partitioned table. */
+export function mustHoldRows(collection: CollectionInfo): CollectionInfo {
+  const kind = sqlKindOf(collection);
   if (kind === 'table' || kind === 'materialized view') return collection;
   throw themisError('COLLECTION_NOT_FOUND', {
     message: `${collection.name} is a ${kind}, not a collection; ${kind === 'view' ? 'read it with FOR or SELECT' : 'use it in SQL'}`,

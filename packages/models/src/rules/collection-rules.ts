@@ -11,7 +11,7 @@ import { schemaRules } from '../document/schema-rules.ts';
 import { edgeRules, vertexRules } from '../graph/edge-rules.ts';
 import { columnRules } from '../relational/column-rules.ts';
 import { foreignKeyRules } from '../relational/foreign-keys.ts';
-import { mustHoldEntities } from '../relational/sql-names.ts';
+import { partitionRules } from '../relational/partition-rules.ts';
 import { duplicateKey, mustNotBeMaterialized } from '../relational/sql-rules.ts';
 import { serialRules } from '../relational/serial-columns.ts';
 
@@ -26,11 +26,9 @@ export function collectionRules(
   if (collection.state === 'hidden') return undefined;
   if (collection.sql?.view?.materialized !== undefined)
     return { afterWrite: () => Promise.resolve(collection).then(mustNotBeMaterialized) };
-  const parts: CollectionRules[] = [];
   if (collection.sql?.partitioning !== undefined)
-    parts.push({
-      afterWrite: () => Promise.resolve().then(() => void mustHoldEntities(collection)),
-    });
+    return { ...partitionRules(collection, catalog, compile), ...serialRules(collection, catalog) };
+  const parts: CollectionRules[] = [];
   if (collection.columns !== undefined)
     parts.push(columnRules(collection, collection.columns, compile));
 

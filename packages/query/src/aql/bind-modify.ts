@@ -7,6 +7,7 @@ import type {
   Span,
   Upsert,
 } from '@themisdb/aql';
+import { partitionLeaves, throughParent } from '@themisdb/models';
 import type { CollectionInfo } from '@themisdb/storage';
 import { valueToExpression } from '../expression/index.ts';
 import { checkedColumn, noteRows } from './bind-columns.ts';
@@ -43,7 +44,9 @@ export function bindModification(clause: Modification, site: BindSite): void {
     collection,
     key,
     document,
-    options,
+    options: collection.sql?.partitioning
+      ? withPartitions(clause, collection, options, site)
+      : options,
     ...declareOldAndNew(site, collection, options.overwriteMode !== 'ignore'),
     oldUsed: true,
     newUsed: true,
@@ -70,9 +73,44 @@ function mustBeSupportedForTimeSeries(
   );
 }
 
+function withPartitions(
+  { type, span }: Modification,
+  table: CollectionInfo,
+  options: ModifyOptions,
+  site: BindSite,
+): ModifyOptions {
+  if (options.overwriteMode !== 'conflict')
+    throw needsPartition('overwriteMode', table, span, site);
+  const { catalog } = site.context.input;
+  const leaves = partitionLeaves(table, catalog);
+  for (const leaf of leaves) site.context.noteWrite(leaf, span);
+  if (type === 'Insert') return options;
+  return {
+    ...options,
+    partitions: leaves.map((leaf) =>
+      throughParent(leaf, table, catalog, type === 'Remove' ? 'dr' : 'wr'),
+    ),
+  };
+}
+
+function needsPartition(
+  feature: string,
+  { name }: CollectionInfo,
+  span: Span,
+  { context }: BindSite,
+): Error {
+  return context.error(
+    'MODEL_MISMATCH',
+    span,
+    `${feature} is not supported for the partitioned table ${name}: name a partition, or use INSERT … ON CONFLICT in SQL.`,
+  );
+}
+
 function bindTarget(ref: CollectionRef, site: BindSite): CollectionInfo {
   const { context } = site;
-  const collection = context.mustCollection(context.collectionName(ref), ref.span);
+  const name = context.collectionName(ref);
+  const found = context.findCollection(name);
+  const collection = found?.sql?.partitioning ? found : context.mustCollection(name, ref.span);
   context.noteWrite(collection, ref.span);
   return collection;
 }
@@ -114,6 +152,7 @@ function bindUpsert(clause: Upsert, site: BindSite): void {
   modify.push({ type: 'return', id: context.id(), value: change, distinct: false });
   const collection = bindTarget(clause.collection, site);
   if (collection.model === 'timeseries') mustBeSupportedForTimeSeries(clause, options, site);
+  if (collection.sql?.partitioning) throw needsPartition('UPSERT', collection, clause.span, site);
   const fresh = context.names.declare('NEW');
   context.types.declare(fresh, rowType(collection.columns));
   site.scope.declare('OLD', old);

@@ -25,7 +25,7 @@ import type { Expression } from '../plan/expression.ts';
 import type { ModifyOptions } from '../plan/node.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
-import { destinationOf, inPartition } from './partition-writes.ts';
+import { destinationOf, inPartition, inPartitionOf } from './partition-writes.ts';
 import { readFirst } from './spill/spool.ts';
 import { affectedTwice, asSqlViolation, asStatement } from './statement-writes.ts';
 import {
@@ -343,13 +343,22 @@ function writeDocument(document: Value, row: Row, deps: ModifyDeps, run: Run): A
   );
 }
 
-/** As in PostgreSQL, a row moves to another partition by a deletion and an insertion. */
+/** Only SQL moves a row to another partition: by a deletion and an insertion, as in PostgreSQL. */
 async function writeToPartition(
   routed: Value,
   row: Row,
   deps: ModifyDeps,
   run: Run,
 ): Promise<Outcome> {
+  if (deps.options.isStatement !== true) {
+    const named = deps.key === undefined ? routed : await valueOf(deps.key, row, run);
+    return await writeTarget(
+      named,
+      routed,
+      await inPartitionOf(named, clauses[deps.operation], deps, run),
+      run,
+    );
+  }
   const id = deps.key && ((await valueOf(deps.key, row, run)) as string);
   const from = id?.slice(0, id.indexOf('/'));
   const [to = from, document] = destinationOf(routed);

@@ -441,7 +441,7 @@ export interface ModifyOptions {
   /** Identifies the MERGE to which the write belongs. Its actions together may write a row only once. */
   readonly mergeId?: number;
   /**
-   * For a partitioned table: its partitions. The key is then the `_id` of a row, and a new row, or a patch that changes
+   * For a partitioned table: its partitions. In SQL, the key is then the `_id` of a row, and a new row, or a patch that changes
    * the partition key, names its destination in `partitionAttribute`.
    */
   readonly partitions?: readonly CollectionInfo[] | undefined;

@@ -12,6 +12,7 @@ import {
 import {
   bindRoutineArguments,
   bindUserAggregate,
+  callInSession,
   invokeRoutine,
   isUserAggregate,
   noSuchRoutine,
@@ -85,6 +86,8 @@ function finishCall(
   location: number | undefined,
 ): Typed {
   const { context, guard } = site;
+  if (call.isOfSession && context.schema.lacksSession === true)
+    return callInSession(name, call.operands, call.routine.resultType, site);
   const result = invokeCall(call, context);
   if (call.routine.kind === 'set') return placeSet(result, site, location);
   if (!context.schema.awaitedFunctions.has(name)) return result;

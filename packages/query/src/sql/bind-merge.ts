@@ -3,6 +3,7 @@
 import { sqlSchemaOf } from '@themisdb/models';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { Expression } from '@themisdb/aql';
+import type { PlanNode } from '../plan/node.ts';
 import type { Names } from './scope.ts';
 import {
   arrayOf,
@@ -25,6 +26,7 @@ import { subqueryOf } from './write-queries.ts';
 
 /** Removals come first and insertions last, so that a row can take over the unique value of another. */
 const operations = ['remove', 'update', 'replace', 'insert'] as const;
+const privilegesOf = { remove: 'dr', update: 'wr', replace: 'wr', insert: 'a' };
 
 interface Action {
   readonly operation: (typeof operations)[number];
@@ -39,11 +41,6 @@ export function bindMerge(merge: pg.MergeStmt, outer: Scope, context: BindContex
     throw unsupported(
       'MERGE into a time series',
       'A plain INSERT replaces the point of the same time.',
-    );
-  if (target.partitions !== undefined)
-    throw unsupported(
-      'MERGE into a partitioned table',
-      'Name a partition, or use INSERT … ON CONFLICT.',
     );
   const join: pg.JoinExpr = {
     jointype: clauses.every(isMatched) ? 'JOIN_INNER' : 'JOIN_LEFT',
@@ -72,6 +69,20 @@ export function bindMerge(merge: pg.MergeStmt, outer: Scope, context: BindContex
       value: objectOf(['_from', '_to'].map((end) => [end, attribute(end)])),
     });
 
+  const isPartitioned = target.partitions !== undefined;
+  const matchedKey = attribute(isPartitioned ? '_id' : '_key');
+  // The partition of an updated row also depends on the columns that stay.
+  const matchedRow = isPartitioned
+    ? hold(
+        target.documentOf(
+          new Map(
+            target.columns.flatMap((column, i) =>
+              column.spec ? [[column, own[i]!.get()] as const] : [],
+            ),
+          ),
+        ),
+      )
+    : literal(null);
   const arms: Expression[] = [];
   const used = new Set<Action['operation']>();
   let isOpen = literal(true);
@@ -92,7 +103,10 @@ export function bindMerge(merge: pg.MergeStmt, outer: Scope, context: BindContex
     const action = bindAction(clause, target, { ...site, clause: 'MERGE', guard: applies }, old);
     if (action === undefined) continue;
     used.add(action.operation);
-    arms.push(applies, arrayOf([literal(action.operation), attribute('_key'), action.document]));
+    arms.push(
+      applies,
+      arrayOf([literal(action.operation), matchedKey, action.document, matchedRow]),
+    );
   }
   const write = hold(arms.length === 0 ? literal(null) : form('case', [...arms, literal(null)]));
   const spool = {
@@ -109,11 +123,17 @@ export function bindMerge(merge: pg.MergeStmt, outer: Scope, context: BindContex
     .filter((each) => used.has(each))
     .map((operation) => {
       const row = context.variable();
-      const [kind, key, document] = [0, 1, 2].map((i) => element(variable(row), i));
+      const [kind, key, document, before] = [0, 1, 2, 3].map((i) => element(variable(row), i));
+      const routing: PlanNode[] = [];
       const node = target.write(
         operation,
         operation === 'insert' ? undefined : key,
-        operation === 'remove' ? undefined : document,
+        operation === 'remove'
+          ? undefined
+          : target.routed(document!, routing, operation === 'insert' ? undefined : before),
+      );
+      const partitions = target.partitions?.map((each) =>
+        each.use ? { ...each, use: { ...each.use, privileges: privilegesOf[operation] } } : each,
       );
       return subqueryOf(
         [
@@ -125,7 +145,8 @@ export function bindMerge(merge: pg.MergeStmt, outer: Scope, context: BindContex
             isSpooled: true,
           },
           context.filter(binary('==', kind!, literal(operation))),
-          { ...node, options: { ...node.options, mergeId } },
+          ...routing,
+          { ...node, options: { ...node.options, mergeId, partitions } },
         ],
         true,
         context,

@@ -428,7 +428,7 @@ function bindUpdate(update: pg.UpdateStmt, outer: Scope, context: BindContext): 
   const node = target.write(
     operationOf(values),
     target.keyOf(row),
-    mayMove ? target.routed(patch, site.nodes!, row) : patch,
+    mayMove ? target.routed(patch, site.nodes!, variable(row)) : patch,
     update.fromClause === undefined,
   );
   return target.returning(update.returningClause, node.new, [...site.nodes!, node], others);

@@ -3,12 +3,14 @@
 import { andThen, isThemisError, type Value, type ValueObject } from '@themisdb/base';
 import {
   concreteTypes,
+  type pg,
+  qualifiedName,
   recordType,
   sqlError,
+  type SqlType,
   types,
   unsupported,
   untyped,
-  type pg,
 } from '@themisdb/sql';
 import {
   runsCode,
@@ -253,6 +255,33 @@ function emitCall(
     isCrossable: isCondition || volatility !== 'volatile',
   });
   return typed(variable(target), result.type, [], { location, declared: result.domain });
+}
+
+/** Wraps a built-in function in an SQL function, for which the transaction opens a session. */
+export function callInSession(
+  name: string,
+  operands: readonly Typed[],
+  result: SqlType,
+  site: Site,
+): Typed {
+  const nameOf = (type: SqlType): SqlTypeName => ({ schema: 'pg_catalog', name: type.name });
+  const routine: SqlRoutine = {
+    name,
+    kind: 'function',
+    language: 'sql',
+    volatility: 'stable',
+    parameters: operands.map(({ type }) => ({ mode: 'in', type: nameOf(type) })),
+    result: nameOf(result),
+    body: `SELECT ${qualifiedName(name, 'pg_catalog')}(${operands.map((_, i) => `$${i + 1}`).join()})`,
+  };
+  // The wrapper belongs to the view or the function that is being bound.
+  const [owner] = site.context.definitions;
+  const call = {
+    entry: { ...owner!, sql: { routine } },
+    parameters: operands.map(({ type }) => ({ type, typmod: -1 })),
+    result: { type: result, typmod: -1 },
+  };
+  return emitCall(call, operands, site, undefined);
 }
 
 /** The expression of a query that has nothing else. */

@@ -62,6 +62,8 @@ export interface SqlSchema {
   readonly functions: readonly RoutineDefinition[];
   /** The names of those functions that return a promise. */
   readonly awaitedFunctions: ReadonlySet<string>;
+  /** Set for a query in AQL. */
+  readonly lacksSession?: boolean;
   /** Returns the columns of a system table. */
   systemTable(schema: string, name: string): readonly SystemColumn[] | undefined;
   oidOf(collection: CollectionInfo): number;

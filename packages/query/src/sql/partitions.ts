@@ -1,7 +1,13 @@
 // A partitioned table reads as the UNION ALL of its partitions. A comparison of the partition key with a literal or a
 // parameter leaves out the others: at once if it can, and otherwise by a filter in front of each scan.
 
-import { boundCheckOf, partitionsOf, partitionTree, type Partition } from '@themisdb/models';
+import {
+  boundCheckOf,
+  type Partition,
+  partitionsOf,
+  partitionTree,
+  throughParent,
+} from '@themisdb/models';
 import { packedRowsOf, types, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { constantValue } from '../expression/constant.ts';
@@ -198,16 +204,7 @@ function through(
   context: BindContext,
 ): CollectionInfo {
   context.definitions.add(partition);
-  if (context.schema.catalog.reader === undefined) return partition;
-  return {
-    ...partition,
-    use: {
-      privileges: 'r',
-      ...parent.use,
-      collection: partition,
-      parent: parent.use?.collection ?? parent,
-    },
-  };
+  return throughParent(partition, parent, context.schema.catalog);
 }
 
 export interface Branch {

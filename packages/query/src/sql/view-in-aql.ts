@@ -1,9 +1,16 @@
 // Binds the query of a view into the plan of an AQL query. There is no session, so the time zone is UTC, the settings have
-// their defaults, and the system tables and their functions do not exist.
+// their defaults, and the system tables do not exist. Functions such as `current_user` run like stored code, which opens one.
 
 import type { Value } from '@themisdb/base';
 import { sqlColumnType } from '@themisdb/models';
-import { enumType, types, untyped, utcContext, type SqlParser } from '@themisdb/sql';
+import {
+  enumType,
+  externalRoutines,
+  type SqlParser,
+  types,
+  untyped,
+  utcContext,
+} from '@themisdb/sql';
 import type { BindContext as AqlContext, BindInput } from '../aql/bind-context.ts';
 import { isMovable } from '../expression/movable.ts';
 import type { Expression } from '../plan/expression.ts';
@@ -76,7 +83,10 @@ function schemaOf({ catalog, namespace }: BindInput, parser: SqlParser): SqlSche
     hasRoutines: () => true,
     setting: (name) => boundDefaults[name],
     context: utcContext,
-    functions: [],
+    functions: [...externalRoutines()].filter(
+      ({ kind, volatility }) => kind === 'scalar' && volatility !== 'volatile',
+    ),
+    lacksSession: true,
     awaitedFunctions: new Set(),
     systemTable: () => undefined,
     oidOf: ({ id }) => id,
@@ -94,6 +104,7 @@ export function viewBinder(parser: SqlParser): BindInput['bindView'] {
       for (const collection of [view, ...context.reads]) host.noteRead(collection, span);
       return [...loop, context.return(variable(row))];
     }
+    context.definitions.add(view);
     const { nodes, outputs } = bindView(view, context);
     for (const collection of [view, ...context.reads]) host.noteRead(collection, span);
     const columns = outputs.map(({ name, value }, i) => {

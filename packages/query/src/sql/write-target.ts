@@ -102,7 +102,7 @@ export class Target {
   }
 
   /** For a partitioned table, adds the destination to a new row, or to the patch of the row `old`. */
-  routed(document: Expression, nodes: PlanNode[], old?: string): Expression {
+  routed(document: Expression, nodes: PlanNode[], old?: Expression): Expression {
     const { partitions, collection, context } = this;
     if (partitions === undefined) return document;
     const hold = (value: Expression): Expression =>
@@ -111,7 +111,7 @@ export class Target {
     return routed(
       given,
       partitionFor(
-        old === undefined ? given : hold(aqlCall('MERGE', variable(old), given)),
+        old === undefined ? given : hold(aqlCall('MERGE', old, given)),
         collection,
         partitions,
         context,

@@ -2,12 +2,16 @@ import type { SqlClient, SqlWorkload } from './client.ts';
 
 /**
  * A role increments the only counter that its policy shows, and announces each value with NOTIFY. A connection must
- * therefore receive consecutive numbers, whatever is rolled back, repeated or failed over.
+ * therefore receive consecutive numbers, whatever is rolled back, repeated or failed over. Each increment moves the row to the
+ * other partition.
  */
 export class Announcements implements SqlWorkload {
   readonly tables: readonly string[] = ['counters'];
   readonly schema = `DROP ROLE IF EXISTS announcer; CREATE ROLE announcer;
-    CREATE TABLE counters (id int PRIMARY KEY, n int, total int); INSERT INTO counters VALUES (1, 0, 0), (2, 0, 0);
+    DROP DOMAIN IF EXISTS tally; CREATE DOMAIN tally AS int CHECK (VALUE >= 0);
+    CREATE TABLE counters (id int, n int, total tally) PARTITION BY LIST ((total % 2));
+    CREATE TABLE even PARTITION OF counters FOR VALUES IN (0); CREATE TABLE odd PARTITION OF counters DEFAULT;
+    INSERT INTO counters VALUES (1, 0, 0), (2, 0, 0);
     GRANT SELECT, UPDATE ON counters TO announcer; ALTER TABLE counters ENABLE ROW LEVEL SECURITY;
     CREATE POLICY first ON counters USING (id = 1)`;
 

@@ -27,6 +27,25 @@ export interface FoundChange {
   readonly block?: Uint8Array | undefined;
 }
 
+type Parents = readonly (CollectionInfo | undefined)[];
+const noParents: Parents = [];
+
+/** The tables above a partition, which may have been dropped. A parent that no longer exists is undefined. */
+function parentsOf(
+  { id, namespace, name, sql }: CollectionInfo,
+  catalog: CatalogView,
+  below: Parents = noParents,
+): Parents {
+  if (sql?.partitionOf === undefined) return below;
+  const parent = catalog.find(namespace, sql.partitionOf);
+  // A partition that was restored alone is not attached.
+  if (catalog.byId(id) && !parent?.sql?.partitioning?.partitions.some((each) => each.name === name))
+    return below;
+  return parent?.sql?.partitioning === undefined || below.includes(parent)
+    ? [...below, undefined]
+    : parentsOf(parent, catalog, [...below, parent]);
+}
+
 /** Converts a change record to its public form. Returns undefined if the request filters it out. */
 export function findChange(
   catalog: CatalogView,
@@ -42,14 +61,26 @@ export function findChange(
   const info = request.includesDefinition === true ? entry.info : definitionAt(entry, at.timestamp);
   const { namespace, name, model } = info;
   if (request.namespace !== undefined && request.namespace !== namespace) return undefined;
-  if (request.collection !== undefined && request.collection !== name) return undefined;
+  const parents = isForBackup ? noParents : parentsOf(entry.info, catalog);
+  if (
+    request.collection !== undefined &&
+    request.collection !== name &&
+    !parents.some((parent) => parent?.name === request.collection)
+  )
+    return undefined;
+  // A parent that has been dropped may have had policies.
+  const isProtected =
+    entry.info.access?.hasRowSecurity === true ||
+    parents.some((parent) =>
+      parent === undefined ? uuid !== undefined : parent.access?.hasRowSecurity,
+    );
   const place = {
     ...at,
     namespace,
     collection: name,
     ...(isForBackup && { collectionId }),
     ...(request.includesDefinition && { definition: info }),
-    ...(!isForBackup && entry.info.access?.hasRowSecurity && { isProtected: true }),
+    ...(!isForBackup && isProtected && { isProtected }),
   };
   if (operation === 'points') {
     const change: Change = { ...place, operation: detail!.length > 0 ? 'update' : 'remove', uuid };

@@ -323,6 +323,8 @@ export interface StoreStats {
 export interface CollectionRules {
   /** Exists if writes fire triggers. Gives a document the defaults and the types that they see, but checks no constraint. */
   complete?: CollectionRules['prepare'];
+  /** For a partitioned table: gives a new row its defaults, and finds its partition. */
+  route?(document: ValueObject, origin: WriteOrigin): readonly [CollectionInfo, ValueObject];
   /** Lists the columns that a new row takes from sequences, before `prepare`. */
   draws?(
     document: ValueObject,

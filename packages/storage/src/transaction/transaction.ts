@@ -59,6 +59,7 @@ import { footprintOf, writesInto, type Footprint } from './footprint.ts';
 import { readPoints, readTotals } from './read-points.ts';
 import { readCollectionVersion } from './reader.ts';
 import { runOnShards } from './fragments.ts';
+import { RoutedInsert } from './routed-insert.ts';
 import { measureIndex, searchIndex } from './search.ts';
 import { TransactionState } from './state.ts';
 import { TransactionWriter } from './writer.ts';
@@ -272,6 +273,8 @@ export class StoreTransaction implements Transaction {
     document: ValueObject,
     options?: InsertOptions,
   ): Awaitable<WriteResult> {
+    if (collection.sql?.partitioning !== undefined)
+      return new RoutedInsert(this.#state, this.#writer(), collection).one(document, options);
     return rejecting(() => this.#writer().insert(collection, document, options));
   }
 
@@ -279,6 +282,8 @@ export class StoreTransaction implements Transaction {
     collection: CollectionInfo,
     documents: readonly ValueObject[],
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
+    if (collection.sql?.partitioning !== undefined)
+      return new RoutedInsert(this.#state, this.#writer(), collection).many(documents);
     return this.#writer().insertMany(collection, documents);
   }
 

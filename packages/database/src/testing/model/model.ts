@@ -42,6 +42,7 @@ export interface SqlTable {
   hasTrigger: boolean;
   /** The column that the table's policy reads. Such a table also has row-level security, and a grant. */
   guarded: string | null;
+  isPartitioned: boolean;
   /** The stored values by `id`, without nulls. */
   rows: Map<string, Row>;
 }

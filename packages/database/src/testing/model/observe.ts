@@ -13,6 +13,7 @@ export async function observe({
   const tables = new Map<string, Table>();
   const sqlTables = new Map<string, SqlTable>();
   for (const info of database.collections()) {
+    if (info.sql?.partitionOf !== undefined) continue;
     const { name, model, type, columns = [], foreignKeys = [], schema, retention } = info;
     const found = await database
       .query<Row>('FOR row IN @@name RETURN row', { '@name': name })
@@ -84,6 +85,7 @@ function sqlTableOf(
       ] as const,
   );
   return {
+    isPartitioned: sql!.partitioning !== undefined,
     hasTrigger: sql!.triggers !== undefined,
     columns: new Map(described),
     guarded:

@@ -66,15 +66,18 @@ function deferredText(table: string, column: string, kind: DeferredKind): string
 function create({ prng }: Draw, name: string): Statement {
   const type = prng.pick(Object.keys(samples));
   const deferred = prng.pick([null, deferredFor(type)]);
+  const isPartitioned = deferred === null && name === 's2';
+  const partitions = `; CREATE TABLE ${name}_odd PARTITION OF ${name} FOR VALUES IN (1, 3); CREATE TABLE ${name}_rest PARTITION OF ${name} DEFAULT`;
   const plain = { default: null, notNull: false, unique: false, isChecked: false, deferred };
   return {
-    text: `CREATE TABLE ${name} (id int PRIMARY KEY, a ${type}${deferred ? `, ${deferredText(name, 'a', deferred)}` : ''})${prng.chance(0.3) ? ' WITH (shard_key = id)' : ''}`,
+    text: `CREATE TABLE ${name} (id int PRIMARY KEY, a ${type}${deferred ? `, ${deferredText(name, 'a', deferred)}` : ''})${isPartitioned ? ' PARTITION BY LIST (id)' : ''}${prng.chance(0.3) ? ' WITH (shard_key = id)' : ''}${isPartitioned ? partitions : ''}`,
     apply: ({ sqlTables }) =>
       void sqlTables.set(name, {
         columns: new Map([['a', { ...plain, type }]]),
         rows: new Map(),
         hasTrigger: false,
         guarded: null,
+        isPartitioned,
       }),
   };
 }
@@ -125,6 +128,10 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
       const table = tableOf(model, name);
       refuseUnless(stored !== undefined || !text.includes(literal), 'the default cannot be stored');
       refuseUnless(patch !== 'drop' || table.guarded !== column, 'a policy reads the column');
+      refuseUnless(
+        !table.isPartitioned || !/UNIQUE|FOREIGN KEY/.test(text),
+        'the table is partitioned',
+      );
       if (patch === 'drop') table.columns.delete(column);
       else
         table.columns.set(column, {

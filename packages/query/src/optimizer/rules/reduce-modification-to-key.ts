@@ -13,6 +13,7 @@ export const reduceModificationToKey: Rule = {
       if (node.type !== 'modify' || node.key?.type !== 'Reference') return node;
       // A point has no key. It is identified by its time and tags.
       if (node.collection.model === 'timeseries') return node;
+      if (node.options.partitions !== undefined) return node;
       if (!node.options.ignoreRevs || !isScanned(node.key.name, pipeline.slice(0, i))) return node;
       changed = true;
       const key = { type: 'Member', span: node.key.span, object: node.key, name: '_key' } as const;

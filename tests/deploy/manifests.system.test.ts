@@ -59,6 +59,30 @@ describe('the Helm chart', needs('Helm', isInstalled('helm')), () => {
     expect(cluster.peers[0]!.address).toBe('shop-1.shop-peers.db.svc.cluster.local:7080');
   });
 
+  test('gives each node its region, and a volume there', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'themis-chart-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const file = join(folder, 'themis.json');
+    const all = await manifestsOf(
+      'regions={eu/a,us}',
+      'storage.classNames.eu/a=paris',
+      'storage.classNames.us=ohio',
+    );
+    writeFileSync(file, all.find(({ kind }) => kind === 'ConfigMap')!.data!['themis.json']!);
+    const paris = { region: 'eu', datacenter: 'a' };
+    expect(loadConfig({ file, hostname: 'shop-1' }).config.cluster.peers).toMatchObject([
+      paris,
+      { region: 'us' },
+      paris,
+    ]);
+    expect(all.filter(({ kind }) => kind === 'PersistentVolumeClaim')).toMatchObject(
+      ['paris', 'ohio', 'paris'].map((storageClassName, n) => ({
+        metadata: { name: `data-shop-${n + 1}` },
+        spec: { storageClassName },
+      })),
+    );
+  });
+
   test('restarts the pods for a new setting, but not for scaling', async () => {
     const pod = async (...values: readonly string[]): Promise<unknown> =>
       (await rendered(...values))['StatefulSet']!.spec!.template;
@@ -116,6 +140,7 @@ describe('the Helm chart', needs('Helm', isInstalled('helm')), () => {
   test.each([
     ['backup.target=/tmp/backups', 'backup.volumeClaim'],
     ['backup.every=30s', 'needs backup.target'],
+    ['regions={eu}', 'storage.classNames.eu must name'],
     ['replicas=2', 'replicas'],
     ['replica=5', 'replica'],
     ['settings.port=9090', 'port is set by the chart'],

@@ -4,6 +4,7 @@
 replicas: 3
 
 # The regions of nodes 1, 2, 3 and so on, for placement policies. The list repeats for further nodes.
+# An entry such as eu/a also names the datacenter. Each entry needs a storage class in storage.classNames.
 regions: []
 
 image:
@@ -73,6 +74,8 @@ storage:
   size: 50Gi
   # Default: the default storage class. Use SSDs.
   className: ''
+  # With `regions`: for each entry, a storage class whose allowedTopologies are that region or zone.
+  classNames: {}
 
 resources:
   requests: { cpu: '1', memory: 4Gi }

@@ -15,12 +15,20 @@ export interface Env {
   readonly random: Random;
   readonly disk: Disk;
   readonly log: Log;
+  /** Encrypts temporary files with a key that is only in memory. A node of a cluster may handle data that it must not store. */
+  readonly temporaryCipher?: Cipher | undefined;
   /** Absent unless tracing is configured. */
   readonly tracer?: Tracer | undefined;
   /** Read it with `mayUse`. */
   readonly clusterVersion?: ClusterVersion | undefined;
   /** Counts the requests that the node has answered and the log entries that it has applied, for `Pacer`. */
   readonly foreground?: { events: number } | undefined;
+}
+
+/** Authenticated encryption. `decrypt` throws for damaged bytes. */
+export interface Cipher {
+  encrypt(text: Uint8Array): Uint8Array;
+  decrypt(bytes: Uint8Array): Uint8Array;
 }
 
 export interface Clock {

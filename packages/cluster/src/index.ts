@@ -23,6 +23,7 @@ export { localityFields, type Locality } from './state/locality.ts';
 export { movesOfRange, type Resharding } from './placement/range-moves.ts';
 export {
   moveOf,
+  ruleOfShard,
   runningJob,
   storedMove,
   mapRangesOf,

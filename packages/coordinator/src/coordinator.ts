@@ -24,6 +24,7 @@ import {
   LeasedSequences,
   mustBePrimary,
   mustBeTruncatable,
+  type Placement,
   type PriorityLock,
   type ResumeToken,
   type RowEncoder,
@@ -37,6 +38,7 @@ import {
   type Store,
   type StoredCodeHost,
   type StoreStats,
+  syncAtHome,
   type Timestamp,
   type Transaction,
   type TransactionOptions,
@@ -118,6 +120,7 @@ export class Coordinator implements Store, ChangeFeed {
   readonly sequences: LeasedSequences;
   readonly watches: DistributedWatches;
   readonly storedCode: StoredCodeHost = { open: undefined };
+  placement: Placement | undefined;
   readonly #options: CoordinatorOptions;
   readonly #shards: Map<number, Shard>;
   readonly #replicas = new Map<number, ShardStore>();
@@ -149,6 +152,7 @@ export class Coordinator implements Store, ChangeFeed {
     const first = (this.#first = options.stores.get(1)!);
     const snapshots = (this.#snapshots = new SnapshotProvider({ env, shards, map }));
     const twoPhaseCommit = (this.#twoPhaseCommit = new TwoPhaseCommit({ env, shards }));
+    const placement = (): Placement | undefined => this.placement;
     this.#options = options;
     this.sequences = new LeasedSequences(this, env.clock);
     this.#viewDeps = {
@@ -156,7 +160,7 @@ export class Coordinator implements Store, ChangeFeed {
       shards,
       snapshots,
       catalog: () => this.catalog(),
-      syncCatalog: () => this.syncCatalog(),
+      syncCatalog: (namespace) => syncAtHome(this, namespace),
       observe: (timestamp) => this.#observe(timestamp),
     };
     this.#views = new SnapshotViews(this.#viewDeps, first, (timestamp) =>
@@ -166,7 +170,7 @@ export class Coordinator implements Store, ChangeFeed {
       ...this.#viewDeps,
       env,
       first,
-      snapshots,
+      placement,
       twoPhaseCommit,
     });
     this.#context = this.#makeContext(committer);
@@ -178,7 +182,7 @@ export class Coordinator implements Store, ChangeFeed {
       positions: new BuildPositions(first.context),
       map: () => this.shardMap,
     });
-    const schemaCommitter = new SchemaCommitter({ env, shards, first, snapshots });
+    const schemaCommitter = new SchemaCommitter({ env, shards, first, snapshots, placement });
     this.#schema = this.#makeSchema(schemaCommitter);
     this.#pessimisticDeps = {
       ...this.#viewDeps,
@@ -186,6 +190,7 @@ export class Coordinator implements Store, ChangeFeed {
       context: this.#context,
       committer,
       schemaCommitter,
+      placement,
       indexBuilder: this.#indexBuilder,
       map: () => this.shardMap,
       indexLoaded: (index) => this.#indexLoaded(index),
@@ -237,11 +242,6 @@ export class Coordinator implements Store, ChangeFeed {
   /** Asks all shards which ring ranges they own. */
   refreshMap(): Promise<void> {
     return this.#snapshots.refreshMap();
-  }
-
-  /** See `SchemaCommitter.guardIndexes`. */
-  guardIndexes(check: (collection: CollectionInfo) => void): void {
-    this.#pessimisticDeps.schemaCommitter.guardIndexes(check);
   }
 
   /** Adds a shard to those that the coordinator uses. */

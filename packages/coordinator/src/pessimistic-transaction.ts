@@ -19,6 +19,7 @@ import {
   type CollectionInfo,
   type LockMode,
   type LockWait,
+  type Placement,
   type Savepoint,
   type Timestamp,
   type TransactionLocks,
@@ -61,10 +62,12 @@ import { restart, restartOf } from './locks/restart.ts';
 import { mustBeUnchanged } from './schema/unchanged-tables.ts';
 import { SchemaTransaction, type SchemaTransactionDeps } from './schema/schema-transaction.ts';
 import { StatementLocks } from './locks/statement-locks.ts';
+import { tryLockAtHome } from './locks/table-locks.ts';
 
 export interface PessimisticDeps extends LockHolderDeps, SchemaTransactionDeps {
   readonly committer: TransactionCommitter;
   map(): ShardMap;
+  placement(): Placement | undefined;
 }
 
 /** The state to which a statement or a savepoint can return. */
@@ -109,6 +112,7 @@ const migrationPollMs = 20;
  *     its advisory locks.
  * P3. A transaction that locks rows of a table has an intent lock on that table on one shard, and a table lock is
  *     held on all shards. One shard is enough for exclusion, and more could deadlock with a waiting table lock.
+ *     In the home region of a placement policy, see `tryLockAtHome`.
  * P4. Other transactions check their foreign keys against the original of a table that this one has replaced. Before
  *     it removes a key from the copy, it therefore excludes the writers of the referring tables.
  * P5. A key that a nested statement has locked is checked against the snapshot of an enclosing statement that writes it.
@@ -310,8 +314,16 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     }
   }
 
-  async lockTable({ id }: CollectionInfo, mode: LockMode, policy?: WaitPolicy): Promise<void> {
+  async lockTable(table: CollectionInfo, mode: LockMode, policy?: WaitPolicy): Promise<void> {
+    const { id } = table;
     if (this.schema.isPrivate(id)) return;
+    const home = await tryLockAtHome(
+      this.#deps,
+      this.#holder,
+      { table, mode },
+      { ...this.#rows.wait, policy },
+    ).catch((error: unknown) => failRead(error, { view: this.#view }));
+    if (home !== undefined) return void (mode === 'key share' || this.#rows.essential.add(home));
     await this.#holder.lockTable(id, mode, { ...this.#rows.wait, policy });
     if (mode !== 'key share')
       for (const shard of this.#deps.shards.keys()) this.#rows.essential.add(shard);
@@ -581,7 +593,7 @@ interface LockedRead extends Pick<WriteIntent, 'isBlind'> {
   readonly key: Uint8Array;
 }
 
-async function failRead(error: unknown, { view }: LockedRead): Promise<never> {
+async function failRead(error: unknown, { view }: Pick<LockedRead, 'view'>): Promise<never> {
   await view.recover(error);
   throw error;
 }

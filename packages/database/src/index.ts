@@ -91,7 +91,7 @@ export {
 } from './transactions/transactions.ts';
 export { KeyManager } from './encryption/key-rotation.ts';
 
-export { idempotencyRecordKey } from './idempotency/idempotency.ts';
+export { idempotencyRecordKey, redactResponse } from './idempotency/idempotency.ts';
 
 export { verifyConstraints } from './collections/verify-constraints.ts';
 export { withoutAuthorization } from './access/authorized-transaction.ts';

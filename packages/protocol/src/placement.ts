@@ -12,7 +12,7 @@ export interface PlacementRequest {
   readonly remove?: true | undefined;
 }
 
-export interface PlacementPolicy {
+export interface PolicyDefinition {
   readonly type: 'namespace' | 'shard_key' | 'default';
   /** Empty for the default policy. */
   readonly name: string;
@@ -21,6 +21,9 @@ export interface PlacementPolicy {
   readonly survive?: Survival | undefined;
   readonly read_replicas: readonly string[];
   readonly only: readonly string[];
+}
+
+export interface PlacementPolicy extends PolicyDefinition {
   readonly shards: readonly string[];
   readonly is_met: boolean;
   readonly problem?: string | undefined;
@@ -44,4 +47,22 @@ export function policyText({ home, survive, read_replicas, only }: PlacementPoli
     ...(read_replicas.length > 0 ? [`read replicas ${read_replicas.join(',')}`] : []),
     ...(only.length > 0 ? [`only ${only.join(',')}`] : []),
   ].join(', ');
+}
+
+/** Returns the command that sets a policy. */
+export function policyCommand({
+  type,
+  name,
+  home,
+  survive,
+  read_replicas,
+  only,
+}: PolicyDefinition): string {
+  const value = /^[\w.-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
+  return [
+    `themisdb place --${type === 'default' ? type : `${type.replace('_', '-')} ${value}`}`,
+    `--home ${home} --survive ${survive}`,
+    ...(read_replicas.length > 0 ? [`--read-replicas ${read_replicas.join(',')}`] : []),
+    ...(only.length > 0 ? [`--only ${only.join(',')}`] : []),
+  ].join(' ');
 }

@@ -15,7 +15,10 @@ function withRegions(body: (cluster: RegionCluster) => Promise<void>): Promise<v
     await client.colocate();
     await (await client.createCollection({ name: 'notes' })).put('a', {});
     const sql = await cluster.sqlAt(cluster.servers[0]!, namespace);
-    await sql.query('CREATE TABLE t (id serial PRIMARY KEY, n int, s text UNIQUE)');
+    await sql.query(
+      'CREATE TABLE t (id serial PRIMARY KEY, n int CHECK (n >= 0), s text UNIQUE, parent int REFERENCES t)',
+    );
+
     await sql.query('INSERT INTO t (n) VALUES (0), (0)');
     await body(cluster);
   });
@@ -50,13 +53,31 @@ async function requestsAt(cluster: RegionCluster, server: SimServer) {
     statements: {
       select: () => sql.execute('SELECT n FROM t WHERE id = $1', ['1']),
       scan: () => sql.query('SELECT sum(n) FROM t'),
+      join: () => sql.query('SELECT b.n FROM t a JOIN t b ON b.id = a.id + 1 WHERE a.id = 1'),
+      child: () => sql.query('INSERT INTO t (n, parent) VALUES (0, 1) RETURNING id'),
+      upsert: () =>
+        sql.query("INSERT INTO t VALUES (0, 0, 'u') ON CONFLICT (s) DO UPDATE SET n = t.n + 1"),
+      serial: () => sql.query('INSERT INTO t (n) VALUES (0)'),
       update: () => sql.query(increment(1)),
       insert: () => sql.query(`INSERT INTO t VALUES (${-Math.floor(1000 * cluster.nowMs)}, 0)`),
     },
     blocks: {
-      sequence: () => sql.query('INSERT INTO t (n) VALUES (0)'),
       longResult: () =>
         sql.query('BEGIN; SELECT i FROM t, generate_series(1, 3000) i WHERE id = 1; COMMIT'),
+      prepare: () => sql.execute(`SELECT n FROM t WHERE id = $1 -- ${cluster.nowMs}`, ['1']),
+      execute: () => sql.query('PREPARE p AS SELECT n FROM t; EXECUTE p; DEALLOCATE p'),
+      copyIn: () =>
+        sql.query(
+          'COPY t (id, n) FROM STDIN',
+          Array.from({ length: 40 }, (_, n) => `${n - Math.floor(1000 * cluster.nowMs)}\t0\n`).join(
+            '',
+          ),
+        ),
+      copyOut: () => sql.query('COPY t TO STDOUT'),
+      lock: () => sql.query(`BEGIN; LOCK TABLE t; ${increment(1)}; COMMIT`),
+      forUpdate: () => sql.query('SELECT n FROM t WHERE id = 1 FOR UPDATE'),
+      violation: () =>
+        expect(sql.query('UPDATE t SET n = -1 WHERE id = 1')).rejects.toThrow('23514'),
       committed: block('READ COMMITTED'),
       repeatable: block('REPEATABLE READ'),
       serializable: block('SERIALIZABLE'),
@@ -77,6 +98,8 @@ async function expectRoundTrips(
 ): Promise<void> {
   const others: Record<string, number> = {};
   for (const [name, work] of Object.entries(requests)) {
+    // A lease of sequence values is checked once a second. That must fall to the call that is not counted.
+    if (expected > 0 && /serial|child/.test(name)) await cluster.sleep(1000);
     const count = await cluster.roundTrips(work);
     if (count !== expected) others[name] = count;
   }
@@ -98,6 +121,18 @@ test('at home no request waits for another region, even if they are unreachable,
     const ofTenant = {
       read: () => shared.query(read),
       write: () => shared.query(write),
+      prepare: () => shared.execute(`${read} -- ${cluster.nowMs}`, []),
+      copy: () => shared.query('COPY o FROM STDIN', `7\t${Math.floor(cluster.nowMs)}\t0\n`),
+      serializable: () =>
+        shared.query(`BEGIN ISOLATION LEVEL SERIALIZABLE; ${read}; ${write}; COMMIT`),
+      repeatable: () =>
+        shared.query(
+          `BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL themis.shard_key = 7; ${read}; ${write}; COMMIT`,
+        ),
+      readOnly: () =>
+        shared.query(`BEGIN READ ONLY; SET LOCAL themis.shard_key = 7; ${read}; COMMIT`),
+      longResult: () =>
+        shared.query('SELECT i FROM o, generate_series(1, 1500) i WHERE tenant = 7 AND id < 2'),
       block: () => shared.query(`BEGIN; ${read}; ${write} AND id = 1; COMMIT`),
     };
     await cluster.setPolicy({ shard_key: 7, ...rule });
@@ -106,9 +141,14 @@ test('at home no request waits for another region, even if they are unreachable,
     for (const server of cluster.in('us')) {
       const { http, statements, lagging } = await requestsAt(cluster, server);
       await expectRoundTrips(cluster, lagging, 0, `node ${server.id}`);
-      await expectRoundTrips(cluster, http, 1, `node ${server.id}`);
-      for (const work of Object.values(statements))
-        expect.soft(await cluster.roundTrips(work)).toBeLessThanOrEqual(2);
+      const sql = await cluster.sqlAt(server);
+      const tenant = { read: () => sql.query(read), write: () => sql.query(write) };
+      await expectRoundTrips(
+        cluster,
+        { ...http, ...statements, ...tenant },
+        1,
+        `node ${server.id}`,
+      );
     }
     const atHome = await Promise.all(cluster.in('eu').map((server) => requestsAt(cluster, server)));
     const check = async (when: string): Promise<void> => {
@@ -124,17 +164,16 @@ test('at home no request waits for another region, even if they are unreachable,
 
 test('with --survive region, a write takes one round trip, and losing any region loses nothing', () =>
   withRegions(async (cluster) => {
+    await (
+      await cluster.sqlAt(cluster.servers[0]!, namespace)
+    ).query('ALTER SEQUENCE t_id_seq CACHE 100');
     await cluster.place({ namespace, home: 'eu', survive: 'region' });
     for (const server of cluster.in('eu')) {
       const { http, statements } = await requestsAt(cluster, server);
       await expectRoundTrips(cluster, { ...http, ...statements }, 1, `node ${server.id}`);
     }
-    await expectRoundTrips(
-      cluster,
-      (await requestsAt(cluster, cluster.in('ap')[0]!)).http,
-      2,
-      'ap',
-    );
+    const abroad = await requestsAt(cluster, cluster.in('ap')[0]!);
+    await expectRoundTrips(cluster, { ...abroad.http, ...abroad.statements }, 2, 'ap');
     for (const region of regions) {
       const client = cluster.clientAt(cluster.outside(region)[0]!, { namespace });
       const notes = client.collection('notes');
@@ -152,7 +191,7 @@ test('with --survive region, a write takes one round trip, and losing any region
 
 test('with --only, a tenant moves during writes and a failover, and its marker is in no file of another region', () =>
   withRegions(async (cluster) => {
-    const marker = 'Zq8vMARKERx7Jw';
+    const marker = 'zqvmarkerxjw';
     const home = cluster.in('eu')[0]!;
     const sql = await cluster.sqlAt(home, namespace);
     await sql.query(
@@ -163,7 +202,29 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
     await orders.createIndex({ fields: ['text'] });
     await orders.put('4711:0', { tenant: 4711, text: marker });
     await orders.put('other:0', { tenant: 'other', text: 'unplaced' });
-    expect(await cluster.copiesOf(marker, cluster.in('ap'))).not.toEqual([]);
+    await orders.put(`4711:${marker}`, { tenant: 4711 });
+    await orders.delete(`4711:${marker}`);
+    // The tenant has too few of these rows for its departure to cause a merge of their segments.
+    const shared = await cluster.sqlAt(home);
+    const uuid = 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11';
+    await shared.query(`CREATE TABLE posts (tenant uuid, id int, text text, PRIMARY KEY (tenant, id)) WITH (shard_key = tenant);
+      INSERT INTO posts SELECT md5(i::text)::uuid, i, 'plain' FROM generate_series(1, 60) i;
+      INSERT INTO posts VALUES ('${uuid.toUpperCase()}', 0, '${marker}')`);
+    await cluster
+      .client()
+      .collection('posts')
+      .createIndex({ type: 'text', fields: ['text'] });
+    await shared.query('UPDATE posts SET text = text');
+    await cluster.sleep(500);
+    expect(await cluster.copiesOf(marker, cluster.in('ap'))).toEqual(
+      expect.arrayContaining(
+        [/key 0000000108/, /key 80000001/, /state.runs/].map((each) => expect.stringMatching(each)),
+      ),
+    );
+    await expect(cluster.setPolicy({ shard_key: uuid.toUpperCase(), home: 'eu' })).rejects.toThrow(
+      `stores this value as ${uuid}`,
+    );
+    await cluster.setPolicy({ shard_key: uuid, home: 'eu', only: ['eu'] });
 
     const writer = { count: 1, isDone: false };
     const writing = (async () => {
@@ -178,13 +239,41 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
       .request<{ leader: number }>('GET', '/api/admin/cluster');
     cluster.servers[leader - 1]!.stop('kill');
     cluster.servers[leader - 1]!.start();
-    await cluster.untilMet();
+    while (
+      !(await cluster.policies()).every(({ problem = 'purged' }) => problem.includes('purged'))
+    )
+      await cluster.sleep(500);
     writer.isDone = true;
     await writing;
+    const down = cluster.in('ap')[2]!;
+    down.stop('kill');
+    expect((await cluster.policies())[0]!.problem).toContain('9 (not responding)');
+    down.start();
+    await cluster.untilMet();
     const abroad = await cluster.sqlAt(cluster.in('us')[0]!, namespace);
     await abroad.query(`INSERT INTO t (n, s) VALUES (0, '${marker}'); ANALYZE t`);
 
+    const quoting = (key: string, options: object): Promise<unknown> =>
+      cluster.client().request('POST', '/query/aql', {
+        headers: { 'idempotency-key': key },
+        json: {
+          query:
+            'FOR o IN orders FILTER o.tenant == 4711 UPDATE o WITH {} IN orders RETURN NEW.text',
+          options,
+        },
+      });
+    expect(JSON.stringify(await quoting('anywhere', {}))).toContain(marker);
+    await expect(quoting('anywhere', {})).rejects.toThrow('already executed');
+    expect(await quoting('near', { shardKey: 4711 })).toEqual(
+      await quoting('near', { shardKey: 4711 }),
+    );
+    await shared.query(
+      'CREATE MATERIALIZED VIEW whole WITH (shard_key = tenant) AS TABLE posts; CREATE MATERIALIZED VIEW ids AS SELECT id FROM posts',
+    );
+    expect(shared.notices).toEqual([expect.stringContaining('"ids" has no shard key')]);
+
     expect(await cluster.policies()).toMatchObject([
+      { shards: ['shard-002'] },
       { shards: ['shard-002'] },
       { shards: ['shard-002'] },
     ]);
@@ -196,7 +285,7 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
     const { job } = await cluster.client().request<{ job: object }>('GET', '/api/admin/rebalance');
     expect(job, JSON.stringify(job)).toMatchObject({ type: 'split', state: 'done' });
     const owners = (await cluster.policies()).flatMap(({ shards }) => shards);
-    expect(owners.sort()).toEqual(['shard-002', 'shard-003']);
+    expect([...new Set(owners)].sort()).toEqual(['shard-002', 'shard-003']);
     await cluster.untilMet();
     expect(await cluster.copiesOf(marker, cluster.outside('eu'))).toEqual([]);
     for (const server of cluster.servers) server.stop('power failure');
@@ -232,19 +321,25 @@ test('bad policies and moves are refused, and a policy that must wait says why',
         'contradicts --read-replicas us',
       ],
       [{ namespace, home: 'eu', only: ['eu'], survive: 'region' }, 'at least three regions'],
-      [{ namespace: 'other', home: 'eu' }, 'themisdb colocate other'],
+      [
+        { namespace: 'other', home: 'eu' },
+        'does not exist; create it with themisdb colocate other',
+      ],
+      [{ namespace: 'default', home: 'eu' }, 'not co-located'],
       [{ shard_key: namespace, home: 'eu' }, 'namespace "acme" has the same token range'],
       [{ shard_key: 7, home: 'eu', only: ['eu'] }, 'stores its values on any shard'],
       [{ shard_key: '', home: 'eu' }, '1 to 128 bytes'],
       [{ shard_key: 7, remove: true }, 'there is no policy for shard key "7"'],
       [{ namespace, default: true, home: 'eu' }, 'exactly one of'],
-      [{ namespace }, 'give home'],
+      [{ namespace }, '--home is required'],
     ];
     for (const [request, message] of refused)
       await expect(cluster.setPolicy(request)).rejects.toThrow(message);
     expect((await cluster.policies())[0]!.problem).toContain('node 9 is not responding');
     down.start();
     await cluster.untilMet();
+    // The job ends shortly after its data has arrived.
+    await cluster.sleep(2000);
     const post = (path: string, json: object): Promise<unknown> =>
       client.request('POST', path, { json });
     await expect(

@@ -23,3 +23,5 @@ export { WalSender, type ReplicationChannel } from './publisher/wal-sender.ts';
 export { messagesOf, type CopyData, type RemoteConnection } from './replication/publisher.ts';
 export { subscriptionJobs } from './subscriber/subscriptions.ts';
 export { listFollowers, type Follower } from './system-catalog/followers.ts';
+export { runShipped } from './session/run-shipped.ts';
+export type { ShippedResult, ShippedStatement } from './statement/shipping.ts';

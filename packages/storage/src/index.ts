@@ -128,3 +128,6 @@ export {
 } from './watch/shard-watches.ts';
 export * from './contract/stored-code.ts';
 export { clusterRoleOf, mustBePrimary, readOnlyRoles } from './catalog/cluster-role.ts';
+export type { Placement } from './contract/placement.ts';
+export { syncAtHome } from './transaction/sync-at-home.ts';
+export type { Redaction } from './changes/redact-responses.ts';

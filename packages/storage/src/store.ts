@@ -1,3 +1,5 @@
+import type { TokenRange } from '@themisdb/sharding';
+import { eraseMovedChanges } from './changes/erase-moved.ts';
 import type { Catalog, CollectionInfo, IndexInfo, IndexStatistics } from './contract/catalog.ts';
 import type { StoreStats } from './contract/store.ts';
 import type {
@@ -12,6 +14,7 @@ import type { StoreContext } from './log/context.ts';
 import type { Participant } from './participant/participant.ts';
 import { waitUntil, type PriorityHolder } from './transaction/retry-priority.ts';
 import { StoreTransaction } from './transaction/transaction.ts';
+import { redactResponses, type Redaction } from './changes/redact-responses.ts';
 
 const lockPollMs = 20;
 
@@ -98,6 +101,22 @@ export class ShardStore {
       appliedIndex: views.current.index,
       flushedIndex: this.#checkpointer.flushedIndex,
     };
+  }
+
+  /** Deletes what the change log and the indexes still have of ranges that moved away. For the result, see `eraseMovedChanges`. */
+  async eraseMoved(
+    ranges: readonly TokenRange[],
+    redaction?: Redaction,
+  ): Promise<number | undefined> {
+    const { context } = this;
+    const { isLeading } = context.pipeline;
+    const waitMs =
+      (await eraseMovedChanges(context, ranges, isLeading)) ??
+      (redaction && (await redactResponses(context, redaction, isLeading)));
+    if (waitMs !== undefined) return waitMs;
+    await context.splits.disowned.pending;
+    await context.searchIndexes.expunge();
+    return undefined;
   }
 
   checkpoint(): Promise<void> {

@@ -121,8 +121,11 @@ spec:
     - metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
+        {{- if .Values.regions }}
+        # No such class exists. A pod without its claim from claims.yaml waits, instead of starting in any region.
+        storageClassName: themisdb-claim-is-missing
+        {{- else if .Values.storage.className }}
+        storageClassName: {{ .Values.storage.className }}
         {{- end }}
         resources:
           requests: { storage: {{ .Values.storage.size }} }

@@ -1,4 +1,4 @@
-import { themisError } from '@themisdb/protocol';
+import { themisError, type PolicyDefinition } from '@themisdb/protocol';
 import type { ValueObject } from '@themisdb/base';
 import type {
   AnalyzerInfo,
@@ -47,6 +47,8 @@ export interface BackupHead {
   readonly analyzers?: readonly AnalyzerInfo[];
   /** The co-located namespaces. Absent in older backups. */
   readonly colocated?: readonly string[];
+  /** The placement policies, if there are any. A restore only reports them. */
+  readonly policies?: readonly PolicyDefinition[];
   /** In an incremental part: the schema changes that lead from the previous part's catalog to this one, in order. */
   readonly schemaChanges?: readonly BackedUpSchemaChange[];
   /** In an incremental part: the ids of the collections whose data it changes. */

@@ -240,3 +240,27 @@ test('a database can be restored into one that was created empty', () =>
       await restoreIntoRunning(live, await takeBackup(live), { namespace: 'default', as: 'copy' }),
     ).toEqual({ count: 3, warnings: [] });
   }));
+
+test('a restore names the placement policies that have to be set again', () =>
+  withDatabase({}, async (source) => {
+    await fill(source, 'items', 1);
+    const policy = {
+      type: 'namespace',
+      name: 'default',
+      home: 'eu',
+      survive: 'node',
+      read_replicas: [],
+      only: ['eu'],
+    };
+    Object.assign(source.open.store, { placement: { policies: [policy] } });
+    const parts = await takeBackup(source);
+    await source.database.collection('items').drop();
+    expect((await restoreIntoRunning(source, parts, {})).warnings).toEqual([]);
+    await source.database.collection('items').drop();
+    Object.assign(source.open.store, { placement: undefined });
+    expect((await restoreIntoRunning(source, parts, {})).warnings).toEqual([
+      expect.stringContaining(
+        'themisdb place --namespace default --home eu --survive node --only eu',
+      ),
+    ]);
+  }));

@@ -19,7 +19,12 @@
 
 import { assert, hasCode, type ValueObject } from '@themisdb/base';
 import type { OpenDatabase } from '@themisdb/database';
-import { systemNamespace, type RestoreRequest } from '@themisdb/protocol';
+import {
+  policyCommand,
+  systemNamespace,
+  type PolicyDefinition,
+  type RestoreRequest,
+} from '@themisdb/protocol';
 import {
   inSchemaTransaction,
   hasServerKeys,
@@ -98,7 +103,12 @@ class Restore {
 
   async run(): Promise<Restored> {
     const { request = {}, online } = this.#options;
-    for (const part of this.#parts) this.#timeline.add(await readHead(part, this.#format1Ids));
+    let policies: readonly PolicyDefinition[] = [];
+    for (const part of this.#parts) {
+      const head = await readHead(part, this.#format1Ids);
+      this.#timeline.add(head);
+      policies = head.policies ?? [];
+    }
     const all = select(this.#timeline, request, this.#database.store.catalog());
     const selected = all.filter(
       ({ namespace }) => online === undefined || namespace !== systemNamespace,
@@ -123,7 +133,32 @@ class Restore {
       this.#warnings.unshift(
         'the cluster already has users, so the users, roles and API keys of the backup were not restored',
       );
-    return { count, warnings: this.#warnings.slice(0, warningsMax) };
+    return {
+      count,
+      warnings: [
+        ...this.#missingPolicies(policies, selected),
+        ...this.#warnings.slice(0, warningsMax),
+      ],
+    };
+  }
+
+  /** Policies are not restored, because the regions may differ, and a secured cluster needs a signed request for each. */
+  #missingPolicies(policies: readonly PolicyDefinition[], selected: readonly Selected[]): string[] {
+    const present = this.#database.store.placement?.policies ?? [];
+    return policies.flatMap((policy) => {
+      const { type } = policy;
+      const name =
+        type === 'namespace'
+          ? restoredNamespace(this.#options.request ?? {}, policy.name)
+          : policy.name;
+      const isMissing =
+        name !== undefined &&
+        (type !== 'shard_key' || selected.some(({ spec }) => spec.shardKey !== undefined)) &&
+        !present.some((each) => each.type === type && each.name === name);
+      return isMissing
+        ? `a placement policy of the backup is not in force here; set it again with: ${policyCommand({ ...policy, name })}`
+        : [];
+    });
   }
 
   /** Returns the saved ids if the attempt that saved them has committed. */

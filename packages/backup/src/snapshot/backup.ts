@@ -384,6 +384,7 @@ function headOf(store: Store, transaction: Transaction, bounds: HeadBounds): Bac
     graphs,
     analyzers: catalog.namespaces().flatMap((namespace) => catalog.analyzers(namespace)),
     colocated: catalog.namespaces().filter((namespace) => catalog.isColocated(namespace)),
+    ...(store.placement && { policies: store.placement.policies }),
   };
 }
 

@@ -93,6 +93,15 @@ export class Policies {
         throw refused(
           `${subjectText(twin.subject)} has the same token range and a different policy; remove that policy first`,
         );
+      const stored = storedFormOf(subject);
+      if (
+        rule !== undefined &&
+        stored !== subject.name &&
+        !others.some((each) => each.subject.name === stored)
+      )
+        throw refused(
+          `a uuid column stores this value as ${stored}, so place that; if a text column has the given spelling, place it afterwards`,
+        );
       if (others.length >= policiesMax)
         throw refused(`a cluster can have ${policiesMax} policies at most; remove one first`);
 
@@ -149,7 +158,9 @@ export class Policies {
       const { subject, rule } = policy;
       if (rule === undefined) return undefined;
       if (subject.type === 'namespace' && !catalog.isColocated(subject.name))
-        return `the namespace is not co-located; run themisdb colocate ${subject.name} before creating its first collection`;
+        return catalog.namespaces().includes(subject.name)
+          ? `the namespace is not co-located; run themisdb colocate ${subject.name} before creating its first collection`
+          : `the namespace does not exist; create it with themisdb colocate ${subject.name}`;
       const key = JSON.stringify(rule);
       if (!byRule.has(key))
         byRule.set(key, whyImpossible(rule, { nodes, replicas: settings.replicas }));
@@ -239,14 +250,17 @@ export class Policies {
       .every((id) => mayStore(rule, this.#context.nodes.addressOf(id) ?? {}));
     if (!isConfined) return purge === undefined ? policy : { subject, rule };
     if (purge === undefined) {
-      // A purge rewrites all files, which a tenant without collections is spared.
+      // A purge rewrites all files, which a tenant without collections, even dropped ones, is spared.
       const hasData =
         subject.type === 'default' ||
-        this.#context.ranges
-          .catalog()
-          .all()
-          .some((each) => covers(subject, each));
-      return { ...policy, purge: hasData ? state.version : 'done' };
+        [...this.#context.ranges.catalog().content.entries].some(({ info }) =>
+          covers(subject, info),
+        );
+      return {
+        ...policy,
+        purge: hasData ? state.version : 'done',
+        purgeMs: this.#context.env.clock.nowMs(),
+      };
     }
     return purge === 'done' || whyNotPurged(policy, state, seen) !== undefined
       ? policy
@@ -291,6 +305,12 @@ export class Policies {
   }
 }
 
+function storedFormOf({ type, name }: PolicySubject): string {
+  return type === 'shard_key' && /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(name)
+    ? name.toLowerCase()
+    : name;
+}
+
 function hasSameRange(a: PolicySubject, b: PolicySubject): boolean {
   return (
     a.type !== 'default' && b.type !== 'default' && overlaps(rangeOfSubject(a), rangeOfSubject(b))
@@ -323,5 +343,5 @@ function whyNotPurged(
   );
   return waiting.length === 0
     ? undefined
-    : `these nodes have not yet purged former copies from their files: ${waiting.join(', ')}`;
+    : `these nodes have not yet purged former copies from their files: ${waiting.map((id) => (statuses.get(id) === undefined ? `${id} (not responding)` : id)).join(', ')}`;
 }

@@ -74,6 +74,8 @@ export interface Policy extends Pick<Job, 'order' | 'proof'> {
   readonly rule: PlacementRule | undefined;
   /** The version of this state at which the last copy had left the excluded regions, until all nodes have purged their files. */
   readonly purge?: number | 'done' | undefined;
+  /** The time at which that purge was requested. */
+  readonly purgeMs?: number | undefined;
 }
 
 export function defaultRuleOf({

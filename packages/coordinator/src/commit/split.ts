@@ -1,5 +1,10 @@
 import type { ShardMap } from '@themisdb/sharding';
-import { idempotencyToken, type ShardWriteSet, type Timestamp } from '@themisdb/storage';
+import {
+  idempotencyToken,
+  type Placement,
+  type ShardWriteSet,
+  type Timestamp,
+} from '@themisdb/storage';
 import {
   encodeStep,
   keyBytes,
@@ -62,6 +67,7 @@ export interface SplitDeps {
   readonly after: Timestamp;
   readonly map: ShardMap;
   readonly extras: CommitExtras | undefined;
+  readonly placement: Placement | undefined;
   /** Whether a shard is known to have the definition of a collection. */
   hasDefinition(shard: number, collectionId: number): boolean;
 }
@@ -70,7 +76,7 @@ export interface SplitDeps {
 export function splitByShard(
   view: DistributedView,
   state: TransactionState,
-  { after, map, extras, hasDefinition }: SplitDeps,
+  { after, map, extras, hasDefinition, placement }: SplitDeps,
 ): ReadonlyMap<number, ShardWriteSet> {
   const drafts = new Map<number, Draft>();
   const at = (shard: number): Draft => {
@@ -108,8 +114,17 @@ export function splitByShard(
     const shard = ownerOfKey(recordKey);
     at(shard).points.push({ recordKey: onShard(recordKey, shard), ...rest });
   }
-  for (const record of state.idempotencyRecords)
-    at(view.shardOf(idempotencyToken(record[0]))).idempotencyRecords.push(record);
+  for (const entry of state.idempotencyRecords) {
+    const [key, { fingerprint, redactedBody }] = entry;
+    const shard = view.shardOf(idempotencyToken(key));
+    const isRedacted =
+      placement !== undefined &&
+      redactedBody !== undefined &&
+      [...drafts.keys(), ...shardsReadBy(view)].some((from) => !placement.mayCopy(from, shard));
+    at(shard).idempotencyRecords.push(
+      isRedacted ? [key, { fingerprint, body: redactedBody }] : entry,
+    );
+  }
   if (drafts.size === 0 && publication === undefined) return drafts;
   for (const key of view.absent ?? []) {
     // The write that wanted the value may have failed for another reason.
@@ -239,4 +254,10 @@ function emptyDraft(view: DistributedView, shard: number, after: Timestamp): Dra
     ringRanges: [],
     after,
   };
+}
+
+/** A snapshot does not record its reads, so it counts with all shards if it may have read the rows of a tenant. */
+function shardsReadBy({ reads, fixed, schema, catalog }: DistributedView): number[] {
+  const hasTenants = [...schema.keys()].some((id) => catalog.byId(id)?.shardKey !== undefined);
+  return [...reads.keys(), ...(hasTenants ? (fixed?.map.shards ?? []) : [])];
 }

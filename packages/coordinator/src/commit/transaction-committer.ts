@@ -1,5 +1,5 @@
 import { settle, type Env } from '@themisdb/base';
-import type { Shard, Timestamp } from '@themisdb/storage';
+import type { Placement, Shard, Timestamp } from '@themisdb/storage';
 import {
   sinceWithoutReads,
   virtualShard,
@@ -21,6 +21,7 @@ export interface TransactionCommitterDeps {
   readonly first: ShardStore;
   readonly snapshots: Pick<SnapshotProvider, 'map'>;
   readonly twoPhaseCommit: TwoPhaseCommit;
+  placement(): Placement | undefined;
 }
 
 /** Commits the buffered writes of a transaction by the cheapest protocol that covers its shards. */
@@ -143,6 +144,7 @@ export class TransactionCommitter {
       map: view.fixed?.map ?? snapshots.map,
       extras,
       hasDefinition,
+      placement: this.#deps.placement(),
     });
     if (writeSets.size === 0) {
       // The transaction removed everything that it had inserted.

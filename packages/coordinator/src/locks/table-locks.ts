@@ -1,15 +1,21 @@
 import { allOrFirstError } from '@themisdb/base';
-import type { LockWait } from '@themisdb/storage';
+import type { Uuid } from '@themisdb/protocol';
+import { tokenOfShardKey, type ShardMap } from '@themisdb/sharding';
+import type { CollectionInfo, LockMode, LockWait, Placement } from '@themisdb/storage';
 import {
   KeySpace,
+  keyText,
+  lockModes,
   space,
+  tableKey,
   textRangeOf,
   type TableLocks,
   type TransactionState,
 } from '@themisdb/storage/internal';
 import { viewOf } from '../read/distributed-view.ts';
-import type { LockHolder } from './lock-holder.ts';
+import type { Acquisition, LockHolder } from './lock-holder.ts';
 import { restart } from './restart.ts';
+import { ownersOf } from '../read/shard-states.ts';
 
 /** Excludes the writers of a table, and other loads. Unlike a schema change, this admits `key share`. */
 export async function excludeWriters(
@@ -25,6 +31,46 @@ export async function excludeWriters(
     holder.releaseTo(mark);
     throw error;
   }
+}
+
+const nilUuid = '00000000-0000-0000-0000-000000000000' as Uuid;
+
+/**
+ * Locks a table on one shard of this node's region, if every conflicting lock is also taken there. That holds for the shard
+ * of a co-located table, and otherwise for the two modes that conflict only with locks on all shards. Two unused keys at
+ * the ends of the range are locked too, so that the shard must own the range, and a move revokes the grant.
+ *
+ * Returns the shard, or undefined if the caller has to lock all shards and to refresh its catalog.
+ */
+export async function tryLockAtHome(
+  deps: { placement(): Placement | undefined; map(): ShardMap },
+  holder: LockHolder,
+  { table, mode }: { readonly table: CollectionInfo; readonly mode: LockMode },
+  how: Acquisition,
+): Promise<number | undefined> {
+  const { id, namespace, colocatedIn, schemaVersion } = table;
+  const range = deps.placement()?.homeRange(namespace);
+  if (range === undefined) return undefined;
+  const [shard, second] = ownersOf(deps.map(), [range]);
+  const suffices =
+    colocatedIn === undefined
+      ? mode === 'key share' || mode === 'intent'
+      : range.start === tokenOfShardKey(colocatedIn);
+  if (!suffices || second !== undefined) return undefined;
+  const keys = new KeySpace(shard!);
+  const ends = [range.start, range.end - 1n].map((token) => ({
+    key: keyText(keys.record(0, token, nilUuid)),
+    modes: lockModes['key share'],
+  }));
+  const { mark } = holder;
+  const locks = [{ key: tableKey(keys, id), modes: lockModes[mode] }, ...ends];
+  const { status } = await holder.acquire(shard!, locks, {
+    ...how,
+    schema: new Map([[id, schemaVersion]]),
+  });
+  if (status !== 'stale') return shard;
+  holder.releaseTo(mark);
+  return undefined;
 }
 
 /** See `TableLocks.mustBeUnchanged`. */

@@ -72,7 +72,8 @@ export interface DistributedViewDeps {
   readonly snapshots: SnapshotProvider;
   /** Returns this node's newest catalog. */
   catalog(): CatalogView;
-  syncCatalog(): Promise<void> | undefined;
+  /** See `syncAtHome`. */
+  syncCatalog(namespace?: string): Promise<void> | undefined;
   /** Notes a timestamp that a shard has reached. */
   observe(timestamp: Timestamp): void;
 }
@@ -524,6 +525,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     isLast: boolean,
   ): Awaitable<ReadResult> {
     const { shards, snapshots } = this.#deps;
+    if (this.#joined.size === 0) this.#options.beforeFirstRead?.(shard);
     const isOnly = this.#joined.size === 0 && (isLast || snapshots.map.shards.length === 1);
     if (isOnly && shards.get(shard)!.isRemote === true && leadsToSameShard(this.catalog, keys))
       this.#options.beforeRemoteRead?.(shard);
@@ -566,7 +568,6 @@ export class DistributedView implements TransactionView, KvSnapshot {
       (error: unknown) => {
         this.#joined.delete(shard);
         this.#reads.delete(shard);
-
         throw error;
       },
     ));
@@ -615,7 +616,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   #checkDefinitions(): Promise<void> | undefined {
-    return this.#deps.syncCatalog()?.then(() => {
+    const [id] = this.schema.keys();
+    return this.#deps.syncCatalog(this.catalog.byId(id!)?.namespace)?.then(() => {
       mustMatchSchema(this.#deps.catalog(), this.schema);
       this.#hasUncheckedDefinitions = false;
     });

@@ -46,19 +46,20 @@ export class SnapshotViews {
 
   /**
    * Returns a view for reading a namespace. A co-located namespace lives on one shard, so the view covers
-   * only that shard. Otherwise it is a snapshot of all shards.
+   * only that shard, as it does with `ringRange`. Otherwise it is a snapshot of all shards.
    */
   async #ofNamespace(options: TransactionOptions): Promise<DistributedView> {
     const { namespace, asOf } = options;
     const catalog = this.#deps.catalog();
-    if (namespace === undefined || asOf !== undefined || !catalog.isColocated(namespace))
-      return this.ofAllShards(options);
+    if (namespace === undefined || asOf !== undefined) return this.ofAllShards(options);
+    const range = catalog.isColocated(namespace) ? ringRangeOfPrefix(namespace) : options.ringRange;
+    if (range === undefined) return this.ofAllShards(options);
     const view = new DistributedView(this.#deps, options, catalog);
     // Have the shard verify all of the namespace's collection definitions up front. Otherwise a later read
     // could fail on finding that this node's catalog is out of date.
     for (const { id } of catalog.collections(namespace)) view.use(id);
     try {
-      await view.pin([ringRangeOfPrefix(namespace)]);
+      await view.pin([range]);
       await view.validate();
       return view;
     } catch (error) {

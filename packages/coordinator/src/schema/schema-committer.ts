@@ -1,11 +1,6 @@
 import { hasCode, retry, type Env, type RetryPolicy } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import {
-  emptyWriteSet,
-  type CollectionInfo,
-  type Shard,
-  type ShardWriteSet,
-} from '@themisdb/storage';
+import { emptyWriteSet, type Placement, type Shard, type ShardWriteSet } from '@themisdb/storage';
 import {
   encodeStep,
   entriesOfStep,
@@ -26,6 +21,7 @@ export interface SchemaCommitterDeps {
   /** This node's replica of shard 1. */
   readonly first: ShardStore;
   readonly snapshots: SnapshotProvider;
+  placement(): Placement | undefined;
 }
 
 const attemptsMax = 100;
@@ -47,22 +43,18 @@ const lockWaitMsMax = 3000;
  */
 export class SchemaCommitter {
   readonly #deps: SchemaCommitterDeps;
-  #checkIndexes: ((collection: CollectionInfo) => void) | undefined;
 
   constructor(deps: SchemaCommitterDeps) {
     this.#deps = deps;
   }
 
-  /** Lets `check` refuse a schema change by throwing. It gets each changed collection with only its new indexes. */
-  guardIndexes(check: (collection: CollectionInfo) => void): void {
-    this.#checkIndexes = check;
-  }
-
+  /** @throws INVALID_FIELD if a new index contradicts a placement policy. */
   mustAdmit(step: SchemaStep, base: CatalogView): void {
     for (const { info, isDropped } of entriesOfStep(step)) {
       const known = base.entry(info.id)?.info.indexes ?? [];
       const indexes = info.indexes.filter(({ id }) => known.every((index) => index.id !== id));
-      if (!isDropped && indexes.length > 0) this.#checkIndexes?.({ ...info, indexes });
+      if (!isDropped && indexes.length > 0)
+        this.#deps.placement()?.mustAdmitIndexes({ ...info, indexes });
     }
   }
 

@@ -25,6 +25,7 @@
 import {
   andThen,
   assert,
+  isObject,
   objectFrom,
   ShortLivedMap,
   type Awaitable,
@@ -209,9 +210,9 @@ export class IdempotentWrite {
   /**
    * Adds the idempotency record to the transaction. Call this before the commit. The response `text` may
    * contain provisional `_rev` values, which are replaced with the commit timestamp when the response is
-   * replayed.
+   * replayed. A response that `quotesData` is not stored outside the regions of that data.
    */
-  putRecord(transaction: Transaction, text: string): void {
+  putRecord(transaction: Transaction, text: string, quotesData: boolean = true): void {
     const key = this.#keyIn(transaction.catalog);
     if (key !== (this.#checked ?? key))
       throw themisError('WRITE_CONFLICT', {
@@ -231,7 +232,11 @@ export class IdempotentWrite {
     );
     const plain = stored.provisional === undefined ? stored.body : undefined;
     const body = (rights === undefined ? (plain ?? stored) : { ...stored, rights }) as Value;
-    transaction.putIdempotencyRecord(key, { fingerprint: this.#fingerprint, body });
+    transaction.putIdempotencyRecord(key, {
+      fingerprint: this.#fingerprint,
+      body,
+      redactedBody: quotesData ? redactedBody : undefined,
+    });
   }
 
   /**
@@ -362,7 +367,18 @@ function responseWithheld(): Error {
 /** The maximum length of a stored response, in characters. */
 const responseLengthMax = 1024 * 1024;
 
+const redactedBody = objectFrom({ isRedacted: true });
+
+/** Returns the body that replaces a stored response, or undefined if the record has none. */
+export function redactResponse(body: Value): Value | undefined {
+  const isResponse =
+    typeof body === 'string' ||
+    (isObject(body) && (body['body'] ?? body['encrypted']) !== undefined);
+  return isResponse ? redactedBody : undefined;
+}
+
 interface IdempotencyRecordBody {
+  readonly isRedacted?: boolean;
   readonly provisional?: string;
   readonly body?: string;
   /** Replaces `body` if the namespace has encrypted attributes. */
@@ -373,9 +389,15 @@ interface IdempotencyRecordBody {
 }
 
 function storedResponseOf(record: IdempotencyRecord): StoredResponse {
-  const { provisional, body: text = '', oversize } = bodyOf(record);
+  const { provisional, body: text = '', oversize, isRedacted } = bodyOf(record);
   const commit = record.timestamp!;
   const rev = formatTimestamp(commit);
+  if (isRedacted === true) {
+    throw themisError('LIMIT_EXCEEDED', {
+      message: `the request was already executed (X-Themis-Commit-Token ${rev}); its response is not stored, because a placement policy may keep its data off the shard of the Idempotency-Key; read the data instead, and give such requests the shardKey of their tenant`,
+      details: { limit: 'stored response', token: rev },
+    });
+  }
   if (oversize !== undefined) {
     throw themisError('LIMIT_EXCEEDED', {
       message: `the request was already executed (X-Themis-Commit-Token ${rev}); its response of ${oversize} characters was too long to store`,

@@ -97,7 +97,7 @@ export function migrations({
       const table = store.catalog().byId(request.id);
       if (table !== undefined && publicVersionOf(table) === request.version)
         throw themisError('TRANSACTION_ENDED', {
-          message: `the transaction that was changing ${request.name} has been rolled back`,
+          message: `the transaction that was changing ${request.name} has been rolled back; if a statement failed, its client has received the reason`,
         });
     },
     async cleanUp(request) {

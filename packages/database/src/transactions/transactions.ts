@@ -63,7 +63,7 @@ export function commitTransaction<Result>(
           // writing transaction, which needs the leader and can conflict.
           if (transaction.writes === 0) return;
           const rev = formatTimestamp(transaction.provisionalVersion);
-          key?.putRecord(transaction, stringifyJson(makeResult(entry, rev) as Value));
+          key?.putRecord(transaction, stringifyJson(makeResult(entry, rev) as Value), false);
         }));
       const commit = open.commitTimestamp!;
       const isLeadershipConfirmed = open.transaction.writes > 0;

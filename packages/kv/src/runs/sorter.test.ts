@@ -33,3 +33,24 @@ test.each([Infinity, 30_000, 1200])(
     });
   },
 );
+
+test('with a cipher, the files do not show the entries', () => {
+  const env = makeSimEnv(1);
+  const invert = (bytes: Uint8Array): Uint8Array => bytes.map((byte) => ~byte);
+  return env.run(async () => {
+    const temporaryCipher = { encrypt: invert, decrypt: invert };
+    const sorter = new Sorter(
+      { disk: env.disk, random: env.random, temporaryCipher },
+      new TimeSlice(env),
+    );
+    sorter.add(Uint8Array.of(1), Buffer.from('secret'));
+    await sorter.spill();
+    expect(
+      env.disk.files().map(({ path }) => Buffer.from(env.disk.peek(path)).includes('secret')),
+    ).toEqual([false]);
+    const sorted: KvEntry[] = [];
+    for await (const block of sorter.sorted()) entriesOfBlock(block, sorted);
+    expect(sorted.map(({ value }) => String(Buffer.from(value)))).toEqual(['secret']);
+    await sorter.close();
+  });
+});

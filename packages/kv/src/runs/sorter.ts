@@ -2,6 +2,7 @@ import { themisError } from '@themisdb/protocol';
 import {
   ByteWriter,
   toHex,
+  type Cipher,
   type Disk,
   type DiskFile,
   type Env,
@@ -24,6 +25,7 @@ interface Spill {
   readonly file: DiskFile;
   readonly lengths: number[];
   readonly level: number;
+  readonly cipher: Cipher | undefined;
 }
 
 /** Removes the files that sorters left behind in a crash. */
@@ -56,7 +58,7 @@ export async function removeTemporaryFile(disk: Disk, file: DiskFile): Promise<v
 export class Sorter {
   /** To add an entry without copying it, append its key and its value here, and call `endEntry`. */
   readonly out: ByteWriter = new ByteWriter();
-  readonly #env: Pick<Env, 'disk' | 'random'>;
+  readonly #env: Pick<Env, 'disk' | 'random' | 'temporaryCipher'>;
   readonly #slice: TimeSlice;
   /** The start and the end of each key. The value reaches to the next start. */
   #offsets = new Uint32Array(16);
@@ -65,7 +67,7 @@ export class Sorter {
   #order: Uint32Array | undefined;
   readonly #spills: Spill[] = [];
 
-  constructor(env: Pick<Env, 'disk' | 'random'>, slice: TimeSlice) {
+  constructor(env: Pick<Env, 'disk' | 'random' | 'temporaryCipher'>, slice: TimeSlice) {
     this.#env = env;
     this.#slice = slice;
   }
@@ -136,11 +138,13 @@ export class Sorter {
   async #write(blocks: AsyncIterable<KvBlock>, level: number): Promise<void> {
     const file = await createTemporaryFile(this.#env);
     const lengths: number[] = [];
-    this.#spills.push({ file, lengths, level });
+    const cipher = this.#env.temporaryCipher;
+    this.#spills.push({ file, lengths, level, cipher });
     const writer = new RunWriter(false, chunkBytes);
     let position = 0;
     const flush = async (): Promise<void> => {
-      const chunk = writer.finish();
+      const run = writer.finish();
+      const chunk = cipher?.encrypt(run) ?? run;
       await file.write(position, chunk);
       position += chunk.length;
       lengths.push(chunk.length);
@@ -183,10 +187,19 @@ function prefetch(bytes: Uint8Array, places: Uint32Array): void {
   prefetched[0] = sum;
 }
 
-async function* readSpill({ file, lengths }: Spill): AsyncGenerator<KvBlock, void> {
+async function* readSpill({ file, lengths, cipher }: Spill): AsyncGenerator<KvBlock, void> {
   let position = 0;
   for (const length of lengths) {
-    yield readRun(await file.read(position, length));
+    let chunk = await file.read(position, length);
+    try {
+      chunk = cipher?.decrypt(chunk) ?? chunk;
+    } catch (cause) {
+      throw themisError('DISK_IO', {
+        message: `the temporary file ${file.path} is damaged at byte ${position}; check the disk`,
+        cause,
+      });
+    }
+    yield readRun(chunk);
     position += length;
   }
 }

@@ -1,6 +1,7 @@
 import type {
   Abortable,
   Awaitable,
+  Cipher,
   Disk,
   Env,
   Holder,
@@ -108,11 +109,8 @@ export interface SpillFiles {
 export interface SpillOptions {
   readonly disk: Disk;
   readonly log: Log;
-  /** Authenticated encryption, because rows may hold decrypted attributes. `decrypt` throws for damaged bytes. */
-  readonly cipher: {
-    encrypt(text: Uint8Array): Uint8Array;
-    decrypt(bytes: Uint8Array): Uint8Array;
-  };
+  /** Rows may hold decrypted attributes. */
+  readonly cipher: Cipher;
 }
 
 /** `hit`: served from the cache. `miss`: computed and cached. `bypass`: computed, but not cacheable. */

@@ -53,12 +53,13 @@ export function discoveredAddress({ cluster, port, certs }: ServerConfig, id: nu
       `${JSON.stringify(cluster.hostPattern)} must be a host name that contains ${placeholder} once, such as db-${placeholder}.example.org`,
     );
   const scheme = certs === '' ? 'http' : 'https';
-  const region = cluster.regions[(id - 1) % cluster.regions.length];
+  const [region, datacenter] = cluster.regions[(id - 1) % cluster.regions.length]?.split('/') ?? [];
   return {
     id,
     address: `${host}:${peerPort}`,
     url: `${scheme}://${host}:${port}`,
     ...(region !== undefined && { region }),
+    ...(datacenter !== undefined && { datacenter }),
   };
 }
 

@@ -489,7 +489,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     type: 'texts',
     default: [],
     summary:
-      'With `cluster.hostPattern`: the regions of nodes 1, 2, 3 and so on. The list repeats for further nodes.',
+      'With `cluster.hostPattern`: the regions of nodes 1, 2, 3 and so on, each as `region` or `region/datacenter`. The list repeats for further nodes.',
   },
   'cluster.join': {
     type: 'switch',

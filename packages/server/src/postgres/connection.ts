@@ -40,6 +40,7 @@ import {
   auditErasures,
   forwardStatement,
   observeStatements,
+  shipStatement,
   sqlOperation,
 } from '../requests/sql-requests.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
@@ -125,6 +126,7 @@ export class Connection implements ClientRequest {
         terminate: (error) => wire.close(error),
         notified: () => void this.#pushNotifications(),
         forward: (statement, signal) => forwardStatement(this, statement, signal),
+        ship: (node, statement, signal) => shipStatement(this, node, statement, signal),
       },
       audited: auditErasures(this),
       beforeStatement: observeStatements(this),
@@ -271,11 +273,17 @@ export class Connection implements ClientRequest {
     if (name === '') session.statements.close(name);
     this.#admit();
     this.#isUndescribed = name === '' && this.#wire.reader.nextType === 'B';
-    const preparing = andThen(this.#isUndescribed ? undefined : session.syncCatalog(), () =>
-      session.prepare(
-        text,
-        typeOids.map((oid) => parameterType(oid, session)),
-      ),
+    const preparing = andThen(
+      this.#isUndescribed
+        ? undefined
+        : session.syncCatalog(
+            typeOids.every((oid) => oid === 0 || session.catalog.typeByOid(oid)) ? 'known' : 'all',
+          ),
+      () =>
+        session.prepare(
+          text,
+          typeOids.map((oid) => parameterType(oid, session)),
+        ),
     );
     return andThen(preparing, (statement) => {
       session.statements.add(name, (this.#parsed = statement));

@@ -6,7 +6,7 @@
  * 2. `authorize` checks the operation's permission. `database` checks those of each collection later.
  *    `takeTurn` then delays a large request until there is memory to receive it.
  * 3. `cluster.requests` chooses the node, runs the operation there, and confirms the leadership. The statements of an
- *    SQL connection stay with their session, except for those of `forwardStatement`.
+ *    SQL connection stay with their session, except for those of `forwardStatement` and `shipStatement`.
  * 4. `audited` surrounds a change that the audit log must show. `auditOperation` precedes reads, writes and schema changes.
  * 5. `recordFailure` and `recordEnd` count, log and trace the outcome.
  *

@@ -1,10 +1,13 @@
-import { Cancellation, hasCode } from '@themisdb/base';
-import type { ClusterRequest } from '@themisdb/cluster';
+import { Cancellation, hasCode, isThemisError } from '@themisdb/base';
+import { mayHaveTakenEffect, unknownOutcome, type ClusterRequest } from '@themisdb/cluster';
 import { embeddedCaller, Session, type Owner } from '@themisdb/database';
 import { errorFromProblem, type Problem, type SqlResponse } from '@themisdb/protocol';
 import {
   runJsonStatement,
+  runShipped,
   type ForwardedStatement,
+  type ShippedResult,
+  type ShippedStatement,
   type SqlSessionOptions,
 } from '@themisdb/sql-session';
 import { normalizeSql } from '@themisdb/sql';
@@ -53,7 +56,7 @@ export function observeStatements(
 
 /** The message with which a node forwards a statement of one of its connections. */
 export interface StatementMessage extends Owner {
-  readonly statement: ForwardedStatement;
+  readonly statement: ForwardedStatement | ShippedStatement<string>;
   readonly address: string;
   readonly requestId: string;
 }
@@ -75,12 +78,56 @@ export async function forwardStatement(
   throw errorOf(outcome.problem);
 }
 
-/** The other end of `forwardStatement`. */
+const toBase64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
+const fromBase64 = (text: string): Uint8Array => Buffer.from(text, 'base64');
+
+interface ShippedOutcome {
+  readonly result?: ShippedResult<string> | undefined;
+  readonly problem?: Problem;
+}
+
+/** Runs a statement of a connection on the leader of its data. Returns undefined if it has had no effect. */
+export async function shipStatement(
+  { services, principal, namespace, requestId, transport: { address } }: ClientRequest,
+  node: number,
+  statement: ShippedStatement,
+  signal: AbortSignal,
+): Promise<ShippedResult | undefined> {
+  const message: StatementMessage = {
+    statement: { ...statement, values: toBase64(statement.values) },
+    principal,
+    namespace,
+    address,
+    requestId,
+  };
+  let outcome: ShippedOutcome;
+  try {
+    outcome = (await services.cluster.nodes.statementAt(node, message, signal)) as ShippedOutcome;
+  } catch (error) {
+    if (statement.isWrite && (signal.aborted || mayHaveTakenEffect(error)))
+      throw unknownOutcome(error as Error);
+    signal.throwIfAborted();
+    if (
+      !isThemisError(error) ||
+      (statement.isWrite && !hasCode(error, 'CONNECTION_FAILED', 'SHUTTING_DOWN', 'NO_LEADER'))
+    )
+      throw error;
+    return undefined;
+  }
+  const { result, problem } = outcome;
+  if (problem === undefined) return result && { ...result, values: fromBase64(result.values) };
+  const error = errorOf(problem);
+  if (!hasCode(error, 'SHUTTING_DOWN')) throw error;
+  if (statement.isWrite) throw unknownOutcome(error);
+  return undefined;
+}
+
+/** The other end of `forwardStatement` and `shipStatement`. */
 export async function serveStatement(
   services: Services,
   { statement, address, principal, namespace, requestId }: StatementMessage,
   from: { readonly node: number; readonly signal: AbortSignal },
-): Promise<StatementOutcome> {
+): Promise<StatementOutcome | ShippedOutcome> {
   const cancellation = new Cancellation().follow(from.signal).follow(services.stopNow);
   const request: ClientRequest = {
     ...sqlOperation,
@@ -94,6 +141,12 @@ export async function serveStatement(
   };
   try {
     await authorize(request, 'query:run');
+    if ('signature' in statement) {
+      const caller = embeddedCaller(namespace, principal, cancellation.signal);
+      const values = fromBase64(statement.values);
+      const result = await runShipped(services.sql, caller, { ...statement, values });
+      return { result: result && { ...result, values: toBase64(result.values) } };
+    }
     return await services.cluster.requests.atLeader(
       routed(request, statement, cancellation.signal),
     );

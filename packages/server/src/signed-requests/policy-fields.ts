@@ -1,5 +1,5 @@
 import type { Policy } from '@themisdb/cluster';
-import { themisError, type PlacementRequest } from '@themisdb/protocol';
+import { themisError, type PlacementRequest, type PolicyDefinition } from '@themisdb/protocol';
 import { prefixBytesMax, prefixOfValue } from '@themisdb/sharding';
 import { z } from 'zod';
 
@@ -47,7 +47,9 @@ export function policyOf(request: PlacementRequest): Policy {
     return { subject, rule: undefined };
   if (remove || home === undefined)
     throw themisError('INVALID_FIELD', {
-      message: 'give home to set a placement policy, or remove without other options to remove it',
+      message: remove
+        ? '--remove takes only the namespace, shard key or default whose policy it removes'
+        : `--home is required: give the region of the leader, as in --home ${only?.[0] ?? 'eu'}`,
     });
   const sorted = (names: readonly string[] = []): string[] => [...new Set(names)].sort();
   return {
@@ -58,5 +60,15 @@ export function policyOf(request: PlacementRequest): Policy {
       readReplicas: sorted(read_replicas),
       only: sorted(only),
     },
+  };
+}
+
+export function definitionOf({ subject, rule }: Policy): PolicyDefinition {
+  return {
+    ...subject,
+    home: rule?.home,
+    survive: rule?.survive,
+    read_replicas: rule?.readReplicas ?? [],
+    only: rule?.only ?? [],
   };
 }

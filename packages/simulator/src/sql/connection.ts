@@ -36,6 +36,8 @@ export class SqlConnection {
   isClosed = false;
   /** The payloads that have arrived. */
   readonly notifications: string[] = [];
+  /** The fields of each NoticeResponse, as one text. */
+  readonly notices: string[] = [];
   readonly #cluster: ServerCluster;
   readonly #name: string;
   readonly #socket: SimSocket;
@@ -137,6 +139,7 @@ export class SqlConnection {
       this.#socket.send(
         Buffer.concat([message('d', Buffer.from(exchange.copyData)), message('c')]),
       );
+    else if (type === 'N') this.notices.push(String(bytes));
     else if (type === 'Z') exchange.end();
     else if (type === 'E') {
       const fields = new Map(

@@ -1,8 +1,10 @@
 import type { ClientOptions, ThemisClient } from '@themisdb/client';
+import { entriesOfBlock, readRun } from '@themisdb/kv';
 import type { PlacementRequest, PlacementStatus } from '@themisdb/protocol';
 import { ServerCluster } from '../servers/server-cluster.ts';
 import { SqlConnection } from '../sql/connection.ts';
 import { addressOf, urlOf, type SimServer } from '../world/sim-server.ts';
+import { segmentLimits } from '../world/index-kinds.ts';
 
 export const regions = ['us', 'eu', 'ap'] as const;
 type Region = (typeof regions)[number];
@@ -13,7 +15,13 @@ const path = '/api/admin/placement';
 /** Nine servers in three regions, each in a datacenter of its own. */
 export class RegionCluster extends ServerCluster {
   constructor(seed = 1) {
-    super({ seed, nodes: 9, shards: 1, settings: { 'cluster.shards': 1 } });
+    super({
+      seed,
+      nodes: 9,
+      shards: 1,
+      settings: { 'cluster.shards': 1 },
+      replicaOptions: { segmentLimits },
+    });
   }
 
   override async start(): Promise<void> {
@@ -86,13 +94,20 @@ export class RegionCluster extends ServerCluster {
     return Math.round((this.nowMs - startMs) / roundTripMs);
   }
 
-  /** Lists the files and engines that contain a text. */
+  /** Lists the files and engines that contain a text. Sorted runs are also searched in decoded form. */
   async copiesOf(text: string, servers: readonly SimServer[]): Promise<string[]> {
     const has = (bytes: Uint8Array): boolean => Buffer.from(bytes).includes(text);
     const found = new Set<string>();
     for (const { id, env, engine } of servers) {
-      for (const file of env.disk.files())
-        if (has(env.disk.peek(file.path))) found.add(`node ${id}: ${file.path}`);
+      for (const file of env.disk.files()) {
+        const bytes = env.disk.peek(file.path);
+        const entries =
+          file.path.startsWith('state/runs/') && bytes.length > 0
+            ? entriesOfBlock(readRun(bytes))
+            : [];
+        if (has(bytes) || entries.some(({ key, value }) => has(key) || has(value)))
+          found.add(`node ${id}: ${file.path}`);
+      }
       for await (const batch of engine.scan({}))
         for (const { key, value } of batch)
           if (has(key) || has(value))

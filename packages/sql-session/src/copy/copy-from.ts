@@ -42,6 +42,8 @@ export interface CopyFromDeps {
   readonly collection: CollectionInfo;
   readonly columns: readonly TableColumn[];
   readonly format: CopyFormat;
+  /** Whether the rows may be placed in this node's region. A staged load would involve all others. */
+  readonly isAtHome: boolean;
   readonly signal: Abortable;
   readonly lease: () => Lease;
   /** An INSERT that takes one array of texts for each column. */
@@ -79,6 +81,7 @@ export class CopyFrom {
     const loader = await block.run((transaction) =>
       transaction.beginLoad(collection, {
         isStatement: true,
+        avoidsLock: this.#deps.isAtHome,
         columns: columns.map((column) => this.#textColumn(column)),
         refusal: async (error, line, written) =>
           this.#at(

@@ -36,6 +36,7 @@ import { optionsOf } from '../ddl/ddl-context.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import type { TransactionBlock } from '../statement/transaction-block.ts';
 import { castName, CopyFrom } from './copy-from.ts';
+import { currentRelation } from '../system-catalog/sync-definitions.ts';
 
 /** The COPY subprotocol of a connection. */
 export interface CopyChannel {
@@ -130,7 +131,11 @@ export async function copy(
   const receive = (): AsyncIterable<Uint8Array> =>
     target.copyChannel!.receive(columns.length, format.isBinary, signal);
   const { block, context } = target;
-  return `COPY ${await new CopyFrom({ lease: target.lease, block, context, collection, columns, format, signal, insert, run, receive }).run()}`;
+  const { namespace, shardKey, colocatedIn } = collection;
+  const isAtHome =
+    (shardKey ?? colocatedIn) !== undefined &&
+    target.session.database.store.placement?.homeRange(namespace) !== undefined;
+  return `COPY ${await new CopyFrom({ lease: target.lease, block, context, collection, columns, format, signal, insert, run, receive, isAtHome }).run()}`;
 }
 
 /** The definition of a table that is going to be written stays as it is until the transaction ends. */
@@ -145,8 +150,8 @@ async function findTable(
       namespace: session.namespace,
       ...catalog.path,
     });
-  await session.database.store.syncCatalog();
-  if (!isWritten) return find();
+  const table = await currentRelation(catalog, relation);
+  if (!isWritten) return table;
   if (!block.hasBegun) await block.begin(executor.isAlone);
   return await block.run(async () => {
     await block.locks?.lockTable(find(), 'key share');

@@ -24,3 +24,10 @@ test.each(['during', 'after'])(
       await a.must(text);
     }),
 );
+
+test('CREATE INDEX CONCURRENTLY can directly follow a build that has failed', () =>
+  withAccounts({ shards: 2 }, async ({ a }) => {
+    await a.must('CREATE TABLE d AS SELECT 1 AS v FROM generate_series(1, 3)');
+    for (const how of ['', 'CONCURRENTLY'])
+      expect(await a.query(`CREATE UNIQUE INDEX ${how} ON d (v)`)).toBe('ERROR 23505');
+  }));

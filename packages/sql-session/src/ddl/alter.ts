@@ -239,6 +239,8 @@ async function buildIndex(
       'Create the index on each partition.',
     );
   const { signal, transaction } = ddl.names.statement!;
+  // A failed transaction may have left the table locked.
+  if (table.state === 'locked') await ddl.session.database.store.recoverSchema();
   const { index, isNew } = await ddl.collections.createIndex(table.name, spec, () => {
     if (signal?.aborted === true) throw sqlError('57014', toSqlError(signal.reason).message);
   });

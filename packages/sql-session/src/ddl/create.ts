@@ -145,6 +145,20 @@ function columnsOf(
   return specs;
 }
 
+/** It is only a warning, because a summary of all tenants has no shard key. */
+function warnIfUnconfined({ ddl, name, shardKey }: TableDraft, { plan }: BoundStatement): void {
+  const source = plan.reads.find((each) => each.shardKey !== undefined);
+  const { policies = [] } = ddl.session.database.store.placement ?? {};
+  if (shardKey !== undefined || source === undefined) return;
+  if (policies.some(({ type, only }) => type === 'shard_key' && only.length > 0))
+    ddl.scope.notice(
+      'WARNING',
+      '01000',
+      `"${name}" has no shard key, so the placement policies of tenants do not cover its rows`,
+      { hint: `Create it WITH (shard_key = ${source.shardKey}).` },
+    );
+}
+
 /** CREATE TABLE AS and SELECT INTO. Returns the command tag. */
 export async function createTableAs(
   { query, into, if_not_exists }: pg.CreateTableAsStmt,
@@ -157,13 +171,10 @@ export async function createTableAs(
   const name = ddl.place(rel!);
   if (!ddl.isNew(name, if_not_exists)) return 'CREATE TABLE AS';
   const draft = new TableDraft(ddl, name);
-  draft.columns = columnsOf(
-    variables
-      ? { ...bindStatement(query, { ...ddl.schema, variables }, declared!), parameterTypes: [] }
-      : bindStatement(query, ddl.schema, []),
-    namesOf(colNames),
-    'CREATE TABLE AS',
-  );
+  const bound = variables
+    ? { ...bindStatement(query, { ...ddl.schema, variables }, declared!), parameterTypes: [] }
+    : bindStatement(query, ddl.schema, []);
+  draft.columns = columnsOf(bound, namesOf(colNames), 'CREATE TABLE AS');
   // The new table must not take the place of one that the query reads.
   const selectStmt = JSON.parse(JSON.stringify(query)) as pg.Node;
   for (const each of referencesIn(selectStmt)) {
@@ -171,6 +182,7 @@ export async function createTableAs(
     if (schema !== undefined) each.qualify(schema);
   }
   await createFrom(draft, into!);
+  warnIfUnconfined(draft, bound);
   if (skipData === true) return 'CREATE TABLE AS';
   const { count } = await ddl.run({
     ...ddl.statement,
@@ -258,6 +270,7 @@ export async function createMaterializedView(
     ddl,
   );
   const count = await populate(await createFrom(draft, into!), view, into!.skipData, ddl);
+  warnIfUnconfined(draft, bound);
   return count === undefined ? verb : `SELECT ${count}`;
 }
 

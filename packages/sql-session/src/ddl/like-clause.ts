@@ -51,7 +51,10 @@ export function addLike(draft: TableDraft, { relation, options = 0 }: pg.TableLi
         .filter(({ isBound }) => !isBound)
         .map((check) => ({ ...check, isNotValid: undefined })),
     );
-  if (includes('indexes')) addIndexes(draft, source.sql, includes('comments'));
+  if (includes('indexes')) {
+    addIndexes(draft, source.sql, includes('comments'));
+    if (source.columns !== undefined) draft.shardKey ??= source.shardKey;
+  }
   if (includes('comments'))
     draft.constraintComments = [
       ...draft.constraintComments,

@@ -125,7 +125,7 @@ export function withOptions(spec: Declaration, options: Options, ddl: Ddl): Decl
   return {
     ...spec,
     model: isGraph ? 'graph' : spec.model,
-    shardKey: options.get('shard_key'),
+    shardKey: options.get('shard_key') ?? spec.shardKey,
     disjoint: isOn(options.get('disjoint')) || undefined,
     vector: spec.vector && { ...spec.vector, metric: options.get('metric') },
     encryption: encryptionOption(options),

@@ -173,6 +173,12 @@ function mustMatchParent(table: CollectionInfo, parent: CollectionInfo, ddl: Ddl
     above = parentOf(above, catalog)
   )
     if (++depth > depthMax) throw sqlError('54000', `partitions can have ${depthMax} levels`);
+  if (parent.shardKey !== undefined && table.shardKey !== parent.shardKey)
+    throw sqlError(
+      '42P16',
+      `table "${name}" must have the same shard key as "${sqlNameOf(parent)}"`,
+      { hint: `Create it WITH (shard_key = ${parent.shardKey}).` },
+    );
   if (table.columns?.length !== parent.columns!.length)
     throw sqlError('42804', `table "${name}" must have the same columns as "${sqlNameOf(parent)}"`);
   for (const { name: column, sql, notNull } of parent.columns!) {

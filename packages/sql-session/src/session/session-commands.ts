@@ -39,7 +39,7 @@ export interface CommandTarget
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
   commit(): Awaitable<void>;
   rollback(): void;
-  syncCatalog(): Awaitable<void>;
+  syncCatalog(which?: 'all' | 'known'): Awaitable<void>;
   discardTemporary(): Promise<void>;
   readonly statements: StatementRegistry;
   readonly portals: PortalRegistry;
@@ -432,7 +432,7 @@ export function prepareCommand(
   if ('PrepareStmt' in tree) {
     const { name, query, argtypes = [] } = tree.PrepareStmt;
     return command(async () => {
-      await target.syncCatalog();
+      await target.syncCatalog(argtypes.length === 0 ? 'known' : 'all');
       target.statements.add(
         name!,
         await target.prepareParsed(

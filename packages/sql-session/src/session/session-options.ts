@@ -3,6 +3,7 @@ import type { SqlResponse } from '@themisdb/protocol';
 import type { SqlErrorFacts } from '@themisdb/sql';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import type { BeforeStatement } from '../statement/executor.ts';
+import type { Ship } from '../statement/shipping.ts';
 
 /** A statement that must run on the leader of the catalog shard. See `isImmediate`. */
 export interface ForwardedStatement {
@@ -21,6 +22,7 @@ export interface SessionConnection {
   terminate(error: Error): void;
   /** See `ListenerOwner`. */
   notified?(): void;
+  readonly ship?: Ship;
   /** Default: this node is the leader of the catalog shard. */
   forward?(statement: ForwardedStatement, signal: AbortSignal): Promise<SqlResponse>;
 }

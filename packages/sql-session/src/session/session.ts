@@ -84,6 +84,7 @@ import {
 } from './delivery.ts';
 import { databaseOf, optionPair } from '../system-catalog/databases.ts';
 import { messageLevels } from '../settings/setting-definitions.ts';
+import { syncDefinitions } from '../system-catalog/sync-definitions.ts';
 export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly engine: SqlEngine;
   readonly session: Session;
@@ -104,6 +105,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly monitor: Monitor;
   readonly executor: Executor;
   copyChannel: CopyChannel | undefined;
+  beforeCall: StatementScope['beforeCall'];
   readonly #options: SqlSessionOptions;
   readonly #caller: StatementCaller;
   #lockSession: string | undefined;
@@ -125,7 +127,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     const { connection } = options;
     this.engine = engine;
     this.#options = options;
-    this.executor = new Executor(this, options.beforeStatement);
+    this.executor = new Executor(this, options.beforeStatement, connection?.ship);
     this.backendPid = connection?.backendPid ?? 0;
     this.temporarySchema =
       connection === undefined
@@ -470,9 +472,10 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     );
   }
 
-  /** Call this before preparing a statement whose columns the client learns before it runs. */
-  syncCatalog(): Awaitable<void> {
-    const syncing = this.engine.trySyncCatalog();
+  /** Call this before preparing a statement whose columns the client learns before it runs. See `syncDefinitions`. */
+  syncCatalog(which: 'all' | 'known' = 'all'): Awaitable<void> {
+    const syncAll = (): Promise<void> | undefined => this.engine.trySyncCatalog();
+    const syncing = which === 'all' ? syncAll() : syncDefinitions(this.catalog, syncAll);
     return syncing && this.work(() => this.#caller.wait(syncing));
   }
 

@@ -99,6 +99,11 @@ export class SqlSettings {
     this.#guard.follow(this);
   }
 
+  /** Takes over the values of a session on another node, which has checked them. */
+  adopt(values: Iterable<readonly [string, string]>): void {
+    this.restore((this.#committed = valuesOf(new Map(values), none)));
+  }
+
   /** Returns a timeout in milliseconds, or undefined if it is switched off. */
   timeoutMs(name: `${string}_timeout`): number | undefined {
     const text = this.get(name)!;

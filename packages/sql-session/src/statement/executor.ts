@@ -21,6 +21,7 @@ import {
   type StatementResult,
 } from './statement.ts';
 import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
+import { startNearData, type Ship } from './shipping.ts';
 
 /** The session whose portals an executor runs. */
 export interface ExecutorOwner extends BlockOwner {
@@ -30,7 +31,7 @@ export interface ExecutorOwner extends BlockOwner {
   readonly lease: () => Lease;
   /** Sets the consistency of the next reads. `mayLag` applies the setting `themis.consistency`. */
   arrive(mayLag: boolean): void;
-  syncCatalog(): Awaitable<void>;
+  syncCatalog(which?: 'all' | 'known'): Awaitable<void>;
   prepareParsed(
     source: string,
     parsed: ParsedStatement | undefined,
@@ -69,12 +70,14 @@ const backOffMs = { base: 20, max: 4000 };
 export class Executor {
   readonly #owner: ExecutorOwner;
   readonly #beforeStatement: BeforeStatement | undefined;
+  readonly #ship: Ship | undefined;
   #hasWritten = false;
   #hasQueried = false;
   #isLast = false;
   #executed = 0;
 
-  constructor(owner: ExecutorOwner, beforeStatement?: BeforeStatement) {
+  constructor(owner: ExecutorOwner, beforeStatement?: BeforeStatement, ship?: Ship) {
+    this.#ship = ship;
     this.#beforeStatement = beforeStatement;
     this.#owner = owner;
   }
@@ -165,7 +168,7 @@ export class Executor {
       return true;
     }
     if (!owner.block.isReadCommitted || !definitionErrors.test(sqlstateOf(error))) return false;
-    await owner.syncCatalog();
+    await owner.syncCatalog(sqlstateOf(error).startsWith('42') ? 'all' : 'known');
     return owner.session.database.store.catalog().version !== catalogVersion;
   }
 
@@ -207,7 +210,28 @@ export class Executor {
       (kind === 'read' && block.isTransparent) ||
       (!block.hasBegun && !this.#needsTransaction(prepared));
     if (!isOutside) return this.#startInTransaction(portal, isAlone);
+    if (isAlone && this.#mayShip(portal)) return this.#startNearData(portal);
     return kind === 'write' ? this.#autocommit(portal) : startIn(undefined, portal);
+  }
+
+  #mayShip(portal: Portal): boolean {
+    const { session, portals, catalog } = this.#owner;
+    return (
+      session.database.store.placement !== undefined &&
+      this.#ship !== undefined &&
+      portals.running === portal &&
+      portal.statement.prepared.portableSignature !== undefined &&
+      (session.caller.consistency?.maxLagMs ?? 0) === 0 &&
+      catalog.usedTemporarySchema === undefined
+    );
+  }
+
+  #startNearData(portal: Portal): Promise<void> {
+    return startNearData(this.#owner, portal, this.#ship!, () =>
+      portal.statement.prepared.kind === 'write'
+        ? this.#autocommit(portal)
+        : andThen(startIn(undefined, portal), this.#fillStarted, portal),
+    );
   }
 
   #autocommit(portal: Portal): Awaitable<void> {
@@ -356,8 +380,12 @@ const materializeStarted = (_: void, portal: Portal, lease: () => Lease): Awaita
   portal.materialize(lease);
 
 function startIn(transaction: Transaction | undefined, portal: Portal): Awaitable<void> {
-  const { statement, params, cancellation: signal } = portal;
-  return andThen(statement.prepared.execute(params, { transaction, signal }), startPortal, portal);
+  const { statement, params, cancellation: signal, beforeFirstRead } = portal;
+  return andThen(
+    statement.prepared.execute(params, { transaction, signal, beforeFirstRead }),
+    startPortal,
+    portal,
+  );
 }
 
 /** A statement cannot be repeated once rows have been sent, so the later reads of a long result must not conflict. */

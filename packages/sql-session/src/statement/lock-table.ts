@@ -1,9 +1,10 @@
 import { mustBeAllowed, withoutAuthorization } from '@themisdb/database';
 import { partitionTree } from '@themisdb/models';
-import { mustRelation, sqlTree } from '@themisdb/query';
+import { sqlTree } from '@themisdb/query';
 import { unsupported, type pg } from '@themisdb/sql';
 import type { LockMode, Transaction } from '@themisdb/storage';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
+import { currentRelation } from '../system-catalog/sync-definitions.ts';
 
 /**
  * PostgreSQL's table lock modes, by their number. Readers take no locks, so the two weakest modes have no effect,
@@ -24,15 +25,16 @@ export function takesTableLock({ mode }: pg.LockStmt): boolean {
 
 /** Runs LOCK TABLE. */
 export async function lockTables(
-  { session, path }: SessionCatalog,
+  catalog: SessionCatalog,
   { relations, mode: number, nowait }: pg.LockStmt,
   transaction: Transaction | undefined,
 ): Promise<void> {
-  const { database, isAllowed, caller, namespace } = session;
+  const { session } = catalog;
+  const { isAllowed, caller } = session;
   const [mode, locks] = [modes[number!], transaction && withoutAuthorization(transaction).locks];
-  await database.store.syncCatalog();
+
   for (const name of sqlTree.nodesAs(relations, 'RangeVar')) {
-    const table = mustRelation(name, { catalog: session.catalog, namespace, ...path });
+    const table = await currentRelation(catalog, name);
     if (mode === undefined) continue;
     if (table.sql?.view !== undefined) throw unsupported('LOCK on a view', 'Lock its tables.');
     mustBeAllowed(caller, 'entity:write', isAllowed, table.name);

@@ -46,6 +46,8 @@ export class Portal {
   commandTag = '';
   /** Whether the rows come from the session's transaction, instead of a snapshot of their own. */
   usesTransaction = false;
+  /** Set while the statement can still be shipped to another node. */
+  beforeFirstRead: ((shard: number) => void) | undefined;
   #source: StatementResult | undefined;
   #hasStarted = false;
   /** Once the statement has committed, it is too late to cancel it. */

@@ -12,6 +12,8 @@ export interface Description extends Pick<
 > {
   readonly modifies: boolean;
   readonly takesAdvisoryLocks: boolean;
+  /** Whether all the functions that it names can run on another node. */
+  readonly isPortable: boolean;
   /** Whether it can run statements that write or lock, in volatile functions or in triggers. */
   readonly nestsStatements: boolean;
   /** Whether it could otherwise take its snapshot only after a volatile function has run. */

@@ -65,6 +65,7 @@ export interface ExecuteOptions {
   readonly signal: Abortable;
   /** Whether DO or CALL may end the transaction. */
   readonly mayCommit?: boolean;
+  readonly beforeFirstRead?: ((shard: number) => void) | undefined;
 }
 
 /** A statement that may come from stored code. */
@@ -97,6 +98,8 @@ export interface PreparedStatement {
   readonly procedure?: BoundStatement['procedure'];
   /** Whether the statement takes locks that its commit must still hold. */
   readonly needsTransaction?: boolean;
+  /** Set if the statement can be shipped. The other node must find the same types of parameters and columns. */
+  readonly portableSignature?: string | undefined;
   execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult>;
 }
 
@@ -200,6 +203,11 @@ const withoutCatalog =
 /** Whether some of these functions and system tables need the newest catalog. */
 export function readsCatalog(sessionCalls: ReadonlySet<string>): boolean {
   return [...sessionCalls].some((name) => !withoutCatalog.test(name));
+}
+
+/** Whether a function of the session needs only the state that is shipped with a statement. */
+export function isPortableFunction(name: string): boolean {
+  return /^(nextval|version|(current|session)_(user|setting|database))$/.test(name);
 }
 
 function columnsKey(columns: readonly ResultColumn[] | undefined): string {
@@ -310,6 +318,7 @@ function describe(
     procedure,
     pinsSnapshot: isVolatile && plan.reads.length > 0,
     nestsStatements: isVolatile || plan.writes.some((table) => firesStatements(table, whole)),
+    isPortable: calls.every(isPortableFunction),
     takesAdvisoryLocks: calls.some((name) => name.includes('advisory')),
     readsCatalog:
       computesSequence || parameterTypes.includes(types.regclass) || readsCatalog(sessionCalls),
@@ -368,6 +377,11 @@ class Query implements PreparedStatement {
     this.#unused = unused;
   }
 
+  get portableSignature(): string | undefined {
+    const { isPortable, signature } = this.#description;
+    return isPortable && !this.needsTransaction ? signature : undefined;
+  }
+
   get procedure(): BoundStatement['procedure'] {
     return this.#description.procedure;
   }
@@ -381,7 +395,7 @@ class Query implements PreparedStatement {
 
   request(
     params: readonly Value[],
-    { transaction, signal }: ExecuteOptions,
+    { transaction, signal, beforeFirstRead }: ExecuteOptions,
     figures?: Figures,
   ): QueryRequest {
     const scope = this.#scope;
@@ -412,7 +426,7 @@ class Query implements PreparedStatement {
       user: 'name' in principal ? principal.name : null,
       holder: holderOf(principal),
       transaction,
-      consistency,
+      consistency: beforeFirstRead ? { ...consistency, beforeFirstRead } : consistency,
       signal,
       authorize,
       onKill: scope.cancel,

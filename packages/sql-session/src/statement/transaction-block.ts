@@ -1,6 +1,7 @@
 import { andThen, assert, hasCode, thenReturn, type Awaitable, type Lease } from '@themisdb/base';
 import { mustBeAllowed, mustNotBeAheadOfLog } from '@themisdb/database';
 import { isTemporary } from '@themisdb/models';
+import { prefixOfValue, ringRangeOfPrefix } from '@themisdb/sharding';
 import { sqlError, type pg } from '@themisdb/sql';
 import {
   type ConstraintModes,
@@ -21,6 +22,7 @@ import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { isDeferred, noOverrides, overridesAfter } from './constraint-modes.ts';
 import { IdleTimer } from './idle-timer.ts';
 import { stateAfter, type TransactionEvent, type TransactionState } from './transaction-state.ts';
+import { syncDefinitions } from '../system-catalog/sync-definitions.ts';
 
 interface NamedSavepoint {
   readonly name: string;
@@ -51,6 +53,7 @@ const savepointsMax = 10_000;
 /** The session to which a transaction block belongs. */
 export interface BlockOwner extends SqlScope {
   readonly parameters: SqlSettings;
+  readonly catalog: SessionCatalog;
   readonly memory: SessionMemory;
 }
 
@@ -197,10 +200,12 @@ export class TransactionBlock implements ConstraintModes {
     const isSerializable = parameters.get('transaction_isolation') === 'serializable';
     const readOnly = parameters.get('transaction_read_only') === 'on';
     const isReadCommitted = this.isReadCommitted && !readOnly;
+    const prefix = prefixOfValue(parameters.get('themis.shard_key'));
     const options: TransactionOptions = {
       isolation: isSerializable ? 'serializable' : isReadCommitted ? 'read committed' : 'snapshot',
       readOnly,
       namespace,
+      ringRange: prefix === undefined ? undefined : ringRangeOfPrefix(prefix),
       arrivedMs: caller.consistency?.arrivedMs,
       after: caller.consistency?.after,
       lockSession: readOnly ? undefined : lockSession,
@@ -214,7 +219,9 @@ export class TransactionBlock implements ConstraintModes {
     const beginning =
       readOnly || options.isolation === 'snapshot'
         ? store.beginSnapshot(options)
-        : andThen(needsCatalog ? store.syncCatalog() : undefined, () => store.begin(options));
+        : andThen(needsCatalog ? syncDefinitions(this.#owner.catalog) : undefined, () =>
+            store.begin(options),
+          );
     return andThen(beginning, (transaction) => {
       this.#adopt(transaction, isReadCommitted);
       return isSerializable && !needsCatalog ? transaction.pin() : undefined;

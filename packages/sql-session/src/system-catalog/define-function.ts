@@ -29,7 +29,11 @@ export function define<Args = readonly Value[]>(
     definitions.push(
       defineFunction<Args>(
         name + signature,
-        (args, { catalog }) => body(args, catalog as SessionCatalog) ?? null,
+        (args, context) => {
+          const catalog = context.catalog as SessionCatalog;
+          catalog.statement?.scope.beforeCall?.(name);
+          return body(args, catalog) ?? null;
+        },
         { volatility: 'stable', passes: 8, ...flags },
       ),
     );

@@ -1,4 +1,4 @@
-import { assert, fromInteger, type Numeric } from '@themisdb/base';
+import { assert, fromInteger, type Awaitable, type Numeric } from '@themisdb/base';
 import type { Session } from '@themisdb/database';
 import {
   drawValues,
@@ -18,6 +18,8 @@ interface PrivateState extends SequenceState {
   readonly restart?: object | undefined;
 }
 
+export type DrawnValue = readonly [sequenceId: number, value: Numeric];
+
 /** The session on whose behalf a sequence is changed. */
 export interface SequenceUser {
   readonly session: Session;
@@ -30,6 +32,9 @@ export interface SequenceUser {
 export class SessionSequences {
   /** The results of `currval`, by the name of the sequence, and of `lastval`. */
   readonly drawn: { readonly byName: Map<string, Numeric>; last?: Numeric } = { byName: new Map() };
+  /** Surrounds each draw of a statement that may be shipped, or has been. */
+  aroundDraw:
+    ((sequence: CollectionInfo, draw: () => Awaitable<Numeric>) => Awaitable<Numeric>) | undefined;
   readonly #shared: Sequences;
   readonly #user: SequenceUser;
   readonly #waiter: SequenceWaiter;
@@ -52,7 +57,12 @@ export class SessionSequences {
 
   /** @throws 2200H at the end of a sequence that does not cycle. */
   async next(sequence: CollectionInfo): Promise<Numeric> {
-    if (!this.#isPrivate(sequence)) return await this.#shared.next(sequence, this.#waiter);
+    if (!this.#isPrivate(sequence)) {
+      return await (this.aroundDraw?.(
+        sequence,
+        this.#shared.next.bind(this.#shared, sequence, this.#waiter),
+      ) ?? this.#shared.next(sequence, this.#waiter));
+    }
     const { first, after } = drawValues(sequence, await this.#privateState(sequence), 1n);
     this.#private.set(sequence.id, { ...this.#private.get(sequence.id), ...after });
     return fromInteger(first);

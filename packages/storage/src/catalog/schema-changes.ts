@@ -208,7 +208,15 @@ export class SchemaChanges {
     return this.#exclusive(async () => {
       mustName(namespace, 'namespace');
       if (this.#catalog.isColocated(namespace) === isColocated) return;
-      if (this.#catalog.all().some((info) => info.namespace === namespace))
+      // The entry of an SQL database has no rows.
+      if (
+        this.#catalog
+          .all()
+          .some(
+            (info) =>
+              info.namespace === namespace && (!isColocated || info.sql?.database === undefined),
+          )
+      )
         throw themisError('COLLECTION_EXISTS', {
           message: `namespace "${namespace}" has collections, so its placement cannot change; set "colocated" on a new namespace, and copy the data into it`,
           details: { namespace },

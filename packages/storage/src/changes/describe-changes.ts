@@ -1,11 +1,11 @@
 import type { KvEngine, KvSnapshot } from '@themisdb/kv';
-import { formatUrn } from '@themisdb/protocol';
+import { formatUrn, themisError } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
 import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Change, ChangesRequest, ChangesPage } from '../contract/store.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import type { ChangeRecord } from '../format/change-codec.ts';
+import { isErased, type ChangeRecord } from '../format/change-codec.ts';
 import { decodeRemovedKey, keyOfRecord } from '../format/entity-key.ts';
 import { isTombstone, timestampOf } from '../format/envelope.ts';
 import { CommittedRecord } from '../format/record.ts';
@@ -23,6 +23,8 @@ export interface FoundChange {
   /** The versions to read for `document` and for `previous`. */
   readonly document?: Timestamp | undefined;
   readonly previous?: Timestamp | undefined;
+  /** Whether the key of a removed entity has to be read from the history. */
+  readonly lacksKey?: boolean;
   /** The detail of a `points` record. */
   readonly block?: Uint8Array | undefined;
 }
@@ -87,17 +89,25 @@ export function findChange(
     return {
       change,
       collection: info,
-      block: request.omitsDocuments === true ? undefined : detail,
+      block: request.omitsDocuments === true && !isErased(detail) ? undefined : detail,
     };
   }
   const shared = { ...place, operation };
   if (uuid === undefined) return { change: shared, collection: info };
   const urn = formatUrn({ model, namespace, collection: name, uuid });
-  const change = { ...shared, uuid, urn, previousVersion, ...(detail && decodeRemovedKey(detail)) };
+  const lacksKey = isErased(detail);
+  const change = {
+    ...shared,
+    uuid,
+    urn,
+    previousVersion,
+    ...(detail && !lacksKey && decodeRemovedKey(detail)),
+  };
   const hasDocument = operation !== 'remove' && request.omitsDocuments !== true;
   return {
     change,
     collection: info,
+    lacksKey,
     document: hasDocument ? at.timestamp : undefined,
     previous: request.includesPrevious === true ? previousVersion : undefined,
   };
@@ -148,7 +158,9 @@ export async function changesPage(
     const records = await readVersions(source, snapshot, part, 'document');
     const earlier = await readVersions(source, snapshot, part, 'previous');
     const keyless = part.filter(
-      (each, i) => (each.document ?? each.block) !== undefined && records[i] === undefined,
+      (each, i) =>
+        each.lacksKey === true ||
+        ((each.document ?? each.block) !== undefined && records[i] === undefined),
     );
     const others = await readAnyVersions(source, snapshot, keyless);
     for (const [i, each] of part.entries()) {
@@ -159,6 +171,15 @@ export async function changesPage(
       if (each.mayBeUndone === true && each.document !== undefined && records[i] === undefined)
         continue;
       const [keyed, before] = [records[i] ?? others.get(each), earlier[i]];
+      if (isErased(block) || (each.lacksKey === true && keyed === undefined)) {
+        if (each.mayBeUndone === true) continue;
+        if (changes.length > 0)
+          return { ...end, changes, next: changes.at(-1)!.token, hasMore: true };
+        throw themisError('CHANGES_TRIMMED', {
+          message: `the change ${change.token} is no longer retained, because a placement policy has moved its data to another region`,
+          details: { oldest: change.token },
+        });
+      }
       const record = block === undefined ? records[i] : keyed;
       const points = block?.length ? decodeBlock(block) : undefined;
       bytes += 2 * (points?.times.byteLength ?? 0);

@@ -34,6 +34,7 @@ import type { SqlIndex } from './sql-definition.ts';
 import type { Points } from './series.ts';
 import type { Sequences } from './sequences.ts';
 import type { Watches } from './watch.ts';
+import type { Placement } from './placement.ts';
 
 /**
  * A transactional store: catalog, entities, indexes and change log. `Coordinator` implements it
@@ -63,6 +64,7 @@ export interface Store {
   /** The number of shards that own data, and the query engine's function that runs fragments on them. */
   readonly fragments: { readonly shards: number; runner: FragmentRunner | undefined };
   readonly storedCode: StoredCodeHost;
+  readonly placement: Placement | undefined;
   /**
    * Gives the retry of a conflicted transaction priority: other commits that would change what it read or
    * wrote must wait. Pass the returned lock to `begin`, and call the lock's `end` after the last attempt.

@@ -92,6 +92,8 @@ export interface TransactionOptions {
   readonly asOf?: Timestamp | undefined;
   /** The only namespace that the transaction reads. If it is co-located, a snapshot needs only its shard. */
   readonly namespace?: string | undefined;
+  /** The ring range to which a snapshot is limited. Reads outside it are validated, and can conflict. */
+  readonly ringRange?: TokenRange | undefined;
   /** The retry priority from `Store.acquirePriority`. */
   readonly priorityLock?: PriorityLock | undefined;
   /**
@@ -105,6 +107,8 @@ export interface TransactionOptions {
    * costing one RPC per read.
    */
   readonly beforeRemoteRead?: ((shard: number) => void) | undefined;
+  /** Like `beforeRemoteRead`, but called for whichever single shard is read first. */
+  readonly beforeFirstRead?: ((shard: number) => void) | undefined;
 }
 
 /**
@@ -614,6 +618,8 @@ export interface RowPart {
 export interface IdempotencyRecord {
   readonly fingerprint: string;
   readonly body: Value;
+  /** Stored instead of `body` if the transaction has used data that a placement policy keeps off the record's shard. */
+  readonly redactedBody?: Value | undefined;
   /**
    * Set by `findIdempotencyRecord`: the timestamp of the commit that stored the record, which is also
    * the `_rev` of its writes.
@@ -641,7 +647,13 @@ export interface AttributeReader {
 /** The consistency that a request demands. See `TransactionOptions`. */
 export type Consistency = Pick<
   TransactionOptions,
-  'beforeRemoteRead' | 'maxLagMs' | 'after' | 'isStrict' | 'arrivedMs' | 'isWatched'
+  | 'beforeRemoteRead'
+  | 'beforeFirstRead'
+  | 'maxLagMs'
+  | 'after'
+  | 'isStrict'
+  | 'arrivedMs'
+  | 'isWatched'
 >;
 
 /** A state of the write buffer to which a transaction can return. Its reads are validated in any case. */

@@ -22,6 +22,13 @@ export interface ChangeRecord {
   readonly detail?: Uint8Array | undefined;
 }
 
+/** Replaces the detail of a `remove` or `points` record; see `eraseMovedChanges`. Every real detail has another length. */
+export const erasedDetail: Uint8Array = Uint8Array.of(0);
+
+export function isErased(detail: Uint8Array | undefined): boolean {
+  return detail?.length === erasedDetail.length;
+}
+
 /** Optional fields of a change log entry. Most entries have none. */
 export interface ChangeExtras {
   /**

@@ -237,10 +237,10 @@ export class StoreTransaction implements Transaction {
 
   pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined {
     this.#state.mustBeOpen();
-    const { namespace } = this.#state.options;
+    const { namespace, ringRange } = this.#state.options;
     const isColocated = namespace !== undefined && this.catalog.isColocated(namespace);
     return this.#state.view.pin?.(
-      ringRanges ?? (isColocated ? [ringRangeOfPrefix(namespace)] : undefined),
+      ringRanges ?? (isColocated ? [ringRangeOfPrefix(namespace)] : ringRange && [ringRange]),
     );
   }
 

@@ -1,5 +1,7 @@
 import { isThemisError } from '@themisdb/base';
-import type { ClusterState } from '@themisdb/cluster';
+import { rangeOfSubject, type ClusterState, type Policy } from '@themisdb/cluster';
+import { redactResponse } from '@themisdb/database';
+import type { Redaction } from '@themisdb/storage';
 import type { NodeData } from '../../contract/node-data.ts';
 
 /** The wait before each attempt. Meanwhile, removed replicas are discarded, and short reads release their snapshots. */
@@ -14,6 +16,7 @@ export class FilePurge {
   readonly #data: NodeData;
   readonly #closing = new AbortController();
   #wantedVersion = 0;
+  #pending: readonly Policy[] = [];
   #isRunning = false;
 
   constructor(data: NodeData) {
@@ -25,11 +28,47 @@ export class FilePurge {
       0,
       ...policies.map(({ purge }) => (typeof purge === 'number' ? purge : 0)),
     );
+    this.#pending = policies.filter(({ purge }) => typeof purge === 'number');
     if (!this.#isRunning) void this.#run();
   }
 
   close(): void {
     this.#closing.abort();
+  }
+
+  /** Every replica gets its turn, because other nodes wait for the ones that lead. */
+  async #eraseMoved(): Promise<number | undefined> {
+    const waits: number[] = [];
+    const ranges = this.#pending.map(({ subject }) => rangeOfSubject(subject));
+    for (const [shard, replica] of this.#data.shards) {
+      if (!replica.status().isMember) continue;
+      await replica.awaitReadable({ type: 'strong' }, { timeoutMs: delayMs });
+      const waitMs = await replica.store.eraseMoved(ranges, this.#redactionOn(shard));
+      if (waitMs !== undefined) waits.push(waitMs);
+    }
+    return waits.length === 0 ? undefined : Math.max(...waits);
+  }
+
+  /** A stored response does not say whose data it quotes, so all are erased in the namespaces that have shard keys. */
+  #redactionOn(shard: number): Redaction | undefined {
+    const { coordinator, shardMap } = this.#data;
+    const excluded = this.#pending.filter(
+      ({ subject }) =>
+        subject.type === 'shard_key' &&
+        coordinator.placement?.mayCopy(shardMap.shardOf(rangeOfSubject(subject).start), shard) ===
+          false,
+    );
+    if (excluded.length === 0) return undefined;
+    const namespaces = new Set(
+      [...coordinator.catalog().content.entries].flatMap(({ info }) =>
+        info.shardKey === undefined ? [] : info.namespace,
+      ),
+    );
+    return {
+      untilMs: Math.max(...excluded.map(({ purgeMs = 0 }) => purgeMs)),
+      redact: (name, body) =>
+        namespaces.has(name.split('/', 1)[0]!) ? redactResponse(body) : undefined,
+    };
   }
 
   async #run(): Promise<void> {
@@ -40,6 +79,15 @@ export class FilePurge {
       const version = this.#wantedVersion;
       try {
         await env.timers.sleep(delayMs, signal);
+        await this.#data.coordinator.refreshMap();
+        const waitMs = await this.#eraseMoved();
+        if (waitMs !== undefined) {
+          env.log.write('info', 'the purge waits for recent changes and responses to be erased', {
+            waitMs,
+          });
+          await env.timers.sleep(waitMs, signal);
+          continue;
+        }
         for (const replica of shards.values()) await replica.releaseLog({ timeoutMs: delayMs });
         await this.#data.purgeFiles();
         this.purgedVersion = version;

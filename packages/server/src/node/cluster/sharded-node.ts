@@ -6,7 +6,6 @@ import {
   mapRangesOf,
   ShardGuard,
   spreadShare,
-  whyUnconfined,
   type Cluster,
   type ClusterState,
   type NodeReport,
@@ -15,7 +14,6 @@ import {
 } from '@themisdb/cluster';
 import type { MetadataStore } from '@themisdb/metadata';
 import { openMetadata } from '@themisdb/metadata/servers';
-import { themisError } from '@themisdb/protocol';
 import type { Replica } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -26,6 +24,7 @@ import { firstClusterVersion } from '../storage/folder-version.ts';
 import { RecentLatencies } from './recent-latencies.ts';
 import { ShardSizes } from './shard-sizes.ts';
 import { FilePurge } from './file-purge.ts';
+import { placementOf } from './node-placement.ts';
 
 export interface ShardedNodeDeps {
   readonly config: ServerConfig;
@@ -80,13 +79,7 @@ export class ShardedNode {
     this.#deps = deps;
     this.#sizes = new ShardSizes(data.env.clock, settings.shardBytesMax * spreadShare);
     this.#purge = new FilePurge(data);
-    if (copy.state !== undefined) this.#purge.follow(copy.state);
-    data.coordinator.guardIndexes((collection) => {
-      const message = copy.state?.policies
-        ?.map((each) => whyUnconfined(each, collection))
-        .find(Boolean);
-      if (message !== undefined) throw themisError('INVALID_FIELD', { message });
-    });
+    if (copy.state !== undefined) this.#followPolicies(copy.state);
     copy.onAdopt((state) => this.#follow(state));
     if (copy.state !== undefined) this.#suggestMap(copy.state);
     data.acceptJoins((shard, replica) => this.#serve(shard, replica));
@@ -115,6 +108,12 @@ export class ShardedNode {
       },
       () => deps.diskGauge?.read(),
     );
+  }
+
+  #followPolicies(state: ClusterState): void {
+    const { cluster, data } = this.#deps;
+    data.coordinator.placement = placementOf(state, cluster, data);
+    this.#purge.follow(state);
   }
 
   /** Returns the status fields that only the nodes of a sharded cluster have. */
@@ -158,7 +157,7 @@ export class ShardedNode {
     const { data, cluster, shards } = this.#deps;
     await data.version.activate(state.clusterVersion ?? firstClusterVersion);
     cluster.nodes.setRegistered(nodes);
-    this.#purge.follow(state);
+    this.#followPolicies(state);
     const count = await this.#shardsAdmitted(state);
     for (let shard = data.shardCount + 1; shard <= count; shard++) {
       const isInitial = shard === state.shards && data.replica.status().replicaId < foundedBefore;

@@ -188,7 +188,16 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const disk = isMemory ? undefined : machine.disk;
   const version = given.version ?? (await FolderVersion.open(disk));
   const clock = given.clock ?? (await ClusterClock.open({ env: machine, disk }));
-  const env = { ...machine, clock, clusterVersion: version, foreground: { events: 0 } };
+  // `members` cannot be used here, because it is empty on a node that joined later.
+  const hasPeers = (given.member?.peers.length ?? 0) > 0;
+  const temporaryCipher = hasPeers ? new EphemeralCipher() : undefined;
+  const env = {
+    ...machine,
+    clock,
+    temporaryCipher,
+    clusterVersion: version,
+    foreground: { events: 0 },
+  };
   const options = { ...given, rules: given.rules ?? cipher.rules(rulesWithExpressions(env)) };
   if (!isMemory) await mustMatchProcessCount(env.disk, 1);
   const openEngine = async (): Promise<KvEngine> => {
@@ -207,8 +216,6 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   };
   const openOn = (engine: KvEngine, rebuild: boolean): Promise<OnEngine> =>
     openReplicasOn(env, engine, { ...options, rebuild, memory, reserve });
-  // `members` cannot be used here, because it is empty on a node that joined later.
-  const hasPeers = (options.member?.peers.length ?? 0) > 0;
   // A damaged engine is discarded only if other nodes have replicas of its shards.
   const hasCopies = hasPeers && options.member?.replicas !== 1;
   const openAll = isMemory ? openNew : hasCopies ? openOrRebuild : openOrFailIfCorrupt;

@@ -187,6 +187,12 @@ export class SearchIndexes implements MemoryHolder {
     if (!this.#isClosed) this.#startAgain(hadIndexes);
   }
 
+  /** See `SegmentedIndex.expunge`. */
+  async expunge(): Promise<void> {
+    for (const { segmented } of this.#byId.values()) await segmented.expunge();
+    await this.#clearing;
+  }
+
   /** Returns an index, which may still be loading. @throws WRITE_CONFLICT if it was dropped. */
   find(index: IndexInfo): SegmentedIndex {
     const found = this.#byId.get(index.id)?.segmented;

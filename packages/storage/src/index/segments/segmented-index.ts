@@ -90,6 +90,7 @@ const idleFill = 1 / 8;
 const retryMsMin = 500;
 const retryMsMax = 60_000;
 const progressEveryMs = 5000;
+const expungePollMs = 200;
 /** A merge of at least this size starts only if twice its size is free, so that it does not fill the disk. */
 const checkedMergeBytesMin = 16 * 2 ** 20;
 
@@ -113,6 +114,8 @@ export class SegmentedIndex {
   /** Whether a deleted range occupies disk space that only a sealing frees. */
   #hasCleared = false;
   #isSealDue = false;
+  /** The segments that `expunge` wants rewritten. */
+  readonly #tainted = new WeakSet<DiskSegment>();
   #isIdle = false;
   /** For `tidyMs` after a restart, deferred work would only delay the first searches, and a sealing often follows. */
   #isJustRecovered = false;
@@ -212,6 +215,32 @@ export class SegmentedIndex {
   sealEarly(): void {
     this.#isSealDue = true;
     this.follow();
+  }
+
+  /** Rewrites the segments with deleted entities, and resolves when the old ones are deleted. */
+  async expunge(): Promise<void> {
+    const waitWhile = async (isBusy: () => boolean): Promise<void> => {
+      for (this.store.mustBeCurrent(); isBusy(); this.store.mustBeCurrent())
+        await this.#deps.env.timers.sleep(expungePollMs);
+    };
+    // Deletions reach the segments on disk only with a sealing.
+    const unsealed = this.#active;
+    await waitWhile(() => {
+      if (!isUsed(unsealed) && this.#sealing === undefined && this.#layout.memory.length === 1)
+        return false;
+      if (this.isLoaded && !this.#layout.memory.includes(unsealed)) return false;
+      if (this.#sealing === undefined) this.sealEarly();
+      return true;
+    });
+    await this.#mergeInFlight?.catch(() => undefined);
+    const clean = this.#layout.disk.filter(({ deletions }) => deletions.count === 0);
+    for (const segment of this.#retained)
+      if (!clean.some((layer) => layer.segment === segment)) this.#tainted.add(segment);
+    this.#startMerging();
+    await waitWhile(() => {
+      this.#release();
+      return this.#retained.some((segment) => this.#tainted.has(segment));
+    });
   }
 
   /** Returns a promise if writes have to wait, because they arrive faster than they are sealed. */
@@ -515,14 +544,24 @@ export class SegmentedIndex {
     return disk;
   }
 
-  get #mergesEagerly(): boolean {
-    return this.#isIdle && this.#sealing === undefined;
+  get #nextMerge(): readonly Layer<DiskSegment>[] {
+    const { disk } = this.#layout;
+    const due = chooseMerge(disk, this.#deps.limits, this.#isIdle && this.#sealing === undefined);
+    return due.length > 0
+      ? due
+      : disk.filter(({ segment }) => this.#tainted.has(segment)).slice(0, 1);
+  }
+
+  /** The segments on disk that are in use. */
+  get #retained(): DiskSegment[] {
+    const others = [...this.#older, ...this.#pins].map(({ layout }) => layout);
+    return [this.#layout, ...others].flatMap(({ disk }) => disk.map(({ segment }) => segment));
   }
 
   #startMerging(): void {
     if (this.#merging !== undefined || this.store.isStopped) return;
-    const { limits, node } = this.#deps;
-    if (chooseMerge(this.#layout.disk, limits, this.#mergesEagerly).length === 0) return;
+    const { node } = this.#deps;
+    if (this.#nextMerge.length === 0) return;
     this.#merging = this.#retrying('the segments of an index could not be merged', () =>
       node.merges.run(() => (this.#mergeInFlight = this.#merge())),
     ).then(() => {
@@ -532,10 +571,10 @@ export class SegmentedIndex {
   }
 
   async #merge(): Promise<void> {
-    const { env, limits } = this.#deps;
+    const { env } = this.#deps;
     this.store.mustBeCurrent();
     const pin = { layout: { ...this.#layout, memory: [] }, at: Infinity };
-    const chosen = chooseMerge(pin.layout.disk, limits, this.#mergesEagerly);
+    const chosen = this.#nextMerge;
     if (chosen.length === 0) return;
     this.#pins.add(pin);
     try {
@@ -593,8 +632,7 @@ export class SegmentedIndex {
     );
     // A search that is abandoned before its end may never release its pin.
     for (const pin of this.#pins) if (pin.at < views.oldestIndex()) this.#pins.delete(pin);
-    const layouts = [this.#layout, ...[...this.#older, ...this.#pins].map(({ layout }) => layout)];
-    this.store.retain(new Set(layouts.flatMap(({ disk }) => disk.map(({ segment }) => segment))));
+    this.store.retain(new Set(this.#retained));
     this.#hasCleared &&= this.#layout.disk.length > 0 || this.#sealing !== undefined;
     const mayBecomeIdle = !this.#isIdle && this.#layout.disk.length > 0;
     if (this.#older.length === 0 && !this.#hasCleared && !mayBecomeIdle) return;

@@ -56,7 +56,7 @@ export class ColumnCache {
   readonly #budget: MemoryBudget;
   readonly #collections = new Map<number, CachedCollection>();
   readonly #rowBytes = new Map<number, number>();
-  readonly #env: Pick<Env, 'disk' | 'random'> | undefined;
+  readonly #env: Pick<Env, 'disk' | 'random' | 'temporaryCipher'> | undefined;
   #file: VectorFile | undefined;
   #scans = 0;
   #fileCheckedAt = 0;
@@ -71,7 +71,7 @@ export class ColumnCache {
   constructor(
     limit: number | MemoryBudget,
     segmentRows = 8192,
-    env?: Pick<Env, 'disk' | 'random'>,
+    env?: Pick<Env, 'disk' | 'random' | 'temporaryCipher'>,
   ) {
     this.#env = env;
     this.segmentRows = segmentRows;

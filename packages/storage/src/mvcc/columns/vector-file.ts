@@ -16,11 +16,11 @@ const freeBytesMin = 2 ** 31;
 /** A temporary file of evicted vectors. They can be decoded from the records again, so any failure is only a cache miss. */
 export class VectorFile {
   bytes = 0;
-  readonly #env: Pick<Env, 'disk' | 'random'>;
+  readonly #env: Pick<Env, 'disk' | 'random' | 'temporaryCipher'>;
   #opening: Promise<DiskFile> | undefined;
   #isClosed = false;
 
-  constructor(env: Pick<Env, 'disk' | 'random'>) {
+  constructor(env: Pick<Env, 'disk' | 'random' | 'temporaryCipher'>) {
     this.#env = env;
   }
 
@@ -28,7 +28,8 @@ export class VectorFile {
     try {
       if ((await this.#env.disk.availableBytes('')) < freeBytesMin) this.close();
       if (this.#isClosed) return undefined;
-      const bytes = encodeVectors([vector], vector.bytes);
+      const encoded = encodeVectors([vector], vector.bytes);
+      const bytes = this.#env.temporaryCipher?.encrypt(encoded) ?? encoded;
       const extent = {
         file: this,
         position: this.bytes,
@@ -49,7 +50,7 @@ export class VectorFile {
       .then((file) => (this.#isClosed ? undefined : file.read(position, length)))
       .catch(() => undefined);
     return bytes !== undefined && checksumOf(bytes, 0, bytes.length, 0) === checksum
-      ? decodeVectors(bytes)[0]
+      ? decodeVectors(this.#env.temporaryCipher?.decrypt(bytes) ?? bytes)[0]
       : undefined;
   }
 

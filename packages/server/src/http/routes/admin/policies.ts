@@ -3,6 +3,7 @@ import type { PlacementStatus } from '@themisdb/protocol';
 import { shardName } from '@themisdb/sharding';
 import { z } from 'zod';
 import {
+  definitionOf,
   placementPath,
   placementRequest,
   policyOf,
@@ -86,11 +87,7 @@ async function statusOf(active: Manager | undefined): Promise<PlacementStatus> {
   const all = (await active?.policies.status()) ?? [];
   return {
     policies: all.map(({ subject, rule, shards, problem }) => ({
-      ...subject,
-      home: rule?.home,
-      survive: rule?.survive,
-      read_replicas: rule?.readReplicas ?? [],
-      only: rule?.only ?? [],
+      ...definitionOf({ subject, rule }),
       shards: shards.map(shardName),
       is_met: problem === undefined,
       problem,

@@ -1,0 +1,86 @@
+// The change log stays behind when a range moves. Two kinds of its records quote data: a removal has the entity's key, and
+// a write to a time series has the points. For data residency, the leader replaces both by `erasedDetail`, through log
+// commands. Readers then take the key from the history, which has moved with the range. Erased points are gone, so they are
+// first left to backups and standbys for some minutes. The work is idempotent, and is simply repeated after a crash.
+import { retentionNowMs } from '@themisdb/base';
+import type { KvEntry } from '@themisdb/kv';
+import { tokenOf, type TokenRange } from '@themisdb/sharding';
+import {
+  decodeChanges,
+  encodeChanges,
+  erasedDetail,
+  isErased,
+  type ChangeRecord,
+} from '../format/change-codec.ts';
+import { CommandWriter } from '../format/command.ts';
+import { rangeOf, space, spaceOf } from '../format/keys.ts';
+import { encodePage } from '../format/loaded-changes.ts';
+import { hasToken } from '../format/owned-ranges.ts';
+import { msOfTimestamp } from '../format/timestamp.ts';
+import type { ShardState } from '../mvcc/shard-state.ts';
+
+const pointsKeptMs = 5 * 60_000;
+
+/**
+ * Erases what the change log quotes from the parts of `ranges` that the shard has given away. A follower only checks.
+ * Returns undefined if nothing remains, and otherwise the time before which another attempt is of no use, in milliseconds.
+ */
+export async function eraseMovedChanges(
+  context: ShardState,
+  ranges: readonly TokenRange[],
+  isLeading: boolean,
+): Promise<number | undefined> {
+  const { engine, keys, views, env } = context;
+  const { catalog } = views.current;
+  const { owned } = catalog;
+  if (owned === undefined) return undefined;
+  const isRemnant = ({ collectionId, uuid, detail }: ChangeRecord): boolean => {
+    if (uuid === undefined || !detail?.length || isErased(detail)) return false;
+    const collection = catalog.entry(collectionId)?.info;
+    // No reader gets the changes of a collection without a definition.
+    if (collection === undefined) return true;
+    const token = tokenOf(collection, uuid);
+    return (
+      !hasToken(owned, token) && ranges.some(({ start, end }) => start <= token && token < end)
+    );
+  };
+  let waitMs: number | undefined;
+  const erased = ({ key, value }: KvEntry): KvEntry[] => {
+    const isPage = spaceOf(key) === space.loaded;
+    if (isPage && value[0] === 0) return [];
+    const { timestamp, version, changes } = decodeChanges(isPage ? value.subarray(1) : value);
+    const remnants = new Set(changes.filter(isRemnant));
+    if (remnants.size === 0) return [];
+    const keptMs = [...remnants].some(({ operation }) => operation === 'points')
+      ? msOfTimestamp(version) + pointsKeptMs - retentionNowMs(env.clock)
+      : 0;
+    if (keptMs > 0 || !isLeading) {
+      waitMs = Math.min(pointsKeptMs, Math.max(waitMs ?? 0, keptMs));
+      return [];
+    }
+    const rest = changes.map((each) =>
+      remnants.has(each) ? { ...each, detail: erasedDetail } : each,
+    );
+    return [
+      { key, value: isPage ? encodePage(rest) : encodeChanges(timestamp, rest, { version }) },
+    ];
+  };
+  for (const of of [space.change, space.loaded])
+    for await (const batch of engine.scan(rangeOf(keys.whole(of)), { batchEntries: 64 })) {
+      const entries = batch.flatMap(erased);
+      await (entries.length > 0 ? overwrite(context, entries) : env.timers.yield());
+    }
+  return waitMs;
+}
+
+async function overwrite({ pipeline }: ShardState, entries: readonly KvEntry[]): Promise<void> {
+  const sizeHint = entries.reduce((sum, { value }) => sum + 64 + value.length, 0);
+  await pipeline.submit({
+    sizeHint,
+    build(timestamp) {
+      const command = new CommandWriter(timestamp, sizeHint);
+      for (const { key, value } of entries) command.put(key, value);
+      return { command: command.finish(), written: [] };
+    },
+  });
+}

@@ -1,0 +1,16 @@
+import type { PolicyDefinition } from '@themisdb/protocol';
+import type { TokenRange } from '@themisdb/sharding';
+import type { CollectionInfo } from './catalog.ts';
+
+/** The placement policies of a cluster, as one node sees them. A store has none unless a policy exists. */
+export interface Placement {
+  readonly policies: readonly PolicyDefinition[];
+  /** Returns an available range whose home is this node's region. The range of the namespace is preferred. */
+  homeRange(namespace: string): TokenRange | undefined;
+  /** Returns the leader of a placed shard or of a co-located namespace, if that node is in another region. */
+  distantLeader(of: number | string): number | undefined;
+  /** Whether the data of one shard may also be stored in the regions of another. */
+  mayCopy(from: number, to: number): boolean;
+  /** @throws INVALID_FIELD if an index of the collection would store confined values elsewhere. */
+  mustAdmitIndexes(collection: CollectionInfo): void;
+}

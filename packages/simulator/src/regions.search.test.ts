@@ -204,6 +204,9 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
     await orders.put('other:0', { tenant: 'other', text: 'unplaced' });
     await orders.put(`4711:${marker}`, { tenant: 4711 });
     await orders.delete(`4711:${marker}`);
+    const importing = (): Promise<unknown> =>
+      orders.import('{"_key": "other:1", "tenant": "other"}', { idempotencyKey: 'lines' });
+    await importing();
     // The tenant has too few of these rows for its departure to cause a merge of their segments.
     const shared = await cluster.sqlAt(home);
     const uuid = 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11';
@@ -253,6 +256,7 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
     const abroad = await cluster.sqlAt(cluster.in('us')[0]!, namespace);
     await abroad.query(`INSERT INTO t (n, s) VALUES (0, '${marker}'); ANALYZE t`);
 
+    await importing();
     const quoting = (key: string, options: object): Promise<unknown> =>
       cluster.client().request('POST', '/query/aql', {
         headers: { 'idempotency-key': key },
@@ -281,8 +285,13 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
     await cluster
       .client()
       .request('POST', '/api/v1/reshard/split', { json: { from: 'shard-002' } });
-    await cluster.sleep(8000);
-    const { job } = await cluster.client().request<{ job: object }>('GET', '/api/admin/rebalance');
+    let job = { state: 'running' };
+    for (let polls = 0; polls < 30 && job.state === 'running'; polls++) {
+      await cluster.sleep(1000);
+      ({ job } = await cluster
+        .client()
+        .request<{ job: typeof job }>('GET', '/api/admin/rebalance'));
+    }
     expect(job, JSON.stringify(job)).toMatchObject({ type: 'split', state: 'done' });
     const owners = (await cluster.policies()).flatMap(({ shards }) => shards);
     expect([...new Set(owners)].sort()).toEqual(['shard-002', 'shard-003']);
@@ -292,7 +301,7 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
     for (const server of cluster.servers) server.start();
     await cluster.sleep(5000);
     expect(await cluster.client().query('FOR o IN orders RETURN 1').all()).toHaveLength(
-      writer.count + 1,
+      writer.count + 2,
     );
     await expect(orders.createIndex({ fields: ['number'], global: true })).rejects.toThrow(
       'must stay in eu',

@@ -6,7 +6,7 @@ import { loadConfig } from '@themisdb/server';
 import type { Terminal } from '../terminal.ts';
 import { writeConfigFiles } from './config-files.ts';
 import { DevCluster } from './dev-cluster.ts';
-import { prefixOf, readableLine } from './log-lines.ts';
+import { prefixOf, readableLine, withPrefix } from './log-lines.ts';
 import { topologyTable } from './topology-table.ts';
 
 test('writes a valid configuration file for each node', () => {
@@ -44,6 +44,7 @@ test('log lines are readable and contain no control characters', () => {
   });
   expect(readableLine(line)).toBe('03:04:05.678 WARN peer is down  shard=1  reason=a·[31mb');
   expect(readableLine('plain\u0007')).toBe('plain·');
+  expect(withPrefix('n2 |', 'a\nb')).toBe('n2 | a\nn2 | b\n');
   expect(prefixOf(2, { hasColor: false })).toBe('n2 |');
   expect(prefixOf(2, { hasColor: true })).toBe('\u001b[33mn2 |\u001b[0m');
 });

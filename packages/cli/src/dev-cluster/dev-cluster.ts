@@ -4,7 +4,7 @@ import { topologyTable } from './topology-table.ts';
 import type { Terminal } from '../terminal.ts';
 import { clientFolder } from '../client-folder.ts';
 import { adminFolder, writeConfigFiles, type DevClusterOptions } from './config-files.ts';
-import { prefixOf, readableLine } from './log-lines.ts';
+import { prefixOf, readableLine, withPrefix } from './log-lines.ts';
 import { NodeProcess } from './node-process.ts';
 import { openDistantLink } from './distant-links.ts';
 
@@ -36,7 +36,7 @@ export class DevCluster {
     this.#transport = makeTransport({ connectionsMax: 1, tls });
     this.nodes = nodes.map((node) => {
       const prefix = prefixOf(node.id, { hasColor: terminal.hasColor });
-      const print = (text: string): void => this.#print(`${prefix} ${text}\n`);
+      const print = (text: string): void => this.#print(withPrefix(prefix, text));
       return new NodeProcess({
         node,
         command,

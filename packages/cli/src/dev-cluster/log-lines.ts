@@ -11,6 +11,11 @@ export function prefixOf(id: number, { hasColor }: LineStyle): string {
   return hasColor ? `\u001b[${colors[(id - 1) % colors.length]}m${name}\u001b[0m` : name;
 }
 
+/** A plan or a stack trace has several lines. */
+export function withPrefix(prefix: string, text: string): string {
+  return `${text.replaceAll(/^/gm, `${prefix} `)}\n`;
+}
+
 const hidden: ReadonlySet<string> = new Set(['time', 'level', 'message']);
 
 /** Formats a JSON log line for reading: time, level if notable, message and fields. */

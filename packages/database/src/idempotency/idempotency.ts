@@ -370,7 +370,9 @@ const responseLengthMax = 1024 * 1024;
 const redactedBody = objectFrom({ isRedacted: true });
 
 /** Returns the body that replaces a stored response, or undefined if the record has none. */
-export function redactResponse(body: Value): Value | undefined {
+export function redactResponse(name: string, body: Value): Value | undefined {
+  // The records of `ImportLedger` have a format of their own, which a resumed import needs.
+  if (/\/(line|part\/[^/]+)\/\d+@/.test(name)) return undefined;
   const isResponse =
     typeof body === 'string' ||
     (isObject(body) && (body['body'] ?? body['encrypted']) !== undefined);

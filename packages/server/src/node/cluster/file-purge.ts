@@ -67,7 +67,7 @@ export class FilePurge {
     return {
       untilMs: Math.max(...excluded.map(({ purgeMs = 0 }) => purgeMs)),
       redact: (name, body) =>
-        namespaces.has(name.split('/', 1)[0]!) ? redactResponse(body) : undefined,
+        namespaces.has(name.split('/', 1)[0]!) ? redactResponse(name, body) : undefined,
     };
   }
 

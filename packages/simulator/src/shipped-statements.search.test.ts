@@ -60,5 +60,14 @@ test('a statement that runs in another region behaves as on the node of its conn
     await home.query('BEGIN; LOCK TABLE t');
     await cluster.place({ namespace: 'acme', home: 'us' });
     await expect(home.query('COMMIT')).rejects.toThrow('lost its locks');
+
+    // A write whose response is lost is not repeated.
+    await sql.query('RESET statement_timeout');
+    await cluster.sleep(1000);
+    const lost = sql.query('UPDATE t SET n = n + 1').catch(String);
+    await cluster.sleep(65);
+    cluster.network.partition(...cluster.borderOf('ap'));
+    expect(await lost).toContain('40003');
+    expect((await home.query('SELECT n FROM t WHERE id = 2')).rows).toEqual([['8']]);
   });
 });

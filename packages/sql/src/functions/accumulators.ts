@@ -1,7 +1,7 @@
 /** The shapes of state that the aggregates share. */
 import { isArray, isObject, type Value } from '@themisdb/base';
 import type { Accumulator, SqlContext } from '../contract.ts';
-import { add, type Decimal } from '../types/decimal.ts';
+import { add, isSpecial, pack, scaleOf, unpack, type Decimal } from '../types/decimal.ts';
 
 export class Count implements Accumulator {
   readonly bytes: number = 32;
@@ -75,11 +75,15 @@ export class Reduce<T extends Value> implements Accumulator {
   }
 }
 
+const carriedDigitsMax = 40;
+
 /** Sums decimals of one scale in a double, and carries that into an exact total before it loses digits. */
 export class DecimalSum implements Accumulator {
   readonly bytes: number = 96;
   readonly #finish: (sum: Decimal, count: number) => Value;
   #total: Decimal = 0;
+  /** By scale, the units that did not fit into the double. */
+  #carries: bigint[] | undefined;
   #units = 0;
   #scale = 0;
   #count = 0;
@@ -93,13 +97,13 @@ export class DecimalSum implements Accumulator {
     if (value === null) return;
     this.#count++;
     const units = typeof value === 'object' ? value[0] : value;
-    if (typeof units !== 'number') return void (this.#total = add(this.#total, value));
+    if (typeof units !== 'number') return this.#carry(value);
     const scale = typeof value === 'object' ? value[1] : 0;
     if (
       scale !== this.#scale ||
       Math.abs(this.#units) + Math.abs(units) > Number.MAX_SAFE_INTEGER
     ) {
-      this.#total = this.#sum();
+      this.#carry([this.#units, this.#scale]);
       this.#units = 0;
       this.#scale = scale;
     }
@@ -120,7 +124,18 @@ export class DecimalSum implements Accumulator {
     this.#count += count;
   }
 
+  #carry(value: Decimal): void {
+    const digits = typeof value === 'string' ? value.length : scaleOf(value);
+    if (digits > carriedDigitsMax || isSpecial(value))
+      return void (this.#total = add(this.#total, value));
+    const { units, scale } = unpack(value);
+    if (units !== 0n || scale > 0)
+      (this.#carries ??= [])[scale] = (this.#carries[scale] ?? 0n) + units;
+  }
+
   #sum(): Decimal {
+    this.#carries?.forEach((units, scale) => (this.#total = add(this.#total, pack(units, scale))));
+    this.#carries = undefined;
     return add(this.#total, [this.#units, this.#scale]);
   }
 }

@@ -1,5 +1,6 @@
 /** The aggregate functions (manual, section 9.21), except those of JSON. */
 import { compareValues, type Numeric, type Value } from '@themisdb/base';
+import type { Accumulator } from '../contract.ts';
 import { total, type Library } from '../routines/definition.ts';
 import type { List } from '../types/containers.ts';
 import {
@@ -14,7 +15,7 @@ import {
 } from '../types/decimal.ts';
 import { toFloat, toFloat4, type Float } from '../types/floats.ts';
 import { toInt8 } from '../types/integers.ts';
-import { addIntervals, scaleInterval, type Interval } from '../types/interval.ts';
+import { addIntervals, scaleInterval } from '../types/interval.ts';
 import { Collect, Count, DecimalSum, Reduce, type Reduction } from './accumulators.ts';
 import { comparatorOf } from './comparison.ts';
 import { squareRoot } from './decimal-math.ts';
@@ -50,9 +51,11 @@ function defineSums(library: Library): void {
       finish: (sum, count) => toFloat(Number(sum) / count),
     });
   reduce(library, 'sum(interval) → interval', { combine: addIntervals });
-  reduce<Interval>(library, 'avg(interval) → interval', {
-    combine: addIntervals,
-    finish: (sum, count) => scaleInterval(sum, (part) => part / count),
+  // The sum of the times can exceed the range of an interval.
+  reduce<readonly [number, number, Decimal]>(library, 'avg(interval) → interval', {
+    combine: (a, b) => [a[0] + b[0], a[1] + b[1], add(a[2], b[2])],
+    finish: ([months, days, micros], count) =>
+      scaleInterval([months, days, Number(micros)], (part) => part / count),
   });
 }
 
@@ -83,64 +86,73 @@ function defineExactSpreads(library: Library): void {
 }
 
 /** The count, the sums, and the sums of the products of deviations from the means. */
-interface Moments {
-  n: number;
-  sx: number;
-  sy: number;
-  sxx: number;
-  syy: number;
-  sxy: number;
-}
-type PackedMoments = readonly Float[];
+class Moments implements Accumulator {
+  readonly bytes = 200;
+  n = 0;
+  sx = 0;
+  sy = 0;
+  sxx = 0;
+  syy = 0;
+  sxy = 0;
+  readonly #finish: (moments: Moments) => Value;
 
-function unpackMoments(packed: PackedMoments): Moments {
-  const [n, sx, sy, sxx, syy, sxy] = packed.map(Number) as [
-    number,
-    number,
-    number,
-    number,
-    number,
-    number,
-  ];
-  return { n, sx, sy, sxx, syy, sxy };
-}
+  constructor(finish: (moments: Moments) => Value) {
+    this.#finish = finish;
+  }
 
-/** The algorithm of Youngs and Cramer, with PostgreSQL's order of operations. */
-function combineMoments(first: PackedMoments, second: PackedMoments): PackedMoments {
-  const [a, b] = [unpackMoments(first), unpackMoments(second)];
-  const [n, sx, sy] = [a.n + b.n, a.sx + b.sx, a.sy + b.sy];
-  const [dx, dy] =
-    b.n === 1 ? [b.sx * n - sx, b.sy * n - sy] : [a.sx / a.n - b.sx / b.n, a.sy / a.n - b.sy / b.n];
-  const gain = (p: number, q: number): number =>
-    b.n === 1 ? (p * q) / (n * a.n) : (a.n * b.n * p * q) / n;
-  return [
-    n,
-    sx,
-    sy,
-    a.sxx + b.sxx + gain(dx, dx),
-    a.syy + b.syy + gain(dy, dy),
-    a.sxy + b.sxy + gain(dx, dy),
-  ].map(toFloat);
+  add(args: readonly Value[]): void {
+    if (args[0] === null || args[1] === null) return;
+    const x = Number(args[1] ?? args[0]);
+    const y = Number(args[0]);
+    if (!Number.isFinite(x) || !Number.isFinite(y)) this.sxx = this.syy = this.sxy = Number.NaN;
+    this.#include(1, x, y);
+  }
+
+  result(): Value {
+    return this.#finish(this);
+  }
+
+  partial(): Value {
+    return [this.n, this.sx, this.sy, this.sxx, this.syy, this.sxy].map(toFloat);
+  }
+
+  merge(partial: Value): void {
+    const [n, sx, sy, sxx, syy, sxy] = (partial as readonly Float[]).map(Number);
+    this.sxx += sxx!;
+    this.syy += syy!;
+    this.sxy += sxy!;
+    if (n! > 0) this.#include(n!, sx!, sy!);
+  }
+
+  /** The algorithm of Youngs and Cramer, with PostgreSQL's order of operations. */
+  #include(count: number, x: number, y: number): void {
+    const { n, sx, sy } = this;
+    this.n += count;
+    this.sx += x;
+    this.sy += y;
+    if (n === 0) return;
+    const dx = count === 1 ? x * this.n - this.sx : sx / n - x / count;
+    const dy = count === 1 ? y * this.n - this.sy : sy / n - y / count;
+    const weight = count === 1 ? 1 : n * count;
+    const divisor = count === 1 ? this.n * n : this.n;
+    this.sxx += (weight * dx * dx) / divisor;
+    this.syy += (weight * dy * dy) / divisor;
+    this.sxy += (weight * dx * dy) / divisor;
+  }
 }
 
 function defineFloatStatistics(library: Library): void {
   const define = (
     signature: string,
     finish: (moments: Moments) => number | null,
-    empty: Value = null,
-  ): void =>
-    reduce<PackedMoments>(library, signature, {
-      lift([y, x = y]: [Float, Float?]) {
-        const deviation = typeof x === 'string' || typeof y === 'string' ? 'NaN' : 0;
-        return [1, x, y, deviation, deviation, deviation];
-      },
-      combine: combineMoments,
-      finish(packed) {
-        const result = finish(unpackMoments(packed));
-        return result === null ? null : toFloat(result);
-      },
-      empty,
-    });
+    empty: number | null = null,
+  ): void => {
+    const resultOf = (moments: Moments): Value => {
+      const result = moments.n === 0 ? empty : finish(moments);
+      return result === null ? null : toFloat(result);
+    };
+    library.aggregate(signature, () => new Moments(resultOf));
+  };
   for (const [name, lost, isRoot] of spreads)
     for (const type of ['float4', 'float8'])
       define(`${name}(${type}) → float8`, ({ n, sxx }) =>
@@ -234,7 +246,12 @@ export function defineAggregates(library: Library): void {
         new Collect(
           ([text, separator]) =>
             text === null ? undefined : ([separator ?? '', text] as [string, string]),
-          (items, context) => joined(items.flat().slice(1), '', context),
+          (items, context) =>
+            joined(
+              items.map(([separator, text], i) => (i === 0 ? text : separator + text)),
+              '',
+              context,
+            ),
         ),
     );
   }

@@ -45,9 +45,13 @@ export interface Pattern {
   readonly suffix: string | undefined;
 }
 
+/** Most calls have the template of the call before. */
+let lastParsed = { template: '', parts: [] as readonly (Pattern | string)[] };
+
 /** Splits a template into patterns and literal texts. */
-export function parseTemplate(template: string): (Pattern | string)[] {
-  return Array.from(
+export function parseTemplate(template: string): readonly (Pattern | string)[] {
+  if (template === lastParsed.template) return lastParsed.parts;
+  const parts = Array.from(
     template.matchAll(templateParts),
     ([whole, fill, translated, spelling, suffix, literal, quote]) =>
       spelling === undefined
@@ -59,6 +63,8 @@ export function parseTemplate(template: string): (Pattern | string)[] {
             suffix,
           },
   );
+  if (template.length < 1000) lastParsed = { template, parts };
+  return parts;
 }
 
 interface Fields {
@@ -69,7 +75,7 @@ interface Fields {
   readonly micros: number;
   /** Since 1970. An interval has none. */
   readonly days?: number;
-  readonly zone?: { readonly name: string; readonly offsetMs: number };
+  readonly zone?: { readonly name: string; readonly offsetMs: number } | undefined;
 }
 
 function calendarField(unit: string, { days }: Fields): number {
@@ -223,11 +229,13 @@ function formatTimestamp(value: string, template: string, zone?: TimeZone): stri
   const civil = civilFromDays(local.days);
   return format(
     {
-      ...civil,
       year: yearOfEra(civil.year),
       isBc: civil.year <= 0,
-      ...local,
-      ...(zone && { zone: { name: zone.name, offsetMs: zone.offset(toMillis(instant)) } }),
+      month: civil.month,
+      day: civil.day,
+      days: local.days,
+      micros: local.micros,
+      zone: zone && { name: zone.name, offsetMs: zone.offset(toMillis(instant)) },
     },
     template,
   );

@@ -301,13 +301,27 @@ function defineFloats(library: Library): void {
   library.define('random() → float8', (_, context) => context.random(), { ...volatile, ...total });
   library.define<[Float, Float, Float, number]>(
     'width_bucket(float8, float8, float8, int4) → int4',
-    ([value, low, high, count]) =>
-      widthBucket(
-        decimalFromNumber(Number(value)),
-        decimalFromNumber(Number(low)),
-        decimalFromNumber(Number(high)),
-        count,
-      ),
+    (args) => {
+      const [value, low, high, count] = [
+        Number(args[0]),
+        Number(args[1]),
+        Number(args[2]),
+        args[3],
+      ];
+      // PostgreSQL rounds as doubles do. Errors, infinities and overflows are handled as for numeric.
+      const position = (count * (value - low)) / (high - low);
+      if (count <= 0 || !Number.isFinite(position + (high - low)))
+        return widthBucket(
+          decimalFromNumber(value),
+          decimalFromNumber(low),
+          decimalFromNumber(high),
+          count,
+        );
+      if (low < high ? value < low : value > low) return 0;
+      return (low < high ? value >= high : value <= high)
+        ? toInt4(count + 1)
+        : Math.min(count, Math.floor(position + 1));
+    },
   );
 }
 

@@ -181,6 +181,13 @@ export function quotient(dividend: bigint, divisor: bigint, rounding: Rounding):
 /** The position and the value of the first digit in base 10,000, by which PostgreSQL chooses scales. */
 export function leadingGroup({ units, scale }: Scaled): { weight: number; digit: number } {
   if (units === 0n) return { weight: 0, digit: 0 };
+  const size = Math.abs(Number(units));
+  if (size < 1e11) {
+    // The last group is padded with zeros.
+    let [weight, rest] = [0 - Math.ceil(scale / 4), size * tens[-scale & 3]!];
+    for (; rest >= 1e4; weight++) rest = Math.floor(rest / 1e4);
+    return { weight, digit: rest };
+  }
   const digits = String(units < 0n ? -units : units);
   const exponent = digits.length - scale - 1;
   const weight = Math.floor(exponent / 4);
@@ -226,6 +233,13 @@ export function round(value: Decimal, scale: number, rounding: Rounding = 'half'
   if (present === scale) return value;
   const padded = smallUnits(value) * (tens[scale - present] ?? Number.NaN);
   if (isSafeInteger(padded)) return small(padded, scale);
+  const [units, unit] = [smallUnits(value), tens[present - scale]];
+  if (scale >= 0 && unit !== undefined && isSafeInteger(units)) {
+    const rest = units % unit;
+    const isAway =
+      rounding === 'half' ? 2 * Math.abs(rest) >= unit : rounding === (rest < 0 ? 'floor' : 'ceil');
+    return small((units - rest) / unit + (isAway ? Math.sign(rest) : 0), scale);
+  }
   const wanted =
     scale < 0 ? Math.max(-decimalText(value).length - 1, scale) : Math.min(scaleMax, scale);
   const exact = unpack(value);

@@ -13,19 +13,36 @@ export function dateOfTimestamp(timestamp: number): number {
   return Math.floor(Math.floor(timestamp / 1e6) / 86_400) + epoch;
 }
 
-const pairs = Array.from({ length: 100 }, (_, n) => String(n).padStart(2, '0'));
+const [dash, colon, point, letterT, letterZ] = [0x2d, 0x3a, 0x2e, 0x54, 0x5a];
+const digit = (number: number, place: number): number => 0x30 + (((number / place) | 0) % 10);
+
+// The texts are made of character codes, because a concatenation would have to be flattened before its first use.
 
 export function dateText(date: number): string {
-  const year = date >> 9;
-  return `${pairs[(year / 100) | 0]}${pairs[year % 100]}-${pairs[(date >> 5) & 15]}-${pairs[date & 31]}`;
+  const [year, month, day] = [date >> 9, (date >> 5) & 15, date & 31];
+  // prettier-ignore
+  return String.fromCharCode(
+    digit(year, 1000), digit(year, 100), digit(year, 10), digit(year, 1), dash,
+    digit(month, 10), digit(month, 1), dash, digit(day, 10), digit(day, 1),
+  );
 }
 
 export function timestampText(timestamp: number): string {
   const date = dateOfTimestamp(timestamp);
-  const micros = timestamp - timestampOf(date, 0);
-  const seconds = Math.floor(micros / 1e6);
-  const time = `${pairs[(seconds / 3600) | 0]}:${pairs[((seconds / 60) | 0) % 60]}:${pairs[seconds % 60]}`;
-  return `${dateText(date)}T${time}.${String(micros - seconds * 1e6).padStart(6, '0')}Z`;
+  const [year, month, day] = [date >> 9, (date >> 5) & 15, date & 31];
+  const time = timestamp - timestampOf(date, 0);
+  const seconds = Math.floor(time / 1e6) | 0;
+  const micros = (time - seconds * 1e6) | 0;
+  // prettier-ignore
+  return String.fromCharCode(
+    digit(year, 1000), digit(year, 100), digit(year, 10), digit(year, 1), dash,
+    digit(month, 10), digit(month, 1), dash, digit(day, 10), digit(day, 1), letterT,
+    digit(seconds, 36_000), digit(seconds, 3600), colon,
+    digit(seconds % 3600, 600), digit(seconds, 60), colon,
+    digit(seconds % 60, 10), digit(seconds, 1), point,
+    digit(micros, 100_000), digit(micros, 10_000), digit(micros, 1000),
+    digit(micros, 100), digit(micros, 10), digit(micros, 1), letterZ,
+  );
 }
 
 const pattern =

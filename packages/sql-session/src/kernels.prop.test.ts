@@ -36,7 +36,7 @@ const families: readonly Family[] = [
     types: ['float8'],
     common: (prng) => prng.between(-500, 500) / 10,
     edges: ['NaN', 'Infinity', '-Infinity', '-0', '0', '1e308', '1e-300'],
-    expressions: arithmetic,
+    expressions: `${arithmetic}; ${each('floor ceil trunc abs sqrt ln sin cos', '#(a)')}; sqrt(abs(a))`,
     aggregates: 'round(sum(a)::numeric, 6), round(avg(a)::numeric, 6)',
   },
   {
@@ -74,7 +74,7 @@ const families: readonly Family[] = [
       '1799-12-31',
       '2000-02-29 23:59:59.999999',
     ],
-    expressions: `${each('year quarter month day dow isodow hour minute', 'extract(# FROM a)')}; ${each('year quarter month week day hour minute second', "date_trunc('#', a)")}; date_part('hour', a); a::date; a::timestamp; a::timestamptz`,
+    expressions: `${each('year quarter month day dow isodow hour minute week doy epoch', 'extract(# FROM a)')}; ${each('year quarter month week day hour minute second', "date_trunc('#', a)")}; date_part('hour', a); date_part('epoch', a); time_bucket('7 hours', a); date_bin('9 days 1 ms', a, $); a::date; a::timestamp; a::timestamptz; a AT TIME ZONE 'Europe/Berlin'; a + interval '40 days 5 hours'; a - interval '1 month'; a::date - 400; CASE WHEN id < 85 THEN a::date - b::date END; CASE WHEN id < 85 THEN $::date - a::date END`,
   },
 ];
 
@@ -101,6 +101,8 @@ function statementsOf(prng: Prng, family: Family, type: string): string[] {
     'SELECT min(id), count(*) FROM t GROUP BY a',
     'SELECT id FROM t ORDER BY a DESC, id LIMIT 15',
     'SELECT id FROM t ORDER BY a, b DESC, id OFFSET 70',
+    'SELECT id, rank() OVER (PARTITION BY a ORDER BY id % 2), dense_rank() OVER (ORDER BY b), count(*) OVER (ORDER BY a) FROM t',
+    'SELECT e, n, count(*) FROM t, unnest(ARRAY[a IS NULL, a < b]) WITH ORDINALITY u (e, n) GROUP BY ROLLUP (1, 2)',
     'SELECT x.id, y.id FROM t x LEFT JOIN t y ON x.a = y.b',
     'SELECT x.id, y.b FROM t x JOIN t y ON x.a = y.a AND x.id <= y.id',
     'SELECT id FROM t x WHERE NOT EXISTS (SELECT FROM t y WHERE x.a = y.a AND x.id <> y.id)',
@@ -143,11 +145,11 @@ test.each([
   ['Australia/Lord_Howe', '2026-04-03'],
 ])('times in %s have kernels that agree with rows around the change of %s', async (zone, day) => {
   const parts =
-    `${each('month week day hour', "date_trunc('#', a)")}; extract(hour FROM a); a::date; a::timestamp`.replaceAll(
+    `${each('month week day hour', "date_trunc('#', a)")}; extract(hour FROM a); a::date; a::timestamp; date_part('epoch', a)`.replaceAll(
       ';',
       ',',
     );
-  const query = `SELECT ${parts}, count(*) FROM t GROUP BY 1, 2, 3, 4, 5, 6, 7`;
+  const query = `SELECT ${parts}, count(*) FROM t GROUP BY 1, 2, 3, 4, 5, 6, 7, 8`;
   const setup = `SET timezone = '${zone}'; CREATE TABLE t AS SELECT timestamptz '${day} 09:00' + n * interval '23 min' AS a FROM generate_series(1, 150) n`;
   const outcomes = await outcomesOf([setup, query, `EXPLAIN ANALYZE ${query}`], 50);
   expect(outcomes).toMatchObject(await outcomesOf([setup, query], 2 ** 30));

@@ -45,27 +45,33 @@ export class RadixSort {
       work += end - start;
       let differing = 0;
       for (let i = start + 1; i < end; i++) differing |= words[i]! ^ words[start]!;
-      if (end - start <= insertionMax) this.#insertionSort(start, end);
+      if (end - start <= insertionMax) this.#insertionSort(start, end, depth + 4);
       else if (differing !== 0) this.#distribute(start, end, depth, 32 - Math.clz32(differing));
-      else if (!this.#isSorted(start, end)) this.#readWords(start, end, depth + 4);
+      else if (!this.#isSorted(start, end, depth + 4)) this.#readWords(start, end, depth + 4);
     }
   }
 
-  #compare(a: number, b: number): number {
+  /** @param known The keys are equal up to this offset, or until one ends. */
+  #compare(a: number, b: number, known: number): number {
     const offsets = this.#offsets;
+    const skip = Math.min(
+      known,
+      offsets[2 * a + 1]! - offsets[2 * a]!,
+      offsets[2 * b + 1]! - offsets[2 * b]!,
+    );
     return compareAt(
       this.#bytes,
-      offsets[2 * a]!,
+      offsets[2 * a]! + skip,
       offsets[2 * a + 1]!,
       this.#bytes,
-      offsets[2 * b]!,
+      offsets[2 * b]! + skip,
       offsets[2 * b + 1]!,
     );
   }
 
-  #isSorted(start: number, end: number): boolean {
+  #isSorted(start: number, end: number, known: number): boolean {
     for (let i = start + 1; i < end; i++)
-      if (this.#compare(this.order[i - 1]!, this.order[i]!) > 0) return false;
+      if (this.#compare(this.order[i - 1]!, this.order[i]!, known) > 0) return false;
     return true;
   }
 
@@ -83,7 +89,7 @@ export class RadixSort {
     }
     // Keys that have ended differ only in the number of their trailing zeros.
     if (hasBytes) this.#todo.push(start, end, depth);
-    else order.subarray(start, end).sort((a, b) => this.#compare(a, b) || a - b);
+    else order.subarray(start, end).sort((a, b) => this.#compare(a, b, depth) || a - b);
   }
 
   /** Sorts a range by the highest of the `width` low bits of its words. */
@@ -111,7 +117,7 @@ export class RadixSort {
     }
   }
 
-  #insertionSort(start: number, end: number): void {
+  #insertionSort(start: number, end: number, known: number): void {
     const { order } = this;
     const words = this.#words;
     for (let i = start + 1; i < end; i++) {
@@ -122,7 +128,7 @@ export class RadixSort {
         ;
         at > start &&
         (words[at - 1] === word
-          ? this.#compare(order[at - 1]!, entry) > 0
+          ? this.#compare(order[at - 1]!, entry, known) > 0
           : words[at - 1]! >>> 0 > word >>> 0);
         at--
       ) {

@@ -1,4 +1,5 @@
 import { assert } from '@themisdb/base';
+import { signatureOf } from '../expression/kernels/index.ts';
 import { decimalAggregates } from '../functions/decimal.ts';
 import { parseSqlAggregate, sqlAggregate } from '../functions/sql-aggregates.ts';
 import { aggregateTable, type AggregateFunction } from '../functions/index.ts';
@@ -49,4 +50,14 @@ export function growthOf(name: string): Omit<AggregateCode, 'register' | 'input'
     countsDistinct,
     sortsBy: sql?.order?.descending,
   };
+}
+
+/** Whether an aggregate has a small state, and the same result however its rows are divided and merged. */
+export function isAssociative(name: string): boolean {
+  const sql = parseSqlAggregate(name);
+  return sql === undefined
+    ? /^(COUNT|LENGTH)$/.test(name)
+    : /^(count\(|bool_|(sum|avg)\((int\d|numeric)|(min|max)\((int|float|numeric|date|time))/.test(
+        signatureOf(sql.id),
+      );
 }

@@ -1,12 +1,13 @@
 // Computes window functions over one partition, which may be on disk. The rows are visited in order, and the bounds of
 // a frame only move forward, so each bound reads the partition once.
 
-import { compareValues, type Awaitable, type Value } from '@themisdb/base';
+import { andThen, compareValues, thenReturn, type Awaitable, type Value } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
 import type { AggregateFunction } from '../functions/index.ts';
 import type { AnalyticFunction, Frame } from '../plan/relational.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
-import { mustAggregate } from './aggregate-code.ts';
+import { isAssociative, mustAggregate } from './aggregate-code.ts';
 import type { HeldMemory } from './memory.ts';
 import type { Row, Run } from './operator.ts';
 import type { Spool } from './spill/spool.ts';
@@ -17,16 +18,20 @@ type Compute = (position: number, row: Row) => Awaitable<Value>;
 type Range = readonly [start: number, end: number];
 
 // A spooled row ends with the position of its first peer, the number of its peer group, and the inputs of the node.
-const firstPeerOf = (row: Row): number => row.at(-3) as number;
-const groupOf = (row: Row): number => row.at(-2) as number;
-const inputsOf = (row: Row): Inputs => row.at(-1) as Inputs;
+const firstPeerOf = (row: Row): number => row[row.length - 3] as number;
+const groupOf = (row: Row): number => row[row.length - 2] as number;
+const inputsOf = (row: Row): Inputs => row[row.length - 1] as Inputs;
 
 /** Returns a function that finds the first row that fails a test. The results of its calls must not decrease. */
-function seeker(partition: Spool): (isBefore: (row: Row) => boolean) => Promise<number> {
+function seeker(partition: Spool): (isBefore: (row: Row) => boolean) => Awaitable<number> {
   const reader = partition.reader();
   let at = 0;
-  return async (isBefore) => {
-    while (at < partition.length && isBefore(reader.at(at) ?? (await reader.load(at)))) at++;
+  return function seek(isBefore): Awaitable<number> {
+    for (; at < partition.length; at++) {
+      const row = reader.at(at);
+      if (row === undefined) return andThen(thenReturn(reader.load(at), isBefore), seek);
+      if (!isBefore(row)) break;
+    }
     return at;
   };
 }
@@ -40,9 +45,9 @@ function boundOf(
   const bound = side === 0 ? start : end;
   if (bound.kind === 'unbounded') return () => side * partition.length;
   const seek = seeker(partition);
-  const byGroup = (row: Row, step: number): Promise<number> =>
+  const byGroup = (row: Row, step: number): Awaitable<number> =>
     seek((other) => groupOf(other) < groupOf(row) + step);
-  const byKey = (row: Row, input: number): Promise<number> => {
+  const byKey = (row: Row, input: number): Awaitable<number> => {
     const limit = inputsOf(row)[input]!;
     if (limit === null) return byGroup(row, side);
     return seek((other) => {
@@ -72,12 +77,15 @@ function boundOf(
 function framesOf(
   frame: Frame,
   partition: Spool,
-): (position: number, row: Row) => Promise<Range[]> {
+): (position: number, row: Row) => Awaitable<Range[]> {
   const [startOf, endOf] = [boundOf(frame, 0, partition), boundOf(frame, 1, partition)];
   const seek = seeker(partition);
-  return async (position, row) => {
-    const [start, end] = [await startOf(position, row), await endOf(position, row)];
-    if (frame.exclude === 'no others') return [[start, Math.max(start, end)]];
+  const divided = async (
+    start: number,
+    end: number,
+    position: number,
+    row: Row,
+  ): Promise<Range[]> => {
     const own: Range = [position, position + 1];
     const [from, to] =
       frame.exclude === 'current row'
@@ -88,6 +96,13 @@ function framesOf(
       .map(([a, b]): Range => [Math.max(a, start), Math.min(b, end)])
       .filter(([a, b]) => a < b);
   };
+  const between = (end: number, start: number, position: number, row: Row): Awaitable<Range[]> =>
+    frame.exclude === 'no others'
+      ? [[start, Math.max(start, end)]]
+      : divided(start, end, position, row);
+  const startingAt = (start: number, position: number, row: Row): Awaitable<Range[]> =>
+    andThen(endOf(position, row), between, start, position, row);
+  return (position, row) => andThen(startOf(position, row), startingAt, position, row);
 }
 
 type Factory = (own: AnalyticFunction, partition: Spool) => Compute;
@@ -122,16 +137,18 @@ function shifted(sign: 1 | -1): Factory {
 function inFrame(positionOf: (values: Inputs) => number | null): Factory {
   return (own, partition) => {
     const [frameOf, valueAt] = [framesOf(own.frame, partition), valuesOf(own, partition)];
-    return async (position, row) => {
-      let at = positionOf(argumentsOf(row, own));
-      if (at === null) return null;
-      const ranges = await frameOf(position, row);
+    const valueIn = (ranges: readonly Range[], wanted: number): Awaitable<Value> => {
+      let at = wanted;
       if (at < 0) at += ranges.reduce((sum, [start, end]) => sum + end - start, 0);
       for (const [start, end] of ranges) {
         if (at >= 0 && at < end - start) return valueAt(start + at);
         at -= end - start;
       }
       return null;
+    };
+    return (position, row) => {
+      const at = positionOf(argumentsOf(row, own));
+      return at === null ? null : andThen(frameOf(position, row), valueIn, at);
     };
   };
 }
@@ -184,15 +201,23 @@ export function windowFunction(
   if (Object.hasOwn(windowFunctions, own.name))
     return (partition) => windowFunctions[own.name]!(own, partition);
   const aggregate = mustAggregate(own.name);
-  return (partition) => aggregated(aggregate, own, partition, { run, held });
+  const slides = isAssociative(own.name);
+  return (partition) => aggregated(aggregate, own, partition, { run, held, slides });
 }
 
-/** A frame that only grows at its end continues with the accumulator of the row before. */
+/** A frame with fewer rows is aggregated from its start. */
+const slidingRowsMin = 8;
+const stateBytes = 160;
+
+/**
+ * A frame that grows at its end continues with the accumulator of the row before. If its start moves too, the states of
+ * all its suffixes are computed once, and serve until the start has passed them (the Two-Stacks algorithm).
+ */
 function aggregated(
   aggregate: AggregateFunction,
   { argument, frame }: AnalyticFunction,
   partition: Spool,
-  { run, held }: { readonly run: Run; readonly held: HeldMemory },
+  { run, held, slides }: { readonly run: Run; readonly held: HeldMemory; readonly slides: boolean },
 ): Compute {
   const { pausable } = run;
   const [frameOf, reader] = [framesOf(frame, partition), partition.reader()];
@@ -202,25 +227,59 @@ function aggregated(
   const { key } = frame;
   const isSkipped = (row: Row): boolean =>
     key?.skipsNulls === true && inputsOf(row)[key.input] === null;
-  return async (position, row) => {
-    if (isSkipped(row)) return null;
-    let ranges = await frameOf(position, row);
-    const only = ranges.length === 1 ? ranges[0] : undefined;
-    if (only !== undefined && only[0] === covered?.[0] && only[1] >= covered[1]) {
-      if (only[1] === covered[1]) return result;
-      ranges = [[covered[1], only[1]]];
-    } else accumulator = aggregate.create();
-    covered = only;
-    for (const [start, end] of ranges)
-      for (let i = start; i < end; i++) {
-        const other = reader.at(i) ?? (await reader.load(i));
+  /** The states of the last 1, 2, … rows before those of the accumulator. */
+  const suffixes: Value[] = [];
+  const resultOf = (context: EvaluationContext): Value => {
+    if (suffixes.length === 0) return accumulator.result(context);
+    const whole = aggregate.create();
+    whole.merge(suffixes.at(-1)!);
+    whole.merge(accumulator.partial());
+    return whole.result(context);
+  };
+  const fillSuffixes = async ([start, end]: Range): Promise<Value> => {
+    held.charge(Math.max(0, (end - start) * stateBytes - held.bytes));
+    for (let i = end - 1; i >= start; i--) {
+      const other = reader.at(i) ?? (await reader.load(i));
+      const suffix = aggregate.create();
+      if (!isSkipped(other)) suffix.add(inputsOf(other)[argument]!, pausable);
+      if (suffixes.length > 0) suffix.merge(suffixes.at(-1)!);
+      suffixes.push(suffix.partial());
+      if (pausable.work(10)) await run.pause();
+    }
+    return await add(0, []);
+  };
+  const keep = (value: Value): Value => {
+    if (accumulator.bytes > 1024) pausable.charge(valueBytes(value));
+    pausable.work(accumulator.bytes >> 4);
+    return (result = value);
+  };
+  /** Adds the rows of the ranges from a position on, and returns the result. */
+  const add = (from: number, ranges: readonly Range[]): Awaitable<Value> => {
+    for (const range of ranges)
+      for (let i = Math.max(from, range[0]); i < range[1]; i++) {
+        const other = reader.at(i);
+        if (other === undefined) return andThen(thenReturn(reader.load(i), i), add, ranges);
         if (!isSkipped(other)) accumulator.add(inputsOf(other)[argument]!, pausable);
         if (accumulator.bytes > held.bytes) held.charge(accumulator.bytes - held.bytes);
-        if (pausable.work(4)) await run.pause();
+        if (pausable.work(4)) return andThen(thenReturn(run.pause(), i + 1), add, ranges);
       }
-    result = await run.evaluate((context) => accumulator.result(context));
-    if (accumulator.bytes > 1024) pausable.charge(valueBytes(result));
-    pausable.work(accumulator.bytes >> 4);
-    return result;
+    return andThen(run.evaluate(resultOf), keep);
   };
+  const over = (ranges: readonly Range[]): Awaitable<Value> => {
+    const before = covered;
+    covered = ranges.length === 1 ? ranges[0] : undefined;
+    const dropped = covered && before && covered[1] >= before[1] ? covered[0] - before[0] : -1;
+    if (dropped === 0 && covered![1] === before![1]) return result;
+    if (dropped >= 0 && dropped <= suffixes.length) {
+      for (let i = 0; i < dropped; i++) suffixes.pop();
+      return add(before![1], ranges);
+    }
+    accumulator = aggregate.create();
+    suffixes.length = 0;
+    const rows = slides && dropped > 0 ? covered![1] - covered![0] : 0;
+    return rows >= slidingRowsMin && held.fits(rows * stateBytes - held.bytes)
+      ? fillSuffixes(covered!)
+      : add(0, ranges);
+  };
+  return (position, row) => (isSkipped(row) ? null : andThen(frameOf(position, row), over));
 }

@@ -1,17 +1,24 @@
 import { compareValues, equalValues, type Value } from '@themisdb/base';
+import { Coded, Columns, Numbers, type Vector } from '@themisdb/columnar';
+import { compareAt } from '@themisdb/kv';
+import { isText } from '../expression/kernels/kernel.ts';
 import { isStreaming, type AnalyticNode } from '../plan/relational.ts';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { windowFunction } from './analytic-functions.ts';
+import { rowsOf } from './batches.ts';
 import { mapRows } from './map-rows.ts';
 import { HeldMemory } from './memory.ts';
-import type { Batches, Operator, Row, Run } from './operator.ts';
+import type { AnyBatch, AnyBatches, Batches, ColumnOperator, Row, Run } from './operator.ts';
 import { Spool } from './spill/spool.ts';
+import { evaluated, type Calculation } from './vectors/calculation.ts';
 
 export interface AnalyticDeps extends Pick<
   AnalyticNode,
   'partition' | 'order' | 'functions' | 'limit'
 > {
   readonly nodeId: number;
+  /** The inputs of `partition`, `order` and `limit`, in this order. `openInputs` need not compute them. */
+  readonly keys: readonly Calculation[];
   /** Returns the function that computes the inputs of a row. `origin` is the row of the enclosing query. */
   openInputs(origin: Row, context: EvaluationContext): InputsOf;
   /** The register of each function's result. */
@@ -19,12 +26,18 @@ export interface AnalyticDeps extends Pick<
 }
 
 /** Window functions, for SQL and AQL. It spools one partition at a time, unless all functions only number the rows. */
-export function makeAnalytic(deps: AnalyticDeps): Operator {
-  const rowsOf = isStreaming(deps) ? numberedRows : analyticRows;
+export function makeAnalytic(deps: AnalyticDeps): ColumnOperator {
+  if (isStreaming(deps))
+    return {
+      nodeId: deps.nodeId,
+      columns: 'passes',
+      open: (input, run) => numberedRows(input, deps, run),
+    };
   return {
     nodeId: deps.nodeId,
+    columns: 'takes',
     async *open(input, run, origin) {
-      yield* rowsOf(
+      yield* analyticRows(
         input,
         deps,
         run,
@@ -34,46 +47,81 @@ export function makeAnalytic(deps: AnalyticDeps): Operator {
   };
 }
 
-type Inputs = readonly Value[];
-type InputsOf = (row: Row, context: EvaluationContext) => Inputs;
+type InputsOf = (row: Row, context: EvaluationContext) => readonly Value[];
 
-function areEqual(a: Inputs | undefined, b: Inputs, positions: readonly number[]): boolean {
-  return a !== undefined && positions.every((at) => equalValues(a[at]!, b[at]!));
+/** What a row can begin. */
+const [newPeers, newPartition] = [1, 2];
+
+/** Yields each batch with its keys, and with what each of its rows begins. */
+async function* withStarts(
+  input: AnyBatches,
+  { keys, partition, order }: AnalyticDeps,
+  run: Run,
+): AsyncIterable<{ batch: AnyBatch; vectors: readonly Vector[]; starts: Uint8Array }> {
+  let last: readonly Value[] | undefined;
+  for await (const { batch, vectors } of evaluated(input, keys, run)) {
+    const starts = new Uint8Array(batch.length);
+    if (last === undefined) starts[0] = newPartition;
+    for (let k = 0; k < partition.length + order.length; k++) {
+      const start = k < partition.length ? newPartition : newPeers;
+      if (starts[0] === 0 && !equalValues(last![k]!, vectors[k]!.at(0))) starts[0] = start;
+      markChanges(vectors[k]!, starts, start);
+    }
+    last = vectors.map((vector) => vector.at(batch.length - 1));
+    yield { batch, vectors, starts };
+  }
 }
 
-async function* numberedRows(
-  input: Batches,
-  deps: AnalyticDeps,
-  run: Run,
-  inputsOf: InputsOf,
-): Batches {
-  let last: Inputs | undefined;
-  const numbers = { row_number: 0, rank: 0, dense_rank: 0 };
-  const names = deps.functions.map(({ name }) => name as keyof typeof numbers);
-  for await (const batch of input) {
-    for (const [i, own] of (await mapRows(batch, run, inputsOf)).entries()) {
-      if (!areEqual(last, own, deps.partition)) numbers.row_number = numbers.dense_rank = 0;
-      if (++numbers.row_number === 1 || !areEqual(last, own, deps.order)) {
-        numbers.rank = numbers.row_number;
-        numbers.dense_rank++;
-      }
-      last = own;
-      const { limit } = deps;
-      if (
-        limit !== undefined &&
-        compareValues(numbers[limit.name as keyof typeof numbers], own[limit.input]!) > 0
-      ) {
-        if (i > 0) yield batch.slice(0, i);
-        return;
-      }
-      for (const [f, name] of names.entries()) batch[i]![deps.registers[f]!] = numbers[name];
+function markChanges(vector: Vector, starts: Uint8Array, start: number): void {
+  for (let i = 1; i < starts.length; i++)
+    if (starts[i] === 0 && !isRepeated(vector, i)) starts[i] = start;
+}
+
+function isRepeated(vector: Vector, row: number): boolean {
+  if (vector instanceof Numbers) return vector.data[row - 1] === vector.data[row];
+  if (vector instanceof Coded && vector.codes[row - 1] === vector.codes[row]) return true;
+  if (!isText(vector)) return equalValues(vector.at(row - 1), vector.at(row));
+  const { data, bounds } = vector;
+  const [before, own] = [bounds[2 * row - 2]!, bounds[2 * row]!];
+  return before < 0 || own < 0
+    ? before === own
+    : compareAt(data, before, bounds[2 * row - 1]!, data, own, bounds[2 * row + 1]!) === 0;
+}
+
+async function* numberedRows(input: AnyBatches, deps: AnalyticDeps, run: Run): AnyBatches {
+  const { functions, limit, registers } = deps;
+  let [number, rank, denseRank] = [0, 0, 0];
+  for await (const { batch, vectors, starts } of withStarts(input, deps, run)) {
+    const { length } = batch;
+    const all = {
+      row_number: new Float64Array(length),
+      rank: new Float64Array(length),
+      dense_rank: new Float64Array(length),
+    };
+    for (let i = 0; i < length; i++) {
+      if (starts[i] === newPartition) number = denseRank = 0;
+      all.row_number[i] = ++number;
+      all.rank[i] = starts[i] === 0 ? rank : (rank = number);
+      all.dense_rank[i] = starts[i] === 0 ? denseRank : ++denseRank;
     }
-    yield batch;
+    const results = functions.map(({ name }) => new Numbers(all[name as keyof typeof all]));
+    if (!(batch instanceof Columns))
+      for (const [f, { data }] of results.entries())
+        for (let i = 0; i < length; i++) batch[i]![registers[f]!] = data[i]!;
+    const output = batch instanceof Columns ? batch.with(registers, results) : batch;
+    const end =
+      limit === undefined
+        ? -1
+        : all[limit.name as keyof typeof all].findIndex(
+            (each, i) => compareValues(each, vectors.at(-1)!.at(i)) > 0,
+          );
+    if (end !== 0) yield end < 0 ? output : output.slice(0, end);
+    if (end >= 0) return;
   }
 }
 
 async function* analyticRows(
-  input: Batches,
+  input: AnyBatches,
   deps: AnalyticDeps,
   run: Run,
   inputsOf: InputsOf,
@@ -83,7 +131,7 @@ async function* analyticRows(
   let spool = new Spool(run, deps.nodeId);
   let pending: Row[] = [];
   const done: Row[] = [];
-  let last: Inputs | undefined;
+
   let [group, firstPeer] = [0, 0];
   async function* finishPartition(): Batches {
     await spool.add(pending);
@@ -93,8 +141,8 @@ async function* analyticRows(
     for (let position = 0; position < spool.length; position++) {
       const spooled = reader.at(position) ?? (await reader.load(position));
       const row = spooled.slice(0, -3);
-      for (const [f, compute] of functions.entries()) {
-        const value = compute(position, spooled);
+      for (let f = 0; f < functions.length; f++) {
+        const value = functions[f]!(position, spooled);
         row[deps.registers[f]!] = value instanceof Promise ? await value : value;
       }
       if (run.pausable.work(10 * functions.length)) await run.pause();
@@ -106,16 +154,19 @@ async function* analyticRows(
     [spool, pending, group, firstPeer] = [new Spool(run, deps.nodeId), [], 0, 0];
   }
   try {
-    for await (const batch of input) {
-      for (const [i, own] of (await mapRows(batch, run, inputsOf)).entries()) {
-        if (last !== undefined && !areEqual(last, own, deps.partition)) yield* finishPartition();
-        else if (last !== undefined && !areEqual(last, own, deps.order))
-          [group, firstPeer] = [group + 1, spool.length + pending.length];
-        pending.push([...batch[i]!, firstPeer, group, own]);
-        last = own;
+    for await (const { batch, starts } of withStarts(input, deps, run)) {
+      let at = 0;
+      for (const rows of rowsOf(batch, run)) {
+        const inputs = await mapRows(rows, run, inputsOf);
+        for (let i = 0; i < rows.length; i++, at++) {
+          const position = spool.length + pending.length;
+          if (starts[at] === newPeers) [group, firstPeer] = [group + 1, position];
+          else if (starts[at] === newPartition && position > 0) yield* finishPartition();
+          pending.push(rows[i]!.concat([firstPeer, group, inputs[i]!]));
+        }
+        await spool.add(pending.splice(0));
+        if (done.length > 0) yield done.splice(0);
       }
-      await spool.add(pending.splice(0));
-      if (done.length > 0) yield done.splice(0);
     }
     yield* finishPartition();
     if (done.length > 0) yield done;

@@ -1,4 +1,4 @@
-import { Columns } from '@themisdb/columnar';
+import { Columns, Constant, Struct, vectorOf } from '@themisdb/columnar';
 import type { Value } from '@themisdb/base';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { KeySet } from '../runtime/key-table.ts';
@@ -7,36 +7,47 @@ import { keyOf } from '../runtime/value-key.ts';
 import { openColumns, openResults, streamOf, type Chain } from './chain.ts';
 import { mapRows } from './map-rows.ts';
 import { HeldMemory } from './memory.ts';
-import type { ColumnOperator, Row, Run } from './operator.ts';
+import type { AnyBatches, ColumnOperator, Row, Run } from './operator.ts';
 import type { Reader, Source } from './scan.ts';
-import { asRows } from './batches.ts';
+import { asColumns, asRows, LikeInput, rowsOf } from './batches.ts';
 
 /** Puts each item of a source into one register. */
 export function valueReader(register: number): Reader<Value> {
   return { early: (value, row) => void (row[register] = value), late() {} };
 }
 
-/** The results of several chains, one after another. */
+/**
+ * The results of several chains, one after another.
+ * @param isShared Whether there is one chain, and one stream of it can serve all outer rows.
+ */
 export function makeDerived(
   nodeId: number,
   register: number,
   chains: readonly Chain[],
+  isShared: boolean,
 ): ColumnOperator {
   return {
     nodeId,
     columns: 'makes',
-    async *open(input, run) {
-      for await (const outers of asRows(input, run))
-        for (const outer of outers)
-          for (const chain of chains) {
-            const [row, { result }] = [outer.slice(), chain];
-            for await (const batch of openColumns(chain, streamOf([row]), run, { row }, false))
-              if (result !== undefined)
-                yield batch instanceof Columns
-                  ? Columns.of([outer], batch.length).with([register], [batch.column(result)])
-                  : batch.map((inner) => outer.with(register, inner[result]!));
-            if (run.checkpoint()) await run.pause();
-          }
+    async *open(input, run, origin) {
+      const shared = isShared ? chains[0]!.result : undefined;
+      if (shared !== undefined)
+        for await (const batch of openColumns(chains[0]!, input, run, origin, true))
+          yield batch instanceof Columns
+            ? batch.with([register], [batch.column(shared)])
+            : batch.map((row) => row.with(register, row[shared]!));
+      else
+        for await (const outers of asRows(input, run))
+          for (const outer of outers)
+            for (const chain of chains) {
+              const [row, { result }] = [outer.slice(), chain];
+              for await (const batch of openColumns(chain, streamOf([row]), run, { row }, false))
+                if (result !== undefined)
+                  yield batch instanceof Columns
+                    ? Columns.of([outer], batch.length).with([register], [batch.column(result)])
+                    : batch.map((inner) => outer.with(register, inner[result]!));
+              if (run.checkpoint()) await run.pause();
+            }
     },
   };
 }
@@ -110,22 +121,72 @@ async function* rounds(
 type SetCall = (row: Row, context: EvaluationContext) => Iterable<Value> | null;
 
 /** The rows of set-returning functions. A function that ends before the others contributes nulls. */
-export function functionSource(calls: readonly SetCall[]): Source<Value> {
+export function makeFunctionScan(
+  nodeId: number,
+  register: number,
+  calls: readonly SetCall[],
+): ColumnOperator {
   return {
-    async *open(outer, run) {
-      const iterators = await mapRows(calls, run, (call, context) =>
-        (call(outer, context) ?? [])[Symbol.iterator](),
-      );
-      let rows: Value[] = [];
-      for (let number = 1; ; number++) {
-        const results = iterators.map((iterator) => iterator.next());
-        if (results.every(({ done }) => done === true)) break;
-        rows.push([...results.map((each) => (each.done === true ? null : each.value)), number]);
-        if (rows.length < run.batchRows) continue;
-        yield rows;
-        rows = [];
-      }
-      if (rows.length > 0) yield rows;
-    },
+    nodeId,
+    columns: 'passes',
+    open: (input, run) => functionRows(input, register, calls, run),
   };
+}
+
+async function* functionRows(
+  input: AnyBatches,
+  register: number,
+  calls: readonly SetCall[],
+  run: Run,
+): AnyBatches {
+  const { memory, pausable } = run;
+  const form = new LikeInput();
+  const owners: number[] = [];
+  /** One for each function, and then the ordinality. */
+  const fields = Array.from({ length: calls.length + 1 }, (): Value[] => []);
+  const iterators: Iterator<Value>[] = [];
+  async function* emit(batch: Columns): AnyBatches {
+    const rows = batch.select(new Int32Array(owners.splice(0)));
+    const values = fields.map((field) => vectorOf(field.splice(0).slice(0, rows.length)));
+    if (run.checkpoint()) await run.pause();
+    if (rows.length > 0)
+      yield* form.emit(
+        rows.with([register], [new Struct(values, new Constant(true, rows.length))]),
+        run,
+      );
+  }
+  for await (const batch of input) {
+    form.note(batch);
+    let owner = 0;
+    for (const outers of rowsOf(batch, run))
+      for (const outer of outers) {
+        for (let f = 0; f < calls.length; f++) {
+          const set = run.evaluateFor(calls[f]!, outer);
+          iterators[f] = ((set instanceof Promise ? await set : set) ?? [])[Symbol.iterator]();
+        }
+        for (let number = 1; readNext(iterators, fields, owners.length); number++) {
+          fields[calls.length]!.push(number);
+          if (owners.push(owner) === run.batchRows) yield* emit(asColumns(batch));
+        }
+        owner++;
+        if (memory.transient > 4 * memory.blockBytes) yield* emit(asColumns(batch));
+        if (pausable.work(10)) await run.pause();
+      }
+    yield* emit(asColumns(batch));
+  }
+}
+
+/** Stores the next value of each function at a position. Returns false if all have ended. */
+function readNext(
+  iterators: readonly Iterator<Value>[],
+  fields: readonly Value[][],
+  at: number,
+): boolean {
+  let hasValue = false;
+  for (let f = 0; f < iterators.length; f++) {
+    const next = iterators[f]!.next();
+    hasValue ||= next.done !== true;
+    fields[f]![at] = next.done === true ? null : next.value;
+  }
+  return hasValue;
 }

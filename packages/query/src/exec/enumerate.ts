@@ -1,5 +1,5 @@
 import { isArray, typeRank, type Value } from '@themisdb/base';
-import { Coded, Columns, concat, vectorOf } from '@themisdb/columnar';
+import { Coded, Columns, concat, Constant, vectorOf, type Vector } from '@themisdb/columnar';
 import { themisError } from '@themisdb/protocol';
 import { integersBetween } from '../runtime/range.ts';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
@@ -8,14 +8,29 @@ import { HeldMemory } from './memory.ts';
 import type { AnyBatches, Batch, ColumnOperator, Row, Run } from './operator.ts';
 import type { Calculation } from './vectors/calculation.ts';
 
-/** The operator for a FOR over an array. It fails with AQL_ARRAY_EXPECTED for any other value. */
-export function makeEnumerate(nodeId: number, register: number, list: Calculation): ColumnOperator {
+/**
+ * The operator for a FOR over an array. It fails with AQL_ARRAY_EXPECTED for any other value.
+ * @param isConsumed Whether all rows are going to be read, so that their arrays may be computed in advance.
+ */
+export function makeEnumerate(
+  nodeId: number,
+  register: number,
+  list: Calculation,
+  isConsumed: boolean,
+): ColumnOperator {
   const items = (row: Row, context: EvaluationContext): Items =>
     mustBeArray(list.value(row, context));
   return {
     nodeId,
     columns: 'passes',
-    open: (input, run) => enumerateRows(input, register, items, run, list.register),
+    open: (input, run) =>
+      enumerateRows(
+        input,
+        register,
+        items,
+        run,
+        isConsumed || list.register !== undefined ? list : undefined,
+      ),
   };
 }
 
@@ -48,19 +63,22 @@ async function* enumerateRows(
   register: number,
   items: (row: Row, context: EvaluationContext) => Items,
   run: Run,
-  column?: number,
+  column?: Calculation,
 ): AnyBatches {
   const held = new HeldMemory(run.memory);
   let out: Batch = [];
   let wanted = Math.min(firstBatchRows, run.batchRows);
   try {
     for await (const batch of input) {
-      if (batch instanceof Columns && column !== undefined) {
+      const lists = batch instanceof Columns ? await column?.tryVector(batch, run) : undefined;
+      if (lists !== undefined) {
+        held.charge(run.memory.takeTransient());
         if (out.length > 0) yield out.splice(0);
-        for (const part of unnested(batch, column, register)) {
+        for (const part of unnested(batch as Columns, lists, register)) {
           if (run.checkpoint()) await run.pause();
           yield part;
         }
+        held.release();
         continue;
       }
       for (const outers of rowsOf(batch, run))
@@ -87,13 +105,15 @@ async function* enumerateRows(
 }
 
 /** Yields a row for each element of the arrays in a column. */
-function* unnested(batch: Columns, column: number, register: number): Generator<Columns, void> {
-  const lists = batch.column(column);
+function* unnested(batch: Columns, lists: Vector, register: number): Generator<Columns, void> {
   let [owners, items]: [number[], Value[]] = [[], []];
   const take = (): Columns => {
     const [rows, vector] = [batch.select(new Int32Array(owners)), vectorOf(items)];
     [owners, items] = [[], []];
-    return rows.with([register], [lists instanceof Coded ? concat([vector]) : vector]);
+    return rows.with(
+      [register],
+      [lists instanceof Coded || lists instanceof Constant ? concat([vector]) : vector],
+    );
   };
   for (let row = 0; row < batch.length; row++) {
     const list = lists.at(row);

@@ -36,8 +36,8 @@ import { Layout } from './layout.ts';
 import { makeAwaitingLet, makeCallingLet, makeLet } from './let.ts';
 import { makeAnalytic } from './analytic.ts';
 import {
-  functionSource,
   makeDerived,
+  makeFunctionScan,
   recursiveSource,
   spoolSource,
   valueReader,
@@ -236,7 +236,7 @@ class Lowering implements LoweringTools {
         }
         const value = this.calculate(list);
         const register = layout.declare(node.variable);
-        if (node.isSpooled !== true) return makeEnumerate(node.id, register, value);
+        if (node.isSpooled !== true) return makeEnumerate(node.id, register, value, isConsumed);
         const [source, reader] = [spoolSource(value.value), valueReader(register)];
         return makeScan(node.id, { source, reader, test: undefined, limit: undefined });
       }
@@ -283,21 +283,20 @@ class Lowering implements LoweringTools {
       case 'function-scan': {
         const compile = (operand: Expression): Evaluate => this.compile(operand);
         const calls = node.calls.map((call) => compileSetCall(call as FunctionCall, compile));
-        const reader = valueReader(layout.declare(node.variable));
-        return makeScan(node.id, {
-          source: functionSource(calls),
-          reader,
-          test: undefined,
-          limit: undefined,
-        });
+        return makeFunctionScan(node.id, layout.declare(node.variable), calls);
       }
       case 'analytic': {
-        const inputs = node.inputs.map((input) => this.compile(input));
+        const keyed = [...node.partition, ...node.order, ...(node.limit ? [node.limit.input] : [])];
+        const keys = keyed.map((at) => this.calculate(node.inputs[at]!));
+        const inputs = node.inputs.map((input, at) =>
+          keyed.includes(at) ? undefined : this.compile(input),
+        );
         const registers = node.functions.map(({ variable }) => layout.declare(variable));
         return makeAnalytic({
           ...node,
           nodeId: node.id,
-          openInputs: () => (row, context) => inputs.map((each) => each(row, context)),
+          openInputs: () => (row, context) => inputs.map((each) => each?.(row, context) ?? null),
+          keys,
           registers,
         });
       }
@@ -416,7 +415,12 @@ class Lowering implements LoweringTools {
     const key = this.maybe(recursion?.key);
     const build =
       working === undefined
-        ? makeDerived(nodeId, register, chains)
+        ? makeDerived(
+            nodeId,
+            register,
+            chains,
+            isConsumed && bodies.length === 1 && bodies[0]!.every(isRowByRow),
+          )
         : makeScan(nodeId, {
             source: recursiveSource({ nodeId, initial, step, working, register, key }),
             reader: valueReader(register),
@@ -578,6 +582,14 @@ class Lowering implements LoweringTools {
       ...growthOf(entry.function),
     }));
   }
+}
+
+/** Whether a node treats each row on its own, and keeps its variables. */
+function isRowByRow(node: PlanNode): boolean {
+  if (node.type === 'let') return node.through === undefined && node.awaits !== true;
+  return node.type === 'return'
+    ? !node.distinct
+    : ['function-scan', 'enumerate', 'filter'].includes(node.type);
 }
 
 /** Only parameters and long literals are known to be the same for all rows. */

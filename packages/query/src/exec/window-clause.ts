@@ -35,6 +35,7 @@ export function windowClause(
   const bounds = [node.preceding, node.following].map(compile);
   const values = node.aggregates.map(({ argument }) => compile(argument));
   return {
+    keys: [],
     partition: [],
     order: [],
     functions: node.aggregates.map(({ variable, function: name }, i) => ({

@@ -117,7 +117,10 @@ export function countValues(inputs: readonly SortedInput[]): number {
 export class SortingAccumulator implements Accumulator {
   readonly #routine: AggregateRoutine;
   readonly #spec: SqlAggregate;
-  #inputs: SortedInput[] = [];
+  /** The values of all inputs, one after another, because four arrays for each would burden the garbage collector. */
+  #flat: Value[] = [];
+  /** All inputs have the shape of this one. */
+  #first: SortedInput | undefined;
   #inputBytes = 0;
   #seen: KeySet | undefined;
   #expected = 0;
@@ -139,13 +142,14 @@ export class SortingAccumulator implements Accumulator {
       if ((this.#seen ??= new KeySet()).has(key)) return;
       this.#seen.add(key);
     }
-    this.#inputs.push(input);
+    this.#first ??= input;
+    for (const part of input) for (const each of part) this.#flat.push(each);
     this.#inputBytes += 64 + valueBytes(value);
   }
   drain(): SortedInput[] {
-    const inputs = this.#inputs;
+    const inputs = this.#inputs();
     this.expect(countValues(inputs));
-    [this.#inputs, this.#inputBytes, this.#seen] = [[], 0, undefined];
+    [this.#flat, this.#inputBytes, this.#seen, this.#first] = [[], 0, undefined, undefined];
     return inputs;
   }
   expect(count: number): void {
@@ -161,20 +165,29 @@ export class SortingAccumulator implements Accumulator {
   }
   result(context: EvaluationContext): Value {
     const { descending } = this.#spec.order!;
-    context.work(20 * this.#inputs.length);
-    this.#inputs.sort((a, b) => compareOrder(a[2], b[2], descending));
-    const inner = this.#inner ?? this.#start(countValues(this.#inputs));
+    const inputs = this.#inputs();
+    context.work(20 * inputs.length);
+    inputs.sort((a, b) => compareOrder(a[2], b[2], descending));
+    const inner = this.#inner ?? this.#start(countValues(inputs));
     // All rows are added in one step. Collecting them is cheap, and the memory limit bounds it.
     let units = 0;
     const counter = { work: (more: number) => mustFitBudget((units += more) - inner.bytes) };
-    for (const [values] of this.#inputs) inner.add(values, counter);
+    for (const [values] of inputs) inner.add(values, counter);
     return inner.result(contextOf(context, this.#spec));
   }
   partial(): Value {
-    return [...this.#inputs];
+    return this.#inputs();
   }
   merge(partial: Value): void {
     for (const input of partial as readonly Value[]) this.add(input);
+  }
+  #inputs(): SortedInput[] {
+    const inputs: SortedInput[] = [];
+    let at = 0;
+    const next = (part: 0 | 1 | 2): Value[] =>
+      this.#flat.slice(at, (at += this.#first![part].length));
+    while (at < this.#flat.length) inputs.push([next(0), next(1), next(2)]);
+    return inputs;
   }
   #start(count: number): ReturnType<AggregateRoutine['create']> {
     const inner = this.#routine.create();

@@ -575,3 +575,12 @@ SELECT power(-1, 'inf'::numeric), to_char(-9.996e-400, '9.99EEEE'), '\377'::"cha
 SELECT to_date('-44 15 III', 'YYYY DD RM'), to_date('2005527', 'IYYYIWID'), to_timestamp('2000 + JUN 1.26 -10', 'YYYY MON SS.FF1 TZH'), timestamp '2005-04-03 12:00' AT TIME ZONE 'CST7CDT,M4.1.0,M10.5.0';
 --> SELECT 1 (to_date 1082, to_date 1082, to_timestamp 1184, timezone 1184)
 --> ["0044-03-15 BC","2006-01-01","2000-06-01 10:00:01.3+00","2005-04-03 18:00:00+00"]
+SELECT avg(x * interval '1000001 hours 1 us') FROM generate_series(1, 2) x, generate_series(1, 5);
+--> SELECT 1 (avg 1186)
+--> ["1500001:30:00.000002"]
+SELECT md5(string_agg(t::text, '' ORDER BY x)) FROM (SELECT x, sum(n) OVER w, avg(n / 7.0) OVER w, min(n) OVER w, count(n) OVER w, max(n) OVER (ORDER BY x / 3 RANGE BETWEEN 1 FOLLOWING AND 6 FOLLOWING), sum(n) OVER (PARTITION BY x % 2 ORDER BY x ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING), sum(n) OVER (ORDER BY x ROWS 12 PRECEDING EXCLUDE CURRENT ROW) FROM generate_series(1, 90) x, nullif(x * x % 31, 4) n WINDOW w AS (ORDER BY x ROWS BETWEEN 9 PRECEDING AND 2 FOLLOWING)) t;
+--> SELECT 1 (md5 25)
+--> ["0c270ce6a886c6f0a4010b70ce78ab99"]
+SELECT md5(string_agg(concat_ws(' ', round(n, 1), trunc(n, 2), floor(n), ceil(n), n / 9999, 0.001 / n, width_bucket((x / 10.0)::float8, -1, 2, 30), width_bucket(x::float8, 9, -5, 3)), '' ORDER BY x)), sum(n / 3) FROM generate_series(-40, 40) x, nullif(x * x * x * 0.625, 0) n;
+--> SELECT 1 (md5 25, sum 1700)
+--> ["177477a5a361fe0cee5589d24f6db8a4","0.00000000000000000000"]

@@ -1,5 +1,14 @@
 import { ByteWriter, compareValues, type Value } from '@themisdb/base';
-import { type Columns, decodedBytes, Numbers, sequence, type Vector } from '@themisdb/columnar';
+import {
+  Coded,
+  Columns,
+  Constant,
+  decodedBytes,
+  Numbers,
+  sequence,
+  Values,
+  type Vector,
+} from '@themisdb/columnar';
 import { compareAt, RadixSort, TupleWriter } from '@themisdb/kv';
 import { isText } from '../../expression/kernels/kernel.ts';
 import { MergeSorter } from '../../runtime/merge-sort.ts';
@@ -8,6 +17,11 @@ import type { Run } from '../operator.ts';
 
 export interface SortColumn {
   readonly register: number;
+  readonly descending: boolean;
+}
+
+interface Key {
+  readonly vector: Vector;
   readonly descending: boolean;
 }
 
@@ -37,7 +51,7 @@ export class SortKeys {
 
   /** Prepares for many comparisons with the keys of other batches. */
   async normalize(run: Run): Promise<this> {
-    await this.#encode(this.#vectors, run);
+    await this.#encode(this.#keys(), run);
     return this;
   }
 
@@ -78,13 +92,7 @@ export class SortKeys {
   async sorted(run: Run): Promise<Int32Array> {
     const { length } = this.batch;
     if (length < normalizedRowsMin) return this.#sortByValues(sequence(length), run);
-    // Within one vector, dates and decimals are ordered like their doubles.
-    await this.#encode(
-      this.#vectors.map((vector) =>
-        vector instanceof Numbers ? new Numbers(vector.data) : vector,
-      ),
-      run,
-    );
+    await this.#encode(await shortened(this.#keys(), run), run);
     const sort = new RadixSort(this.#bytes!, this.#offsets, length);
     for (const _ of sort.steps()) if (run.checkpoint()) await run.pause();
     const rows = new Int32Array(sort.order.buffer);
@@ -94,6 +102,10 @@ export class SortKeys {
     }
     this.#bytes = undefined;
     return rows;
+  }
+
+  #keys(): Key[] {
+    return this.#order.map(({ descending }, k) => ({ vector: this.#vectors[k]!, descending }));
   }
 
   #compareBytes(row: number, other: SortKeys, otherRow: number): number {
@@ -128,18 +140,18 @@ export class SortKeys {
     return rows;
   }
 
-  async #encode(vectors: readonly Vector[], run: Run): Promise<void> {
+  async #encode(keys: readonly Key[], run: Run): Promise<void> {
     const { length } = this.batch;
     const out = new ByteWriter(
       length *
         Math.min(
           keyBytesMax,
-          Math.ceil(vectors.reduce((sum, vector) => sum + 1 + decodedBytes(vector), 0)),
+          Math.ceil(keys.reduce((sum, { vector }) => sum + 1 + decodedBytes(vector), 0)),
         ),
     );
     const offsets = (this.#offsets = new Uint32Array(2 * length));
     for (let row = 0; row < length; row++) {
-      if (!this.#write(vectors, row)) this.#isCut = true;
+      if (!this.#write(keys, row)) this.#isCut = true;
       out.reserve(writer.length);
       offsets[2 * row] = out.length;
       offsets[2 * row + 1] = out.length += writer.length;
@@ -150,10 +162,10 @@ export class SortKeys {
   }
 
   /** Puts the key of a row into the writer, and returns whether it is complete. */
-  #write(vectors: readonly Vector[], row: number): boolean {
+  #write(keys: readonly Key[], row: number): boolean {
     writer.truncate(0);
-    for (let k = 0; k < vectors.length; k++) {
-      const vector = vectors[k]!;
+    for (let k = 0; k < keys.length; k++) {
+      const { vector, descending } = keys[k]!;
       const from = writer.length;
       const isComplete =
         isText(vector) && vector.bounds[2 * row]! >= 0
@@ -163,11 +175,86 @@ export class SortKeys {
               Math.min(vector.bounds[2 * row + 1]!, vector.bounds[2 * row]! + keyBytesMax),
             ).length < keyBytesMax
           : writer.abbreviated(vector.at(row), keyBytesMax);
-      if (this.#order[k]!.descending) writer.invert(from);
+      if (descending) writer.invert(from);
       if (isComplete) continue;
       writer.truncate(Math.min(writer.length, keyBytesMax));
       return false;
     }
     return true;
   }
+}
+
+/** Returns keys that give the rows of one batch the same order. Adjacent ones with few values become a single number. */
+async function shortened(given: readonly Key[], run: Run): Promise<Key[]> {
+  const keys: Key[] = [];
+  let open: { readonly data: Float64Array; count: number } | undefined;
+  for (const { vector, descending } of given) {
+    if (vector instanceof Constant) continue;
+    // Within one vector, dates and decimals are ordered like their doubles.
+    const data =
+      vector instanceof Numbers
+        ? vector.data
+        : vector instanceof Coded && 2 * vector.dictionary.length < vector.length
+          ? await ranksOf(vector, run)
+          : undefined;
+    const range = data && tryIntegerRange(data);
+    if (range === undefined) {
+      keys.push({ vector: data ? new Numbers(data) : vector, descending });
+      open = undefined;
+    } else if (range.count > 1) {
+      if (open === undefined || open.count * range.count > packedMax) {
+        open = { data: new Float64Array(vector.length), count: 1 };
+        keys.push({ vector: new Numbers(open.data), descending: false });
+      }
+      open.count *= range.count;
+      appendDigits(open.data, data!, range, descending);
+    }
+    if (run.pausable.work(vector.length >> 2)) await run.pause();
+  }
+  return keys;
+}
+
+const packedMax = 2 ** 52;
+
+/** The integers from `low` on. Null counts as one less than the least number. */
+interface IntegerRange {
+  readonly low: number;
+  readonly count: number;
+}
+
+function tryIntegerRange(data: Float64Array): IntegerRange | undefined {
+  let [low, high, nulls] = [Infinity, -Infinity, 0];
+  for (let i = 0; i < data.length; i++) {
+    const value = data[i]!;
+    if (value === -Infinity) nulls = 1;
+    else if (Math.floor(value) !== value || Math.abs(value) >= packedMax / 2) return undefined;
+    else if (value < low) low = value;
+    if (value > high) high = value;
+  }
+  return { low: low - nulls, count: Math.max(0, high - low + 1) + nulls };
+}
+
+function appendDigits(
+  packed: Float64Array,
+  data: Float64Array,
+  { low, count }: IntegerRange,
+  descending: boolean,
+): void {
+  for (let i = 0; i < packed.length; i++) {
+    const digit = Math.max(0, data[i]! - low);
+    packed[i] = packed[i]! * count + (descending ? count - 1 - digit : digit);
+  }
+}
+
+async function ranksOf({ codes, dictionary }: Coded, run: Run): Promise<Float64Array> {
+  const entries = Columns.ofVectors([new Values(dictionary)], dictionary.length);
+  const order = await new SortKeys(entries, [{ register: 0, descending: false }]).sorted(run);
+  const ranks = new Numbers(new Float64Array(order.length));
+  for (let i = 1; i < order.length; i++) {
+    const [before, entry] = [order[i - 1]!, order[i]!];
+    ranks.data[entry] =
+      ranks.data[before]! + Number(compareValues(dictionary[before]!, dictionary[entry]!) !== 0);
+    if (run.pausable.work(valueBytes(dictionary[entry]!) >> 3)) await run.pause();
+  }
+  return ranks.gather(new Int32Array(codes)).data;
 }

@@ -7,6 +7,7 @@ import { comparisonKernel, membershipKernel } from './comparison.ts';
 import {
   arithmeticKernel,
   decimalKernel,
+  floatKernel,
   keepingKernel,
   loadDecimalKernel,
   nearestKernel,
@@ -21,7 +22,17 @@ import {
   substringKernel,
   unpadKernel,
 } from './texts.ts';
-import { extractKernel, inZone, toDateKernel, toTimestampKernel, truncateKernel } from './times.ts';
+import {
+  binKernel,
+  dateDifferenceKernel,
+  extractKernel,
+  shiftKernel,
+  zoneKernel,
+  inZone,
+  toDateKernel,
+  toTimestampKernel,
+  truncateKernel,
+} from './times.ts';
 import { routineOf, typedCallNames } from '../typed-call.ts';
 
 /** Finds the kernel of an operation. The operands of a typed call exclude the id of its routine. */
@@ -40,8 +51,8 @@ export function kernelOf(node: Expression): Kernel | undefined {
   const takesInstants = /^\w+\((text, )?timestamptz(, (date|timestamp))?\)/.test(signature);
   return ([clock, ...operands]) => {
     const zone = (sharedValueOf(clock) as readonly Value[] | undefined)?.[0];
-    // In UTC, the two kinds of timestamp are the same.
-    if (zone === 'UTC') return kernel(operands);
+    // In UTC, the two kinds of timestamp are the same. The epoch does not depend on the zone.
+    if (zone === 'UTC' || sharedValueOf(operands[0]) === 'epoch') return kernel(operands);
     return takesInstants && typeof zone === 'string'
       ? inZone(kernel, zone, operands, signature.startsWith('date_trunc'))
       : undefined;
@@ -104,10 +115,15 @@ const ofSql: readonly (readonly [RegExp, (...groups: string[]) => Kernel])[] = [
   [/^(lower|upper)\(text\)/, (name) => caseKernel(name, true)],
   [/^left\(text, int4\)/, () => substringKernel(undefined, true)],
   [/^sortKey\(bpchar\)|^cast\(bpchar, text\)/, () => unpadKernel],
-  [/^(extract|date_part)\(text, (date|timestamp|timestamptz)\)/, () => extractKernel],
+  [/^(extract|date_part)\(text, (date|timestamp|timestamptz)\)/, extractKernel],
+  [/^(date_bin|time_bucket)\(interval, (timestamp|timestamptz), \2/, () => binKernel],
   [/^date_trunc\(text, timestamp(tz)?\)/, () => truncateKernel],
   [/^cast\(timestamp(tz)?, date\)/, () => toDateKernel],
   [/^cast\((date|timestamp|timestamptz), timestamp(tz)?\)/, () => toTimestampKernel],
+  [/^timezone\(text, (timestamp|timestamptz)\)/, zoneKernel],
+  [/^([-+])\((?:date, int4|timestamp(?:tz)?, interval)\)/, shiftKernel],
+  [/^-\(date, date\)/, () => dateDifferenceKernel],
+  [/^(floor|ceil|trunc|abs|sqrt|ln|sin|cos)\(float8\)/, floatKernel],
 ];
 
 function ofRoutine(id: string): Kernel | undefined {

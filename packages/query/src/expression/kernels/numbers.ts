@@ -203,3 +203,16 @@ export function roundingKernel(round: (value: number) => number): Kernel {
     return new Numbers(out);
   };
 }
+
+/** A function of `float8`. Its closure decides on results that are not finite or too large. */
+export function floatKernel(name: string): Kernel {
+  const compute = Math[(name === 'ln' ? 'log' : name) as 'sqrt'];
+  return ([numbers]) => {
+    const data = doublesOf(numbers!)?.data.slice();
+    if (data === undefined) return undefined;
+    for (let i = 0; i < data.length; i++)
+      if (data[i] !== -Infinity && !(Math.abs((data[i] = compute(data[i]!))) <= safeMax))
+        return undefined;
+    return new Numbers(data);
+  };
+}

@@ -1,5 +1,6 @@
-import type { Value } from '@themisdb/base';
+import { isArray, type Value } from '@themisdb/base';
 import {
+  Constant,
   dateOfTimestamp,
   dayMicros,
   nullNumber,
@@ -7,9 +8,10 @@ import {
   timestampOf,
   type Vector,
 } from '@themisdb/columnar';
-import { civilFromDays, daysFromCivil } from '@themisdb/protocol';
+import { civilFromDays, dayOfYear, daysFromCivil, isoWeek, millisPerDay } from '@themisdb/protocol';
 import { calendar, tryTimeZone } from '@themisdb/sql';
-import { sharedValueOf, type Kernel } from './kernel.ts';
+import { doublesOf, sharedValueOf, type Kernel } from './kernel.ts';
+import { arithmeticKernel } from './numbers.ts';
 
 type Part = (date: number, microsecond: number, row: number) => number;
 
@@ -38,6 +40,8 @@ const fields = new Map<Value | undefined, Part>([
   ['quarter', quarterOf],
   ['month', (date) => (date >> 5) & 15],
   ['day', (date) => date & 31],
+  ['week', (date) => isoWeek(daysOf(date) * millisPerDay).week],
+  ['doy', (date) => dayOfYear(daysOf(date) * millisPerDay)],
   ['dow', weekdayOf],
   ['isodow', (date) => weekdayOf(date) || 7],
   ['hour', (_, time) => Math.floor(time / hour)],
@@ -61,7 +65,7 @@ function mapTimes(
   times: Vector | undefined,
   part: Part | undefined,
   kind: Numbers['kind'],
-): Vector | undefined {
+): Numbers | undefined {
   if (
     !(times instanceof Numbers) ||
     part === undefined ||
@@ -84,11 +88,49 @@ function mapTimes(
   return new Numbers(out, kind);
 }
 
-export const extractKernel: Kernel = ([field, times]) => {
-  const name = sharedValueOf(field);
-  const isRefused = (name === 'hour' || name === 'minute') && (times as Numbers).kind === 'date';
-  return isRefused ? undefined : mapTimes(times, fields.get(name), 'number');
+export function extractKernel(routine: string, type: string): Kernel {
+  return ([field, times]) => {
+    const name = sharedValueOf(field);
+    if (type === 'date' && (name === 'hour' || name === 'minute' || name === 'epoch'))
+      return undefined;
+    if (name !== 'epoch') return mapTimes(times, fields.get(name), 'number');
+    if (routine === 'date_part')
+      return mapTimes(times, (date, time) => microsOf(date, time) / 1e6, 'number');
+    const micros = mapTimes(times, microsOf, 'number');
+    return micros && new Numbers(micros.data, 'decimal', 6);
+  };
+}
+
+/** Since 1970. */
+const microsOf = (date: number, time: number): number => daysOf(date) * dayMicros + time;
+
+const firstMonday = new Constant('2000-01-03T00:00:00.000000Z', 1);
+
+/** `date_bin` and `time_bucket`, with a constant origin and a constant width without months. */
+export const binKernel: Kernel = ([given, times, origin = firstMonday]) => {
+  const width = lengthOf(sharedValueOf(given));
+  const start =
+    origin instanceof Constant && times instanceof Numbers
+      ? times.numberOf(origin.value)
+      : Number.NaN;
+  if (!(width > 0) || !Number.isFinite(start)) return undefined;
+  const day = dateOfTimestamp(start);
+  const phase = microsOf(day, start - timestampOf(day, 0)) % width;
+  return mapTimes(
+    times,
+    (date, time) =>
+      timeAt(date, time - (((microsOf(date, time) % width) - phase + 2 * width) % width)),
+    'timestamp',
+  );
 };
+
+/** The microseconds of an interval of a few decades at most. NaN if it has months. */
+function lengthOf(interval: Value | undefined): number {
+  const [months, days, micros] = (isArray(interval) ? interval : []) as readonly number[];
+  return months === 0 && Math.abs(days!) * dayMicros + Math.abs(micros!) < 2 ** 50
+    ? days! * dayMicros + micros!
+    : Number.NaN;
+}
 
 export const truncateKernel: Kernel = ([field, times]) =>
   mapTimes(times, truncations.get(sharedValueOf(field)), 'timestamp');
@@ -162,3 +204,38 @@ function timeAt(date: number, microsecond: number): number {
   const { year, month, day } = civilFromDays(daysOf(date) + carry);
   return timestampOf((year << 9) | (month << 5) | day, microsecond - carry * dayMicros);
 }
+
+/** `AT TIME ZONE`. */
+export function zoneKernel(type: string): Kernel {
+  const convert = type === 'timestamp' ? calendar.toInstant : calendar.toLocal;
+  return ([given, times]) => {
+    const name = sharedValueOf(given);
+    const zone = typeof name === 'string' ? tryTimeZone(name, true) : undefined;
+    return zone && shifted(times!, (time) => convert(time, zone));
+  };
+}
+
+/** Adds or subtracts a constant number of days, or an interval without months. */
+export function shiftKernel(operator: string): Kernel {
+  return ([times, given]) => {
+    const by = sharedValueOf(given);
+    const isDate = typeof by === 'number';
+    const shift = (operator === '+' ? 1 : -1) * lengthOf(isDate ? [0, by, 0] : by);
+    if (Number.isNaN(shift)) return undefined;
+    const moved = mapTimes(times, (date, time) => timeAt(date, time + shift), 'timestamp');
+    return isDate && moved ? toDateKernel([moved]) : moved;
+  };
+}
+
+const plainDates = new Numbers(new Float64Array(), 'date');
+
+export const dateDifferenceKernel: Kernel = (operands) => {
+  const days = operands.map((dates) => {
+    const data = doublesOf(dates, plainDates)?.data;
+    const numbers = mapTimes(data && plainDates.with(data), daysOf, 'number');
+    return numbers && dates instanceof Constant
+      ? new Constant(numbers.at(0), dates.length)
+      : numbers;
+  });
+  return days.includes(undefined) ? undefined : arithmeticKernel('-', 'int4')(days as Vector[]);
+};

@@ -135,6 +135,10 @@ function sortGoal(sort: SortNode, request: GoalRequest): Goal | undefined {
     const read = wanted + rows / context.estimator.groups(prefix, rows);
     return limit !== undefined && read < rows * incrementalShareMax ? read : undefined;
   };
+  // A radix sort takes linear time, but an index is worth more than that to a client that streams the rows.
+  const isStreamed = !after.some(
+    ({ type }) => type === 'collect' || type === 'sort' || type === 'analytic',
+  );
   return {
     order: {
       keys,
@@ -143,7 +147,13 @@ function sortGoal(sort: SortNode, request: GoalRequest): Goal | undefined {
     },
     rowsRead,
     costAfter: (sorted) =>
-      sorted === keys.length ? 0 : costs.seek + sortCost(Math.min(rows, rowsRead(sorted)!), wanted),
+      sorted === keys.length
+        ? 0
+        : costs.seek +
+          Math.min(
+            sortCost(Math.min(rows, rowsRead(sorted)!), wanted),
+            isStreamed ? Infinity : rows,
+          ),
     rest(sorted) {
       if (sorted === 0 || sorted === keys.length) return sorted === 0 ? rest : after;
       const presorted =

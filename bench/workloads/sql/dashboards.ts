@@ -42,6 +42,20 @@ const eventQueries = [
   "SELECT date_trunc('hour', at), count(*) FROM events WHERE site < 5 AND NOT is_mobile AND at >= '2025-07-20' GROUP BY 1 ORDER BY 1",
 ];
 
+/** These were not used for tuning. Keep it that way, or replace them. */
+const reportQueries = [
+  "SELECT time, n, sum(n) OVER (ORDER BY time) FROM (SELECT date_bin('6 hours', at, '2025-07-01') AS time, count(*) AS n FROM events GROUP BY 1) t ORDER BY 1",
+  'SELECT is_mobile, width / 400, count(*), round(avg(m5), 1) FROM events GROUP BY CUBE (1, 2) ORDER BY 1, 2',
+  'SELECT at::date, percentile_disc(0.95) WITHIN GROUP (ORDER BY m6) FROM events WHERE site < 20 GROUP BY 1 ORDER BY 1',
+  "SELECT count(*) FROM (SELECT at, lead(at) OVER (PARTITION BY visitor ORDER BY at) AS next FROM events) t WHERE next > at + interval '30 minutes'",
+  "SELECT count(DISTINCT visitor) FROM events a WHERE at < '2025-07-08' AND EXISTS (SELECT FROM events b WHERE b.visitor = a.visitor AND b.at >= '2025-07-22')",
+  'SELECT least(n, 10), count(*) FROM (SELECT count(*) AS n FROM events GROUP BY visitor) t GROUP BY 1 ORDER BY 1',
+  'SELECT * FROM (SELECT region, site, rank() OVER (PARTITION BY region ORDER BY sum(m7) DESC) AS r FROM events GROUP BY 1, 2) t WHERE r = 1 ORDER BY 1, 2',
+  "SELECT extract(dow FROM at), count(*) FILTER (WHERE is_mobile), sum(CASE WHEN phrase = '' THEN m8 ELSE m9 END) FROM events GROUP BY 1 ORDER BY 1",
+  "SELECT word, count(*) FROM events, unnest(string_to_array(phrase, ' ')) word GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
+  "SELECT substring(url FROM '//([a-z0-9]+)'), max(m10) FROM events WHERE region = 0 GROUP BY 1 ORDER BY 1",
+];
+
 const visit = `jsonb_build_object('_key', id::text, 'at', at, 'url', url, 'user', jsonb_build_object('id', visitor,
   'place', jsonb_build_object('region', 'r' || region)), 'timing', jsonb_build_object('load', m1, 'paint', m2),
   'tags', jsonb_build_array('t' || m3 % 20, 't' || m4 % 20))`;
@@ -98,8 +112,12 @@ export const dashboards: Workload = {
         `\\copy events TO ${file}`,
       );
       await psql(sqlUrlOf(themis), create, `\\copy events FROM ${file}`, 'ANALYZE');
-      const overEvents = async (url: string, pid?: number): ReturnType<typeof sqlSide> => {
-        const side = await sqlSide(url, eventQueries, pid);
+      const overEvents = async (
+        url: string,
+        queries: string[],
+        pid?: number,
+      ): ReturnType<typeof sqlSide> => {
+        const side = await sqlSide(url, queries, pid);
         return {
           ...side,
           write: writer(rows, (ids) =>
@@ -107,11 +125,20 @@ export const dashboards: Workload = {
           ),
         };
       };
-      const peer = await overEvents(postgres.url);
+      const peer = await overEvents(postgres.url, eventQueries);
       yield* compareQueries(
-        [await overEvents(sqlUrlOf(themis), themis.pid), peer],
+        [await overEvents(sqlUrlOf(themis), eventQueries, themis.pid), peer],
         rounds,
         ', SQL',
+      );
+
+      yield* compareQueries(
+        [
+          await overEvents(sqlUrlOf(themis), reportQueries, themis.pid),
+          await overEvents(postgres.url, reportQueries),
+        ],
+        rounds,
+        ', untuned',
       );
 
       const { client } = themis;

@@ -70,7 +70,6 @@ import {
   type BackupHead,
 } from '../format/format.ts';
 import { frameHeaderOf, recordsIn, type BackedUpRun } from '../format/run-frames.ts';
-import { fencingCollection } from '../standby/state.ts';
 
 const changesPerRead = 1000;
 const newline = 10;
@@ -331,6 +330,9 @@ function catalogOf({ catalog }: Transaction): CatalogView {
   assert(catalog instanceof CatalogView, 'a backup reads the whole catalog');
   return catalog;
 }
+
+/** A promoted cluster keeps the address of its old primary in this system collection, until that is read-only. */
+export const fencingCollection = 'fencing';
 
 /** The role of a cluster, its slots and its credentials for other servers do not pass to a copy. */
 function isBackedUp(namespace: string, name: string): boolean {

@@ -2,7 +2,8 @@ import { isThemisError } from '@themisdb/base';
 import type { JobAttempt, JobType, OpenDatabase } from '@themisdb/database';
 import { systemNamespace } from '@themisdb/protocol';
 import { runSchemaChange, runTransaction } from '@themisdb/storage';
-import { fencingCollection, readState, type StandbyState } from './state.ts';
+import { fencingCollection } from '../snapshot/backup.ts';
+import { readState, type StandbyState } from './state.ts';
 
 const retryMs = 500;
 

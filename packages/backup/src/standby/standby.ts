@@ -19,11 +19,10 @@ import {
 } from '@themisdb/storage';
 import { Format1Ids } from '../format/format-1.ts';
 import { readHead } from '../restore/part-reader.ts';
-import { BackupSnapshot, isFollowed } from '../snapshot/backup.ts';
+import { BackupSnapshot, fencingCollection, isFollowed } from '../snapshot/backup.ts';
 import { FencingJob } from './fencing.ts';
 import { Round } from './round.ts';
 import {
-  fencingCollection,
   readState,
   writeState,
   type Position,

@@ -26,9 +26,6 @@ export interface StandbyState {
   copies: Readonly<Record<number, readonly [id: number, digest: string]>>;
 }
 
-/** A promoted cluster keeps the address of its old primary in this system collection, until that is read-only. */
-export const fencingCollection = 'fencing';
-
 function collectionIn({ catalog }: Transaction, name: string): CollectionInfo {
   const found = catalog.find(systemNamespace, name);
   if (found === undefined)

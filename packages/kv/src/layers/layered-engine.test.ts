@@ -180,7 +180,7 @@ test.each(seeds(byEffort(2, 12, 200)))(
         expect(actual, `step ${step}`).toBe(expected);
         if (step % 5 === 0) {
           const [region, snapshot, found] = [
-            spanOf(keys[0]!.subarray(0, tiny.regionBytes())),
+            spanOf(keys[0]!.subarray(0, tiny.regionBytes(keys[0]!))),
             engine.snapshot(),
             [] as string[],
           ];

@@ -44,16 +44,16 @@ const eventQueries = [
 
 /** These were not used for tuning. Keep it that way, or replace them. */
 const reportQueries = [
-  "SELECT time, n, sum(n) OVER (ORDER BY time) FROM (SELECT date_bin('6 hours', at, '2025-07-01') AS time, count(*) AS n FROM events GROUP BY 1) t ORDER BY 1",
-  'SELECT is_mobile, width / 400, count(*), round(avg(m5), 1) FROM events GROUP BY CUBE (1, 2) ORDER BY 1, 2',
-  'SELECT at::date, percentile_disc(0.95) WITHIN GROUP (ORDER BY m6) FROM events WHERE site < 20 GROUP BY 1 ORDER BY 1',
-  "SELECT count(*) FROM (SELECT at, lead(at) OVER (PARTITION BY visitor ORDER BY at) AS next FROM events) t WHERE next > at + interval '30 minutes'",
-  "SELECT count(DISTINCT visitor) FROM events a WHERE at < '2025-07-08' AND EXISTS (SELECT FROM events b WHERE b.visitor = a.visitor AND b.at >= '2025-07-22')",
-  'SELECT least(n, 10), count(*) FROM (SELECT count(*) AS n FROM events GROUP BY visitor) t GROUP BY 1 ORDER BY 1',
-  'SELECT * FROM (SELECT region, site, rank() OVER (PARTITION BY region ORDER BY sum(m7) DESC) AS r FROM events GROUP BY 1, 2) t WHERE r = 1 ORDER BY 1, 2',
-  "SELECT extract(dow FROM at), count(*) FILTER (WHERE is_mobile), sum(CASE WHEN phrase = '' THEN m8 ELSE m9 END) FROM events GROUP BY 1 ORDER BY 1",
-  "SELECT word, count(*) FROM events, unnest(string_to_array(phrase, ' ')) word GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
-  "SELECT substring(url FROM '//([a-z0-9]+)'), max(m10) FROM events WHERE region = 0 GROUP BY 1 ORDER BY 1",
+  'SELECT day, round(avg(n) OVER (ORDER BY day ROWS 6 PRECEDING)) FROM (SELECT at::date AS day, count(DISTINCT site) AS n FROM events GROUP BY 1) t ORDER BY 1',
+  'SELECT region, is_mobile, sum(m11), max(at) FROM events GROUP BY GROUPING SETS (1, 2) ORDER BY 1, 2',
+  'SELECT is_mobile, percentile_cont(ARRAY[0.5, 0.99]) WITHIN GROUP (ORDER BY m12) FROM events WHERE width > 1000 GROUP BY 1 ORDER BY 1',
+  'SELECT landing, count(*) FROM (SELECT first_value(site) OVER (PARTITION BY visitor ORDER BY at, id) AS landing FROM events) t GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10',
+  'SELECT count(*) FROM (SELECT visitor FROM events WHERE is_mobile EXCEPT SELECT visitor FROM events WHERE NOT is_mobile) t',
+  'SELECT count(a), count(*) FILTER (WHERE b > a) FROM (SELECT min(at) FILTER (WHERE site = 0) AS a, max(at) FILTER (WHERE site = 1) AS b FROM events GROUP BY visitor) t',
+  'SELECT site, count(*) FROM events JOIN (SELECT site, avg(m13) AS mean FROM events GROUP BY 1) t USING (site) WHERE m13 > 3 * mean GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10',
+  'SELECT m14 / 100 * 100, round(100.0 * count(*) / sum(count(*)) OVER (), 2) FROM events WHERE extract(hour FROM at) BETWEEN 9 AND 17 GROUP BY 1 ORDER BY 1',
+  "SELECT right(url, 1), count(DISTINCT region) FROM events WHERE phrase LIKE 'how%' GROUP BY 1 ORDER BY 1",
+  'SELECT id, m15 * m16 - m17 FROM events WHERE region IN (1, 2, 3) OR width < 400 ORDER BY 2 DESC, 1 LIMIT 20',
 ];
 
 const visit = `jsonb_build_object('_key', id::text, 'at', at, 'url', url, 'user', jsonb_build_object('id', visitor,

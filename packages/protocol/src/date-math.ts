@@ -135,6 +135,11 @@ export function tryFormatIso(instant: number, zone: 'Z' | '' = 'Z'): string | un
   return `${date}T${time}.${padded(millisecond, 3)}${zone}`;
 }
 
+const zeros = ['', '0', '00', '000', '0000', '00000'];
+
 export function padded(value: number, width: number): string {
-  return String(value).padStart(width, '0');
+  const digits = String(value);
+  return digits.length >= width
+    ? digits
+    : (zeros[width - digits.length] ?? '0'.repeat(width - digits.length)) + digits;
 }

@@ -155,3 +155,15 @@ test.each([
   expect(outcomes).toMatchObject(await outcomesOf([setup, query], 2 ** 30));
   expect(Object.values(outcomes).join()).not.toMatch(/without Kernel|ERROR|invalid/);
 });
+
+test('a semi-join tests only a few pairs for each row, although all rows have one key', () =>
+  withDatabase({}, async ({ open }) => {
+    const connection = new TestConnection(open);
+    await connection.must('CREATE TABLE t AS SELECT n, 0 AS k FROM generate_series(1, 300) n');
+    const query =
+      'SELECT count(*) FROM t x WHERE EXISTS (SELECT FROM t y WHERE x.k = y.k AND gcd(x.n, y.n + 1) = 1)';
+    expect(await connection.query(query)).toBe('300');
+    const plan = await connection.query(`EXPLAIN ANALYZE ${query}`);
+    expect(Number(/without Kernel: (\d+)/.exec(plan)?.[1]), plan).toBeLessThan(3000);
+    expect(await connection.query(query.replace('= 1', '> 297'))).toBe('3');
+  }));

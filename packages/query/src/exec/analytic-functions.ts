@@ -13,7 +13,8 @@ import type { Row, Run } from './operator.ts';
 import type { Spool } from './spill/spool.ts';
 
 type Inputs = readonly Value[];
-type Compute = (position: number, row: Row) => Awaitable<Value>;
+export type Partition = Pick<Spool, 'length' | 'reader'>;
+export type Compute = (position: number, row: Row) => Awaitable<Value>;
 /** A range of rows, without its end. */
 type Range = readonly [start: number, end: number];
 
@@ -23,7 +24,7 @@ const groupOf = (row: Row): number => row[row.length - 2] as number;
 const inputsOf = (row: Row): Inputs => row[row.length - 1] as Inputs;
 
 /** Returns a function that finds the first row that fails a test. The results of its calls must not decrease. */
-function seeker(partition: Spool): (isBefore: (row: Row) => boolean) => Awaitable<number> {
+function seeker(partition: Partition): (isBefore: (row: Row) => boolean) => Awaitable<number> {
   const reader = partition.reader();
   let at = 0;
   return function seek(isBefore): Awaitable<number> {
@@ -40,7 +41,7 @@ function seeker(partition: Spool): (isBefore: (row: Row) => boolean) => Awaitabl
 function boundOf(
   { mode, start, end, key }: Frame,
   side: 0 | 1,
-  partition: Spool,
+  partition: Partition,
 ): (position: number, row: Row) => Awaitable<number> {
   const bound = side === 0 ? start : end;
   if (bound.kind === 'unbounded') return () => side * partition.length;
@@ -76,7 +77,7 @@ function boundOf(
 /** Returns a function that gives the rows of a frame. An exclusion can divide it. */
 function framesOf(
   frame: Frame,
-  partition: Spool,
+  partition: Partition,
 ): (position: number, row: Row) => Awaitable<Range[]> {
   const [startOf, endOf] = [boundOf(frame, 0, partition), boundOf(frame, 1, partition)];
   const seek = seeker(partition);
@@ -105,14 +106,17 @@ function framesOf(
   return (position, row) => andThen(startOf(position, row), startingAt, position, row);
 }
 
-type Factory = (own: AnalyticFunction, partition: Spool) => Compute;
+type Factory = (own: AnalyticFunction, partition: Partition) => Compute;
 
 function argumentsOf(row: Row, { argument }: AnalyticFunction): Inputs {
   return inputsOf(row)[argument] as Inputs;
 }
 
 /** Returns a function that reads the first argument of a window function in another row. */
-function valuesOf(own: AnalyticFunction, partition: Spool): (position: number) => Awaitable<Value> {
+function valuesOf(
+  own: AnalyticFunction,
+  partition: Partition,
+): (position: number) => Awaitable<Value> {
   const reader = partition.reader();
   const valueOf = (row: Row): Value => argumentsOf(row, own)[0]!;
   return (position) => {
@@ -197,7 +201,7 @@ export function windowFunction(
   own: AnalyticFunction,
   run: Run,
   held: HeldMemory,
-): (partition: Spool) => Compute {
+): (partition: Partition) => Compute {
   if (Object.hasOwn(windowFunctions, own.name))
     return (partition) => windowFunctions[own.name]!(own, partition);
   const aggregate = mustAggregate(own.name);
@@ -216,7 +220,7 @@ const stateBytes = 160;
 function aggregated(
   aggregate: AggregateFunction,
   { argument, frame }: AnalyticFunction,
-  partition: Spool,
+  partition: Partition,
   { run, held, slides }: { readonly run: Run; readonly held: HeldMemory; readonly slides: boolean },
 ): Compute {
   const { pausable } = run;

@@ -1,14 +1,14 @@
-import { compareValues, equalValues, type Value } from '@themisdb/base';
-import { Coded, Columns, Numbers, type Vector } from '@themisdb/columnar';
+import { compareValues, equalValues, type Awaitable, type Value } from '@themisdb/base';
+import { Coded, Columns, Numbers, vectorOf, type Vector } from '@themisdb/columnar';
 import { compareAt } from '@themisdb/kv';
 import { isText } from '../expression/kernels/kernel.ts';
 import { isStreaming, type AnalyticNode } from '../plan/relational.ts';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import { windowFunction } from './analytic-functions.ts';
+import { windowFunction, type Compute, type Partition } from './analytic-functions.ts';
 import { rowsOf } from './batches.ts';
 import { mapRows } from './map-rows.ts';
 import { HeldMemory } from './memory.ts';
-import type { AnyBatch, AnyBatches, Batches, ColumnOperator, Row, Run } from './operator.ts';
+import type { AnyBatch, AnyBatches, ColumnOperator, Row, Run } from './operator.ts';
 import { Spool } from './spill/spool.ts';
 import { evaluated, type Calculation } from './vectors/calculation.ts';
 
@@ -35,7 +35,7 @@ export function makeAnalytic(deps: AnalyticDeps): ColumnOperator {
     };
   return {
     nodeId: deps.nodeId,
-    columns: 'takes',
+    columns: 'passes',
     async *open(input, run, origin) {
       yield* analyticRows(
         input,
@@ -105,10 +105,7 @@ async function* numberedRows(input: AnyBatches, deps: AnalyticDeps, run: Run): A
       all.dense_rank[i] = starts[i] === 0 ? denseRank : ++denseRank;
     }
     const results = functions.map(({ name }) => new Numbers(all[name as keyof typeof all]));
-    if (!(batch instanceof Columns))
-      for (const [f, { data }] of results.entries())
-        for (let i = 0; i < length; i++) batch[i]![registers[f]!] = data[i]!;
-    const output = batch instanceof Columns ? batch.with(registers, results) : batch;
+    const output = withColumns(batch, registers, results);
     const end =
       limit === undefined
         ? -1
@@ -125,53 +122,119 @@ async function* analyticRows(
   deps: AnalyticDeps,
   run: Run,
   inputsOf: InputsOf,
-): Batches {
+): AnyBatches {
   const held = deps.functions.map(() => new HeldMemory(run.memory));
   const prepared = deps.functions.map((each, f) => windowFunction(each, run, held[f]!));
   let spool = new Spool(run, deps.nodeId);
-  let pending: Row[] = [];
-  const done: Row[] = [];
+  let [length, group, firstPeer] = [0, 0, 0];
+  const results = prepared.map((): Value[] => []);
 
-  let [group, firstPeer] = [0, 0];
-  async function* finishPartition(): Batches {
-    await spool.add(pending);
+  /** Appends the results of a row. */
+  function compute(
+    functions: readonly Compute[],
+    position: number,
+    row: Row,
+    from = 0,
+  ): Awaitable<void> {
+    for (let f = from; f < functions.length; f++) {
+      const value = functions[f]!(position, row);
+      if (value instanceof Promise) return resume(value, functions, position, row, f);
+      results[f]!.push(value);
+    }
+    return run.pausable.work(10 * functions.length) ? run.pause() : undefined;
+  }
+  async function resume(
+    value: Promise<Value>,
+    functions: readonly Compute[],
+    position: number,
+    row: Row,
+    f: number,
+  ): Promise<void> {
+    results[f]!.push(await value);
+    await compute(functions, position, row, f + 1);
+  }
+  async function withResults(batch: AnyBatch): Promise<AnyBatch> {
+    if (run.checkpoint()) await run.pause();
+    return withColumns(
+      batch,
+      deps.registers,
+      results.map((values) => vectorOf(values.splice(0))),
+    );
+  }
+  async function* finishSpool(): AnyBatches {
     await spool.finish();
-    const functions = prepared.map((open) => open(spool));
-    const reader = spool.reader();
+    const [functions, reader, done] = [
+      prepared.map((open) => open(spool)),
+      spool.reader(),
+      [] as Row[],
+    ];
     for (let position = 0; position < spool.length; position++) {
-      const spooled = reader.at(position) ?? (await reader.load(position));
-      const row = spooled.slice(0, -3);
-      for (let f = 0; f < functions.length; f++) {
-        const value = functions[f]!(position, spooled);
-        row[deps.registers[f]!] = value instanceof Promise ? await value : value;
-      }
-      if (run.pausable.work(10 * functions.length)) await run.pause();
-      if (done.push(row) < run.batchRows) continue;
-      if (run.checkpoint()) await run.pause();
-      yield done.splice(0);
+      const row = reader.at(position) ?? (await reader.load(position));
+      const computing = compute(functions, position, row);
+      if (computing !== undefined) await computing;
+      if (done.push(row.slice(0, -3)) === run.batchRows || position + 1 === spool.length)
+        yield await withResults(done.splice(0));
     }
     spool.close();
-    [spool, pending, group, firstPeer] = [new Spool(run, deps.nodeId), [], 0, 0];
+    spool = new Spool(run, deps.nodeId);
   }
+
   try {
-    for await (const { batch, starts } of withStarts(input, deps, run)) {
-      let at = 0;
+    for await (const { batch, starts: all } of withStarts(input, deps, run)) {
+      let offset = 0;
       for (const rows of rowsOf(batch, run)) {
-        const inputs = await mapRows(rows, run, inputsOf);
-        for (let i = 0; i < rows.length; i++, at++) {
-          const position = spool.length + pending.length;
-          if (starts[at] === newPeers) [group, firstPeer] = [group + 1, position];
-          else if (starts[at] === newPartition && position > 0) yield* finishPartition();
-          pending.push(rows[i]!.concat([firstPeer, group, inputs[i]!]));
+        const starts = all.subarray(offset, offset + rows.length);
+        const tails = (await mapRows(rows, run, inputsOf)).map((inputs, i): Row => {
+          if (starts[i] === newPartition) length = group = 0;
+          else if (starts[i] === newPeers) group++;
+          if (starts[i] !== 0) firstPeer = length;
+          length++;
+          return [firstPeer, group, inputs];
+        });
+        const keep = (start: number, end: number): Promise<void> =>
+          spool.add(rows.slice(start, end).map((row, i) => row.concat(tails[start + i]!)));
+        // The partitions between these positions are complete, and so need no spool.
+        const [first, last] = [starts.indexOf(newPartition), starts.lastIndexOf(newPartition)];
+        if (first >= 0) {
+          await keep(0, first);
+          yield* finishSpool();
         }
-        await spool.add(pending.splice(0));
-        if (done.length > 0) yield done.splice(0);
+        for (let start = first; start < last;) {
+          const own = tails.slice(start, (start = starts.indexOf(newPartition, start + 1)));
+          const partition = partitionOf(own);
+          const functions = prepared.map((open) => open(partition));
+          for (let position = 0; position < own.length; position++) {
+            const computing = compute(functions, position, own[position]!);
+            if (computing !== undefined) await computing;
+          }
+        }
+        if (first < last) yield await withResults(batch.slice(offset + first, offset + last));
+        await keep(Math.max(0, last), rows.length);
+        offset += rows.length;
       }
     }
-    yield* finishPartition();
-    if (done.length > 0) yield done;
+    yield* finishSpool();
   } finally {
     for (const each of held) each.release();
     spool.close();
   }
+}
+
+function partitionOf(rows: readonly Row[]): Partition {
+  const reader = {
+    at: (position: number) => rows[position],
+    load: async (position: number) => rows[position]!,
+  };
+  return { length: rows.length, reader: () => reader };
+}
+
+function withColumns(
+  batch: AnyBatch,
+  registers: readonly number[],
+  vectors: readonly Vector[],
+): AnyBatch {
+  if (batch instanceof Columns) return batch.with(registers, vectors);
+  for (const [f, vector] of vectors.entries())
+    for (let i = 0; i < batch.length; i++) batch[i]![registers[f]!] = vector.at(i);
+  return batch;
 }

@@ -3,7 +3,7 @@ import { Coded, Columns, concat, Constant, vectorOf, type Vector } from '@themis
 import { themisError } from '@themisdb/protocol';
 import { integersBetween } from '../runtime/range.ts';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { columnRowsMax, rowsOf } from './batches.ts';
+import { columnRowsMax, columnRowsMin, rowsOf } from './batches.ts';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, Batch, ColumnOperator, Row, Run } from './operator.ts';
 import type { Calculation } from './vectors/calculation.ts';
@@ -106,14 +106,13 @@ async function* enumerateRows(
 
 /** Yields a row for each element of the arrays in a column. */
 function* unnested(batch: Columns, lists: Vector, register: number): Generator<Columns, void> {
+  if (lists instanceof Constant && isArray(lists.value) && lists.value.length <= columnRowsMin)
+    return yield* repeated(batch, lists.value, register);
   let [owners, items]: [number[], Value[]] = [[], []];
   const take = (): Columns => {
     const [rows, vector] = [batch.select(new Int32Array(owners)), vectorOf(items)];
     [owners, items] = [[], []];
-    return rows.with(
-      [register],
-      [lists instanceof Coded || lists instanceof Constant ? concat([vector]) : vector],
-    );
+    return rows.with([register], [lists instanceof Coded ? concat([vector]) : vector]);
   };
   for (let row = 0; row < batch.length; row++) {
     const list = lists.at(row);
@@ -125,6 +124,23 @@ function* unnested(batch: Columns, lists: Vector, register: number): Generator<C
     }
   }
   if (items.length > 0) yield take();
+}
+
+function* repeated(
+  batch: Columns,
+  list: readonly Value[],
+  register: number,
+): Generator<Columns, void> {
+  const total = batch.length * list.length;
+  for (let start = 0; start < total; start += columnRowsMax) {
+    const owners = new Int32Array(Math.min(columnRowsMax, total - start));
+    const codes = new Uint16Array(owners.length);
+    for (let i = 0; i < codes.length; i++) {
+      owners[i] = (start + i) / list.length;
+      codes[i] = (start + i) % list.length;
+    }
+    yield batch.select(owners).with([register], [new Coded(codes, list)]);
+  }
 }
 
 const typeNames = ['null', 'bool', 'number', 'string', 'array', 'object'] as const;

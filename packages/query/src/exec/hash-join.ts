@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import { Columns, concat, type Vector } from '@themisdb/columnar';
+import { Columns, concat, Numbers, type Vector } from '@themisdb/columnar';
 import {
   asColumns,
   columnRowsMax,
@@ -35,6 +35,8 @@ export interface HashJoinDeps {
   readonly ignoresOrder: boolean;
   /** A register for the position of an outer row. */
   readonly position: number;
+  /** Set if it only matters whether an outer row has a match: a register for its position in a batch. */
+  readonly semiRegister: number | undefined;
 }
 
 /**
@@ -139,7 +141,19 @@ async function* probeTable(
   run: Run,
 ): AnyBatches {
   const ids = await table.keys.ids(keys, batch.length, false, run);
-  for (const cursor = { row: 0, match: 0 }; cursor.row < ids.length;) {
+  if (deps.semiRegister !== undefined) {
+    const rows =
+      deps.conditions.length === 0
+        ? positionsOf(
+            ids.map((id) => (countOf(id, table) > 0 ? id : -1)),
+            'known',
+          )
+        : await rowsWithMatch(asColumns(batch), ids, table, deps, run);
+    if (rows.length > 0)
+      yield batch instanceof Columns ? batch.select(rows) : Array.from(rows, (row) => batch[row]!);
+    return;
+  }
+  for (const cursor = { row: 0, match: 0, from: 0, to: 2 ** 30 }; cursor.row < ids.length;) {
     const [outer, inner] = nextPairs(ids, table, cursor);
     if (outer.length === 0) return;
     const joined = asColumns(batch).select(outer).with(deps.registers(), table.vectors, inner);
@@ -152,20 +166,58 @@ async function* probeTable(
   }
 }
 
+function countOf(id: number, { starts }: Table): number {
+  return id < 0 ? 0 : starts[id + 1]! - starts[id]!;
+}
+
+/** Tests ever more candidates of the rows that have no match yet, so that a frequent key does not take quadratic time. */
+async function rowsWithMatch(
+  outers: Columns,
+  ids: Int32Array,
+  table: Table,
+  deps: HashJoinDeps,
+  run: Run,
+): Promise<Int32Array> {
+  const matched = new Int32Array(ids.length).fill(-1);
+  for (
+    let [from, to] = [0, 4];
+    ids.some((id) => countOf(id, table) > from);
+    [from, to] = [to, 4 * to]
+  )
+    for (const cursor = { row: 0, match: from, from, to }; cursor.row < ids.length;) {
+      const [outer, inner] = nextPairs(ids, table, cursor);
+      if (outer.length === 0) break;
+      const joined = outers
+        .select(outer)
+        .with(deps.registers(), table.vectors, inner)
+        .with([deps.semiRegister!], [new Numbers(new Float64Array(outer))]);
+      for await (const batch of filterBatch(joined, deps.conditions, run)) {
+        const owners = asColumns(batch).column(deps.semiRegister!);
+        for (let i = 0; i < owners.length; i++) {
+          const row = owners.at(i) as number;
+          matched[row] = 0;
+          ids[row] = -1;
+        }
+      }
+      if (run.checkpoint()) await run.pause();
+    }
+  return positionsOf(matched, 'known');
+}
+
 const [outerScratch, innerScratch] = [new Int32Array(columnRowsMax), new Int32Array(columnRowsMax)];
 
-/** Returns the positions of the next matching rows on both sides, and advances the cursor. */
+/** Returns the positions of the next matching rows on both sides, and advances the cursor, which selects a range of each row's matches. */
 function nextPairs(
   ids: Int32Array,
   { starts, rows }: Table,
-  cursor: { row: number; match: number },
+  cursor: { row: number; match: number; readonly from: number; readonly to: number },
 ): [Int32Array, Int32Array] {
   let { row, match } = cursor;
   let count = 0;
-  for (; row < ids.length; row++, match = 0) {
+  for (; row < ids.length; row++, match = cursor.from) {
     const id = ids[row]!;
     if (id < 0) continue;
-    const matches = starts[id + 1]! - starts[id]!;
+    const matches = Math.min(cursor.to, starts[id + 1]! - starts[id]!);
     for (; match < matches && count < outerScratch.length; match++) {
       outerScratch[count] = row;
       innerScratch[count++] = rows[starts[id]! + match]!;

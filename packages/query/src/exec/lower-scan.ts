@@ -33,6 +33,8 @@ export interface LoweringTools {
   readonly indexKinds: readonly PlannedIndexKind[];
   /** The ids of the plan nodes that may emit their rows in any order. */
   readonly unordered: ReadonlySet<number>;
+  /** The ids of the nodes at the end of a semi-join or anti-join. */
+  readonly semiJoins: ReadonlySet<number>;
   /** Restricts the inner scan of a hash join to this node's shards, if no others can have matches. */
   innerSide(join: ScanNode, scan: AnyOperator): AnyOperator;
   /** Prepares a full scan for running where its shards are, if it can. `keys` are those of the join that it serves. */
@@ -336,6 +338,7 @@ function lowerHashJoin(
     innerKeys,
     outerKeys,
     ignoresOrder: lowering.unordered.has(node.id),
+    semiRegister: lowering.semiJoins.has(node.id) ? layout.allocate() : undefined,
     position: layout.allocate(),
     readAheadRows: readAheadRowsOf(node, isConsumed),
     conditions: node.filters.map((filter) => lowering.calculate(filter)),

@@ -152,6 +152,7 @@ class Lowering implements LoweringTools {
   readonly layout: Layout = new Layout();
   readonly joinableSubqueries: number[] = [];
   readonly unordered = new Set<number>();
+  readonly semiJoins = new Set<number>();
   readonly catalog: Catalog;
   readonly indexKinds: Schema['indexKinds'];
   readonly #write: WriteByKey | undefined;
@@ -271,6 +272,7 @@ class Lowering implements LoweringTools {
         };
       }
       case 'join': {
+        if (node.kind !== 'left' && node.body.length > 1) this.semiJoins.add(node.body.at(-2)!.id);
         const chain = this.chain(node.body, isConsumed);
         const registers = { register: layout.declare(node.variable), position: layout.allocate() };
         const readAheadRows = isConsumed
@@ -435,6 +437,7 @@ class Lowering implements LoweringTools {
       conditions: [],
       readAheadRows: 0,
       ignoresOrder: this.unordered.has(nodeId),
+      semiRegister: this.semiJoins.has(nodeId) ? this.layout.allocate() : undefined,
       position: this.layout.allocate(),
       innerKeys: keys.map(({ inner }) => this.calculate(inner)),
       outerKeys: keys.map(({ outer }) => this.calculate(outer)),

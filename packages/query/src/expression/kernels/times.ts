@@ -118,11 +118,16 @@ export const binKernel: Kernel = ([given, times, origin = firstMonday]) => {
   const phase = microsOf(day, start - timestampOf(day, 0)) % width;
   return mapTimes(
     times,
-    (date, time) =>
-      timeAt(date, time - (((microsOf(date, time) % width) - phase + 2 * width) % width)),
+    (date, time) => timeAt(date, time - remainderOf(microsOf(date, time) - phase, width)),
     'timestamp',
   );
 };
+
+/** Never negative, and several times as fast as `%` of large doubles. */
+function remainderOf(value: number, divisor: number): number {
+  const rest = value - Math.trunc(value / divisor) * divisor;
+  return rest < 0 ? rest + divisor : rest;
+}
 
 /** The microseconds of an interval of a few decades at most. NaN if it has months. */
 function lengthOf(interval: Value | undefined): number {

@@ -7,11 +7,11 @@ const parser = await loadSqlParser();
 /** The messages with which these features are refused. Any other refusal counts as a failure. */
 const byDesign = new RegExp(
   [
-    '^((CREATE|ALTER|DROP|COMMENT ON) (OPERATOR|CAST|EVENT TRIGGER|RULE|LANGUAGE|COLLATION|TEXT SEARCH)|LANGUAGE )',
+    '^((CREATE|ALTER|DROP|COMMENT ON) (EVENT TRIGGER|RULE|LANGUAGE)|LANGUAGE )',
     'INHERIT|column privilege',
-    'range (or base )?type|user-defined type|inheritance|on a view|CHECK OPTION',
-    'exclusion constraint|prepared transaction|scroll|backward|file',
-    'type _?(point|line|lseg|box|path|polygon|circle|macaddr8|money|xml|\\w+range)\\b',
+    'range (or base )?type|inheritance|on a view|CHECK OPTION',
+    'exclusion constraint|prepared transaction|scroll|backward|COPY with a file',
+    'type _?(point|line|lseg|box|path|polygon|circle|money|xml|\\w+range)\\b',
     'function (point|line|lseg|box|path|polygon|circle|\\w+range)\\(|Xml',
     'setting DateStyle',
   ].join('|'),

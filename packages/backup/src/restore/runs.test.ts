@@ -228,7 +228,8 @@ test('a partitioned table is restored with its partitions, also as a copy', () =
   withDatabase({}, async (source) => {
     const sql = new TestSql(source.open);
     await sql.rows(
-      'CREATE TABLE t (id serial PRIMARY KEY) PARTITION BY LIST (id)',
+      'CREATE TABLE other (n int PRIMARY KEY)',
+      'CREATE TABLE t (id serial PRIMARY KEY, n int REFERENCES other) PARTITION BY LIST (id)',
       'CREATE TABLE t_one PARTITION OF t FOR VALUES IN (1)',
       'CREATE TABLE mid PARTITION OF t DEFAULT PARTITION BY LIST (id)',
       'CREATE TABLE rest PARTITION OF mid DEFAULT',
@@ -238,6 +239,7 @@ test('a partitioned table is restored with its partitions, also as a copy', () =
     await restoreIntoRunning(source, parts, { ...table, as: 'u' });
     await sql.rows('DROP TABLE t', 'INSERT INTO u_mid_rest DEFAULT VALUES');
     await restoreIntoRunning(source, parts, table);
+    await expect(sql.rows('UPDATE t SET n = 1')).rejects.toThrow('foreign key');
     const places = (name: string): Promise<unknown> =>
       sql.rows(`SELECT tableoid::regclass::text FROM ${name} ORDER BY id`);
     expect(await places('t')).toEqual(['t_one', 'rest']);

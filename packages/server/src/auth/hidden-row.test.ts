@@ -427,8 +427,8 @@ test('every writer reaches partitions through their parent, under its privileges
 });
 
 test('a view has the user and the claims of the AQL query that reads it', async () => {
-  await admin.query(`CREATE VIEW me AS SELECT current_user AS name, current_setting('request.jwt.claims', true)::jsonb ->> 'sub' AS sub
-    WHERE current_user <> ''; GRANT SELECT ON me TO visitor`);
+  await admin.query(`CREATE FUNCTION my_sub() RETURNS text STABLE RETURN current_setting('request.jwt.claims', true)::jsonb ->> 'sub';
+    CREATE VIEW me AS SELECT current_user AS name, my_sub() AS sub WHERE current_user <> ''; GRANT SELECT ON me TO visitor`);
   for (const [sub, headers] of Object.entries({ ann, bob }))
     expect(
       JSON.stringify(

@@ -11,6 +11,8 @@ export interface JobProgress {
   readonly done: number;
   /** An estimate. */
   readonly total?: number | undefined;
+  /** Why the job has to wait. Observers can read it, so it must not quote data. */
+  readonly problem?: string;
 }
 
 /** A job as the registry records it. */

@@ -40,7 +40,7 @@ export class FencingJob implements JobType<number> {
         return await this.cleanUp(request);
       } catch (error) {
         if (!isThemisError(error)) throw error;
-        report({ phase: error.message, done: 0 });
+        report({ phase: 'waiting', done: 0, problem: error.message });
       }
     }
   }

@@ -253,6 +253,17 @@ test('a large transaction that permutes unique values arrives whole, or not at a
     expect(await standby.contents()).toEqual(before);
   }));
 
+test('a standby without a complete copy cannot fence its primary', () =>
+  withPair(async (primary, standby) => {
+    await primary.run('CREATE TABLE t (id int)');
+    const following = standby.service.follow(address, false, never);
+    primary.isDown = true;
+    await following;
+    await expect(standby.service.promote('failover', never)).rejects.toThrow('--detach');
+    await standby.service.promote('detach', never);
+    expect(standby.service.role).toBe('primary');
+  }));
+
 test.each([
   ['a failover', 'ERROR 25006'],
   ['a failover whose fencing was cancelled', 'INSERT'],
@@ -269,7 +280,7 @@ test.each([
     await standby.run('INSERT INTO t VALUES (1)');
     await timers.sleep(3000);
     const [job] = await standby.jobs.list();
-    expect(job!.progress?.phase).toBe(event === 'detaching' ? undefined : 'it is down');
+    expect(job!.progress?.problem).toBe(event === 'detaching' ? undefined : 'it is down');
     if (event.endsWith('cancelled')) await standby.jobs.cancel(job!.id);
     if (event.endsWith('reversed')) await standby.service.follow(address, true, never);
     primary.isDown = false;

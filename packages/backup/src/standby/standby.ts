@@ -193,6 +193,10 @@ export class StandbyService implements JobType<number> {
       );
     if (this.role === 'demoted') return await this.#become<Position>('primary');
     if (mode === 'switchover') await this.#switchOver(signal);
+    if (mode === 'failover' && (await this.state()).position === undefined)
+      throw refused(
+        "the first copy is not complete, so this cluster has none of the primary's data; wait for it, or use --detach to stop following",
+      );
     // A round may hold locks while it waits for the primary.
     this.#promotions++;
     this.#round?.abort(themisError('WRITE_CONFLICT', { message: 'the standby is being promoted' }));

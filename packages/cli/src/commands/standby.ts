@@ -75,8 +75,13 @@ export const setupPromote: Setup = (command, terminal) => {
         });
         const extent =
           up_to === undefined ? '' : ` It has the old primary's transactions up to ${up_to}.`;
+        // A cluster that has handed over has no position, and does not know the address of the other.
+        const warning =
+          up_to === undefined
+            ? 'If the other cluster is a primary, it stays writable until you make it a standby.'
+            : 'Keep clients away from the other cluster until it is read-only.';
         terminal.stdout.write(
-          `This cluster is now a primary.${detach ? extent : force ? `${extent} Keep clients away from the other cluster until it is read-only.` : ' It has all transactions of the old primary, which is read-only.'}\n`,
+          `This cluster is now a primary.${detach ? extent : force ? `${extent} ${warning}` : ' It has all transactions of the old primary, which is read-only.'}\n`,
         );
       }),
     );

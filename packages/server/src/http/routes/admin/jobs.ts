@@ -160,7 +160,7 @@ function summaryOf(job: JobRecord, type: JobType | undefined): Listed {
     created: new Date(job.created_ms).toISOString(),
     ended: ended_ms === undefined ? undefined : new Date(ended_ms).toISOString(),
     progress: done === undefined ? undefined : { done },
-    problem: job.error?.code,
+    problem: job.error?.code ?? (state === 'running' ? progress?.problem : undefined),
   };
 }
 

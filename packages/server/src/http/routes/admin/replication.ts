@@ -1,4 +1,5 @@
 import { mustBeAllowed, nameOf } from '@themisdb/database';
+import { themisError } from '@themisdb/protocol';
 import { z } from 'zod';
 import { dataRead, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -112,6 +113,11 @@ export const replicationRoutes: readonly Route[] = [
     },
     errors: ['BAD_REQUEST'],
     async handle(ctx, { body }) {
+      if (body.force === true && body.detach === true)
+        throw themisError('BAD_REQUEST', {
+          message:
+            'give either force, which makes the old primary read-only, or detach, which leaves it writable',
+        });
       const position = await ctx.services.replication.standby.promote(
         body.detach === true ? 'detach' : body.force === true ? 'failover' : 'switchover',
         ctx.signal,

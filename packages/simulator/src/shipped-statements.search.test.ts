@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { SqlFailure } from './sql/connection.ts';
 import { RegionCluster } from './testing/region-cluster.ts';
 
 test('a statement that runs in another region behaves as on the node of its connection', () => {
@@ -11,7 +12,7 @@ test('a statement that runs in another region behaves as on the node of its conn
     await home.query(`
       CREATE TABLE t (id serial PRIMARY KEY, parent int REFERENCES t, n int DEFAULT 0, owner text);
       INSERT INTO t (owner) VALUES ('a'), ('b');
-      CREATE ROLE app;
+      CREATE ROLE app LOGIN;
       GRANT SELECT, UPDATE ON t TO app;
       ALTER TABLE t ENABLE ROW LEVEL SECURITY;
       CREATE POLICY own ON t USING (owner = current_setting('app.owner'));
@@ -42,6 +43,48 @@ test('a statement that runs in another region behaves as on the node of its conn
     );
     await expect(sql.query('INSERT INTO t (parent) VALUES (-1)')).rejects.toThrow('23503');
 
+    // The attempts on both nodes together have the side effects of one.
+    await home.query(`
+      CREATE TABLE u (id serial PRIMARY KEY, n int UNIQUE CHECK (n > 0));
+      CREATE TABLE v (id int PRIMARY KEY);
+      CREATE FUNCTION greet() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE NOTICE 'hello'; RETURN NEW; END$$;
+      CREATE TRIGGER greet BEFORE INSERT ON v FOR EACH ROW EXECUTE FUNCTION greet();
+      CREATE FUNCTION tally() RETURNS int STABLE LANGUAGE plpgsql AS
+        $$BEGIN RETURN length(set_config('app.tally', concat(current_setting('app.tally', true), 'x'), false)); END$$`);
+    await sql.query('INSERT INTO u (n) VALUES (1)');
+    await expect(sql.query('INSERT INTO u (n) VALUES (0)')).rejects.toThrow('23514');
+    expect(await values('SELECT lastval()')).toEqual(['2']);
+    await expect(sql.query('INSERT INTO u (n) VALUES (1)')).rejects.toThrow('23505');
+    expect(await values("SELECT currval('u_id_seq')")).toEqual(['3']);
+    expect((await values('INSERT INTO u (n) VALUES (2) RETURNING id, pid(n)'))[0]).toBe('4');
+    await sql.query('INSERT INTO v VALUES (1)');
+    expect(sql.notices).toHaveLength(1);
+    expect(await values('INSERT INTO u (id) VALUES (100 + tally()) RETURNING id')).toEqual(['101']);
+
+    // Without authentication, a client has the privileges of the role that it names.
+    const app = await cluster.sqlAt(cluster.in('ap')[0]!, 'acme', 'app');
+    await app.query("SET app.owner = 'b'");
+    expect((await app.query('SELECT id FROM t')).rows).toEqual([['2']]);
+    expect((await app.query('UPDATE t SET n = n')).tag).toBe('UPDATE 1');
+    expect(await cluster.roundTrips(() => app.query('UPDATE t SET n = n'))).toBe(1);
+
+    // Whenever a write is cancelled, its client learns the outcome.
+    const outcomes = [];
+    for (let ms = 1; ms <= 90; ms += Math.ceil(ms / 4)) {
+      await sql.query(`SET statement_timeout = ${ms}`);
+      outcomes.push(
+        await sql.query('UPDATE u SET n = n + 1 WHERE id > 1').then(
+          () => 'done',
+          (error: SqlFailure) => error.sqlstate,
+        ),
+      );
+    }
+    await sql.query('RESET statement_timeout');
+    expect(['done', '57014']).toEqual(expect.arrayContaining(outcomes));
+    expect(await values('SELECT max(n) - 2 FROM u')).toEqual([
+      `${outcomes.filter((each) => each === 'done').length}`,
+    ]);
+
     await home.query('ALTER TABLE t ADD extra int DEFAULT 5');
     expect(await values('SELECT * FROM t WHERE id = 2')).toEqual(['2', '', '0', 'b', '5']);
     await sql.query("SET ROLE app; SET app.owner = 'b'");
@@ -50,9 +93,15 @@ test('a statement that runs in another region behaves as on the node of its conn
 
     // The lock of one shard holds off a writer from anywhere, and a cancelled write does not linger.
     await home.query('BEGIN; LOCK TABLE t');
-    await sql.query('SET statement_timeout = 500');
-    await expect(sql.query('UPDATE t SET n = 8')).rejects.toThrow('40003');
+    const [pid] = await values('SELECT pg_backend_pid()');
+    const cancelled = sql.query('UPDATE t SET n = 8').catch(String);
     await cluster.sleep(200);
+    await home.query(`SELECT pg_cancel_backend(${pid})`);
+    expect(await cancelled).toContain('57014 canceling statement due to user request');
+    await sql.query('SET statement_timeout = 500');
+    await expect(sql.query('UPDATE t SET n = 8')).rejects.toThrow(
+      '57014 canceling statement due to statement timeout',
+    );
     await home.query('COMMIT');
     await cluster.sleep(200);
     expect(await values('SELECT n FROM t')).toEqual(['7']);

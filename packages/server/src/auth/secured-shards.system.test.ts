@@ -66,6 +66,19 @@ async function start(
   return { cluster, certificates, first, order, connect };
 }
 
+const principal = { type: 'operator', name: 'admin', certificate: '00' } as const;
+
+async function statementAsAdmin(peer: Peer, statement: object): Promise<string> {
+  const message = {
+    statement,
+    principal,
+    namespace: 'default',
+    address: '10.0.0.1',
+    requestId: '1',
+  };
+  return String(Buffer.from(await peer.call('statement', utf8Encode(JSON.stringify(message)))));
+}
+
 /** Forwards a request in the name of an administrator, and resolves with the status of the response. */
 async function asAdmin(peer: Peer, method: string, url: string, json?: object): Promise<number> {
   while (peer.state !== 'up') await sleep(20);
@@ -77,7 +90,6 @@ async function asAdmin(peer: Peer, method: string, url: string, json?: object): 
     'content-type': 'application/json',
     'content-length': `${inline.length}`,
   };
-  const principal = { type: 'operator', name: 'admin', certificate: '00' } as const;
   const head = encodeHead({ method, url, headers, principal, address: '10.0.0.1' }, inline);
   return decodeHead<ResponseHead>((await peer.duplex('request', head, chunks)).head).head.status;
 }
@@ -132,6 +144,12 @@ test('a node stores only the shards and ranges in its certificate, and leaders v
   expect(await asAdmin(limited, 'POST', '/api/admin/users', eve)).toBe(403);
   expect(await asAdmin(limited, 'GET', '/api/admin/backup')).toBe(403);
   expect(await asAdmin(limited, 'GET', '/collections')).toBe(200);
+  const text = 'CREATE USER eve SUPERUSER';
+  expect(await statementAsAdmin(limited, { text })).toMatch(/PERMISSION_DENIED.*access:manage/);
+  expect(await statementAsAdmin(limited, { text: 'CREATE DATABASE shop' })).toContain(
+    '"command_tag"',
+  );
+  expect(await statementAsAdmin(limited, { text, signature: '', values: '' })).toBe('{}');
   const removed = await order('/api/admin/members', { type: 'remove', id: 3 });
   expect(removed.json.members, removed.text).toHaveLength(2);
 });

@@ -34,7 +34,7 @@ import type { PostgresSocket } from '../contract/sql-connections.ts';
 import { connectToPostgres } from '../postgres/remote-connection.ts';
 import { LargeRequests } from '../requests/large-requests.ts';
 import { Replication } from '../requests/replication.ts';
-import { serveStatement, type StatementMessage } from '../requests/sql-requests.ts';
+import { statementServer } from '../requests/sql-requests.ts';
 import type { NodeOptions } from './node-options.ts';
 import { openClock } from './open-clock.ts';
 import { openRepository } from './open-repository.ts';
@@ -355,8 +355,7 @@ export class DatabaseNode {
       shard: this.#shardServer,
       routes: () => routingTableOf(this.#services),
       logins: () => this.#services.access.loginActivity.unsaved(),
-      statement: (request, from) =>
-        serveStatement(this.#services, request as StatementMessage, from),
+      statement: statementServer(this.#services),
       report: (request) => reportForPeer(this.#services, request),
     };
   }

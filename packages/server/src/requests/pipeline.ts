@@ -12,9 +12,16 @@
  *
  * `pipeline.test.ts` checks each step through each protocol.
  */
-import type { AuditDetails, AuditEvent } from '@themisdb/auth';
+import { limitToRouter, type AuditDetails, type AuditEvent } from '@themisdb/auth';
 import { hasCode, isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
-import { holderOf, mustBeAllowed, nameOf, type Caller, type Permission } from '@themisdb/database';
+import {
+  holderOf,
+  mustBeAllowed,
+  nameOf,
+  type Caller,
+  type Permission,
+  type Principal,
+} from '@themisdb/database';
 import { themisError, type Problem, type RequestKind } from '@themisdb/protocol';
 import type { RouteMetrics } from '../telemetry/metrics.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
@@ -57,6 +64,16 @@ export interface Operation {
   readonly metrics: RouteMetrics;
   /** Whether its latency is used to throttle range moves. */
   readonly isInteractive: boolean;
+}
+
+/** Takes the administrative rights from a principal if the node that vouches for it has a limited certificate. */
+export function limitToNode({ cluster }: Services, node: number, principal: Principal): Principal {
+  const { shards, tokens } = cluster.nodes.limitsOf(node);
+  if ((shards ?? tokens) === undefined) return principal;
+  return limitToRouter(
+    ('via' in principal ? principal.via : undefined) ?? ['read', 'write'],
+    principal,
+  );
 }
 
 /** @throws TOO_MANY_REQUESTS */

@@ -11,11 +11,13 @@ import {
   type SqlSessionOptions,
 } from '@themisdb/sql-session';
 import { normalizeSql } from '@themisdb/sql';
+import { cancelledByUser } from '../contract/sql-connections.ts';
 import { brokenInvariant } from './broken-invariant.ts';
 import {
   audited,
   auditOperation,
   authorize,
+  limitToNode,
   recordFailure,
   type ClientRequest,
 } from './pipeline.ts';
@@ -55,10 +57,15 @@ export function observeStatements(
 }
 
 /** The message with which a node forwards a statement of one of its connections. */
-export interface StatementMessage extends Owner {
+interface StatementMessage extends Owner {
   readonly statement: ForwardedStatement | ShippedStatement<string>;
   readonly address: string;
   readonly requestId: string;
+}
+
+interface CancelMessage {
+  /** The `requestId` of a statement that the same node has sent. */
+  readonly cancel: string;
 }
 
 export type StatementOutcome =
@@ -86,6 +93,32 @@ interface ShippedOutcome {
   readonly problem?: Problem;
 }
 
+/** How long a cancelled write waits for its outcome. */
+const cancelMsMax = 2000;
+
+/** Unlike an aborted call, a write that is cancelled by a message still gets its response. */
+async function sendWrite(
+  { cluster: { nodes }, env }: Services,
+  node: number,
+  message: StatementMessage,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const call = new Cancellation();
+  const cancel = (): void => {
+    call.after(env.timers, cancelMsMax, () => signal.reason);
+    nodes
+      .statementAt(node, { cancel: message.requestId } satisfies CancelMessage, call.signal)
+      .catch(() => undefined);
+  };
+  signal.addEventListener('abort', cancel);
+  try {
+    return await nodes.statementAt(node, message, call.signal);
+  } finally {
+    signal.removeEventListener('abort', cancel);
+    call.end();
+  }
+}
+
 /** Runs a statement of a connection on the leader of its data. Returns undefined if it has had no effect. */
 export async function shipStatement(
   { services, principal, namespace, requestId, transport: { address } }: ClientRequest,
@@ -100,9 +133,12 @@ export async function shipStatement(
     address,
     requestId,
   };
+  signal.throwIfAborted();
   let outcome: ShippedOutcome;
   try {
-    outcome = (await services.cluster.nodes.statementAt(node, message, signal)) as ShippedOutcome;
+    outcome = (await (statement.isWrite
+      ? sendWrite(services, node, message, signal)
+      : services.cluster.nodes.statementAt(node, message, signal))) as ShippedOutcome;
   } catch (error) {
     if (statement.isWrite && (signal.aborted || mayHaveTakenEffect(error)))
       throw unknownOutcome(error as Error);
@@ -115,49 +151,77 @@ export async function shipStatement(
     return undefined;
   }
   const { result, problem } = outcome;
-  if (problem === undefined) return result && { ...result, values: fromBase64(result.values) };
-  const error = errorOf(problem);
-  if (!hasCode(error, 'SHUTTING_DOWN')) throw error;
-  if (statement.isWrite) throw unknownOutcome(error);
-  return undefined;
+  const error = problem && errorOf(problem);
+  if (hasCode(error, 'SHUTTING_DOWN')) {
+    if (statement.isWrite) throw unknownOutcome(error);
+    return undefined;
+  }
+  if (result === undefined && error !== undefined) throw error;
+  return result && { ...result, error, values: fromBase64(result.values) };
 }
 
-/** The other end of `forwardStatement` and `shipStatement`. */
-export async function serveStatement(
+/** Returns the other end of `forwardStatement` and `shipStatement`. */
+export function statementServer(
   services: Services,
-  { statement, address, principal, namespace, requestId }: StatementMessage,
+): (
+  message: unknown,
   from: { readonly node: number; readonly signal: AbortSignal },
+) => Promise<unknown> {
+  const running = new Map<string, Cancellation>();
+  return async (received, { node, signal }) => {
+    const message = received as StatementMessage | CancelMessage;
+    if ('cancel' in message)
+      return running.get(`${node} ${message.cancel}`)?.abort(cancelledByUser());
+    const key = `${node} ${message.requestId}`;
+    const cancellation = new Cancellation().follow(signal).follow(services.stopNow);
+    running.set(key, cancellation);
+    try {
+      return await serveStatement(services, message, node, cancellation.signal);
+    } finally {
+      running.delete(key);
+      cancellation.end();
+    }
+  };
+}
+
+async function serveStatement(
+  services: Services,
+  { statement, address, principal: claimed, namespace, requestId }: StatementMessage,
+  node: number,
+  signal: AbortSignal,
 ): Promise<StatementOutcome | ShippedOutcome> {
-  const cancellation = new Cancellation().follow(from.signal).follow(services.stopNow);
+  const principal = limitToNode(services, node, claimed);
   const request: ClientRequest = {
     ...sqlOperation,
     services,
     principal,
     namespace,
     requestId,
-    transport: { address, forwardedBy: from.node, relayedBy: `node ${from.node}` },
+    transport: { address, forwardedBy: node, relayedBy: `node ${node}` },
     arrivedMs: services.env.clock.monotonicMs(),
     wait: (turn) => turn,
   };
+  let result: ShippedOutcome['result'];
   try {
     await authorize(request, 'query:run');
-    if ('signature' in statement) {
-      const caller = embeddedCaller(namespace, principal, cancellation.signal);
-      const values = fromBase64(statement.values);
-      const result = await runShipped(services.sql, caller, { ...statement, values });
-      return { result: result && { ...result, values: toBase64(result.values) } };
-    }
-    return await services.cluster.requests.atLeader(
-      routed(request, statement, cancellation.signal),
+    if (!('signature' in statement))
+      return await services.cluster.requests.atLeader(routed(request, statement, signal));
+    // With fewer rights, a superuser could get other rows than on the node of its connection.
+    if (principal !== claimed && services.database.privileges.isSuperuser(claimed)) return {};
+    const { error, values, ...rest } = await runShipped(
+      services.sql,
+      embeddedCaller(namespace, principal, signal),
+      { ...statement, values: fromBase64(statement.values) },
     );
+    result = { ...rest, values: toBase64(values) };
+    if (error !== undefined) throw error;
+    return { result };
   } catch (error) {
     const { problem } = problemOf(error, requestId);
     const broken = brokenInvariant(error);
     recordFailure(request, error, problem);
     if (broken !== undefined) services.onBrokenInvariant(broken);
-    return { problem };
-  } finally {
-    cancellation.end();
+    return { problem, result };
   }
 }
 

@@ -58,9 +58,9 @@ export class RegionCluster extends ServerCluster {
     return this.client({ urls: [urlOf(id)], ...options });
   }
 
-  async sqlAt(server: SimServer, database = 'postgres'): Promise<SqlConnection> {
+  async sqlAt(server: SimServer, database = 'postgres', user = 'postgres'): Promise<SqlConnection> {
     const connection = new SqlConnection(this, server, 'test');
-    await connection.logIn({ database });
+    await connection.logIn({ database, user });
     return connection;
   }
 

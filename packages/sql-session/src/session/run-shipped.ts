@@ -1,31 +1,31 @@
 // Step 3 of `statement/shipping.ts`.
 import { isThemisError, hasCode, type Value } from '@themisdb/base';
-import type { Caller } from '@themisdb/database';
+import { actingAs, type Caller } from '@themisdb/database';
 import { valueBytes } from '@themisdb/query';
 import { sqlError, sqlstateOf } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import { Portal } from '../statement/portal.ts';
 import {
+  Draws,
   packValues,
   shippedBytesMax,
   unpackValues,
+  type DrawnValue,
   type ShippedResult,
   type ShippedStatement,
 } from '../statement/shipping.ts';
 import { isPortableFunction, type SqlRow } from '../statement/statement.ts';
-import type { DrawnValue } from '../system-catalog/sequences.ts';
 import type { SqlEngine } from './engine.ts';
 import { SqlSession } from './session.ts';
 
 /** The sender handles these errors itself: conflicts, overload, and those that an outdated definition can cause. */
 const declinedErrors = /^(0A|22|23502|23514|3|40001|42|53)/;
 
-/** Returns undefined if this node declines the statement. */
 export async function runShipped(
   engine: SqlEngine,
   caller: Caller,
   shipped: ShippedStatement,
-): Promise<ShippedResult | undefined> {
+): Promise<ShippedResult> {
   const { principal, namespace, signal } = caller;
   const { text, typeOids, signature, user, databaseName } = shipped;
   const [params, drawn] = unpackValues(shipped.values) as [Value[], DrawnValue[]];
@@ -35,7 +35,7 @@ export async function runShipped(
     throw (refusal = sqlError('0A000', 'the statement needs the node of its connection'));
   };
   const session = new SqlSession(engine, {
-    principal,
+    principal: shipped.isTrusted ? actingAs(principal, user) : principal,
     namespace,
     user,
     databaseName,
@@ -45,10 +45,14 @@ export async function runShipped(
   });
   session.beforeCall = (name) => void (isPortableFunction(name) || decline());
 
+  let draws = new Draws();
+  const pack = (rows: readonly SqlRow[], reusable: readonly DrawnValue[] = []): Uint8Array => {
+    const { byName, last = null } = session.sequences.drawn;
+    return packValues([rows, [...byName], last, reusable]);
+  };
   const attempt = async (transaction?: Transaction): Promise<ShippedResult> => {
-    const unused = drawn.toReversed();
-    session.sequences.aroundDraw = ({ id }, draw) =>
-      unused.at(-1)?.[0] === id ? unused.pop()![1] : draw();
+    draws = new Draws(drawn);
+    session.sequences.aroundDraw = draws.next;
     session.block.joined = transaction;
     const statement = await session.prepare(
       text,
@@ -65,8 +69,7 @@ export async function runShipped(
     try {
       const commandTag = (await session.execute(portal, Infinity, true, { rows }))!;
       if (refusal !== undefined) throw refusal;
-      const { byName, last = null } = session.sequences.drawn;
-      return { commandTag, values: packValues([all, [...byName], last]) };
+      return { commandTag, values: pack(all) };
     } finally {
       portal.close();
     }
@@ -85,8 +88,9 @@ export async function runShipped(
     return await session.work(() => (shipped.isWrite ? write() : attempt()));
   } catch (error) {
     if (!isThemisError(error) || hasCode(error, 'UNKNOWN_OUTCOME')) throw error;
-    if (refusal !== undefined || declinedErrors.test(sqlstateOf(error))) return undefined;
-    throw error;
+    if (refusal !== undefined || declinedErrors.test(sqlstateOf(error)))
+      return { values: pack([], draws.values) };
+    return { error, values: pack([]) };
   } finally {
     signal.removeEventListener('abort', cancel);
     session.close();

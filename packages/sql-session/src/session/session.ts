@@ -238,6 +238,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
       64 + 2 * (message.length + (facts ? JSON.stringify(facts).length : 0)),
       'notices',
     );
+    this.portals.running?.preventShipping();
     this.#options.onNotice(severity, sqlstate, message, facts);
   }
 

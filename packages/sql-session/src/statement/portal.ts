@@ -88,6 +88,10 @@ export class Portal {
     return this.#isFinal;
   }
 
+  preventShipping(): void {
+    this.beforeFirstRead = undefined;
+  }
+
   /** Charges the parameters of a portal that outlives its message. */
   keep(memory: Lease, extraBytes: number): void {
     this.#memory = memory;

@@ -3,25 +3,26 @@
  * so that its client waits for one round trip, however many reads the statement makes.
  *
  * 1. The statement starts on the node of its connection. Its first read, or its first draw from a co-located sequence,
- *    shows the shard, and is interrupted.
+ *    shows the shard, and is interrupted, unless the statement has already sent a notice or used its session.
  * 2. The node sends the text, the parameters, the settings and the sequence values that step 1 has drawn.
  * 3. The leader runs the statement in a session of its own (`runShipped`). Its commit is the commit point.
- * 4. If the leader declines, the statement runs on the node of its connection after all.
+ * 4. If the leader declines, the statement runs on the node of its connection after all, with the sequence values
+ *    that were drawn for it.
  *
+ * The cancellation of a write is passed on to the leader, whose response tells whether it came in time.
  * If the response to a write is lost, the client gets UNKNOWN_OUTCOME, as for a lost response to a commit.
  *
  * Invariants:
  * S1. A statement that was declined has committed nothing.
  * S2. A shipped statement changes no state of its session but `currval`, and sees only the state that was sent.
  */
-import type { Awaitable, Numeric, Value } from '@themisdb/base';
+import { throwIfAborted, type Awaitable, type Numeric, type Value } from '@themisdb/base';
 import { Values } from '@themisdb/columnar';
 import { themisError } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/query';
-import { decodeVectors, encodeVectors } from '@themisdb/storage';
-import type { DrawnValue } from '../system-catalog/sequences.ts';
+import { decodeVectors, encodeVectors, type CollectionInfo } from '@themisdb/storage';
 import type { Portal } from './portal.ts';
-import { fixedRows, type SqlRow } from './statement.ts';
+import { fixedRows, isPortableFunction, type SqlRow } from './statement.ts';
 import type { BlockOwner } from './transaction-block.ts';
 
 export interface ShippedStatement<Bytes = Uint8Array> {
@@ -34,12 +35,16 @@ export interface ShippedStatement<Bytes = Uint8Array> {
   readonly values: Bytes;
   readonly settings: readonly (readonly [string, string])[];
   readonly user: string;
+  /** See `SessionRoles.isTrusted`. */
+  readonly isTrusted: boolean;
   readonly databaseName: string;
 }
 
 export interface ShippedResult<Bytes = Uint8Array> {
-  readonly commandTag: string;
-  /** The rows, and the results of `currval` and `lastval`, from `packValues`. */
+  /** Missing if the statement has failed or was declined. */
+  readonly commandTag?: string;
+  readonly error?: Error | undefined;
+  /** The rows, the results of `currval` and `lastval`, and the draws of a declined statement, from `packValues`. */
   readonly values: Bytes;
 }
 
@@ -62,9 +67,36 @@ export function unpackValues(bytes: Uint8Array): Value[] {
   return Array.from({ length: vector.length }, (_, i) => vector.at(i));
 }
 
+export type DrawnValue = readonly [sequenceId: number, version: number, value: Numeric];
+
+/** Further values are not reused, and leave a gap in their sequence. */
+const drawnMax = 10_000;
+
+/** The sequence values of one attempt of a statement. It first uses those of the attempt that it replaces. */
+export class Draws {
+  readonly values: DrawnValue[] = [];
+  readonly #unused: DrawnValue[];
+
+  constructor(earlier: readonly DrawnValue[] = []) {
+    this.#unused = earlier.toReversed();
+  }
+
+  readonly next = async (
+    { id, schemaVersion: version }: CollectionInfo,
+    draw: () => Awaitable<Numeric>,
+  ): Promise<Numeric> => {
+    const earlier = this.#unused.at(-1);
+    // A restart changes the version.
+    const value =
+      earlier?.[0] === id && earlier[1] === version ? this.#unused.pop()![2] : await draw();
+    if (this.values.length < drawnMax) this.values.push([id, version, value]);
+    return value;
+  };
+}
+
 /** @param startHere Starts the portal on this node, and computes its first rows. */
 export async function startNearData(
-  { session, sequences, parameters, roles, databaseName }: BlockOwner,
+  owner: BlockOwner,
   portal: Portal,
   ship: Ship,
   startHere: () => Awaitable<void>,
@@ -73,29 +105,33 @@ export async function startNearData(
     statement: { parsed, prepared },
     params,
   } = portal;
+  const { session, sequences, parameters, roles, databaseName } = owner;
   const { text } = parsed!;
-  const drawn: DrawnValue[] = [];
+  const { values: drawn, next } = new Draws();
   let node: number | undefined;
   const interruptIfDistant = (data: number | string): void => {
     if (portal.beforeFirstRead === undefined) return;
     const leader = session.database.store.placement?.distantLeader(data);
-    if (leader === undefined || text.length + valueBytes([params, drawn]) > shippedBytesMax) return;
+    if (leader === undefined) return;
+    if (text.length + valueBytes([params, drawn]) > shippedBytesMax)
+      return portal.preventShipping();
     node = leader;
     throw themisError('NOT_LEADER', { message: 'the data is led from another region' });
   };
   portal.beforeFirstRead = interruptIfDistant;
-  sequences.aroundDraw = async ({ id, colocatedIn }, draw) => {
-    if (colocatedIn !== undefined) interruptIfDistant(colocatedIn);
-    const value = await draw();
-    drawn.push([id, value]);
-    return value;
+  owner.beforeCall = (name) => {
+    if (!isPortableFunction(name)) portal.preventShipping();
+  };
+  sequences.aroundDraw = async (sequence, draw) => {
+    if (sequence.colocatedIn !== undefined) interruptIfDistant(sequence.colocatedIn);
+    return await next(sequence, draw);
   };
   try {
     return await startHere();
   } catch (error) {
     if (node === undefined) throw error;
   } finally {
-    portal.beforeFirstRead = sequences.aroundDraw = undefined;
+    portal.beforeFirstRead = owner.beforeCall = sequences.aroundDraw = undefined;
   }
   const isWrite = prepared.kind === 'write';
   const statement = {
@@ -106,19 +142,31 @@ export async function startNearData(
     values: packValues([params, drawn]),
     settings: [...parameters.values.session, ...parameters.values.local],
     user: roles.loginName,
+    isTrusted: roles.isTrusted,
     databaseName,
   };
   const result = await ship(node, statement, portal.cancellation.signal);
-  if (result === undefined) return await startHere();
-  const [rows, current, last] = unpackValues(result.values) as [
+  const startAgain = async (earlier: readonly DrawnValue[]): Promise<void> => {
+    throwIfAborted(portal.cancellation);
+    sequences.aroundDraw = new Draws(earlier).next;
+    try {
+      await startHere();
+    } finally {
+      sequences.aroundDraw = undefined;
+    }
+  };
+  if (result === undefined) return await startAgain(drawn);
+  const { commandTag, error } = result;
+  const [rows, current, last, drawnThere] = unpackValues(result.values) as [
     SqlRow[],
     [string, Numeric][],
     Numeric | null,
+    DrawnValue[],
   ];
+  if (commandTag === undefined && error === undefined)
+    return await startAgain(drawnThere.length > 0 ? drawnThere : drawn);
   for (const [name, value] of current) sequences.drawn.byName.set(name, value);
   if (last !== null) sequences.drawn.last = last;
-  portal.start({
-    ...fixedRows(result.commandTag, rows),
-    isFinal: isWrite,
-  });
+  if (error !== undefined) throw error;
+  portal.start({ ...fixedRows(commandTag!, rows), isFinal: isWrite });
 }

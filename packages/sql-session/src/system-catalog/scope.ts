@@ -36,7 +36,7 @@ export interface SharedState {
 /** The part of an SQL session that its statements can see. One object serves all statements of a connection. */
 export interface SqlScope extends SequenceUser {
   /** Called before each function of the session. It may throw. */
-  readonly beforeCall?: ((name: string) => void) | undefined;
+  beforeCall?: ((name: string) => void) | undefined;
   readonly engine: SharedState;
   /** False for a session that runs a single statement, as over HTTP. */
   readonly isConnection: boolean;

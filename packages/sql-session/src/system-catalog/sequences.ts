@@ -18,8 +18,6 @@ interface PrivateState extends SequenceState {
   readonly restart?: object | undefined;
 }
 
-export type DrawnValue = readonly [sequenceId: number, value: Numeric];
-
 /** The session on whose behalf a sequence is changed. */
 export interface SequenceUser {
   readonly session: Session;

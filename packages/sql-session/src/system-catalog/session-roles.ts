@@ -98,6 +98,11 @@ export class SessionRoles implements SettingsGuard {
     return this.#pending?.roles ?? this.#shared.directory.roles();
   }
 
+  /** Whether the client acts as the role that it has named, on a server without authentication. */
+  get isTrusted(): boolean {
+    return 'login' in this.#login;
+  }
+
   get isSuperuser(): boolean {
     return this.privileges.isSuperuser(this.#login);
   }

@@ -1,5 +1,5 @@
-import { limitToRouter } from '@themisdb/auth';
 import { roles, type Permission, type Principal } from '@themisdb/database';
+import { limitToNode } from '../../requests/pipeline.ts';
 import type { RequestContext } from './request-context.ts';
 import type { Route } from './route.ts';
 import { requiresSignature } from './signed.ts';
@@ -20,6 +20,5 @@ export function principalVia(
   { principal, services }: RequestContext,
 ): Principal {
   if (vouchedFor.has(route.permission) || requiresSignature(route)) return principal;
-  const { shards, tokens } = services.cluster.nodes.limitsOf(forwardedBy);
-  return (shards ?? tokens) === undefined ? principal : limitToRouter(['read', 'write'], principal);
+  return limitToNode(services, forwardedBy, principal);
 }

@@ -4,6 +4,7 @@ const schema = `CREATE TABLE jobs (id int PRIMARY KEY, stamps int DEFAULT 0, n i
   CREATE TABLE done (id int PRIMARY KEY, stamps int, n int);
   CREATE TABLE tallies (id int PRIMARY KEY, waiting int, n int);
   INSERT INTO tallies VALUES (1, 0), (2, 0);
+  DROP TYPE IF EXISTS claim; CREATE TYPE claim AS (id int, stamps int);
   CREATE OR REPLACE FUNCTION tally() RETURNS trigger LANGUAGE plpgsql AS $$
   DECLARE seen int; slot int := 1 + coalesce(NEW.id, OLD.id) % 2;
   BEGIN
@@ -16,7 +17,7 @@ const schema = `CREATE TABLE jobs (id int PRIMARY KEY, stamps int DEFAULT 0, n i
   CREATE TRIGGER sent BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION tally(1);
   CREATE TRIGGER taken AFTER DELETE ON jobs FOR EACH ROW EXECUTE FUNCTION tally('-1');
   CREATE OR REPLACE FUNCTION work() RETURNS int LANGUAGE plpgsql AS $$
-  DECLARE job record;
+  DECLARE job claim;
   BEGIN
     BEGIN
       INSERT INTO jobs VALUES (1);

@@ -71,7 +71,7 @@ function sqlTableOf(
       [
         name,
         {
-          type: column.sql!.type,
+          type: column.sql!.domain?.name ?? column.sql!.type,
           default: column.default ?? null,
           notNull: column.notNull === true,
           unique: unique.some(({ keys }) => keys[0]!.column === name),

@@ -100,9 +100,6 @@ function drawRow({ prng, model }: Draw, table: Table | undefined): Row {
     if (parents.length === 0 || prng.chance(0.2)) continue;
     const [key, parent] = prng.pick(parents);
     row[column] = references.column === undefined ? key : (parent[references.column] ?? key);
-    // A decimal column accepts several representations of a value, but the model supports only one.
-    const declared = columns.find(({ name }) => name === column);
-    if (declared?.type === 'decimal') row[column] = storedAs(row[column], declared) ?? row[column];
   }
   if (table?.kind !== 'edge') return row;
   const vertices = prng.pick(names);
@@ -110,7 +107,13 @@ function drawRow({ prng, model }: Draw, table: Table | undefined): Row {
 }
 
 function setRow(model: Model, name: string, key: string, row: Row): void {
-  const { kind, rows } = tableOf(model, name);
+  const { kind, rows, columns } = tableOf(model, name);
+  // A decimal column accepts both numbers and strings.
+  for (const column of columns) {
+    const value = row[column.name];
+    if (column.type === 'decimal' && value !== undefined)
+      row[column.name] = storedAs(value, column) ?? value;
+  }
   refuseUnless(kind !== 'timeseries' && (kind !== 'edge' || '_from' in row), 'another model');
   const graphs = [...model.graphs.values()].filter(
     ({ edges }) => kind === 'edge' && edges === name,

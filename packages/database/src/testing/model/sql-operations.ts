@@ -29,7 +29,11 @@ const samples: Readonly<Record<string, Readonly<Record<string, Value | undefined
     '2026-01-02': '2026-01-01T23:00:00.000000Z',
   },
   jsonb: { '{"n": 1.5}': { n: 1.5 }, '[7]': [7], '{"n": 0.1234567890123456789}': undefined },
+  positive: { 1: 1, 2: 2, 0: undefined },
+  pair: { '(1,x)': { n: 1, t: 'x' }, '(2,y)': { n: 2, t: 'y' } },
 };
+const createTypes =
+  "DO 'BEGIN CREATE DOMAIN positive int CHECK (VALUE > 0); CREATE TYPE pair AS (n int, t text); EXCEPTION WHEN duplicate_object THEN NULL; END'";
 const names = ['s1', 's2'];
 const columnNames = ['a', 'b', 'c'];
 
@@ -70,7 +74,7 @@ function create({ prng }: Draw, name: string): Statement {
   const partitions = `; CREATE TABLE ${name}_odd PARTITION OF ${name} FOR VALUES IN (1, 3); CREATE TABLE ${name}_rest PARTITION OF ${name} DEFAULT`;
   const plain = { default: null, notNull: false, unique: false, isChecked: false, deferred };
   return {
-    text: `CREATE TABLE ${name} (id int PRIMARY KEY, a ${type}${deferred ? `, ${deferredText(name, 'a', deferred)}` : ''})${isPartitioned ? ' PARTITION BY LIST (id)' : ''}${prng.chance(0.3) ? ' WITH (shard_key = id)' : ''}${isPartitioned ? partitions : ''}`,
+    text: `${createTypes}; CREATE TABLE ${name} (id int PRIMARY KEY, a ${type}${deferred ? `, ${deferredText(name, 'a', deferred)}` : ''})${isPartitioned ? ' PARTITION BY LIST (id)' : ''}${prng.chance(0.3) ? ' WITH (shard_key = id)' : ''}${isPartitioned ? partitions : ''}`,
     apply: ({ sqlTables }) =>
       void sqlTables.set(name, {
         columns: new Map([['a', { ...plain, type }]]),
@@ -117,7 +121,8 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
   const column = prng.pick(columnNames);
   const old = columns.get(column);
   const type = old?.type ?? prng.pick(Object.keys(samples));
-  const [literal, stored] = drawValue(draw, type);
+  // A default that violates a domain fails only when it is used.
+  const [literal, stored] = type === 'positive' ? (["'1'", 1] as const) : drawValue(draw, type);
   const change = (
     text: string,
     patch: Partial<typeof old> | 'drop',

@@ -91,7 +91,8 @@ async function measure(
   const megabytes = operation === 'split' ? context.megabytes / 2 : context.megabytes;
   const target = operation === 'split' ? 4 : 3;
   for (const shard of [1, 3]) await reshard(client, 'merge', shard, source);
-  if (operation === 'split') await client.request('POST', '/api/admin/shards');
+  if (operation === 'split')
+    await client.request('POST', '/api/admin/shards', { json: { empty: true } });
   const ledger = new Ledger(
     client,
     Math.ceil((context.megabytes * 1e6) / documentBytes),

@@ -101,7 +101,7 @@ async function beside(
 
 async function split(client: ThemisClient): Promise<void> {
   const path = '/api/admin/rebalance';
-  await client.request('POST', '/api/admin/shards');
+  await client.request('POST', '/api/admin/shards', { json: { empty: true } });
   await client.request('POST', path);
   while ((await client.request<{ state: string }>('GET', path)).state !== 'balanced')
     await sleep(500);

@@ -2,7 +2,13 @@
 
 import { hasCode, isThemisError, toHex } from '@themisdb/base';
 import { sqlColumnType } from '@themisdb/models';
-import { doubleDigits, parseJson, stringifyLosslessly, type ColumnBody } from '@themisdb/protocol';
+import {
+  attributeFor,
+  doubleDigits,
+  parseJson,
+  stringifyLosslessly,
+  type ColumnBody,
+} from '@themisdb/protocol';
 import {
   calendar,
   columnStorage,
@@ -49,7 +55,11 @@ export function jsonRows(
   };
   const byName = new Map(declared?.map((column) => [column.name, column as Column]));
   const members = batch.columns.map((array) => {
-    const { name } = array.field;
+    const name = attributeFor(
+      array.field.name,
+      declared,
+      batch.columns.map(({ field }) => field.name),
+    );
     const column = byName.get(name);
     const cell = cellOf(array, {
       type: column && sqlColumnType(column).type,

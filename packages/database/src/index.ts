@@ -34,6 +34,7 @@ export { embeddedCaller, type Caller, type IdempotencyKey } from './access/calle
 export { readChanges, type ChangesFilter } from './changes/changes.ts';
 export {
   keepsStoredValues,
+  encryptionAfter,
   needsSql,
   type CollectionChange,
 } from './collections/collection-change.ts';
@@ -133,3 +134,5 @@ export { rowsOfResult } from './live/live-query.ts';
 export { LiveStream, type LiveEvent } from './live/live-stream.ts';
 export { isLiveSql, querySource, rowTexts, type LiveSource } from './live/sources.ts';
 export { ensureSystemCollection } from './collections/system-collection.ts';
+export { encryptedIndex } from './encryption/encrypted-index.ts';
+export { attributesOfField } from './lookup/check-expressions.ts';

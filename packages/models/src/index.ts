@@ -115,7 +115,9 @@ export {
   externalRow,
   externalValue,
   hasEncodings,
+  jsonNullsAttribute,
   mustBeExternal,
+  withJsonNulls,
   orderedValue,
   type Encoding,
 } from './relational/external-values.ts';

@@ -33,3 +33,4 @@ export type * from './recovery.ts';
 export * from './live.ts';
 export type { FollowerBody, ReplicationBody } from './api/replication.ts';
 export * from './placement.ts';
+export { attributeFor, attributeOfColumn, columnOfAttribute } from './column-names.ts';

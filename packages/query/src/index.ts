@@ -34,6 +34,7 @@ export {
   hasAttributes,
   mustRelation,
   schemasFor,
+  declaredColumn,
   tableColumns,
   type RelationName,
   type TableColumn,

@@ -165,7 +165,6 @@ test('a node that returns after a month, and a client with its old directory, ge
       await post('members', { type: 'add', id });
       for (const { env } of cluster.servers) env.clock.jump(30 * 86_400_000);
       await post('shards', {});
-      await post('rebalance', {});
       await untilBalanced(cluster, admin);
       await admin.collection('notes').createIndex({ fields: ['n'] });
       await admin.batchPut(keys.map((ref) => ({ ref, entity: { n: 1 } })));

@@ -1,8 +1,9 @@
 // SQL declares, writes and queries documents, graphs, places and time series.
 
 import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
-import { withDatabase, type TestDatabase } from '@themisdb/database/testing';
+import { testRootKeys, withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { describe, expect, test } from 'vitest';
+import { objectFrom } from '@themisdb/base';
 import { TestConnection } from './testing/sql-connection.ts';
 import { TestSql } from './testing/sql.ts';
 
@@ -87,7 +88,8 @@ describe.each([1, 3])('on %i shards', (shards) => {
       CREATE TABLE x () USING edge WITH (graphs = 'g: people -> nobody') → ERROR 42P01
       CREATE TABLE x () USING document WITH (graphs = 'g: people -> people') → ERROR 22023
       CREATE TABLE x (n int DEFAULT 1) USING document → ERROR 0A000
-      CREATE TABLE x (_from text) → ERROR 42P16
+      CREATE TABLE half (_from text)
+      ALTER TABLE half ADD _to text → ERROR 0A000
       CREATE INDEX ON people USING ttl (seen) → ERROR 42P17
       CREATE SCHEMA s; CREATE TABLE s.d () USING document; CREATE INDEX ON s.d (n); INSERT INTO s.d (n) VALUES (1) RETURNING n → 1`,
       async (source) => {
@@ -273,3 +275,135 @@ test('COPY writes the attributes of documents', () =>
     await sql.query('COPY d (name, age) FROM STDIN CSV', ['Ada,36\n']);
     expect(await sql.must('SELECT doc FROM d')).toBe('{"age": 36, "name": "Ada"}');
   }));
+
+test('the definition of a text index recreates the name of its analyzer', () =>
+  withDatabase({}, async ({ open, database }) => {
+    const sql = new TestConnection(open);
+    await sql.must('CREATE TABLE d () USING document');
+    await open.store.createAnalyzer(
+      'default',
+      'commas',
+      objectFrom({ type: 'delimiter', properties: objectFrom({ delimiter: ',' }) }),
+    );
+    await database
+      .collection('d')
+      .createIndex({ name: 'i', type: 'text', fields: ['tags'], params: { analyzer: 'commas' } });
+    const definition = await sql.must("SELECT pg_get_indexdef('i'::regclass)");
+    await open.store.dropAnalyzer('default', 'commas');
+    await sql.must(`DROP INDEX i; ${definition}; DROP INDEX i`);
+    expect(open.store.catalog().analyzers('default')).toEqual([]);
+    await sql.must(definition);
+    expect(await database.query('RETURN TOKENS("a,b", "commas")').all()).toEqual([['a', 'b']]);
+  }));
+
+test('a table with encrypted columns is altered, and its constraints hold', () =>
+  withDatabase({ shards: 3, rootKeys: () => testRootKeys(1) }, (database) => {
+    const secret = `WITH (encryption = '{"fields": {"mail": ["equality"], "pin": []}}')`;
+    return check(
+      database,
+      `CREATE TABLE x (mail text PRIMARY KEY) ${secret} → ERROR 0A000
+      CREATE TABLE x (mail text UNIQUE) ${secret}
+      INSERT INTO x VALUES ('a'), ('a') → ERROR 23505
+      CREATE TABLE u (id int, mail text, pin int) ${secret}
+      INSERT INTO u VALUES (1, 'a', 7), (2, 'a', 8), (3, NULL, 9), (4, NULL, 9)
+      ALTER TABLE u ADD PRIMARY KEY (id), ADD n int DEFAULT 5
+      ALTER TABLE u ADD UNIQUE (mail) → ERROR 23505
+      UPDATE u SET mail = 'b' WHERE id = 2
+      ALTER TABLE u ADD UNIQUE (mail)
+      ALTER TABLE u ADD CHECK (pin > 7) → ERROR 23514
+      ALTER TABLE u RENAME mail TO email; ALTER TABLE u ALTER pin TYPE text USING pin + 1
+      INSERT INTO u VALUES (5, 'a') → ERROR 23505
+      INSERT INTO u VALUES (5, 'a') ON CONFLICT (email) DO UPDATE SET n = 6
+      SELECT u::text FROM u WHERE email = 'a' → (1,a,8,6)
+      EXPLAIN SELECT * FROM u WHERE email = 'a' ∋ u_mail_key
+      CREATE INDEX ON u (lower(email)) → ERROR 0A000
+      CREATE INDEX CONCURRENTLY ON u (n, email)
+      CREATE TABLE r (u int REFERENCES u)
+      INSERT INTO r VALUES (9) → ERROR 23503
+      ALTER TABLE r ADD m text REFERENCES u (email) → ERROR 0A000
+      ALTER TABLE u DROP pin
+      SELECT reloptions[1] FROM pg_class WHERE relname = 'u' ∋ {"email":["equality"]}
+      CREATE TABLE p (n int, mail text) PARTITION BY LIST (n) ${secret}
+      CREATE TABLE p1 PARTITION OF p DEFAULT; CREATE TABLE p2 (LIKE p)
+      INSERT INTO p VALUES (1, 'a')
+      SELECT mail FROM p → a
+      SELECT reloptions[1] FROM pg_class WHERE relname = 'p1' ∋ encryption
+      ALTER TABLE p ATTACH PARTITION p2 FOR VALUES IN (2) → ERROR 42804`,
+    );
+  }));
+
+test('a column with the name of a system attribute swaps names with it', () =>
+  withDatabase({ shards: 3 }, async ({ open, database }) => {
+    await check(
+      { open },
+      'CREATE TABLE t (_id serial PRIMARY KEY, _key text) WITH (shard_key = _id); CREATE VIEW v AS TABLE t',
+    );
+    const [id] = await database.query('INSERT {_key_: "k"} INTO t RETURN NEW._id').all();
+    expect(await database.query('FOR r IN v RETURN r').all()).toEqual([{ _id_: 1, _key_: 'k' }]);
+    await check(
+      { open },
+      `SELECT concat_ws(' ', _id, _key, _id_) FROM t → 1 k ${id as string}
+      EXPLAIN SELECT * FROM t WHERE _id = 1 ∋ Key Lookup
+      CREATE TABLE u (n int); SELECT FROM t WHERE EXISTS (SELECT FROM u WHERE n = _id) → ERROR 42702
+      ALTER TABLE t ADD _rev_ int → ERROR 42701`,
+    );
+  }));
+
+test('shapes are combined, and planar geometry is refused', () =>
+  withDatabase({}, (database) =>
+    check(
+      database,
+      `SELECT ST_AsText(ST_MakeLine(array_agg(ST_Point(n, 1) ORDER BY n))) FROM generate_series(1, 3) n → LINESTRING(1 1,2 1,3 1)
+      SELECT ST_AsText(ST_Collect(ST_Point(1, 2), ST_Point(3, 4))) → MULTIPOINT((1 2),(3 4))
+      SELECT ST_Distance(ST_Point(1, 2), ST_Point(3, 4)) → ERROR 0A000
+      CREATE TABLE t (g geometry(Point, 3857)) → ERROR 0A000`,
+    ),
+  ));
+
+test('AQL compares the time of a point with a date, and sees the ends of a row that is an edge', () =>
+  withDatabase({ shards: 3 }, async ({ open, database }) => {
+    await check(
+      { open },
+      `CREATE TABLE m () USING timeseries; CREATE TABLE v (id int PRIMARY KEY); CREATE TABLE e (a int REFERENCES v, b int REFERENCES v)
+      INSERT INTO m (time, value) VALUES ('2025-01-01', 1), ('2026-01-01', 2), ('2027-01-01', 3)
+      INSERT INTO v VALUES (1), (2); INSERT INTO e VALUES (1, 2)`,
+    );
+    const between =
+      'FOR p IN m FILTER p.time > "2025-06-01T00:00:00Z" AND p.time < @end RETURN p.value';
+    for (const end of ['2026-06-01', Date.UTC(2026, 5)])
+      expect(await database.query(between, { end }).all()).toEqual([2]);
+    expect(
+      await database.query('FOR x, y IN INBOUND "v/2" e RETURN [y._from, y._to]').all(),
+    ).toEqual([['v/1', 'v/2']]);
+  }));
+
+test('AQL searches a text index that SQL has made', () =>
+  withDatabase({}, async ({ open, database }) => {
+    await check(
+      { open },
+      `CREATE TABLE t (id int PRIMARY KEY, s text); CREATE INDEX ON t USING gin (to_tsvector('english', s))
+      INSERT INTO t VALUES (1, 'queen of bees'), (2, 'big red dogs'), (3, 'dog'), (4, '')
+      SELECT count(*) FROM t WHERE to_tsvector('english', s) @@ '!dog' → 2`,
+    );
+    for (const [words, ids] of Object.entries({
+      dog: [2, 3],
+      'Where is the bee?': [1],
+      '"queen of bees"': [1],
+      'dog -red': [3],
+      'que*': [1],
+    }))
+      expect(
+        await database
+          .query('FOR r IN t SEARCH FULLTEXT(r.s, @words) SORT r.id RETURN r.id', { words })
+          .all(),
+        words,
+      ).toEqual(ids);
+  }));
+
+test('a dump can create a partitioned table after a table of edges', () =>
+  withDatabase({}, (database) =>
+    check(
+      database,
+      'SET default_table_access_method = edge; CREATE TABLE p (n int) PARTITION BY LIST (n)',
+    ),
+  ));

@@ -21,7 +21,13 @@ export {
   type IndexedTokens,
 } from './catalog/encryption.ts';
 export { indexOfSql, vectorSpecOf } from './catalog/definition.ts';
-export { columnPairsOf, deferrableOn, fieldOfColumn, isUniqueOn } from './catalog/keys.ts';
+export {
+  columnPairsOf,
+  deferrableOn,
+  fieldOfColumn,
+  findColumn,
+  isUniqueOn,
+} from './catalog/keys.ts';
 export { parseAttributePath } from './catalog/attribute-path.ts';
 export {
   hasDistinctNulls,

@@ -175,16 +175,12 @@ test("a file of PostgreSQL's COPY loads into a table, whose exports load again",
     'ALTER TABLE copied ADD later boolean',
     'ALTER TABLE copied ALTER later SET DEFAULT true',
   );
-  for (const [name, json] of [
-    ['again.csv', 'null'],
-    ['again.jsonl', ''],
-  ] as const) {
-    const { err } = await cli.run(['export', 'copied', '-o', join(cli.folder, name)]);
-    expect(err.includes('a JSON null in j would be imported as NULL')).toBe(json === '');
+  for (const name of ['again.csv', 'again.jsonl', 'again.json']) {
+    await cli.run(['export', 'copied', '-o', join(cli.folder, name)]);
     await sql('DELETE FROM copied');
     await cli.run(['import', join(cli.folder, name), '-c', 'copied']);
     expect(await sql('SELECT copied::text FROM copied')).toEqual([
-      [`(1,"2026-01-01 09:00:00+00","\\\\x00ff","{a,NULL}",-Infinity,${json},"1 day",)`],
+      [`(1,"2026-01-01 09:00:00+00","\\\\x00ff","{a,NULL}",-Infinity,null,"1 day",)`],
     ]);
   }
 });
@@ -205,3 +201,39 @@ test.each(['jsonl', 'json', 'csv'])(
     expect(await sql(`SELECT f::text, j::text FROM ${table}`)).toEqual([['-0', document]]);
   },
 );
+
+test('JSONL tells a JSON null from NULL', async () => {
+  await sql(
+    'CREATE TABLE nulls (id int PRIMARY KEY, a json, b jsonb)',
+    "INSERT INTO nulls VALUES (1, 'null', NULL), (2, NULL, 'null'), (3, '1', NULL)",
+  );
+  const { out } = await cli.run(['export', 'nulls', '--fields', 'id,a,b']);
+  expect(out.trim().split('\n').sort()).toEqual([
+    '{"id":1,"a":null,"b":null,"$jsonNulls":["a"]}',
+    '{"id":2,"a":null,"b":null,"$jsonNulls":["b"]}',
+    '{"id":3,"a":1,"b":null}',
+  ]);
+  await sql('DELETE FROM nulls');
+  const { err } = await cli.run([
+    'import',
+    cli.file('nulls.jsonl', `${out}{"id":4,"$jsonNulls":["id"]}`),
+  ]);
+  expect(err).toContain('must list json or jsonb columns');
+  expect(await sql('SELECT nulls::text FROM nulls ORDER BY id')).toEqual([
+    ['(1,null,)'],
+    ['(2,,null)'],
+    ['(3,1,)'],
+  ]);
+});
+
+test('a column named _id is imported from the files of SQL, and exported again', async () => {
+  await sql('CREATE TABLE ids (_id int PRIMARY KEY, _key text)');
+  await cli.run(['import', cli.file('ids.csv', '_id,_key\n7,007\n')]);
+  for (const format of ['csv', 'jsonl', 'arrows']) {
+    const file = join(cli.folder, `ids-again.${format}`);
+    await cli.run(['export', 'ids', '-o', file]);
+    await sql('DELETE FROM ids');
+    await cli.run(['import', file, '-c', 'ids']);
+    expect(await sql('TABLE ids'), format).toEqual([[7, '007']]);
+  }
+});

@@ -2,6 +2,7 @@ import { extname } from 'node:path';
 import { Option } from 'commander';
 import { themisError, type CollectionBody } from '@themisdb/protocol';
 import { aql, collectionName, type QueryCursor, type ThemisClient } from '@themisdb/client';
+import { jsonNullsAttribute } from '@themisdb/models';
 import { connect, withConnection, type ConnectionFlags } from '../connection.ts';
 import { declaredTypes, type CellType } from '../input/csv-cells.ts';
 import { type FileFormat, fileFormats, formatOfName, isColumnar } from '../input/records.ts';
@@ -108,8 +109,8 @@ function formatOf({ format, output }: ExportFlags): FileFormat {
 function cursorOf(
   client: ThemisClient,
   collection: CollectionBody | undefined,
-  query: string | undefined,
-  asText: readonly string[],
+  { query, format }: ExportFlags,
+  jsonColumns: readonly string[],
   signal: AbortSignal,
 ): QueryCursor {
   const options = { batchSize: 2000, signedZeros: true, signal, timeoutMs };
@@ -119,11 +120,15 @@ function cursorOf(
     return client.query(aql`FOR d IN ${source} RETURN d`, options);
   // A row that is older than a column lacks it, and an import would give it the default instead of null.
   const nulls = Object.fromEntries(collection.columns.map(({ name }) => [name, null]));
-  const texts = asText
-    .map((name) => JSON.stringify(name))
-    .map((name) => `${name}: JSON_TEXT(d[${name}])`);
+  const textOf = (name: string): string => `JSON_TEXT(d[${name}])`;
+  const names = jsonColumns.map((name) => JSON.stringify(name));
+  // CSV can hold the exact text of json. The other formats list the JSON nulls, which would otherwise read as NULL.
+  const exact =
+    format === 'csv' || names.length === 0
+      ? names.map((name) => `${name}: ${textOf(name)}`).join()
+      : `"${jsonNullsAttribute}": [${names.map((name) => `d[${name}] == null && ${textOf(name)} != null ? ${name} : null`).join()}][* FILTER CURRENT != null]`;
   return client.query(
-    `FOR d IN @@source RETURN MERGE(d, UNSET(@nulls, ATTRIBUTES(d)), {${texts.join(', ')}})`,
+    `FOR d IN @@source RETURN MERGE(d, UNSET(@nulls, ATTRIBUTES(d)), {${exact}})`,
     { '@source': collection.name, nulls },
     options,
   );
@@ -155,26 +160,21 @@ async function exporterOf(
       );
   const jsonColumns = (info?.columns ?? [])
     .filter((column) => /^jsonb?$/.test(column.sql?.type ?? ''))
-    .map(({ name }) => name);
+    .map(({ name }) => name)
+    .filter((name) => fields?.includes(name) ?? true);
   return async (target, onRows) => {
-    // CSV can hold the exact text of json, and tells a JSON null from NULL.
-    const asText = format === 'csv' ? jsonColumns : [];
     const types = new Map(declaredTypes(info ?? {}));
-    for (const name of asText) types.set(name, 'text');
-    const cursor = cursorOf(client, info, flags.query, asText, signal);
+    for (const name of jsonColumns) types.set(name, 'text');
+    const cursor = cursorOf(client, info, flags, jsonColumns, signal);
     const writer =
       columnar?.columnarWriter(target, format, fields, info?.columns) ??
       writerOf(format, target, fields, types);
     try {
       for await (const page of cursor.pages()) {
-        await writer.write(page.map((row) => select(row, fields, system)));
+        await writer.write(page.map((row) => select(row, fields, system, jsonColumns.length > 0)));
         onRows(page.length);
       }
       const warnings = cursor.warnings.map(({ code, message }) => `warning ${code}: ${message}`);
-      if (asText.length < jsonColumns.length)
-        warnings.push(
-          `a JSON null in ${jsonColumns.join(', ')} would be imported as NULL; CSV and Parquet keep them apart`,
-        );
       return [...warnings, ...(await writer.finish())];
     } finally {
       writer.discard();
@@ -214,9 +214,15 @@ function writerOf(
 
 const derived = new Set(['_id', '_rev', '_urn']);
 
-function select(row: unknown, fields: readonly string[] | undefined, system: boolean): unknown {
+function select(
+  row: unknown,
+  fields: readonly string[] | undefined,
+  system: boolean,
+  hasJson: boolean,
+): unknown {
   if (typeof row !== 'object' || row === null || Array.isArray(row)) return row;
-  const entries = Object.entries(row);
+  const { [jsonNullsAttribute]: jsonNulls } = row as Record<string, unknown[] | undefined>;
+  const entries = Object.entries(row).filter(([name]) => !hasJson || name !== jsonNullsAttribute);
   // Remove system attributes only from stored entities. An object that the query constructed is exported
   // unchanged.
   const isEntity = Object.hasOwn(row, '_key') && Object.hasOwn(row, '_urn');
@@ -226,5 +232,6 @@ function select(row: unknown, fields: readonly string[] | undefined, system: boo
       : fields
           .filter((name) => Object.hasOwn(row, name))
           .map((name): [string, unknown] => [name, (row as Record<string, unknown>)[name]]);
+  if (hasJson && jsonNulls?.length) kept.push([jsonNullsAttribute, jsonNulls]);
   return Object.fromEntries(kept);
 }

@@ -12,7 +12,7 @@ import { withClient } from '../connection.ts';
 import { peerPortOffset } from '../secure/addresses.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
-import { balancePath, reportBalanced, untilBalanced } from '../balance/until-balanced.ts';
+import { reportBalanced, untilBalanced } from '../balance/until-balanced.ts';
 
 interface Flags extends NodeLocationFlags {
   readonly url?: string;
@@ -103,7 +103,9 @@ Examples:
           await client.request('POST', '/api/admin/nodes', { json: node });
           await changeMembers(client, { type: 'add', id: node.id }, terminal);
         }
-        const json = { shard_id: `shard-${shardId}` };
+        // Only one job runs at a time.
+        if (flags.empty !== true) await untilBalanced(client, terminal);
+        const json = { shard_id: `shard-${shardId}`, empty: flags.empty };
         const { shard_id } = await client.request<typeof json>('POST', '/api/admin/shards', {
           json,
         });
@@ -113,13 +115,7 @@ Examples:
             `${shard_id} ${done}. Run themisdb rebalance to move data to it.\n`,
           );
         terminal.stdout.write(`${shard_id} ${done}.\n`);
-        // Only one job runs at a time. In a secured cluster, the manager cannot start it without the operator's signature.
-        await untilBalanced(client, terminal);
-        await reportBalanced(
-          client,
-          terminal,
-          await client.request('POST', balancePath, { json: {} }),
-        );
+        await reportBalanced(client, terminal);
       }),
     );
 };

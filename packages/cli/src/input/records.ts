@@ -1,5 +1,5 @@
 import { extname } from 'node:path';
-import { themisError, type CollectionBody } from '@themisdb/protocol';
+import { attributeFor, themisError, type CollectionBody } from '@themisdb/protocol';
 import type { Chunk, Place } from './chunk.ts';
 import { declaredTypes } from './csv-cells.ts';
 import { csvChunks, type CsvOptions } from './csv-chunks.ts';
@@ -141,7 +141,8 @@ async function openCsv(
     const nothing = { notes: [], warnings: () => [], keyFrom: undefined };
     return { source, first, ...nothing, read: async function* () {} };
   }
-  const { columns, delimiter, quotedIsText, notes } = header;
+  const { delimiter, quotedIsText, notes } = header;
+  const columns = header.columns.map((name, _, all) => attributeFor(name, collection.columns, all));
   checkKey(source.path, columns, key);
   const types = new Map(declaredTypes(collection));
   for (const type of ['number', 'text'] as const) {

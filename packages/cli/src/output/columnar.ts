@@ -9,12 +9,13 @@ import {
 import { concatBytes, isObject, utf8Decode, type Value } from '@themisdb/base';
 import { parseJson } from '@themisdb/client';
 import {
-  type CollectionBody,
-  type ColumnBody,
+  columnOfAttribute,
   errorFromProblem,
-  type Problem,
   stringifyLosslessly,
   themisError,
+  type CollectionBody,
+  type ColumnBody,
+  type Problem,
 } from '@themisdb/protocol';
 import type { FileFormat } from '../input/records.ts';
 import type { RowWriter } from './row-writers.ts';
@@ -32,7 +33,7 @@ export function tableQuery(
   const { sql } = collection;
   if (sql === undefined || collection.model !== 'relational') return undefined;
   const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
-  return `SELECT ${fields?.map(quoted).join(', ') ?? '*'} FROM ${quoted(sql.schema)}.${quoted(sql.name)}`;
+  return `SELECT ${fields?.map(columnOfAttribute).map(quoted).join(', ') ?? '*'} FROM ${quoted(sql.schema)}.${quoted(sql.name)}`;
 }
 
 /** Writes an Arrow stream as it is, or as Parquet. Returns notes for the user. */

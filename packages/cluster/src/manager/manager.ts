@@ -122,6 +122,23 @@ export class Manager {
     return addShard(this.#context, shard, wait, signedRequest);
   }
 
+  /** Adds a shard, and starts the job that gives it its share of the data. Idempotent. @throws MOVE_REFUSED */
+  async addAndFillShard(
+    shard: number,
+    options: JobOptions & WaitOptions,
+    signedRequest?: string,
+  ): Promise<void> {
+    const { keeper, ranges } = this.#context;
+    const state = await keeper.read();
+    await ranges.refreshMap();
+    const isServed =
+      ranges.shardMap.shards.includes(shard) ||
+      runningJob(state)?.moves.some(({ to }) => to === shard) === true;
+    if (!isServed) mustBeIdle(state);
+    await this.addShard(shard, options, signedRequest);
+    if (!isServed) await this.reshard({ type: 'rebalance' }, options);
+  }
+
   /**
    * Returns the ranges that would move. A split may target a shard that must be added first.
    * @throws MOVE_REFUSED

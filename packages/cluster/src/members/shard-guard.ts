@@ -21,7 +21,7 @@ export type SignedOperation = { readonly id: string } & (
   | Resharding
   | { readonly type: 'undo' }
   | { readonly type: 'place'; readonly range: TokenRange; readonly to?: undefined }
-  | { readonly type: 'add-shard'; readonly to: number | undefined }
+  | { readonly type: 'add-shard'; readonly to: number | undefined; readonly rebalances: boolean }
   | ({ readonly type: 'members' } & NodeChange)
 );
 
@@ -190,8 +190,9 @@ function covers(operation: SignedOperation, move: RangeMove, previous: Job | und
       return (previous?.moves ?? []).some((done) =>
         includes({ ...moveOf(done), from: done.to, to: done.from }, move),
       );
-    case 'members':
     case 'add-shard':
+      return operation.rebalances;
+    case 'members':
       return false;
   }
 }

@@ -11,9 +11,11 @@ import { checkRowExpression, renameAttributes, rowExpressionCompiler } from '@th
 import {
   hasServerKeys,
   isKnownToHold,
-  oldestKept,
   OffendingRow,
+  oldestKept,
+  parseAttributePath,
   runTransaction,
+  tokensAt,
   type CollectionInfo,
   type CollectionRules,
   type Loader,
@@ -26,6 +28,7 @@ import { mustBeAllowed } from '../access/permission.ts';
 import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { Session } from '../session/session.ts';
 import { planChange, type ChangePlan, type CollectionChange } from './collection-change.ts';
+import { tokenKeysOf } from '../encryption/keyrings.ts';
 
 /**
  * Converts and validates the existing rows when a collection is altered. The session's schema transaction
@@ -68,9 +71,20 @@ export class Alteration {
       : declared;
     if (!rewrites) await this.#removeExpiredPoints();
     const needsCheck = this.#needsCheck();
+    const comparesTokens = indexes.some(
+      ({ unique, fields }) =>
+        unique &&
+        fields.some((field) => tokensAt(spec, parseAttributePath(field))) &&
+        !this.#old.indexes.some((old) => old.unique && old.fields.join() === fields.join()),
+    );
     // Whether a constraint or a conversion accepts a value reveals something about that value.
-    if ((rewrites || needsCheck) && hasServerKeys(this.#old))
+    if ((rewrites || needsCheck || comparesTokens) && hasServerKeys(this.#old))
       mustBeAllowed(caller, 'encrypted:read', database.isAllowed, this.#old.name);
+    // Equal values have different search tokens under different keys.
+    if (comparesTokens && !rewrites && tokenKeysOf(this.#old).length > 1)
+      throw themisError('INVALID_INDEX', {
+        message: `the keys of ${this.#old.name} are being rotated; add the unique constraint afterwards, or use CREATE UNIQUE INDEX CONCURRENTLY`,
+      });
     const prepare = async (target: CollectionInfo): Promise<void> => {
       const rules = this.#columnRules(target);
       if (rewrites)
@@ -220,8 +234,9 @@ export class Alteration {
     // any attribute that the columns do not declare.
     if (columns === undefined || this.#old.columns === undefined) return document;
     const row = makeObject();
+    const ends = sql === undefined || this.#old.type === 'edge' ? ['_from', '_to'] : [];
     // The `_key` is recomputed from the primary key.
-    for (const name of [...(sql?.primaryKey ? [] : ['_key']), '_from', '_to'])
+    for (const name of [...(sql?.primaryKey ? [] : ['_key']), ...ends])
       if (Object.hasOwn(document, name)) row[name] = document[name]!;
     for (const [name, value] of this.#plan.missingValues) row[name] = value;
     for (const [from, to] of kept) row[to] = attribute(document, from);

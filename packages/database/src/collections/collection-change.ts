@@ -328,7 +328,7 @@ function changesRows(
   );
 }
 
-function encryptionAfter(
+export function encryptionAfter(
   old: EncryptionSpec,
   isDropped: (column: string) => boolean,
   renamed: (column: string) => string,

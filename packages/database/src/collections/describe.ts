@@ -1,6 +1,7 @@
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
 import {
   declaredFields,
+  indexOfSql,
   publicVersionOf,
   vectorSpecOf,
   type Catalog,
@@ -120,9 +121,12 @@ export function describeIndex(
     ? { entries: 0, selectivity: 1 }
     : store.indexStatistics(index);
   const { geoJson, analyzer, ...params } = index.params;
+  const sqlName =
+    collection.sql?.indexes?.find((each) => indexOfSql(each).name === name)?.name ?? name;
   return {
     id,
     name,
+    ...(sqlName !== name && { sqlName }),
     type,
     fields,
     unique,

@@ -14,7 +14,10 @@ import type { DocumentCipher } from './document-cipher.ts';
  * Rewrites an index definition so that, for each encrypted attribute, it indexes the attribute's search
  * token (a keyed hash of the value). @throws INVALID_INDEX
  */
-export function encryptedIndex(collection: CollectionInfo, spec: IndexSpec): IndexSpec {
+export function encryptedIndex(
+  collection: Pick<CollectionInfo, 'encryption'>,
+  spec: IndexSpec,
+): IndexSpec {
   if (collection.encryption === undefined) return spec;
   const isEncrypted = (field: string): boolean => {
     const [attribute] = parseAttributePath(field).steps;

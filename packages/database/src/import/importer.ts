@@ -28,7 +28,7 @@ import {
   type Transaction,
 } from '@themisdb/storage';
 import { uuidOfKey } from '@themisdb/sharding';
-import { mustBeExternal, partitionLeaves, throughParent } from '@themisdb/models';
+import { mustBeExternal, partitionLeaves, throughParent, withJsonNulls } from '@themisdb/models';
 import { mustBeAllowed } from '../access/permission.ts';
 import { refuseTransaction } from '../collections/collections.ts';
 import { mustTable } from '../lookup/must-collection.ts';
@@ -335,7 +335,10 @@ export class Importer implements NdjsonSink {
     try {
       const { collection, keyFrom } = this.#options;
       if (this.#options.isStored !== true) mustBeExternal(collection, given);
-      const document = withKey(given, { collection: collection.name, from: keyFrom });
+      const document = withKey(withJsonNulls(collection, given), {
+        collection: collection.name,
+        from: keyFrom,
+      });
       if (this.#encoder === undefined) this.#documents.push(document);
       else this.#encoder.addDocument(document);
     } catch (error) {

@@ -37,6 +37,11 @@ export function columnRules(
   isFinal: boolean = true,
 ): CollectionRules {
   const known = new Set([...systemAttributes, ...columns.map((column) => column.name)]);
+  // A traversal derives `_from` and `_to` from two foreign keys, so they are not stored when its edge is written back.
+  const kept =
+    collection.type !== 'edge' && collection.foreignKeys?.length === 2
+      ? systemAttributes.slice(0, -2)
+      : systemAttributes;
   const computed = new Map<ColumnSpec, ReturnType<CompileRowExpression>>();
   for (const column of columns) {
     const text = column.generated ?? column.defaultExpression;
@@ -57,8 +62,8 @@ export function columnRules(
       // The row has all declared columns, in declared order after the system attributes.
       const row = makeObject();
       const spent: RowExpenses = { units: 0, bytes: 0 };
-      for (let i = 0; i < systemAttributes.length; i++) {
-        const name = systemAttributes[i]!;
+      for (let i = 0; i < kept.length; i++) {
+        const name = kept[i]!;
         if (Object.hasOwn(document, name)) row[name] = document[name]!;
       }
       for (let i = 0; i < columns.length; i++) {

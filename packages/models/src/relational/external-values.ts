@@ -34,6 +34,7 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import type { CollectionInfo, ColumnSpec, StoredRecord } from '@themisdb/storage';
+import { storedFromText } from './sql-rules.ts';
 
 /** A map has the encodings of the fields of a composite type. */
 export type Encoding = 'float' | 'time' | 'json' | ReadonlyMap<string, Encoding>;
@@ -228,4 +229,24 @@ export function mustBeExternal(
       });
   }
   return document;
+}
+
+/** In an export, this attribute lists the columns whose null is a JSON null instead of NULL. */
+export const jsonNullsAttribute = '$jsonNulls';
+
+/** Restores the JSON nulls of an exported row. @throws SCHEMA_VIOLATION */
+export function withJsonNulls({ name: table, columns }: Table, row: ValueObject): ValueObject {
+  if (columns === undefined || !Object.hasOwn(row, jsonNullsAttribute)) return row;
+  const { [jsonNullsAttribute]: names, ...others } = row;
+  const restored: MutableObject = objectFrom(others);
+  for (const name of isArray(names) ? names : [null]) {
+    const column = columns.find((each) => each.name === name);
+    if (column === undefined || !/^jsonb?$/.test(column.sql?.type ?? ''))
+      throw themisError('SCHEMA_VIOLATION', {
+        message: `${jsonNullsAttribute} must list json or jsonb columns of ${table}, but is ${stringifyJson(names!).slice(0, 100)}`,
+        details: { collection: table, pointer: `/${jsonNullsAttribute}` },
+      });
+    restored[column.name] ??= storedFromText('null', column);
+  }
+  return restored;
 }

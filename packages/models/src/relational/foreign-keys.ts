@@ -1,5 +1,5 @@
 import { attribute, equalValues, makeObject, type Value, type ValueObject } from '@themisdb/base';
-import { stringifyJson, themisError, type Uuid } from '@themisdb/protocol';
+import { columnOfAttribute, stringifyJson, themisError, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { types } from '@themisdb/sql';
 import {
@@ -375,7 +375,7 @@ function violation(key: ForeignKey, why: string): Error {
 function namedViolation(key: ForeignKey, end: End, row: ValueObject): Error {
   const [from, to, constraint] = [sqlNameOf(key.from), sqlNameOf(key.to), key.spec.name!];
   const columns = columnsAt(key, end);
-  const shown = `Key (${columns.join(', ')})=(${shownValues(key[end], columns, row)})`;
+  const shown = `Key (${columns.map(columnOfAttribute).join(', ')})=(${shownValues(key[end], columns, row)})`;
   const [message, detail] =
     end === 'from'
       ? [

@@ -7,7 +7,7 @@ import {
   type Value,
   type ValueObject,
 } from '@themisdb/base';
-import { themisError, type ErrorCode } from '@themisdb/protocol';
+import { columnOfAttribute, themisError, type ErrorCode } from '@themisdb/protocol';
 import {
   columnStorage,
   compositeType,
@@ -24,6 +24,7 @@ import {
 } from '@themisdb/sql';
 import {
   encryptionOf,
+  findColumn,
   keyOfPrimaryKey,
   shardKeyPosition,
   type CollectionInfo,
@@ -88,8 +89,11 @@ export function duplicateKey(
   row: ValueObject,
   during: 'write' | 'build' = 'write',
 ): Error {
-  const detail = columns.every((name): name is string => name !== undefined && name in row)
-    ? `Key (${columns.join(', ')})=(${shownValues(collection, columns, row)}) ${during === 'build' ? 'is duplicated' : 'already exists'}.`
+  const stored = columns.map(
+    (name) => name && (findColumn(collection.columns, name)?.name ?? name),
+  );
+  const detail = stored.every((name): name is string => name !== undefined && name in row)
+    ? `Key (${stored.map(columnOfAttribute).join(', ')})=(${shownValues(collection, stored, row)}) ${during === 'build' ? 'is duplicated' : 'already exists'}.`
     : undefined;
   const message =
     during === 'build'
@@ -165,8 +169,9 @@ export function sqlRules(
       for (let i = 0; i < domainChecks.length; i++)
         domainChecks[i]!(row, { units: 0, bytes: 0 }, origin);
       for (let i = 0; i < required.length; i++) {
-        const { name: column } = required[i]!;
-        if (row[column] !== null) continue;
+        const { name } = required[i]!;
+        if (row[name] !== null) continue;
+        const column = columnOfAttribute(name);
         const message = `null value in column "${column}" of relation "${table}" violates not-null constraint`;
         const facts = { sqlstate: '23502', column, detail: failing(row) };
         throw sqlViolation('SCHEMA_VIOLATION', collection, message, facts);

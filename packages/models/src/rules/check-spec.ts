@@ -1,6 +1,14 @@
 import { suggest } from '@themisdb/base';
-import { isModel, models, mustName, otherAttributes, themisError } from '@themisdb/protocol';
 import {
+  columnOfAttribute,
+  isModel,
+  models,
+  mustName,
+  otherAttributes,
+  themisError,
+} from '@themisdb/protocol';
+import {
+  columnPairsOf,
   encryptionOf,
   isRetention,
   isUniqueOn,
@@ -58,7 +66,7 @@ function checkShardKey({ shardKey, disjoint, type, model, columns, vector }: Col
     throw invalid('disjoint', 'only a collection of type edge with a shardKey can be disjoint');
   if (shardKey === undefined) return;
   const shown = JSON.stringify(shardKey.slice(0, 80));
-  if (!/^[^_.[\]][^.[\]]{0,127}$/.test(shardKey))
+  if (!/^[^_.[\]][^.[\]]{0,127}$/.test(shardKey) && columnOfAttribute(shardKey) === shardKey)
     throw invalid(
       'shardKey',
       `${shown} must name one top-level attribute of up to 128 characters that does not begin with _`,
@@ -96,8 +104,13 @@ function checkEncryption(spec: CollectionSpec): void {
     ...(spec.shardKey === undefined
       ? []
       : [[spec.shardKey, 'it is the shard key, which every _key shows'] as const]),
+    ...(spec.sql?.partitioning?.keys ?? [])
+      .flatMap(({ column }) => column ?? [])
+      .map((column) => [column, 'it is the partition key'] as const),
     ...(spec.model === 'vector' ? [[field, 'it holds the vectors to search'] as const] : []),
-    ...(spec.foreignKeys ?? []).map(({ column }) => [column, 'it is a foreign key'] as const),
+    ...(spec.foreignKeys ?? [])
+      .flatMap(columnPairsOf)
+      .map(({ column }) => [column, 'it is a foreign key'] as const),
     ...(spec.columns ?? [])
       .filter(({ unique }) => unique)
       .map(({ name }) => [name, 'leave out "unique", and create a unique index on it'] as const),

@@ -99,6 +99,8 @@ export function* eachWord(
   onScalar?: (scalar: Value) => void,
 ): Generator<Word | number, void> {
   let next = 0;
+  const { marker } = analyzer.tokens;
+  if (marker !== undefined) yield { spelling: { term: marker }, position: 0 };
   const open = [
     [typeof value === 'string' ? value : (analyzer.tokens.textOf?.(value) ?? value)].values(),
   ];

@@ -60,6 +60,8 @@ export interface Tokenizer {
   readonly spellingOf?: (written: string) => Spelling | undefined;
   /** If present, a value that is not a string is analyzed as this text. */
   readonly textOf?: (value: Value) => string;
+  /** A term that every indexed value has before its tokens. A search text does not have it. */
+  readonly marker?: string;
 }
 
 /** Yields the whole text as one token. */

@@ -35,11 +35,10 @@ function* lexemesOfVector(vector: string): Generator<Token, void> {
 
 /** @param config A text search configuration, or `tsvector` for values that are vectors already. */
 export function postgresTokenizer(config: string): Tokenizer {
-  function* tokens(text: string): TokenStream {
-    yield { term: everyRow, position: 0, start: 0, end: 0 };
-    yield* config === 'tsvector' ? lexemesOfVector(text) : lexemesOfText(text, config);
-  }
+  const tokens = (text: string): TokenStream =>
+    config === 'tsvector' ? lexemesOfVector(text) : lexemesOfText(text, config);
   return Object.assign(tokens, {
+    marker: everyRow,
     textOf: (value: Value) => (value === null ? '' : documentText(value)),
   });
 }

@@ -177,6 +177,8 @@ export interface IndexSpecBody {
 export interface IndexBody extends IndexSpecBody {
   readonly id: number;
   readonly name: string;
+  /** The name in SQL, if it differs. */
+  readonly sqlName?: string;
   readonly type: string;
   readonly state: 'building' | 'ready';
   /** The entities indexed so far, and their estimated total. Only in the list of indexes, during a build. */

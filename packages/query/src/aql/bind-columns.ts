@@ -2,7 +2,7 @@ import type { Expression, Span } from '@themisdb/aql';
 import { mustHaveColumn } from '@themisdb/models';
 import type { CollectionInfo } from '@themisdb/storage';
 import type { BindContext } from './bind-context.ts';
-import { rowType } from './static-types.ts';
+import { objectOf, rowType } from './static-types.ts';
 
 /** If a bound expression is known to be a row of a relational collection, returns that collection. */
 function tableOf(node: Expression, { tables }: BindContext): CollectionInfo | undefined {
@@ -37,6 +37,8 @@ export function checkedColumn(node: Expression, context: BindContext): Expressio
 
 /** Records that a variable holds the rows of a collection, so that its column accesses can be checked. */
 export function noteRows(variable: string, collection: CollectionInfo, context: BindContext): void {
+  if (collection.model === 'timeseries')
+    context.types.declare(variable, objectOf([['time', 'milliseconds']]));
   if (collection.columns === undefined) return;
   context.tables.set(variable, collection);
   context.types.declare(variable, rowType(collection.columns));

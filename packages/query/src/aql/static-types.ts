@@ -14,6 +14,7 @@ import { valueToExpression } from '../expression/index.ts';
  */
 type Scalar =
   | 'timestamp'
+  | 'milliseconds'
   | 'bytes'
   | 'uuid'
   | 'short-decimal'
@@ -172,6 +173,16 @@ function enumCall(name: string, value: Expression, type: Enum): Expression {
     name,
     value,
     valueToExpression(JSON.parse(type.slice('enum '.length)) as string[], value.span),
+  );
+}
+
+/** Attributes are left out, so that joins on the time of a point keep their indexes. */
+function mayBeDateText(node: Expression): boolean {
+  if (node.type === 'Array') return node.elements.some(mayBeDateText);
+  return (
+    node.type === 'String' ||
+    node.type === 'Reference' ||
+    (node.type === 'FunctionCall' && /^(NOW|UTC_|DATE_(?!NOW|TIMESTAMP))/.test(node.name))
   );
 }
 
@@ -370,6 +381,8 @@ export class StaticTypes {
           : call(name, node),
       );
     }
+    if (types.includes('milliseconds'))
+      return operands.map((node) => (mayBeDateText(node) ? call('milliseconds', node) : node));
     if (types.includes('decimal')) return operands.map((node) => call('decimal_key', node));
     if (operands.some(({ type }) => type === 'Null')) return operands;
     this.#reportIf('maybe-decimal', ...operands);

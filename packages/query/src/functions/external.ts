@@ -9,6 +9,7 @@ import {
 } from '@themisdb/base';
 import { externalValue, orderedValue, type Encoding } from '@themisdb/models';
 import { typeByName, utcContext } from '@themisdb/sql';
+import { tryParseDate } from '@themisdb/protocol';
 import type { AqlFunction } from './contract.ts';
 import { define } from './define.ts';
 
@@ -81,6 +82,13 @@ export const externalFunctions: ReadonlyMap<string, AqlFunction> = new Map(
         return sqlKey(item, type as string);
       };
       return isArray(value) ? value.map(keyOf) : keyOf(value!);
+    }),
+    define('milliseconds(value) → any', '', ([value], context) => {
+      const timeOf = (item: Value): Value => {
+        context.work(100);
+        return typeof item === 'string' ? (tryParseDate(item) ?? item) : item;
+      };
+      return isArray(value) ? value.map(timeOf) : timeOf(value!);
     }),
     define('ordered(value, encoding) → any', '', ([value, encoding], context) => {
       if (isArray(value)) context.work(value.length);

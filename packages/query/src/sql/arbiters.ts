@@ -33,9 +33,9 @@ function arbitersOf({ context, columns }: Target, collection: CollectionInfo): A
       unique && !declared.some((each) => each.fields.join() === fields.join()),
   );
   return [
-    ...(columns.some(({ name, isHidden }) => name === '_key' && isHidden !== true)
-      ? [{ name: `${collection.name}_pkey`, keys: [columnNode('_key')] }]
-      : []),
+    ...columns
+      .filter(({ attribute, isHidden }) => attribute === '_key' && isHidden !== true)
+      .map(({ name }) => ({ name: `${collection.name}_pkey`, keys: [columnNode(name)] })),
     ...declared
       .filter(({ isUnique }) => isUnique)
       .map(({ name, keys, predicate, nullsNotDistinct, deferrable }) => ({

@@ -1,6 +1,7 @@
 import { sqlKindOf, sqlNameOf } from '@themisdb/models';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
+import { columnOfAttribute } from '@themisdb/protocol';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
 import { invokeCall, resolveCall } from './bind-call.ts';
@@ -394,7 +395,7 @@ export function bindView(view: CollectionInfo, context: BindContext): BoundSelec
         `column "${wanted[i]}" of view "${sqlNameOf(view)}" does not exist any more`,
       );
     const origin = { tableOid: context.schema.oidOf(view), columnNumber: i + 1 };
-    return { name, value: { ...unused.splice(at, 1)[0]!.value, origin } };
+    return { name: columnOfAttribute(name), value: { ...unused.splice(at, 1)[0]!.value, origin } };
   });
   return { ...select, outputs };
 }

@@ -5,7 +5,7 @@ import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { LockMode, WaitPolicy } from '@themisdb/storage';
 import type { PlanNode } from '../plan/node.ts';
 import { callFunction } from './bind-call.ts';
-import { tableColumns } from './collection-table.ts';
+import { columnWith } from './collection-table.ts';
 import type { BindContext, Site } from './context.ts';
 import { partitionIdColumn } from './partitions.ts';
 import type { Table } from './scope.ts';
@@ -65,7 +65,7 @@ export function bindLocking(select: pg.SelectStmt, site: Site): PlanNode[] {
       const { collection } = table;
       mustBeLockable(table, clause, named.length > 0 || scope.findCte(table.name) === undefined);
       if (collection === undefined) return [];
-      const key = table.columns[tableColumns(collection).findIndex(({ name }) => name === '_key')]!;
+      const key = columnWith(table, '_key')!;
       const partition =
         collection.sql?.partitioning &&
         table.columns.findLast(({ name }) => name === partitionIdColumn);

@@ -56,7 +56,7 @@ export function bindMerge(merge: pg.MergeStmt, outer: Scope, context: BindContex
     columns: both.columns.filter((column) => !own.includes(column)),
   };
   const attribute = (name: string): Expression =>
-    own.find((column) => column.name === name)!.get().expression;
+    own[target.columns.findIndex((column) => column.attribute === name)]!.get().expression;
   const nodes = [...both.nodes];
   const hold = (value: Expression): Expression =>
     context.let(typed(value, types.record), nodes).expression;

@@ -371,7 +371,7 @@ export function bindAssignments(
     }
     if (value !== undefined && isGenerated(column))
       throw sqlError('428C9', `column "${column.name}" can only be updated to DEFAULT`);
-    if (column.name === '_key')
+    if (column.attribute === '_key')
       throw sqlError('42P10', '_key cannot be updated', {
         hint: 'Delete the row, and insert a new one.',
         location: item.location,

@@ -9,7 +9,8 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import type { CollectionInfo, ColumnSpec, SqlIndex } from '@themisdb/storage';
+import { findColumn, type CollectionInfo, type ColumnSpec, type SqlIndex } from '@themisdb/storage';
+import { columnOfAttribute } from '@themisdb/protocol';
 import { rowExpressionText } from '../aql/row-expression.ts';
 import type { BoundPlan } from '../contract/query-engine.ts';
 import { engineValue } from '../runtime/params.ts';
@@ -301,7 +302,7 @@ function mentionedColumns(tree: unknown, columns: readonly ColumnSpec[]): readon
   const found = new Set<ColumnSpec | undefined>();
   walk(tree, (node) => {
     for (const name of namesOf(nodeAs(node, 'ColumnRef')?.fields))
-      found.add(columns.find((column) => column.name === name));
+      found.add(findColumn(columns, name));
   });
   return found.has(undefined) ? columns : ([...found] as ColumnSpec[]);
 }
@@ -319,10 +320,10 @@ export function compileRowExpression(
   const isDefault = use.kind === 'DEFAULT expression';
   const columns = mentionedColumns([node, 'predicate' in use && use.predicate], table.columns).map(
     (spec) => ({
-      name: spec.name,
+      name: columnOfAttribute(spec.name),
       get(): Typed {
         if (isDefault) throw sqlError('0A000', 'cannot use column reference in DEFAULT expression');
-        read.add(spec.name);
+        read.add(columnOfAttribute(spec.name));
         // The row is not validated yet.
         return { ...readAttribute(declaredColumn(spec), variable(spec.name)), isNullable: true };
       },

@@ -23,6 +23,7 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import { vectorSpecOf, type CollectionInfo, type ColumnSpec } from '@themisdb/storage';
+import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
 import { typedCallNames } from '../expression/typed-call.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { SqlSchema } from './context.ts';
@@ -41,6 +42,8 @@ import {
 
 export interface TableColumn extends ModifiedType {
   readonly name: string;
+  /** Differs from the name only if a column is named like a system attribute. */
+  readonly attribute: string;
   readonly isNotNull: boolean;
   readonly isHidden?: boolean;
   readonly isReadOnly?: boolean;
@@ -57,6 +60,7 @@ export interface TableColumn extends ModifiedType {
 
 const system = (name: string, more?: Partial<TableColumn>): TableColumn => ({
   name,
+  attribute: name,
   type: types.text,
   typmod: -1,
   isNotNull: true,
@@ -100,20 +104,28 @@ function findColumns(collection: CollectionInfo): TableColumn[] {
   const ends = (collection.type === 'edge' ? ['_from', '_to'] : [])
     .filter((end) => own.every(({ name }) => name !== end))
     .map((end) => system(end));
-  const derived = ['_rev', '_urn', '_id'].map((name) =>
-    system(name, { isHidden: true, isReadOnly: true }),
-  );
+  // A system attribute swaps names with the column that is named like it.
+  const builtIn = (attribute: string, more?: Partial<TableColumn>): TableColumn => {
+    const escaped = attributeOfColumn(attribute);
+    return system(own.some((each) => each.attribute === escaped) ? escaped : attribute, {
+      attribute,
+      ...more,
+    });
+  };
+  const hidden = { isHidden: true, isReadOnly: true };
+  const derived = ['_rev', '_urn', '_id'].map((name) => builtIn(name, hidden));
   const isKeyHidden =
     sql !== undefined &&
     (sql.primaryKey !== undefined || columns?.every((each) => each.sql) === true);
-  if (!isKeyHidden) return [system('_key'), ...ends, ...own, ...derived];
-  return [...ends, ...own, system('_key', { isHidden: true, isReadOnly: true }), ...derived];
+  if (!isKeyHidden) return [builtIn('_key'), ...ends, ...own, ...derived];
+  return [...ends, ...own, builtIn('_key', hidden), ...derived];
 }
 
 export function declaredColumn(spec: ColumnSpec): TableColumn {
   const storage = sqlColumnType(spec);
   return {
-    name: spec.name,
+    name: columnOfAttribute(spec.name),
+    attribute: spec.name,
     type: storage.type,
     typmod: storage.typmod,
     isNotNull: spec.notNull === true,
@@ -144,6 +156,7 @@ function documentColumns(collection: CollectionInfo): TableColumn[] {
     const storage = columnStorage(types.vector, vector.dimension);
     declared.push({
       name: vector.field!,
+      attribute: vector.field!,
       type: types.vector,
       typmod: vector.dimension,
       isNotNull: false,
@@ -192,17 +205,17 @@ export function tableOver(
     isHidden: column.isHidden,
     get(): Typed {
       const origin = { tableOid: schema.oidOf(collection), columnNumber: i + 1 };
-      const attribute = member(row, column.name);
+      const attribute = member(row, column.attribute);
       const vector =
         column.type === types.vector
-          ? { attribute, metrics: metricsOf(collection, column.name) }
+          ? { attribute, metrics: metricsOf(collection, column.attribute) }
           : undefined;
       if (column.rest === undefined)
         return {
           ...readAttribute(column, attribute),
           origin,
           vector,
-          hasGeoIndex: hasGeoIndex(collection, column.name),
+          hasGeoIndex: hasGeoIndex(collection, column.attribute),
         };
       return typed(form(column.rest, [row]), column.type, [], {
         isNullable: false,
@@ -235,7 +248,7 @@ export function tableOver(
       get: () => constant(schema.oidOf(collection), types.oid),
     });
   const key = collection.sql?.primaryKey?.columns ?? ['_key'];
-  const primaryKey = key.map((each) => described.findIndex((column) => column.name === each));
+  const primaryKey = key.map((each) => described.findIndex((column) => column.attribute === each));
   const attributes = new Map<string, Column>();
   const attribute = (own: string): Column => {
     const get = (): Typed =>
@@ -250,6 +263,14 @@ export function tableOver(
     attribute: hasAttributes(collection) ? attribute : undefined,
     primaryKey: primaryKey.includes(-1) ? undefined : primaryKey,
   };
+}
+
+/** The column that shows an attribute, such as `_key`, if the table is a collection that has it. */
+export function columnWith({ collection, columns }: Table, attribute: string): Column | undefined {
+  return (
+    collection &&
+    columns[tableColumns(collection).findIndex((each) => each.attribute === attribute)]
+  );
 }
 
 /** Whether the entities can have attributes that no column declares. */

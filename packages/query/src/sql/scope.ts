@@ -131,10 +131,18 @@ export class Scope<Cte = unknown> {
     const [name, qualifier] = parts.toReversed();
     const { table, scope = this } =
       qualifier === undefined ? {} : this.mustTable(qualifier, location);
-    const matches = (table ?? this.names).columns.filter((each) => each.name === name);
+    const named = (table ?? this.names).columns.filter((each) => each.name === name);
+    // A declared column such as `_id` takes precedence over the system columns of other tables.
+    const visible = named.filter(({ isHidden }) => isHidden !== true);
+    const matches = visible.length > 0 ? visible : named;
     if (matches.length > 1)
       throw sqlError('42702', `column reference "${name}" is ambiguous`, { location });
     const [column] = matches;
+    if (column?.isHidden === true && table === undefined && this.#isDeclaredOutside(name!))
+      throw sqlError('42702', `column reference "${name}" is ambiguous`, {
+        location,
+        hint: 'It is a system column here, and a column of the outer query. Name its table.',
+      });
     if (column !== undefined)
       return {
         column,
@@ -147,6 +155,13 @@ export class Scope<Cte = unknown> {
     const open = outer && this.names.tables.find(({ attribute }) => attribute);
     if (open !== undefined) throw ambiguousAttribute(name!, open, location);
     return outer;
+  }
+
+  #isDeclaredOutside(name: string): boolean {
+    for (let scope = this.parent; scope !== undefined; scope = scope.parent)
+      if (scope.names.columns.some((each) => each.name === name && each.isHidden !== true))
+        return true;
+    return false;
   }
 
   #attribute(parts: readonly string[], location: number | undefined): FoundColumn | undefined {

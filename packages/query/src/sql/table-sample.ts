@@ -6,6 +6,7 @@ import { mustBe } from './coerce.ts';
 import { bind, type Relation, type Site } from './context.ts';
 import { namesOf } from './tree.ts';
 import { form, literal, typedForm, type Typed } from './typed.ts';
+import { columnWith } from './collection-table.ts';
 
 /** Keeps a sample of the rows of `relation`. The arguments are bound at `outer`, which does not see these rows. */
 export function sampled(
@@ -32,7 +33,7 @@ export function sampled(
   const number = (node: pg.Node): Typed =>
     context.let(mustBe(types.float8, bind(node, site), site.clause, context), site.nodes!);
   const percentage = number(args[0]!);
-  const key = table.columns.find((column) => column.name === '_key')?.get();
+  const key = columnWith(table, '_key')?.get();
   if (repeatable !== undefined && key === undefined)
     throw unsupported('REPEATABLE for a table without _key', 'Leave the clause out.', location);
   const draw =

@@ -107,10 +107,10 @@ export function viewBinder(parser: SqlParser): BindInput['bindView'] {
     context.definitions.add(view);
     const { nodes, outputs } = bindView(view, context);
     for (const collection of [view, ...context.reads]) host.noteRead(collection, span);
-    const columns = outputs.map(({ name, value }, i) => {
+    const columns = outputs.map(({ value }, i) => {
       const { storeId, type } = sqlColumnType(view.columns![i]!);
       return [
-        name,
+        view.columns![i]!.name,
         converted(storeId, resolved(value, context), type, context).expression,
       ] as const;
     });

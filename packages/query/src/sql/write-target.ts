@@ -166,7 +166,13 @@ export class Target {
 
   #attribute(name: string): TableColumn | undefined {
     if (hasAttributes(this.collection) && name !== '_id' && !this.#attributes.has(name))
-      this.#attributes.set(name, { name, type: untyped, typmod: -1, isNotNull: false });
+      this.#attributes.set(name, {
+        name,
+        attribute: name,
+        type: untyped,
+        typmod: -1,
+        isNotNull: false,
+      });
     return this.#attributes.get(name);
   }
 
@@ -203,8 +209,8 @@ export class Target {
       objectOf(
         [...values]
           .filter(([column]) => column.rest === undefined && isWanted(column))
-          .map(([{ name, storage }, { expression }]) => [
-            name,
+          .map(([{ attribute, storage }, { expression }]) => [
+            attribute,
             storage?.storeId === undefined ? expression : form(storage.storeId, [expression]),
           ]),
       );

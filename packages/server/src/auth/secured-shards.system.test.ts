@@ -277,7 +277,7 @@ test('a certificate that was never admitted gets nothing, and a member is named 
     const { status, text } = await order(path, json);
     expect(status, text).toBe(200);
   };
-  await must('/api/admin/shards', { shard_id: 'shard-003' });
+  await must('/api/admin/shards', { shard_id: 'shard-003', empty: true });
   // The new node knows only one member, which vouches for the manager.
   const known = cluster.nodes[follower - 1]!;
   const third = await cluster.startUnlisted({
@@ -296,4 +296,7 @@ test('a certificate that was never admitted gets nothing, and a member is named 
     await until(first, rebalance, ({ job }) => job.id === id && job.state === 'done');
   }
   await until(first, '/api/admin/cluster', ({ shards }) => shards.length === 4);
+  // One signed request adds a shard and fills it.
+  await must('/api/admin/shards');
+  await until(first, rebalance, ({ job }) => job.id === 3 && job.state === 'done');
 });

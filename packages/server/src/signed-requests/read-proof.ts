@@ -29,7 +29,7 @@ const memberChange = z.union([
   z.object({ type: z.enum(['add', 'add-learner', 'remove']), id: z.int() }),
   z.object({ type: z.literal('replace'), id: z.int(), by: z.int() }),
 ]);
-const newShard = z.object({ shard_id: shardId.optional() });
+const newShard = z.object({ shard_id: shardId.optional(), empty: z.boolean().optional() });
 const moves = z
   .object({ from: shardId, to: shardId, first: token, last: token, dry_run: z.literal(false) })
   .partial();
@@ -78,10 +78,11 @@ export function verifySerializedRequest(proof: string, trust: Trust): SignedOper
     };
   }
   if (path === '/api/admin/shards') {
-    const { shard_id: to } = parsed(newShard, body);
+    const { shard_id: to, empty } = parsed(newShard, body);
     return {
-      id: verified(['add_shard']),
+      id: verified(capabilitiesToAddShard(empty)),
       type: 'add-shard',
+      rebalances: empty !== true,
       to: to === undefined ? to : shardOf(to),
     };
   }
@@ -96,6 +97,10 @@ export function verifySerializedRequest(proof: string, trust: Trust): SignedOper
   const verb = verbs.get(path);
   if (verb === undefined) throw unsupportedRequest();
   return { id, ...reshardingOf(verb, parsed(moves, body)) };
+}
+
+export function capabilitiesToAddShard(staysEmpty: boolean = false): readonly Capability[] {
+  return staysEmpty ? ['add_shard'] : ['add_shard', 'rebalance'];
 }
 
 export const recoveryPath = '/api/admin/recover';

@@ -83,6 +83,7 @@ async function step(job: object): Promise<void> {
 }
 
 const mayOnlyRevoke = certificates.client('operator', 'olga', { capabilities: ['revoke'] });
+const mayOnlyAdd = certificates.client('operator', 'otto', { capabilities: ['add_shard'] });
 const foreign = new TestCertificates(root).client('operator', 'admin');
 
 test.each([
@@ -103,6 +104,16 @@ test.each([
   ],
   ['signed as a dry run', { proof: sign({ ...asked, dry_run: true }) }, /requests neither/],
   ['signed as a pause', { proof: sign({}, '/api/admin/rebalance/pause') }, /requests neither/],
+  [
+    'signed as an empty shard',
+    { proof: sign({ empty: true }, '/api/admin/shards') },
+    /not what its operator/,
+  ],
+  [
+    'signed as a new shard by an operator who may not move',
+    { proof: sign({}, '/api/admin/shards', mayOnlyAdd) },
+    /rebalance/,
+  ],
   ['signed as an undo', { proof: sign({}, '/api/admin/rebalance/undo') }, /not what its operator/],
   ['signed for fewer tokens', { proof: sign({ ...asked, first: 'f8' }) }, /not what its operator/],
   [

@@ -78,7 +78,6 @@ export class Operator {
   async addShard(): Promise<void> {
     if (this.#shards === shardsMax) return;
     await this.#command('/api/admin/shards', { shard_id: shardName(++this.#shards) });
-    await this.#command('/api/admin/rebalance', {});
     this.#cluster.marks.hit('the manager added a shard');
   }
 

@@ -186,7 +186,8 @@ export class CopyFrom {
     return found.map((values) => {
       const stored = makeObject();
       values.forEach(
-        (value, i) => (stored[omitted[i]!.name] = value === null ? null : converters[i]!(value)),
+        (value, i) =>
+          (stored[omitted[i]!.attribute] = value === null ? null : converters[i]!(value)),
       );
       return stored;
     });
@@ -215,7 +216,12 @@ export class CopyFrom {
         throw this.#at(error, placeOf(this.#line, name, text));
       }
     };
-    return { name, form: format.isBinary && form !== 'text' ? undefined : form, limit, parse };
+    return {
+      name: column.attribute,
+      form: format.isBinary && form !== 'text' ? undefined : form,
+      limit,
+      parse,
+    };
   }
 
   #textsOf({ bytes, bounds, lines }: Records): Fields[] {

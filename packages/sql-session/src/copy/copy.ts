@@ -101,7 +101,7 @@ export async function copy(
           const column = all.find((each) => each.name === name);
           if (column !== undefined) return column;
           if (hasAttributes(collection))
-            return { name, type: types.text, typmod: -1, isNotNull: false };
+            return { name, attribute: name, type: types.text, typmod: -1, isNotNull: false };
           throw sqlError(
             '42703',
             `column "${name}" of relation "${relation!.relname}" does not exist`,

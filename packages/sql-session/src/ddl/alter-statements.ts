@@ -4,7 +4,7 @@
 import { isArray, type Value } from '@themisdb/base';
 import type { CollectionChange } from '@themisdb/database';
 import { sqlColumnType, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
-import { stringifyJson, themisError } from '@themisdb/protocol';
+import { columnOfAttribute, stringifyJson, themisError } from '@themisdb/protocol';
 import { formatType, quoteIdentifier as quoted, types, type SqlType } from '@themisdb/sql';
 import type { Catalog, CollectionInfo, ColumnSpec } from '@themisdb/storage';
 
@@ -49,8 +49,8 @@ export function alterStatements(
     ...addForeignKeys.map((key) => addForeignKey(table, key, catalog)),
   ];
   return [
-    dropColumns.map((column) => `DROP COLUMN ${quoted(column)}`).join(', '),
-    ...renames.map(([from, to]) => `RENAME COLUMN ${quoted(from)} TO ${quoted(to)}`),
+    dropColumns.map((column) => `DROP COLUMN ${columnName(column)}`).join(', '),
+    ...renames.map(([from, to]) => `RENAME COLUMN ${columnName(from)} TO ${columnName(to)}`),
     changes.join(', '),
     name === table.name ? '' : `RENAME TO ${quoted(name)}`,
   ]
@@ -62,7 +62,7 @@ function addColumn(column: ColumnSpec): string {
   const { name, notNull, unique, default: preset = null } = column;
   const { type, typmod } = sqlColumnType(column);
   return [
-    `ADD COLUMN ${quoted(name)} ${formatType(type, typmod)}`,
+    `ADD COLUMN ${columnName(name)} ${formatType(type, typmod)}`,
     ...(preset === null ? [] : [`DEFAULT ${literal(preset, type)}`]),
     ...(notNull ? ['NOT NULL'] : []),
     ...(unique ? ['UNIQUE'] : []),
@@ -101,13 +101,13 @@ function alterColumn(
   if (change.generated === null) actions.push('DROP EXPRESSION IF EXISTS');
   if (isRetyped)
     actions.push(
-      `TYPE ${target} USING ${type === types.jsonb ? `to_jsonb(${quoted(name)})` : `${quoted(name)}::${target}`}`,
+      `TYPE ${target} USING ${type === types.jsonb ? `to_jsonb(${columnName(name)})` : `${columnName(name)}::${target}`}`,
     );
   if (preset !== undefined && preset !== null) actions.push(`SET DEFAULT ${literal(preset, type)}`);
   if (notNull !== undefined) actions.push(`${notNull ? 'SET' : 'DROP'} NOT NULL`);
   return [
-    ...actions.map((action) => `ALTER COLUMN ${quoted(name)} ${action}`),
-    ...(unique ? [`ADD UNIQUE (${quoted(name)})`] : []),
+    ...actions.map((action) => `ALTER COLUMN ${columnName(name)} ${action}`),
+    ...(unique ? [`ADD UNIQUE (${columnName(name)})`] : []),
   ];
 }
 
@@ -121,10 +121,10 @@ function addForeignKey(
   const target = catalog.find(table.namespace, references.collection) ?? {
     name: references.collection,
   };
-  const key = references.column === undefined ? '' : ` (${quoted(references.column)})`;
+  const key = references.column === undefined ? '' : ` (${columnName(references.column)})`;
   const action =
     onDelete === 'cascade' ? 'CASCADE' : onDelete === 'set null' ? 'SET NULL' : 'RESTRICT';
-  return `ADD FOREIGN KEY (${quoted(column)}) REFERENCES ${qualified(target)}${key} ON DELETE ${action}`;
+  return `ADD FOREIGN KEY (${columnName(column)}) REFERENCES ${qualified(target)}${key} ON DELETE ${action}`;
 }
 
 function literal(value: Value, type: SqlType): string {
@@ -135,6 +135,10 @@ function literal(value: Value, type: SqlType): string {
   const isText = typeof value === 'string' && type !== types.json && type !== types.jsonb;
   const text = isText ? value : stringifyJson(value);
   return `'${type === types.bytea ? '\\x' : ''}${text.replaceAll("'", "''")}'`;
+}
+
+function columnName(attribute: string): string {
+  return quoted(columnOfAttribute(attribute));
 }
 
 function qualified(table: Pick<CollectionInfo, 'name' | 'sql'>): string {

@@ -1,4 +1,4 @@
-import { hasCode, throwIfAborted } from '@themisdb/base';
+import { equalValues, hasCode, isObject, throwIfAborted } from '@themisdb/base';
 import { objectFrom } from '@themisdb/base';
 import { collectionNameOf, sqlKindOf, sqlSchemaOf } from '@themisdb/models';
 import {
@@ -18,6 +18,7 @@ import {
   type IndexSpec,
   type SqlTuning,
 } from '@themisdb/storage';
+import { Analyzers, everyCollection } from '@themisdb/database';
 import type { Index } from '../system-catalog/relations.ts';
 import { textField } from '../system-catalog/text-field.ts';
 import {
@@ -44,7 +45,8 @@ import {
 import { enableTriggers } from './trigger-statements.ts';
 import { tuningAfter } from './tuning.ts';
 import { secondsOf, tryAddProperties, tryAlterModel } from './models.ts';
-import { definitionOption } from './json-options.ts';
+import { definitionOption, type IndexDefinition } from './json-options.ts';
+import { compileFields } from './draft-compiler.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -167,6 +169,7 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
       table,
       { ...defined, unique, name: idxname && collectionNameOf(idxname) },
       ddl,
+      () => nameAnalyzer(defined, ddl),
     );
   }
   if (accessMethod === 'hnsw' || accessMethod === 'ivfflat')
@@ -200,11 +203,40 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   // The online build lets writers continue, and the migration then finds the index ready.
   const { sql } = change.draft.finish();
   const built = sql.indexes!.at(-1)!;
-  await buildIndex(table, indexOfSql(built), ddl, () => {
+  await buildIndex(table, indexOfSql(compileFields(change.draft, built)), ddl, () => {
     const rest = new TableChange(ddl.collections.get(table.name), ddl);
     rest.draft.indexes.push(built);
     return rest.commit();
   }).catch((error: unknown) => failBuild(error, { ...table, sql }));
+}
+
+/** Named analyzers are not transactional, so only a statement that runs alone can create them. */
+async function nameAnalyzer(
+  { analyzerNames = [], params }: IndexDefinition,
+  ddl: Ddl,
+): Promise<void> {
+  const { session } = ddl;
+  for (const name of analyzerNames) {
+    const definition = params?.['analyzer'];
+    if (!isObject(definition))
+      throw sqlError('22023', '"analyzerNames" needs the definition of an analyzer in "params"');
+    if (
+      equalValues(
+        session.catalog.findAnalyzer(session.namespace, name)?.definition ?? null,
+        definition,
+      )
+    )
+      continue;
+    ddl.mustManage(everyCollection);
+    if (session.schemaTransaction === undefined)
+      await new Analyzers(session).create(name, definition);
+    else
+      ddl.scope.notice(
+        'WARNING',
+        '01000',
+        `the index has its analyzer, but the name "${name}" cannot be created in a transaction; use POST /analyzers`,
+      );
+  }
 }
 
 function buildTunedIndex(
@@ -288,7 +320,7 @@ function hnswIndex(
   return {
     name: collectionNameOf(idxname ?? ddl.freeName(qualifiedNameOf(table), [column.name], 'idx')),
     type: 'vector',
-    fields: [column.name],
+    fields: [column.attribute],
     params: objectFrom({ dimension: column.typmod, metric: metricOfOperatorClass[operatorClass]! }),
   };
 }
@@ -334,7 +366,7 @@ function pathOf(node: pg.Node | undefined, table: CollectionInfo): string[] | un
   if ('ColumnRef' in node) {
     const name = namesOf(node.ColumnRef.fields).at(-1)!;
     const column = tableColumns(table).find((each) => each.name === name);
-    if (column !== undefined) return column.rest === undefined ? [name] : [];
+    if (column !== undefined) return column.rest === undefined ? [column.attribute] : [];
     return hasAttributes(table) ? below([], [name]) : undefined;
   }
   if ('A_Indirection' in node)
@@ -360,7 +392,8 @@ function attributePaths(
 function ttlIndex(create: pg.IndexStmt, table: CollectionInfo): IndexSpec {
   const [path, ...others] = attributePaths(create, table);
   const after = optionsOf(create.options).get('expire_after');
-  const type = tableColumns(table).find(({ name }) => name === path?.[0])?.type ?? types.jsonb;
+  const type =
+    tableColumns(table).find(({ attribute }) => attribute === path?.[0])?.type ?? types.jsonb;
   if (
     !path?.length ||
     others.length > 0 ||

@@ -9,6 +9,7 @@ import {
   type pg,
 } from '@themisdb/sql';
 import type { CollectionInfo, ColumnSpec, SqlDefinition, SqlView } from '@themisdb/storage';
+import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
 import { referencesIn } from '../system-catalog/stored-text.ts';
 import type { Ddl } from './ddl-context.ts';
 import { addLike } from './like-clause.ts';
@@ -21,6 +22,7 @@ import { columnOfType, TableDraft } from './table-draft.ts';
 import { protectViews, withStarsExpanded } from './view-columns.ts';
 import { declareModel, entityTypeOf, withOptions } from './models.ts';
 import { tableMethods } from '../system-catalog/models.ts';
+import { encryptionOption } from './json-options.ts';
 
 const { namesOf, nodeAs } = sqlTree;
 
@@ -38,7 +40,9 @@ async function createFrom(
     throw sqlError('42P16', 'ON COMMIT can only be used on temporary tables');
   // The other storage parameters of PostgreSQL have no effect.
   const given = checkedOptions(options, 'table');
-  const shardKey = (draft.shardKey = given.get('shard_key') ?? draft.shardKey);
+  if (given.has('shard_key')) draft.shardKey = attributeOfColumn(given.get('shard_key')!);
+  draft.encryption = encryptionOption(given) ?? draft.encryption;
+  const { shardKey, encryption } = draft;
   if (shardKey !== undefined) {
     draft.change(shardKey, { notNull: true });
     if (!/^(text|varchar|int[248]|uuid)$/.test(draft.column(shardKey).sql!.type))
@@ -53,7 +57,11 @@ async function createFrom(
   const own = { ...sql, onCommit: commitActions[action], tuning: tuningOf(options, rel) };
   return await draft.ddl.create(
     draft,
-    withOptions({ model: 'relational', type, shardKey, ...rest, sql: own }, given, draft.ddl),
+    withOptions(
+      { model: 'relational', type, shardKey, encryption, ...rest, sql: own },
+      given,
+      draft.ddl,
+    ),
   );
 }
 
@@ -73,7 +81,9 @@ export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void
   if (partbound === undefined && (inhRelations ?? ofTypename))
     throw unsupported('table inheritance', 'Use PARTITION BY, or copy the columns with LIKE.');
   if (!ddl.isNew(name, if_not_exists)) return;
-  const method = create.accessMethod ?? ddl.scope.setting('default_table_access_method') ?? 'heap';
+  // A partitioned table has no access method, so a dump leaves that of the previous table in effect.
+  const preset = partspec ? undefined : ddl.scope.setting('default_table_access_method');
+  const method = create.accessMethod ?? preset ?? 'heap';
   if (method !== 'heap' && tableMethods.includes(method)) {
     mustBeDefaultStorage(tablespacename);
     if (partspec ?? partbound)
@@ -141,7 +151,7 @@ function columnsOf(
   const specs = columns!.map((column, i) => columnOfType(names[i] ?? column.name, column));
   const twice = specs.find(({ name }, i) => specs.findIndex((each) => each.name === name) !== i);
   if (twice !== undefined)
-    throw sqlError('42701', `column "${twice.name}" specified more than once`);
+    throw sqlError('42701', `column "${columnOfAttribute(twice.name)}" specified more than once`);
   return specs;
 }
 

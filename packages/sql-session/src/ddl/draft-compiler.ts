@@ -2,13 +2,17 @@
 
 import { domainOf, sqlColumnType } from '@themisdb/models';
 import { compileGinIndex, defaultOfColumn, hasDomain, parseSqlExpression } from '@themisdb/query';
-import { quoteIdentifier, sqlError } from '@themisdb/sql';
+import { quoteIdentifier, sqlError, unsupported } from '@themisdb/sql';
 import {
+  encryptionOf,
   fieldOfColumn,
+  indexOfSql,
   type CollectionInfo,
   type ColumnSpec,
   type SqlIndex,
 } from '@themisdb/storage';
+import { attributesOfField, encryptedIndex } from '@themisdb/database';
+import { columnOfAttribute } from '@themisdb/protocol';
 import { invertedClassOf, isInverted } from '../system-catalog/operator-classes.ts';
 import type { DraftIndex, TableDraft } from './table-draft.ts';
 
@@ -16,7 +20,8 @@ import type { DraftIndex, TableDraft } from './table-draft.ts';
 export function compileColumn(draft: TableDraft, given: ColumnSpec): ColumnSpec {
   const isChecked = hasDomain({ type: sqlColumnType(given).type, domain: domainOf(given) });
   const domainCheck = isChecked
-    ? (draft.compile(quoteIdentifier(given.name), { kind: 'domain' }).text ?? true)
+    ? (draft.compile(quoteIdentifier(columnOfAttribute(given.name)), { kind: 'domain' }).text ??
+      true)
     : undefined;
   // The default that a column has from its domain is compiled again too.
   const column: ColumnSpec =
@@ -57,8 +62,28 @@ export function compileColumn(draft: TableDraft, given: ColumnSpec): ColumnSpec 
   return { ...column, generated };
 }
 
-/** Determines the stored fields of an index. */
+/** Determines the stored fields of an index. For an encrypted column, these are its search tokens. */
 export function compileIndex(draft: TableDraft, index: DraftIndex): SqlIndex {
+  const plain = compileFields(draft, index);
+  if (draft.encryption === undefined) return plain;
+  for (const field of [...plain.fields, ...(plain.claimFields ?? [])]) {
+    const secret = attributesOfField(field).find((name) => encryptionOf(draft, name));
+    if (secret !== undefined && index.constraint === 'primary')
+      throw unsupported(
+        `the encrypted column "${secret}" in a primary key`,
+        'A primary key is stored in plaintext. Use UNIQUE, and another primary key.',
+      );
+    if (secret !== undefined && secret !== field)
+      throw unsupported(
+        `an index that computes with the encrypted column "${secret}"`,
+        'Leave out expressions, WHERE and DEFERRABLE, and use a type whose values are compared as they are stored, such as text.',
+      );
+  }
+  return { ...plain, fields: encryptedIndex(draft, indexOfSql(plain)).fields };
+}
+
+/** The fields of an index over the plaintext. */
+export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
   const { keys, isUnique, constraint } = index;
   const { schema } = draft.ddl;
   const predicate =
@@ -96,7 +121,7 @@ export function compileIndex(draft: TableDraft, index: DraftIndex): SqlIndex {
       throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
     if (predicate !== undefined) return `(${partial.text})`;
     return column !== undefined && isIndexedAsStored(draft.column(column))
-      ? fieldOfColumn(column)
+      ? fieldOfColumn(draft.column(column).name)
       : `(${partial.text})`;
   });
   if (index.deferrable !== undefined) {

@@ -4,6 +4,7 @@ import { sqlColumnType } from '@themisdb/models';
 import { collationFor, sqlTree } from '@themisdb/query';
 import { quoteIdentifier, sqlError, type pg, type SqlType } from '@themisdb/sql';
 import type { SqlIndexKey } from '@themisdb/storage';
+import { columnOfAttribute } from '@themisdb/protocol';
 import { checkedOperatorClass, distinctNames } from '../system-catalog/operator-classes.ts';
 import { deferrableOf } from './constraint-attributes.ts';
 import { isOn, optionsOf } from './ddl-context.ts';
@@ -29,7 +30,7 @@ export function addKey(
       location,
     });
   for (const [i, name] of columns.entries()) {
-    if (!draft.columns.some((column) => column.name === name))
+    if (!draft.hasColumn(name))
       throw sqlError('42703', `column "${name}" named in key does not exist`, { location });
     if (columns.indexOf(name) !== i)
       throw sqlError(
@@ -98,7 +99,9 @@ function includedColumns(
   draft: TableDraft,
   names: readonly string[],
 ): readonly string[] | undefined {
-  return names.length === 0 ? undefined : names.map((name) => draft.column(name).name);
+  return names.length === 0
+    ? undefined
+    : names.map((name) => columnOfAttribute(draft.column(name).name));
 }
 
 function mustBeFreeIndexName(draft: TableDraft, name: string): void {
@@ -141,7 +144,7 @@ export function addIndex(
   const keys = nodesAs(indexParams, 'IndexElem').map(
     ({ name, expr, collation, ordering, nulls_ordering, opclass, opclassopts }): SqlIndexKey => {
       const column = name ?? namesOf(nodeAs(expr, 'ColumnRef')?.fields).at(-1);
-      if (column !== undefined && !draft.columns.some((each) => each.name === column))
+      if (column !== undefined && !draft.hasColumn(column))
         throw sqlError('42703', `column "${column}" does not exist`);
       const order =
         ordering !== 'SORTBY_DEFAULT'

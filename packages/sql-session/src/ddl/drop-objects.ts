@@ -4,6 +4,7 @@ import { sqlKindOf, sqlNameOf } from '@themisdb/models';
 import { findRelation } from '@themisdb/query';
 import { sqlError, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
+import { columnOfAttribute } from '@themisdb/protocol';
 import { expressionPrefix, referencesIn } from '../system-catalog/stored-text.ts';
 import { objectNameOf, qualifiedNameOf, type Ddl, type RelationKind } from './ddl-context.ts';
 import {
@@ -108,7 +109,11 @@ async function release(table: CollectionInfo, used: CollectionInfo, ddl: Ddl): P
       (type) => type && means({ ...type, kind: 'type' }, used),
     );
     if (hasType || (generated !== undefined && uses(sql?.expression)))
-      change.apply({ subtype: 'AT_DropColumn', name, behavior: 'DROP_CASCADE' });
+      change.apply({
+        subtype: 'AT_DropColumn',
+        name: columnOfAttribute(name),
+        behavior: 'DROP_CASCADE',
+      });
     else if (uses(sql?.expression)) draft.setDefault(name, undefined);
   }
   await change.commit();

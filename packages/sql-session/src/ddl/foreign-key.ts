@@ -1,7 +1,9 @@
 import { isTemporary, sqlColumnType } from '@themisdb/models';
-import { mustRelation, schemasFor, sqlTree, tableColumns } from '@themisdb/query';
+import { declaredColumn, mustRelation, schemasFor, sqlTree, tableColumns } from '@themisdb/query';
 import { columnStorage, formatType, sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import {
+  encryptionOf,
+  findColumn,
   isUniqueOn,
   type CollectionInfo,
   type ColumnSpec,
@@ -71,19 +73,21 @@ export function foreignKeyOf(
   const targetName = pktable!.relname!;
   if (other?.sql?.view ?? other?.sql?.sequence ?? (other?.model === 'timeseries' || undefined))
     throw sqlError('42809', `referenced relation "${targetName}" is not a table`);
-  const available = other
-    ? tableColumns(other)
-    : draft.columns.map((spec) => ({ ...sqlColumnType(spec), name: spec.name, isHidden: false }));
-  const hasKey = available.some(({ name, isHidden }) => name === '_key' && isHidden !== true);
+  const available = other ? tableColumns(other) : draft.columns.map(declaredColumn);
+  const attributeOf = (column: string): string =>
+    available.find(({ name }) => name === column)?.attribute ?? column;
+  const hasKey = available.some(
+    ({ attribute, isHidden }) => attribute === '_key' && isHidden !== true,
+  );
   const referenced = pk_attrs
-    ? namesOf(pk_attrs)
+    ? namesOf(pk_attrs).map(attributeOf)
     : (target.sql?.primaryKey?.columns ?? (hasKey ? ['_key'] : undefined));
   const isDeferrable = target.sql?.indexes?.some(
     ({ deferrable, constraint: kind, keys }) =>
       deferrable &&
       (referenced === undefined
         ? kind === 'primary'
-        : keys.every(({ column }) => referenced.includes(column!))),
+        : keys.every(({ column }) => referenced.includes(attributeOf(column!)))),
   );
   if (isDeferrable === true && !(referenced && isUniqueOn(target, referenced)))
     throw sqlError(
@@ -108,8 +112,8 @@ export function foreignKeyOf(
     });
   const name = draft.constraintName(constraint, columns, 'fkey');
   for (const [i, column] of columns.entries()) {
-    const from = draft.columns.find((each) => each.name === column);
-    const to = available.find((each) => each.name === referenced[i]);
+    const from = findColumn(draft.columns, column);
+    const to = available.find((each) => each.attribute === referenced[i]);
     if (!from || !to)
       throw sqlError(
         '42703',
@@ -133,12 +137,15 @@ export function foreignKeyOf(
     throw invalid(
       `there is no unique constraint matching given keys for referenced table "${targetName}"`,
     );
-  if (other?.encryption !== undefined && referenced.join() !== '_key')
-    throw unsupported('a foreign key to a column of an encrypted collection', 'Refer to its _key.');
+  if (referenced.some((each) => encryptionOf(other ?? draft, each)))
+    throw unsupported('a foreign key to an encrypted column', 'Refer to the primary key.');
   const ignoresCase = columns.flatMap((column, i) =>
     draft.column(column).sql?.type === 'citext' ? i : [],
   );
-  const [first, ...more] = columns.map((column, i) => ({ column, references: referenced[i]! }));
+  const [first, ...more] = columns.map((column, i) => ({
+    column: draft.column(column).name,
+    references: referenced[i]!,
+  }));
   return {
     name,
     column: first!.column,

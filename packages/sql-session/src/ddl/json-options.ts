@@ -55,12 +55,18 @@ export function encryptionOption(options: Options): EncryptionSpec | undefined {
     EncryptionSpec | undefined;
 }
 
-export function definitionOption(options: Options): IndexSpec | undefined {
+export interface IndexDefinition extends IndexSpec {
+  /** The names under which queries know the analyzer of a text index. */
+  readonly analyzerNames?: readonly string[];
+}
+
+export function definitionOption(options: Options): IndexDefinition | undefined {
   const members = {
     type: isText,
     fields: listOf(isText),
     storedValues: optional(listOf(isText)),
     params: optional(isObject),
+    analyzerNames: optional(listOf(isText)),
     unique: isFlag,
     sparse: isFlag,
     global: isFlag,
@@ -71,5 +77,5 @@ export function definitionOption(options: Options): IndexSpec | undefined {
     'definition',
     members,
     '{"type": "persistent", "fields": ["tags[*]"]}',
-  ) as IndexSpec | undefined;
+  ) as IndexDefinition | undefined;
 }

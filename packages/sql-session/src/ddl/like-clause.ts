@@ -26,8 +26,7 @@ export function addLike(draft: TableDraft, { relation, options = 0 }: pg.TableLi
   for (const column of tableColumns(source).filter(({ isHidden }) => isHidden !== true)) {
     const { name, spec } = column;
     const { expression, identity, sequence, comment, collation, tuning } = spec?.sql ?? {};
-    if (draft.columns.some((each) => each.name === name))
-      throw sqlError('42701', `column "${name}" specified more than once`);
+    if (draft.hasColumn(name)) throw sqlError('42701', `column "${name}" specified more than once`);
     draft.columns.push({ ...columnOfType(name, column), notNull: column.isNotNull || undefined });
     const [storage, compression] = (['storage', 'compression'] as const).map((part) =>
       includes(part) ? tuning?.[part] : undefined,

@@ -1,7 +1,7 @@
 // Declares documents, edges, graphs, vectors and time series. See also system-catalog/models.ts.
 
 import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
-import { sqlColumnType, sqlNameOf } from '@themisdb/models';
+import { sqlNameOf } from '@themisdb/models';
 import { mustName } from '@themisdb/protocol';
 import { sqlTree, tableColumns } from '@themisdb/query';
 import { sqlError, types, unsupported, utcContext, type pg, type SqlType } from '@themisdb/sql';
@@ -58,7 +58,7 @@ function alterableParts(
   const [retention, graphs] = [options.get('retention'), options.get('graphs')];
   if (graphs !== undefined && !mayHoldEdges(table) && !(table.columns !== undefined && isDump(ddl)))
     throw sqlError('22023', 'only a table of edges can have the parameter "graphs"', {
-      hint: 'Add USING edge, the columns _from and _to, or exactly two foreign keys.',
+      hint: 'Add USING edge, the text columns _from and _to, or exactly two foreign keys.',
     });
   return {
     retention:
@@ -125,23 +125,19 @@ export function withOptions(spec: Declaration, options: Options, ddl: Ddl): Decl
   return {
     ...spec,
     model: isGraph ? 'graph' : spec.model,
-    shardKey: options.get('shard_key') ?? spec.shardKey,
+    shardKey: spec.shardKey ?? options.get('shard_key'),
     disjoint: isOn(options.get('disjoint')) || undefined,
     vector: spec.vector && { ...spec.vector, metric: options.get('metric') },
-    encryption: encryptionOption(options),
+    encryption: spec.encryption ?? encryptionOption(options),
     retention,
     schema,
     sql: { ...spec.sql, graphs },
   };
 }
 
-/** A table with the columns `_from` and `_to` holds edges. */
 export function entityTypeOf(draft: TableDraft): Declaration['type'] {
-  const ends = draft.columns.filter(({ name }) => name === '_from' || name === '_to');
-  if (ends.length === 0) return 'document';
-  if (ends.length === 1 || ends.some((end) => sqlColumnType(end).type !== text))
-    throw sqlError('42P16', 'a table of edges must have both _from and _to, of type text');
-  for (const { name } of ends) draft.change(name, { notNull: true });
+  if (!draft.hasEnds) return 'document';
+  for (const end of ['_from', '_to']) draft.change(end, { notNull: true });
   return 'edge';
 }
 

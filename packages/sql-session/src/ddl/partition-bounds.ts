@@ -12,7 +12,12 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import type { CollectionInfo, PartitionBound, SqlPartitioning } from '@themisdb/storage';
+import {
+  findColumn,
+  type CollectionInfo,
+  type PartitionBound,
+  type SqlPartitioning,
+} from '@themisdb/storage';
 import type { Ddl } from './ddl-context.ts';
 import { draftOf, type TableDraft } from './table-draft.ts';
 
@@ -141,9 +146,8 @@ async function orderOf(
             : [],
       )
       .filter((each) => typeof each === 'string');
-    const collation = parent.columns!.find(
-      ({ name }) => name === parent.sql!.partitioning!.keys[i]!.column,
-    )?.sql?.collation;
+    const collation = findColumn(parent.columns, parent.sql!.partitioning!.keys[i]!.column ?? '')
+      ?.sql?.collation;
     const key = `v::${formatType(type, -1)} ${collation === undefined ? '' : `COLLATE ${quoteIdentifier(collation)}`}`;
     const { rows } = await ddl.run(
       ddl.parseStored(

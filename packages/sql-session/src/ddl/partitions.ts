@@ -13,10 +13,12 @@ import { sqlTree } from '@themisdb/query';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import {
   columnPairsOf,
+  encryptionOf,
   type CollectionInfo,
   type ForeignKeySpec,
   type SqlPartitioning,
 } from '@themisdb/storage';
+import { columnOfAttribute } from '@themisdb/protocol';
 import { isSameIndex } from '../system-catalog/partition-rows.ts';
 import type { Ddl } from './ddl-context.ts';
 import { addIndexes } from './like-clause.ts';
@@ -44,6 +46,10 @@ export function addColumnsOf(parent: CollectionInfo, draft: TableDraft): void {
     sql: { ...column.sql!, identity: undefined, sequence: undefined, comment: undefined },
   }));
   draft.shardKey = parent.shardKey;
+  draft.encryption = parent.encryption && {
+    fields: parent.encryption.fields,
+    keys: parent.encryption.keys,
+  };
   inherit(draft, parent);
 }
 
@@ -190,6 +196,8 @@ function mustMatchParent(table: CollectionInfo, parent: CollectionInfo, ddl: Ddl
       own.sql.collation !== sql!.collation
     )
       throw sqlError('42804', `child table "${name}" has different type for column "${column}"`);
+    if (encryptionOf(parent, column) && !encryptionOf(table, column))
+      throw sqlError('42804', `column "${column}" in child table must be encrypted`);
     if (notNull && !own.notNull)
       throw sqlError('42804', `column "${column}" in child table must be marked NOT NULL`);
   }
@@ -272,7 +280,8 @@ export function mustKeepPartitioning(draft: TableDraft, { subtype, name }: pg.Al
   if (
     parent?.columns!.some(
       (each) =>
-        each.name === name && (changesType || (subtype === 'AT_DropNotNull' && each.notNull)),
+        columnOfAttribute(each.name) === name &&
+        (changesType || (subtype === 'AT_DropNotNull' && each.notNull)),
     )
   )
     throw sqlError('42P16', `cannot alter inherited column "${name}"`);

@@ -146,12 +146,11 @@ async function renameColumn(
   const change = new TableChange(table, ddl);
   const { draft } = change;
   const column = draft.column(from);
-  if (draft.columns.some(({ name }) => name === to))
+  if (draft.isTaken(to))
     throw sqlError('42701', `column "${to}" of relation "${draft.name}" already exists`);
-  columnOfType(to, sqlColumnType(column));
+  const { name } = columnOfType(to, sqlColumnType(column));
   draft.renameColumn(from, to);
-  if (draft.shardKey === from) draft.shardKey = to;
-  change.renamed = { [from]: to };
+  change.renamed = { [column.name]: name };
   const after = { ...table, ...draft.finish() };
   const views = viewsOn(table, ddl).flatMap((view) => {
     const definition = withColumnRenamed(view, [table, after], [from, to], ddl);

@@ -11,12 +11,14 @@ import {
 } from '@themisdb/sql';
 import {
   columnPairsOf,
+  findColumn,
   isUniqueOn,
   type CollectionInfo,
   type ColumnSpec,
   type SqlDefinition,
   type WriteOrigin,
 } from '@themisdb/storage';
+import { columnOfAttribute } from '@themisdb/protocol';
 import { foreignKeyName } from '../system-catalog/relations.ts';
 import type { QualifiedName } from '../system-catalog/stored-text.ts';
 import { optionsOf, type Ddl } from './ddl-context.ts';
@@ -74,11 +76,12 @@ export class TableChange {
       case 'AT_AddColumn':
         return this.#addColumn(nodeAs(def, 'ColumnDef')!, missing_ok === true);
       case 'AT_DropColumn':
-        if (missing_ok === true && !draft.columns.some((column) => column.name === name))
+        if (missing_ok === true && !draft.hasColumn(name))
           return draft.ddl.notice(
             `column "${name}" of relation "${draft.name}" does not exist, skipping`,
           );
-        if (this.#old.columns!.some((column) => column.name === name)) this.#dropped.push(name);
+        if (findColumn(this.#old.columns, name) !== undefined)
+          this.#dropped.push(draft.column(name).name);
         draft.properties = {
           ...draft.properties,
           triggers: triggersWithoutColumn(
@@ -94,7 +97,7 @@ export class TableChange {
       case 'AT_SetNotNull':
         return draft.change(name, { notNull: true });
       case 'AT_DropNotNull':
-        if (draft.primaryKey?.columns.includes(name))
+        if (draft.primaryKey?.columns.includes(draft.column(name).name))
           throw sqlError('42P16', `column "${name}" is in a primary key`);
         if (draft.column(name).sql?.identity !== undefined)
           throw sqlError(
@@ -185,7 +188,7 @@ export class TableChange {
     const { draft } = this;
     const { ddl } = draft;
     const name = definition.colname!;
-    if (mayExist && draft.columns.some((column) => column.name === name))
+    if (mayExist && draft.hasColumn(name))
       return ddl.notice(
         `column "${name}" of relation "${draft.name}" already exists, skipping`,
         '42701',
@@ -195,7 +198,8 @@ export class TableChange {
     const [{ sequence }, expression] = [column.sql!, defaultOfColumn(column)];
     if (column.generated !== undefined) return;
     // Existing rows get the default of this command, even if a later one sets another.
-    if ((sequence ?? expression) === undefined) return void this.#constants.set(name, () => null);
+    if ((sequence ?? expression) === undefined)
+      return void this.#constants.set(column.name, () => null);
     const {
       text,
       constant,
@@ -203,15 +207,15 @@ export class TableChange {
     } = sequence === undefined
       ? draft.compile(expression!, { kind: 'DEFAULT expression', column })
       : {};
-    if (constant !== undefined) return void this.#constants.set(name, () => constant);
+    if (constant !== undefined) return void this.#constants.set(column.name, () => constant);
     const values = isVolatile ? this.#conversions : this.#constants;
-    if (text !== undefined) return void values.set(name, this.#evaluator(text));
+    if (text !== undefined) return void values.set(column.name, this.#evaluator(text));
     // Only a session can compute this default.
     const { type, typmod, store } = sqlColumnType(column);
     const query = ddl.parseStored(
       `SELECT (${sequence === undefined ? expression : nextvalText(sequence, draft.schema)})::${formatType(type, typmod)}`,
     );
-    values.set(name, async () => {
+    values.set(column.name, async () => {
       const value = (await ddl.run(query)).rows[0]![0]!;
       return value === null || store === undefined ? value : store(value);
     });
@@ -238,9 +242,9 @@ export class TableChange {
       ]);
     if (before.sql === undefined && before.default !== undefined)
       draft.change(name, { default: undefined });
-    if (before.generated !== undefined) return void this.#changed.add(name);
+    if (before.generated !== undefined) return void this.#changed.add(before.name);
     const old = this.#old.columns!;
-    const isKept = old.some((column) => column.name === name) && !this.#conversions.has(name);
+    const isKept = findColumn(old, name) !== undefined && !this.#conversions.has(before.name);
     if (isKept && isWidening(before, draft.column(name)) && this.#isPlainCast(using, name)) return;
     const value = using ?? { ColumnRef: { fields: [{ String: { sval: name } }] } };
     const { text } = draft.compile(
@@ -253,8 +257,8 @@ export class TableChange {
         'a function of the session in USING',
         'Change the type first, and then update the rows.',
       );
-    this.#conversions.set(name, this.#evaluator(text));
-    if (using !== undefined) this.#changed.add(name);
+    this.#conversions.set(before.name, this.#evaluator(text));
+    if (using !== undefined) this.#changed.add(before.name);
   }
 
   /** Whether USING is absent, or only casts the column to its new type, as migration tools write it. */
@@ -382,7 +386,7 @@ export class TableChange {
     const old = this.#old;
     const what =
       this.#dropped.length > 0
-        ? `column ${this.#dropped[0]} of table ${name}`
+        ? `column ${columnOfAttribute(this.#dropped[0]!)} of table ${name}`
         : `a constraint of table ${name}`;
     await protectViews(old, { columns: after.columns }, ddl);
     const views = viewsOn(old, ddl).filter((view) => !survives(view, after, ddl));
@@ -432,7 +436,7 @@ async function checkColumnDomain(
 ): Promise<void> {
   const { name, schema, isArray } = domainOf(column)!;
   await queryLockedTable(
-    `SELECT count(${quoteIdentifier(column.name)}::${qualifiedName(name, schema)}${isArray === true ? '[]' : ''}) FROM ${qualifiedName(table.name, table.schema)}`,
+    `SELECT count(${quoteIdentifier(columnOfAttribute(column.name))}::${qualifiedName(name, schema)}${isArray === true ? '[]' : ''}) FROM ${qualifiedName(table.name, table.schema)}`,
     ddl,
   );
 }

@@ -5,6 +5,7 @@ import {
   nextvalText,
   parseSqlExpression,
   sqlTree,
+  tableColumns,
   type CompiledExpression,
   type ExpressionUse,
 } from '@themisdb/query';
@@ -20,8 +21,10 @@ import {
 } from '@themisdb/sql';
 import {
   columnPairsOf,
+  findColumn,
   type CollectionInfo,
   type ColumnSpec,
+  type EncryptionSpec,
   type ForeignKeySpec,
   type SqlCheck,
   type SqlColumn,
@@ -30,6 +33,8 @@ import {
   type SqlIndex,
   type SqlSequence,
 } from '@themisdb/storage';
+import { encryptionAfter } from '@themisdb/database';
+import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
 import { foreignKeyName } from '../system-catalog/relations.ts';
 import { inExpression, type QualifiedName } from '../system-catalog/stored-text.ts';
 import { mustBeSupported, withAttributes } from './constraint-attributes.ts';
@@ -55,7 +60,6 @@ const serialTypes: Readonly<Record<string, SqlType>> = {
   bigserial: types.int8,
   serial8: types.int8,
 };
-const systemAttributes = ['_key', '_id', '_rev', '_urn'];
 const columnsMax = 1600;
 
 /** The declaration of a column that holds a type. */
@@ -69,12 +73,12 @@ export function columnOfType(
   }: sqlTree.ModifiedType & Pick<SqlColumn, 'collation'>,
   clause?: pg.CollateClause,
 ): ColumnSpec {
-  if (systemAttributes.includes(name))
+  if (columnOfAttribute(name) !== name)
     throw sqlError('42701', `column name "${name}" conflicts with a system column name`, {
-      hint: `Every row has the attributes ${systemAttributes.join(', ')}. Choose another name, such as "${name.slice(1)}"; a query can return it AS ${name}.`,
+      hint: `A column "${columnOfAttribute(name)}" is stored under this name. Choose another one.`,
     });
   return {
-    name,
+    name: attributeOfColumn(name),
     ...columnStorage(type, typmod).column,
     sql: {
       type: type.name,
@@ -113,6 +117,7 @@ export class TableDraft {
   indexComments: readonly SqlComment[];
   constraintComments: readonly SqlComment[];
   shardKey: string | undefined;
+  encryption: EncryptionSpec | undefined;
   /** The sequences that new columns need. */
   readonly sequences: Map<string, SqlSequence> = new Map();
   readonly ddl: Ddl;
@@ -137,15 +142,41 @@ export class TableDraft {
     this.indexComments = old?.sql?.indexComments ?? [];
     this.constraintComments = old?.sql?.constraintComments ?? [];
     this.shardKey = old?.shardKey;
+    this.encryption = old?.encryption;
   }
 
   get primaryKey(): SqlDefinition['primaryKey'] {
     const index = this.indexes.find(({ constraint }) => constraint === 'primary');
-    return index && { name: index.name, columns: index.keys.map(({ column }) => column!) };
+    return (
+      index && {
+        name: index.name,
+        columns: index.keys.map(({ column }) => this.column(column!).name),
+      }
+    );
+  }
+
+  /** Whether the table has the text columns `_from` and `_to`, which make its rows edges. */
+  get hasEnds(): boolean {
+    return ['_from', '_to'].every(
+      (end) => this.hasColumn(end) && sqlColumnType(this.column(end)).type === types.text,
+    );
+  }
+
+  hasColumn(name: string): boolean {
+    return findColumn(this.columns, name) !== undefined;
+  }
+
+  /** A table that was declared over HTTP also has the column `_key`. */
+  isTaken(name: string): boolean {
+    return (
+      this.hasColumn(name) ||
+      (this.old !== undefined &&
+        tableColumns(this.old).some((each) => each.name === name && !each.spec && !each.isHidden))
+    );
   }
 
   column(name: string): ColumnSpec {
-    const found = this.columns.find((column) => column.name === name);
+    const found = findColumn(this.columns, name);
     if (found === undefined)
       throw sqlError('42703', `column "${name}" of relation "${this.name}" does not exist`);
     return found;
@@ -181,7 +212,7 @@ export class TableDraft {
     storage_name,
   }: pg.ColumnDef): pg.Constraint[] {
     const name = colname!;
-    if (this.columns.some((column) => column.name === name))
+    if (this.isTaken(name))
       throw sqlError(
         '42701',
         this.old
@@ -381,12 +412,21 @@ export class TableDraft {
         ![predicate, ...keys.map(({ text }) => text)].some((text) => this.#reads(text, name)),
     );
     this.foreignKeys = this.foreignKeys.filter(
-      (key) => !columnPairsOf(key).some((pair) => pair.column === name),
+      (key) => !columnPairsOf(key).some((pair) => pair.column === column.name),
+    );
+    this.encryption &&= encryptionAfter(
+      this.encryption,
+      (each) => each === column.name,
+      (each) => each,
     );
   }
 
   renameColumn(from: string, to: string): void {
     const name = (each: string): string => (each === from ? to : each);
+    const stored = this.column(from).name;
+    const attribute = (each: string): string => (each === stored ? attributeOfColumn(to) : each);
+    this.shardKey &&= attribute(this.shardKey);
+    this.encryption &&= encryptionAfter(this.encryption, () => false, attribute);
     const text = (each: string): string => this.#renamed(each, from, to);
     const own = this.old!.name;
     const { partitioning } = this.properties;
@@ -405,7 +445,7 @@ export class TableDraft {
     };
     this.columns = this.columns.map((column) => ({
       ...column,
-      name: name(column.name),
+      name: attribute(column.name),
       ...(column.generated !== undefined &&
         column.sql?.expression !== undefined && {
           sql: { ...column.sql, expression: text(column.sql.expression) },
@@ -425,8 +465,8 @@ export class TableDraft {
     this.foreignKeys = this.foreignKeys.map((key) => {
       const isOwn = key.references.collection === own;
       const [first, ...more] = columnPairsOf(key).map((pair) => ({
-        column: name(pair.column),
-        references: isOwn ? name(pair.references) : pair.references,
+        column: attribute(pair.column),
+        references: isOwn ? attribute(pair.references) : pair.references,
       }));
       const references = isOwn ? { collection: own, column: first!.references } : key.references;
       return {
@@ -448,9 +488,13 @@ export class TableDraft {
           /^_(from|to)$/.test(each.name) ? `${each.name} ${each.sql?.type} ${each.notNull}` : [],
         )
         .join();
-    if (this.old !== undefined && ends(this.old.columns) !== ends(this.columns))
+    if (
+      this.old !== undefined &&
+      (this.old.type === 'edge' || this.hasEnds) &&
+      ends(this.old.columns) !== ends(this.columns)
+    )
       throw unsupported(
-        'adding, changing or dropping the columns _from and _to',
+        'adding, changing or dropping the text columns _from and _to',
         'Create a new table, and copy the rows with INSERT … SELECT.',
       );
     if (shardKey !== undefined && primaryKey?.columns.includes(shardKey) === false)
@@ -512,14 +556,10 @@ export class TableDraft {
 /** Opens the definition of an existing table for a change. */
 export function draftOf(collection: CollectionInfo, ddl: Ddl): TableDraft {
   const table = qualifiedNameOf(collection);
-  if (collection.columns === undefined || collection.encryption !== undefined)
+  if (collection.columns === undefined)
     throw unsupported(
-      `changing the definition of "${table.name}", which is ${collection.encryption ? 'encrypted' : `a ${collection.model} collection without fixed columns`},`,
-      collection.columns === undefined
-        ? 'ADD COLUMN works. For other rules, use ALTER TABLE … SET (json_schema = …).'
-        : collection.sql === undefined
-          ? 'Use themisdb alter, or PATCH /collections/{name}.'
-          : 'Create a new table, and copy the rows.',
+      `changing the definition of "${table.name}", which is a ${collection.model} collection without fixed columns,`,
+      'ADD COLUMN works. For other rules, use ALTER TABLE … SET (json_schema = …).',
     );
   return new TableDraft(ddl, table, collection);
 }

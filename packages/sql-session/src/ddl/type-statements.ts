@@ -11,6 +11,7 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import type { CollectionInfo, ColumnSpec, SqlDefinition } from '@themisdb/storage';
+import { columnOfAttribute } from '@themisdb/protocol';
 import type { Definition } from '../system-catalog/stored-text.ts';
 import { relationNameOf, type Ddl } from './ddl-context.ts';
 import { means } from './dependencies.ts';
@@ -126,7 +127,7 @@ export async function alterDomain(
       if (isInArray(domainOf(column)) || isInRow(sqlColumnType(column).type))
         throw inUse(sqlNameOf(old), table, column, ddl);
       if (!isIt(domainOf(column))) continue;
-      const values = `SELECT ${quoteIdentifier(column.name)} AS value FROM ${qualifiedName(sqlNameOf(table), sqlSchemaOf(table))}`;
+      const values = `SELECT ${quoteIdentifier(columnOfAttribute(column.name))} AS value FROM ${qualifiedName(sqlNameOf(table), sqlSchemaOf(table))}`;
       if (
         (await queryLockedTable(
           `SELECT FROM (${values}) stored WHERE NOT (${check?.text ?? 'value IS NOT NULL'}) LIMIT 1`,
@@ -193,7 +194,10 @@ function refreshed(column: ColumnSpec, owner: CollectionInfo, ddl: Ddl): ColumnS
     ...column,
     sql: {
       ...column.sql,
-      ...columnOfType(column.name, { ...after, collation: column.sql!.collation }).sql!,
+      ...columnOfType(columnOfAttribute(column.name), {
+        ...after,
+        collation: column.sql!.collation,
+      }).sql!,
     },
   };
   if (copyKey(result) === copyKey(column)) return column;

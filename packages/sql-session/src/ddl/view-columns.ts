@@ -4,6 +4,7 @@ import { sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import { bindStatement, sqlTree, tableColumns, type SqlSchema } from '@themisdb/query';
 import { quoteIdentifier, unsupported, type pg } from '@themisdb/sql';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
+import { columnOfAttribute } from '@themisdb/protocol';
 import { edited, type Definition, type Edit } from '../system-catalog/stored-text.ts';
 import type { Ddl } from './ddl-context.ts';
 import { viewsOn } from './dependencies.ts';
@@ -146,7 +147,11 @@ export async function protectViews(
       const { fields, location } = nodeAs(node, 'ColumnRef') ?? {};
       const use =
         fields?.length === 1 ? old.uses.find((each) => each.location === location) : undefined;
-      if (use?.alias === undefined || added.every(({ name }) => name !== use.name)) return;
+      if (
+        use?.alias === undefined ||
+        added.every(({ name }) => columnOfAttribute(name) !== use.name)
+      )
+        return;
       const text = `${quoteIdentifier(use.alias)}.${quoteIdentifier(use.name)}`;
       edits.push({ location: use.location, tokens: 1, text });
     });

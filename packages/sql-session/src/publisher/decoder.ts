@@ -343,9 +343,10 @@ export class Decoder {
 
 function shapeOf(info: CollectionInfo): Omit<Table, 'operations'> {
   const columns = publishedColumns(info);
-  const names = columns.map(({ name }) => name);
   const primary = info.sql?.indexes?.find(({ constraint }) => constraint === 'primary');
-  const key = primary?.keys.map(({ column }) => column) ?? names.filter((name) => name === '_key');
+  const key =
+    primary?.keys.map(({ column }) => column) ??
+    columns.filter(({ attribute }) => attribute === '_key').map(({ name }) => name);
   const isFull = key.length === 0 || /[fi]/.test(info.sql?.tuning?.replicaIdentity ?? '');
   const uniques = JSON.stringify(
     (info.sql?.indexes ?? [])
@@ -356,10 +357,10 @@ function shapeOf(info: CollectionInfo): Omit<Table, 'operations'> {
     info,
     columns,
     unique: tableColumns(info)
-      .map(({ name }) => name)
-      .filter((name) =>
+      .filter(({ name }) =>
         /^\w+$/.test(name) ? new RegExp(`\\b${name}\\b`, 'i').test(uniques) : uniques !== '[]',
-      ),
+      )
+      .map(({ attribute }) => attribute),
     relation: {
       type: 'relation',
       oid: oidOfCollection(info),

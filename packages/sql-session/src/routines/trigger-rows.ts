@@ -17,7 +17,6 @@ const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
 export class TriggerRows {
   readonly type: sqlTree.ModifiedType;
   readonly #columns: readonly (TableColumn & {
-    readonly attribute: string;
     readonly load: ScalarRoutine | undefined;
     readonly store: ScalarRoutine | undefined;
   })[];
@@ -30,7 +29,6 @@ export class TriggerRows {
       .filter(({ isHidden }) => isHidden !== true)
       .map((column) => ({
         ...column,
-        attribute: column.spec?.name ?? column.name,
         load: routine(column.storage?.loadId),
         store: routine((column.rest ? documentStorage : column.storage)?.storeId),
       }));

@@ -82,9 +82,10 @@ function triggersFor(
 ): readonly SqlTrigger[] {
   // The column `doc` and generated columns can change with any attribute.
   const isSet = (name: string): boolean =>
-    columns!.includes(name) ||
     tableColumns(collection).some(
-      (each) => each.name === name && (each.rest ?? each.spec?.generated) !== undefined,
+      (each) =>
+        each.name === name &&
+        (columns!.includes(each.attribute) || (each.rest ?? each.spec?.generated) !== undefined),
     );
   return (collection.sql?.triggers ?? noItems).filter(
     (each) =>

@@ -2,7 +2,13 @@
 
 import { parseSqlExpression, sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
 import { qualifiedName, quoteIdentifier, quoteLiteral, types, type pg } from '@themisdb/sql';
-import { columnPairsOf, type ForeignKeySpec, type SqlIndexKey } from '@themisdb/storage';
+import {
+  columnPairsOf,
+  findColumn,
+  type ForeignKeySpec,
+  type SqlIndexKey,
+} from '@themisdb/storage';
+import { columnOfAttribute } from '@themisdb/protocol';
 import type { Constraint, Index, Relation } from './relations.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import { expressionPrefix, inExpression, type QualifiedName } from './stored-text.ts';
@@ -20,7 +26,7 @@ export function referencedBy(
   { relations }: SessionCatalog,
 ): { table: Relation; columns: string[]; index: Index | undefined } {
   const table = relations.ofCollection(key.references.collection)!;
-  const columns = columnPairsOf(key).map(({ references }) => references);
+  const columns = columnPairsOf(key).map(({ references }) => columnOfAttribute(references));
   const index = table.indexes.find(
     ({ isUnique, deferrable, predicate, keys }) =>
       isUnique &&
@@ -143,8 +149,7 @@ export function indexColumns(
     collation:
       index.keys[i]?.collation ??
       all[i]!.collation ??
-      index.table.collection.columns?.find((each) => each.name === index.keys[i]?.column)?.sql
-        ?.collation,
+      findColumn(index.table.collection.columns, index.keys[i]?.column ?? '')?.sql?.collation,
   }));
 }
 

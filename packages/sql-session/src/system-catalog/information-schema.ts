@@ -308,7 +308,12 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
       table.columns.map((column, i) =>
         columnRow(
           table,
-          { ...column, typmod: -1, isNotNull: !table.isView && column.type.length > 0 },
+          {
+            ...column,
+            attribute: column.name,
+            typmod: -1,
+            isNotNull: !table.isView && column.type.length > 0,
+          },
           i + 1,
           catalog,
         ),

@@ -7,10 +7,12 @@ import {
   declaredFields,
   isPersistent,
   vectorSpecOf,
+  type Catalog,
   type CollectionInfo,
   type GraphInfo,
   type IndexInfo,
 } from '@themisdb/storage';
+import { equalValues } from '@themisdb/base';
 
 export const tableMethods: readonly string[] = ['heap', 'document', 'edge', 'timeseries', 'vector'];
 
@@ -58,6 +60,7 @@ export function isAqlField(field: string): boolean {
 export function indexDefinitionOption(
   collection: CollectionInfo,
   index: IndexInfo,
+  catalog: Catalog,
 ): string | undefined {
   const { type, unique, sparse, global = false, deduplicate, storedValues, params } = index;
   const fields = declaredFields(collection, index);
@@ -69,5 +72,9 @@ export function indexDefinitionOption(
           storedValues.length > 0 ||
           fields.join() !== index.fields.join());
   if (!isNeeded || belongsToCollection(collection, index)) return undefined;
-  return `definition=${stringifyJson({ type, fields, unique, sparse, global, deduplicate, storedValues, params })}`;
+  const analyzerNames = catalog
+    .analyzers(collection.namespace)
+    .filter(({ definition }) => equalValues(definition, params['analyzer'] ?? null))
+    .map(({ name }) => name);
+  return `definition=${stringifyJson({ type, fields, unique, sparse, global, deduplicate, storedValues, params, ...(analyzerNames.length > 0 && { analyzerNames }) })}`;
 }

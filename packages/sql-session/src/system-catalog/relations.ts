@@ -24,6 +24,7 @@ import {
   type IndexInfo,
   type SqlIndex,
 } from '@themisdb/storage';
+import { columnOfAttribute } from '@themisdb/protocol';
 import { constraintsAt, firstOidOfBlock, oidOfCollection, oidOfSchema, rowTypeAt } from './oids.ts';
 import type { QualifiedName } from './stored-text.ts';
 import { pathOfTextField } from './text-field.ts';
@@ -94,7 +95,7 @@ export function attributesOf({
   return layout === undefined
     ? columns
     : firstOwn <= 0
-      ? layout.slots
+      ? layout.slots.map(({ name }) => ({ name: name && columnOfAttribute(name) }))
       : [...columns.slice(0, firstOwn), ...layout.slots];
 }
 
@@ -158,7 +159,9 @@ export class Relations {
     this.others = visible.filter(isOther);
     this.all = [...visible.filter((each) => !isOther(each)), ...sequences]
       .map((each) => {
-        if (catalog.isPartial === true) return relationOf(each, catalog);
+        // A text index shows the names of its analyzer, which are not part of the collection.
+        if (catalog.isPartial === true || each.indexes.some(({ type }) => type === 'text'))
+          return relationOf(each, catalog);
         if (!known.has(each)) known.set(each, relationOf(each, catalog));
         return known.get(each)!;
       })
@@ -323,7 +326,7 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
     kind === 'S' ? [] : tableColumns(collection).filter(({ isHidden }) => isHidden !== true);
   const indexes =
     kind === 'r' || kind === 'm'
-      ? indexesOf(table, columns).map((each, i) => ({
+      ? indexesOf(table, columns, catalog).map((each, i) => ({
           ...each,
           table,
           schema: table.schema,
@@ -354,13 +357,16 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
 function indexesOf(
   { name, collection }: Index['table'],
   columns: readonly TableColumn[],
+  catalog: Catalog,
 ): Omit<Index, 'oid' | 'schema' | 'table'>[] {
   const { sql, indexes, foreignKeys, shardKey } = collection;
   const implied = [...columnIndexes({ foreignKeys, shardKey }), ...columnIndexes({ sql })];
   const rest = columns.find((column) => column.rest !== undefined)?.name;
   const indexKeyOf = (field: string, operator = '->>'): SqlIndex['keys'][number] => {
-    if (columns.some((column) => column.name === field && column.rest === undefined))
-      return { column: field, text: quoteIdentifier(field) };
+    const column = columns.find(
+      (each) => each.attribute === field && each.rest === undefined,
+    )?.name;
+    if (column !== undefined) return { column, text: quoteIdentifier(column) };
     if (field.startsWith('(PG(')) return { text: sqlTextOfField(field, collection) };
     if (isAqlField(field)) return { text: quoteLiteral(field) };
     const steps = field.split('.').map(quoteLiteral);
@@ -381,7 +387,7 @@ function indexesOf(
     const option =
       stored.type === 'ttl'
         ? `expire_after=${stored.params['expireAfter'] as number} seconds`
-        : indexDefinitionOption(collection, stored);
+        : indexDefinitionOption(collection, stored, catalog);
     return option === undefined
       ? sql?.tuning?.ofIndexes?.find((each) => each.name === stored.name)
       : { options: [option] };
@@ -394,7 +400,7 @@ function indexesOf(
     method: 'hash',
   };
   return [
-    ...(columns.some((column) => column.name === '_key') ? [byKey] : []),
+    ...(columns.some((column) => column.attribute === '_key') ? [byKey] : []),
     ...(sql?.indexes ?? []).map((index) => ({ ...index, method: index.method ?? 'btree' })),
     ...indexes
       // These belong to a transaction that is open, or was rolled back.
@@ -473,7 +479,7 @@ export function foreignKeyName(table: string, { name, column }: ForeignKeySpec):
 }
 
 function foreignConstraint(table: string, key: ForeignKeySpec): Omit<Constraint, 'oid'> {
-  const columns = columnPairsOf(key).map(({ column }) => column);
+  const columns = columnPairsOf(key).map(({ column }) => columnOfAttribute(column));
   return {
     name: foreignKeyName(table, key),
     kind: 'f',

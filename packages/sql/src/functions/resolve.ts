@@ -115,7 +115,10 @@ export function resolveFunction(
   throw best.length === 0
     ? sqlError('42883', `${call} does not exist`, {
         location,
-        hint: `No function matches the given name and argument types. ${advice}`,
+        hint:
+          name.startsWith('st_') && extra.length + own.length === 0
+            ? 'Only a part of PostGIS is built in, without planar geometry or projections. The page reference/sql-models of the documentation lists its functions.'
+            : `No function matches the given name and argument types. ${advice}`,
       })
     : sqlError('42725', `${call} is not unique`, {
         location,

@@ -1,5 +1,7 @@
 /** The constructors, accessors and formats of PostGIS. The binder translates its measurements and predicates to those of AQL. */
 import { objectFrom, type Value } from '@themisdb/base';
+import { budgetOf, elementUnits } from '../budget.ts';
+import type { SqlContext } from '../contract.ts';
 import { slow, type Library } from '../routines/definition.ts';
 import { invalidParameter } from '../types/define.ts';
 import {
@@ -18,6 +20,23 @@ function coordinatesOf(shape: Shape, type: string): Shape['coordinates'] {
   throw invalidParameter(`the argument must be a ${type}, not a ${shape.type}`);
 }
 
+function lineThrough(shapes: readonly Shape[]): Value {
+  return objectFrom({
+    type: 'LineString',
+    coordinates: shapes.flatMap((each) =>
+      each.type === 'LineString' ? each.coordinates : [coordinatesOf(each, 'Point')],
+    ),
+  });
+}
+
+function collected(shapes: readonly Shape[]): Value {
+  const { type } = shapes[0]!;
+  return objectFrom({
+    type: `Multi${type}`,
+    coordinates: shapes.map((each) => coordinatesOf(each, type)),
+  });
+}
+
 export function defineShapes(library: Library): void {
   library.define('st_makepoint(float8, float8) → geometry', (pair, context) =>
     shapeOfJson(pair, context),
@@ -29,14 +48,20 @@ export function defineShapes(library: Library): void {
       return shapeOfJson([x, y], context);
     },
   );
-  library.define<[Shape, Shape]>('st_makeline(geometry, geometry) → geometry', (ends) =>
-    objectFrom({
-      type: 'LineString',
-      coordinates: ends.flatMap((end) =>
-        end.type === 'LineString' ? end.coordinates : [coordinatesOf(end, 'Point')],
-      ),
-    }),
-  );
+  for (const [name, combine] of [
+    ['st_makeline', lineThrough],
+    ['st_collect', collected],
+  ] as const) {
+    const build = (given: readonly (Shape | null)[], context: SqlContext): Value => {
+      budgetOf(context).spend(given.length * elementUnits);
+      const shapes = given.filter((each) => each !== null);
+      return shapes.length === 0 ? null : shapeOfJson(combine(shapes), context);
+    };
+    library.define<[Shape, Shape]>(`${name}(geometry, geometry) → geometry`, build);
+    library.define<[Shape[]]>(`${name}(_geometry) → geometry`, ([shapes], context) =>
+      build(shapes.flat(Infinity), context),
+    );
+  }
   library.define<[Shape]>('st_makepolygon(geometry) → geometry', ([outline], context) =>
     shapeOfJson(
       objectFrom({ type: 'Polygon', coordinates: [coordinatesOf(outline, 'LineString')] }),

@@ -1,5 +1,6 @@
 import { equalValues, objectFrom } from '@themisdb/base';
 import {
+  attributeOfColumn,
   collectionUuidNamespace,
   isModel,
   isName,
@@ -219,7 +220,9 @@ export function indexOfSql(index: SqlIndex): IndexSpec {
         params: { nullsDistinct: true },
       }),
     }),
-    ...(index.included && { storedValues: [...new Set(index.included.map(fieldOfColumn))] }),
+    ...(index.included && {
+      storedValues: [...new Set(index.included.map(attributeOfColumn).map(fieldOfColumn))],
+    }),
     ...(isGlobal === true && !isEnforcing && { global: true }),
   };
 }

@@ -1,4 +1,5 @@
-import type { CollectionInfo, ForeignKeySpec, IndexInfo } from '../contract/catalog.ts';
+import { attributeOfColumn } from '@themisdb/protocol';
+import type { CollectionInfo, ColumnSpec, ForeignKeySpec, IndexInfo } from '../contract/catalog.ts';
 import { isPersistent } from './persistent-index.ts';
 import type { SqlIndex } from '../contract/sql-definition.ts';
 
@@ -9,6 +10,15 @@ export function columnPairsOf({
   moreColumns = [],
 }: ForeignKeySpec): readonly { readonly column: string; readonly references: string }[] {
   return [{ column, references: references.column ?? '_key' }, ...moreColumns];
+}
+
+/** Finds a declared column by its name in SQL, or by its attribute. */
+export function findColumn(
+  columns: readonly ColumnSpec[] | undefined,
+  name: string,
+): ColumnSpec | undefined {
+  const escaped = attributeOfColumn(name);
+  return columns?.find((column) => column.name === name || column.name === escaped);
 }
 
 /** Returns the field by which an index names a column, quoted if it would read as a path or a call. */
@@ -36,7 +46,7 @@ export function isUniqueOn(
           ({ fields, keys, predicate }) =>
             predicate === undefined &&
             fields.join() === index.fields.join() &&
-            matches(keys.map(({ column }) => column)),
+            matches(keys.map(({ column }) => column && attributeOfColumn(column))),
         ) === true),
   );
 }

@@ -142,7 +142,7 @@ export class IndexNeighbours implements Neighbours {
       for (const entry of entries) {
         const target = vertexId(side.link?.[side.far], entry[part][position]!);
         const weight = weightInEntry && entry[weightInEntry.part][weightInEntry.position];
-        if (target !== null) edges.push(new IndexedEdge(collection, entry, target, weight));
+        if (target !== null) edges.push(new IndexedEdge(side, entry, target, weight));
       }
       return edges;
     }
@@ -153,7 +153,9 @@ export class IndexNeighbours implements Neighbours {
       if (record === undefined) return [];
       const target = endOf(record, side.far, side.link);
       if (target === null) return [];
-      return [{ collection, uuid: record.uuid, target, weight: undefined, record }];
+      return [
+        { collection, uuid: record.uuid, target, weight: undefined, record, link: side.link },
+      ];
     });
   }
 }
@@ -164,10 +166,11 @@ class IndexedEdge implements Edge {
   readonly target: string;
   readonly weight: Value | undefined;
   record: StoredRecord | undefined;
+  readonly link: Edge['link'];
   readonly #entry: IndexEntry;
 
   constructor(
-    collection: CollectionInfo,
+    { collection, link }: EdgeSide,
     entry: IndexEntry,
     target: string,
     weight: Value | undefined,
@@ -175,6 +178,7 @@ class IndexedEdge implements Edge {
     this.collection = collection;
     this.target = target;
     this.weight = weight;
+    this.link = link;
     this.#entry = entry;
   }
 

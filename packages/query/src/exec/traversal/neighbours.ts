@@ -1,6 +1,8 @@
-import type { Value } from '@themisdb/base';
+import { objectFrom, type Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
+import { endOf } from '../../plan/graph/edge-access.ts';
+import type { Link } from '../../plan/graph/link-table.ts';
 
 /** An edge as seen from one of its ends. */
 export interface Edge {
@@ -13,6 +15,21 @@ export interface Edge {
   readonly weight: Value | undefined;
   /** Loaded only if the query uses the edge's attributes (see `EntityReader`). */
   record: StoredRecord | undefined;
+  /** Set for a row with two foreign keys. */
+  readonly link?: Link | undefined;
+}
+
+/** The loaded edge as a query sees it. */
+export function edgeDocument(edge: Edge | undefined): Value {
+  if (edge?.record === undefined) return null;
+  const { record, link } = edge;
+  return link === undefined
+    ? record.document()
+    : objectFrom({
+        _from: endOf(record, '_from', link),
+        _to: endOf(record, '_to', link),
+        ...record.document(),
+      });
 }
 
 /** A page of one vertex's edges. */

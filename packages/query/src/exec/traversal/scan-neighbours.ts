@@ -42,7 +42,7 @@ function edgesAt(vertex: string, side: EdgeSide, tables: Tables): Edge[] {
   const records = tables.get(collection)![near].get(vertex) ?? [];
   const edges = records.map((record): Edge => {
     const target = endOf(record, far, side.link)!;
-    return { collection, uuid: record.uuid, target, weight: undefined, record };
+    return { collection, uuid: record.uuid, target, weight: undefined, record, link: side.link };
   });
   return skipLoops ? edges.filter(({ target }) => target !== vertex) : edges;
 }

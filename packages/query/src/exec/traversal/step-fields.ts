@@ -3,6 +3,7 @@ import { depthPart, type PathPart } from '../../plan/graph/graph-node.ts';
 import type { Row } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 import { pathTo, type Step } from './step.ts';
+import { edgeDocument } from './neighbours.ts';
 
 export interface StepRegisters {
   readonly vertex: number | undefined;
@@ -54,7 +55,7 @@ function vertexOf(step: Step): Value {
 }
 
 function edgeOf(step: Step): Value {
-  return step.edge?.record?.document() ?? null;
+  return edgeDocument(step.edge);
 }
 
 function pathOf(step: Step, parts: readonly PathPart[]): Value {

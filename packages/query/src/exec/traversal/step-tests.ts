@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { type Value } from '@themisdb/base';
 import type { EvaluationContext } from '../../runtime/contract.ts';
 import type { Test } from '../filter.ts';
 import { mapRows } from '../map-rows.ts';
@@ -6,6 +6,7 @@ import type { Run } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 import type { Origin, Step } from './step.ts';
 import { warnOnce } from './warn-once.ts';
+import { edgeDocument } from './neighbours.ts';
 
 const typePath = { steps: ['type'] };
 
@@ -83,10 +84,10 @@ export class StepTests {
       if (tests.some(({ isType }) => isType))
         this.#hasMetType ||= asked.some(({ edge }) => edge?.record?.read(typePath) !== null);
       kept = await this.#filter(kept, (step, context) => {
-        const record = part === 'edge' ? step.edge?.record : step.record;
+        const element = (): Value =>
+          part === 'edge' ? edgeDocument(step.edge) : (step.record?.document() ?? null);
         return tests.every(
-          (test) =>
-            !applies(test, step) || holds(test, step.origin, record?.document() ?? null, context),
+          (test) => !applies(test, step) || holds(test, step.origin, element(), context),
         );
       });
     }

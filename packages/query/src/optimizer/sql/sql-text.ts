@@ -1,4 +1,4 @@
-import { stringifyJson } from '@themisdb/protocol';
+import { columnOfAttribute, stringifyJson } from '@themisdb/protocol';
 import { quoteIdentifier, quoteLiteral, sortKeyId, typeByOid, types } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { bindRowExpression } from '../../aql/row-expression.ts';
@@ -192,7 +192,9 @@ export class SqlText {
       : [model === 'timeseries' ? 'tags' : 'doc', ...steps];
     const table = quoteIdentifier(aliasOf(variable) ?? name);
     if (column === undefined) return table;
-    const start = (this.#isQualified ? `${table}.` : '') + quoteIdentifier(column);
+    const start =
+      (this.#isQualified ? `${table}.` : '') +
+      quoteIdentifier(columns ? columnOfAttribute(column) : column);
     return keys.reduce((text, key) => `(${text} -> ${quoteLiteral(key)})`, start);
   }
 

@@ -138,6 +138,7 @@ export const indexResponse: z.ZodObject = z
     ...index,
     id: z.int(),
     name: z.string(),
+    sqlName: z.string().optional().meta({ description: 'The name in SQL, if it differs.' }),
     type: z.string(),
     state: z.enum(['building', 'ready']),
     progress: z.object({ done: z.int(), total: z.int() }).optional().meta({

@@ -51,8 +51,12 @@ test('a node returns after all the members that it knew but one have changed, an
   await operator.order('members', { type: 'remove', id: first.id });
   await cluster.stopNode(first);
   await operator.order('shards', { shard_id: 'shard-003' });
-  await operator.order('rebalance', {});
-  await operator.untilBalanced();
+  await operator.order('shards', { shard_id: 'shard-003' });
+  expect((await operator.untilBalanced()).job).toMatchObject({
+    id: 1,
+    type: 'rebalance',
+    state: 'done',
+  });
   // Restart the second node without the manager role. Leadership of shard 1 must then pass to one of
   // the new nodes, which the stopped node has never heard of.
   await cluster.stopNode(second);

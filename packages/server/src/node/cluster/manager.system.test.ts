@@ -20,10 +20,10 @@ test('nodes and shards are added without disrupting clients, and survive a full 
     }
   })();
   await operator.addNode();
-  await operator.order('shards');
+  await operator.order('shards', { empty: true });
   await operator.addNode();
-  await operator.order('shards', { shard_id: 'shard_003' });
-  await operator.order('shards', { shard_id: 'shard_003' });
+  await operator.order('shards', { shard_id: 'shard_003', empty: true });
+  await operator.order('shards', { shard_id: 'shard_003', empty: true });
   await operator.post('/collections', { name: 'later' });
   await operator.order('rebalance');
   expect((await operator.untilBalanced()).job).toMatchObject({ id: 1, state: 'done' });

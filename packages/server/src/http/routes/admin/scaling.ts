@@ -1,12 +1,16 @@
 import { shardName } from '@themisdb/sharding';
 import { z } from 'zod';
 import { isAddress, isUrl } from '../../../config/peers.ts';
-import { serializeSignedRequest } from '../../../signed-requests/read-proof.ts';
+import {
+  capabilitiesToAddShard,
+  serializeSignedRequest,
+} from '../../../signed-requests/read-proof.ts';
 import { shardId, shardOf } from '../../../signed-requests/shard-fields.ts';
 import { managerOf, waitOf } from '../../routing/manager.ts';
 import { manager } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
+import { signatureOf } from '../../../signed-requests/signed-requests.ts';
 
 const place = {
   tag: 'cluster',
@@ -74,9 +78,14 @@ export const scalingRoutes: readonly Route[] = [
     path: '/api/admin/shards',
     summary: 'Add a shard, without downtime.',
     description:
-      'The new shard is empty until ranges are moved to it. With `shard_id`, the request is idempotent; without it, each request adds another shard.',
+      'Starts a job that moves an even share of the data to the shard; `GET /api/admin/rebalance` shows its progress. While another job runs, only an empty shard can be added. With `shard_id`, the request is idempotent; without it, each request adds another shard.',
     body: {
-      schema: z.strictObject({ shard_id: shardId.optional() }).meta({ id: 'NewShard' }),
+      schema: z
+        .strictObject({
+          shard_id: shardId.optional(),
+          empty: z.boolean().optional().meta({ description: 'Move no data to the shard.' }),
+        })
+        .meta({ id: 'NewShard' }),
       isOptional: true,
     },
     responses: {
@@ -86,15 +95,17 @@ export const scalingRoutes: readonly Route[] = [
       },
     },
     errors,
-    async handle(ctx, { body: { shard_id } }) {
+    capabilities: ({ empty }) => capabilitiesToAddShard(empty),
+    async handle(ctx, { body: { shard_id, empty } }) {
       const shard = shard_id === undefined ? ctx.services.data.shardCount + 1 : shardOf(shard_id);
-      await (
-        await ctx.services.growth.startManager()
-      ).addShard(
-        shard,
-        waitOf(ctx),
-        ctx.signedRequest && serializeSignedRequest(ctx.signedRequest),
-      );
+      const { signedRequest: signed } = ctx;
+      const [order, proof] = [
+        signed && signatureOf(signed),
+        signed && serializeSignedRequest(signed),
+      ];
+      const started = await ctx.services.growth.startManager();
+      if (empty === true) await started.addShard(shard, waitOf(ctx), proof);
+      else await started.addAndFillShard(shard, { ...waitOf(ctx), order }, proof);
       return { ...json(200, { shard_id: shardName(shard) }), isLeadershipConfirmed: true };
     },
   }),

@@ -229,7 +229,7 @@ describe('the console in a browser', needsChromium, () => {
     await page.getByRole('cell', { name: /^FOR/ }).first().waitFor();
     const faults: string[] = [];
     for (const [view, ready] of Object.entries({
-      Plan: 'text=Steps in execution order',
+      Plan: 'text=Steps of the plan',
       Table: '.vgrid-row',
       JSON: '.json',
       Graph: '.graph canvas',

@@ -81,6 +81,19 @@ SELECT nope FROM orders`),
     await see(await it.open('/schema/demo/visits'), 'LIST (n)');
   });
 
+  test('a table with two foreign keys is a graph, under its name in SQL', async () => {
+    for (const text of [
+      'CREATE TABLE people (id int PRIMARY KEY, name text)',
+      'CREATE TABLE "Known to" (a int REFERENCES people, b int REFERENCES people)',
+      "INSERT INTO people VALUES (1, 'Ada'), (2, 'Bob')",
+      'INSERT INTO "Known to" VALUES (1, 2), (2, 1)',
+    ])
+      await it.client.sql(text);
+    const page = await it.open('/graph/demo');
+    await button(page, 'Collection: Known to').waitFor();
+    await see(page, '2 vertices, 2 edges');
+  });
+
   test('a table is backed up and restored', async () => {
     const page = await it.open('/backups');
     await button(page, 'Back up now').click();

@@ -68,7 +68,7 @@ describe.each(hands)('by $name', needsChromium, ({ name, press, fill, choose }) 
   test('4. explain a slow query, and give it an index', async () => {
     const page = await it.open(queryPath('FOR a IN airports FILTER a.city == "Aspen" RETURN a'));
     await press(button(page, 'Explain'));
-    await see(page, 'Steps in execution order');
+    await see(page, 'Steps of the plan');
     await press(link(page, 'Schema'));
     await press(link(page, /airports/));
     await press(button(page, 'New index'));

@@ -1,7 +1,7 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
 import { Icon } from '../theme/icon.tsx';
-import { collectionIcon, useCollections } from '../server/collections.ts';
+import { collectionIcon, shownName, useCollections } from '../server/collections.ts';
 import { go, pathTo } from '../routing/address.ts';
 import { useWords } from '../i18n/language.ts';
 import { MenuButton } from './menu-button.tsx';
@@ -26,6 +26,7 @@ export function CollectionBreadcrumb({
   const label = useWords({ en: 'Collection', de: 'Collection' });
   const data = (useCollections(namespace).data ?? []).filter(fits);
   const current = data.find(({ name }) => name === collection);
+  const shown = current === undefined ? collection : shownName(current);
   return (
     <>
       <NamespaceMenu namespace={namespace} onChange={(name) => go(pathTo([page, name]))} />
@@ -33,16 +34,16 @@ export function CollectionBreadcrumb({
         <>
           <span className="hide-s">/</span>
           <MenuButton
-            label={`${label}: ${collection ?? '–'}`}
+            label={`${label}: ${shown ?? '–'}`}
             items={data.map((entry) => ({
-              label: entry.name,
+              label: shownName(entry),
               icon: collectionIcon(entry),
               isChosen: entry.name === collection,
               run: () => go(pathTo([page, namespace, entry.name])),
             }))}
           >
             {current !== undefined && <Icon name={collectionIcon(current)} isSmall />}
-            <bdi className="cut">{collection ?? label}</bdi>
+            <bdi className="cut">{shown ?? label}</bdi>
           </MenuButton>
         </>
       )}

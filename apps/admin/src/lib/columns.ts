@@ -20,7 +20,7 @@ const sampleMax = 200;
  * compare values.
  */
 const barRowsMax = 200;
-const characterPx = 7.4;
+const characterPx = 8;
 /** The width of the type label next to the column name. */
 const typePx = 40;
 

@@ -65,3 +65,12 @@ export function useAllCollections(): AllCollections {
 export function isWritable({ sql }: CollectionBody): boolean {
   return sql?.kind.endsWith('view') !== true;
 }
+
+/** The name that its author gave a collection. Outside SQL, a schema and special characters are escaped. */
+export function shownName({ name, sql }: CollectionBody): string {
+  return sql === undefined
+    ? name
+    : sql.schema === 'public'
+      ? sql.name
+      : `${sql.schema}.${sql.name}`;
+}

@@ -1,4 +1,4 @@
-import type { JobSummary, PlacementStatus } from '@themisdb/protocol';
+import { type JobSummary, type PlacementStatus, type ReplicationBody } from '@themisdb/protocol';
 import type { UseQueryResult } from '@tanstack/react-query';
 import type { TokenRange } from '../lib/arcs.ts';
 import { useResponse } from './api.ts';
@@ -64,4 +64,8 @@ export function useJobs(): UseQueryResult<{
   readonly jobs: readonly (JobSummary | (JobSummary & Job))[];
 }> {
   return useResponse('/api/admin/jobs', { everyMs: 3_000, isQuiet: true });
+}
+
+export function useReplication(): UseQueryResult<ReplicationBody> {
+  return useResponse('/api/admin/replication', { everyMs: 3_000, isQuiet: true });
 }

@@ -25,7 +25,18 @@ export interface ResultGraph {
  * itself, an attribute of a row such as `{ v, e }`, or part of a path.
  */
 const depthMax = 4;
-export const labelNames = ['iata', 'name', 'title', 'label', 'text', '_key'];
+export const labelNames = [
+  'iata',
+  'name',
+  'title',
+  'label',
+  'full_name',
+  'display_name',
+  'username',
+  'email',
+  'text',
+  '_key',
+];
 
 /**
  * Collects the distinct edges of a result, whether they are rows, nested next to vertices, or part of
@@ -68,7 +79,7 @@ export function labelOf(document: Readonly<Record<string, unknown>>): string {
   const name = labelNames.find(
     (each) => typeof document[each] === 'string' && document[each] !== '',
   );
-  return String(document[name ?? '_id']).slice(0, 40);
+  return String(document[name ?? '_id']).slice(0, 80);
 }
 
 export interface Neighbour {

@@ -11,9 +11,12 @@ const linePixels = 18;
 const labelsMax = 40;
 const lengthMax = 28;
 
+/** Leaves out the middle, because similar names often differ at their end. */
 export function shortLabel(label: string): string {
   const characters = Array.from(label);
-  return characters.length > lengthMax ? `${characters.slice(0, lengthMax - 1).join('')}…` : label;
+  return characters.length > lengthMax
+    ? `${characters.slice(0, lengthMax - 9).join('')}…${characters.slice(-8).join('')}`
+    : label;
 }
 
 /** Chooses labels that do not overlap. Earlier candidates take precedence. */

@@ -119,7 +119,7 @@ function Bars({ entries, onChoose }: BarsProps): ReactElement {
       {entries.slice(0, listedMax).map(({ id, label, value }, i) => (
         <li key={`${id} ${i}`}>
           <button className="graph-bar" title={label} onClick={() => onChoose(id)}>
-            <bdi className="cut">{label}</bdi>
+            <bdi className="wrapped">{label}</bdi>
             <span className="meter">
               <i style={{ width: `${(100 * value) / max}%` }} />
             </span>

@@ -1,9 +1,8 @@
-import type { ReplicationBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
 import { Pane } from '../../components/pane.tsx';
 import { Table } from '../../components/table.tsx';
 import { useWords } from '../../i18n/language.ts';
-import { useResponse } from '../../server/api.ts';
+import { useReplication } from '../../server/moves.ts';
 
 const en = {
   title: 'Streaming replication',
@@ -49,10 +48,7 @@ const de: typeof en = {
 /** The standby, the subscriptions and the replication slots, if there are any and the user may see them. */
 export function Followers(): ReactElement | null {
   const text = useWords({ en, de });
-  const { data } = useResponse<ReplicationBody>('/api/admin/replication', {
-    everyMs: 3_000,
-    isQuiet: true,
-  });
+  const { data } = useReplication();
   if (data === undefined || (data.followers.length === 0 && data.role === 'primary')) return null;
   return (
     <Pane title={text.title} count={data.followers.length} note={text.roles[data.role]} isFlush>
@@ -77,7 +73,14 @@ export function Followers(): ReactElement | null {
             className: 'wide',
             cell: ({ state, problem }) => (
               <>
-                {text.states[state]} <span className="dim">{problem}</span>
+                <span className={state === 'stuck' || state === 'lost' ? 'bad' : undefined}>
+                  {text.states[state]}
+                </span>
+                {problem !== undefined && (
+                  <p className="dim wrapped" style={{ whiteSpace: 'normal' }} lang="en">
+                    {problem}
+                  </p>
+                )}
               </>
             ),
           },

@@ -2,7 +2,7 @@ import type { CollectionBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
 import { CollectionCount } from '../../components/collection-count.tsx';
 import { Icon } from '../../theme/icon.tsx';
-import { collectionIcon } from '../../server/collections.ts';
+import { collectionIcon, shownName } from '../../server/collections.ts';
 import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
 import { useWords } from '../../i18n/language.ts';
@@ -26,7 +26,7 @@ export function CollectionList({
               className="grow cut"
               href={pathTo(['browse', collection.namespace, collection.name])}
             >
-              <bdi>{collection.name}</bdi>
+              <bdi>{shownName(collection)}</bdi>
             </Link>
             <span>
               <CollectionCount collection={collection} />

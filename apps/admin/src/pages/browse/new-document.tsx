@@ -1,4 +1,4 @@
-import type { CollectionBody } from '@themisdb/protocol';
+import { type CollectionBody, type ColumnBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { Icon } from '../../theme/icon.tsx';
 import { FailureBar } from '../../components/states.tsx';
@@ -78,7 +78,21 @@ export function NewDocument({ collection, onClose, onCreated }: NewDocumentProps
 
 /** Returns a template with the attributes that the collection requires. */
 function skeletonOf({ columns = [], type }: CollectionBody): string {
-  const names = type === 'edge' ? ['_from', '_to'] : columns.map((column) => column.name);
-  const skeleton = Object.fromEntries(names.map((name) => [name, type === 'edge' ? '' : null]));
-  return names.length === 0 ? '{\n  "name": ""\n}' : JSON.stringify(skeleton, undefined, 2);
+  // A null would override the value that the server fills in.
+  const isFilledIn = ({
+    default: preset,
+    defaultExpression,
+    generated,
+    sql,
+  }: ColumnBody): boolean =>
+    (preset ?? defaultExpression ?? generated ?? sql?.expression ?? sql?.identity) !== undefined;
+  const skeleton = {
+    ...Object.fromEntries(
+      columns.filter((column) => !isFilledIn(column)).map(({ name }) => [name, null]),
+    ),
+    ...(type === 'edge' && { _from: '', _to: '' }),
+  };
+  return columns.length === 0 && type !== 'edge'
+    ? '{\n  "name": ""\n}'
+    : JSON.stringify(skeleton, undefined, 2);
 }

@@ -18,12 +18,13 @@ import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { PathPane, type PathEnds } from './path-pane.tsx';
-import { shortestPath } from './queries.ts';
+import { linkedFrom, shortestPath } from './queries.ts';
 import { useGraph } from './use-graph.ts';
 import { words } from './texts.ts';
 import './graph-page.css';
 
-const isEdges = ({ type }: CollectionBody): boolean => type === 'edge';
+const isEdges = (collection: CollectionBody): boolean =>
+  collection.type === 'edge' || linkedFrom(collection) !== undefined;
 
 /** The page `/graph/<namespace>/<edge collection>`. */
 export function GraphPage(): ReactElement {
@@ -34,7 +35,9 @@ export function GraphPage(): ReactElement {
   const { data, error, refetch } = useCollections(namespace);
   const collections = data?.filter(isEdges) ?? [];
   const collection =
-    parts[2] === undefined ? collections[0] : collections.find(({ name }) => name === parts[2]);
+    parts[2] === undefined
+      ? (collections.find(({ type }) => type === 'edge') ?? collections[0])
+      : collections.find(({ name }) => name === parts[2]);
   useEffect(() => rememberNamespace(namespace), [namespace]);
   return (
     <Page

@@ -15,13 +15,15 @@ const dotsMax = 5_000;
  * weights would be too slow.
  */
 export function weightOf(
-  { count, indexes }: CollectionBody,
+  { count, indexes, type: kind, foreignKeys = [] }: CollectionBody,
   fields: readonly Field[],
 ): string | undefined {
   const numbers = fields
     .filter(({ type }) => type === 'int' || type === 'float')
-    .map(({ name }) => name);
+    .map(({ name }) => name)
+    .filter((name) => foreignKeys.every(({ column }) => column !== name));
   const isIndexed = (name: string): boolean =>
+    kind === 'edge' &&
     indexes.some(({ type, fields: [first] }) => type === 'persistent' && first === name);
   return numbers.find(isIndexed) ?? (count <= sortedMax ? numbers[0] : undefined);
 }
@@ -30,12 +32,26 @@ function byWeight(weight: string | undefined): string {
   return weight === undefined ? '' : `SORT e.${aqlName(weight)} DESC `;
 }
 
+/** If the rows of a table link those of others by two foreign keys, the table in which these edges start. */
+export function linkedFrom({
+  type,
+  columns = [],
+  foreignKeys = [],
+}: CollectionBody): string | undefined {
+  if (type === 'edge' || foreignKeys.length !== 2) return undefined;
+  return columns.flatMap(({ name }) => foreignKeys.filter(({ column }) => column === name))[0]
+    ?.references.collection;
+}
+
 export function strongestEdges(
-  { namespace, name }: CollectionBody,
+  collection: CollectionBody,
   weight: string | undefined,
   max: number,
 ): Promise<unknown[]> {
-  const text = `FOR e IN @@edges ${byWeight(weight)}LIMIT @max RETURN e`;
+  const [{ namespace, name }, from] = [collection, linkedFrom(collection)];
+  const loop =
+    from === undefined ? 'FOR e IN' : `FOR start IN ${aqlName(from)} FOR v, e IN OUTBOUND start`;
+  const text = `${loop} @@edges ${byWeight(weight)}LIMIT @max RETURN e`;
   return all(namespace, text, { '@edges': name, max });
 }
 

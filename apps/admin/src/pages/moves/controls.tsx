@@ -20,6 +20,8 @@ export function bytesPerSecond(typed: string): number {
 }
 
 function request(verb: string, title: string): Promise<boolean> {
+  if (verb === 'add')
+    return sendAdminRequest({ title, path: '/api/admin/shards', command: 'add-shard' });
   return sendAdminRequest({
     title,
     path: `/api/admin/rebalance/${verb}`,
@@ -45,7 +47,7 @@ export function ConfirmedRequest({
   verb,
   className,
 }: {
-  readonly verb: 'cancel' | 'undo';
+  readonly verb: 'cancel' | 'undo' | 'add';
   readonly className: string;
 }): ReactElement {
   const text = useWords(words);

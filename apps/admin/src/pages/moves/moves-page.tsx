@@ -51,7 +51,13 @@ export function MovesPage(): ReactElement {
 function Current({ state, job: last, ranges, problem }: Balance): ReactElement {
   const text = useWords(words);
   if (state === 'balanced')
-    return <Headline sentence={text.idle} detail={problem ?? text.idleWhy} />;
+    return (
+      <Headline
+        sentence={text.idle}
+        detail={problem ?? text.idleWhy}
+        actions={<ConfirmedRequest verb="add" className="btn" />}
+      />
+    );
   const job = last?.ended === undefined ? last : undefined;
   const range = ranges[0] ?? job?.ranges[0];
   const moving = range === undefined ? text.replicasMoving : text.moving(range.from, range.to);

@@ -9,13 +9,14 @@ export const words = {
     paused: 'The move is paused',
     stuck: 'The move is blocked for now',
     safe: 'Reads and writes continue. Each step is one transaction, so a crash never leaves a step half done.',
-    verbs: { pause: 'Pause', resume: 'Resume', cancel: 'Abort', undo: 'Undo' },
+    verbs: { pause: 'Pause', resume: 'Resume', cancel: 'Abort', undo: 'Undo', add: 'Add a shard' },
     space: 'Space',
-    confirm: { cancel: 'Abort the move', undo: 'Undo the last move' },
+    confirm: { cancel: 'Abort the move', undo: 'Undo the last move', add: 'Add and fill a shard' },
     consequence: {
       cancel:
         'No data is lost. Data that has already moved stays on the target shard; use Undo to move it back.',
       undo: 'The data moves back, including all writes made since. This runs as a new move at the same rate.',
+      add: 'An even share of the data moves to the new shard, while reads and writes continue.',
     },
     progress: 'Progress',
     left: (time: string) => `about ${time} left`,
@@ -94,13 +95,24 @@ export const words = {
     paused: 'Die Verschiebung ist angehalten',
     stuck: 'Die Verschiebung ist blockiert',
     safe: 'Lesen und Schreiben bleiben möglich. Jeder Schritt ist eine Transaktion und übersteht einen Absturz.',
-    verbs: { pause: 'Anhalten', resume: 'Fortsetzen', cancel: 'Beenden', undo: 'Rückgängig' },
+    verbs: {
+      pause: 'Anhalten',
+      resume: 'Fortsetzen',
+      cancel: 'Beenden',
+      undo: 'Rückgängig',
+      add: 'Shard hinzufügen',
+    },
     space: 'Leertaste',
-    confirm: { cancel: 'Verschiebung beenden', undo: 'Letzte Verschiebung rückgängig machen' },
+    confirm: {
+      cancel: 'Verschiebung beenden',
+      undo: 'Letzte Verschiebung rückgängig machen',
+      add: 'Shard hinzufügen und füllen',
+    },
     consequence: {
       cancel:
         'Bereits verschobene Daten bleiben am Ziel und lassen sich mit Rückgängig zurückholen. Nichts geht verloren.',
       undo: 'Die Daten werden samt späteren Änderungen zurückverschoben, als neuer Auftrag mit derselben Rate.',
+      add: 'Der neue Shard erhält im laufenden Betrieb einen gleich großen Anteil der Daten.',
     },
     progress: 'Fortschritt',
     left: (time: string) => `noch etwa ${time}`,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { TopologyBody } from '../../server/topology.ts';
-import { findingsOf, verdictOf } from './findings.ts';
+import { findingsOf, followerFindings, verdictOf } from './findings.ts';
 
 /** Five nodes of which the first `up` respond. Node 1 believes that it leads. */
 function cluster(up: number): TopologyBody {
@@ -35,5 +35,16 @@ test('without a topology, the headline does not claim that all is well', () => {
 test('a finding has both languages', () => {
   expect(findingsOf(cluster(4))).toMatchObject([
     { title: { en: 'Node 5 is not responding', de: 'Knoten 5 antwortet nicht' } },
+  ]);
+});
+
+test('a stuck subscription needs attention, and an inactive slot does not', () => {
+  expect(
+    followerFindings([
+      { kind: 'slot', name: 'a', state: 'inactive' },
+      { kind: 'subscription', name: 'b', state: 'stuck', problem: 'a column is missing' },
+    ]),
+  ).toMatchObject([
+    { title: { en: 'The subscription b is stuck' }, meaning: { en: 'a column is missing' } },
   ]);
 });

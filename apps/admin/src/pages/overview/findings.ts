@@ -1,10 +1,15 @@
-import { checkHealth, type HealthCheck, type HealthFinding } from '@themisdb/protocol';
+import {
+  checkHealth,
+  type HealthCheck,
+  type HealthFinding,
+  type ReplicationBody,
+} from '@themisdb/protocol';
 import type { TopologyBody } from '../../server/topology.ts';
 import type { Words } from '../../i18n/language.ts';
 
 /** A health issue and its consequences. */
 export interface Finding {
-  readonly check: HealthCheck;
+  readonly check: HealthCheck | 'FollowerStopped';
   readonly state: 'attention' | 'broken';
   readonly title: Words<string>;
   readonly meaning: Words<string>;
@@ -102,4 +107,16 @@ export function expiryFinding(holder: string, daysLeft: number): Finding {
       de: 'Der Befehl zum Erneuern steht unter Zertifikate.',
     },
   };
+}
+
+/** The standbys, subscriptions and slots that need an operator. */
+export function followerFindings(followers: ReplicationBody['followers']): readonly Finding[] {
+  return followers
+    .filter(({ state }) => state === 'stuck' || state === 'lost')
+    .map(({ kind, name, state, problem }) => ({
+      check: 'FollowerStopped',
+      state: 'attention',
+      title: { en: `The ${kind} ${name} is ${state}`, de: `Die Replikation ${name} steht still` },
+      meaning: { en: problem ?? 'See Activity.', de: problem ?? 'Siehe Aktivität.' },
+    }));
 }

@@ -18,9 +18,16 @@ import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { Figures } from './figures.tsx';
 import { Demo, UnfinishedDemo } from './demo-pane.tsx';
-import { expiryFinding, findingsOf, verdictOf, type Finding } from './findings.ts';
+import {
+  expiryFinding,
+  findingsOf,
+  followerFindings,
+  verdictOf,
+  type Finding,
+} from './findings.ts';
 import { Attention, Collections, Nodes, Running } from './panes.tsx';
 import { words } from './texts.ts';
+import { useReplication } from '../../server/moves.ts';
 
 const LoadChart = lazy(async () => ({ default: (await import('./load-chart.tsx')).LoadChart }));
 
@@ -35,12 +42,14 @@ export function HealthSummary({ collections }: HealthSummaryProps): ReactElement
   const certificates =
     useCertificates(useHasPermission('server:manage') === true).data?.certificates ?? [];
   const expiring = byExpiry(certificates).filter((one) => daysLeft(one) < soonDays);
+  const followers = useReplication().data?.followers ?? [];
   const findings = [
     // The list of certificates, which only operators may read, includes those of the nodes.
     ...(topology === undefined ? [] : findingsOf(topology)).filter(
       ({ check }) => check !== 'CertificateExpiringSoon' || expiring.length === 0,
     ),
     ...expiring.map((one) => expiryFinding(holderOf(one), daysLeft(one))),
+    ...followerFindings(followers),
   ];
   return (
     <Page

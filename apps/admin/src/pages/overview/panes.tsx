@@ -6,7 +6,7 @@ import { Icon } from '../../theme/icon.tsx';
 import { errorDetail } from '../../i18n/errors.ts';
 import { Ring } from '../../components/ring/ring.tsx';
 import { Status } from '../../components/status.tsx';
-import { collectionIcon } from '../../server/collections.ts';
+import { collectionIcon, shownName } from '../../server/collections.ts';
 import { useRunningQueries } from '../../server/running-queries.ts';
 import type { NodeBody, TopologyBody } from '../../server/topology.ts';
 import { go, pathTo } from '../../routing/address.ts';
@@ -126,7 +126,7 @@ export function Collections({
               className="grow cut"
               href={pathTo(['browse', collection.namespace, collection.name])}
             >
-              <bdi>{collection.name}</bdi>
+              <bdi>{shownName(collection)}</bdi>
             </Link>
             <span className="cap">{text.inNamespace(collection.namespace)}</span>
             <span className="nr">

@@ -4,7 +4,7 @@ import { Icon } from '../../theme/icon.tsx';
 import { Segments } from '../../components/segments.tsx';
 import { Empty, Failure, Loading } from '../../components/states.tsx';
 import { useStore } from '../../lib/store.ts';
-import { collectionIcon, useCollections } from '../../server/collections.ts';
+import { collectionIcon, shownName, useCollections } from '../../server/collections.ts';
 import { useFields } from '../../server/fields.ts';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
@@ -75,7 +75,7 @@ function CollectionItem({ collection, isOpen, onToggle }: CollectionItemProps): 
     <li>
       <button className={`ci ${isOpen ? 'on' : ''}`} aria-expanded={isOpen} onClick={onToggle}>
         <Icon name={collectionIcon(collection)} isSmall />
-        <bdi className="grow cut">{collection.name}</bdi>
+        <bdi className="grow cut">{shownName(collection)}</bdi>
         <span className="cap">
           <CollectionCount collection={collection} isShort />
         </span>

@@ -3,7 +3,7 @@ import { useState, type ReactElement } from 'react';
 import { Pane } from '../../components/pane.tsx';
 import { Table } from '../../components/table.tsx';
 import { Icon } from '../../theme/icon.tsx';
-import { collectionIcon } from '../../server/collections.ts';
+import { collectionIcon, shownName } from '../../server/collections.ts';
 import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
@@ -38,8 +38,9 @@ export function CollectionView({
       <div className="hd">
         <div className="grow row">
           <h2 className="lead cut">
-            <bdi>{name}</bdi>
+            <bdi>{shownName(collection)}</bdi>
           </h2>
+          {shownName(collection) !== name && <span className="tag">HTTP: {name}</span>}
           <span className="tag">
             <Icon name={collectionIcon(collection)} />
             {holds}
@@ -51,7 +52,7 @@ export function CollectionView({
           )}
         </div>
         <div>
-          <h3>{holds}</h3>
+          <h3>{holds[0]!.toUpperCase() + holds.slice(1)}</h3>
           <div className="num">{collection.sql?.kind === 'view' ? '–' : format.number(count)}</div>
         </div>
         <div>

@@ -96,7 +96,7 @@ function FieldRow({ field, collection }: FieldRowProps): ReactElement {
           .map((index) => (
             <span key={index.id} className="tag">
               <Icon name="bolt" />
-              {index.name}
+              {index.sqlName ?? index.name}
             </span>
           ))}
       </td>

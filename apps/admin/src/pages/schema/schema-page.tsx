@@ -6,7 +6,7 @@ import { CollectionBreadcrumb } from '../../components/collection-menu.tsx';
 import { Empty, Failure, Loading } from '../../components/states.tsx';
 import { useStore } from '../../lib/store.ts';
 import { GuardedButton } from '../../components/guarded-button.tsx';
-import { collectionIcon, useCollections } from '../../server/collections.ts';
+import { collectionIcon, shownName, useCollections } from '../../server/collections.ts';
 import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
 import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
@@ -110,14 +110,14 @@ function All({ collections }: { readonly collections: readonly CollectionBody[] 
               <td className="nw">
                 <Icon name={collectionIcon(collection)} isSmall />{' '}
                 <Link href={pathTo(['schema', collection.namespace, collection.name])}>
-                  <bdi>{collection.name}</bdi>
+                  <bdi>{shownName(collection)}</bdi>
                 </Link>
               </td>
               <td className="r">
                 <CollectionCount collection={collection} />
               </td>
               <td className="dim cut">
-                {collection.indexes.map((index) => index.name).join(', ') || '–'}
+                {collection.indexes.map((index) => index.sqlName ?? index.name).join(', ') || '–'}
               </td>
               <td className="dim hide-s">{collection.schema?.level ?? '–'}</td>
             </tr>

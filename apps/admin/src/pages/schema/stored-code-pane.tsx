@@ -17,11 +17,12 @@ const objectsQuery = `
   UNION ALL SELECT oid::regtype::text, concat_ws(' ', 'DOMAIN AS', format_type(typbasetype, typtypmod), 'DEFAULT ' || typdefault,
     CASE WHEN typnotnull THEN 'NOT NULL' END, (SELECT string_agg(pg_get_constraintdef(c.oid, true), ' ') FROM pg_constraint c WHERE contypid = t.oid))
   FROM pg_type t WHERE typtype = 'd'
+UNION ALL SELECT enumtypid::regtype::text, format('ENUM (%s)', string_agg(quote_literal(enumlabel), ', ' ORDER BY enumsortorder)) FROM pg_enum GROUP BY enumtypid
   UNION ALL SELECT c.oid::regclass::text, format('TYPE AS (%s)', string_agg(format('%I %s', attname, format_type(atttypid, atttypmod)), ', ' ORDER BY attnum))
   FROM pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE relkind = 'c' AND NOT attisdropped GROUP BY c.oid
   ORDER BY 1`;
 
-/** Shows the functions, triggers, domains and composite types of a namespace, if it has any. */
+/** Shows the functions, triggers, domains and other types of a namespace, if it has any. */
 export function StoredCodePane({ namespace }: { readonly namespace: string }): ReactElement | null {
   const text = useWords(words);
   const { data: rows = [] } = useQuery({

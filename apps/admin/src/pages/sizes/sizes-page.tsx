@@ -9,6 +9,7 @@ import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
 import { useResponse } from '../../server/api.ts';
 import { Page } from '../../shell/page.tsx';
+import { shownName, useCollections } from '../../server/collections.ts';
 
 const shownMax = 200;
 
@@ -183,7 +184,7 @@ function Collections({ collections }: Pick<SizesBody, 'collections'>): ReactElem
           empty={text.none}
           columns={[
             { title: text.collection, cell: ({ of }) => linkTo(of) },
-            { title: text.index, cell: ({ name }) => name },
+            { title: text.index, cell: ({ of, name }) => <Name of={of} index={name} /> },
             bytes(text.disk, (index) => index.bytes),
             bytes(text.memory, ({ memory_bytes }) => memory_bytes),
           ]}
@@ -198,5 +199,17 @@ function pathOf({ namespace, name }: CollectionSize): string {
 }
 
 function linkTo(size: CollectionSize): ReactElement {
-  return <Link href={pathTo(['schema', size.namespace, size.name])}>{pathOf(size)}</Link>;
+  return (
+    <Link href={pathTo(['schema', size.namespace, size.name])}>
+      {size.namespace}/<Name of={size} />
+    </Link>
+  );
+}
+
+/** The name of a collection or of one of its indexes, as SQL has declared it. */
+function Name({ of, index }: { readonly of: CollectionSize; readonly index?: string }): string {
+  const collection = useCollections(of.namespace).data?.find(({ name }) => name === of.name);
+  if (index !== undefined)
+    return collection?.indexes.find(({ name }) => name === index)?.sqlName ?? index;
+  return collection === undefined ? of.name : shownName(collection);
 }

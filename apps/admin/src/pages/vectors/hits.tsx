@@ -27,7 +27,7 @@ export function Hits({ hits, metric, labelOf, onChoose }: HitsProps): ReactEleme
       {hits.map(({ score, d }) => (
         <li key={String(d['_id'])}>
           <button className="graph-bar" onClick={() => onChoose(String(d['_id']))}>
-            <bdi className="cut">{labelOf(d)}</bdi>
+            <bdi className="wrapped">{labelOf(d)}</bdi>
             <span className="meter">
               <i style={{ width: `${100 * share(score)}%` }} />
             </span>

@@ -1,5 +1,5 @@
 import { highlight, parseTolerant, reservedWords, visit } from '@themisdb/aql';
-import { looksLikeSql } from '@themisdb/protocol';
+import { columnOfAttribute, looksLikeSql } from '@themisdb/protocol';
 import { sourcesOf, sqlKeywords } from './sources.ts';
 
 /** An AQL function, as the server defines it. */
@@ -66,7 +66,10 @@ function sqlCompletions(text: string, before: string, known: Known): readonly Co
   const owner = /(\w+)\.\w*$/.exec(before)?.[1];
   const columns = (owner === undefined ? [...sourcesOf(text).keys()] : [owner])
     .flatMap((each) => attributesOf(each, text, known))
-    .map((column) => ({ ...column, text: quoted(column.text) }));
+    .map((column) => ({
+      ...column,
+      text: quoted(columnOfAttribute(column.text)),
+    }));
   if (owner !== undefined) return columns;
   return [
     ...columns,

@@ -77,7 +77,8 @@ export class Operator {
   /** Adds a shard, and moves its share of the ring to it. */
   async addShard(): Promise<void> {
     if (this.#shards === shardsMax) return;
-    await this.#command('/api/admin/shards', { shard_id: shardName(++this.#shards) });
+    await this.#command('/api/admin/shards', { shard_id: shardName(++this.#shards), empty: true });
+    await this.#command('/api/admin/rebalance', {});
     this.#cluster.marks.hit('the manager added a shard');
   }
 

@@ -141,9 +141,10 @@ describe('the console in a browser', needsChromium, () => {
     await page.getByRole('textbox', { name: /^Fields/ }).fill('born');
     await page.keyboard.press('Enter');
     await page.getByRole('cell', { name: 'ready' }).waitFor();
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
     await page.getByRole('button', { name: 'Drop the collection' }).click();
     await page.getByRole('textbox', { name: 'Type people' }).fill('people');
-    await page.keyboard.press('Enter');
+    await page.getByRole('textbox', { name: 'Type people' }).press('Enter');
     await page.getByText('people dropped').waitFor();
     expect((await api('GET', '/collections/people')).status).toBe(404);
   });

@@ -204,9 +204,12 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
     await orders.put('other:0', { tenant: 'other', text: 'unplaced' });
     await orders.put(`4711:${marker}`, { tenant: 4711 });
     await orders.delete(`4711:${marker}`);
-    const importing = (): Promise<unknown> =>
-      orders.import('{"_key": "other:1", "tenant": "other"}', { idempotencyKey: 'lines' });
-    await importing();
+    const importing = (idempotencyKey: string): Promise<unknown> =>
+      orders.import(
+        `{"_key": "other:1", "tenant": "other"}\n{"_key": "${marker}", "tenant": 4711}`,
+        { idempotencyKey },
+      );
+    expect(JSON.stringify(await importing('before'))).toContain(marker);
     // The tenant has too few of these rows for its departure to cause a merge of their segments.
     const shared = await cluster.sqlAt(home);
     const uuid = 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11';
@@ -256,7 +259,27 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
     const abroad = await cluster.sqlAt(cluster.in('us')[0]!, namespace);
     await abroad.query(`INSERT INTO t (n, s) VALUES (0, '${marker}'); ANALYZE t`);
 
-    await importing();
+    expect(await importing('before')).toMatchObject({ created: 1, failed: 1, errors: [] });
+    expect(JSON.stringify(await importing('after'))).toContain(marker);
+    expect(await importing('after')).toMatchObject({ created: 0, failed: 2, errors: [] });
+
+    const listener = await cluster.sqlAt(cluster.in('ap')[0]!);
+    await listener.query('LISTEN c');
+    await shared.query(`CREATE FUNCTION announce() RETURNS trigger LANGUAGE plpgsql AS
+        $$ BEGIN PERFORM pg_notify('c', row_to_json(NEW)::text); RETURN NEW; END $$;
+      CREATE TRIGGER announce BEFORE INSERT ON posts FOR EACH ROW EXECUTE FUNCTION announce();
+      CREATE TRIGGER announce AFTER UPDATE ON orders FOR EACH ROW WHEN (NEW._key = '4711:0') EXECUTE FUNCTION announce()`);
+    await shared.query(`INSERT INTO posts VALUES ('${uuid}', 1, '${marker}'); NOTIFY c, 'plain';
+      SET LOCAL themis.shard_key = 4711; NOTIFY c, '${marker}'; NOTIFY ${marker}`);
+    await orders.put('4711:0', { tenant: 4711, text: `${marker} over HTTP` });
+    await cluster.sleep(3000);
+    expect(listener.notifications).toEqual([
+      `{"tenant":"${uuid}","id":1,"text":"${marker}"}`,
+      'plain',
+      marker,
+      expect.stringContaining(`${marker} over HTTP`),
+    ]);
+
     const quoting = (key: string, options: object): Promise<unknown> =>
       cluster.client().request('POST', '/query/aql', {
         headers: { 'idempotency-key': key },

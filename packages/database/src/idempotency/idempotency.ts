@@ -371,8 +371,15 @@ const redactedBody = objectFrom({ isRedacted: true });
 
 /** Returns the body that replaces a stored response, or undefined if the record has none. */
 export function redactResponse(name: string, body: Value): Value | undefined {
-  // The records of `ImportLedger` have a format of their own, which a resumed import needs.
-  if (/\/(line|part\/[^/]+)\/\d+@/.test(name)) return undefined;
+  // A resumed import needs the records of its `ImportLedger`, in which only the errors quote data.
+  if (
+    /\/(line|part\/[^/]+)\/\d+@/.test(name) &&
+    typeof body === 'string' &&
+    body.startsWith('{"lastLine":')
+  ) {
+    const batch = JSON.parse(body) as { errors?: unknown[] };
+    return batch.errors?.length ? JSON.stringify({ ...batch, errors: [] }) : undefined;
+  }
   const isResponse =
     typeof body === 'string' ||
     (isObject(body) && (body['body'] ?? body['encrypted']) !== undefined);

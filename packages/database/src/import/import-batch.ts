@@ -1,5 +1,5 @@
 import type { ValueObject } from '@themisdb/base';
-import type { CollectionInfo, EncodedRows, RowLoader, Rows } from '@themisdb/storage';
+import type { CollectionInfo, EncodedRows, RowLoader, Store, Rows } from '@themisdb/storage';
 import type {
   BatchPlan,
   CommittedBatch,
@@ -72,9 +72,19 @@ export function documentOf({ documents }: ImportPart, i: number): ValueObject {
   return isEncoded(documents) ? documents.document(i) : documents[i]!;
 }
 
-/** Error messages may quote plaintext from the input, so only their number is stored for an encrypted collection. */
-export function asRecorded({ encryption }: CollectionInfo, done: CommittedBatch): CommittedBatch {
-  return encryption === undefined ? done : { ...done, errors: [] };
+/**
+ * Error messages may quote the input, so only their number is stored if it is encrypted or may be confined to a region.
+ * A malformed line does not say whose data it is.
+ */
+export function asRecorded(
+  { placement }: Store,
+  { encryption, shardKey }: CollectionInfo,
+  done: CommittedBatch,
+): CommittedBatch {
+  const mayBeConfined =
+    shardKey !== undefined &&
+    placement?.policies.some(({ type, only }) => type !== 'namespace' && only.length > 0) === true;
+  return encryption !== undefined || mayBeConfined ? { ...done, errors: [] } : done;
 }
 
 export async function load(loader: RowLoader, parts: readonly ImportPart[]): Promise<void> {

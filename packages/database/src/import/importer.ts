@@ -463,7 +463,7 @@ export class Importer implements NdjsonSink {
       // A load fires no triggers, and one may have been created just now.
       if (runsCode(collection)) return false;
       await load(authorize(transaction).beginLoad(collection, { lockMsMax }), parts);
-      ledger?.putRecord(transaction, parts[0]!.record, asRecorded(collection, done));
+      ledger?.putRecord(transaction, parts[0]!.record, asRecorded(store, collection, done));
     } catch (error) {
       transaction.rollback();
       if (isThemisError(error) && error.kind !== 'internal') return false;
@@ -546,7 +546,7 @@ export class Importer implements NdjsonSink {
     part: ImportPart,
     lastLine: number,
   ): Promise<CommittedBatch> {
-    const { onDuplicate, ledger, authorize } = this.#options;
+    const { store, onDuplicate, ledger, authorize } = this.#options;
     const transaction = authorize(withoutAuthorization);
     transaction.constraints.modes = immediateConstraints;
     const collection = this.#collectionIn(withoutAuthorization.catalog);
@@ -573,7 +573,7 @@ export class Importer implements NdjsonSink {
         );
     }
     const done = { lastLine, ...this.#summary(part, outcomes) };
-    ledger?.putRecord(transaction, part.record, asRecorded(collection, done));
+    ledger?.putRecord(transaction, part.record, asRecorded(store, collection, done));
     return done;
   }
 

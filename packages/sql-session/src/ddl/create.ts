@@ -158,9 +158,9 @@ function columnsOf(
 /** It is only a warning, because a summary of all tenants has no shard key. */
 function warnIfUnconfined({ ddl, name, shardKey }: TableDraft, { plan }: BoundStatement): void {
   const source = plan.reads.find((each) => each.shardKey !== undefined);
-  const { policies = [] } = ddl.session.database.store.placement ?? {};
+  const { placement } = ddl.session.database.store;
   if (shardKey !== undefined || source === undefined) return;
-  if (policies.some(({ type, only }) => type === 'shard_key' && only.length > 0))
+  if (placement !== undefined && placement.confinedTenants.size > 0)
     ddl.scope.notice(
       'WARNING',
       '01000',

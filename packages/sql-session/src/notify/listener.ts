@@ -1,9 +1,10 @@
-import type { Lease } from '@themisdb/base';
+import type { Lease, Value } from '@themisdb/base';
 import { holderOf, mustBeAllowed, type Session } from '@themisdb/database';
 import { sqlError } from '@themisdb/sql';
 import type { Timestamp } from '@themisdb/storage';
 import {
   mustBeChannel,
+  type Message,
   type Notification,
   type Notifications,
   type Subscriber,
@@ -14,6 +15,13 @@ export interface ListenerOwner {
   notified?(): void;
   /** Called when the listener has lost notifications. */
   terminate(error: Error): void;
+}
+
+/** The session that sends a notification. */
+interface Sender {
+  readonly backendPid: number;
+  readonly calls: { readonly tenant: Value | undefined };
+  setting(name: string): string | undefined;
 }
 
 /** For each channel, the timestamp after which its notifications are wanted. */
@@ -93,11 +101,18 @@ export class Listener implements Subscriber {
   }
 
   send(
+    sender: Sender,
     transaction: Parameters<Notifications['send']>[1],
-    notification: Notification,
+    message: Message,
   ): Promise<void> {
     this.#hasSent = true;
-    return this.#hub.send(this.#session, transaction, notification);
+    const tenant = sender.calls.tenant ?? sender.setting('themis.shard_key');
+    return this.#hub.send(
+      this.#session,
+      transaction,
+      { ...message, pid: sender.backendPid },
+      typeof tenant === 'object' ? '' : String(tenant ?? ''),
+    );
   }
 
   /** Returns the function that undoes later changes, for a savepoint. */

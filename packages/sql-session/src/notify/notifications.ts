@@ -6,6 +6,9 @@
  * 2. A node with listeners in a namespace follows the change log of the shard that owns those rows.
  * 3. It hands the notifications of each transaction to all its listeners at once, without duplicates.
  *
+ * If a placement policy confines the sender's tenant, the channel and the payload go into a second row, which has the
+ * tenant's shard key value. The first row refers to it, so a node still follows one log.
+ *
  * Invariants:
  * N1. Every listener receives the transactions in the order of their commit timestamps.
  * N2. A listener misses nothing that commits after `listen` has resolved, unless it is ended with an error.
@@ -20,14 +23,23 @@ import {
   systemNamespace,
   withoutAuthorization,
 } from '@themisdb/database';
-import { themisError } from '@themisdb/protocol';
+import { themisError, type Uuid } from '@themisdb/protocol';
 import { tokenOfShardKey } from '@themisdb/sharding';
 import { sqlError } from '@themisdb/sql';
-import type { Change, ResumeToken, Timestamp, Transaction } from '@themisdb/storage';
+import {
+  runTransaction,
+  type Change,
+  type ResumeToken,
+  type Timestamp,
+  type Transaction,
+} from '@themisdb/storage';
 
-export interface Notification {
+export interface Message {
   readonly channel: string;
   readonly payload: string;
+}
+
+export interface Notification extends Message {
   /** The process ID of the sender's connection, or 0. */
   readonly pid: number;
 }
@@ -36,6 +48,15 @@ interface Row extends Notification {
   readonly namespace: string;
   readonly transaction: string;
   readonly position: number;
+  readonly sentMs: number;
+  /** The row that has the message, if this one has an empty one. */
+  readonly confined?: Uuid;
+}
+
+/** A committed notification. It has no row if that has expired. */
+interface Sent {
+  readonly timestamp: Timestamp;
+  readonly row: Row | undefined;
 }
 
 export interface Subscriber {
@@ -82,6 +103,7 @@ export class Notifications {
     { caller, namespace, privileges }: Session,
     given: Transaction | undefined,
     notification: Notification,
+    tenant: string,
   ): Promise<void> {
     mustBeChannel(notification.channel);
     if (utf8Encode(notification.payload.slice(0, payloadBytesMax + 1)).length > payloadBytesMax)
@@ -105,20 +127,24 @@ export class Notifications {
       throw themisError('WRITE_CONFLICT', {
         message: 'the catalog was changed during the transaction; run it again',
       });
+    const { env, store } = this.#database;
+    const sentMs = Math.floor(env.clock.nowMs());
+    const confined =
+      store.placement?.confinedTenants.has(tenant) === true
+        ? await transaction.insert(
+            collection,
+            objectFrom({ ...notification, place: tenant, sentMs }),
+          )
+        : undefined;
     const row: Row = {
       ...notification,
+      ...(confined && { channel: '', payload: '', confined: confined.uuid }),
+      sentMs,
       namespace,
       transaction: transaction.provisionalVersion.toString(36),
       position: ++this.#sent,
     };
-    await transaction.insert(
-      collection,
-      objectFrom({
-        ...row,
-        place: shardKeyOf(namespace),
-        sentMs: Math.floor(this.#database.env.clock.nowMs()),
-      }),
-    );
+    await transaction.insert(collection, objectFrom({ ...row, place: shardKeyOf(namespace) }));
   }
 
   /** Returns a timestamp after which the subscriber receives all commits. Even after an error, it must be removed. */
@@ -150,8 +176,8 @@ class Follower {
   readonly #namespace: string;
   #position: ResumeToken | undefined;
   #shard: number | undefined;
-  /** The changes of the last commit, which can continue on the next page. */
-  #held: Change[] = [];
+  /** The notifications of the last commit, which can continue on the next page. */
+  #held: Sent[] = [];
   #waiting: (() => void)[] = [];
   #wake: (() => void) | undefined;
 
@@ -199,7 +225,7 @@ class Follower {
       await Promise.race([wait(), new Promise<void>((resolve) => (this.#wake = resolve))]);
   }
 
-  /** Reads up to the end of the log, and returns the number of changes. */
+  /** Reads up to the end of the log, and returns the number of notifications. */
   async #read(): Promise<number> {
     const token = tokenOfShardKey(shardKeyOf(this.#namespace));
     for (let count = 0; ;) {
@@ -211,10 +237,11 @@ class Follower {
         limit: 1000,
         near,
       });
+      const sent = await this.#sentBy(page.changes);
       this.#position = page.next;
-      for (const change of page.changes.filter(({ operation }) => operation === 'insert')) {
-        if (change.timestamp !== this.#held[0]?.timestamp) this.#handOut();
-        this.#held.push(change);
+      for (const each of sent) {
+        if (each.timestamp !== this.#held[0]?.timestamp) this.#handOut();
+        this.#held.push(each);
         count++;
       }
       if (page.hasMore && this.subscribers.size > 0) continue;
@@ -224,12 +251,35 @@ class Follower {
     }
   }
 
+  /** Picks the notifications of the namespace, and reads the confined messages. */
+  async #sentBy(changes: readonly Change[]): Promise<Sent[]> {
+    const { store, env } = this.#database;
+    const sent = changes
+      .filter(({ operation }) => operation === 'insert')
+      .map(({ timestamp, document }) => ({ timestamp, row: document as Row | undefined }))
+      .filter(({ row }) => row === undefined || row.namespace === this.#namespace);
+    // Expired messages are not read, so that a lost region does not hold up the others for good.
+    const oldestMs = env.clock.nowMs() - 1000 * keptSeconds;
+    const uuids = sent.flatMap(({ row }) =>
+      row?.confined !== undefined && row.sentMs > oldestMs ? row.confined : [],
+    );
+    const read = async (reader: Transaction) =>
+      await reader.getMany(reader.catalog.find(systemNamespace, collectionName)!, uuids);
+    const records =
+      uuids.length === 0 ? [] : (await runTransaction(store, { readOnly: true }, read)).result;
+    const messages = new Map(records.map((each) => [each?.uuid, each?.document()]));
+    return sent.map(({ timestamp, row }) => {
+      if (row?.confined === undefined) return { timestamp, row };
+      const message = messages.get(row.confined);
+      return { timestamp, row: message && { ...row, ...message } };
+    });
+  }
+
   #handOut(): void {
-    const changes = this.#held.splice(0);
-    if (changes.some(({ document }) => document === undefined)) return this.#failAll();
-    const rows = changes
-      .map(({ document }) => document as unknown as Row)
-      .filter(({ namespace }) => namespace === this.#namespace)
+    const sent = this.#held.splice(0);
+    if (sent.some(({ row }) => row === undefined)) return this.#failAll();
+    const rows = sent
+      .map(({ row }) => row!)
       .sort((a, b) =>
         a.transaction === b.transaction
           ? a.position - b.position
@@ -246,7 +296,7 @@ class Follower {
       ).values(),
     ];
     if (distinct.length > 0)
-      for (const each of this.subscribers) each.receive(distinct, changes[0]!.timestamp);
+      for (const each of this.subscribers) each.receive(distinct, sent[0]!.timestamp);
   }
 
   #failAll(): void {

@@ -5,6 +5,7 @@ import {
   type Awaitable,
   type Env,
   type Task,
+  type Value,
 } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
@@ -54,6 +55,8 @@ const contextLengthMax = 2000;
 export class CallStack {
   readonly frames: Place[] = [];
   triggerDepth = 0;
+  /** The shard key value of the innermost row whose trigger is running. */
+  tenant: Value | undefined;
   #cursors = 0;
   readonly #env: Env;
   #sliceEndMs = 0;

@@ -1,5 +1,5 @@
 // Converts between the entities that writers store and the rows that triggers see.
-import { isObject, objectFrom, type ValueObject } from '@themisdb/base';
+import { isObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { rowTypeOf, type sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
 import {
   documentStorage,
@@ -16,6 +16,7 @@ const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
 
 export class TriggerRows {
   readonly type: sqlTree.ModifiedType;
+  readonly #shardKey: string | undefined;
   readonly #columns: readonly (TableColumn & {
     readonly load: ScalarRoutine | undefined;
     readonly store: ScalarRoutine | undefined;
@@ -25,6 +26,7 @@ export class TriggerRows {
     const routine = (id: string | undefined): ScalarRoutine | undefined =>
       id === undefined ? undefined : routineById(id);
     this.type = plain(rowTypeOf(table));
+    this.#shardKey = table.shardKey;
     this.#columns = tableColumns(table)
       .filter(({ isHidden }) => isHidden !== true)
       .map((column) => ({
@@ -45,6 +47,20 @@ export class TriggerRows {
         return null;
       return value === null || load === undefined ? value : load([value], utcContext);
     });
+  }
+
+  /** Returns the shard key value of a row, as it is stored. */
+  tenantOf(row: SqlRow | null): Value | undefined {
+    const name = this.#shardKey;
+    if (row === null || name === undefined) return undefined;
+    const at = this.#columns.findIndex(
+      ({ attribute, rest }) => attribute === name || rest !== undefined,
+    );
+    const value = row[at] ?? null;
+    if (value === null) return undefined;
+    return isObject(value)
+      ? value[name]
+      : (this.#columns[at]!.store?.([value], utcContext) ?? value);
   }
 
   /** Applies the changes from one row to another to an entity. */

@@ -370,6 +370,8 @@ export class Triggers implements StatementTriggers {
             : { name: own, value: this.#batchOf(write)![side], type: type.type.array! },
         )
       : undefined;
+    const { tenant } = session.calls;
+    session.calls.tenant = rowsOf(collection).tenantOf(row ?? old) ?? tenant;
     session.calls.triggerDepth++;
     try {
       return yield* awaited(
@@ -382,6 +384,7 @@ export class Triggers implements StatementTriggers {
       );
     } finally {
       session.calls.triggerDepth--;
+      session.calls.tenant = tenant;
     }
   }
 }

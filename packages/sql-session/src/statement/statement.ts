@@ -608,9 +608,8 @@ function prepareUtility(scope: StatementScope, statement: ParsedStatement): Prep
   const { tree } = statement;
   if ('NotifyStmt' in tree) {
     const { conditionname: channel = '', payload = '' } = tree.NotifyStmt;
-    const notification = { channel, payload, pid: scope.backendPid };
     const send = withoutRows('write', ({ transaction }) =>
-      scope.listener.send(transaction, notification).then(() => 'NOTIFY'),
+      scope.listener.send(scope, transaction, { channel, payload }).then(() => 'NOTIFY'),
     );
     return { ...send, needsTransaction: true };
   }

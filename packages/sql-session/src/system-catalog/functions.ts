@@ -439,11 +439,10 @@ defineAwaited<[string | null, string | null]>(
   'pg_notify',
   '(text, text) → void',
   ([channel, payload], { statement }) => {
-    const { listener, backendPid: pid } = statement!.scope;
-    const sending = listener.send(statement!.transaction, {
+    const { scope, transaction } = statement!;
+    const sending = scope.listener.send(scope, transaction, {
       channel: channel ?? '',
       payload: payload ?? '',
-      pid,
     });
     return sending.then(() => '');
   },

@@ -70,7 +70,7 @@ export interface SqlScope extends SequenceUser {
   /** Runs `commit` after the audit log has recorded the objects that it is going to drop or empty, and its changes of access. */
   audited(events: readonly AuditedChange[], commit: () => Promise<unknown>): Promise<unknown>;
   notice(severity: string, sqlstate: string, message: string, facts?: SqlErrorFacts): void;
-  readonly calls: { readonly triggerDepth: number };
+  readonly calls: { readonly triggerDepth: number; readonly tenant: Value | undefined };
   /** Has the time zone and the start of the transaction. */
   readonly context: SqlContext;
 }

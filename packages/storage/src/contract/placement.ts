@@ -5,6 +5,8 @@ import type { CollectionInfo } from './catalog.ts';
 /** The placement policies of a cluster, as one node sees them. A store has none unless a policy exists. */
 export interface Placement {
   readonly policies: readonly PolicyDefinition[];
+  /** The shard key values whose data must stay in some regions. */
+  readonly confinedTenants: ReadonlySet<string>;
   /** Returns an available range whose home is this node's region. The range of the namespace is preferred. */
   homeRange(namespace: string): TokenRange | undefined;
   /** Returns the leader of a placed shard or of a co-located namespace, if that node is in another region. */

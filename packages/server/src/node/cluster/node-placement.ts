@@ -32,6 +32,11 @@ export function placementOf(
   const onlyOf = (shard: number): readonly string[] => ruleOfShard(state, shard)?.only ?? [];
   return {
     policies: policies.map(definitionOf),
+    confinedTenants: new Set(
+      policies.flatMap(({ subject, rule }) =>
+        subject.type === 'shard_key' && rule!.only.length > 0 ? subject.name : [],
+      ),
+    ),
     homeRange(namespace) {
       const own = ringRangeOfPrefix(namespace);
       return isAtHome(own) ? own : ranges.find(isAtHome);

@@ -255,7 +255,7 @@ export class BodyArena {
       });
     const codec = rowCodecOf(format);
     if (codec !== undefined) return codec.encode(this.#writer, document, names, key, this.#limits);
-    beginDocument(count, this.#limits);
+    beginDocument(this.#writer, count, this.#limits);
     encodeMapHeader(this.#writer, count);
     // JavaScript objects list integer-like names first, but the encoding must start with the system
     // attributes.

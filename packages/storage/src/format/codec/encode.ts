@@ -19,14 +19,18 @@ const encoder = new TextEncoder();
  */
 export function encodeValue(writer: ByteWriter, value: Value, limits: StoreLimits): void {
   valuesLeft = Infinity;
+  documentStart = writer.length;
   write(writer, value, limits, 1);
 }
 
 /** The number of values that the document being encoded may still have. */
 let valuesLeft = Infinity;
+/** Its offset in the writer, which can hold many documents. */
+let documentStart = 0;
 
-/** Starts counting the values of a document with `count` attributes. */
-export function beginDocument(count: number, limits: StoreLimits): void {
+/** Starts counting the values and bytes of a document with `count` attributes. */
+export function beginDocument(writer: ByteWriter, count: number, limits: StoreLimits): void {
+  documentStart = writer.length;
   valuesLeft = limits.documentValuesMax - count;
 }
 
@@ -101,7 +105,7 @@ function writeNested(
   depth: number,
 ): void {
   if (depth > limits.depthMax) refuse(`nests deeper than ${limits.depthMax} levels`);
-  if (writer.length > limits.documentBytesMax * 2) refuseSize(limits);
+  if (writer.length - documentStart > limits.documentBytesMax * 2) refuseSize(limits);
   if (Array.isArray(value)) {
     const items = value as readonly Value[];
     if ((valuesLeft -= items.length) < 0) refuseValues(limits);

@@ -88,3 +88,14 @@ test('a row stores neither names nor its key, and a later layout reads it', () =
   );
   expect(values).toEqual([1, null, '7']);
 });
+
+test('the size limit applies to each row, and not to the buffer that many rows share', () => {
+  const shared = new BodyArena({ ...defaultLimits, documentBytesMax: 100 });
+  for (let id = 0; id < 100; id++) {
+    const row = { _key: `${id}`, id, any: [{ a: id }] };
+    expect(decodeBody(table, shared.encode(table, row, row._key), 0)).toEqual(row);
+  }
+  expect(() => shared.encode(table, { any: Array(200).fill([1]) }, 'k')).toThrow(
+    'larger than 100 bytes',
+  );
+});

@@ -83,7 +83,7 @@ class RowCodec {
     limits: StoreLimits,
   ): void {
     const writer = this.#writer;
-    beginDocument(names.length, limits);
+    beginDocument(out, names.length, limits);
     writer.begin(out);
     const others = names.filter(this.#hasNoSlot);
     const storesKey = this.#keyOf(document) !== key;

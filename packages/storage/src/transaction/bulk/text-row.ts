@@ -98,7 +98,7 @@ export class TextRowWriter {
     const start = out.length;
     let isFine = !this.needsRules;
     this.key.length = 0;
-    beginDocument(this.#slots.length, limits);
+    beginDocument(out, this.#slots.length, limits);
     writer.begin(out);
     if (isFine && this.#collection.layout!.key === undefined) {
       const key = keyMaker.next();

@@ -1,4 +1,4 @@
-import { ByteWriter, type Value, viewOf } from '@themisdb/base';
+import { ByteWriter, isArray, viewOf, type Value } from '@themisdb/base';
 import {
   Coded,
   Constant,
@@ -18,11 +18,24 @@ export function vectorOf(values: readonly Value[]): Vector {
   let same = 1;
   while (same < length && Object.is(values[same], values[0])) same++;
   if (same === length) return new Constant(values[0]!, length);
-  for (let i = 0; i < length; i++)
-    if (values[i] !== null && typeof values[i] !== 'number') return new Values(values);
+  const scale = scaleOf(values.find((value) => value !== null) ?? 0);
+  if (scale < 0) return new Values(values);
   const data = new Float64Array(length);
-  for (let i = 0; i < length; i++) data[i] = (values[i] as number | null) ?? nullNumber;
-  return new Numbers(data);
+  for (let i = 0; i < length; i++) {
+    const value = values[i]!;
+    if (value === null) data[i] = nullNumber;
+    else if (scaleOf(value) === scale)
+      data[i] = typeof value === 'number' ? value : (value as readonly number[])[0]!;
+    else return new Values(values);
+  }
+  return new Numbers(data, 'decimal', scale);
+}
+
+/** Returns 0 for a number, the scale of what has the form of a decimal, and otherwise -1. */
+function scaleOf(value: Value): number {
+  if (typeof value === 'number') return 0;
+  const scale = isArray(value) && value.length === 2 && Number.isInteger(value[0]) && value[1];
+  return typeof scale === 'number' && scale > 0 && (scale & 15) === scale ? scale : -1;
 }
 
 /** Copies vectors into one, which has the kind of the longest if that can hold all values. */
@@ -31,27 +44,38 @@ export function concat(parts: readonly Vector[]): Vector {
   const weight = (part: Vector): number => (part instanceof Constant ? 0 : part.length);
   const main = parts.reduce((a, b) => (weight(b) > weight(a) ? b : a));
   if (
-    main instanceof Struct &&
-    parts.every((part) => part instanceof Struct && part.fields.length === main.fields.length)
-  ) {
-    const structs = parts as readonly Struct[];
-    return new Struct(
-      main.fields.map((_, i) => concat(structs.map(({ fields }) => fields[i]!))),
-      concat(structs.map(({ presence }) => presence)),
-    );
-  }
+    main instanceof Constant &&
+    parts.every(
+      (part) =>
+        part.length === 0 || (part instanceof Constant && Object.is(part.value, main.value)),
+    )
+  )
+    return new Constant(main.value, length);
   const joined =
     main instanceof Numbers
       ? asNumbers(parts, length, main)
       : main instanceof Encoded
         ? asEncoded(parts, length, main)
         : main instanceof Struct
-          ? undefined
+          ? asStruct(parts, main)
           : asCoded(parts, length);
   if (joined !== undefined) return joined;
   const values: Value[] = [];
   for (const part of parts) for (let i = 0; i < part.length; i++) values.push(part.at(i));
   return new Values(values);
+}
+
+/** Takes apart one or more arrays of the same length. */
+export function fieldsOf(arrays: Vector): readonly Vector[] {
+  if (arrays instanceof Struct) return arrays.fields;
+  const { length } = arrays;
+  const lists = Array.from(
+    { length: arrays instanceof Constant ? 1 : length },
+    (_, i) => arrays.at(i) as readonly Value[],
+  );
+  return lists[0]!.map((first, k) =>
+    lists.length === 1 ? new Constant(first, length) : vectorOf(lists.map((list) => list[k]!)),
+  );
 }
 
 /** Like `gather`, where the position `vector.length` stands for null. */
@@ -65,11 +89,26 @@ export function gatherOrNull(vector: Vector, positions: Int32Array): Vector {
   return concat([vector, new Constant(null, 1)]).gather(positions);
 }
 
+function asStruct(parts: readonly Vector[], main: Struct): Vector | undefined {
+  const structs: Struct[] = [];
+  for (const part of parts) {
+    if (part instanceof Struct && part.fields.length === main.fields.length) structs.push(part);
+    else if (part instanceof Constant && part.value === null) structs.push(main.map(() => part));
+    else return undefined;
+  }
+  return new Struct(
+    main.fields.map((_, i) => concat(structs.map(({ fields }) => fields[i]!))),
+    concat(structs.map(({ presence }) => presence)),
+  );
+}
+
 function asNumbers(parts: readonly Vector[], length: number, main: Numbers): Vector | undefined {
   const data = new Float64Array(length);
   let to = 0;
   for (const part of parts) {
     if (main.isLike(part)) data.set((part as Numbers).data, to);
+    else if (part instanceof Constant && !Number.isNaN(main.numberOf(part.value)))
+      data.fill(main.numberOf(part.value), to, to + part.length);
     else
       for (let i = 0; i < part.length; i++)
         if (Number.isNaN((data[to + i] = main.numberOf(part.at(i))))) return undefined;

@@ -211,9 +211,10 @@ export class Struct implements Vector {
   }
 
   at(position: number): Value {
-    return this.presence.at(position) === null
-      ? null
-      : this.fields.map((field) => field.at(position));
+    if (this.presence.at(position) === null) return null;
+    const values = new Array<Value>(this.fields.length);
+    for (let i = 0; i < values.length; i++) values[i] = this.fields[i]!.at(position);
+    return values;
   }
 
   map(change: (field: Vector) => Vector): Struct {

@@ -19,6 +19,8 @@ export interface AggregateCode {
   readonly sortsBy: readonly boolean[] | undefined;
   /** Whether the accumulator never compares or keeps its inputs. */
   readonly isPlain: boolean;
+  /** Whether a repeated input changes nothing. */
+  readonly ignoresRepeats: boolean;
 }
 
 /** Whether an aggregate keeps its inputs although its result need not contain them. */
@@ -49,6 +51,9 @@ export function growthOf(name: string): Omit<AggregateCode, 'register' | 'input'
     collects,
     countsDistinct,
     sortsBy: sql?.order?.descending,
+    ignoresRepeats:
+      sql !== undefined &&
+      (sql.order?.isDistinct ?? /^(bool_|every|(min|max)\(text)/.test(signatureOf(sql.id))),
   };
 }
 

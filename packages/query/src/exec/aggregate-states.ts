@@ -1,29 +1,29 @@
 import type { Value } from '@themisdb/base';
 import {
   Columns,
+  Constant,
+  fieldsOf,
   grown,
   Numbers,
   sequence,
+  Struct,
   Values,
   vectorOf,
   type Vector,
 } from '@themisdb/columnar';
 import type { Accumulator } from '../functions/aggregates.ts';
-import {
-  countValues,
-  type SortedInput,
-  type SortingAccumulator,
-} from '../functions/sql-aggregates.ts';
+import type { SortedInput, SortingAccumulator } from '../functions/sql-aggregates.ts';
 import type { CollectNode } from '../plan/node.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import type { AggregateCode } from './aggregate-code.ts';
-import { columnRowsMax, rowsOf } from './batches.ts';
+import { columnRowsMax } from './batches.ts';
 import { mapRows } from './map-rows.ts';
 import type { HeldMemory } from './memory.ts';
-import type { Row, Run } from './operator.ts';
+import type { Run } from './operator.ts';
 import { DistinctRows } from './spill/distinct-rows.ts';
 import { ascending, Sorter } from './spill/sorter.ts';
 import { totalsOf, type Totals } from './vectors/totals.ts';
+import { firstPositions, positionsWhere, tryCodes } from './vectors/apply-closure.ts';
 
 /** The states of one aggregate, for all groups that are in memory. */
 export interface AggregateStates {
@@ -69,6 +69,14 @@ function* pairsOf(ids: Int32Array, inputs: Vector, areLists: boolean): Generator
       if (items.push(item) === columnRowsMax) yield* take();
     }
   if (items.length > 0) yield* take();
+}
+
+function withoutRepeats(inputs: Vector, ids: Int32Array): [Vector, Int32Array] {
+  const codes =
+    inputs instanceof Struct ? tryCodes([inputs, new Numbers(new Float64Array(ids))]) : undefined;
+  if (codes === undefined) return [inputs, ids];
+  const firsts = new Int32Array(firstPositions(codes));
+  return [inputs.gather(firsts), firsts.map((row) => ids[row]!)];
 }
 
 /** COUNT_DISTINCT, with one table of the pairs of group and value. */
@@ -147,9 +155,9 @@ class Accumulators implements AggregateStates {
   #hasAccumulators = false;
   /** Null if the aggregate has none, or can no longer use them. */
   #totals: Totals | null | undefined;
-  /** The inputs on disk: the group, the input, and the keys of its ORDER BY. */
+  /** The inputs that wait, in memory or on disk: the group, the input, and the keys of its ORDER BY. */
   #deferred: Sorter | undefined;
-  #reading: AsyncGenerator<Row[], void> | undefined;
+  #reading: AsyncGenerator<Columns, void> | undefined;
 
   constructor(code: AggregateCode, step: Step, run: Run) {
     this.#code = code;
@@ -157,8 +165,14 @@ class Accumulators implements AggregateStates {
     this.#run = run;
   }
 
-  async add(inputs: Vector, ids: Int32Array, groups: number): Promise<void> {
-    const isWhole = this.#step.stage === 'whole';
+  async add(allInputs: Vector, allIds: Int32Array, groups: number): Promise<void> {
+    const { stage } = this.#step;
+    const { grows, ignoresRepeats, sortsBy } = this.#code;
+    const isWhole = stage === 'whole';
+    const [inputs, ids] = ignoresRepeats ? withoutRepeats(allInputs, allIds) : [allInputs, allIds];
+    // Vectors are sorted all together, rather than by each accumulator.
+    if (sortsBy !== undefined && !ignoresRepeats && stage !== 'partial' && inputs instanceof Struct)
+      await this.spill();
     if (this.#deferred !== undefined) return this.#defer(inputs, ids, isWhole, true);
     if (this.#tryTotals(inputs, ids, groups)) return;
     const { pausable } = this.#run;
@@ -170,7 +184,7 @@ class Accumulators implements AggregateStates {
       this.#totals = undefined;
       if (this.#tryTotals(inputs, ids, groups)) return;
     }
-    const { grows } = this.#code;
+
     for (let i = 0; i < ids.length; i++) {
       const accumulator = this.#at(ids[i]!);
       if (grows) this.bytes -= accumulator.bytes;
@@ -183,7 +197,7 @@ class Accumulators implements AggregateStates {
 
   async spill(): Promise<void> {
     const { collects, sortsBy } = this.#code;
-    if (!collects && sortsBy === undefined) return;
+    if ((!collects && sortsBy === undefined) || this.#deferred !== undefined) return;
     const order = [
       ascending(0),
       ...(sortsBy ?? []).map((descending, k) => ({ register: 2 + k, descending })),
@@ -250,41 +264,50 @@ class Accumulators implements AggregateStates {
   ): Promise<void> {
     const { sortsBy } = this.#code;
     for (const pairs of pairsOf(ids, inputs, areStates && sortsBy !== undefined))
-      await this.#deferred!.add(
-        sortsBy === undefined
-          ? pairs
-          : Columns.of(
-              pairs.rows().flatMap(([id, given]) => {
-                if (given === null) return [];
-                const input = given as SortedInput;
-                if (areNew)
-                  (this.#at(id as number) as SortingAccumulator).expect(countValues([input]));
-                return [[id!, [input[0], input[1], []], ...input[2]]];
-              }),
-            ),
-      );
+      await this.#deferred!.add(sortsBy === undefined ? pairs : this.#withSortKeys(pairs, areNew));
+  }
+
+  /** Takes each `SortedInput` apart, and leaves out those that FILTER has rejected. */
+  #withSortKeys(all: Columns, areNew: boolean): Columns {
+    const given = all.column(1);
+    const kept = positionsWhere(
+      given instanceof Struct ? given.presence : given,
+      (input) => input !== null,
+    );
+    const pairs = kept.length === all.length ? all : all.select(kept);
+    if (pairs.length === 0) return pairs;
+    const ids = pairs.column(0) as Numbers;
+    const [values, keys, order] = fieldsOf(pairs.column(1)) as [Vector, Vector, Vector];
+    const last = fieldsOf(values).at(-1);
+    for (let i = 0; areNew && i < pairs.length; i++)
+      if (last?.at(i) !== null) (this.#at(ids.data[i]!) as SortingAccumulator).expect(1);
+    return Columns.ofVectors(
+      [ids, new Struct([values, keys], new Constant(true, pairs.length)), ...fieldsOf(order)],
+      pairs.length,
+    );
   }
 
   #restorer(): AggregateStates['restore'] {
     const [run, sorter] = [this.#run, this.#deferred!];
     const reading = (this.#reading = (async function* () {
-      for await (const batch of await sorter.finish()) yield* rowsOf(batch, run);
+      yield* await sorter.finish();
     })());
-    let [rows, next]: [Row[] | void, number] = [[], 0];
+    let [batch, next]: [Columns | void, number] = [Columns.of([[]], 0), 0];
     return async (id, held) => {
       const accumulator = this.#at(id);
-      for (; rows !== undefined; [rows, next] = [(await reading.next()).value, 0]) {
+      for (; batch !== undefined; [batch, next] = [(await reading.next()).value, 0]) {
+        const [ids, inputs, { length }] = [batch.column(0), batch.column(1), batch];
         const before = accumulator.bytes;
-        for (; rows[next]?.[0] === id; next++) {
-          const input = rows[next]![1]!;
+        for (; next < length && ids.at(next) === id; next++) {
+          const input = inputs.at(next);
           if (this.#code.sortsBy !== undefined)
-            (accumulator as SortingAccumulator).addInOrder(input as SortedInput);
+            (accumulator as SortingAccumulator).addInOrder(input as SortedInput, run.pausable);
           else if (this.#step.stage === 'whole') accumulator.merge(input);
           else accumulator.add(input, run.pausable);
-          if (run.pausable.work(10)) await run.pause();
+          if (run.pausable.work(4)) await run.pause();
         }
         held.charge(accumulator.bytes - before);
-        if (next < rows.length) return;
+        if (next < length) return;
       }
     };
   }

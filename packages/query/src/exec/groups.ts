@@ -100,7 +100,7 @@ export class Groups {
   finish(origin: Origin): AsyncIterable<Columns> {
     const { groups, isGrouped, nodeId, ordered } = this.#deps;
     const sorts = ordered && !isGrouped && groups.length > 0;
-    return sorts && this.#hasSpilled
+    return sorts && (this.#hasSpilled || this.#states.some(({ restore }) => restore !== undefined))
       ? inOrderOf(
           this.#finish(origin, false),
           groups.map(({ register }) => register),

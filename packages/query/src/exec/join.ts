@@ -129,10 +129,14 @@ async function* joinAtOnce(input: Batches, deps: JoinDeps, run: Run, origin: Ori
   }
   let out: Batch = [];
   let next = 0;
+  const unmatched = outers.batches();
+  let [rows, first]: [Batch, number] = [[], 0];
   async function* passUnmatched(end: number): Batches {
-    for (; next < end; next++)
-      if (out.push((outers.at(next) ?? (await outers.load(next))).slice()) >= run.batchRows)
-        yield out.splice(0);
+    for (; next < end; next++) {
+      while (next >= first + rows.length)
+        [first, rows] = [first + rows.length, (await unmatched.next()).value as Batch];
+      if (out.push(rows[next - first]!.slice()) >= run.batchRows) yield out.splice(0);
+    }
   }
   try {
     for await (const batch of input) await outers.add(batch);
@@ -151,6 +155,7 @@ async function* joinAtOnce(input: Batches, deps: JoinDeps, run: Run, origin: Ori
     if (kind !== 'semi') yield* passUnmatched(outers.length);
     if (out.length > 0) yield out;
   } finally {
+    await unmatched.return?.();
     outers.close();
   }
 }

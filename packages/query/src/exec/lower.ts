@@ -288,19 +288,9 @@ class Lowering implements LoweringTools {
         return makeFunctionScan(node.id, layout.declare(node.variable), calls);
       }
       case 'analytic': {
-        const keyed = [...node.partition, ...node.order, ...(node.limit ? [node.limit.input] : [])];
-        const keys = keyed.map((at) => this.calculate(node.inputs[at]!));
-        const inputs = node.inputs.map((input, at) =>
-          keyed.includes(at) ? undefined : this.compile(input),
-        );
+        const inputs = node.inputs.map((input) => this.calculate(input));
         const registers = node.functions.map(({ variable }) => layout.declare(variable));
-        return makeAnalytic({
-          ...node,
-          nodeId: node.id,
-          openInputs: () => (row, context) => inputs.map((each) => each?.(row, context) ?? null),
-          keys,
-          registers,
-        });
+        return makeAnalytic({ ...node, nodeId: node.id, inputs, registers });
       }
       case 'subquery': {
         const chain = this.chain(
@@ -371,7 +361,7 @@ class Lowering implements LoweringTools {
       case 'collect':
         return this.#lowerCollect(node);
       case 'window': {
-        const clause = windowClause(node, (expression) => this.compile(expression));
+        const clause = windowClause(node, (expression) => this.calculate(expression));
         const registers = node.aggregates.map(({ variable }) => layout.declare(variable));
         return makeAnalytic({ ...clause, nodeId: node.id, registers });
       }

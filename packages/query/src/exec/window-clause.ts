@@ -2,56 +2,66 @@
 
 import { isNumber, type Numeric, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import { Constant, sequence, vectorOf } from '@themisdb/columnar';
 import { finite } from '../functions/define.ts';
 import { functionTable } from '../functions/index.ts';
 import type { WindowNode } from '../plan/node.ts';
 import type { Frame } from '../plan/relational.ts';
-import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger } from '../runtime/convert.ts';
 import { add, subtract } from '../runtime/exact.ts';
 import type { AnalyticDeps } from './analytic.ts';
+import { mapRows } from './map-rows.ts';
+import type { Calculation } from './vectors/calculation.ts';
 
-// The inputs of a row are those of its frame, and then the arguments of the aggregates.
-const frameInputs = 3;
-const rowsFrame: Frame = {
-  mode: 'rows',
-  start: { kind: 'preceding', offset: 1 },
-  end: { kind: 'following', offset: 2 },
-  exclude: 'no others',
-};
-const rangeFrame: Frame = {
-  mode: 'range',
-  key: { input: 0, descending: false, skipsNulls: true },
-  start: { kind: 'preceding', limit: 1 },
-  end: { kind: 'following', limit: 2 },
-  exclude: 'no others',
-};
-
+/** The inputs are the arguments of the aggregates and the range value, if any. Those of the frame are derived. */
 export function windowClause(
-  node: WindowNode,
-  compile: (expression: WindowNode['preceding']) => Evaluate,
+  { aggregates, range, ...node }: WindowNode,
+  calculate: (expression: WindowNode['preceding']) => Calculation,
 ): Omit<AnalyticDeps, 'nodeId' | 'registers'> {
-  const range = node.range && compile(node.range);
-  const bounds = [node.preceding, node.following].map(compile);
-  const values = node.aggregates.map(({ argument }) => compile(argument));
+  const bounds = [node.preceding, node.following].map(calculate);
+  const inputs = [...aggregates.map(({ argument }) => argument), ...(range ? [range] : [])].map(
+    calculate,
+  );
+  const derived = inputs.length;
+  const frame: Frame = range
+    ? {
+        mode: 'range',
+        key: { input: derived, descending: false, skipsNulls: true },
+        start: { kind: 'preceding', limit: derived + 1 },
+        end: { kind: 'following', limit: derived + 2 },
+        exclude: 'no others',
+      }
+    : {
+        mode: 'rows',
+        start: { kind: 'preceding', offset: derived },
+        end: { kind: 'following', offset: derived + 1 },
+        exclude: 'no others',
+      };
   return {
-    keys: [],
+    inputs,
     partition: [],
     order: [],
-    functions: node.aggregates.map(({ variable, function: name }, i) => ({
+    functions: aggregates.map(({ variable, function: name }, argument) => ({
       variable,
       name,
-      argument: frameInputs + i,
-      frame: range ? rangeFrame : rowsFrame,
+      argument,
+      frame,
     })),
-    openInputs(origin, outer) {
-      const [preceding, following] = bounds.map((bound) => bound(origin, outer)) as [Value, Value];
-      const reach = range && reachOf(preceding, following);
-      const offsets = range ? undefined : [null, rowCount(preceding), rowCount(following)];
-      return (row, context) => [
-        ...(offsets ?? rangeInputs(reach!(range!(row, context), context))),
-        ...values.map((value) => value(row, context)),
-      ];
+    openDerived(origin, outer) {
+      const given = bounds.map(({ value }) => value(origin, outer));
+      if (range === undefined) {
+        const offsets = given.map(rowCount);
+        return async ([first]) => offsets.map((offset) => new Constant(offset, first?.length ?? 0));
+      }
+      const reach = reachOf(given[0]!, given[1]!);
+      return async (vectors, run) => {
+        const values = vectors.at(-1)!;
+        const places = await mapRows([...sequence(values.length)], run, (row, context) =>
+          rangeInputs(reach(values.at(row), context)),
+        );
+        return [0, 1, 2].map((k) => vectorOf(places.map((place) => place[k]!)));
+      };
     },
   };
 }

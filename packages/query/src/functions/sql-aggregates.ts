@@ -105,13 +105,13 @@ function compareOrder(
 }
 
 /** The number of inputs that an ordered-set aggregate has to expect. */
-export function countValues(inputs: readonly SortedInput[]): number {
+function countValues(inputs: readonly SortedInput[]): number {
   return inputs.reduce((count, [values]) => count + Number(values.at(-1) !== null), 0);
 }
 
 /**
  * An aggregate with DISTINCT or ORDER BY. It keeps its inputs, and passes them to the routine in order once the result is
- * needed. If they do not fit in memory, the caller sorts them instead: it takes those that are kept with `drain`, announces
+ * needed. If there are many, the caller sorts them instead: it takes those that are kept with `drain`, announces
  * all others with `expect`, and then passes all to `addInOrder`.
  */
 export class SortingAccumulator implements Accumulator {
@@ -155,13 +155,13 @@ export class SortingAccumulator implements Accumulator {
   expect(count: number): void {
     this.#expected += count;
   }
-  addInOrder([values, keys]: SortedInput): void {
+  addInOrder(input: SortedInput, context: EvaluationContext): void {
     if (this.#spec.order!.isDistinct) {
-      const key = valueKey(keys);
+      const key = valueKey(input[1]);
       if (key === this.#lastKey) return;
       this.#lastKey = key;
     }
-    (this.#inner ??= this.#start(this.#expected)).add(values);
+    (this.#inner ??= this.#start(this.#expected)).add(input[0], context);
   }
   result(context: EvaluationContext): Value {
     const { descending } = this.#spec.order!;

@@ -260,7 +260,16 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
   };
   const argument =
     filter === undefined ? input : form('case', [filter.expression, input, literal(null)]);
-  const countedKey = name === 'count' && filter === undefined ? keys[0] : undefined;
+  const counted = name === 'count' ? keys[0] : undefined;
+  const countedKey =
+    counted && filter
+      ? typed(
+          form('case', [filter.expression, counted.expression, literal(null)]),
+          counted.type,
+          [],
+          { isNullable: true },
+        )
+      : counted;
   const isExtreme =
     (name === 'min' || name === 'max') && filter === undefined && operands[0]!.type.isComparable;
   const extreme = isExtreme

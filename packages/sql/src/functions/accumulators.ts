@@ -142,8 +142,10 @@ export class DecimalSum implements Accumulator {
 
 function sizeOf(value: Value): number {
   if (typeof value === 'string') return 24 + 2 * value.length;
-  const parts = isArray(value) ? value : isObject(value) ? Object.values(value) : [];
-  return parts.reduce<number>((sum, part) => sum + sizeOf(part), 16);
+  let bytes = 16;
+  if (isArray(value) || isObject(value))
+    for (const part of isArray(value) ? value : Object.values(value)) bytes += sizeOf(part);
+  return bytes;
 }
 
 /** Keeps one item for each row, in order. Without items the result is null. */

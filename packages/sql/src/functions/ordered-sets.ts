@@ -44,10 +44,11 @@ class Percentile extends OrderedSet {
     this.#count = count;
   }
 
-  add([fractions, value]: readonly Value[]): void {
+  add(args: readonly Value[]): void {
+    const value = args[1];
     if (value === null) return;
     if (this.#position === 0) {
-      this.#fractions = fractions!;
+      this.#fractions = args[0]!;
       this.#forEach((position) => {
         this.#kept.set(Math.floor(position), null).set(Math.ceil(position), null);
         return null;

@@ -73,8 +73,8 @@ export async function readGraph(
     vertexCount: ids.length,
     edges,
     idReader() {
-      const reader = ids.reader();
-      return (vertex) => reader.at(vertex)?.[0] ?? reader.load(vertex).then((row) => row[0]!);
+      const cursor = ids.cursor(0);
+      return (vertex) => (cursor.has(vertex) ? cursor.at(vertex) : cursor.load(vertex));
     },
   };
 }

@@ -53,9 +53,11 @@ export class VertexOverflow {
       if (next++ % 2 === 0) from = vertex;
       else edges.add(from, vertex);
     };
+    const cursor = this.#ends.cursor(0);
     const addKnownEnds = async (): Promise<void> => {
       while (next < this.#ends.length) {
-        const [vertex] = this.#ends.at(next) ?? (await this.#loadEnds(next, edges));
+        if (!cursor.has(next)) await edges.spillIfNeeded();
+        const vertex = cursor.has(next) ? cursor.at(next) : await cursor.load(next);
         if (vertex === null) return;
         addEnd(vertex as number);
       }
@@ -68,11 +70,6 @@ export class VertexOverflow {
     await addKnownEnds();
     byPosition.close();
     this.#ends.close();
-  }
-
-  async #loadEnds(position: number, edges: EdgeList): Promise<readonly Value[]> {
-    await edges.spillIfNeeded();
-    return this.#ends.load(position);
   }
 
   #addUnknown(ids: readonly Value[]): Promise<void> {

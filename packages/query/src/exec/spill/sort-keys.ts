@@ -1,5 +1,6 @@
 import { ByteWriter, compareValues, type Value } from '@themisdb/base';
 import {
+  BytesTable,
   Coded,
   Columns,
   Constant,
@@ -7,6 +8,7 @@ import {
   Numbers,
   sequence,
   Values,
+  type Encoded,
   type Vector,
 } from '@themisdb/columnar';
 import { compareAt, RadixSort, TupleWriter } from '@themisdb/kv';
@@ -24,6 +26,9 @@ interface Key {
   readonly vector: Vector;
   readonly descending: boolean;
 }
+
+/** A key, or 32 bits of keys that are normalized already. */
+type KeyPart = Key | Uint32Array;
 
 const keyBytesMax = 96;
 /** Fewer rows are sorted by comparing their values. */
@@ -51,7 +56,7 @@ export class SortKeys {
 
   /** Prepares for many comparisons with the keys of other batches. */
   async normalize(run: Run): Promise<this> {
-    await this.#encode(this.#keys(), run);
+    if (!this.#vectors.every(isCheapToCompare)) await this.#encode(this.#keys(), run);
     return this;
   }
 
@@ -61,7 +66,7 @@ export class SortKeys {
       if (order !== 0 || !this.#isCut) return order;
     }
     for (let k = 0; k < this.#vectors.length; k++) {
-      const order = compareValues(this.#vectors[k]!.at(row), other.#vectors[k]!.at(otherRow));
+      const order = compareIn(this.#vectors[k]!, row, other.#vectors[k]!, otherRow);
       if (order !== 0) return this.#order[k]!.descending ? -order : order;
     }
     return 0;
@@ -140,13 +145,18 @@ export class SortKeys {
     return rows;
   }
 
-  async #encode(keys: readonly Key[], run: Run): Promise<void> {
+  async #encode(keys: readonly KeyPart[], run: Run): Promise<void> {
     const { length } = this.batch;
     const out = new ByteWriter(
       length *
         Math.min(
           keyBytesMax,
-          Math.ceil(keys.reduce((sum, { vector }) => sum + 1 + decodedBytes(vector), 0)),
+          Math.ceil(
+            keys.reduce(
+              (sum, key) => sum + (key instanceof Uint32Array ? 4 : 1 + decodedBytes(key.vector)),
+              0,
+            ),
+          ),
         ),
     );
     const offsets = (this.#offsets = new Uint32Array(2 * length));
@@ -162,21 +172,14 @@ export class SortKeys {
   }
 
   /** Puts the key of a row into the writer, and returns whether it is complete. */
-  #write(keys: readonly Key[], row: number): boolean {
+  #write(keys: readonly KeyPart[], row: number): boolean {
     writer.truncate(0);
     for (let k = 0; k < keys.length; k++) {
-      const { vector, descending } = keys[k]!;
-      const from = writer.length;
-      const isComplete =
-        isText(vector) && vector.bounds[2 * row]! >= 0
-          ? writer.utf8(
-              vector.data,
-              vector.bounds[2 * row]!,
-              Math.min(vector.bounds[2 * row + 1]!, vector.bounds[2 * row]! + keyBytesMax),
-            ).length < keyBytesMax
-          : writer.abbreviated(vector.at(row), keyBytesMax);
-      if (descending) writer.invert(from);
-      if (isComplete) continue;
+      const key = keys[k]!;
+      if (
+        key instanceof Uint32Array ? writer.u32(key[row]!).length < keyBytesMax : writeKey(key, row)
+      )
+        continue;
       writer.truncate(Math.min(writer.length, keyBytesMax));
       return false;
     }
@@ -184,11 +187,62 @@ export class SortKeys {
   }
 }
 
+function writeKey({ vector, descending }: Key, row: number): boolean {
+  const from = writer.length;
+  const isComplete =
+    isText(vector) && vector.bounds[2 * row]! >= 0
+      ? writer.utf8(
+          vector.data,
+          vector.bounds[2 * row]!,
+          Math.min(vector.bounds[2 * row + 1]!, vector.bounds[2 * row]! + keyBytesMax),
+        ).length < keyBytesMax
+      : writer.abbreviated(vector.at(row), keyBytesMax);
+  if (descending) writer.invert(from);
+  return isComplete;
+}
+
+function isCheapToCompare(vector: Vector): boolean {
+  return (
+    vector instanceof Numbers ||
+    vector instanceof Coded ||
+    vector instanceof Constant ||
+    isText(vector)
+  );
+}
+
+/** Compares two values without decoding them, where that is possible. */
+export function compareIn(a: Vector, i: number, b: Vector, j: number): number {
+  if (a instanceof Numbers && a.isLike(b)) {
+    const other = (b as Numbers).data[j]!;
+    return a.data[i] === other ? 0 : a.data[i]! < other ? -1 : 1;
+  }
+  if (isText(a) && isText(b) && a.bounds[2 * i]! >= 0 && b.bounds[2 * j]! >= 0)
+    return compareAt(
+      a.data,
+      a.bounds[2 * i]!,
+      a.bounds[2 * i + 1]!,
+      b.data,
+      b.bounds[2 * j]!,
+      b.bounds[2 * j + 1]!,
+    );
+  const x = a.at(i);
+  const y = b.at(j);
+  return x === y ? 0 : compareValues(x, y);
+}
+
 /** Returns keys that give the rows of one batch the same order. Adjacent ones with few values become a single number. */
-async function shortened(given: readonly Key[], run: Run): Promise<Key[]> {
-  const keys: Key[] = [];
-  let open: { readonly data: Float64Array; count: number } | undefined;
-  for (const { vector, descending } of given) {
+async function shortened(given: readonly Key[], run: Run): Promise<KeyPart[]> {
+  const keys: KeyPart[] = [];
+  let open: Packed | undefined;
+  const close = (): void => {
+    if (open !== undefined) keys.push(...wordsOfPacked(open));
+    open = undefined;
+  };
+  for (const [k, key] of given.entries()) {
+    const { descending } = key;
+    const vector =
+      (k + 1 < given.length && isText(key.vector) && (await tryCoded(key.vector, run))) ||
+      key.vector;
     if (vector instanceof Constant) continue;
     // Within one vector, dates and decimals are ordered like their doubles.
     const data =
@@ -199,19 +253,63 @@ async function shortened(given: readonly Key[], run: Run): Promise<Key[]> {
           : undefined;
     const range = data && tryIntegerRange(data);
     if (range === undefined) {
-      keys.push({ vector: data ? new Numbers(data) : vector, descending });
-      open = undefined;
+      close();
+      keys.push(...(data ? wordsOfDoubles(data, descending) : [key]));
     } else if (range.count > 1) {
-      if (open === undefined || open.count * range.count > packedMax) {
-        open = { data: new Float64Array(vector.length), count: 1 };
-        keys.push({ vector: new Numbers(open.data), descending: false });
-      }
+      if (open !== undefined && open.count * range.count > packedMax) close();
+      open ??= { data: new Float64Array(vector.length), count: 1 };
       open.count *= range.count;
       appendDigits(open.data, data!, range, descending);
     }
     if (run.pausable.work(vector.length >> 2)) await run.pause();
   }
+  close();
   return keys;
+}
+
+/** Gives texts a dictionary, if they are often repeated. */
+async function tryCoded(texts: Encoded, run: Run): Promise<Coded | undefined> {
+  const { data, bounds, length } = texts;
+  const table = new BytesTable(run.pausable.random() * 2 ** 32);
+  const codes = new Uint16Array(length);
+  const firsts: number[] = [];
+  for (let i = 0; i < length; i++) {
+    if (bounds[2 * i]! < 0) continue;
+    if (bounds[2 * i + 1]! - bounds[2 * i]! > keyBytesMax) return undefined;
+    codes[i] = 1 + table.idOf(data, bounds[2 * i]!, bounds[2 * i + 1]!, true);
+    if (codes[i]! > firsts.length && firsts.push(i) > Math.min(0xfff0, length / 8))
+      return undefined;
+    if (run.pausable.work(2)) await run.pause();
+  }
+  return new Coded(codes, [null, ...firsts.map((i) => texts.at(i))]);
+}
+
+/** Integers from 0 up to `count`. */
+interface Packed {
+  readonly data: Float64Array;
+  count: number;
+}
+
+function wordsOfPacked({ data, count }: Packed): Uint32Array[] {
+  if (count <= 2 ** 32) return [new Uint32Array(data)];
+  const unit = 2 ** (32 - Math.clz32(count / 2 ** 32));
+  const high = new Uint32Array(data.length);
+  for (let i = 0; i < data.length; i++) high[i] = data[i]! / unit;
+  // Among rows with the same high word, the bits that both words have are equal.
+  return [high, new Uint32Array(data)];
+}
+
+/** The bits of doubles are ordered if the sign is flipped, and for negative numbers all other bits too. */
+function wordsOfDoubles(data: Float64Array, descending: boolean): Uint32Array[] {
+  const halves = new Int32Array(data.buffer, data.byteOffset, 2 * data.length);
+  const [high, low] = [new Uint32Array(data.length), new Uint32Array(data.length)];
+  const flip = descending ? -1 : 0;
+  for (let i = 0; i < data.length; i++) {
+    const word = data[i] === 0 ? 0 : halves[2 * i + 1]!;
+    high[i] = word ^ ((word >> 31) | (1 << 31)) ^ flip;
+    low[i] = halves[2 * i]! ^ (word >> 31) ^ flip;
+  }
+  return [high, low];
 }
 
 const packedMax = 2 ** 52;

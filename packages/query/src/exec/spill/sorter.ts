@@ -9,8 +9,8 @@ import { SortKeys, type SortColumn } from './sort-keys.ts';
 type Sorted = Iterable<Columns> | AsyncIterable<Columns>;
 
 const fanInMax = 64;
-/** Batches are joined without a pause, so a run in memory ends at this size. */
-const runBytesMax = 16 * 2 ** 20;
+/** Batches are joined without a pause, so a run in memory ends at this size, which includes `rowBytes`. */
+const runBytesMax = 32 * 2 ** 20;
 /** The memory for sorting a row. */
 const rowBytes = 40;
 /** Up to this many first rows are found by sorting the candidates again and again. */

@@ -1,16 +1,17 @@
-import { Columns } from '@themisdb/columnar';
+import { Columns, Constant, type Vector } from '@themisdb/columnar';
 import { rebatch } from '../chain.ts';
 import { estimateBatchBytes, HeldMemory, rowHeader } from '../memory.ts';
-import type { Batch, Batches, Row, Run, Value, ValueSpools } from '../operator.ts';
+import type { AnyBatch, Batch, Batches, Row, Run, Value, ValueSpools } from '../operator.ts';
 import { BatchFile, type Block } from './batch-file.ts';
+import { asColumns, keptBytes } from '../batches.ts';
 
-/** Bounds on the number of decoded blocks that `load` keeps. A window reads at three positions. */
+/** Bounds on the number of decoded blocks that are kept for cursors. A window reads at three positions. */
 const cachedBlocksMin = 3;
 const cachedBlocksMax = 32;
 
 /**
  * A list of rows that moves to disk when memory is short. Add all rows and call `finish`, and then read them either
- * in order with `batches`, or by position with `spool.at(i) ?? (await spool.load(i))`.
+ * in order, or by position with a cursor. It takes either batches of rows or batches of columns.
  */
 export class Spool {
   length = 0;
@@ -18,9 +19,8 @@ export class Spool {
   readonly #nodeId: number;
   readonly #held: HeldMemory;
   #counted: Row | undefined;
-  /** The rows in memory, which begin at position `#start`: those not yet written, or the block read last. */
-  #rows: Row[] = [];
-  #start = 0;
+  /** The rows that are not written. */
+  readonly #parts: (Part & { readonly bytes: number })[] = [];
   #disk: OnDisk | undefined;
 
   constructor(run: Run, nodeId: number) {
@@ -29,11 +29,17 @@ export class Spool {
     this.#held = new HeldMemory(run.memory);
   }
 
-  async add(batch: Batch): Promise<void> {
-    for (const row of batch) this.#rows.push(row);
+  async add(batch: AnyBatch): Promise<void> {
+    if (batch.length === 0) return;
+    const isRows = !(batch instanceof Columns);
+    const bytes = isRows
+      ? estimateBatchBytes(batch, this.#counted)
+      : keptBytes(batch, this.#counted);
+    this.#counted ??= isRows ? batch[0] : (batch.bases[0] as Row);
+    const last = this.#parts.at(-1)?.batch;
+    if (isRows && Array.isArray(last)) for (const row of batch) last.push(row);
+    else this.#parts.push({ batch: isRows ? [...batch] : batch, start: this.length, bytes });
     this.length += batch.length;
-    const bytes = estimateBatchBytes(batch, this.#counted);
-    this.#counted ??= batch[0];
     if (!this.#held.tryCharge(bytes)) await this.#spill();
   }
 
@@ -49,47 +55,16 @@ export class Spool {
   }
 
   async *batches(): Batches {
-    if (this.#disk === undefined) return yield* rebatch(this.#rows, this.#run);
-    const { file, blocks } = this.#disk;
-    for await (const batch of file.batches(blocks)) yield* rebatch(batch.rows(), this.#run);
+    for await (const batch of this.#stored())
+      yield* rebatch(batch instanceof Columns ? batch.rows() : batch, this.#run);
   }
 
-  /** Returns the row at a position if it is at hand. The row must not be modified. */
-  at(position: number): Row | undefined {
-    return position < this.#start ? undefined : this.#rows[position - this.#start];
+  async *columns(): AsyncIterable<Columns> {
+    for await (const batch of this.#stored()) yield asColumns(batch);
   }
 
-  async load(position: number): Promise<Row> {
-    const { file, blocks, starts, cache } = this.#disk!;
-    const index = countWhile(starts, (start) => start <= position) - 1;
-    const block = blocks[index]!;
-    let rows = cache.get(block);
-    if (rows === undefined) {
-      for (const oldest of cache.keys()) {
-        if (cache.size < cachedBlocksMin) break;
-        if (cache.size < cachedBlocksMax && this.#held.fits(block.bytes)) break;
-        cache.delete(oldest);
-        this.#held.release(oldest.bytes);
-      }
-      this.#held.charge(block.bytes);
-      cache.set(block, (rows = (await file.read(block)).rows()));
-    }
-    this.#rows = rows;
-    this.#start = starts[index]!;
-    return rows[position - this.#start]!;
-  }
-
-  /** Returns a view that keeps its current block, so that reads at several positions do not displace each other. */
-  reader(): Pick<Spool, 'at' | 'load'> {
-    let [rows, start] = [this.#rows, this.#start];
-    return {
-      at: (position) => (position < start ? undefined : rows[position - start]),
-      load: async (position) => {
-        const row = await this.load(position);
-        [rows, start] = [this.#rows, this.#start];
-        return row;
-      },
-    };
+  cursor(register: number): SpoolCursor {
+    return new SpoolCursor(register, (position) => this.#partAt(position));
   }
 
   close(): void {
@@ -97,30 +72,99 @@ export class Spool {
     this.#disk?.file.close();
   }
 
+  #stored(): Iterable<AnyBatch> | AsyncIterable<AnyBatch> {
+    return this.#disk?.file.batches(this.#disk.blocks) ?? this.#parts.map(({ batch }) => batch);
+  }
+
+  async #partAt(position: number): Promise<Part> {
+    if (this.#disk === undefined)
+      return this.#parts[countWhile(this.#parts, ({ start }) => start <= position) - 1]!;
+    const { file, blocks, starts, cache } = this.#disk;
+    const index = countWhile(starts, (start) => start <= position) - 1;
+    const block = blocks[index]!;
+    let batch = cache.get(block);
+    if (batch === undefined) {
+      for (const oldest of cache.keys()) {
+        if (cache.size < cachedBlocksMin) break;
+        if (cache.size < cachedBlocksMax && this.#held.fits(block.bytes)) break;
+        cache.delete(oldest);
+        this.#held.release(oldest.bytes);
+      }
+      this.#held.charge(block.bytes);
+      cache.set(block, (batch = await file.read(block)));
+    }
+    return { batch, start: starts[index]! };
+  }
+
   async #spill(): Promise<void> {
     this.#disk ??= {
       file: new BatchFile(this.#run, this.#nodeId),
       blocks: [],
-      starts: [],
+      starts: [0],
       cache: new Map(),
     };
     const { file, blocks, starts } = this.#disk;
-    await file.append(Columns.of(this.#rows), blocks, rowHeader + 8 * this.#counted!.length);
-    for (const block of blocks.slice(starts.length)) {
-      starts.push(this.#start);
-      this.#start += block.rows;
+    // Small batches are joined, so that they do not become small blocks.
+    for (const parts = this.#parts.reverse(); parts.length > 0;) {
+      const joined: Columns[] = [];
+      for (
+        let bytes = 0;
+        parts.length > 0 && bytes < 4 * this.#run.memory.blockBytes;
+        bytes += parts.pop()!.bytes
+      )
+        joined.push(asColumns(parts.at(-1)!.batch));
+      await file.append(Columns.concat(joined), blocks, rowHeader + 8 * this.#counted!.length);
     }
-    this.#rows = [];
+    for (const { rows } of blocks.slice(starts.length - 1)) starts.push(starts.at(-1)! + rows);
     this.#held.release();
   }
+}
+
+interface Part {
+  readonly batch: AnyBatch;
+  /** The position of its first row. */
+  readonly start: number;
 }
 
 interface OnDisk {
   readonly file: BatchFile;
   readonly blocks: Block[];
-  /** The position of each block's first row. */
+  /** The position of each block's first row, and then their end. */
   readonly starts: number[];
-  readonly cache: Map<Block, Row[]>;
+  readonly cache: Map<Block, Columns>;
+}
+
+/** Reads one register of a spool. Call `load` for a position that it does not have at hand. */
+export class SpoolCursor {
+  /** The values from the position `start` on. */
+  vector: Vector = new Constant(null, 0);
+  start = 0;
+  #end = 0;
+  readonly #register: number;
+  readonly #partAt: (position: number) => Promise<Part>;
+
+  constructor(register: number, partAt: (position: number) => Promise<Part>) {
+    this.#register = register;
+    this.#partAt = partAt;
+  }
+
+  has(position: number): boolean {
+    return position >= this.start && position < this.#end;
+  }
+
+  at(position: number): Value {
+    return this.vector.at(position - this.start);
+  }
+
+  async load(position: number): Promise<Value> {
+    const { batch, start } = await this.#partAt(position);
+    [this.vector, this.start, this.#end] = [
+      asColumns(batch).column(this.#register),
+      start,
+      start + batch.length,
+    ];
+    return this.at(position);
+  }
 }
 
 export class RunSpools implements ValueSpools {

@@ -5,6 +5,7 @@ import {
   Numbers,
   NumberTable,
   sequence,
+  Struct,
   vectorOf,
   type Vector,
 } from '@themisdb/columnar';
@@ -34,20 +35,12 @@ export async function applyClosure(
   run: Run,
 ): Promise<Vector> {
   const varying = inputs.filter((each) => !(each instanceof Constant));
-  const codes =
-    varying.length === 0
-      ? new Uint16Array(1)
-      : varying.length === 1
-        ? tryCodes(varying[0]!)
-        : undefined;
+  const codes = varying.length === 0 ? new Uint16Array(1) : tryCodes(varying);
   if (codes === undefined) {
     run.noteRowWise(length);
     return vectorOf(await callAt(closure, inputs, sequence(length), run));
   }
-  const firsts = firstPositions(
-    codes,
-    varying[0] instanceof Coded ? varying[0].dictionary.length : length,
-  );
+  const firsts = firstPositions(codes);
   const { warningCount } = run;
   const results = await callAt(closure, inputs, Int32Array.from(firsts), run);
   // Every row has to raise its own warning.
@@ -69,30 +62,40 @@ export async function applyClosure(
   return new Coded(codes, dictionary);
 }
 
-/** Numbers the distinct values, if there are few. */
-function tryCodes(vector: Vector): Uint16Array | undefined {
-  if (vector instanceof Coded) return vector.codes;
-  if (!(vector instanceof Numbers) || vector.length > 0xffff) return undefined;
-  const { data } = vector;
-  const table = new NumberTable(0);
-  if (
-    table.ids([data], true, new Int32Array(Math.min(data.length, 512))).length <
-    table.size / 0.95
-  )
+/** Gives identical tuples the same number, if many are repeated and that is cheap to find out. */
+export function tryCodes(vectors: readonly Vector[]): Uint16Array | undefined {
+  const { length } = vectors[0]!;
+  const leaves = vectors.flatMap(varyingLeaves);
+  if (leaves.length === 1 && leaves[0] instanceof Coded) return leaves[0].codes;
+  if (length > 0xffff || !leaves.every((leaf) => leaf instanceof Numbers || leaf instanceof Coded))
     return undefined;
-  for (let i = 0; i < data.length; i++) if (Object.is(data[i], -0)) return undefined;
-  return new Uint16Array(table.ids([data], true, new Int32Array(data.length)));
+  const columns = leaves.map((leaf) =>
+    leaf instanceof Numbers ? leaf.data : new Float64Array(leaf.codes),
+  );
+  const table = new NumberTable(0);
+  if (table.ids(columns, true, new Int32Array(Math.min(length, 512))).length < table.size / 0.95)
+    return undefined;
+  for (const data of columns)
+    for (let i = 0; i < length; i++) if (Object.is(data[i], -0)) return undefined;
+  return new Uint16Array(table.ids(columns, true, new Int32Array(length)));
 }
 
+function varyingLeaves(vector: Vector): Vector[] {
+  if (vector instanceof Struct) return [...vector.fields, vector.presence].flatMap(varyingLeaves);
+  return vector instanceof Constant ? [] : [vector];
+}
+
+const isSeen = new Uint8Array(2 ** 16);
+
 /** Returns the position at which each code first occurs. */
-export function firstPositions(codes: Uint16Array, codesEnd: number): number[] {
-  const isSeen = new Uint8Array(codesEnd);
+export function firstPositions(codes: Uint16Array): number[] {
   const firsts: number[] = [];
   for (let i = 0; i < codes.length; i++) {
     if (isSeen[codes[i]!] === 1) continue;
     isSeen[codes[i]!] = 1;
     firsts.push(i);
   }
+  for (const row of firsts) isSeen[codes[row]!] = 0;
   return firsts;
 }
 

@@ -18,7 +18,7 @@ import { isMovable } from '../../expression/movable.ts';
 import { mapOperands } from '../../expression/map-node.ts';
 import { asAccess, eachAccess } from '../../plan/attribute-access.ts';
 import { attributeWithText, routineOf } from '../../expression/typed-call.ts';
-import { kernelOf, signatureOf } from '../../expression/kernels/index.ts';
+import { kernelOf, quotientKernelOf, signatureOf } from '../../expression/kernels/index.ts';
 import { keepingKernel } from '../../expression/kernels/numbers.ts';
 import { isText, type Kernel } from '../../expression/kernels/kernel.ts';
 import type { CompileScope, Evaluate } from '../../runtime/contract.ts';
@@ -217,13 +217,14 @@ class VectorCompiler {
         : expression.type === 'FunctionCall'
           ? expression.name
           : expression.type);
-    const [attribute, shortcut] = attributeKernel(expression, operands) ?? [];
-    if (attribute !== undefined) {
-      const stored = this.compile(attribute);
+    const [fused, ...inner] =
+      attributeKernel(expression, operands) ?? quotientKernelOf(expression, operands) ?? [];
+    if (fused !== undefined) {
+      const nodes = inner.map((operand) => this.compile(operand));
       return {
         key: undefined,
         evaluate: async (columns, run) =>
-          shortcut!([await stored.evaluate(columns, run)]) ?? byClosure(columns, run),
+          fused(await evaluateAll(nodes, columns, run)) ?? byClosure(columns, run),
       };
     }
     const isChoice =
@@ -259,8 +260,7 @@ class VectorCompiler {
       registers: computed.map((operand) => hoisted.get(operand)!),
     };
     return async (columns, run) => {
-      const vectors: Vector[] = [];
-      for (const node of nodes) vectors.push(await node.evaluate(columns, run));
+      const vectors = await evaluateAll(nodes, columns, run);
       const result = vectors.every((each) => each instanceof Constant)
         ? undefined
         : kernel?.(vectors);
@@ -297,13 +297,19 @@ class VectorCompiler {
   }
 }
 
+async function evaluateAll(nodes: readonly Node[], columns: Columns, run: Run): Promise<Vector[]> {
+  const vectors: Vector[] = [];
+  for (const node of nodes) vectors.push(await node.evaluate(columns, run));
+  return vectors;
+}
+
 /** Most attributes are already what `doc->>'name'` or its cast to a number would make of them. */
 function attributeKernel(
   expression: Expression,
   [operand]: readonly Expression[],
-): [Expression, Kernel] | undefined {
+): [Kernel, Expression] | undefined {
   const text = attributeWithText(expression);
-  if (text !== undefined) return [text, ([values]) => (isText(values) ? values : undefined)];
+  if (text !== undefined) return [([values]) => (isText(values) ? values : undefined), text];
   const type = /^cast\(text, (int[248]|float8)\)/.exec(
     signatureOf(routineOf(expression) ?? ''),
   )?.[1];
@@ -313,7 +319,7 @@ function attributeKernel(
   if (number !== undefined) eachAccess(operand!, () => attributes++);
   return number === undefined || (attributes > 1 && type !== 'float8')
     ? undefined
-    : [number, keepingKernel(type!)];
+    : [keepingKernel(type!), number];
 }
 
 /** Collects the results of a lazy form, whose rows are decided one group after another. */

@@ -19,7 +19,7 @@ import type { EvaluationContext } from '../../runtime/contract.ts';
 import { mustBeComparableAtOnce } from '../../runtime/large-value.ts';
 import { keyOf } from '../../runtime/value-key.ts';
 import type { Run } from '../operator.ts';
-import { firstPositions } from './apply-closure.ts';
+import { firstPositions, tryCodes } from './apply-closure.ts';
 
 /**
  * Numbers distinct tuples of values, in the order of their arrival, for joins, groups and DISTINCT. Values are equal as in
@@ -53,7 +53,7 @@ export class HashTable {
   /** Returns the id of each row's tuple, which is -1 if it is unknown and not added. */
   async ids(keys: readonly Vector[], length: number, adds: boolean, run: Run): Promise<Int32Array> {
     const combined = tryCombinedCodes(keys, length);
-    const firsts = combined && Int32Array.from(firstPositions(combined, length));
+    const firsts = combined && Int32Array.from(firstPositions(combined));
     const columns: Float64Array[] = [];
     const codeOf: OfBytes = (bytes, start, end) => {
       const id = (this.#texts ??= new BytesTable(this.#seed)).idOf(bytes, start, end, adds);
@@ -146,17 +146,25 @@ async function doublesOf(
   if (vector instanceof Numbers && vector.kind === 'number') return vector.data;
   const { pausable } = run;
   const out = new Float64Array(vector.length);
-  const known =
+  const codes =
     vector instanceof Constant
-      ? { ids: new Uint16Array(out.length), doubles: [] }
-      : vector instanceof Coded
-        ? { ids: vector.codes, doubles: new Array<number>(vector.dictionary.length) }
-        : given;
+      ? new Uint16Array(out.length)
+      : vector instanceof Coded || vector instanceof Struct
+        ? tryCodes([vector])
+        : undefined;
+  const known = codes
+    ? {
+        ids: codes,
+        doubles: vector instanceof Coded ? new Array<number>(vector.dictionary.length) : [],
+      }
+    : given;
   for (
     let i = isText(vector) ? ofPlainTexts(vector, ofBytes, out) : 0;
     i < out.length;
     i = pausable.mustPause ? await run.advance(i) : i + 1
   ) {
+    if (known !== undefined && !pausable.mustPause && (i = ofKnown(known, i, out)) === out.length)
+      break;
     try {
       const id = known === undefined ? -1 : known.ids[i]!;
       out[i] =
@@ -168,6 +176,16 @@ async function doublesOf(
     }
   }
   return out;
+}
+
+/** Handles rows as long as their doubles are known, and returns the position of the next. */
+function ofKnown({ ids, doubles }: Known, from: number, out: Float64Array): number {
+  for (let i = from; i < out.length; i++) {
+    const double = ids[i]! < 0 ? undefined : doubles[ids[i]!];
+    if (double === undefined) return i;
+    out[i] = double;
+  }
+  return out.length;
 }
 
 /** Handles texts as long as each is its own `ValueKey`, and returns their number. */

@@ -7,10 +7,11 @@ import {
   Struct,
   type Vector,
 } from '@themisdb/columnar';
+import type { Value } from '@themisdb/base';
 import { parseSqlAggregate } from '../../functions/sql-aggregates.ts';
 import { signatureOf } from '../../expression/kernels/index.ts';
 import { doublesOf, plainNumbers } from '../../expression/kernels/kernel.ts';
-import { unitsOf } from '../../expression/kernels/numbers.ts';
+import { decimalKernel, unitsOf } from '../../expression/kernels/numbers.ts';
 import type { Accumulator } from '../../functions/aggregates.ts';
 import type { EvaluationContext } from '../../runtime/contract.ts';
 
@@ -35,6 +36,8 @@ export function totalsOf(name: string): Totals | undefined {
   const rule = totalRuleOf(name);
   if (rule !== undefined) return new Sums(rule);
   const sql = parseSqlAggregate(name);
+  if (sql && !sql.order && /^(var|stddev)\w*\((int|numeric)/.test(signatureOf(sql.id)))
+    return new Spreads();
   const word = /^(min|max)($|\((int[248]|float8|numeric|date|timestamp|timestamptz)\))/i.exec(
     sql === undefined || sql.order !== undefined ? name : signatureOf(sql.id),
   )?.[1];
@@ -112,12 +115,17 @@ class Sums implements Totals {
   }
 
   mergeInto(accumulator: Accumulator, id: number): void {
-    const count = this.#counts[id];
-    if (!count) return;
-    const sum = this.#sums[id]!;
-    accumulator.merge(
-      this.#rule.sums === 'nothing' ? count : [this.#scale ? [sum, this.#scale] : sum, count],
-    );
+    const count = this.countOf(id);
+    if (count > 0)
+      accumulator.merge(this.#rule.sums === 'nothing' ? count : [this.sumOf(id), count]);
+  }
+
+  countOf(id: number): number {
+    return this.#counts[id] ?? 0;
+  }
+
+  sumOf(id: number): Value {
+    return this.#scale ? [this.#sums[id]!, this.#scale] : this.#sums[id]!;
   }
 
   tryMerge(states: Vector, ids: Int32Array, groups: number): boolean {
@@ -169,6 +177,43 @@ class Sums implements Totals {
       counts[id]!++;
     }
   }
+}
+
+const exactSum: TotalRule = { sums: 'decimals', countsNulls: false, isFinal: false };
+
+/** The sums of decimals and of their squares, from which variances are computed. */
+class Spreads implements Totals {
+  readonly dependsOnOrder = false;
+  readonly #values = new Sums(exactSum);
+  readonly #squares = new Sums(exactSum);
+
+  get isEmpty(): boolean {
+    return this.#values.isEmpty;
+  }
+
+  tryAdd(inputs: Vector, ids: Int32Array, groups: number): boolean {
+    const values = inputs instanceof Struct ? inputs.fields[0] : undefined;
+    const squares = values && decimalKernel('*')([values, values]);
+    // If the squares fit, the values do too.
+    return (
+      squares !== undefined &&
+      this.#squares.tryAdd(squares, ids, groups) &&
+      this.#values.tryAdd(values!, ids, groups)
+    );
+  }
+
+  mergeInto(accumulator: Accumulator, id: number): void {
+    const count = this.#values.countOf(id);
+    if (count > 0) accumulator.merge([[this.#values.sumOf(id), this.#squares.sumOf(id)], count]);
+  }
+
+  tryMerge(): boolean {
+    return false;
+  }
+
+  tryResults(): undefined {}
+
+  tryPartials(): undefined {}
 }
 
 function magnitudeOf(data: Float64Array): number {
@@ -230,14 +275,21 @@ class Extremes implements Totals {
   }
 
   tryMerge(states: Vector, ids: Int32Array, groups: number): boolean {
-    return !this.#isWrapped && this.tryAdd(states, ids, groups);
+    const isPair = this.#isWrapped && states instanceof Struct;
+    return this.tryAdd(
+      isPair ? new Struct([states.fields[0]!], states.presence) : states,
+      ids,
+      groups,
+    );
   }
 
   tryResults(ids: Int32Array): Vector {
     return this.#best!.gather(ids);
   }
 
-  tryPartials(ids: Int32Array): Vector | undefined {
-    return this.#isWrapped ? undefined : this.tryResults(ids);
+  /** In SQL, a state also has a count, which the result does not depend on. */
+  tryPartials(ids: Int32Array): Vector {
+    const [best, one] = [this.tryResults(ids), new Constant(1, ids.length)];
+    return this.#isWrapped ? new Struct([best, one], one) : best;
   }
 }

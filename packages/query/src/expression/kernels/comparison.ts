@@ -1,10 +1,12 @@
 import { isArray } from '@themisdb/base';
 import {
   Coded,
+  Constant,
   Encoded,
   nullNumber,
   Numbers,
   NumberTable,
+  Struct,
   truths,
   type Vector,
 } from '@themisdb/columnar';
@@ -26,13 +28,14 @@ const outcomes: Readonly<Record<string, number>> = {
 export function comparisonKernel(operator: string, isStrict: boolean): Kernel | undefined {
   if (!Object.hasOwn(outcomes, operator)) return undefined;
   const wanted = outcomes[operator]!;
-  return ([left, right]) => {
+  return (operands) => {
+    const [left, right] = tryFlatPairs(operands) ?? operands;
     const codes = new Uint16Array(left!.length);
     const like = [left, right].find((each) => each instanceof Numbers);
     const [a, b] =
       like === undefined
         ? []
-        : [doublesOf(left!, like), doublesOf(right!, like) ?? betweenKeys(right!, like)];
+        : [left!, right!].map((each) => doublesOf(each, like) ?? betweenKeys(each, like));
     const constant = sharedValueOf(right);
     if (a !== undefined && b !== undefined) compareDoubles(a, b, wanted, isStrict, codes);
     else if (left instanceof Encoded && constant === null && !isStrict)
@@ -44,6 +47,9 @@ export function comparisonKernel(operator: string, isStrict: boolean): Kernel | 
       if (bytes === undefined) return undefined;
       compareTexts(left as Encoded, bytes, wanted, isStrict, codes);
     }
+    // Most tests for null have one result, which later steps need not look at again.
+    if (constant === null && !isStrict && !codes.includes(codes[0]! ^ 1))
+      return new Constant(codes[0] === 1, codes.length);
     return new Coded(codes, truths);
   };
 }
@@ -74,11 +80,48 @@ function compareDoubles(
 
 /** The sort key of a decimal with many digits starts with its nearest double, which decides unless a row has it too. */
 function betweenKeys(vector: Vector, like: Numbers): Doubles | undefined {
-  const key = sharedValueOf(vector);
-  const near = like.kind === 'decimal key' && isArray(key) ? key[0] : undefined;
-  return typeof near === 'number' && !like.data.includes(near)
-    ? { data: Float64Array.of(near), mask: 0 }
-    : undefined;
+  const keys =
+    vector instanceof Constant
+      ? [vector.value]
+      : vector instanceof Coded
+        ? vector.dictionary
+        : undefined;
+  if (keys === undefined || like.kind !== 'decimal key') return undefined;
+  const nearest = Float64Array.from(keys, (key) =>
+    key === null ? nullNumber : isArray(key) && typeof key[0] === 'number' ? key[0] : Number.NaN,
+  );
+  const data = new Float64Array(like.length);
+  for (let i = 0; i < data.length; i++) {
+    const code = vector instanceof Coded ? vector.codes[i]! : 0;
+    if (
+      Number.isNaN((data[i] = nearest[code]!)) ||
+      (data[i] === like.data[i] && like.numberOf(keys[code]!) !== data[i])
+    )
+      return undefined;
+  }
+  return { data, mask: -1 };
+}
+
+/** Replaces pairs of numbers and a constant pair, such as the sort keys of intervals, by numbers in the same order. */
+function tryFlatPairs([pairs, given]: readonly Vector[]): Vector[] | undefined {
+  const bound = sharedValueOf(given);
+  if (
+    !(pairs instanceof Struct) ||
+    !isArray(bound) ||
+    bound.length !== 2 ||
+    pairs.fields.length !== 2
+  )
+    return undefined;
+  const [first, second] = pairs.fields.map((field) => doublesOf(field));
+  const [high, low] = bound;
+  if (!first || !second || typeof high !== 'number' || typeof low !== 'number') return undefined;
+  const signs = new Float64Array(pairs.length);
+  for (let i = 0; i < signs.length; i++)
+    signs[i] =
+      pairs.presence.at(i) === null
+        ? nullNumber
+        : Math.sign(first.data[i & first.mask]! - high || second.data[i & second.mask]! - low);
+  return [new Numbers(signs), new Constant(0, signs.length)];
 }
 
 function compareTexts(

@@ -7,31 +7,41 @@ import { comparisonKernel, membershipKernel } from './comparison.ts';
 import {
   arithmeticKernel,
   decimalKernel,
+  extremeKernel,
   floatKernel,
   keepingKernel,
   loadDecimalKernel,
   nearestKernel,
+  roundedDecimalKernel,
+  roundedQuotientKernel,
   roundingKernel,
+  signKernel,
 } from './numbers.ts';
 import {
   caseKernel,
+  foldedMatchKernel,
   lengthKernel,
   matchKernel,
   positionKernel,
   splitPartKernel,
   substringKernel,
+  suffixKernel,
   unpadKernel,
 } from './texts.ts';
 import {
   binKernel,
   dateDifferenceKernel,
   extractKernel,
-  shiftKernel,
-  zoneKernel,
+  formatKernel,
+  intervalFieldKernel,
+  intervalKeyKernel,
   inZone,
+  shiftKernel,
+  timestampDifferenceKernel,
   toDateKernel,
   toTimestampKernel,
   truncateKernel,
+  zoneKernel,
 } from './times.ts';
 import { routineOf, typedCallNames } from '../typed-call.ts';
 
@@ -45,11 +55,15 @@ export function kernelOf(node: Expression): Kernel | undefined {
   if (node.type !== 'FunctionCall') return undefined;
   const id = routineOf(node);
   if (id === undefined) return ofAql.get(node.name);
-  const kernel = ofRoutine(id);
-  if (kernel === undefined || node.name === typedCallNames.immutable) return kernel;
   const signature = signatureOf(id);
-  const takesInstants = /^\w+\((text, )?timestamptz(, (date|timestamp))?\)/.test(signature);
+  const isFormat = signature.startsWith('to_char(timestamp');
+  const kernel = isFormat ? formatKernel : ofRoutine(id);
+  if (kernel === undefined) return undefined;
+  if (node.name === typedCallNames.immutable)
+    return isFormat ? (operands) => kernel(operands.toReversed()) : kernel;
+  const takesInstants = /^\w+\((text, )?timestamptz(, (date|timestamp|text))?\)/.test(signature);
   return ([clock, ...operands]) => {
+    if (isFormat) operands.reverse();
     const zone = (sharedValueOf(clock) as readonly Value[] | undefined)?.[0];
     // In UTC, the two kinds of timestamp are the same. The epoch does not depend on the zone.
     if (zone === 'UTC' || sharedValueOf(operands[0]) === 'epoch') return kernel(operands);
@@ -95,6 +109,21 @@ export function signatureOf(id: string): string {
   return `${word}(${[typeNames.get(Number(first)), ...(word === 'cast' ? [typeNames.get(Number(second))] : [])].join(', ')})`;
 }
 
+const decimalRounding = /^(round|trunc|floor|ceil)(?:ing)?\(numeric/;
+
+/** If a call rounds a quotient of decimals: the kernel for both operations, and its operands. */
+export function quotientKernelOf(
+  node: Expression,
+  [first, ...places]: readonly Expression[],
+): [Kernel, ...Expression[]] | undefined {
+  const name = decimalRounding.exec(signatureOf(routineOf(node) ?? ''))?.[1];
+  return name !== undefined &&
+    first?.type === 'FunctionCall' &&
+    signatureOf(routineOf(first) ?? '') === '/(numeric, numeric)'
+    ? [roundedQuotientKernel(name), ...first.arguments.slice(1), ...places]
+    : undefined;
+}
+
 const ofSql: readonly (readonly [RegExp, (...groups: string[]) => Kernel])[] = [
   [/^in$/, () => membershipKernel('in')],
   [/^([-+*/%])\((int[248]|float8), \2\)/, arithmeticKernel],
@@ -124,6 +153,14 @@ const ofSql: readonly (readonly [RegExp, (...groups: string[]) => Kernel])[] = [
   [/^([-+])\((?:date, int4|timestamp(?:tz)?, interval)\)/, shiftKernel],
   [/^-\(date, date\)/, () => dateDifferenceKernel],
   [/^(floor|ceil|trunc|abs|sqrt|ln|sin|cos)\(float8\)/, floatKernel],
+  [decimalRounding, roundedDecimalKernel],
+  [/^(-|abs)\((int[248]|numeric)\)/, signKernel],
+  [/^(greatest|least)$/, extremeKernel],
+  [/^(!?)~~\*\(text, text\)/, (not) => foldedMatchKernel(not === '!')],
+  [/^right\(text, int4\)/, () => suffixKernel],
+  [/^-\((timestamp|timestamptz), \1\)/, () => timestampDifferenceKernel],
+  [/^sortKey\(interval\)/, () => intervalKeyKernel],
+  [/^(extract|date_part)\(text, interval\)/, intervalFieldKernel],
 ];
 
 function ofRoutine(id: string): Kernel | undefined {

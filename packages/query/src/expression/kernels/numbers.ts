@@ -1,6 +1,6 @@
 import { isArray } from '@themisdb/base';
 import { Coded, Constant, nullNumber, Numbers, type Vector } from '@themisdb/columnar';
-import { doublesOf, plainNumbers, type Doubles, type Kernel } from './kernel.ts';
+import { doublesOf, plainNumbers, sharedValueOf, type Doubles, type Kernel } from './kernel.ts';
 
 const safeMax = Number.MAX_SAFE_INTEGER;
 const tens = Array.from({ length: 16 }, (_, exponent) => Number(`1e${exponent}`));
@@ -215,4 +215,100 @@ export function floatKernel(name: string): Kernel {
         return undefined;
     return new Numbers(data);
   };
+}
+
+/** Below this, a quotient is never so near to a point of rounding that the 16 digits of a division would reach it. */
+const dividendMax = 4e15;
+
+/**
+ * `round`, `trunc`, `floor` or `ceil` of the quotient of two decimals, which itself would have too many digits for a
+ * double. A third operand is the number of places.
+ */
+export function roundedQuotientKernel(name: string): Kernel {
+  return ([left, right, given]) => {
+    const [a, b, places] = [
+      unitsOf(left!),
+      unitsOf(right!),
+      given === undefined ? 0 : sharedValueOf(given),
+    ];
+    if (
+      a === undefined ||
+      b === undefined ||
+      typeof places !== 'number' ||
+      tens[places] === undefined
+    )
+      return undefined;
+    const shift = places + b.scale - a.scale;
+    const [x, y] = [timesTenTo(Math.max(0, shift), a), timesTenTo(Math.max(0, -shift), b)];
+    const out = x && y && tryQuotients(x, y, left!.length, name);
+    return out && new Numbers(out, 'decimal', places);
+  };
+}
+
+function tryQuotients(
+  a: Doubles,
+  b: Doubles,
+  length: number,
+  name: string,
+): Float64Array | undefined {
+  const out = new Float64Array(length).fill(nullNumber);
+  const [isHalf, outwards] = [name === 'round', name === 'floor' ? -1 : name === 'ceil' ? 1 : 0];
+  for (let i = 0; i < length; i++) {
+    const x = a.data[i & a.mask]!;
+    const y = b.data[i & b.mask]!;
+    if (x === -Infinity || y === -Infinity) continue;
+    const whole = Math.trunc(x / y);
+    if (!(Math.abs(x) < dividendMax && Math.abs(whole) < 1e14)) return undefined;
+    const rest = Math.abs(x - whole * y);
+    const sign = x < 0 === y < 0 ? 1 : -1;
+    out[i] =
+      whole + ((isHalf ? 2 * rest >= Math.abs(y) : rest > 0 && sign === outwards) ? sign : 0);
+  }
+  return out;
+}
+
+export function roundedDecimalKernel(name: string): Kernel {
+  const kernel = roundedQuotientKernel(name);
+  return ([decimals, ...places]) =>
+    kernel([decimals!, new Constant(1, decimals!.length), ...places]);
+}
+
+/** The negation or the absolute value of integers and decimals. */
+export function signKernel(name: string, type: string): Kernel {
+  return ([numbers]) => {
+    const units = unitsOf(numbers!);
+    if (units === undefined || !isWithin(units.data, numberLimits[type] ?? safeMax, true))
+      return undefined;
+    const [data, negates] = [units.data.slice(), name === '-'];
+    for (let i = 0; i < data.length; i++)
+      if (data[i] !== -Infinity && (negates || data[i]! < 0)) data[i] = 0 - data[i]!;
+    return new Numbers(data, 'decimal', units.scale);
+  };
+}
+
+/** `greatest` and `least`, whose operands alternate between values and their sort keys. */
+export function extremeKernel(name: string): Kernel {
+  const sign = name === 'least' ? -1 : 1;
+  return (operands) => {
+    const like = operands.find(
+      (each, k): each is Numbers =>
+        k % 2 === 0 && each instanceof Numbers && isOwnOrder(each, operands[k + 1]!),
+    );
+    if (like === undefined) return undefined;
+    const best = new Float64Array(like.length).fill(nullNumber);
+    for (let k = 0; k < operands.length; k += 2) {
+      const doubles = doublesOf(operands[k]!, like);
+      if (doubles === undefined) return undefined;
+      for (let i = 0; i < best.length; i++) {
+        const value = doubles.data[i & doubles.mask]!;
+        if (value !== -Infinity && (best[i] === -Infinity || sign * (value - best[i]!) > 0))
+          best[i] = value;
+      }
+    }
+    return like.with(best);
+  };
+}
+
+function isOwnOrder(values: Numbers, keys: Vector): boolean {
+  return keys === values || (keys instanceof Numbers && keys.kind === 'decimal key');
 }

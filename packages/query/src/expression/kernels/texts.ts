@@ -2,6 +2,7 @@ import { utf8Encode, type Value } from '@themisdb/base';
 import {
   Coded,
   concat,
+  Constant,
   Encoded,
   nullNumber,
   Numbers,
@@ -207,3 +208,25 @@ export function caseKernel(name: string, isStrict: boolean): Kernel {
 function isPattern(value: Value | undefined): value is string {
   return typeof value === 'string' && value.length <= patternLengthMax && !/^$|\p{Cs}/u.test(value);
 }
+
+/** ILIKE for texts and patterns of ASCII. */
+export function foldedMatchKernel(isNegated: boolean): Kernel {
+  const [lower, match] = [caseKernel('lower', true), matchKernel('like', true, isNegated)];
+  return ([texts, given]) => {
+    const pattern = sharedValueOf(given);
+    if (!isPattern(pattern) || /[^ -~]/.test(pattern)) return undefined;
+    const folded = lower([texts!]);
+    return folded && match([folded, new Constant(pattern.toLowerCase(), folded.length)]);
+  };
+}
+
+/** `right` for texts of ASCII. */
+export const suffixKernel: Kernel = ([texts, given]) => {
+  const count = sharedValueOf(given);
+  if (!isText(texts) || typeof count !== 'number' || count < 0 || !isAscii(texts.data))
+    return undefined;
+  const bounds = texts.bounds.slice();
+  for (let i = 0; i < bounds.length; i += 2)
+    bounds[i] = Math.max(bounds[i]!, bounds[i + 1]! - count);
+  return new Encoded(texts.data, bounds, texts.codec);
+};

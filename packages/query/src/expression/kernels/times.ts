@@ -1,17 +1,27 @@
 import { isArray, type Value } from '@themisdb/base';
 import {
+  Coded,
   Constant,
   dateOfTimestamp,
   dayMicros,
   nullNumber,
   Numbers,
+  NumberTable,
+  Struct,
   timestampOf,
   type Vector,
 } from '@themisdb/columnar';
 import { civilFromDays, dayOfYear, daysFromCivil, isoWeek, millisPerDay } from '@themisdb/protocol';
-import { calendar, tryTimeZone } from '@themisdb/sql';
-import { doublesOf, sharedValueOf, type Kernel } from './kernel.ts';
-import { arithmeticKernel } from './numbers.ts';
+import {
+  calendar,
+  resolveFunction,
+  routineById,
+  tryTimeZone,
+  types,
+  utcContext,
+} from '@themisdb/sql';
+import { doublesOf, plainNumbers, sharedValueOf, type Kernel } from './kernel.ts';
+import { arithmeticKernel, nearestKernel } from './numbers.ts';
 
 type Part = (date: number, microsecond: number, row: number) => number;
 
@@ -234,13 +244,105 @@ export function shiftKernel(operator: string): Kernel {
 
 const plainDates = new Numbers(new Float64Array(), 'date');
 
-export const dateDifferenceKernel: Kernel = (operands) => {
-  const days = operands.map((dates) => {
-    const data = doublesOf(dates, plainDates)?.data;
-    const numbers = mapTimes(data && plainDates.with(data), daysOf, 'number');
-    return numbers && dates instanceof Constant
-      ? new Constant(numbers.at(0), dates.length)
+function differenceOf(operands: readonly Vector[], like: Numbers, part: Part): Numbers | undefined {
+  const both = operands.map((times) => {
+    const data = doublesOf(times, like)?.data;
+    const numbers = mapTimes(data && like.with(data), part, 'number');
+    return numbers && times instanceof Constant
+      ? new Constant(numbers.at(0), times.length)
       : numbers;
   });
-  return days.includes(undefined) ? undefined : arithmeticKernel('-', 'int4')(days as Vector[]);
+  return both.includes(undefined)
+    ? undefined
+    : (arithmeticKernel('-', 'int8')(both as Vector[]) as Numbers | undefined);
+}
+
+export const dateDifferenceKernel: Kernel = (operands) =>
+  differenceOf(operands, plainDates, daysOf);
+
+const plainTimestamps = new Numbers(new Float64Array(), 'timestamp');
+
+/** An interval is the array of its months, days and microseconds. */
+export const timestampDifferenceKernel: Kernel = (operands) => {
+  const micros = differenceOf(operands, plainTimestamps, microsOf);
+  return micros && new Struct([withValues(micros, 0), ...inDays(micros, 'trunc')], micros);
+};
+
+/** Replaces each value that is not null. */
+function withValues({ data }: Numbers, value: number): Numbers {
+  const out = data.slice();
+  for (let i = 0; i < out.length; i++) if (out[i] !== -Infinity) out[i] = value;
+  return new Numbers(out);
+}
+
+/** Splits microseconds into days and the rest. */
+function inDays({ data }: Numbers, rounding: 'trunc' | 'floor'): Numbers[] {
+  const [days, rest] = [data.slice(), data.slice()];
+  for (let i = 0; i < data.length; i++) {
+    if (data[i] === -Infinity) continue;
+    days[i] =
+      (rounding === 'floor' ? Math.floor(data[i]! / dayMicros) : Math.trunc(data[i]! / dayMicros)) +
+      0;
+    rest[i]! -= days[i]! * dayMicros;
+  }
+  return [new Numbers(days), new Numbers(rest)];
+}
+
+/** The microseconds of intervals without months. */
+function lengthsOf(intervals: Vector | undefined): Numbers | undefined {
+  if (
+    !(intervals instanceof Struct) ||
+    !intervals.fields.every((field) => plainNumbers.isLike(field))
+  )
+    return undefined;
+  const [months, days, micros] = intervals.fields.map((field) => (field as Numbers).data);
+  const out = micros!.slice();
+  for (let i = 0; i < out.length; i++) {
+    if (out[i] === -Infinity) continue;
+    if (
+      months![i] !== 0 ||
+      Math.abs(days![i]!) * dayMicros + Math.abs(out[i]!) >= 2 ** 53 - dayMicros
+    )
+      return undefined;
+    out[i]! += days![i]! * dayMicros;
+  }
+  return new Numbers(out);
+}
+
+export const intervalKeyKernel: Kernel = ([intervals]) => {
+  const micros = lengthsOf(intervals);
+  return micros && new Struct(inDays(micros, 'floor'), micros);
+};
+
+export function intervalFieldKernel(routine: string): Kernel {
+  return ([field, intervals]) => {
+    if (sharedValueOf(field) === 'day' && intervals instanceof Struct) return intervals.fields[1];
+    const micros = sharedValueOf(field) === 'epoch' ? lengthsOf(intervals) : undefined;
+    const seconds = micros && new Numbers(micros.data, 'decimal', 6);
+    return seconds && routine === 'date_part' ? nearestKernel('number')([seconds]) : seconds;
+  };
+}
+
+const dayTemplate = /^(YYYY|IYYY|MM|DD|Mon(th)?|Da?y|Q|IW|WW|HH24|FM|[-/ .,:0]){1,20}$/;
+
+/** `to_char` with a template that shows nothing finer than days or hours. Each of these is formatted once. */
+export const formatKernel: Kernel = ([given, times]) => {
+  const template = sharedValueOf(given);
+  if (typeof template !== 'string' || !dayTemplate.test(template)) return undefined;
+  const unit = template.includes('HH') ? 'hour' : /[DIW]/.test(template) ? 'day' : 'month';
+  const starts = mapTimes(times, truncations.get(unit), 'timestamp');
+  if (starts === undefined) return undefined;
+  const table = new NumberTable(0);
+  const codes = new Uint16Array(table.ids([starts.data], true, new Int32Array(starts.length)));
+  if (table.size > shiftedDaysMax) return undefined;
+  const [format, distinct] = [
+    routineById(resolveFunction('to_char', [types.timestamp, types.text]).id),
+    starts.with(table.keys),
+  ];
+  return new Coded(
+    codes,
+    Array.from({ length: table.size }, (_, i) =>
+      distinct.at(i) === null ? null : format([distinct.at(i), template], utcContext),
+    ),
+  );
 };

@@ -79,6 +79,7 @@ export const published: readonly Section[] = [
       dashboards: {
         'geometric mean, SQL': { ratio: 2 },
         'first runs, SQL': {},
+        'geometric mean, untuned': { ratio: 2 },
         'geometric mean, AQL': { ratio: 2 },
         'first runs, AQL': {},
       },

@@ -40,10 +40,7 @@ const eventQueries = [
   'SELECT url, count(*) FROM events GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10',
   "SELECT split_part(url, '/', 3), count(*) FROM events GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
   "SELECT date_trunc('hour', at), count(*) FROM events WHERE site < 5 AND NOT is_mobile AND at >= '2025-07-20' GROUP BY 1 ORDER BY 1",
-];
 
-/** These were not used for tuning. Keep it that way, or replace them. */
-const reportQueries = [
   'SELECT day, round(avg(n) OVER (ORDER BY day ROWS 6 PRECEDING)) FROM (SELECT at::date AS day, count(DISTINCT site) AS n FROM events GROUP BY 1) t ORDER BY 1',
   'SELECT region, is_mobile, sum(m11), max(at) FROM events GROUP BY GROUPING SETS (1, 2) ORDER BY 1, 2',
   'SELECT is_mobile, percentile_cont(ARRAY[0.5, 0.99]) WITHIN GROUP (ORDER BY m12) FROM events WHERE width > 1000 GROUP BY 1 ORDER BY 1',
@@ -54,6 +51,26 @@ const reportQueries = [
   'SELECT m14 / 100 * 100, round(100.0 * count(*) / sum(count(*)) OVER (), 2) FROM events WHERE extract(hour FROM at) BETWEEN 9 AND 17 GROUP BY 1 ORDER BY 1',
   "SELECT right(url, 1), count(DISTINCT region) FROM events WHERE phrase LIKE 'how%' GROUP BY 1 ORDER BY 1",
   'SELECT id, m15 * m16 - m17 FROM events WHERE region IN (1, 2, 3) OR width < 400 ORDER BY 2 DESC, 1 LIMIT 20',
+];
+
+/** These were written from the schema alone, and not used for tuning. Keep it that way, or replace them. */
+const reportQueries = [
+  "SELECT COUNT(*) AS views, COUNT(DISTINCT visitor) AS visitors, ROUND(AVG(m0), 2) AS avg_time FROM events WHERE site = 1 AND at >= '2025-07-24' AND at < '2025-07-31'",
+  'SELECT CAST(at AS DATE) AS day, COUNT(*) AS views, COUNT(DISTINCT visitor) AS visitors FROM events GROUP BY 1 ORDER BY 1',
+  'SELECT url, COUNT(DISTINCT visitor) AS visitors, COUNT(*) AS views FROM events WHERE site = 0 GROUP BY url ORDER BY visitors DESC, url LIMIT 20',
+  "SELECT phrase, COUNT(*) AS searches FROM events WHERE phrase <> '' GROUP BY phrase ORDER BY searches DESC, phrase LIMIT 10",
+  'SELECT region, COUNT(*) AS views, SUM(m1) AS clicks, ROUND(AVG(width), 1) AS avg_width, ROUND(100.0 * COUNT(*) FILTER (WHERE is_mobile) / COUNT(*), 1) AS mobile_pct FROM events GROUP BY region ORDER BY views DESC, region LIMIT 25',
+  "SELECT CASE WHEN width < 576 THEN 'Mobile' WHEN width < 992 THEN 'Tablet' WHEN width < 1440 THEN 'Laptop' ELSE 'Desktop' END AS screen, COUNT(*) AS views, ROUND(100.0 * COUNT(*) / SUM(COUNT(*)) OVER (), 1) AS pct FROM events GROUP BY 1 ORDER BY 2 DESC, 1",
+  "SELECT id, at, visitor, url, phrase FROM events WHERE url ILIKE '%abc%' ORDER BY at DESC, id DESC LIMIT 50",
+  "SELECT (FLOOR(EXTRACT(EPOCH FROM at) / 900) * 900)::BIGINT AS time, COUNT(*) AS views, ROUND(AVG(m2), 2) AS avg_load, MAX(m2) AS max_load FROM events WHERE at BETWEEN '2025-07-15 00:00:00' AND '2025-07-15 23:59:59' GROUP BY 1 ORDER BY 1",
+  "SELECT DATE_TRUNC('day', at) AS day, is_mobile, PERCENTILE_DISC(0.5) WITHIN GROUP (ORDER BY m3) AS p50, ROUND((PERCENTILE_CONT(0.95) WITHIN GROUP (ORDER BY m3))::NUMERIC, 2) AS p95 FROM events GROUP BY 1, 2 ORDER BY 1, 2",
+  "SELECT SPLIT_PART(url, '/', 3) AS host, COUNT(*) AS views, SUM(m4) AS revenue FROM events GROUP BY 1 HAVING COUNT(*) > 500 ORDER BY revenue DESC, host LIMIT 25",
+  'SELECT site, COUNT(*) AS visits, ROUND(100.0 * SUM(CASE WHEN n = 1 THEN 1 ELSE 0 END) / COUNT(*), 1) AS bounce_rate FROM (SELECT site, visitor, at::DATE, COUNT(*) AS n FROM events WHERE site IN (0, 1, 2, 3, 4) GROUP BY 1, 2, 3) v GROUP BY site ORDER BY site',
+  'WITH d AS (SELECT at::DATE AS day, COUNT(*) AS views FROM events GROUP BY 1) SELECT day, views, views - LAG(views, 7) OVER (ORDER BY day) AS wow, ROUND(AVG(views) OVER (ORDER BY day ROWS 6 PRECEDING), 1) AS avg_7d FROM d ORDER BY day',
+  "WITH f AS (SELECT visitor, DATE_TRUNC('week', MIN(at))::DATE AS cohort FROM events GROUP BY visitor) SELECT cohort, (e.at::DATE - cohort) / 7 AS week, COUNT(DISTINCT e.visitor) AS retained FROM events e JOIN f ON f.visitor = e.visitor GROUP BY 1, 2 ORDER BY 1, 2",
+  "SELECT at::DATE AS day, COUNT(*) AS sessions FROM (SELECT at, LAG(at) OVER (PARTITION BY visitor ORDER BY at, id) AS prev FROM events WHERE site = 0) s WHERE prev IS NULL OR at - prev > INTERVAL '30 minutes' GROUP BY 1 ORDER BY 1",
+  'SELECT site, region, views FROM (SELECT site, region, COUNT(*) AS views, ROW_NUMBER() OVER (PARTITION BY site ORDER BY COUNT(*) DESC, region) AS rn FROM events WHERE site < 20 GROUP BY site, region) r WHERE rn <= 3 ORDER BY site, rn',
+  "SELECT h, COUNT(e.id) AS views, COALESCE(SUM(e.m5), 0) AS goals FROM GENERATE_SERIES(TIMESTAMP '2025-07-28', TIMESTAMP '2025-07-29 23:00', INTERVAL '1 hour') h LEFT JOIN events e ON DATE_TRUNC('hour', e.at) = h AND e.site = 7 GROUP BY h ORDER BY h",
 ];
 
 const visit = `jsonb_build_object('_key', id::text, 'at', at, 'url', url, 'user', jsonb_build_object('id', visitor,

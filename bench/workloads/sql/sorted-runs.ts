@@ -12,9 +12,9 @@ const cases = {
   get: ['SELECT * FROM t WHERE id = :k', 8000],
   'batched get': [
     `SELECT * FROM t WHERE id IN (${Array.from({ length: 20 }, (_, i) => `:k + ${97 * i}`).join()})`,
-    1200,
+    4000,
   ],
-  'short scan': ['SELECT * FROM t WHERE id >= :k ORDER BY id LIMIT 20', 1200],
+  'short scan': ['SELECT * FROM t WHERE id >= :k ORDER BY id LIMIT 20', 4000],
   put: ['UPDATE t SET n = n + 1 WHERE id = :k', 3000],
   insert: ["INSERT INTO t VALUES (:fresh, 0, 'new') ON CONFLICT DO NOTHING", 3000],
   'head of a queue': ['DELETE FROM t WHERE id = (SELECT min(id) FROM t)', 300],

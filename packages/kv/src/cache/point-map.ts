@@ -43,7 +43,8 @@ export class PointMap {
     this.#bytesMax = bytesMax;
     const places = 2 ** Math.max(1, Math.floor(Math.log2(bytesMax / pointBytesExpected)));
     this.#mask = places - 1;
-    this.#points = Array.from({ length: places }, () => undefined);
+    // For a million slots, `Array.from` would delay the start of a server by a tenth of a second.
+    this.#points = Array<Point | undefined>(places).fill(undefined);
     this.#hashes = new Uint32Array(places);
     this.#wasUsed = new Uint8Array(places);
     this.#missed = new Uint32Array(places / 2);

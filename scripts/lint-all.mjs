@@ -55,7 +55,16 @@ function lintJava() {
     (file) => !file.endsWith('/ErrorCode.java'),
   );
   const mode = values.write ? ['--replace'] : ['--dry-run', '--set-exit-if-changed'];
-  runIn('.', 'java', '-jar', jar, '--skip-reflowing-long-strings', ...mode, ...files);
+  runIn(
+    '.',
+    'java',
+    '-XX:TieredStopAtLevel=1',
+    '-jar',
+    jar,
+    '--skip-reflowing-long-strings',
+    ...mode,
+    ...files,
+  );
   // The compiler is the linter: pom.xml enables -Xlint and -Werror.
   maven('--projects', 'themisdb', 'compile');
 }

@@ -31,7 +31,8 @@ def install() -> None:
         old.unlink()
     run(*pip, "wheel", "--no-deps", "--wheel-dir", str(place / "dist"), ".")
     (wheel,) = (place / "dist").glob("*.whl")
-    run(*pip, "install", f"{wheel}[test]")
+    # The tests import only a small part of these libraries.
+    run(*pip, "install", "--no-compile", f"{wheel}[test]")
     run(*pip, "install", "--no-deps", "--force-reinstall", str(wheel))
 
 

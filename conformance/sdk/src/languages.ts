@@ -35,6 +35,9 @@ const tour = '../../examples/dist/client-tour/main.js';
 
 const founding = '../../conformance/specification';
 
+/** The optimising compiler takes more time than it saves in so short a run. */
+const java = ['java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'] as const;
+
 const overHttp: readonly Language[] = [
   {
     name: 'typescript',
@@ -107,18 +110,16 @@ const overHttp: readonly Language[] = [
     checks: [
       ['mvn', '--batch-mode', '--quiet', 'install'],
       ['mvn', '--batch-mode', '--quiet', '--file', 'examples/pom.xml', 'package'],
-      ['java', '-cp', 'examples/target/lib/*', `${founding}/Founding.java`],
+      [...java, '-cp', 'examples/target/lib/*', `${founding}/Founding.java`],
     ],
     examples: [
-      'java',
+      ...java,
       '-cp',
       ['examples/target/classes', 'examples/target/lib/*'].join(delimiter),
       'org.themisdb.examples.Main',
     ],
     runner: [
-      'java',
-      // The optimising compiler takes more time than it saves in so short a run.
-      '-XX:TieredStopAtLevel=1',
+      ...java,
       '-cp',
       ['conformance/target/classes', 'conformance/target/lib/*'].join(delimiter),
       'org.themisdb.conformance.Main',

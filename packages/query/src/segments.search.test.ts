@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, vi } from 'vitest';
+import { seedsByEffort } from '@themisdb/testing/effort';
 
 // Runs the tests of query results again, with other settings of the column cache.
 describe.each([
@@ -10,7 +11,7 @@ describe.each([
   vi.resetModules();
   const { TestDatabase } = await import('./testing/test-database.ts');
   await import('./exec/gather.test.ts');
-  await import('./metamorphic.prop.test.ts');
+  (await import('./testing/metamorphic.ts')).testRandomQueries(seedsByEffort(1, 2, 40));
   await import('./script.test.ts');
   // The same holds if this worker runs one of these files later.
   vi.resetModules();

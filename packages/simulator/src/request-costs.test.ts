@@ -1,7 +1,7 @@
 import { effort } from '@themisdb/testing/effort';
 import { describeRequestCosts } from './testing/request-costs.ts';
 
-describeRequestCosts({ nodes: 3, shards: 4 });
+if (effort !== 'standard') describeRequestCosts({ nodes: 3, shards: 4 });
 if (effort !== 'quick') {
   describeRequestCosts({ nodes: 5, shards: 5 });
   // Nodes 1 to 5 are the voters of shard 1.

@@ -101,6 +101,7 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
     const samplesWanted = shards < 100 ? 4 : 1;
     let client: ThemisClient;
     let serial = 0;
+    let latest: { readonly counters: Counters; readonly atMs: number } | undefined;
 
     const aql = (text: string, options = {}): Promise<unknown[]> =>
       client.query(text, {}, options).all();
@@ -116,14 +117,21 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       }
     }
 
+    /** One measurement usually begins where the last has ended, and reading the metrics costs more than a request. */
+    async function counters(): Promise<Counters> {
+      if (latest?.atMs !== cluster.nowMs)
+        latest = { counters: await countersOf(cluster), atMs: cluster.nowMs };
+      return latest.counters;
+    }
+
     async function measure(request: () => Promise<unknown>): Promise<Cost | undefined> {
-      const before = await countersOf(cluster);
+      const before = await counters();
       const startMs = cluster.nowMs;
       const error = await request().then(() => undefined, errorOfLostShard);
       const durationMs = cluster.nowMs - startMs;
       // Wait for the second phase of a commit, which is proposed up to 50 ms after the response.
       await cluster.sleep(50 + syncMs);
-      const cost = costBetween(before, await countersOf(cluster), durationMs);
+      const cost = costBetween(before, await counters(), durationMs);
       if (cost.shards > 1 && cost.entries > 0) await cluster.sleep(cleanUpMs);
 
       return error === undefined ? cost : undefined;

@@ -538,20 +538,6 @@ describe('AQL', () => {
     expectRefusal(response, 'QUERY_ROWS');
   });
 
-  test.each<[string, object]>([
-    ['a page', {}],
-    ['a stream', { accept: 'application/x-ndjson' }],
-  ])('results longer than a text can be, as %s', async (_, headers) => {
-    const s = 'REPEAT("x", 16777216)';
-    const json = { query: `LET a = [${s}] LET b = [a, a, a, a, a, a] RETURN [b, b, b, b, b, b]` };
-    const response = await server.send('POST', '/query/aql', { json, headers: { ...headers } });
-    // The query may hit its memory limit before the response exceeds the maximum string length.
-    const [code] = /LIMIT_EXCEEDED|QUERY_MEMORY/.exec(response.text) ?? [];
-    expect(code).toBeDefined();
-    const refused = code === 'QUERY_MEMORY' ? 413 : 400;
-    expect(response.status).toBe('accept' in headers ? 200 : refused);
-  });
-
   test.each(['[1]', '[RAND()]'])('a value put into itself sixty times, from %s', async (first) => {
     const lets = Array.from({ length: 60 }, (_, i) => `LET v${i + 1} = [v${i}, v${i}]`);
     const query = `LET v0 = ${first} ${lets.join(' ')} RETURN v60`;

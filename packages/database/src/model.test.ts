@@ -2,20 +2,27 @@ import { sqlError } from '@themisdb/sql';
 import { TestConnection } from '@themisdb/sql-session/testing';
 import { test } from 'vitest';
 import { seedsByEffort } from '@themisdb/testing/effort';
-import { runModel, type RunSql } from './testing/model/run.ts';
+import { runModel, type SqlClient } from './testing/model/run.ts';
 
-const runSql: RunSql = async (database, text) => {
-  const connection = new TestConnection(database);
-  const outcome = await connection.query(text);
-  connection.session.close();
-  if (outcome.startsWith('ERROR')) throw sqlError(outcome.slice(-5), connection.lastMessage);
+const sql: SqlClient = {
+  async run(database, text) {
+    const connection = new TestConnection(database);
+    const outcome = await connection.query(text);
+    connection.session.close();
+    if (outcome.startsWith('ERROR')) throw sqlError(outcome.slice(-5), connection.lastMessage);
+  },
+  async listen(database, channel) {
+    const connection = new TestConnection(database);
+    await connection.must(`LISTEN ${channel}`);
+    return { take: () => connection.notified(), close: () => connection.session.close() };
+  },
 };
 
 // Even seeds use three shards, odd seeds one.
 test.each(seedsByEffort(2, 16, 50))('the database behaves like the model with seed %i', (seed) =>
-  runModel(seed, 150, runSql),
+  runModel(seed, 150, sql),
 );
 
 test.each(seedsByEffort(1, 3, 30))('so do SQL tables with a long history, with seed %i', (seed) =>
-  runModel(seed, 100, runSql, { isSqlOnly: true }),
+  runModel(seed, 100, sql, { isSqlOnly: true }),
 );

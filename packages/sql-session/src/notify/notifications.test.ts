@@ -2,14 +2,8 @@ import { withDatabase } from '@themisdb/database/testing';
 import { expect, test } from 'vitest';
 import { TestConnection } from '../testing/sql-connection.ts';
 
-async function received({
-  session: { engine, listener, session },
-}: TestConnection): Promise<string> {
-  await engine.notifications.catchUp(session.namespace);
-  const payloads = [];
-  while (listener.hasQueued) payloads.push(...listener.take().map(({ payload }) => payload));
-  return payloads.join();
-}
+const received = async (listener: TestConnection): Promise<string> =>
+  (await listener.notified()).join();
 
 test.each([1, 3])('committed notifications arrive once and in order, on %i shards', (shards) =>
   withDatabase({ shards }, async ({ open }) => {

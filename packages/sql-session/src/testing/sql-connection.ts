@@ -78,6 +78,15 @@ export class TestConnection {
     }
   }
 
+  /** Takes the payloads of all notifications that have been committed. */
+  async notified(): Promise<string[]> {
+    const { engine, listener, session } = this.session;
+    await engine.notifications.catchUp(session.namespace);
+    const payloads = [];
+    while (listener.hasQueued) payloads.push(...listener.take().map(({ payload }) => payload));
+    return payloads;
+  }
+
   /** The message of the last error. */
   lastMessage = '';
   lastDetail: string | undefined;

@@ -33,8 +33,18 @@ interface Outcome {
   readonly error: Error | undefined;
 }
 
-/** Runs statements in one transaction of a new SQL session, which a later package provides. @throws A ThemisError */
-export type RunSql = (database: OpenDatabase, text: string) => Promise<void>;
+/** SQL sessions, which a later package provides. */
+export interface SqlClient {
+  /** Runs statements in one transaction of a new session. @throws A ThemisError */
+  run(database: OpenDatabase, text: string): Promise<void>;
+  listen(database: OpenDatabase, channel: string): Promise<Listener>;
+}
+
+interface Listener {
+  /** Returns the payloads that have been committed since the last call. */
+  take(): Promise<readonly string[]>;
+  close(): void;
+}
 
 /**
  * Runs random steps against a database and the model, and compares them after each.
@@ -43,17 +53,12 @@ export type RunSql = (database: OpenDatabase, text: string) => Promise<void>;
 export async function runModel(
   seed: number,
   steps: number,
-  runSql: RunSql,
+  sql: SqlClient,
   { isSqlOnly = false }: { readonly isSqlOnly?: boolean } = {},
 ): Promise<void> {
   const env = makeSimEnv(seed);
   const options = { shards: seed % 2 === 0 ? 3 : 1, rootKeys: () => testRootKeys(1) };
-  const run = new ModelRun(
-    env,
-    options,
-    await env.run(() => openTestDatabase(env, options)),
-    runSql,
-  );
+  const run = new ModelRun(env, options, await env.run(() => openTestDatabase(env, options)), sql);
   try {
     for (let n = 0; n < steps; n++)
       await env.run(() => run.step(isSqlOnly), { virtualMsMax: 60_000, eventsMax: 20_000 });
@@ -66,7 +71,10 @@ export async function runModel(
 class ModelRun {
   readonly history: string[] = [];
   readonly #env: SimEnv;
-  readonly #runSql: RunSql;
+  readonly #sql: SqlClient;
+  #listener: Listener | undefined;
+  /** The notifications that the current step has committed. */
+  readonly #sent: string[] = [];
   #feed = new FeedConsumer();
   #options: TestDatabaseOptions;
   #test: TestDatabase;
@@ -75,8 +83,8 @@ class ModelRun {
   #model = emptyModel();
   #backup: readonly Part[] = [];
 
-  constructor(env: SimEnv, options: TestDatabaseOptions, test: TestDatabase, runSql: RunSql) {
-    this.#runSql = runSql;
+  constructor(env: SimEnv, options: TestDatabaseOptions, test: TestDatabase, sql: SqlClient) {
+    this.#sql = sql;
     this.#env = env;
     this.#options = options;
     this.#test = test;
@@ -106,9 +114,17 @@ class ModelRun {
       (isSqlOnly ? sql : all).flatMap(([weight, step]) => Array<typeof step>(weight).fill(step)),
     )();
     await this.#feed.catchUp(this.#test);
+    const [sent, received] = [
+      this.#sent.splice(0).join(),
+      (await this.#listener?.take())?.join() ?? '',
+    ];
+    if (received !== sent)
+      throw new Error(`the listener has received "${received}" instead of "${sent}"`);
   }
 
   close(): Promise<void> {
+    this.#listener?.close();
+    this.#listener = undefined;
     void this.#jobs.close();
     return this.#test.open.close();
   }
@@ -236,7 +252,11 @@ class ModelRun {
     const statement = drawSql(this.#draw);
     return {
       ...statement,
-      run: () => this.#runSql(this.#test.open, `SET timezone = 'Europe/Berlin'; ${statement.text}`),
+      run: async () => {
+        this.#listener ??= await this.#sql.listen(this.#test.open, 'model');
+        await this.#sql.run(this.#test.open, `SET timezone = 'Europe/Berlin'; ${statement.text}`);
+        this.#sent.push(...statement.payloads!);
+      },
     };
   }
 

@@ -14,7 +14,10 @@ import {
 } from './model.ts';
 import type { Draw, Operation } from './operations.ts';
 
-export type Statement = Omit<Operation, 'run'>;
+export interface Statement extends Omit<Operation, 'run'> {
+  /** The payloads that a commit sends on the channel `model`, in order. */
+  readonly payloads?: readonly string[];
+}
 
 /** For each type, texts with their stored values. Undefined marks a value that cannot be stored. */
 const samples: Readonly<Record<string, Readonly<Record<string, Value | undefined>>>> = {
@@ -101,6 +104,7 @@ function write(
       apply: (model) => void tableOf(model, name).rows.delete(id),
     };
   return {
+    payloads: hasTrigger && !existing.has(id) ? [`${name} ${id}`] : [],
     text: existing.has(id)
       ? `UPDATE ${name} SET ${given.map(([column, literal]) => `${column} = ${literal}`).join()} WHERE id = ${id}`
       : `INSERT INTO ${name} (${['id', ...given.map(([column]) => column)].join()}) VALUES (${[id, ...given.map(([, literal]) => literal)].join()})`,
@@ -233,7 +237,7 @@ function renameColumn(
 }
 
 function switchTrigger(_: Draw, name: string, { hasTrigger }: SqlTable): Statement {
-  const body = `BEGIN NEW.id := NEW.id + 10; INSERT INTO ${name} SELECT NEW.* ON CONFLICT (id) DO NOTHING; RETURN NULL; END`;
+  const body = `BEGIN PERFORM pg_notify(''model'', ''${name} '' || NEW.id); NEW.id := NEW.id + 10; INSERT INTO ${name} SELECT NEW.* ON CONFLICT (id) DO NOTHING; RETURN NULL; END`;
   return {
     // The first statement fails if the table has a pending check, like any other change of it.
     text: `ALTER TABLE ${name} ENABLE TRIGGER USER; ${hasTrigger ? `DROP FUNCTION ${name}_twin CASCADE` : `CREATE OR REPLACE FUNCTION ${name}_twin() RETURNS trigger LANGUAGE plpgsql AS '${body}'; CREATE TRIGGER twin AFTER INSERT ON ${name} FOR EACH ROW WHEN (NEW.id < 10) EXECUTE FUNCTION ${name}_twin()`}`,
@@ -258,6 +262,15 @@ function clear({ prng }: Draw, name: string): Statement {
     : { text: `DROP TABLE ${name}`, apply: ({ sqlTables }) => void sqlTables.delete(name) };
 }
 
+function notify({ prng }: Draw): Statement {
+  const payload = prng.pick(['x', 'y']);
+  const text = `NOTIFY model, '${payload}'`;
+  const undone = `DO $$ BEGIN ${text}; RAISE 'undone'; EXCEPTION WHEN raise_exception THEN NULL; END $$`;
+  return prng.chance(0.7)
+    ? { text, payloads: [payload], apply() {} }
+    : { text: prng.pick([undone, 'NOTIFY other']), apply() {} };
+}
+
 function drawStatement(draw: Draw): Statement {
   const { prng, model } = draw;
   const name = prng.pick(names);
@@ -269,17 +282,19 @@ function drawStatement(draw: Draw): Statement {
   )(draw, name, table);
 }
 
-/** Draws a transaction of up to three statements, which may mix writes and DDL, and may be invalid. */
+/** Draws a transaction of up to three statements and some notifications. It may mix writes and DDL, and may be invalid. */
 export function drawSql(draw: Draw): Statement {
   const statements: Statement[] = [];
   let model: Model | string = draw.model;
   for (let left = draw.prng.between(1, 3); left > 0 && typeof model !== 'string'; left--) {
     const statement = drawStatement({ ...draw, model });
+    if (draw.prng.chance(0.3)) statements.push(notify(draw));
     statements.push(statement);
     model = applied(model, (copy) => statement.apply(copy), false);
   }
   return {
     text: statements.map(({ text }) => text).join('; '),
+    payloads: [...new Set(statements.flatMap(({ payloads = [] }) => payloads))],
     apply(copy) {
       const pending = new Set<string>();
       for (const statement of statements) {

@@ -47,7 +47,7 @@ export { textSearchConfigOf } from './sql/text-search.ts';
 
 export { asSqlViolation } from './exec/statement-writes.ts';
 export { parseExpression as parseSqlExpression } from './sql/context.ts';
-export { notReadOnly } from './live-plan.ts';
+export { notReadOnly, withoutClock } from './live-plan.ts';
 export {
   oidBlocks,
   oidOfCollection,

@@ -1,5 +1,6 @@
-import { themisError } from '@themisdb/protocol';
-import { findCast, types } from '@themisdb/sql';
+import type { Value } from '@themisdb/base';
+import { stringifyJson, themisError } from '@themisdb/protocol';
+import { findCast, types, type SqlContext } from '@themisdb/sql';
 import { mapOperands } from './expression/map-node.ts';
 import { identityId, relativeTime, routineOf, typedCallNames } from './expression/typed-call.ts';
 import { findFunction } from './functions/index.ts';
@@ -21,6 +22,24 @@ const castsToTime = new Set(
 export function mustBeWatchable({ modifies, root }: Plan): void {
   if (modifies) throw notReadOnly();
   checkPipeline(root);
+}
+
+function notFixedTime(text: string): Error {
+  return themisError('INVALID_LIVE_QUERY', {
+    message: `a live query cannot use the time '${text.slice(0, 60)}', which changes without a commit; pass a fixed time as a parameter`,
+  });
+}
+
+/** Returns a context for reading a parameter of a live query. It has no clock, for which inputs such as `'now'` ask. */
+export function withoutClock(context: SqlContext, parameter: Value): SqlContext {
+  const text = typeof parameter === 'string' ? parameter : stringifyJson(parameter);
+  if (!relativeTime.test(text)) return context;
+  const refuse = (): never => {
+    throw notFixedTime(text);
+  };
+  return new Proxy(context, {
+    get: (target, name) => (name === 'nowMs' ? refuse() : target[name as keyof SqlContext]),
+  });
 }
 
 export function notReadOnly(): Error {
@@ -57,9 +76,7 @@ function checkExpression(node: Expression): Expression {
     }
     const text = node.arguments[2];
     if (text?.type === 'String' && castsToTime.has(routine ?? '') && relativeTime.test(text.value))
-      throw themisError('INVALID_LIVE_QUERY', {
-        message: `a live query cannot use the time '${text.value.slice(0, 60)}', which changes without a commit; pass a fixed time as a parameter`,
-      });
+      throw notFixedTime(text.value);
     if (routine !== undefined && node.name !== typedCallNames.immutable) {
       // The id is followed by the clock, of which these routines use only the time zone.
       node.arguments.slice(2).forEach(checkExpression);

@@ -1,5 +1,5 @@
 import type { Awaitable, Value, ValueObject } from '@themisdb/base';
-import { sqlNameOf } from '@themisdb/models';
+import { sqlKindOf, sqlNameOf } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
 import { sqlError } from '@themisdb/sql';
 import {
@@ -118,7 +118,12 @@ export class AuthorizedTransaction implements Transaction, Owner {
       const privilege = wanted[i] === '?' ? 'awd' : wanted[i]!;
       const permission = privilege === 'r' ? 'entity:read' : 'entity:write';
       const request = { permission, namespace, collection: name, privilege } as const;
-      if (!privileges.isAllowed(principal, request)) throw denial(principal, request);
+      if (!privileges.isAllowed(principal, request))
+        throw denial(
+          principal,
+          request,
+          privileges.isSqlRole(principal) ? `${sqlKindOf(named)} ${sqlNameOf(named)}` : undefined,
+        );
     }
     const table = privileges.filtered(principal, named);
     return table && this.#filterOf(collection, table, principal);

@@ -99,10 +99,12 @@ export function mustBeAllowed(
 /**
  * Builds the error for a denied request: UNAUTHENTICATED if the principal is anonymous, else
  * PERMISSION_DENIED.
+ * @param sqlObject Such as `table t`, for the message that the programs of PostgreSQL expect.
  */
 export function denial(
   principal: Principal,
   { permission, namespace, collection }: AccessRequest,
+  sqlObject?: string,
 ): Error {
   if (principal.type === 'anonymous') {
     return themisError('UNAUTHENTICATED', {
@@ -114,8 +116,11 @@ export function denial(
     'via' in principal
       ? `; the node or router that passed the request on may only ${principal.via.join(', ')}`
       : '';
-  return themisError('PERMISSION_DENIED', {
-    message: `this needs the permission ${permission} in ${collection === undefined ? '' : `collection ${collection} of `}namespace ${namespace}${via}`,
-    details: { permission },
-  });
+  const message = `this needs the permission ${permission} in ${collection === undefined ? '' : `collection ${collection} of `}namespace ${namespace}${via}`;
+  return themisError(
+    'PERMISSION_DENIED',
+    sqlObject === undefined
+      ? { message, details: { permission } }
+      : { message: `permission denied for ${sqlObject}`, details: { permission, detail: message } },
+  );
 }

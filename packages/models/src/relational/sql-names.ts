@@ -51,7 +51,8 @@ export function sqlNameOf(collection: Named): string {
 }
 
 export function sqlSchemaOf(collection: Named): string {
-  return (hasDeclaredName(collection) ? collection.sql!.schema : undefined) ?? 'public';
+  const schema = collection.sql?.schema ?? 'public';
+  return schema === 'public' || hasDeclaredName(collection) ? schema : 'public';
 }
 
 /** Returns the kind of SQL object that a collection stands for. */

@@ -282,7 +282,8 @@ function resolveOrCast(
   } catch (error) {
     const isCast =
       isThemisError(error) &&
-      ['42883', '0A000'].includes(sqlstateOf(error)) &&
+      (['42883', '0A000'].includes(sqlstateOf(error)) ||
+        (sqlstateOf(error) === '42725' && operands[0]?.type === types.unknown)) &&
       operands.length === 1 &&
       (Object.hasOwn(types, name) ||
         site.context.schema.userType(name, undefined)?.domain !== undefined);

@@ -5,6 +5,7 @@ import {
   recordType,
   slotOf,
   sqlError,
+  sqlstateOf,
   typeOfNumber,
   types,
   unsupported,
@@ -36,7 +37,7 @@ import {
   quantified,
   sortKey,
 } from './operators.ts';
-import { callsRoutine } from './routine-overloads.ts';
+import { callsRoutine, routinesFor } from './routine-overloads.ts';
 import { fieldsOf, valueOf, type Scope, type Table } from './scope.ts';
 import { bindSubscripts } from './subscripts.ts';
 import {
@@ -186,7 +187,7 @@ function bindColumnRef({ fields, location }: pg.ColumnRef, site: Site): Typed {
     : parts.length === 1
       ? scope.findTable(parts[0]!)
       : undefined;
-  if (whole === undefined) throw scope.unknownColumn(parts, location);
+  if (whole === undefined) return bindComputedField(parts, location, site);
   const outputs = columnsOf(whole.table, whole.scope, location);
   if (whole.table.isScalar === true) return outputs[0]!.value;
   const { collection } = whole.table;
@@ -199,6 +200,30 @@ function bindColumnRef({ fields, location }: pg.ColumnRef, site: Site): Typed {
     : typed(form('case', [isNull(match.expression), literal(null), row.expression]), row.type, [
         row,
       ]);
+}
+
+/** Without such a column, `table.name` means `name(table)`. @throws 42703 */
+function bindComputedField(
+  parts: readonly string[],
+  location: number | undefined,
+  site: Site,
+): Typed {
+  const { scope, context } = site;
+  const [name, alias = ''] = parts.toReversed() as [string, string?];
+  const table = scope.findTable(alias)?.table;
+  const isStored =
+    context.schema.isDefinition === true || context.subject !== undefined || context.viewDepth > 0;
+  const call = {
+    funcname: [{ String: { sval: name } }],
+    args: [{ ColumnRef: { fields: [{ String: { sval: alias } }, { A_Star: {} }] } }],
+  };
+  try {
+    if (table && !isStored && routinesFor(call, context.schema).length > 0)
+      return bindFuncCall(call, site);
+  } catch (error) {
+    if (!isThemisError(error) || sqlstateOf(error) !== '42883') throw error;
+  }
+  throw scope.unknownColumn(parts, location);
 }
 
 function columnsOf(table: Table, scope: Scope, location: number | undefined): Output[] {

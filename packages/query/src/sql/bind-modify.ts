@@ -3,7 +3,8 @@ import { packedRowsOf, sqlError, types, unsupported, type pg, type SqlType } fro
 import type { Expression } from '../plan/expression.ts';
 import { partitionAttribute, type PlanNode } from '../plan/node.ts';
 import { bindList } from './bind-expression.ts';
-import { bindFrom, relationOf } from './bind-from.ts';
+import { relationOf } from './bind-from.ts';
+import { bindClaimed } from './claimed-rows.ts';
 import { proposal } from './bind-routine.ts';
 import { bindCondition, bindRowSubquery } from './bind-subquery.ts';
 import type { TableColumn } from './collection-table.ts';
@@ -400,9 +401,10 @@ function bindAffected(
     target.partitions === undefined
       ? scanUnwritten(row, written, context)
       : scanPartitions(row, written, range, context, scanUnwritten);
-  const all = bindFrom(from, target.scope, target.context, { ...own, nodes });
+  const { sorting, ...all } = bindClaimed(from, target.scope, target.context, { ...own, nodes });
   const site = target.site('WHERE', [...all.nodes], all);
   bindCondition(where, site);
+  site.nodes!.push(...sorting);
   return {
     row,
     site,

@@ -24,6 +24,7 @@ import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
 import { variablesOf } from '../plan/variables.ts';
 import { coerce, invoke, mustBe, tryFit } from './coerce.ts';
+import { deniedUse } from './collection-table.ts';
 import {
   bind,
   parseExpression,
@@ -115,9 +116,7 @@ export function resolveRoutine(
   const isNamed =
     context.subject === undefined && context.viewDepth === 0 && site.clause !== 'DEFAULT';
   if (schema.catalog.reader?.mayExecute(entry, isNamed) === false)
-    throw sqlError('42501', `permission denied for ${routine.kind} ${routine.name}`, {
-      hint: 'The role needs EXECUTE on it, and USAGE on its schema.',
-    });
+    throw deniedUse(entry, `${routine.kind} ${routine.name}`, 'EXECUTE', schema);
   context.definitions.add(entry);
   const defaults = routine.parameters.map(({ default: text }, i) =>
     text === undefined || positions.includes(i)

@@ -32,7 +32,10 @@ export function bindWith(
       cte.ctematerialized !== 'CTEMaterializeNever' &&
       (uses ??= relationsIn(select)).get(name)! > 1;
     if ('SelectStmt' in ctequery!)
-      scope.ctes.set(name, declareQuery(cte, { isRecursive, isShared }, visible, context));
+      scope.ctes.set(name, {
+        ...declareQuery(cte, { isRecursive, isShared }, visible, context),
+        query: ctequery,
+      });
     else if (isRecursive)
       throw sqlError(
         '42P19',

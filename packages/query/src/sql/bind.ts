@@ -167,9 +167,13 @@ export function parameterVariables(context: BindContext): Variables | undefined 
   return (
     variables &&
     variablesAt(
-      variables.names.map(({ path, parameter: number, domain }) => ({
+      variables.names.map(({ path, parameter: number, domain, collation }) => ({
         path,
-        get: () => ({ ...bindParameter({ number }, { context }), declared: domain }),
+        get: () => ({
+          ...bindParameter({ number }, { context }),
+          declared: domain,
+          collation: collation === undefined ? undefined : { name: collation, isExplicit: false },
+        }),
       })),
       variables.conflict,
     )

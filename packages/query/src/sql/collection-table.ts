@@ -2,6 +2,7 @@
 
 import { isObject, type Value } from '@themisdb/base';
 import {
+  collectionNameOf,
   collectionNamesOf,
   domainOf,
   namespaceOfDatabase,
@@ -343,6 +344,24 @@ export function findRelation(
   return undefined;
 }
 
+/** The error for an object that the reader may not use. It names the schema if that is hidden too. */
+export function deniedUse(
+  object: CollectionInfo,
+  shown: string,
+  needed: string,
+  { catalog, namespace }: Names,
+): Error {
+  const schema = sqlSchemaOf(object);
+  const entry = catalog.reader?.disclosed?.find(namespace, collectionNameOf('', schema));
+  return sqlError(
+    '42501',
+    `permission denied for ${entry && !catalog.byId(entry.id) ? `schema ${schema}` : shown}`,
+    {
+      hint: `The role needs ${needed} on the ${shown}, and USAGE on its schema.`,
+    },
+  );
+}
+
 /** @throws 42P01 */
 export function mustRelation(name: RelationName, schema: Names): CollectionInfo {
   const found = findRelation(name, schema);
@@ -351,9 +370,7 @@ export function mustRelation(name: RelationName, schema: Names): CollectionInfo 
   const disclosed = schema.catalog.reader?.disclosed;
   const denied = disclosed && findRelation(name, { ...schema, catalog: disclosed });
   if (denied !== undefined)
-    throw sqlError('42501', `permission denied for ${sqlKindOf(denied)} ${relname}`, {
-      hint: 'The role needs a privilege on it, and USAGE on its schema.',
-    });
+    throw deniedUse(denied, `${sqlKindOf(denied)} ${relname}`, 'a privilege', schema);
   const other = schema.catalog
     .collections(schema.namespace)
     .filter((each) => schemasFor(schemaname, schema).includes(sqlSchemaOf(each)))

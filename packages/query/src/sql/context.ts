@@ -42,6 +42,8 @@ export interface SqlSchema {
   parseBody(text: string): readonly ParsedStatement[];
   /** For a statement in stored code. */
   readonly variables?: CodeVariables | undefined;
+  /** Whether the text is to be stored. Its dependencies must then be evident from its syntax. */
+  readonly isDefinition?: boolean;
   /** Whether a schema has built-in functions, possibly those of an extension. @throws 3F000 */
   hasRoutines(schema: string): boolean;
   /** Called for each expression with its type. */
@@ -79,6 +81,7 @@ export interface CodeVariables {
     readonly path: readonly string[];
     readonly parameter: number;
     readonly domain?: DomainDefinition | undefined;
+    readonly collation?: string | undefined;
   }[];
   /** The transition tables of a trigger, which are arrays of rows. */
   readonly tables?: readonly { readonly name: string; readonly parameter: number }[];
@@ -154,6 +157,7 @@ export interface PolicySubject {
 
 /** A WITH query. It is inlined at each reference, unless it has to be materialized. */
 export interface Cte {
+  readonly query?: pg.Node;
   use(location: number | undefined): BoundSelect;
 }
 

@@ -101,7 +101,7 @@ export class Ddl {
 
   /** Has the current catalog, which the earlier steps of the statement have changed. */
   get schema(): SqlSchema {
-    return bindingSchema(this.#running, this.session.catalog);
+    return { ...bindingSchema(this.#running, this.session.catalog), isDefinition: true };
   }
 
   get scope(): RunningStatement['scope'] {

@@ -19,6 +19,7 @@ import {
 import { mustRelation, sqlTree } from '@themisdb/query';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import { hasServerKeys, type CollectionInfo, type ObjectGrant } from '@themisdb/storage';
+import { routinesNamed } from '../system-catalog/listed-routines.ts';
 import { privilegeNames } from '../system-catalog/privileges.ts';
 import { creatorOf, except, withGrant, withoutGrant, withoutOrphans } from './access-lists.ts';
 import { changeDatabase, entryOf } from './database-statements.ts';
@@ -185,6 +186,20 @@ async function grantOn(object: CollectionInfo, statement: pg.GrantStmt, ddl: Ddl
   await ddl.changeAccess(object, { grants });
 }
 
+/** Whether GRANT names a system table or a built-in function, which every role may use. */
+function isBuiltIn(node: pg.Node, { names, schema: binding }: Ddl): boolean {
+  const range = nodeAs(node, 'RangeVar');
+  if (range !== undefined)
+    return binding.systemTable(range.schemaname ?? 'pg_catalog', range.relname!) !== undefined;
+  const [name, schema] = namesOf(nodeAs(node, 'ObjectWithArgs')?.objname).reverse();
+  return (
+    name !== undefined &&
+    names.routines(name, schema).length === 0 &&
+    names.hasRoutines(schema ?? 'pg_catalog') &&
+    routinesNamed(name).length > 0
+  );
+}
+
 export async function grant(statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
   const { targtype, objtype, objects, grantees, grantor } = statement;
   const kind = kindOf(objtype!);
@@ -192,6 +207,14 @@ export async function grant(statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
   if (grantor !== undefined && ownerNamed(grantor, ddl) !== creatorOf(ddl.session))
     throw sqlError('0A000', 'grantor must be current user');
   for (const node of objects!) {
+    if (isBuiltIn(node, ddl)) {
+      lettersOf(statement, kind);
+      if (statement.is_grant === true) continue;
+      throw unsupported(
+        'REVOKE on a system table or a built-in function',
+        'Leave the statement out. Every role may use these objects.',
+      );
+    }
     const schema =
       targtype === 'ACL_TARGET_ALL_IN_SCHEMA' ? ddl.mustSchema(namesOf([node])[0]!) : undefined;
     const all =

@@ -19,6 +19,7 @@ import { tryParseDate } from '@themisdb/protocol';
 import { sqlTree } from '@themisdb/query';
 import { sqlError, types, unsupported, utcContext, type pg } from '@themisdb/sql';
 import type { ObjectGrant } from '@themisdb/storage';
+import { isPredefinedRole } from '../system-catalog/session-roles.ts';
 import { withoutOrphans } from './access-lists.ts';
 import { settingsAfter } from './database-statements.ts';
 import { isOn, optionsOf, type Ddl } from './ddl-context.ts';
@@ -49,6 +50,11 @@ function edit(ddl: Ddl, change: RoleEdit): void {
 function mustRole(roles: SqlRoles, name: string): SqlRole {
   const role = roles.get(name);
   if (role !== undefined) return role;
+  if (isPredefinedRole(name))
+    throw unsupported(
+      `changing the role "${name}" or its members`,
+      'Give the user a role such as monitor, viewer or editor with themisdb user.',
+    );
   if (name === databaseOwner)
     throw unsupported(
       'changing a role that is not a user of the server',
@@ -219,7 +225,7 @@ export function grantRole(
   const members = rolesIn(grantee_roles, ddl);
   edit(ddl, (roles) => {
     for (const { priv_name: group } of nodesAs(granted_roles, 'AccessPriv'))
-      setMembers(roles, group!, members, is_grant === true);
+      setMembers(roles, ddl.scope.roles.stored(group!) ?? group!, members, is_grant === true);
   });
 }
 

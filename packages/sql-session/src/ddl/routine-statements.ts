@@ -205,7 +205,11 @@ function checkSqlBody(routine: SqlRoutine, ddl: Ddl): void {
     /^(Select|Insert|Update|Delete|Merge)Stmt$/.test(sqlTree.typeOfNode(tree))
       ? bindStatement(
           tree,
-          { ...ddl.schema, variables: { names, conflict } },
+          {
+            ...ddl.schema,
+            variables: { names, conflict },
+            isDefinition: routine.statements !== undefined,
+          },
           slots.map((slot) => inputs[slot]!.type),
         ).columns
       : undefined,

@@ -133,11 +133,15 @@ export async function createTrigger(create: pg.CreateTrigStmt, ddl: Ddl): Promis
 
 function mustTriggerFunction({ funcname }: pg.CreateTrigStmt, ddl: Ddl): SqlName {
   const [name, schema] = namesOf(funcname).reverse() as [string, string?];
-  if ((schema ?? 'pg_catalog') === 'pg_catalog' && isBuiltInTrigger(name))
-    return { schema: 'pg_catalog', name };
   const entry = ddl.names
     .routines(name, schema)
     .find(({ sql }) => sql!.routine!.parameters.length === 0);
+  if (
+    entry === undefined &&
+    isBuiltInTrigger(name) &&
+    ddl.names.hasRoutines(schema ?? 'pg_catalog')
+  )
+    return { schema: 'pg_catalog', name };
   if (entry === undefined)
     throw sqlError('42883', `function ${namesOf(funcname).join('.')}() does not exist`);
   if (!returnsPseudoType(entry.sql!.routine!, 'trigger'))

@@ -1,6 +1,6 @@
 // Parses PL/pgSQL by recursive descent. PostgreSQL's own parser reads the SQL inside it.
 import { isOutput, isPolymorphic, soleExpression, sqlTree } from '@themisdb/query';
-import { sqlError, unsupported, type SqlParser } from '@themisdb/sql';
+import { sqlError, type SqlParser } from '@themisdb/sql';
 import type { SqlRoutine } from '@themisdb/storage';
 import { sqlstatesNamed } from './conditions.ts';
 import { Namespace, Reader } from './reader.ts';
@@ -154,11 +154,7 @@ class Parser extends Reader {
     else {
       const isConstant = this.accept('constant');
       const type = this.type(';', ':=', '=', 'default', 'not', 'collate');
-      if (this.accept('collate'))
-        throw unsupported(
-          'COLLATE in a declaration',
-          'Write COLLATE in the expressions that use the variable.',
-        );
+      const collation = this.accept('collate') ? this.path().at(-1) : undefined;
       const isNotNull = this.accept('not') && this.expect('null') !== '';
       const initial = this.accept(':=', '=', 'default') ? this.expression(';') : undefined;
       if (isNotNull && initial === undefined)
@@ -166,7 +162,7 @@ class Parser extends Reader {
           '22004',
           `variable "${name}" must have a default value, since it's declared NOT NULL`,
         );
-      names.declare({ name, line, type, isConstant, isNotNull, initial });
+      names.declare({ name, line, type, collation, isConstant, isNotNull, initial });
     }
     this.expect(';');
   }

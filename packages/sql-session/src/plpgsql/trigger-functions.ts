@@ -33,6 +33,14 @@ const bodies = new Map<string, (args: readonly string[]) => string>([
     'suppress_redundant_updates_trigger',
     () => 'IF NEW::text = OLD::text THEN RETURN NULL; END IF;',
   ],
+  [
+    'moddatetime',
+    (args) => {
+      if (args.length !== 1)
+        throw sqlError('22023', 'moddatetime needs the name of one column as its argument');
+      return `${field(args[0])} := pg_catalog.now();`;
+    },
+  ],
   ['tsvector_update_trigger', (args) => updateVector(args, quoteLiteral(args[1] ?? ''))],
   ['tsvector_update_trigger_column', (args) => updateVector(args, field(args[1]))],
 ]);

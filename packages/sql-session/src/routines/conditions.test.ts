@@ -31,3 +31,17 @@ test('the planner assumes nothing about the result of a stable function', () =>
         .toBe(await sql.must(query.replaceAll('same', '')));
     }
   }));
+
+test('a definition cannot use a computed field, which would depend on the search path of its reader', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(
+      `CREATE TABLE t (id int); CREATE FUNCTION odd(t) RETURNS bool IMMUTABLE RETURN $1.id % 2 = 1; SELECT t.odd FROM t`,
+    );
+    for (const text of [
+      'CREATE VIEW v AS SELECT t.odd FROM t',
+      'CREATE POLICY p ON t USING (t.odd)',
+      'ALTER TABLE t ADD CHECK (t.odd)',
+    ])
+      expect.soft(await sql.query(text), text).toBe('ERROR 42703');
+  }));

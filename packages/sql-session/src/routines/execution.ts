@@ -61,6 +61,7 @@ export interface Datum {
 
 /** The variables of a running function, by their slots. */
 export interface Slots {
+  readonly variables?: readonly { readonly collation?: string | undefined }[];
   readonly values: readonly Value[];
   readonly types: readonly ModifiedType[];
 }
@@ -490,10 +491,17 @@ export class Execution {
   }
 }
 
-function variablesOf({ names, slots, conflict }: Sql, { types: all }: Slots): CodeVariables {
+function variablesOf(
+  { names, slots, conflict }: Sql,
+  { types: all, variables }: Slots,
+): CodeVariables {
   return {
     conflict,
-    names: names.map((name) => ({ ...name, domain: all[slots[name.parameter - 1]!]!.domain })),
+    names: names.map((name) => ({
+      ...name,
+      domain: all[slots[name.parameter - 1]!]!.domain,
+      collation: variables?.[slots[name.parameter - 1]!]?.collation,
+    })),
   };
 }
 

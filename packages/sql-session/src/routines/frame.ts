@@ -1,5 +1,5 @@
 import type { Task, Value } from '@themisdb/base';
-import type { sqlTree } from '@themisdb/query';
+import { collationFor, type sqlTree } from '@themisdb/query';
 import { recordType, sqlError, types, type RecordField, type SqlType } from '@themisdb/sql';
 import type { Sql, Target, Variable } from '../plpgsql/syntax.ts';
 import type { SqlRow } from '../statement/statement.ts';
@@ -34,13 +34,15 @@ export class Frame implements Slots {
 
   /** Gives a variable its declared type and its initial value. */
   *initialize(slot: number): Task<void> {
-    const { type: written, initial, cursor, name } = this.variables[slot]!;
+    const { type: written, initial, cursor, name, collation } = this.variables[slot]!;
     const type =
       'name' in written!
         ? declaredTypeOf(written.name, this.execution.context.catalog)
         : written!.field === undefined
           ? this.types[written!.slot]!
           : this.#field(written!.slot, written!.field);
+    if (collation !== undefined)
+      collationFor({ collname: [{ String: { sval: collation } }] }, type.type);
     this.types[slot] = type;
     this.#isRecord[slot] = false;
     this.values[slot] = cursor === undefined ? null : name;

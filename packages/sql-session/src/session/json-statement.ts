@@ -28,7 +28,7 @@ import {
   themisError,
   tooManyLiveRows,
 } from '@themisdb/protocol';
-import { notReadOnly, valueBytes } from '@themisdb/query';
+import { notReadOnly, valueBytes, withoutClock } from '@themisdb/query';
 import {
   formatType,
   plainDocument,
@@ -188,7 +188,7 @@ async function runIn(
   let params: Value[];
   try {
     statement = await read(() => session.prepareParsed(text, parsed, []));
-    params = paramsOf(statement.prepared, values, session.context);
+    params = paramsOf(statement.prepared, values, session.context, liveRowsMax !== undefined);
   } catch (error) {
     if (isJoined || stream || caller.idempotency === undefined) throw error;
     // The schema may have changed since an earlier request with this key. If there was one, its response is replayed.
@@ -265,9 +265,12 @@ function paramsOf(
   { parameterTypes }: PreparedStatement,
   given: readonly Value[],
   context: SqlContext,
+  isLive: boolean,
 ): Value[] {
   if (given.length === parameterTypes.length)
-    return parameterTypes.map((type, i) => fromJson(type, given[i]!, context));
+    return parameterTypes.map((type, i) =>
+      fromJson(type, given[i]!, isLive ? withoutClock(context, given[i]!) : context),
+    );
   throw sqlError(
     '42P02',
     `the statement has ${parameterTypes.length} parameters, but ${given.length} values were given`,

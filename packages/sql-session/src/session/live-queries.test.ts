@@ -261,3 +261,22 @@ test('a live query follows the partitions of a table, also a new one', () =>
       expect((await results.next()).value).toEqual([{ max: n }]);
     }
   }));
+
+test('a parameter of a live query cannot name a time relative to the clock', () =>
+  withLive(1, async ({ db }) => {
+    await db.sql('CREATE TYPE visit AS (page text, day date)');
+    for (const [type, value] of Object.entries({
+      timestamptz: 'now',
+      'date[]': ['Today'],
+      visit: '(a,tomorrow)',
+    }))
+      await expect
+        .soft(db.live(`SELECT $1::${type}`, [value]).next(), type)
+        .rejects.toMatchObject({ code: 'INVALID_LIVE_QUERY' });
+    const results = db.live('SELECT ($1::visit).page, $2::timetz, $3::timestamptz', [
+      '(now,2026-01-01)',
+      '10:00',
+      '2026-01-01',
+    ]);
+    expect((await results.next()).value).toMatchObject([{ page: 'now' }]);
+  }));

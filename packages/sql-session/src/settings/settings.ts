@@ -47,6 +47,8 @@ export interface ListedSetting extends SettingDefinition {
 /** The owner of the settings that concern permissions. */
 export interface SettingsGuard {
   readonly loginName: string;
+  /** The setting `is_superuser`, which follows the role that the session has set. */
+  readonly actsAsSuperuser: boolean;
   /** The settings that a client cannot choose. */
   readonly fixed: Iterable<readonly [string, string]>;
   /** Throws unless the session may give a setting a value. */
@@ -115,6 +117,7 @@ export class SqlSettings {
     const key = upperCase.test(name) ? name.toLowerCase() : name;
     const value = local.get(key) ?? session.get(key);
     if (value !== undefined) return value;
+    if (key === 'is_superuser') return this.#guard.actsAsSuperuser ? 'on' : 'off';
     if (key === 'in_hot_standby' && this.isStandby()) return 'on';
     const fallback = transactionDefaults.get(key);
     return fallback === undefined ? settingDefinitions.get(key)?.initial : this.get(fallback);
@@ -174,7 +177,6 @@ export class SqlSettings {
     this.#guard.follow(this);
   }
 
-  /** RESET ALL keeps the role, unlike DISCARD ALL. */
   /** Applies the SET clauses of a function. Returns the function that undoes them, and any SET LOCAL of the same names. */
   override(pairs: readonly (readonly [string, string])[]): () => void {
     const before = this.values;
@@ -194,6 +196,7 @@ export class SqlSettings {
     };
   }
 
+  /** RESET ALL keeps the role, unlike DISCARD ALL. */
   resetAll(keepsRole: boolean): void {
     const kept = (values: SettingValues['local']): [string, string][] =>
       [...values].filter(([key]) => isOfTransaction(key) || (keepsRole && isAboutRole(key)));

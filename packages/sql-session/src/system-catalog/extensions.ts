@@ -33,6 +33,14 @@ export const availableExtensions: ReadonlyMap<string, Available> = new Map<strin
     },
   ],
   [
+    'moddatetime',
+    {
+      version: '1.0',
+      comment: 'functions for tracking last modification time',
+      uses: /^moddatetime$/,
+    },
+  ],
+  [
     'pg_stat_statements',
     {
       version: '1.10',
@@ -110,6 +118,9 @@ export function extensionsUsedBy(collection: CollectionInfo): string[] {
     ]),
     ...(collection.sql?.indexes ?? []).flatMap(({ keys }) =>
       keys.map(({ operatorClass }) => operatorClass),
+    ),
+    ...(collection.sql?.triggers ?? []).map(({ function: { schema, name } }) =>
+      schema === 'pg_catalog' ? name : '',
     ),
   ].flatMap((text) => extensionOf(text ?? '') ?? []);
 }

@@ -145,19 +145,26 @@ define<[string | null, string | null, boolean | null]>(
   },
   { volatility: 'volatile', isStrict: false },
 );
-defineAwaited<[number | string]>(
-  'pg_sleep',
-  '(float8) → void',
-  async ([seconds], { session, statement }) => {
-    const { clock, timers } = session.database.env;
-    // Short steps let the query notice a cancellation.
-    for (const endMs = clock.monotonicMs() + 1000 * Number(seconds); clock.monotonicMs() < endMs;) {
-      await timers.sleep(Math.min(50, endMs - clock.monotonicMs()));
-      session.database.mustBeOpen();
-      if (statement!.signal?.aborted === true) break;
-    }
-    return '';
-  },
+
+async function sleep(ms: number, { session, statement }: SessionCatalog): Promise<Value> {
+  const { clock, timers } = session.database.env;
+  // Short steps let the query notice a cancellation.
+  for (const endMs = clock.monotonicMs() + ms; clock.monotonicMs() < endMs;) {
+    await timers.sleep(Math.min(50, endMs - clock.monotonicMs()));
+    session.database.mustBeOpen();
+    if (statement!.signal?.aborted === true) break;
+  }
+  return '';
+}
+
+defineAwaited<[number | string]>('pg_sleep', '(float8) → void', ([seconds], catalog) =>
+  sleep(1000 * Number(seconds), catalog),
+);
+defineAwaited<[[number, number, Numeric]]>(
+  'pg_sleep_for',
+  '(interval) → void',
+  ([[months, days, micros]], catalog) =>
+    sleep((30 * months + days) * 86_400_000 + Number(micros) / 1000, catalog),
 );
 
 // Locks. The binder calls the first two for FOR UPDATE and SKIP LOCKED.

@@ -79,6 +79,7 @@ function routines(): Map<Value, ListedRoutine[]> {
     }
   }
   for (const name of [
+    'moddatetime',
     'suppress_redundant_updates_trigger',
     'tsvector_update_trigger',
     'tsvector_update_trigger_column',

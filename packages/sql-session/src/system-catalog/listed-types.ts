@@ -1,6 +1,7 @@
 import { allTypes, typeByOid, types, type SqlType } from '@themisdb/sql';
 import type { Relation, Relations } from './relations.ts';
 import { rowTypeAt } from './oids.ts';
+import { systemTables } from './system-tables.ts';
 
 // The types that `pg_type` lists and `regtype` names. They include those whose values ThemisDB does not have, because
 // drivers look them up when they connect.
@@ -86,6 +87,8 @@ export function listedTypesOf({
   return withArray({ oid, name, length, arrayOid: array?.oid ?? 0, ...rest });
 }
 
+const rowLayout = { length: -1, codes: 'cCdx+', prefix: 'record_' };
+
 export function rowTypesOf({ oid, name, schema, kind, columns }: Relation): ListedType[] {
   const base = kind === 'd' ? columns[0]!.type : undefined;
   const listed = base && builtInTypes().get(base.oid);
@@ -95,9 +98,7 @@ export function rowTypesOf({ oid, name, schema, kind, columns }: Relation): List
         oid: oid + rowTypeAt,
         name,
         schema,
-        length: -1,
-        codes: 'cCdx+',
-        prefix: 'record_',
+        ...rowLayout,
         arrayOid: oid + rowTypeAt + 1,
         relationOid: oid,
         ...(base && {
@@ -135,6 +136,18 @@ export function builtInTypes(): ReadonlyMap<number, ListedType> {
   ));
 }
 
+let ofSystemTables: Map<number, ListedType> | undefined;
+
+/** The row types of the system tables, by the oids of the tables. As in PostgreSQL, their own oids begin at 10,000. */
+export function systemRowTypes(): ReadonlyMap<number, ListedType> {
+  return (ofSystemTables ??= new Map(
+    [...systemTables().values()].map(({ oid, name, schema }, i) => [
+      oid,
+      { ...rowLayout, oid: 10_000 + i, name, schema, relationOid: oid },
+    ]),
+  ));
+}
+
 export function builtInTypeNamed(name: string): ListedType | undefined {
   return [...builtInTypes().values()].find((type) => type.name === name);
 }
@@ -142,9 +155,11 @@ export function builtInTypeNamed(name: string): ListedType | undefined {
 export function listedType(oid: number, relations: Relations): ListedType | undefined {
   return (
     builtInTypes().get(oid) ??
-    [...relations.types.flatMap(listedTypesOf), ...relations.having(oid).flatMap(rowTypesOf)].find(
-      (type) => type.oid === oid,
-    )
+    [
+      ...relations.types.flatMap(listedTypesOf),
+      ...relations.having(oid).flatMap(rowTypesOf),
+      ...systemRowTypes().values(),
+    ].find((type) => type.oid === oid)
   );
 }
 

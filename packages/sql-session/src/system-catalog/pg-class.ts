@@ -41,7 +41,7 @@ import {
   operatorClassOid,
   storedKeyOid,
 } from './operator-classes.ts';
-import { listedType } from './listed-types.ts';
+import { listedType, systemRowTypes } from './listed-types.ts';
 import { oidOfSchema, ownerOid, rowTypeAt } from './oids.ts';
 import { tableMethodOf, tableOptions } from './models.ts';
 
@@ -395,6 +395,7 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
       relname: name,
       relnamespace: oidOfSchema(schema),
       relkind: isView ? 'v' : 'r',
+      reltype: systemRowTypes().get(oid)!.oid,
       relnatts: columns.length,
     })),
     perRelation('rvmSc', classRows),

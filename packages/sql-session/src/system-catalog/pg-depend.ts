@@ -290,7 +290,7 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
           oidOfSchema(schema),
         ]);
   },
-  pg_rewrite: perRelation('vm', (view) => ({
+  pg_rewrite: perRelation('vm', (view, catalog) => ({
     oid: ruleOid(view),
     rulename: '_RETURN',
     ev_class: view.oid,
@@ -298,7 +298,7 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
     ev_enabled: 'O',
     is_instead: true,
     ev_qual: '<>',
-    ev_action: view.collection.sql!.view!.text,
+    ev_action: actionOf(view, catalog),
   })),
   pg_description: indexed(({ relations }) =>
     [...descriptionsOf(relations)].flatMap(([objoid, all]) =>
@@ -311,3 +311,19 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
     ),
   ),
 };
+
+/** The part of PostgreSQL's tree of a view that programs such as PostgREST read: the origin of each column. */
+function actionOf(view: Relation, catalog: SessionCatalog): string {
+  const { relations } = catalog;
+  const { text, outputs } = view.collection.sql!.view!;
+  const unused = [...(BoundText.of(text, catalog)?.statement.columns ?? [])];
+  const entries = view.columns.map((_, i) => {
+    const at = unused.findIndex(({ name }) => name === outputs[i]);
+    const { tableOid = 0, columnNumber: position = 0 } =
+      (at < 0 ? undefined : unused.splice(at, 1)[0]) ?? {};
+    const table = relations.relation(tableOid);
+    const column = table?.columns[position - 1];
+    return `{TARGETENTRY :resno ${i + 1} :resorigtbl ${tableOid} :resorigcol ${column ? columnNumber(table, column.name) : 0} :resjunk false}`;
+  });
+  return `({QUERY :commandType 1 :targetList (${entries.join(' ')})})`;
+}

@@ -13,6 +13,7 @@ import {
   rawElements,
   rowTypesOf,
   supportFunctionsOf,
+  systemRowTypes,
   type ListedType,
 } from './listed-types.ts';
 import { collationOid, oidOfSchema, ownerOid } from './oids.ts';
@@ -106,7 +107,10 @@ const binaryCasts =
 
 export const typeRows: Readonly<Record<string, RowSource>> = {
   pg_type: unionOf(
-    indexed(() => (builtInRows ??= [...builtInTypes().values()].map(typeRow))),
+    indexed(
+      () =>
+        (builtInRows ??= [...builtInTypes().values(), ...systemRowTypes().values()].map(typeRow)),
+    ),
     (catalog) =>
       catalog.relations.types.flatMap((type) => {
         const entry = catalog.relations.others.find(({ sql }) => sql!.enum?.oid === type.oid);

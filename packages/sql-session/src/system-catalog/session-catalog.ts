@@ -436,7 +436,7 @@ export class SessionCatalog implements SqlCatalog {
     if (listed?.element !== undefined) return `${this.typeName(listed.element.oid)}[]`;
     return (
       listed &&
-      (listed.relationOid === undefined
+      (listed.relationOid === undefined || listed.schema === 'pg_catalog'
         ? quoteIdentifier(listed.name)
         : this.shownName('relation', listed))
     );

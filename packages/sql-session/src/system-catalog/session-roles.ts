@@ -20,6 +20,12 @@ import { optionPair } from './databases.ts';
 import { oidOfName, ownerOid } from './oids.ts';
 
 const databaseOwnerOid = 6171;
+/** Schemas grant privileges to these roles of PostgreSQL. They have no members here. */
+export const isPredefinedRole = (name: string): boolean =>
+  /^pg_(monitor|read_all_(data|settings|stats)|write_all_data|stat_scan_tables|signal_backend|checkpoint)$/.test(
+    name,
+  );
+
 const none: readonly string[] = [];
 const editsMax = 1000;
 
@@ -107,6 +113,10 @@ export class SessionRoles implements SettingsGuard {
     return this.privileges.isSuperuser(this.#login);
   }
 
+  get actsAsSuperuser(): boolean {
+    return this.privileges.isSuperuser(this.#chosen);
+  }
+
   /** The settings of ALTER ROLE … SET. */
   get defaults(): [string, string][] {
     return this.#login.type === 'user'
@@ -116,8 +126,7 @@ export class SessionRoles implements SettingsGuard {
 
   get fixed(): [string, string][] {
     const login = this.#login;
-    const fixed: [string, string][] = [['is_superuser', this.isSuperuser ? 'on' : 'off']];
-    return 'claims' in login ? [...fixed, ['request.jwt.claims', login.claims]] : fixed;
+    return 'claims' in login ? [['request.jwt.claims', login.claims]] : [];
   }
 
   check(key: string, value: string, settings: SqlSettings): void {
@@ -207,6 +216,7 @@ export class SessionRoles implements SettingsGuard {
   /** The name under which the catalog stores a role, if it exists. A client that is not a user stands for the database's owner. */
   stored(name: string): string | undefined {
     if (this.all.has(name) || (name === this.loginName && this.#login.type === 'user')) return name;
+    if (isPredefinedRole(name)) return name;
     return [this.loginName, 'postgres', databaseOwner].includes(name) ? databaseOwner : undefined;
   }
 

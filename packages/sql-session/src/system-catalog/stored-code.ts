@@ -342,7 +342,7 @@ function conditionOf(
 }
 
 function actionOf({ function: called, args }: SqlTrigger, catalog: SessionCatalog): string {
-  return `EXECUTE FUNCTION ${called.schema === 'pg_catalog' ? called.name : catalog.shownName('function', called)}(${args.map(quoteLiteral).join(', ')})`;
+  return `EXECUTE FUNCTION ${called.schema === 'pg_catalog' ? catalog.extensionPrefix(called.name) + called.name : catalog.shownName('function', called)}(${args.map(quoteLiteral).join(', ')})`;
 }
 
 function triggerDefinition(

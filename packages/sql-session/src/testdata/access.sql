@@ -407,3 +407,47 @@ DROP OWNED BY bob, auditor, staff;
 --> DROP OWNED
 DROP ROLE ann, bob, auditor, staff;
 --> DROP ROLE
+CREATE ROLE guest;
+--> CREATE ROLE
+RESET search_path;
+--> RESET
+CREATE SCHEMA closed;
+--> CREATE SCHEMA
+CREATE TABLE closed.t (id int);
+--> CREATE TABLE
+CREATE TABLE readable (id int);
+--> CREATE TABLE
+GRANT SELECT ON readable, closed.t, pg_catalog.pg_class TO guest, pg_monitor;
+--> GRANT
+GRANT EXECUTE ON FUNCTION gen_random_uuid() TO guest;
+--> GRANT
+SELECT has_table_privilege('pg_monitor', 'readable', 'SELECT'), has_table_privilege('pg_monitor', 'readable', 'INSERT');
+--> SELECT 1 (has_table_privilege 16, has_table_privilege 16)
+--> ["t","f"]
+CREATE FUNCTION refusal(text) RETURNS text LANGUAGE plpgsql AS 'BEGIN EXECUTE $1; EXCEPTION WHEN insufficient_privilege THEN RETURN SQLERRM; END';
+--> CREATE FUNCTION
+GRANT EXECUTE ON FUNCTION refusal TO guest;
+--> GRANT
+SET SESSION AUTHORIZATION guest;
+--> SET
+SELECT current_setting('is_superuser'), refusal('TABLE closed.t'), refusal('INSERT INTO readable VALUES (1)');
+--> SELECT 1 (current_setting 25, refusal 25, refusal 25)
+--> ["off","permission denied for schema closed","permission denied for table readable"]
+RESET SESSION AUTHORIZATION;
+--> RESET
+BEGIN;
+--> BEGIN
+SET LOCAL ROLE guest;
+--> SET
+SHOW is_superuser;
+--> SHOW (is_superuser 25)
+--> ["off"]
+ROLLBACK;
+--> ROLLBACK
+SHOW is_superuser;
+--> SHOW (is_superuser 25)
+--> ["on"]
+DROP OWNED BY guest;
+--> DROP OWNED
+DROP ROLE guest;
+--> DROP ROLE

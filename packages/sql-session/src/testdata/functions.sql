@@ -252,3 +252,72 @@ DROP FUNCTION add;
 --> ERROR 42725
 DROP FUNCTION IF EXISTS missing(int), pair;
 --> DROP FUNCTION
+CREATE TABLE people (id int PRIMARY KEY, name text, seen timestamptz, more json);
+--> CREATE TABLE
+INSERT INTO people SELECT i, 'p' || i, NULL, '{}' FROM generate_series(1, 12) i;
+--> INSERT 0 12
+CREATE FUNCTION shouted(people) RETURNS text STABLE LANGUAGE plpgsql AS 'BEGIN RETURN upper($1.name); END';
+--> CREATE FUNCTION
+SELECT public.people.shouted FROM people WHERE people.shouted = 'P2';
+--> SELECT 1 (shouted 25)
+--> ["P2"]
+WITH changed AS (UPDATE people SET name = 'ann' WHERE id = 1 RETURNING *) SELECT changed.shouted FROM changed;
+--> SELECT 1 (shouted 25)
+--> ["ANN"]
+SELECT g.shouted FROM generate_series(1, 2) g;
+--> ERROR 42703
+SELECT a *= b, a *<> b FROM people a, people b WHERE a.id = 1 AND b.id < 3 ORDER BY b.id;
+--> SELECT 2 (?column? 16, ?column? 16)
+--> ["t","f"]
+--> ["f","t"]
+SELECT a = b FROM (SELECT 1) a, (SELECT 'x') b;
+--> ERROR 42804
+WITH next AS (SELECT id FROM people ORDER BY id LIMIT 8 FOR UPDATE SKIP LOCKED), claimed AS (UPDATE people p SET name = 'taken' FROM next WHERE p.id = next.id AND p.id > 1 RETURNING p.id) SELECT array_agg(id) FROM claimed;
+--> SELECT 1 (array_agg 1007)
+--> ["{2,3,4,5,6,7,8}"]
+DELETE FROM people USING (SELECT id FROM people ORDER BY id DESC LIMIT 2) last (n) WHERE id = n RETURNING *, last;
+--> DELETE 2 (id 23, name 25, seen 1184, more 114, n 23, last 2249)
+--> ["11","p11",null,"{}","11","(11)"]
+--> ["12","p12",null,"{}","12","(12)"]
+CREATE EXTENSION moddatetime;
+--> CREATE EXTENSION
+CREATE TRIGGER touch BEFORE UPDATE ON people FOR EACH ROW EXECUTE FUNCTION public.moddatetime(seen);
+--> CREATE TRIGGER
+UPDATE people SET name = 'bob' WHERE id = 2 RETURNING seen = now();
+--> UPDATE 1 (?column? 16)
+--> ["t"]
+DROP EXTENSION moddatetime;
+--> ERROR 2BP01
+CREATE FUNCTION precedes() RETURNS bool[] LANGUAGE plpgsql AS $$ DECLARE c text COLLATE "C" := 'a'; e text COLLATE "en-x-icu" := 'a'; BEGIN RETURN ARRAY[c < 'B', e < 'B', (SELECT e < 'B' FROM people LIMIT 1)]; END $$;
+--> CREATE FUNCTION
+SELECT precedes();
+--> SELECT 1 (precedes 1000)
+--> ["{f,t,t}"]
+DO 'DECLARE n int COLLATE "C"; BEGIN END';
+--> ERROR 42804
+SELECT hashtext(''), hashtext('more than twelve bytes, é'), hashtextextended('a', -5), hashint4(-1), hashint8extended(-5000000000, 0), uuid_hash(md5('a')::uuid);
+--> SELECT 1 (hashtext 23, hashtext 23, hashtextextended 20, hashint4 23, hashint8extended 20, uuid_hash 23)
+--> ["-1477818771","206675133","4255227035821428796","385747274","6327884766802921082","1862406782"]
+SELECT uuid_send(md5('a')::uuid), timestamptz_send('2020-01-01Z'), pg_sleep_for('1 ms'), timeofday()::timestamptz >= now();
+--> SELECT 1 (uuid_send 17, timestamptz_send 17, pg_sleep_for 2278, ?column? 16)
+--> ["\\x0cc175b9c0f1b6a831c399e269772661","\\x00023e0786c26000","","t"]
+SELECT to_jsonb(date '2026-01-02')::text::date, quote_literal('2026-01-02 03:04')::timestamp;
+--> SELECT 1 (to_jsonb 1082, quote_literal 1114)
+--> ["2026-01-02","2026-01-02 03:04:00"]
+CREATE EXTENSION IF NOT EXISTS hstore;
+--> CREATE EXTENSION
+SELECT hstore('a=>1')::text;
+--> SELECT 1 (hstore 25)
+--> ["\"a\"=>\"1\""]
+SELECT reltype::regtype, typtype FROM pg_class c JOIN pg_type t ON t.oid = reltype AND typrelid = c.oid WHERE relname = 'pg_index';
+--> SELECT 1 (reltype 2206, typtype 18)
+--> ["pg_index","c"]
+ALTER TABLE people DROP name;
+--> ALTER TABLE
+CREATE VIEW sightings AS SELECT seen, 1 AS one, id FROM people;
+--> CREATE VIEW
+SELECT m[1]::oid::regclass, m[2] FROM pg_rewrite, regexp_matches(ev_action::text, ':resorigtbl (\d+) :resorigcol (\d+)', 'g') m WHERE ev_class = 'sightings'::regclass;
+--> SELECT 3 (m 2205, m 25)
+--> ["-","0"]
+--> ["people","1"]
+--> ["people","3"]

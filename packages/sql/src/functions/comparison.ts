@@ -1,6 +1,6 @@
 import { compareValues, type Value } from '@themisdb/base';
 import type { SqlType } from '../contract.ts';
-import { shaped, takesNulls, total, type Library } from '../routines/definition.ts';
+import { shaped, slow, takesNulls, total, type Library } from '../routines/definition.ts';
 import { types } from '../types/registry.ts';
 
 const tests: Readonly<Record<string, (order: number) => boolean>> = {
@@ -38,6 +38,15 @@ export function defineComparisons(library: Library): void {
       );
     }
   }
+  // Triggers use these to find any change of a row, also in a column without an equality, such as one of json.
+  for (const symbol of ['*=', '*<>'])
+    library.generic(
+      `${symbol}(anyrecord, anyrecord) → bool`,
+      ({ parameters: [type] }) =>
+        ([a, b], context) =>
+          (type!.output(a!, context) === type!.output(b!, context)) === (symbol === '*='),
+      slow,
+    );
   // Text is always compared by its bytes, so the operators of `text_pattern_ops` are the usual ones.
   for (const symbol of ['<', '<=', '>', '>='])
     for (const type of [types.text, types.citext]) {

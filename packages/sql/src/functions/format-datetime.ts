@@ -2,15 +2,17 @@
 import { civilFromDays, padded } from '@themisdb/protocol';
 import type { SqlContext } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
-import { stable, verySlow, type Library } from '../routines/definition.ts';
+import { stable, verySlow, volatile, type Library } from '../routines/definition.ts';
 import {
   dayNames,
   dayTimeOf,
+  fromMillis,
   isInfinite,
   microsPerHour,
   microsPerMinute,
   microsPerSecond,
   monthNames,
+  timestampValue,
   toLocal,
   toMillis,
   yearOfEra,
@@ -253,6 +255,16 @@ export function defineDateTimeFormats(library: Library): void {
     'to_char(timestamptz, text) → text',
     ([value, template], context) => formatTimestamp(value, template, zoneOf(context)),
     { ...stable, ...verySlow },
+  );
+  library.define(
+    'timeofday() → text',
+    (_, context) =>
+      formatTimestamp(
+        timestampValue(fromMillis(context.clockMs())),
+        'Dy Mon DD HH24:MI:SS.US YYYY TZ',
+        zoneOf(context),
+      ),
+    volatile,
   );
   library.define<[Interval, string]>(
     'to_char(interval, text) → text',

@@ -19,7 +19,7 @@ import { defineJsonPath } from './jsonpath.ts';
 import { defineMath } from './math.ts';
 import { defineNetwork } from './network.ts';
 import { defineDateTimeParsing } from './parse-datetime.ts';
-import { definePartitionHash } from './partition-hash.ts';
+import { defineHashes } from './hashes.ts';
 import { definePatterns } from './patterns.ts';
 import { defineSimilarity } from './similarity.ts';
 import { defineStrings } from './strings.ts';
@@ -41,7 +41,7 @@ export function builtIns(): Library {
     definePatterns,
     defineArrays,
     defineEnums,
-    definePartitionHash,
+    defineHashes,
     defineAggregates,
     defineDateTime,
     defineExtract,

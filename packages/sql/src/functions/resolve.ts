@@ -236,6 +236,15 @@ function chooseOperator(
       { location },
     );
   }
+  const [left, right] = given.map(({ fields }) => fields);
+  if (isComparison && left && right)
+    throw sqlError(
+      '42804',
+      left.length === right.length
+        ? 'cannot compare dissimilar column types'
+        : 'cannot compare record types with different numbers of columns',
+      { location },
+    );
   const call = given
     .map((type) => type.displayName)
     .toSpliced(-1, 0, name)

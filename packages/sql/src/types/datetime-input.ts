@@ -24,7 +24,8 @@ export interface DateTimeParts {
 
 const tokens = new RegExp(
   [
-    String.raw`[\s,]+`,
+    // Like PostgreSQL, this skips punctuation, such as the quotes of a JSON string.
+    String.raw`[\s,'"()[\]{};]+`,
     String.raw`t?(?<clock>\d{1,2}:\d{1,2}(?::\d{1,2})?(?:\.\d*)?)`,
     String.raw`t(?<compact>\d{6}(?:\.\d+)?|\d{4})`,
     String.raw`(?<date>\d+[-/]\d+[-/]\d+|\d+\.\d+\.\d+|\d+[-/][a-z]{3,9}[-/]\d+|[a-z]{3,9}[-/]\d+[-/]\d+)`,

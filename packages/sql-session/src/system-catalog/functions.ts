@@ -9,6 +9,8 @@ import { sqlError, types, unsupported, utcContext, type RoutineDefinition } from
 import type { CollectionInfo, LockMode, WaitPolicy } from '@themisdb/storage';
 import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
 import { oidOfSchema, tablespaceOid } from './oids.ts';
+import { availableExtensions } from './extensions.ts';
+import { estimatedRows } from './pg-class.ts';
 import { sizeOfCollection, sizeOfRelation, type RelationSize } from './pg-stat.ts';
 import { defineReplicationFunctions } from './publications.ts';
 import type { Relation } from './relations.ts';
@@ -280,6 +282,17 @@ for (const [signal, signature] of [
       scopeOf(catalog).notice('WARNING', '01000', `PID ${pid} is not a PostgreSQL backend process`);
     return isFound;
   });
+define<[number]>('pg_stat_get_live_tuples', '(oid) → int8', ([oid], catalog) => {
+  const table = catalog.relations.relation(oid);
+  return table === undefined ? 0 : estimatedRows(table.collection, catalog);
+});
+// Old versions of rows need no vacuum.
+define('pg_stat_get_dead_tuples', '(oid) → int8', () => 0);
+define(
+  'pg_available_extensions',
+  '() → setof (name name, default_version text, comment text)',
+  () => [...availableExtensions].map(([name, each]) => [name, each.version, each.comment]),
+);
 const totalOf = ({ table, indexes }: RelationSize): number => table + indexes;
 define<[number]>(
   'pg_table_size pg_relation_size',

@@ -166,7 +166,7 @@ function hasTriggers(table: Relation, { relations }: SessionCatalog): boolean {
   );
 }
 
-function estimatedRows(
+export function estimatedRows(
   table: Relation['collection'],
   { session }: SessionCatalog,
 ): number | undefined {

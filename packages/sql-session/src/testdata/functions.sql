@@ -321,3 +321,5 @@ SELECT m[1]::oid::regclass, m[2] FROM pg_rewrite, regexp_matches(ev_action::text
 --> ["-","0"]
 --> ["people","1"]
 --> ["people","3"]
+SELECT jsonb_array_element('[1, 2]', 1), json_object_field_text('{"a": "b"}', 'a'), numeric_mul(1.5, 2);
+SELECT *, pg_stat_get_live_tuples('people'::regclass) >= 0, pg_stat_get_dead_tuples(0) FROM pg_available_extensions() WHERE name = 'plpgsql';

@@ -69,12 +69,12 @@ function defineAccessors(library: Library, type: 'json' | 'jsonb', access: JsonA
     ['>>', '_text', 'text', asText],
   ] as const) {
     library.define<[Value, string]>(
-      `-${arrow}(${type}, text) → ${result}`,
+      `-${arrow} ${type}_object_field${suffix}(${type}, text) → ${result}`,
       (args, context) => finish(access.member(args[0], args[1], context), context),
       flags,
     );
     library.define<[Value, number]>(
-      `-${arrow}(${type}, int4) → ${result}`,
+      `-${arrow} ${type}_array_element${suffix}(${type}, int4) → ${result}`,
       ([value, index], context) => finish(element(value, index, context), context),
       flags,
     );

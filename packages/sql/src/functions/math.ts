@@ -349,9 +349,9 @@ function defineNumerics(library: Library): void {
       return pack(compute(unpack(round(a, scale)).units, unpack(round(b, scale)).units), scale);
     };
   const binary: Readonly<Record<string, (a: Decimal, b: Decimal) => Decimal>> = {
-    '+': add,
+    '+ numeric_add': add,
     '-': subtract,
-    '*': multiply,
+    '* numeric_mul': multiply,
     '/': divide,
     '% mod': modulo,
     '^ power pow': power,

@@ -6,6 +6,7 @@ mkdir -p /opt/themisdb-programs && cd /opt/themisdb-programs
 
 from_pypi() { python3 -m venv "$1" && "$1/bin/pip" install --quiet --no-compile "${@:2}"; }
 from_conda() { micromamba create --yes --quiet --prefix "$PWD/$1" --channel conda-forge "$@"; }
+from_github() { git clone --quiet "https://github.com/$1" && git -C "${1#*/}" checkout --quiet "$2"; }
 
 install_debian() { apt-get install -y --no-install-recommends sysbench; }
 install_python() {
@@ -14,7 +15,8 @@ install_python() {
 }
 install_node() {
   npm install --silent --ignore-scripts --prefix node pg knex@3 typeorm@1 sequelize@6 @mikro-orm/core@6 \
-    @mikro-orm/postgresql@6 prisma@7 @prisma/client@7 @prisma/adapter-pg@7 pg-boss@12 graphile-worker@0.18
+    @mikro-orm/postgresql@6 prisma@7 @prisma/client@7 @prisma/adapter-pg@7 pg-boss@12 graphile-worker@0.18 \
+    postgraphile@4 @eventide/message-db@1
 }
 install_java() {
   cp "$tasks/pom.xml" . && mvn --quiet dependency:copy-dependencies -DoutputDirectory=java
@@ -32,8 +34,24 @@ install_duckdb() { from_pypi duckdb duckdb==1.5.5 duckdb-extension-postgres-scan
 install_airflow() { from_pypi airflow 'apache-airflow[postgres]==3.3.*'; }
 install_pagila() { git clone --quiet --depth 1 --branch pagila-v3.1.0 https://github.com/devrimgunduz/pagila; }
 install_supabase() { git clone --quiet https://github.com/vercel/nextjs-subscription-payments supabase && git -C supabase checkout --quiet bdd0813; }
+install_workers() {
+  from_pypi workers 'psycopg[binary,pool]' 'procrastinate==3.*' 'pgqueuer[asyncpg]==1.*' 'django==5.2.*' 'django-pghistory==3.*'
+}
+install_river() {
+  mkdir -p river && cd river && cp "$tasks/river.go" . && echo 'module task' >go.mod
+  go get github.com/riverqueue/river@v0.51 && go mod tidy && go build -o river
+}
+install_sources() {
+  from_github que-rb/que 17fb2c3
+  from_github pgmq/pgmq c8575e3
+  from_github 2ndQuadrant/audit-trigger fdc3ade
+  from_github usebasejump/basejump cfaeaa3
+  from_github usebasejump/supabase-test-helpers d90a51f
+  apt-get download postgresql-15-pgtap && dpkg -x postgresql-15-pgtap_*.deb pgtap
+  cp pgtap/usr/share/postgresql/15/extension/pgtap.sql .
+}
 install_gitea() { from_conda gitea; }
 # The reference for the vector stores, with a PostgreSQL of its own.
 install_pgvector() { from_conda pgvector postgresql; }
 
-for group in ${*:-debian python node java go miniflux duckdb airflow pagila supabase gitea pgvector}; do ("install_$group"); done
+for group in ${*:-debian python node java go miniflux duckdb airflow pagila supabase workers river sources gitea pgvector}; do ("install_$group"); done

@@ -120,6 +120,59 @@ export const programs: readonly Program[] = [
     ...node('graphile-worker.mjs'),
   },
   {
+    name: 'River',
+    task: 'Migrations in both directions; unique, scheduled and retried jobs',
+    command: `sed -n 's|.*riverqueue/river v\\(\\S*\\).*|\\1|p' $PROGRAMS/river/go.mod; $PROGRAMS/river/river`,
+    needs: `${installed}/river/river`,
+  },
+  {
+    name: 'Procrastinate',
+    task: 'Locks, retries, two workers without polling',
+    ...python('procrastinate_task.py', `${installed}/workers`),
+  },
+  {
+    name: 'PgQueuer',
+    task: 'Installing and upgrading; deduplication, two workers, statistics',
+    ...python('pgqueuer_task.py', `${installed}/workers`),
+  },
+  {
+    name: 'Que',
+    task: 'Migrations in both directions; polling and listening workers',
+    command: 'ruby -W0 -I$PROGRAMS/que/lib $TASKS/que.rb',
+    needs: `${installed}/que`,
+  },
+  {
+    name: 'PGMQ',
+    task: 'Installing as SQL; its regression script, without partitioned queues',
+    ...shell('pgmq.sh', `${installed}/pgmq`),
+  },
+  {
+    name: 'Message DB',
+    task: 'Installing; streams, categories and consumer groups',
+    ...shell('message-db.sh', `${installed}/node/node_modules/@eventide`),
+  },
+  {
+    name: 'django-pghistory and django-pgtrigger',
+    task: 'Row and statement histories; five kinds of triggers',
+    ...shell('django-triggers.sh', `${installed}/workers`),
+  },
+  {
+    name: 'audit-trigger',
+    task: 'Auditing each kind of write',
+    ...shell('audit-trigger.sh', `${installed}/audit-trigger`),
+  },
+  {
+    name: 'PostGraphile',
+    task: 'Introspection; queries, mutations and functions under a policy',
+    ...node('postgraphile.mjs'),
+    needs: `${installed}/node/node_modules/postgraphile`,
+  },
+  {
+    name: 'Basejump',
+    task: 'Migrations; 11 of its 13 test files, with pgTAP installed as SQL',
+    ...shell('basejump.sh', `${installed}/basejump`),
+  },
+  {
     name: 'Pagila',
     task: 'Restoring; views, functions and triggers; `pg_dump`',
     ...shell('pagila.sh', `${installed}/pagila`),

@@ -1,18 +1,6 @@
 echo bdd0813
 sql() { psql --no-psqlrc --no-align --quiet -v VERBOSITY=sqlstate "$@"; }
-# The parts of a Supabase project that the schema relies on.
-sql -v ON_ERROR_STOP=1 <<'END'
-CREATE ROLE anon;
-CREATE ROLE authenticated;
-CREATE ROLE service_role BYPASSRLS;
-CREATE SCHEMA auth;
-GRANT USAGE ON SCHEMA auth TO anon, authenticated, service_role;
-ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO anon, authenticated, service_role;
-CREATE TABLE auth.users (id uuid PRIMARY KEY, raw_user_meta_data jsonb);
-GRANT INSERT ON auth.users TO anon;
-CREATE FUNCTION auth.uid() RETURNS uuid LANGUAGE sql STABLE
-  AS $$ SELECT (nullif(current_setting('request.jwt.claims', true), '')::jsonb ->> 'sub')::uuid $$;
-END
+. "$TASKS/supabase-project.sh"
 grep -v ' publication ' "$PROGRAMS/supabase/schema.sql" | sql -v ON_ERROR_STOP=1
 sql <<'END'
 SET ROLE anon;

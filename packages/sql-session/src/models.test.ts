@@ -337,7 +337,7 @@ test('what only PostgreSQL has is refused with 0A000, and a misspelt name is not
       ['SELECT pg_reload_conf()', '0A000'],
       ['SELECT pg_reload_config()', '42883'],
       ['SELECT age(1::text::xid)', '0A000'],
-      ['SELECT ROW(1) *= ROW(1)', '0A000'],
+      ['SELECT ROW(1) *< ROW(1)', '0A000'],
       ['SELECT NULL::pg_class', '0A000'],
       ['SELECT * FROM information_schema.sql_features', '0A000'],
       ['CREATE TABLE t (day date PRIMARY KEY) WITH (shard_key = day)', '0A000'],

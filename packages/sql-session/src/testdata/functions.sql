@@ -322,4 +322,8 @@ SELECT m[1]::oid::regclass, m[2] FROM pg_rewrite, regexp_matches(ev_action::text
 --> ["people","1"]
 --> ["people","3"]
 SELECT jsonb_array_element('[1, 2]', 1), json_object_field_text('{"a": "b"}', 'a'), numeric_mul(1.5, 2);
+--> SELECT 1 (jsonb_array_element 3802, json_object_field_text 25, numeric_mul 1700)
+--> ["2","b","3.0"]
 SELECT *, pg_stat_get_live_tuples('people'::regclass) >= 0, pg_stat_get_dead_tuples(0) FROM pg_available_extensions() WHERE name = 'plpgsql';
+--> SELECT 1 (name 19, default_version 25, comment 25, ?column? 16, pg_stat_get_dead_tuples 20)
+--> ["plpgsql","1.0","PL/pgSQL procedural language","t","0"]

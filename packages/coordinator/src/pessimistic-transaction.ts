@@ -116,6 +116,8 @@ const migrationPollMs = 20;
  * P4. Other transactions check their foreign keys against the original of a table that this one has replaced. Before
  *     it removes a key from the copy, it therefore excludes the writers of the referring tables.
  * P5. A key that a nested statement has locked is checked against the snapshot of an enclosing statement that writes it.
+ * P6. The intent lock on a table precedes the locks on the rows that it refers to. A staged removal holds only table
+ *     locks, so a row that was locked before the wait for it could be gone afterwards.
  *
  * `docs/internals/locks.md` describes the model that checks these rules.
  */

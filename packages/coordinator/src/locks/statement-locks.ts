@@ -282,9 +282,12 @@ export class StatementLocks implements TableLocks {
     const view = this.#view;
     const { signal, timeoutMs, onWait } = this.wait;
     let isChanged = false;
-    for (const { shard, locks, tables } of wanted.byShard(view, (key, modes) =>
-      this.#tableToLock(key, modes),
-    )) {
+    const groups = wanted.byShard(view, (key, modes) => this.#tableToLock(key, modes));
+    // Invariant P6. A co-located table keeps its intent lock on its own shard, which also has the rows that it refers to.
+    for (let i = 1; i < groups.length; i++)
+      for (const id of groups[i]!.tables)
+        if (view.catalog.byId(id)?.colocatedIn === undefined) groups[0]!.tables.push(id);
+    for (const { shard, locks, tables } of groups) {
       const how = {
         signal,
         timeoutMs,

@@ -305,7 +305,7 @@ const groupBugs: readonly PlantedBug[] = [
       'out.u8(0);\n  if (installing !== undefined && installing.index < 0) {',
     ]),
     fixed: crashedInstalls,
-    seeds: 10,
+    test: 'replication/src/snapshots.test.ts',
   },
   {
     ...bug('a snapshot download resumes after a failed write', [
@@ -320,7 +320,7 @@ const groupBugs: readonly PlantedBug[] = [
       checkpointKb: 4,
       cutNode: 40,
     }),
-    seeds: 4,
+    test: 'replication/src/incoming-snapshot.test.ts',
   },
   {
     ...bug(

@@ -32,6 +32,11 @@ export const sessionBugs: readonly PlantedBug[] = [
     'transaction.pin()',
     'undefined',
   ]),
+  sqlBug(
+    'sql-session/src/statement/lock-table.test.ts',
+    'a parent row is locked before the table of its child',
+    ['coordinator/src/locks/statement-locks.ts', 'groups[0]!.tables.push(id);', 'continue;'],
+  ),
   sqlBug(model, 'a restore gives old rows the defaults of their columns', [
     'models/src/rules/collection-rules.ts',
     "if (collection.state === 'hidden') return undefined;",

@@ -45,18 +45,14 @@ export const sqlBugs: readonly PlantedBug[] = [
     'a simple query is described with an outdated definition',
     [sql('session/session'), 'portal.mayChangeColumns = true;', ''],
   ),
-  under({ sqlLoads: 3 }, 'a large COPY does not exclude the writers of referring tables', [
-    'coordinator/src/locks/statement-locks.ts',
-    "await this.#owner.lockTable(other, 'share');",
-    'continue;',
-  ]),
+
   {
     ...under(
       { sqlLists: 4, sqlMigrations: 2, slowSlicePercent: 30 },
       'a plan runs on a table that a migration has replaced',
       ['query/src/engine.ts', 'this.#planner.isCurrent(prepared, request)', 'true'],
     ),
-    seeds: 2,
+    test: 'sql-session/src/statement/definitions.test.ts',
   },
   {
     ...under(
@@ -81,9 +77,12 @@ export const sqlBugs: readonly PlantedBug[] = [
     ],
     [sql('system-catalog/sequences'), '() => user.lockWait()', '() => ({})'],
   ),
-  under({ sqlLoads: 3, sqlLists: 3 }, 'the commit of an expired transaction reports success', [
-    sql('statement/transaction-block'),
-    'this.rollback();\n      throw this.#abortReason!;',
-    'return this.rollback();',
-  ]),
+  {
+    ...under({ sqlLoads: 3, sqlLists: 3 }, 'the commit of an expired transaction reports success', [
+      sql('statement/transaction-block'),
+      'this.rollback();\n      throw this.#abortReason!;',
+      'return this.rollback();',
+    ]),
+    test: 'sql-session/src/session/session.test.ts',
+  },
 ];

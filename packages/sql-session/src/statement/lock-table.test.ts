@@ -44,3 +44,36 @@ test('a delete from a reloaded table excludes the writers of a referring table t
     await a.must('COMMIT');
     expect(await inserting).toBe('ERROR 23503');
   }));
+
+test.each([
+  'ALTER TABLE t ALTER n TYPE text; DELETE FROM t WHERE id <= 6',
+  'DELETE FROM t WHERE id > 0',
+])('no row can refer to one that is being deleted by %s', async (deletion) => {
+  for (const [shards, begin] of [
+    [1, 'BEGIN;'],
+    [3, ''],
+    [3, 'BEGIN;'],
+  ] as const)
+    await withAccounts(
+      { shards, limits: { transactionWritesMax: 40 } },
+      async ({ a, open, env }) => {
+        await a.must('CREATE TABLE child (parent int REFERENCES t)');
+        // A statement that deletes all these rows stages its writes.
+        await a.must(
+          'COPY t FROM STDIN',
+          Array.from({ length: 80 }, (_, i) => `${21 + i}\t0\n`),
+        );
+        await a.must(`BEGIN; ${deletion}`);
+        // Some parents are on an earlier shard than their child, and some on a later one.
+        const inserting = [1, 2, 3, 4, 5, 6].map(async (id) => {
+          const other = new TestConnection(open);
+          return await other
+            .query(`${begin} INSERT INTO child VALUES (${id})`)
+            .finally(() => other.session.close());
+        });
+        await env.timers.sleep(1000);
+        await a.must('COMMIT');
+        expect(await Promise.all(inserting)).toEqual(Array(6).fill('ERROR 23503'));
+      },
+    );
+});

@@ -108,7 +108,8 @@ export function singleResult(
     row = mapped;
   }
   const values = row === undefined || result === undefined ? [] : [row[result]!];
-  return run.checkpoint() ? thenReturn(run.pause(), values) : values;
+  // Time that was spent waiting is no reason to yield, and others may now be waiting for the row's lock.
+  return run.checkpoint() && run.pausable.mustPause ? thenReturn(run.pause(), values) : values;
 }
 
 const end = { done: true, value: undefined } as const;

@@ -108,6 +108,7 @@ const migrationPollMs = 20;
  *
  * Invariants:
  * P1. When a statement has ended, every buffered write is locked and was computed from the row's newest version.
+ *     The table locks of an exclusive staged layer stand in for the locks on its table's rows.
  * P2. A write set commits only while the transaction holds all its locks on that shard, and its session holds all
  *     its advisory locks.
  * P3. A transaction that locks rows of a table has an intent lock on that table on one shard, and a table lock is

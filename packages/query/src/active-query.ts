@@ -40,7 +40,9 @@ import type { Prepared } from './planner.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
 import { readsOneValue, routingParameterOf, type RoutingParameter } from './plan/strategy.ts';
 import type { Row } from './exec/operator.ts';
-import type { ActiveQueryDeps, QueryHost } from './query-host.ts';
+import { type ActiveQueryDeps, type QueryHost } from './query-host.ts';
+
+const batchBytesMax = 8 * 2 ** 20;
 
 /** Implements `QueryRun`: manages a query's transaction, batches, conflict retries and cancellation. */
 export class ActiveQuery implements QueryRun {
@@ -293,6 +295,10 @@ export class ActiveQuery implements QueryRun {
     });
   }
 
+  get sharedSpools(): QueryHost['spools'] {
+    return this.#host.spools;
+  }
+
   #runtimeMs(): number {
     const { settings, startMs } = this.#deps;
     return (this.#endMs ?? settings.env.clock.monotonicMs()) - startMs;
@@ -471,6 +477,11 @@ export class ActiveQuery implements QueryRun {
   async *#deliver(first: Execution): AsyncIterableIterator<Value[]> {
     const { request, settings } = this.#deps;
     const { batchSize } = settings;
+    // Unless the caller has chosen their size, batches of large rows end early.
+    const batchBytes =
+      request.options?.batchSize === undefined
+        ? Math.min(batchBytesMax, settings.memoryLimit / 4)
+        : Infinity;
     // If the caller supplied the transaction, validating its reads is up to the caller.
     const isOwn = request.transaction === undefined;
     const isStrict = request.consistency?.isStrict === true;
@@ -490,10 +501,10 @@ export class ActiveQuery implements QueryRun {
             this.#checkRows(this.#rows + pending.length + batch.length);
             held.charge(bytesOf(batch));
             pending = pending.length === 0 ? batch : pending.concat(batch);
-            while (pending.length >= batchSize) {
+            while (pending.length >= batchSize || (pending.length > 0 && held.bytes > batchBytes)) {
               if (isOwn && !isStrict) await this.#stabilize(transaction);
               else if (isOwn && this.#rows === 0) await transaction.validate();
-              const ready = pending.length === batchSize ? pending : pending.slice(0, batchSize);
+              const ready = pending.length <= batchSize ? pending : pending.slice(0, batchSize);
               pending = ready === pending ? [] : pending.slice(batchSize);
               yield this.#handOver(ready);
               this.#resume();

@@ -9,6 +9,7 @@ import {
   ThemisError,
   throwIfAborted,
   type Awaitable,
+  type Holder,
   type Value,
 } from '@themisdb/base';
 import { positionAt, type Span } from '@themisdb/aql';
@@ -28,19 +29,20 @@ import type { Sample } from './optimizer/statistics/samples.ts';
 import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
 import { Planner, type Prepared, type StepRequest } from './planner.ts';
 import { modifiesData, queryAccess } from './query-access.ts';
-import type {
-  Explanation,
-  ParsedQuery,
-  QueryAccess,
-  QueryEngine,
-  QueryEngineOptions,
-  QueryLimits,
-  QueryIdentity,
-  QueryOptions,
-  QueryRequest,
-  QueryRun,
-  ResultCacheStats,
-  RunningQuery,
+import {
+  type Explanation,
+  type ParsedQuery,
+  type QueryAccess,
+  type QueryEngine,
+  type QueryEngineOptions,
+  type QueryIdentity,
+  type QueryLimits,
+  type QueryOptions,
+  type QueryRequest,
+  type QueryRun,
+  type ResultCacheStats,
+  type RunningQuery,
+  type ValueList,
 } from './contract/query-engine.ts';
 import { CachedRun } from './results/cached-run.ts';
 import { ResultCache } from './results/result-cache.ts';
@@ -48,6 +50,7 @@ import { requestKey } from './result-cache-key.ts';
 import { catalogKey } from './results/catalog-key.ts';
 import type { ListedQuery, QueryHost, QuerySettings } from './query-host.ts';
 import { mustBeWatchable } from './live-plan.ts';
+import { SharedSpools, SpooledList } from './exec/spill/value-list.ts';
 
 /** The limits that apply unless `QueryEngineOptions.limits` overrides them. */
 export const defaultQueryLimits: QueryLimits = {
@@ -99,6 +102,7 @@ class Engine implements QueryEngine {
   readonly memory: Quota;
   readonly spill: SpillFolder | undefined;
   readonly #results: ResultCache;
+  readonly #spools: SharedSpools;
   readonly #host: QueryHost;
   #lastId = 0;
 
@@ -112,6 +116,7 @@ class Engine implements QueryEngine {
       const space = new Quota(spillBytesMax, memoryShare);
       this.spill = new SpillFolder(options.spill, space, spillThresholdBytes);
     }
+    this.#spools = new SharedSpools(this.memory, this.spill);
     this.#results = new ResultCache(
       Math.min(this.#limits.resultCacheBytes, Math.ceil(this.memory.max / 4)),
     );
@@ -127,6 +132,7 @@ class Engine implements QueryEngine {
       store: options.store,
       running: this.#running,
       results: this.#results,
+      spools: this.#spools.byNumber,
       statistics: this.#planner.statistics,
       advise: (prepared, rowsRead) => this.#planner.advise(prepared, rowsRead),
       onFinish: options.onFinish,
@@ -134,6 +140,10 @@ class Engine implements QueryEngine {
       prepare: this.#prepareAtOnce.bind(this),
     };
     options.store.fragments.runner = (sources, fragment) => this.#runFragment(sources, fragment);
+  }
+
+  makeList(holder: Holder | undefined): ValueList {
+    return new SpooledList(this.#spools, holder);
   }
 
   /** Runs a query fragment on behalf of the coordinating node, which may be this node. */

@@ -13,6 +13,7 @@ import type { Statistics } from './optimizer/rule.ts';
 import type { Prepared, StepRequest } from './planner.ts';
 import type { CachedRun } from './results/cached-run.ts';
 import type { ResultCache } from './results/result-cache.ts';
+import type { Spool } from './exec/spill/spool.ts';
 
 /** A request's options, validated and capped by the engine's limits. */
 export interface QuerySettings {
@@ -43,6 +44,8 @@ export interface QueryHost {
   readonly store: TransactionSource;
   readonly running: InFlightList<ListedQuery>;
   readonly results: ResultCache;
+  /** See `SharedSpools`. */
+  readonly spools: ReadonlyMap<number, Spool>;
   readonly statistics: Statistics;
   /** See `Planner.advise`. */
   advise(prepared: Prepared, rowsRead: number): QueryAdvice[];

@@ -131,3 +131,4 @@ export type { ColumnRows } from './mvcc/columns/column-rows.ts';
 export type { ColumnSource } from './mvcc/columns/decode-columns.ts';
 export { holdState } from './log/held-state.ts';
 export { collectionsAhead, maskOf, type CollectionMask } from './participant/shared-commits.ts';
+export { rangesOfTable } from './transaction/bulk/spill.ts';

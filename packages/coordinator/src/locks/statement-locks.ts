@@ -12,6 +12,7 @@ import {
   keyBytes,
   keyText,
   lockModes,
+  rangesOfTable,
   schemaChanged,
   tableKey,
   textOnShard,
@@ -225,6 +226,7 @@ export class StatementLocks implements TableLocks {
       },
       (range) => dependents.push(range),
     );
+    if (this.#owner.transactionState.hasLayers) this.#dropCovered(wanted, dependents);
     if (this.nested !== undefined)
       for (const locks of [wanted, nowait, skippable]) this.#noteNested(locks, dependents);
     const { mark } = this.#holder;
@@ -249,6 +251,27 @@ export class StatementLocks implements TableLocks {
     if (isChanged) throw restart('changed');
     this.#unlocked = writeBuffer.position;
     this.#forgetRequests();
+  }
+
+  /** Removes the row locks that the table locks of staged writes cover. Their tables are checked for changes instead. */
+  #dropCovered(wanted: WantedLocks, ranges: TextRange[]): void {
+    const { schema, transactionState: state } = this.#owner;
+    const layers = state.layers!.filter(
+      ({ isExclusive, collectionId }) => isExclusive && !schema.isPrivate(collectionId),
+    );
+    const [covered, used] = [
+      new Set(layers.map(({ collectionId }) => collectionId)),
+      new Set<number>(),
+    ];
+    for (const key of wanted.modes.keys()) {
+      const id = this.#view.useKey(keyBytes(key));
+      if (id !== undefined && covered.has(id) && wanted.modes.delete(key)) used.add(id);
+    }
+    for (const { checkedFor, collectionId } of layers)
+      if (checkedFor === state.view) used.delete(collectionId);
+    for (const id of used)
+      ranges.push(...rangesOfTable(state.context.keys, this.#view.catalog.byId(id)!));
+    if (used.size > 0) this.#settled = undefined;
   }
 
   /** Establishes invariant P5: a lock that a nested statement has taken reports no change, so its key is checked as a range. */

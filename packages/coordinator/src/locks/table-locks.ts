@@ -6,9 +6,8 @@ import {
   KeySpace,
   keyText,
   lockModes,
-  space,
+  rangesOfTable,
   tableKey,
-  textRangeOf,
   type TableLocks,
   type TransactionState,
 } from '@themisdb/storage/internal';
@@ -82,13 +81,9 @@ export async function mustHaveSameRows(
 ): Promise<void> {
   const view = viewOf(state.snapshot());
   const check = async (shard: number): Promise<void> => {
-    const ranges = [textRangeOf(new KeySpace(shard).owned(space.record, id))];
-    const claims = view.catalog
-      .byId(id)!
-      .indexes.map((index) => textRangeOf(new KeySpace(shard).owned(space.placed, index.id)));
     const { status } = await holder.acquire(shard, [], {
       ...wait,
-      ranges: [...ranges, ...claims],
+      ranges: rangesOfTable(new KeySpace(shard), view.catalog.byId(id)!),
       since: view.since(shard),
     });
     if (status !== 'unchanged') throw restart('changed');

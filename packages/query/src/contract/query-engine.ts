@@ -93,6 +93,20 @@ export interface QueryEngine {
   readonly resultCache: ResultCacheStats;
   /** Undefined if the engine does not spill to disk. */
   readonly spill: SpillFiles | undefined;
+  /** Returns an empty list, whose memory and files are charged to `holder`. */
+  makeList(holder: Holder | undefined): ValueList;
+}
+
+/** A list that outlives a query, and moves to a temporary file when it grows. Add all values before reading any. */
+export interface ValueList {
+  readonly length: number;
+  /** @throws QUERY_MEMORY, TOO_MANY_REQUESTS, DISK_FULL */
+  add(value: Value): Awaitable<void>;
+  at(position: number): Awaitable<Value>;
+  /** Returns an array or `{ spool, length }`, with which a statement on this node reads the list as a transition table. */
+  asParameter(): Awaitable<Value>;
+  /** Empties the list, and frees its memory and its file. Every list must be cleared in the end. */
+  clear(): void;
 }
 
 /** The temporary files of an engine's queries. */

@@ -135,6 +135,9 @@ class SingleBatch<Item> implements AsyncIterableIterator<Item[]> {
 }
 
 /** Splits items into batches of the run's batch size. */
-export function* rebatch<T>(items: readonly T[], run: Run): Generator<T[], void> {
+export function* rebatch<T>(
+  items: readonly T[],
+  run: Pick<Run, 'batchRows'>,
+): Generator<T[], void> {
   for (let i = 0; i < items.length; i += run.batchRows) yield items.slice(i, i + run.batchRows);
 }

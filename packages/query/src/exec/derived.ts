@@ -1,10 +1,10 @@
 import { Columns, Constant, Struct, vectorOf } from '@themisdb/columnar';
-import type { Value } from '@themisdb/base';
+import { isArray, isObject, type Value } from '@themisdb/base';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { KeySet } from '../runtime/key-table.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import { keyOf } from '../runtime/value-key.ts';
-import { openColumns, openResults, streamOf, type Chain } from './chain.ts';
+import { openColumns, openResults, rebatch, streamOf, type Chain } from './chain.ts';
 import { mapRows } from './map-rows.ts';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, ColumnOperator, Row, Run } from './operator.ts';
@@ -52,12 +52,14 @@ export function makeDerived(
   };
 }
 
-/** The values in the spool whose number `list` gives. */
+/** The values in the spool whose number `list` gives, or in a `ValueList`. */
 export function spoolSource(list: Evaluate): Source<Value> {
   return {
     isEager: true,
     async *open(outer, run) {
-      yield* run.spools.read(list(outer, run.context) as number);
+      const given = list(outer, run.context);
+      if (isArray(given)) yield* rebatch(given, run);
+      else yield* run.spools.read((isObject(given) ? given['spool'] : given) as number);
     },
   };
 }

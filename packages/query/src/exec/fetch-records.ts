@@ -34,3 +34,28 @@ export async function fetchRecords(
 }
 
 const keyPath = { steps: ['_key'] };
+
+const partBytes = 2 * 2 ** 20;
+const firstPartRows = 100;
+/** The number of records that make up `partBytes`, judging by those last read. */
+const partRows = new WeakMap<CollectionInfo, number>();
+
+/** Reads the records of the uuids from `start` on, but no more than a few megabytes of them. */
+export async function fetchPart(
+  collection: CollectionInfo,
+  uuids: readonly Uuid[],
+  start: number,
+  { transaction }: Run,
+): Promise<(StoredRecord | undefined)[]> {
+  if (uuids.length === 1) return [await transaction.get(collection, uuids[0]!)];
+  const records = await transaction.getMany(
+    collection,
+    uuids.slice(start, start + (partRows.get(collection) ?? firstPartRows)),
+  );
+  let [count, bytes] = [0, 1];
+  // If the records are larger than expected, the rest is read again later.
+  while (count < records.length && bytes < 2 * partBytes)
+    bytes += records[count++]?.byteLength ?? 0;
+  partRows.set(collection, Math.ceil((count * partBytes) / bytes));
+  return count === records.length ? records : records.slice(0, count);
+}

@@ -13,6 +13,7 @@ import type { FieldOrder } from '../plan/node.ts';
 import { after, compareInOrder, isEmpty, readInOrder, type ReadRange } from './index-order.ts';
 import type { Row, Run } from './operator.ts';
 import { firstBatchRows, inGrowingBatches, type Source } from './scan.ts';
+import { fetchPart } from './fetch-records.ts';
 
 /** A range of an index whose values are computed from the outer row. */
 export interface RangeCode {
@@ -85,12 +86,12 @@ export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
       const batches = entries.open(outer, run, limit, ringRanges);
       for await (const batch of inGrowingBatches(batches, first)) {
         const uuids = batch.map((entry) => entry.uuid);
-        const records =
-          uuids.length === 1
-            ? [await run.transaction.get(deps.collection, uuids[0]!)]
-            : await run.transaction.getMany(deps.collection, uuids);
-        run.counters.documentLookups += uuids.length;
-        yield records.filter((record) => record !== undefined);
+        for (let start = 0; start < uuids.length;) {
+          const records = await fetchPart(deps.collection, uuids, start, run);
+          start += records.length;
+          run.counters.documentLookups += records.length;
+          yield records.filter((record) => record !== undefined);
+        }
       }
     },
   };

@@ -312,6 +312,7 @@ class Lowering implements LoweringTools {
           once,
           modifies,
           isSpooled,
+          matchedKeyAt: node.matchedKeyAt,
           isJoinable,
         });
       }

@@ -27,7 +27,7 @@ import { mapRows } from './map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import { destinationOf, inPartition, inPartitionOf } from './partition-writes.ts';
 import { readFirst } from './spill/spool.ts';
-import { affectedTwice, asSqlViolation, asStatement } from './statement-writes.ts';
+import { asSqlViolation, asStatement } from './statement-writes.ts';
 import {
   changesOf,
   documentOf,
@@ -36,6 +36,7 @@ import {
   tryTarget,
   type Target,
 } from './write-target.ts';
+import { firstMatches } from './written-once.ts';
 
 export interface ModifyDeps {
   readonly nodeId: number;
@@ -103,22 +104,25 @@ export function isWritten(outcome: Outcome | undefined): outcome is Outcome {
 }
 
 async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
-  // A join can match a row several times, but an SQL statement writes it once.
-  const { isStatement, isDistinct, mergeId } = deps.options;
-  const own = isStatement === true && isDistinct !== true ? new Set<string>() : undefined;
-  const written = mergeId === undefined ? own : run.shared(mergeId, () => own);
+  const { nodeId, key, options } = deps;
+  // A join can match a row several times.
+  const matches =
+    options.isStatement === true && options.isDistinct !== true && key !== undefined
+      ? firstMatches(input, key, run, nodeId)
+      : input;
   let loader = undefined as Loader | undefined;
   const choose = (rows: number): void => {
     if (rows >= loadedRowsMin) loader = tryBeginLoad(deps, run);
   };
   try {
-    for await (const batch of readFirst(input, run, deps.nodeId, choose)) {
+    for await (const batch of readFirst(matches, run, nodeId, choose)) {
       const out = await (loader
         ? loadBatch(loader, batch, deps, run)
-        : writeBatch(batch, deps, run, written));
+        : writeBatch(batch, deps, run));
       const spilling = loader ? undefined : run.transaction.spill(deps.collection);
       if (spilling !== undefined) await spilling;
       if (out.length > 0) yield out;
+      releaseReturned(run);
     }
     if (loader !== undefined) await loader.finish();
   } finally {
@@ -136,7 +140,7 @@ function tryBeginLoad(deps: ModifyDeps, run: Run): Loader | undefined {
     options.isStatement === true &&
     options.overwriteMode === 'conflict' &&
     !options.ignoreErrors &&
-    (deps.new ?? deps.old ?? options.mergeId) === undefined;
+    (deps.new ?? deps.old ?? options.isMerge) === undefined;
   if (
     !isPlain ||
     runsCode(collection) ||
@@ -166,12 +170,7 @@ export type Outcome =
   | Pick<WriteResult, 'before' | 'after' | 'isMerged' | 'isSkipped'>
   | { readonly skipped: true; readonly before: StoredRecord | undefined };
 
-async function writeBatch(
-  batch: Batch,
-  deps: ModifyDeps,
-  run: Run,
-  written: Set<string> | undefined,
-): Promise<Batch> {
+async function writeBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
   const { operation, options } = deps;
   if (
     operation === 'insert' &&
@@ -201,14 +200,7 @@ async function writeBatch(
       readEnd += readRows;
       readRows = await readTargets(batch.slice(i, readEnd), deps, run);
     }
-    if (
-      operation !== 'insert' &&
-      written !== undefined &&
-      written.size === written.add(deps.key!(row, run.context) as string).size
-    ) {
-      if (options.mergeId === undefined) continue;
-      throw affectedTwice(true);
-    }
+
     const writing = modifyRow(row, deps, run);
     if ((writing instanceof Promise ? await writing : writing) !== undefined) out.push(row);
     if (run.checkpoint()) await run.pause();
@@ -494,7 +486,13 @@ export function finishRow(
 
 function documentIn(record: StoredRecord | undefined, run: Run): Value {
   if (record === undefined) return null;
-  // The transaction retains the record and its decoded document until the query ends.
+  run.returnedBytes += record.byteLength;
   run.memory.charge(record.byteLength);
   return record.document();
+}
+
+/** Releases the memory of OLD and NEW once their rows have been passed on. */
+export function releaseReturned(run: Run): void {
+  run.memory.release(run.returnedBytes);
+  run.returnedBytes = 0;
 }

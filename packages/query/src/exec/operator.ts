@@ -78,6 +78,8 @@ export interface Run {
   readonly pausable: EvaluationContext & { readonly mustPause: boolean };
   readonly memory: MemoryMeter;
   readonly counters: Counters;
+  /** The part of `memory` that is charged for OLD and NEW of the latest writes. */
+  returnedBytes: number;
   /**
    * The ranges of the hash ring that the most recent scan was restricted to, if it filtered on a shard
    * key.

@@ -8,6 +8,7 @@ import type { Test } from './filter.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import type { Reader } from './scan.ts';
+import { fetchPart } from './fetch-records.ts';
 
 export interface PrimaryScanDeps {
   readonly collection: CollectionInfo;
@@ -86,17 +87,20 @@ async function* lookUpRows(input: Batches, deps: PrimaryScanDeps, run: Run): Bat
   const { collection } = deps;
   for await (const batch of input) {
     const wanted = await mapRows(batch, run, (row, context) => uuidsOf(deps, row, context));
-    for (const { outers, uuids } of questions(batch, wanted, run.batchRows)) {
-      const records = await fetchRecords(uuids, collection, run);
-      const rows = await mapRows(
-        records,
-        run,
-        (record, context, i) => record && filled(outers[i]!.slice(), record, deps, run, context),
-      );
-      if (run.checkpoint()) await run.pause();
-      const out = rows.filter((row) => row !== undefined);
-      if (out.length > 0) yield out;
-    }
+    for (const { outers, uuids } of questions(batch, wanted, run.batchRows))
+      for (let start = 0; start < uuids.length;) {
+        const records = await fetchPart(collection, uuids, start, run);
+        const owners = outers.slice(start, (start += records.length));
+        for (const record of records) if (record !== undefined) run.counters.scannedIndex++;
+        const rows = await mapRows(
+          records,
+          run,
+          (record, context, i) => record && filled(owners[i]!.slice(), record, deps, run, context),
+        );
+        if (run.checkpoint()) await run.pause();
+        const out = rows.filter((row) => row !== undefined);
+        if (out.length > 0) yield out;
+      }
   }
 }
 
@@ -122,20 +126,6 @@ function* questions(
     }
   }
   if (question.uuids.length > 0) yield question;
-}
-
-async function fetchRecords(
-  uuids: readonly Uuid[],
-  collection: CollectionInfo,
-  run: Run,
-): Promise<(StoredRecord | undefined)[]> {
-  const { transaction, counters } = run;
-  const records =
-    uuids.length === 1
-      ? [await transaction.get(collection, uuids[0]!)]
-      : await transaction.getMany(collection, uuids);
-  for (const record of records) if (record !== undefined) counters.scannedIndex++;
-  return records;
 }
 
 /** The distinct uuids that a row looks up. Values that are invalid for the key attribute are ignored. */

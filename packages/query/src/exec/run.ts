@@ -14,7 +14,7 @@ import type { Profiler } from './profile.ts';
 import { RunContext, type RunServices } from './run-context.ts';
 import type { QueryScheduler } from './query-scheduler.ts';
 import type { QueryFiles, SpillFolder, TemporaryFile } from './spill/spill-folder.ts';
-import { RunSpools } from './spill/spool.ts';
+import { RunSpools, type Spool } from './spill/spool.ts';
 
 /** What all attempts of a query share. */
 export interface ExecutionSettings {
@@ -43,8 +43,11 @@ interface ExecutionOptions {
   readonly profiler: Profiler | undefined;
   /** The value of DATE_NOW(). Defaults to the current time. */
   readonly nowMs?: number;
-  /** Whether the caller can handle `SubqueryTooLarge` now. */
-  readonly owner?: { readonly mayReplan: boolean };
+  readonly owner?: {
+    /** Whether the caller can handle `SubqueryTooLarge` now. */
+    readonly mayReplan: boolean;
+    readonly sharedSpools: ReadonlyMap<number, Spool>;
+  };
 }
 
 /** How long a query may run before it yields to the event loop. */
@@ -63,6 +66,7 @@ export class Execution implements Run, RunServices {
   readonly pausable: RunContext;
   readonly warnings: QueryWarning[] = [];
   progress: string | undefined;
+  returnedBytes = 0;
   readonly counters: Counters = {
     scannedFull: 0,
     scannedIndex: 0,
@@ -122,9 +126,9 @@ export class Execution implements Run, RunServices {
     this.#killed = true;
   }
 
-  /** Releases the memory and removes the temporary files, also those of operators that were not closed. */
   isClosed = false;
 
+  /** Releases the memory and removes the temporary files, also those of operators that were not closed. */
   close(): void {
     this.isClosed = true;
     this.memory.close();
@@ -136,7 +140,7 @@ export class Execution implements Run, RunServices {
   }
 
   get spools(): ValueSpools {
-    return (this.#spools ??= new RunSpools(this));
+    return (this.#spools ??= new RunSpools(this, this.#options.owner?.sharedSpools));
   }
 
   mayReplan(): boolean {

@@ -1,7 +1,6 @@
 import { hasCode, makeObject, type ValueObject } from '@themisdb/base';
 import { duplicateKey } from '@themisdb/models';
 import { uuidOfKey } from '@themisdb/sharding';
-import { sqlError } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import type { Run } from './operator.ts';
 
@@ -51,14 +50,4 @@ export async function asSqlViolation(
       : await run.transaction.get(collection, uuidOfKey(collection, key));
   const row = Object.assign(makeObject(), before?.document(), written);
   return duplicateKey(collection, constraint, columns, row);
-}
-
-export function affectedTwice(isMerge: boolean = false): Error {
-  if (isMerge)
-    return sqlError('21000', 'MERGE command cannot affect row a second time', {
-      hint: 'Ensure that not more than one source row matches any one target row.',
-    });
-  return sqlError('21000', 'ON CONFLICT DO UPDATE command cannot affect row a second time', {
-    hint: 'Ensure that no rows proposed for insertion within the same command have duplicate constrained values.',
-  });
 }

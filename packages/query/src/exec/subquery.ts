@@ -7,6 +7,7 @@ import { openChain, openChainOn, openChainOver, openResults, type Chain } from '
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Run } from './operator.ts';
 import { readFirst } from './spill/spool.ts';
+import { WrittenKeys } from './written-once.ts';
 
 export interface SubqueryDeps {
   readonly nodeId: number;
@@ -21,6 +22,7 @@ export interface SubqueryDeps {
   /** See `SubqueryNode`. */
   readonly determinedBy: readonly Evaluate[] | undefined;
   readonly isSpooled: boolean | undefined;
+  readonly matchedKeyAt: number | undefined;
   readonly isJoinable: boolean | undefined;
   /** For a correlated aggregate: the number of operators before it, and a register for the position of an outer row. */
   readonly grouping: { readonly joined: number; readonly position: number } | undefined;
@@ -97,7 +99,7 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batc
           row[register] = [];
           continue;
         }
-        if (deps.once) {
+        if (deps.once || deps.isSpooled === true) {
           row[register] = await resultOnce(deps, row, run);
           continue;
         }
@@ -177,9 +179,26 @@ function keyOf(values: readonly Value[]): string | undefined {
   return values.every(isPlain) ? JSON.stringify(values) : undefined;
 }
 
-async function spoolValues({ chain, nodeId }: SubqueryDeps, row: Row, run: Run): Promise<number> {
+async function spoolValues(
+  { chain, nodeId, matchedKeyAt }: SubqueryDeps,
+  row: Row,
+  run: Run,
+): Promise<number> {
   const spool = run.spools.create(nodeId);
-  for await (const values of openResults(chain, row, run)) await run.spools.add(spool, values);
+  const matched = matchedKeyAt === undefined ? undefined : new WrittenKeys('MERGE', run, nodeId);
+  try {
+    for await (const values of openResults(chain, row, run)) {
+      for (const value of matched ? values : []) {
+        const key = (value as readonly Value[])[matchedKeyAt!]!;
+        matched!.mustNotBeRecent(key);
+        if (key !== null) await matched!.add(key);
+      }
+      await run.spools.add(spool, values);
+    }
+    await matched?.finish();
+  } finally {
+    matched?.close();
+  }
   await run.spools.finish(spool);
   return spool;
 }

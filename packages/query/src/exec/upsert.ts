@@ -4,12 +4,21 @@ import { uuidOfKey } from '@themisdb/sharding';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { ModifyOptions } from '../plan/node.ts';
 import { openChain, type Chain } from './chain.ts';
-import { finishRow, ignoring, isWritten, valueOf, writeChange, type Outcome } from './modify.ts';
+import {
+  finishRow,
+  ignoring,
+  isWritten,
+  releaseReturned,
+  valueOf,
+  writeChange,
+  type Outcome,
+} from './modify.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import { destinationOf, inPartition } from './partition-writes.ts';
 import { readFirst } from './spill/spool.ts';
-import { affectedTwice, asSqlViolation, asStatement } from './statement-writes.ts';
+import { asSqlViolation, asStatement } from './statement-writes.ts';
 import { changesOf, documentOf } from './write-target.ts';
+import { WrittenKeys } from './written-once.ts';
 
 export interface UpsertDeps {
   readonly nodeId: number;
@@ -42,20 +51,32 @@ export function makeUpsert(deps: UpsertDeps): Operator {
 }
 
 async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches {
-  const written = deps.options.isStatement === true ? new Set<Value>() : undefined;
+  const written =
+    deps.options.isStatement === true
+      ? new WrittenKeys('ON CONFLICT DO UPDATE', run, deps.nodeId)
+      : undefined;
   let rows = 0;
-  for await (const batch of readFirst(input, run, deps.nodeId)) {
-    const out: Batch = [];
-    for (const row of batch) {
-      const outcome = await ignoring(deps.options, run, () => upsertRow(row, deps, run, written));
-      if (isWritten(outcome)) out.push(finishRow(row, outcome, deps, run));
-      if (outcome !== undefined && 'after' in outcome)
-        written?.add(outcome.after!.read({ steps: ['_key'] }));
-      const spilling = ++rows > 1 ? run.transaction.spill(deps.collection) : undefined;
-      if (spilling !== undefined) await spilling;
-      if (run.checkpoint()) await run.pause();
+  try {
+    for await (const batch of readFirst(input, run, deps.nodeId)) {
+      const out: Batch = [];
+      for (const row of batch) {
+        const outcome = await ignoring(deps.options, run, () => upsertRow(row, deps, run, written));
+        if (isWritten(outcome)) {
+          out.push(finishRow(row, outcome, deps, run));
+          const adding =
+            'after' in outcome && written?.add(outcome.after!.read({ steps: ['_key'] }));
+          if (adding instanceof Promise) await adding;
+        }
+        const spilling = ++rows > 1 ? run.transaction.spill(deps.collection) : undefined;
+        if (spilling !== undefined) await spilling;
+        if (run.checkpoint()) await run.pause();
+      }
+      if (out.length > 0) yield out;
+      releaseReturned(run);
     }
-    if (out.length > 0) yield out;
+    if (rows > 1) await written?.finish();
+  } finally {
+    written?.close();
   }
 }
 
@@ -66,7 +87,7 @@ async function upsertRow(
   row: Row,
   deps: UpsertDeps,
   run: Run,
-  written: ReadonlySet<Value> | undefined,
+  written: WrittenKeys | undefined,
 ): Promise<Outcome | undefined> {
   const { collection, options } = deps;
   if (options.partitions !== undefined) {
@@ -99,7 +120,7 @@ async function upsertRow(
       run.transaction.noteObstacle(collection, uuidOfKey(collection, key), found);
     return undefined;
   }
-  if (written?.has(key) === true) throw affectedTwice();
+  written?.mustNotBeRecent(key);
   const target = { uuid: uuidOfKey(collection, key), key };
   return writeChange(
     deps.modifyKind,

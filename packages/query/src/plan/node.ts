@@ -267,7 +267,7 @@ export interface EnumerateNode extends NodeBase {
   readonly type: 'enumerate';
   readonly variable: string;
   readonly list: Expression;
-  /** Set if `list` gives the number of a spool instead of an array. See `Run.spools`. */
+  /** Set if `list` can give the number of a spool instead of an array. See `Run.spools`. */
   readonly isSpooled?: boolean | undefined;
 }
 
@@ -302,6 +302,8 @@ export interface SubqueryNode extends NodeBase {
   readonly modifies: boolean;
   /** Set if the variable receives the number of a spool that holds the results. Such a subquery must run once. */
   readonly isSpooled?: boolean | undefined;
+  /** For the spool of a MERGE: the position in each result of the matched key, which must not repeat. */
+  readonly matchedKeyAt?: number;
   /** Set if the statement has another plan that does not need the array. See `SubqueryTooLarge`. */
   readonly isJoinable?: boolean | undefined;
 }
@@ -438,8 +440,8 @@ export interface ModifyOptions {
   readonly isUncounted?: boolean;
   /** Set if no row of an SQL statement can be matched twice. */
   readonly isDistinct?: boolean;
-  /** Identifies the MERGE to which the write belongs. Its actions together may write a row only once. */
-  readonly mergeId?: number;
+  /** Set for an action of MERGE. */
+  readonly isMerge?: true;
   /**
    * For a partitioned table: its partitions. In SQL, the key is then the `_id` of a row, and a new row, or a patch that changes
    * the partition key, names its destination in `partitionAttribute`.

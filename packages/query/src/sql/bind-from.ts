@@ -3,7 +3,7 @@ import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
 import type { Expression } from '../plan/expression.ts';
-import type { PlanNode } from '../plan/node.ts';
+import { type PlanNode } from '../plan/node.ts';
 import { invokeCall, resolveCall } from './bind-call.ts';
 import { coalesce } from './bind-expression.ts';
 import { bindFunctions } from './bind-functions.ts';
@@ -267,8 +267,24 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
       name: type.fields![i]!.name,
       get: () => value,
     }));
+    // A derived table can be the inner side of a hash join.
+    const inner = context.variable();
+    const loop: PlanNode = {
+      type: 'enumerate',
+      id: context.id(),
+      variable: inner,
+      list: list.expression,
+      isSpooled: true,
+    };
     return relationOf(
-      [{ type: 'enumerate', id: context.id(), variable: row, list: list.expression }],
+      [
+        {
+          type: 'derived',
+          id: context.id(),
+          variable: row,
+          bodies: [[loop, context.return(variable(inner))]],
+        },
+      ],
       { name, columns },
       alias,
     );

@@ -102,7 +102,9 @@ export function bindFunctions(
       name: 'ordinality',
       get: () => typed(number, types.int8, [], { isNullable: false }),
     });
+  // With the subqueries of its arguments inside, the table is uncorrelated and can be hashed.
   const body: PlanNode[] = [
+    ...(calls.length > 0 ? nodes.splice(0) : []),
     { type: 'function-scan', id: context.id(), variable: inner, calls },
     context.return(variable(inner)),
   ];

@@ -117,8 +117,8 @@ export function bindMerge(merge: pg.MergeStmt, outer: Scope, context: BindContex
     ),
     once: true,
     isSpooled: true,
+    matchedKeyAt: 1,
   };
-  const mergeId = context.id();
   const writes = operations
     .filter((each) => used.has(each))
     .map((operation) => {
@@ -146,7 +146,7 @@ export function bindMerge(merge: pg.MergeStmt, outer: Scope, context: BindContex
           },
           context.filter(binary('==', kind!, literal(operation))),
           ...routing,
-          { ...node, options: { ...node.options, mergeId, partitions } },
+          { ...node, options: { ...node.options, isMerge: true, isDistinct: true, partitions } },
         ],
         true,
         context,

@@ -6,7 +6,7 @@ import { Scope as NameScope } from './scope.ts';
 import { addedNames, passingOn, withAddedColumns } from './search-and-cycle.ts';
 import { mustMatch } from './set-operations.ts';
 import { namesOf, nodeAs, nodesAs, walk } from './tree.ts';
-import { fromArray, fromBody, fromSpool, materialized, outputsOf, rowOf } from './value-lists.ts';
+import { fromBody, fromSpool, materialized, outputsOf, rowOf } from './value-lists.ts';
 import { addWriteQuery } from './write-queries.ts';
 
 /** Declares the queries of a WITH clause in `scope`. `select` is the query that the clause belongs to. */
@@ -114,7 +114,7 @@ function declareWrite(cte: pg.CommonTableExpr, scope: Scope, context: BindContex
   );
   return {
     use(location) {
-      if (write.outputs !== undefined) return fromArray([], rows, outputs, context);
+      if (write.outputs !== undefined) return fromSpool([], rows, outputs, context);
       throw sqlError('0A000', `WITH query "${cte.ctename}" does not have a RETURNING clause`, {
         location,
       });

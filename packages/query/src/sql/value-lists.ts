@@ -51,7 +51,7 @@ export function fromBody(
 }
 
 /** The rows of an array of arrays, as a derived table. */
-export function fromArray(
+function fromArray(
   before: readonly PlanNode[],
   list: Expression,
   like: readonly Output[],

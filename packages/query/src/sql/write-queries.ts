@@ -1,4 +1,4 @@
-// Writes in WITH. They run one after another before the main statement, and keep their results in memory. All parts of
+// Writes in WITH. They run one after another before the main statement, and keep their results in spools. All parts of
 // a statement must read the same snapshot, so a later read of a written table leaves out the rows that were written,
 // and adds their old versions.
 
@@ -30,11 +30,8 @@ export function subqueryOf(
   };
 }
 
-/** Adds a write to the statement, and returns the array of its results. */
-export function addWriteQuery(
-  { nodes, outputs = [] }: BoundWrite,
-  context: BindContext,
-): Expression {
+/** Adds a write to the statement, and returns the variable with the spool of its results. */
+export function addWriteQuery({ nodes, outputs = [] }: BoundWrite, context: BindContext): string {
   const at = nodes.findLastIndex(({ type }) => type === 'modify' || type === 'upsert');
   const write = nodes[at] as Extract<PlanNode, { type: 'modify' | 'upsert' }>;
   const { collection } = write;
@@ -58,6 +55,7 @@ export function addWriteQuery(
       id: context.id(),
       variable: row,
       list: variable(all.variable),
+      isSpooled: true,
     };
     return subqueryOf(
       [loop, context.filter(isNull(value, false)), context.return(value)],
@@ -72,11 +70,11 @@ export function addWriteQuery(
   context.writeQueries.push({
     collection,
     partitions: write.options.partitions,
-    nodes: [all, oldRows!, newKeys!],
+    nodes: [{ ...all, isSpooled: true }, oldRows!, newKeys!],
     oldRows: onlyInserts ? undefined : variable(oldRows!.variable),
     newKeys: variable(newKeys!.variable),
   });
-  return variable(all.variable);
+  return all.variable;
 }
 
 function isFalse(condition: Expression): boolean {

@@ -9,6 +9,8 @@ import {
 } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
+import { holderOf } from '@themisdb/database';
+import type { ValueList } from '@themisdb/query';
 import type { SqlSettings } from '../settings/settings.ts';
 import type { Executor, ExecutorOwner } from '../statement/executor.ts';
 import type { PortalRegistry } from '../statement/portal-registry.ts';
@@ -36,6 +38,11 @@ export interface CodeSession extends StatementScope, ExecutorOwner {
   ): Awaitable<PreparedStatement> | undefined;
   commit(): Awaitable<void>;
   rollback(): void;
+}
+
+/** Returns an empty list for any number of rows, at the expense of the session's user. */
+export function makeList({ session }: CodeSession): ValueList {
+  return session.database.queries.makeList(holderOf(session.caller.principal));
 }
 
 /** Describes the place at which a function is, for the CONTEXT of an error. */

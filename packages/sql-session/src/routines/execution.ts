@@ -15,12 +15,13 @@ import {
   compileCodeExpression,
   hasDomain,
   soleExpression,
-  type sqlTree,
   valueBytes,
   type AssignmentTarget,
   type CodeExpression,
   type CodeVariables,
   type ResultColumn,
+  type sqlTree,
+  type ValueList,
 } from '@themisdb/query';
 import {
   openRecord,
@@ -337,9 +338,9 @@ export class Execution {
 
   /**
    * Runs a statement. A query stops after `rowsMax` rows; with 0 it runs to its end, and its rows are only counted. The
-   * caller must charge the rows that it keeps.
+   * caller must charge the rows that it keeps, unless it has them put `into` a list.
    */
-  *query(sql: Sql, slots: Slots, rowsMax: number = Infinity): Task<Rows> {
+  *query(sql: Sql, slots: Slots, rowsMax: number = Infinity, into?: ValueList): Task<Rows> {
     const {
       session,
       options: { tables = [], mayCommit = false },
@@ -371,11 +372,13 @@ export class Execution {
       };
       const run = (prepared: PreparedStatement): Awaitable<Rows> => {
         this.#mustBeAllowed(prepared, text);
-        return drive(this.#collect(prepared, prepared.execute(params, options), rowsMax));
+        return drive(this.#collect(prepared, prepared.execute(params, options), rowsMax, into));
       };
       const command = session.prepareCommand(statement, declared, running.transaction!);
       if (command !== undefined) return yield* awaited(andThen(command, run));
       if (schemaChangeOf(tree) !== undefined) yield* this.#beginSchemaChange(sql.parsed);
+      else if (this.options.isStable !== true && !this.#transaction.readOnly)
+        yield* awaited(this.#transaction.code.makeRoom());
       return yield* awaited(
         this.#asStatement(() =>
           andThen(prepareStatement(session, statement, declared, running.transaction), run),
@@ -419,7 +422,10 @@ export class Execution {
     prepared: PreparedStatement,
     starting: Awaitable<StatementResult>,
     rowsMax: number,
+    into: ValueList | undefined,
   ): Task<Rows> {
+    // The statement can be a repetition.
+    into?.clear();
     const result = yield* awaited(starting);
     const rows: SqlRow[] = [];
     let bytes = 0;
@@ -427,6 +433,10 @@ export class Execution {
       while (rowsMax === 0 || rows.length < rowsMax) {
         const batch = yield* awaited(result.next());
         if (batch === undefined) break;
+        if (into !== undefined) {
+          for (const row of batch) yield* awaited(into.add(row));
+          continue;
+        }
         const kept = batch.slice(0, rowsMax - rows.length);
         const size = rowsMax <= 2 ? 0 : valueBytes(kept);
         this.charge(size);

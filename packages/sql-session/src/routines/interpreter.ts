@@ -1,7 +1,7 @@
 // Runs the statements of PL/pgSQL. They are generators, so that a body without waits runs synchronously.
 import { awaited, hasCode, type Task, type ThemisError, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { isInput, isOutput, sqlTree, valueBytes } from '@themisdb/query';
+import { isInput, isOutput, sqlTree, valueBytes, type ValueList } from '@themisdb/query';
 import {
   describedRecord,
   innerArray,
@@ -32,7 +32,7 @@ import {
 } from '../plpgsql/syntax.ts';
 import type { Portal } from '../statement/portal.ts';
 import type { SqlRow } from '../statement/statement.ts';
-import { isErrorOfCode, withContext, type Place } from './call-stack.ts';
+import { isErrorOfCode, makeList, withContext, type Place } from './call-stack.ts';
 import { CodeCursor, forwardOnly } from './cursor.ts';
 import {
   needsOwnTransaction,
@@ -318,18 +318,24 @@ export class Interpreter implements Place {
         },
       };
     }
-    const { columns, rows, bytes } = yield* this.#rows(
-      iteration.over === 'rows' ? iteration.source : yield* this.#sourceOf(iteration.open),
-    );
-    execution.charge(bytes);
-    return {
-      end: () => execution.charge(-bytes),
-      *advance(round) {
-        if (round === 0 || round < rows.length)
-          yield* frame.assignRow(targets, columns!, rows[round]);
-        return round < rows.length;
-      },
-    };
+    const source =
+      iteration.over === 'rows' ? iteration.source : yield* this.#sourceOf(iteration.open);
+    const rows = makeList(execution.session);
+    try {
+      const { columns } = yield* this.#rows(source, rows);
+      return {
+        end: () => rows.clear(),
+        *advance(round) {
+          const row =
+            round < rows.length ? ((yield* awaited(rows.at(round))) as SqlRow) : undefined;
+          if (round === 0 || row !== undefined) yield* frame.assignRow(targets, columns!, row);
+          return row !== undefined;
+        },
+      };
+    } catch (error) {
+      rows.clear();
+      throw error;
+    }
   }
 
   *#elements({
@@ -412,22 +418,27 @@ export class Interpreter implements Place {
   }
 
   /** Runs a static or a dynamic statement. */
-  *#query({ sql, using }: Source, rowsMax: number): Task<Rows | undefined> {
+  *#query({ sql, using }: Source, rowsMax: number, into?: ValueList): Task<Rows | undefined> {
     const execution = this.#execution;
-    if (using === undefined) return yield* execution.query(sql, this.#frame, rowsMax);
+    if (using === undefined) return yield* execution.query(sql, this.#frame, rowsMax, into);
     const source = yield* this.#required<string>(sql, text, 'query string argument of EXECUTE');
     const args: Datum[] = [];
     for (const each of using) args.push(yield* this.#evaluate(each));
     let last: Rows | undefined;
     for (const parsed of yield* awaited(execution.session.engine.cache.parse(source))) {
       yield* awaited(execution.step());
-      last = yield* execution.query(withParameters(parsed, args.length), slotsOf(args), rowsMax);
+      last = yield* execution.query(
+        withParameters(parsed, args.length),
+        slotsOf(args),
+        rowsMax,
+        into,
+      );
     }
     return last;
   }
 
-  *#rows(source: Source): Task<Rows> {
-    const result = yield* this.#query(source, Infinity);
+  *#rows(source: Source, into?: ValueList): Task<Rows> {
+    const result = yield* this.#query(source, Infinity, into);
     if (result?.columns === undefined)
       throw sqlError('42P11', 'cannot open a statement that returns no rows as a cursor');
     return result;

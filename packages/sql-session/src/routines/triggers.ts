@@ -3,14 +3,13 @@ import {
   awaited,
   noItems,
   type Awaitable,
-  type Lease,
   type Task,
   type Value,
   type ValueObject,
 } from '@themisdb/base';
 import { sqlNameOf, sqlSchemaOf, sqlViolation } from '@themisdb/models';
-import { tableColumns, valueBytes } from '@themisdb/query';
-import { sqlError, triggerArguments, types } from '@themisdb/sql';
+import { tableColumns, valueBytes, type ValueList } from '@themisdb/query';
+import { triggerArguments, types } from '@themisdb/sql';
 import {
   checksByCode,
   type CodeCaller,
@@ -28,8 +27,8 @@ import { builtInTrigger, conditionNames, triggerFunction } from '../plpgsql/trig
 import type { SqlRow } from '../statement/statement.ts';
 import { oidOfCollection } from '../system-catalog/oids.ts';
 import { resolvedInPublic } from '../system-catalog/stored-text.ts';
-import { drive, type CodeSession } from './call-stack.ts';
-import { Execution, plain, type Slots } from './execution.ts';
+import { drive, makeList, type CodeSession } from './call-stack.ts';
+import { Execution, plain, type ExecutionOptions, type Slots } from './execution.ts';
 import { invokeRoutine } from './invoke.ts';
 import { TriggerRows } from './trigger-rows.ts';
 
@@ -46,11 +45,13 @@ interface Firing {
   readonly new: SqlRow | null;
 }
 
+type QueueEntry = readonly [kind: number, old: SqlRow | null, new: SqlRow | null];
+
 /** The writes of one kind to one table, with their transition tables. */
 interface Batch {
   readonly write: WriteEvent;
-  readonly old: SqlRow[];
-  readonly new: SqlRow[];
+  old?: ValueList;
+  new?: ValueList;
 }
 
 const tableRows = new WeakMap<CollectionInfo, TriggerRows>();
@@ -102,8 +103,10 @@ export class Triggers implements StatementTriggers {
   readonly #caller: CodeCaller;
   readonly #inSession: InSession;
   readonly #batches: Batch[] = [];
-  readonly #queue: Firing[] = [];
-  #memory: Lease | undefined;
+  /** The AFTER triggers of rows that wait for the end of the statement. */
+  #queue:
+    | { readonly kinds: Pick<Firing, 'trigger' | 'write'>[]; readonly entries: ValueList }
+    | undefined;
 
   constructor(transaction: Transaction, caller: CodeCaller, inSession: InSession) {
     this.#transaction = transaction;
@@ -139,7 +142,7 @@ export class Triggers implements StatementTriggers {
 
   begin(write: WriteEvent): Awaitable<void> {
     if (this.#batchOf(write) !== undefined) return;
-    this.#batches.push({ write, old: [], new: [] });
+    this.#batches.push({ write });
     const firings = statementFirings(write, 'before');
     return firings.length === 0
       ? undefined
@@ -147,25 +150,36 @@ export class Triggers implements StatementTriggers {
   }
 
   finish(): Awaitable<void> {
-    const firings = this.#queue.concat(
-      this.#batches.toReversed().flatMap(({ write }) => statementFirings(write, 'after')),
-    );
-    return firings.length === 0
-      ? undefined
-      : this.#run(firings[0]!.write, (session) => this.#fireEach(session, firings));
+    const firings = this.#batches
+      .toReversed()
+      .flatMap(({ write }) => statementFirings(write, 'after'));
+    const first = this.#queue?.kinds[0] ?? firings[0];
+    return first && this.#run(first.write, (session) => this.#fireAfter(session, firings));
   }
 
   close(): void {
-    this.#memory?.close();
+    this.#queue?.entries.clear();
+    for (const batch of this.#batches) {
+      batch.old?.clear();
+      batch.new?.clear();
+    }
+  }
+
+  *#fireAfter(session: CodeSession, firings: readonly Firing[]): Task<void> {
+    const [queue, slice] = [this.#queue, session.session.timeSlice()];
+    for (let i = 0; queue !== undefined && i < queue.entries.length; i++) {
+      const [kind, old, row] = (yield* awaited(queue.entries.at(i))) as QueueEntry;
+      const { trigger, write } = queue.kinds[kind]!;
+      yield* this.#fire(session, { trigger, write, old, new: row }, this.#caller.check);
+      if (slice.isOver) yield slice.next();
+    }
+    yield* this.#fireEach(session, firings);
   }
 
   *#fireEach(session: CodeSession, firings: readonly Firing[]): Task<void> {
-    const slice = session.session.timeSlice();
-    for (const firing of firings) {
-      if (firing.trigger.level === 'row' || (yield* this.#applies(session, firing)))
+    for (const firing of firings)
+      if (yield* this.#applies(session, firing))
         yield* this.#fire(session, firing, this.#caller.check);
-      if (slice.isOver) yield slice.next();
-    }
   }
 
   beforeRow(write: RowEvent): Awaitable<ValueObject | undefined> {
@@ -218,33 +232,51 @@ export class Triggers implements StatementTriggers {
   ): Task<void> {
     const write = { collection, event, columns };
     const [old, row] = [rowsOf(collection).rowOf(before), rowsOf(collection).rowOf(after)];
-    const bytes = 200 + valueBytes(old) + valueBytes(row);
     if (row !== null && checksByCode(collection)) yield* this.#check(session, collection, row);
     for (const trigger of triggersFor(write, 'after', 'row')) {
       const firing = { trigger, write, old, new: row };
-      if (!(yield* this.#applies(session, firing)) || this.#tryDefer(firing, bytes)) continue;
+      if (!(yield* this.#applies(session, firing)) || this.#tryDefer(firing)) continue;
       if (this.#caller.session === undefined && !hasTransitionTable(trigger))
         yield* this.#fire(session, firing, this.#caller.check);
-      else {
-        this.#charge(session, bytes);
-        this.#queue.push(firing);
-      }
+      else yield* awaited(this.#enqueue(session, firing));
     }
     if (collection.sql!.triggers?.some(hasTransitionTable) !== true) return;
-    this.#charge(session, bytes);
-    if (old !== null) this.#batchOf(write)!.old.push(old);
-    if (row !== null) this.#batchOf(write)!.new.push(row);
+    const batch = this.#batchOf(write)!;
+    if (old !== null) yield* awaited((batch.old ??= makeList(session)).add(old));
+    if (row !== null) yield* awaited((batch.new ??= makeList(session)).add(row));
   }
 
-  #charge(session: CodeSession, bytes: number): void {
-    if (!(this.#memory ??= session.lease()).tryAdd(bytes))
-      throw sqlError('53200', 'out of memory', {
-        detail: 'The rows of a statement are kept for its AFTER triggers.',
-        hint: 'Write fewer rows in one statement.',
-      });
+  #enqueue(session: CodeSession, { trigger, write, old, new: row }: Firing): Awaitable<void> {
+    const { kinds, entries } = (this.#queue ??= { kinds: [], entries: makeList(session) });
+    const kind = kinds.findIndex(
+      (each) =>
+        each.trigger === trigger &&
+        each.write.collection === write.collection &&
+        each.write.event === write.event,
+    );
+    return entries.add([
+      kind < 0 ? kinds.push({ trigger, write }) - 1 : kind,
+      old,
+      row,
+    ] satisfies QueueEntry);
   }
 
-  #tryDefer(firing: Firing, bytes: number): boolean {
+  *#transitionTables(
+    { oldTable, newTable }: SqlTrigger,
+    write: WriteEvent,
+  ): Task<ExecutionOptions['tables']> {
+    const [batch, type] = [this.#batchOf(write)!, rowsOf(write.collection).type.type.array!];
+    const tables = [];
+    for (const [name, rows] of [
+      [oldTable, batch.old],
+      [newTable, batch.new],
+    ] as const)
+      if (name !== undefined)
+        tables.push({ name, type, value: yield* awaited(rows?.asParameter() ?? []) });
+    return tables;
+  }
+
+  #tryDefer(firing: Firing): boolean {
     const {
       trigger: { name, deferrable },
       write,
@@ -258,7 +290,7 @@ export class Triggers implements StatementTriggers {
         written: write.collection,
         name,
         deferrable,
-        bytes,
+        bytes: 200 + valueBytes(firing.old) + valueBytes(firing.new),
         isTrigger: true,
         recheck,
       })
@@ -334,7 +366,7 @@ export class Triggers implements StatementTriggers {
     check: CodeCaller['check'],
   ): Task<Value> {
     const { collection, event } = write;
-    const { name, timing, level, args, oldTable, newTable } = trigger;
+    const { name, timing, level, args } = trigger;
     const transaction = this.#transaction;
     const { type } = rowsOf(collection);
     const entry = triggerFunction(trigger.function, transaction.catalog, collection.namespace);
@@ -359,16 +391,7 @@ export class Triggers implements StatementTriggers {
       types: [type, type, ...variableTypes],
     };
     const tables = hasTransitionTable(trigger)
-      ? (
-          [
-            [oldTable, 'old'],
-            [newTable, 'new'],
-          ] as const
-        ).flatMap(([own, side]) =>
-          own === undefined
-            ? []
-            : { name: own, value: this.#batchOf(write)![side], type: type.type.array! },
-        )
+      ? yield* this.#transitionTables(trigger, write)
       : undefined;
     const { tenant } = session.calls;
     session.calls.tenant = rowsOf(collection).tenantOf(row ?? old) ?? tenant;

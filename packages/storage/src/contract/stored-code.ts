@@ -70,6 +70,8 @@ export interface TransactionCode extends Pick<CodeRunner, 'call'> {
   ): Awaitable<Result>;
   /** Fires the BEFORE triggers for a row that ON CONFLICT proposes. See `InsertOptions.isProposed`. */
   propose(collection: CollectionInfo, row: ValueObject): Awaitable<ValueObject | undefined>;
+  /** Like `Transaction.spill`, between two statements of stored code. */
+  makeRoom(): Promise<void> | undefined;
 }
 
 /** Whether writes to a collection run stored code. A rewrite or a restore fills a hidden collection, and fires nothing. */

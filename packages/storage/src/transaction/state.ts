@@ -415,8 +415,14 @@ export class TransactionState {
   }
 
   forgetMark(): void {
-    this.#newestMark = this.#newestMark!.outer;
+    const { outer, stagedWrites } = this.#newestMark!;
+    this.#newestMark = outer;
     this.writeBuffer.forgetMark();
+    if (outer === undefined || stagedWrites === this.stagedWrites) return;
+    // Evicted writes have stayed in memory for a rollback to the forgotten mark.
+    this.writeBuffer.records.evict([], outer.buffer.records);
+    this.writeBuffer.entries.evict([], outer.buffer.entries);
+    this.heldTables?.onEvicted?.(outer.buffer);
   }
 
   #closeLayers(kept: number): void {

@@ -2,6 +2,7 @@ import {
   andFinally,
   andThen,
   awaited,
+  equalBytes,
   hasCode,
   isThemisError,
   makeObject,
@@ -38,6 +39,8 @@ import { EarlierWrites } from './earlier-writes.ts';
 import { ReadSet } from './read-set.ts';
 import type { TransactionState } from './state.ts';
 import { attemptLater } from './write-targets.ts';
+import { isSpillDue, spillLargest } from './bulk/spill.ts';
+import { readRecord } from './reader.ts';
 
 interface Statement {
   readonly triggers: StatementTriggers;
@@ -52,7 +55,8 @@ interface Statement {
 export interface TriggeredWrite extends RowEvent {
   readonly before: StoredRecord | undefined;
   readonly isProposed?: boolean | undefined;
-  apply(row: ValueObject): Awaitable<WriteResult>;
+
+  apply(row: ValueObject, before: AnyRecord | undefined): Awaitable<WriteResult>;
 }
 
 /**
@@ -71,6 +75,10 @@ export class StoredCode implements TransactionCode {
   #statement: Statement | undefined;
   /** Whether the innermost statement is waiting for stored code. */
   #isSuspended = false;
+  /** The number of rows whose write is waiting for a trigger. */
+  #rowsInProgress = 0;
+  /** The number of writes before the innermost call whose writes are hidden from its query. */
+  #writesBeforeCall = 0;
 
   constructor(state: TransactionState, transaction: Transaction) {
     const open = state.context.storedCode?.open;
@@ -101,14 +109,32 @@ export class StoredCode implements TransactionCode {
           : undefined;
     if (earlier === undefined) return work();
     const mark = writeBuffer.mark();
+    const before = this.#writesBeforeCall;
+    this.#writesBeforeCall = state.writes;
     state.earlier = undefined;
     return andFinally(work, () => {
+      this.#writesBeforeCall = before;
       earlier.records.hideSince(mark.records);
       earlier.entries.hideSince(mark.entries);
       writeBuffer.forgetMark();
       // Staged writes cannot be hidden.
       state.earlier = state.stagedWrites === stagedWrites ? earlier : undefined;
     });
+  }
+
+  makeRoom(): Promise<void> | undefined {
+    const state = this.#state;
+    // A statement that is in the middle of a row spills after it. A query must not come to see the writes of its many small calls.
+    const mayStage =
+      this.#rowsInProgress === 0 &&
+      2 * (state.writes - this.#writesBeforeCall) >= state.writes - state.stagedWrites;
+    return mayStage && isSpillDue(state) ? this.#spillLocked() : undefined;
+  }
+
+  async #spillLocked(): Promise<void> {
+    const { locks } = this.#transaction;
+    await locks?.settle();
+    await spillLargest(this.#state, locks !== undefined);
   }
 
   statement<Result>(
@@ -237,23 +263,35 @@ export class StoredCode implements TransactionCode {
       write.isCascaded !== true
     )
       throw alreadyModified();
-    const row =
-      write.isProposed === true
-        ? write.new
-        : yield* awaited(this.#apart(() => triggers.beforeRow(write)));
-    if (row === undefined) return this.#skipped(write);
-    if (before !== undefined && state.writes > 0) {
-      const pending = state.writeBuffer.records.get(
-        keyText(state.recordKey(collection, before.uuid)),
-      );
-      if (pending !== undefined && pending.after?.bytes !== (before as AnyRecord).bytes)
-        throw alreadyModified();
+    const { stagedWrites } = state;
+    this.#rowsInProgress++;
+    try {
+      const row =
+        write.isProposed === true
+          ? write.new
+          : yield* awaited(this.#apart(() => triggers.beforeRow(write)));
+      if (row === undefined) return this.#skipped(write);
+      let current = before as AnyRecord | undefined;
+      if (current !== undefined && state.stagedWrites !== stagedWrites) {
+        // A trigger has staged writes, so the row may have left the write buffer.
+        const body = bodyOf(current);
+        current = yield* awaited(readRecord(state, collection, current.uuid));
+        if (current === undefined || !equalBytes(body, bodyOf(current))) throw alreadyModified();
+      } else if (before !== undefined && state.writes > 0) {
+        const pending = state.writeBuffer.records.get(
+          keyText(state.recordKey(collection, before.uuid)),
+        );
+        if (pending !== undefined && pending.after?.bytes !== (before as AnyRecord).bytes)
+          throw alreadyModified();
+      }
+      const result = yield* awaited(write.apply(row, current));
+      for (let each = outer; each !== undefined && result.after !== undefined; each = each.outer)
+        (each.nested ??= new WeakSet()).add(result.after);
+      yield* awaited(this.#apart(() => triggers.afterRow(write, result)));
+      return result;
+    } finally {
+      this.#rowsInProgress--;
     }
-    const result = yield* awaited(write.apply(row));
-    for (let each = outer; each !== undefined && result.after !== undefined; each = each.outer)
-      (each.nested ??= new WeakSet()).add(result.after);
-    yield* awaited(this.#apart(() => triggers.afterRow(write, result)));
-    return result;
   }
 
   #skipped({ collection, before, new: row }: TriggeredWrite): WriteResult {
@@ -314,6 +352,8 @@ export class StoredCode implements TransactionCode {
     this.#runner.close();
   }
 }
+
+const bodyOf = ({ bytes, bodyStart }: AnyRecord): Uint8Array => bytes.subarray(bodyStart);
 
 function alreadyModified(): Error {
   return themisError('SQL_INVALID_STATE', {

@@ -365,7 +365,7 @@ export class PendingMap<T extends { readonly text: KeyText }> {
     if (mark === undefined) return;
     const since = this.#undo.splice(mark);
     for (const { text, previous } of since.toReversed())
-      if (before.has(text)) before.set(text, previous);
+      if (!this.#byText.has(text)) before.set(text, previous);
     for (const undo of since) if (!before.has(undo.text)) this.#undo.push(undo);
     for (const [text, previous] of before)
       if (previous !== undefined) this.#undo.push({ text, previous });

@@ -328,7 +328,8 @@ export class TransactionWriter {
           before,
           old,
           new: undefined,
-          apply: () => this.#finish(this.#draft('remove', collection, parts)),
+          apply: (_, current) =>
+            this.#finish(this.#draft('remove', collection, { ...parts, before: current })),
         });
       return andThen(this.#finish(this.#draft('remove', collection, parts)), (result) => {
         if (collection.model === 'timeseries') removeSeries(this.#state, collection, uuid);
@@ -363,7 +364,6 @@ export class TransactionWriter {
     const wanted = change?.(known);
     if (wanted === undefined || rules?.complete === undefined)
       return this.#replaceRow(operation, found, rules, admit, old, known, wanted);
-    const apply = this.#replaceRow.bind(this, operation, found, rules, admit, old, known);
     const row = this.code.completed(rules, operation, wanted, known);
     return this.code.write({
       collection,
@@ -373,19 +373,20 @@ export class TransactionWriter {
       before,
       old,
       new: row,
-      apply,
+      apply: this.#replaceRow.bind(this, operation, found, rules, admit, old, known),
     });
   }
 
   /** @param known The plaintext of `old`. Without `wanted`, it is stored again as it is. */
   #replaceRow(
     operation: 'replace' | 'update',
-    { collection, uuid, before }: Found,
+    { collection, uuid, before: found }: Found,
     rules: CollectionRules | undefined,
     admit: WriteOptions['admit'],
     old: ValueObject,
     known: ValueObject,
     wanted: ValueObject | undefined,
+    before = found,
   ): Awaitable<WriteResult> {
     const isStatement = this.#state.deferred !== undefined;
     const { origin } = this.#state;

@@ -18,6 +18,14 @@ import { HeldMemory, overLimit } from '../memory.ts';
 import type { Row, Run } from '../operator.ts';
 import type { Extent, TemporaryFile } from './spill-folder.ts';
 
+/** The services of a query that its temporary files need. */
+export interface FileOwner extends Pick<
+  Run,
+  'memory' | 'batchRows' | 'temporaryFile' | 'checkpoint' | 'pause' | 'noteSpill'
+> {
+  readonly pausable: Pick<Run['pausable'], 'work'>;
+}
+
 /** Consecutive rows in a `BatchFile`. */
 export interface Block extends Extent {
   readonly rows: number;
@@ -36,13 +44,13 @@ const rowBytesMax = 128 * 1024 * 1024;
  * memory, so that values common to all rows, such as parameters and subquery results, are not written.
  */
 export class BatchFile {
-  readonly #run: Run;
+  readonly #run: FileOwner;
   readonly #nodeId: number;
   readonly #file: TemporaryFile;
   readonly #index: HeldMemory;
   #first: Row | undefined;
 
-  constructor(run: Run, nodeId: number) {
+  constructor(run: FileOwner, nodeId: number) {
     this.#run = run;
     this.#nodeId = nodeId;
     this.#file = run.temporaryFile();
@@ -114,7 +122,7 @@ export class BatchFile {
 }
 
 /** Adds the size of each value to that of its row. */
-async function addSizes(vector: Vector, sizes: Float64Array, run: Run): Promise<void> {
+async function addSizes(vector: Vector, sizes: Float64Array, run: FileOwner): Promise<void> {
   if (vector instanceof Struct)
     for (const field of vector.fields) await addSizes(field, sizes, run);
   else if (vector instanceof Numbers) for (let i = 0; i < sizes.length; i++) sizes[i]! += 8;

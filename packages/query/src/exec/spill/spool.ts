@@ -2,7 +2,7 @@ import { Columns, Constant, type Vector } from '@themisdb/columnar';
 import { rebatch } from '../chain.ts';
 import { estimateBatchBytes, HeldMemory, rowHeader } from '../memory.ts';
 import type { AnyBatch, Batch, Batches, Row, Run, Value, ValueSpools } from '../operator.ts';
-import { BatchFile, type Block } from './batch-file.ts';
+import { BatchFile, type Block, type FileOwner } from './batch-file.ts';
 import { asColumns, keptBytes } from '../batches.ts';
 
 /** Bounds on the number of decoded blocks that are kept for cursors. A window reads at three positions. */
@@ -15,7 +15,7 @@ const cachedBlocksMax = 32;
  */
 export class Spool {
   length = 0;
-  readonly #run: Run;
+  readonly #run: FileOwner;
   readonly #nodeId: number;
   readonly #held: HeldMemory;
   #counted: Row | undefined;
@@ -23,7 +23,7 @@ export class Spool {
   readonly #parts: (Part & { readonly bytes: number })[] = [];
   #disk: OnDisk | undefined;
 
-  constructor(run: Run, nodeId: number) {
+  constructor(run: FileOwner, nodeId: number) {
     this.#run = run;
     this.#nodeId = nodeId;
     this.#held = new HeldMemory(run.memory);
@@ -51,7 +51,7 @@ export class Spool {
   }
 
   async finish(): Promise<void> {
-    if (this.#disk !== undefined) await this.#spill();
+    if (this.#disk !== undefined && this.#parts.length > 0) await this.#spill();
   }
 
   async *batches(): Batches {
@@ -170,9 +170,11 @@ export class SpoolCursor {
 export class RunSpools implements ValueSpools {
   readonly #run: Run;
   readonly #byNumber = new Map<number, Spool>();
+  readonly #shared: ReadonlyMap<number, Spool> | undefined;
   #last = 0;
 
-  constructor(run: Run) {
+  constructor(run: Run, shared: ReadonlyMap<number, Spool> | undefined) {
+    this.#shared = shared;
     this.#run = run;
   }
 
@@ -192,7 +194,8 @@ export class RunSpools implements ValueSpools {
   }
 
   async *read(spool: number): AsyncIterable<Value[]> {
-    for await (const rows of this.#byNumber.get(spool)!.batches()) yield rows.map((row) => row[0]!);
+    const found = (spool < 0 ? this.#shared! : this.#byNumber).get(spool)!;
+    for await (const rows of found.batches()) yield rows.map((row) => row[0]!);
   }
 
   remove(spool: number): void {

@@ -55,7 +55,7 @@ function possibleEnds(nodes: Pipeline, context: RuleContext): readonly number[] 
     ends.unshift(end);
     const next = nodes[end];
     const outerRows = estimates[end - 1]!.rows;
-    if (next?.type === 'enumerate' && isEachMovable(next)) continue;
+    if (next?.type === 'enumerate' && next.isSpooled !== true && isEachMovable(next)) continue;
     if (next?.type !== 'scan' || !canJoinOnShard(nodes[0] as ScanNode, next, outerRows, context))
       return ends;
   }

@@ -1,4 +1,4 @@
-import { isArray, type Value } from '@themisdb/base';
+import { isArray, isObject, type Value } from '@themisdb/base';
 import { truthy } from '../../expression/index.ts';
 import { isMovable } from '../../expression/movable.ts';
 import { operandsOf } from '../../expression/typed-call.ts';
@@ -308,7 +308,9 @@ function product(factors: readonly number[]): number {
 }
 
 function lengthOr(otherwise: number, [list]: readonly Known[]): number {
-  return isArray(list) ? list.length : otherwise;
+  // The object comes from `ValueList.asParameter`.
+  const length = isArray(list) ? list.length : isObject(list) && list['length'];
+  return typeof length === 'number' && length >= 0 ? length : otherwise;
 }
 
 /** Conditions on one subject. A cached plan keeps this, but not the sample. */

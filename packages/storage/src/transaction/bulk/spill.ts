@@ -5,7 +5,15 @@ import type { CollectionInfo } from '../../contract/catalog.ts';
 import { tombstonesSpace } from '../../contract/staging.ts';
 import type { ChangeRecord } from '../../format/change-codec.ts';
 import { isTombstone, stagedEnvelope } from '../../format/envelope.ts';
-import { ownedPrefixBytes, ownerOf, space, spaceOf, textRangeOf } from '../../format/keys.ts';
+import {
+  ownedPrefixBytes,
+  ownerOf,
+  space,
+  spaceOf,
+  textRangeOf,
+  type KeySpace,
+  type TextRange,
+} from '../../format/keys.ts';
 import { pageChangesMax } from '../../format/loaded-changes.ts';
 import { changeOf } from '../effects-writer.ts';
 import type { TransactionState } from '../state.ts';
@@ -45,7 +53,7 @@ export async function spillStatement(
 }
 
 /** Spills the collection that has the most buffered records. */
-export async function spillLargest(state: TransactionState): Promise<void> {
+export async function spillLargest(state: TransactionState, areRowsLocked = false): Promise<void> {
   const counts = new Map<number, number>();
   state.writeBuffer.records.forEach(
     ({
@@ -57,7 +65,7 @@ export async function spillLargest(state: TransactionState): Promise<void> {
   const [largest] = [...counts]
     .sort((a, b) => b[1] - a[1])
     .flatMap(([id]) => state.view.catalog.byId(id) ?? []);
-  if (largest !== undefined) await spill(state, largest, false);
+  if (largest !== undefined) await spill(state, largest, areRowsLocked, true);
 }
 
 /**
@@ -65,15 +73,16 @@ export async function spillLargest(state: TransactionState): Promise<void> {
  * validated one by one. Instead, the table is locked, and so are those whose foreign keys refer to it.
  *
  * @param areRowsLocked Whether the writes are known to be based on the newest versions.
- * @throws WRITE_CONFLICT otherwise, if one of these tables has changed since the snapshot.
+ * @param isExclusive Whether to lock the referring tables even then. See `StagedLayer.isExclusive`.
+ * @throws WRITE_CONFLICT unless the rows are locked, if one of these tables has changed since the snapshot.
  */
 export async function spill(
   state: TransactionState,
   collection: CollectionInfo,
   areRowsLocked: boolean,
+  isExclusive: boolean = !areRowsLocked,
 ): Promise<void> {
-  const { id, indexes } = collection;
-  const { keys } = state.context;
+  const { id } = collection;
   const records: PendingRecord[] = [];
   const entries: PendingEntry[] = [];
   state.writeBuffer.records.forEach(
@@ -83,19 +92,22 @@ export async function spill(
   if (records.length + entries.length === 0) return;
   const known = state.extensibleLayer(id);
   const layer = known ?? (await state.openLayer(id));
-  if (known === undefined) {
-    state.addLayer(layer);
+  if (known === undefined) state.addLayer(layer);
+  // A statement can inherit the layer of a nested one, whose snapshot was newer.
+  const mustCheck = !areRowsLocked && layer.checkedFor !== state.view;
+  if (known === undefined || mustCheck || (isExclusive && !layer.isExclusive))
     for (const table of [
       id,
-      ...(areRowsLocked
-        ? []
-        : referencesTo(state.view.catalog, collection).map(({ from }) => from.id)),
+      ...(isExclusive
+        ? referencesTo(state.view.catalog, collection).map(({ from }) => from.id)
+        : []),
     ]) {
       await state.tableLocks.lock(table);
       await layer.callAll('settleWrites', { collectionId: table });
-      if (!areRowsLocked) await state.tableLocks.mustBeUnchanged(table);
+      if (mustCheck) await state.tableLocks.mustBeUnchanged(table);
     }
-  }
+  if (mustCheck) layer.checkedFor = state.view;
+  layer.isExclusive ||= isExclusive;
   try {
     await stage(state, layer, records, entries);
   } catch (error) {
@@ -104,13 +116,15 @@ export async function spill(
     throw error;
   }
   state.evict(records, entries);
-  if (!areRowsLocked)
-    state.reads?.widen(
-      [
-        keys.owned(space.record, id),
-        ...indexes.map((index) => keys.owned(space.placed, index.id)),
-      ].map(textRangeOf),
-    );
+  if (!areRowsLocked) state.reads?.widen(rangesOfTable(state.context.keys, collection));
+}
+
+/** Returns the ranges of a collection's records and unique values. */
+export function rangesOfTable(keys: KeySpace, { id, indexes }: CollectionInfo): TextRange[] {
+  return [
+    keys.owned(space.record, id),
+    ...indexes.map((index) => keys.owned(space.placed, index.id)),
+  ].map(textRangeOf);
 }
 
 async function stage(

@@ -177,6 +177,10 @@ interface Output {
 export class StagedLayer {
   readonly collectionId: number;
   readonly areas: readonly AreaClient[];
+  /** Whether the table and those that refer to it are locked, so that its rows need no locks while this layer exists. */
+  isExclusive = false;
+  /** The view since which these tables are known to be unchanged. */
+  checkedFor: object | undefined;
   readonly #ring: RingFinder;
   /** For each range of the ring, the position of its area. */
   readonly #owners: readonly number[];

@@ -1,0 +1,183 @@
+import { Prng } from '@themisdb/base';
+import { openTestDatabase, withDatabase } from '@themisdb/database/testing';
+import { verify } from '@themisdb/storage';
+import { byEffort } from '@themisdb/testing/effort';
+import { expect, test } from 'vitest';
+import { TestConnection } from '../testing/sql-connection.ts';
+
+/** The rows of `t` exceed both the memory of a query and the writes of a transaction. */
+const small = {
+  limits: { transactionWritesMax: 150 },
+  queryLimits: { memoryBytesMax: 2 ** 20, spillThresholdBytes: 4096 },
+};
+
+const schema = (
+  padding: number,
+): string => `CREATE TABLE t (id int PRIMARY KEY, n int, pad text); CREATE TABLE log (id int, n int);
+  CREATE INDEX ON t (n);
+  INSERT INTO t SELECT g, 0, repeat('x', ${padding}) FROM generate_series(1, 300) g`;
+
+const trigger = (when: string, body: string): string =>
+  `CREATE OR REPLACE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${body}; RETURN NEW; END $$;
+  CREATE OR REPLACE TRIGGER f ${when} EXECUTE FUNCTION f()`;
+const loop = (body: string): string =>
+  `DO $$ DECLARE r record; BEGIN FOR r IN SELECT * FROM t LOOP ${body}; END LOOP; END $$`;
+const update = 'UPDATE t SET n = n + 1';
+const repeated =
+  '(SELECT least(g, 601 - g) AS id FROM generate_series(1, 600) g WHERE g <= 300 OR g = 400) s';
+const totals =
+  'SELECT count(*), sum(n), (SELECT count(*) FROM log), (SELECT sum(id * n) FROM log) FROM t';
+
+const cases: Record<string, readonly [statement: string, expected: string]> = {
+  'an upsert': ['INSERT INTO t TABLE t ON CONFLICT (id) DO UPDATE SET n = t.n + 1', '300|300|0|'],
+  'an upsert that repeats a key': [
+    `INSERT INTO t SELECT id, 0 FROM ${repeated} ON CONFLICT (id) DO UPDATE SET n = 1`,
+    'ERROR 21000',
+  ],
+  'an update with several matches': [
+    `${update} FROM generate_series(0, 899) g WHERE id = 1 + g % 300`,
+    '300|300|0|',
+  ],
+  'a merge': [
+    'MERGE INTO t USING generate_series(101, 400) g ON id = g WHEN MATCHED THEN DELETE WHEN NOT MATCHED THEN INSERT VALUES (g, 1)',
+    '200|100|0|',
+  ],
+  'a merge that repeats a key': [
+    `MERGE INTO t USING ${repeated} ON t.id = s.id WHEN MATCHED THEN DELETE`,
+    'ERROR 21000',
+  ],
+  'a move to another table': [
+    'WITH gone AS (DELETE FROM t WHERE id > 1 RETURNING *) INSERT INTO log SELECT id, 1 FROM gone',
+    '1|0|299|45149',
+  ],
+  'a trigger after each row': [
+    `${trigger('AFTER UPDATE ON t FOR EACH ROW', 'INSERT INTO log VALUES (OLD.id, NEW.n)')}; ${update}`,
+    '300|300|300|45150',
+  ],
+  'a trigger before each row': [
+    `${trigger('BEFORE UPDATE ON t FOR EACH ROW', 'INSERT INTO log SELECT OLD.id, generate_series(0, 1)')}; ${update} WHERE id % 7 = 0; ${update}`,
+    '300|342|684|51471',
+  ],
+  'transition tables': [
+    `${trigger('AFTER UPDATE ON t REFERENCING OLD TABLE a NEW TABLE b', 'INSERT INTO log SELECT id, b.n - a.n FROM t JOIN a USING (id) JOIN b USING (id)')}; ${update}`,
+    '300|300|300|45150',
+  ],
+  'a trigger that stages the row in progress': [
+    `${update} WHERE id = 1; ${trigger('BEFORE UPDATE ON t FOR EACH ROW WHEN (OLD.id = 1)', `${update} WHERE id > 1`)}; ${update} WHERE id = 1`,
+    '300|301|0|',
+  ],
+  'a trigger that changes the row in progress': [
+    `${trigger('BEFORE DELETE ON t FOR EACH ROW', `${update}; INSERT INTO t SELECT id + 1000 FROM t ON CONFLICT DO NOTHING; RETURN OLD`)}; DELETE FROM t WHERE id = 1`,
+    'ERROR 27000',
+  ],
+  'a loop': [
+    loop(`${update} WHERE id = r.id; INSERT INTO log VALUES (r.id, 1)`),
+    '300|300|300|45150',
+  ],
+  'a loop with a handler': [
+    loop(
+      `BEGIN ${update} WHERE id = r.id; INSERT INTO log VALUES (r.id, 1 / (r.id % 2)); EXCEPTION WHEN division_by_zero THEN NULL; END`,
+    ),
+    '300|150|150|22500',
+  ],
+};
+
+test.each(Object.keys(cases))('%s can exceed the memory', async (name) => {
+  const [statement, expected] = cases[name]!;
+  for (const shards of byEffort([3], [1, 3], [1, 3]))
+    await withDatabase({ ...small, shards }, async ({ open, env }) => {
+      const sql = new TestConnection(open);
+      await sql.must(schema(4000));
+      const { used } = open.queries.memory;
+      expect(await sql.query(`${statement}; ${totals}`), sql.lastMessage).toBe(expected);
+      await env.timers.sleep(1000);
+      expect([open.queries.memory.used, open.queries.spill!.usedBytes]).toEqual([used, 0]);
+    });
+});
+
+test.each(Array.from({ length: byEffort(0, 2, 40) }, (_, n) => n + 1))(
+  'large statements have the results of small ones, seed %i',
+  (seed) =>
+    withDatabase({ ...small, shards: seed % 2 === 0 ? 1 : 3 }, async ({ open, env, stores }) => {
+      const prng = new Prng(seed);
+      const [staged, plain] = [
+        new TestConnection(open),
+        new TestConnection((await openTestDatabase(env)).open),
+      ];
+      const both = async (text: string): Promise<boolean> => {
+        const wanted = await plain.query(text);
+        expect(await staged.query(text), `${text}: ${staged.lastMessage}`).toBe(wanted);
+        return !wanted.startsWith('ERROR');
+      };
+      await both(schema(200));
+      await both(
+        `BEGIN ISOLATION LEVEL ${prng.pick(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])}`,
+      );
+      for (let n = 0; n < 5; n++) {
+        const isDone = await both(
+          `SAVEPOINT s; ${prng.pick(Object.values(cases))[0]}; DROP TRIGGER IF EXISTS f ON t`,
+        );
+        await both(isDone && prng.chance(0.7) ? 'RELEASE s' : 'ROLLBACK TO s');
+        await both(totals);
+      }
+      await both(`COMMIT; ${totals}`);
+      expect((await verify(...stores.values())).faults).toEqual([]);
+    }),
+);
+
+test.each([
+  loop(`PERFORM pg_sleep(0.01); ${update} WHERE id = r.id`),
+  `${trigger('BEFORE UPDATE OF pad ON t FOR EACH ROW', 'PERFORM pg_sleep(0.01); INSERT INTO t SELECT 1000 * g + OLD.id, 0 FROM generate_series(1, 9) g WHERE (SELECT count(*) FROM t) < 380')}; COMMIT; ${update}, pad = ''`,
+])('no concurrent update is lost while stored code stages its writes: %#', async (statement) => {
+  for (const shards of [1, 3])
+    await withDatabase({ ...small, shards }, async ({ open, env }) => {
+      const [sql, other] = [new TestConnection(open), new TestConnection(open)];
+      await sql.must(schema(1));
+      const last = await sql.must('SELECT id FROM t OFFSET 250 LIMIT 1');
+      let [count, isRunning] = [0, true];
+      const running = sql.must(statement).finally(() => (isRunning = false));
+      for (; isRunning; await env.timers.sleep(10)) {
+        await other.must(`${update} WHERE id = ${last}`);
+        count++;
+      }
+      await running;
+      expect(count).toBeGreaterThan(2);
+      expect(await sql.must('SELECT sum(n) FROM t WHERE id <= 300')).toBe(String(300 + count));
+    });
+});
+
+test('a result of few, large rows can exceed the memory', () =>
+  withDatabase(small, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(schema(4000));
+    expect((await sql.must('SELECT pad FROM t')).match(/x{4000}/g)).toHaveLength(300);
+  }));
+
+test.each([
+  'a JOIN b USING (id)',
+  'unnest(ARRAY(SELECT id FROM a)) x LEFT JOIN unnest(ARRAY(SELECT id FROM b)) y ON x = y',
+])('transition tables are joined by hashing: %s', (join) =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    const body = `DECLARE line text; BEGIN FOR line IN EXPLAIN SELECT 1 FROM ${join} LOOP RAISE NOTICE '%', line; END LOOP; END`;
+    await sql.must(
+      `${schema(1)}; ${trigger('AFTER UPDATE ON t REFERENCING OLD TABLE a NEW TABLE b', body)}; ${update}`,
+    );
+    expect(sql.notices.join()).toContain('Hash Cond');
+  }),
+);
+
+test.each(['t WHERE n = 0', 'generate_series(1, 300) g JOIN t ON id = g'])(
+  'large rows are looked up in parts: %s',
+  (from) =>
+    withDatabase({ queryLimits: { memoryBytesMax: 8 * 2 ** 20 } }, async ({ open }) => {
+      const sql = new TestConnection(open);
+      await sql.must(`${schema(1)}; INSERT INTO t SELECT g, g FROM generate_series(301, 9000) g`);
+      for (let id = 1; id < 300; id += 50)
+        await sql.must(
+          `UPDATE t SET pad = repeat('x', 30000) WHERE id BETWEEN ${id} AND ${id + 49}`,
+        );
+      expect(await sql.must(`EXPLAIN SELECT pad FROM ${from}`)).not.toContain('Seq Scan');
+      expect((await sql.must(`SELECT pad FROM ${from}`)).match(/x+/g)).toHaveLength(300);
+    }),
+);

@@ -215,7 +215,7 @@ describe('a runaway query fails alone and the engine lives on', () => {
         const batches = first.batches();
         await batches.next();
         expect(first.stats.peakMemoryUsage).toBeGreaterThan(10 * 20_000 * 56);
-        const asked = database.query(text);
+        const asked = database.query(text, {}, { batchSize: 10 });
         expect(await codeOf(asked)).toBe('TOO_MANY_REQUESTS');
         await batches.return?.();
         await first.close();

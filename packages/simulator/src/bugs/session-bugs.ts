@@ -37,9 +37,21 @@ export const sessionBugs: readonly PlantedBug[] = [
     'a parent row is locked before the table of its child',
     ['coordinator/src/locks/statement-locks.ts', 'groups[0]!.tables.push(id);', 'continue;'],
   ),
-  sqlBug('sql-session/src/statement/lock-table.test.ts', 'a delete from a rewritten table does not exclude the writers of referring tables', ['coordinator/src/locks/statement-locks.ts', "await this.#owner.lockTable(other, 'share');", 'continue;']),
-sqlBug('sql-session/src/copy/large-statements.test.ts', 'a statement trusts the staged layer of a nested one', ['storage/src/transaction/bulk/spill.ts', 'layer.checkedFor !== state.view', 'known === undefined']),
-sqlBug(model, 'a restore gives old rows the defaults of their columns', [
+  sqlBug(
+    'sql-session/src/copy/large-statements.test.ts',
+    'the rows of a staged table are neither locked nor checked',
+    ['coordinator/src/locks/statement-locks.ts', 'if (checkedFor === state.view) used', 'used'],
+  ),
+  sqlBug(
+    'sql-session/src/copy/large-statements.test.ts',
+    'a statement trusts the staged layer of a nested one',
+    [
+      'storage/src/transaction/bulk/spill.ts',
+      'layer.checkedFor !== state.view',
+      'known === undefined',
+    ],
+  ),
+  sqlBug(model, 'a restore gives old rows the defaults of their columns', [
     'models/src/rules/collection-rules.ts',
     "if (collection.state === 'hidden') return undefined;",
     '',

@@ -125,26 +125,28 @@ test.each(Array.from({ length: byEffort(0, 2, 40) }, (_, n) => n + 1))(
     }),
 );
 
-test.each([
-  loop(`PERFORM pg_sleep(0.01); ${update} WHERE id = r.id`),
-  `${trigger('BEFORE UPDATE OF pad ON t FOR EACH ROW', 'PERFORM pg_sleep(0.01); INSERT INTO t SELECT 1000 * g + OLD.id, 0 FROM generate_series(1, 9) g WHERE (SELECT count(*) FROM t) < 380')}; COMMIT; ${update}, pad = ''`,
-])('no concurrent update is lost while stored code stages its writes: %#', async (statement) => {
-  for (const shards of [1, 3])
-    await withDatabase({ ...small, shards }, async ({ open, env }) => {
-      const [sql, other] = [new TestConnection(open), new TestConnection(open)];
-      await sql.must(schema(1));
-      const last = await sql.must('SELECT id FROM t OFFSET 250 LIMIT 1');
-      let [count, isRunning] = [0, true];
-      const running = sql.must(statement).finally(() => (isRunning = false));
-      for (; isRunning; await env.timers.sleep(10)) {
-        await other.must(`${update} WHERE id = ${last}`);
-        count++;
-      }
-      await running;
-      expect(count).toBeGreaterThan(2);
-      expect(await sql.must('SELECT sum(n) FROM t WHERE id <= 300')).toBe(String(300 + count));
-    });
-});
+// With 60 rows, the enclosing statement ends by staging all its writes too.
+test.each([2, 60])(
+  'an update of %i rows loses no concurrent one when its trigger stages the table',
+  async (rows) => {
+    for (const shards of [1, 3])
+      await withDatabase({ ...small, shards }, async ({ open, env }) => {
+        const [sql, other] = [new TestConnection(open), new TestConnection(open)];
+        const slow = trigger(
+          'BEFORE UPDATE OF pad ON t FOR EACH ROW WHEN (OLD.n = 0)',
+          'PERFORM pg_sleep(1); INSERT INTO t SELECT generate_series(1001, 1060)',
+        );
+        await sql.must(`${schema(1)}; ${update} WHERE id > 1; ${slow}`);
+        const running = sql.must(
+          `${update}, pad = '' FROM generate_series(1, ${rows}) g WHERE id = g`,
+        );
+        await env.timers.sleep(500);
+        await other.must(`${update} WHERE id = 2`);
+        await running;
+        expect(await sql.must('SELECT n FROM t WHERE id = 2')).toBe('3');
+      });
+  },
+);
 
 test('a result of few, large rows can exceed the memory', () =>
   withDatabase(small, async ({ open }) => {

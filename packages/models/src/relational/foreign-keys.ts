@@ -280,6 +280,7 @@ async function releaseTarget(
   for (const uuid of referring) {
     if (action === 'cascade' && after === undefined) await removeIfPresent(transaction, from, uuid);
     else await transaction.update(from, uuid, patch, { mergeObjects: false, isCascaded: true });
+    await transaction.spill(from);
   }
 }
 

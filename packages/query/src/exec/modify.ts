@@ -156,12 +156,12 @@ function tryBeginLoad(deps: ModifyDeps, run: Run): Loader | undefined {
 }
 
 async function loadBatch(loader: Loader, batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
-  for (const document of (await documentsOf(batch, deps, run)).documents) {
-    const adding = loader.add(document, run.counters.writesExecuted);
-    if (adding !== undefined) await adding;
-    if (deps.options.isUncounted !== true) run.counters.writesExecuted++;
-  }
-  if (run.checkpoint()) await run.pause();
+  for await (const { documents } of documentsOf(batch, deps, run))
+    for (const document of documents) {
+      const adding = loader.add(document, run.counters.writesExecuted);
+      if (adding !== undefined) await adding;
+      if (deps.options.isUncounted !== true) run.counters.writesExecuted++;
+    }
   return batch;
 }
 
@@ -234,35 +234,45 @@ async function readTargets(rows: Batch, deps: ModifyDeps, run: Run): Promise<num
 
 async function insertBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
   const { collection, options } = deps;
-  const { rows, documents } = await documentsOf(batch, deps, run);
-  const results = await run.transaction.insertMany(collection, documents);
-  const failed = options.isStatement === true ? results.findIndex((each) => 'error' in each) : -1;
-  if (failed < 0) return finishRows(rows, results, deps, run);
-  const { error } = results[failed] as { readonly error: unknown };
-  throw await asSqlViolation(error, { collection, written: documents[failed]! }, run);
+  const out: Batch = [];
+  for await (const { rows, documents } of documentsOf(batch, deps, run)) {
+    if (out.length > 0) await run.transaction.spill(collection);
+    const results = await run.transaction.insertMany(collection, documents);
+    const failed = options.isStatement === true ? results.findIndex((each) => 'error' in each) : -1;
+    if (failed >= 0) {
+      const { error } = results[failed] as { readonly error: unknown };
+      throw await asSqlViolation(error, { collection, written: documents[failed]! }, run);
+    }
+    out.push(...(await finishRows(rows, results, deps, run)));
+  }
+  return out;
 }
 
-/** Computes the documents to insert. Rows whose error is ignored are left out. */
-async function documentsOf(
+/** Computes the documents to insert, in several parts if they are large. Rows whose error is ignored are left out. */
+async function* documentsOf(
   batch: Batch,
   deps: ModifyDeps,
   run: Run,
-): Promise<{ readonly rows: Row[]; readonly documents: ValueObject[] }> {
-  const { document: code, options } = deps;
-  if (!options.ignoreErrors) {
-    const values = await mapRows(batch, run, code!);
-    return { rows: batch, documents: values.map((value) => documentOf(value, 'INSERT', deps)) };
+): AsyncIterable<{ readonly rows: Row[]; readonly documents: ValueObject[] }> {
+  const { memory, pausable } = run;
+  for (let i = 0; i < batch.length;) {
+    const [rows, documents]: [Row[], ValueObject[]] = [[], []];
+    for (
+      let isFull = false;
+      i < batch.length && !isFull;
+      i = pausable.mustPause ? await run.advance(i) : i + 1
+    )
+      try {
+        documents.push(documentOf(deps.document!(batch[i]!, pausable), 'INSERT', deps));
+        rows.push(batch[i]!);
+        isFull = memory.transient > 8 * memory.blockBytes;
+      } catch (error) {
+        if (isRefusal(error)) ignore(error, deps.options, run);
+        else run.interrupted(error);
+      }
+    yield { rows, documents };
+    if (run.checkpoint()) await run.pause();
   }
-  const [rows, documents]: [Row[], ValueObject[]] = [[], []];
-  for (const row of batch) {
-    const document = await ignoring(options, run, async () =>
-      documentOf(await valueOf(code!, row, run), 'INSERT', deps),
-    );
-    if (document === undefined) continue;
-    rows.push(row);
-    documents.push(document);
-  }
-  return { rows, documents };
 }
 
 async function removePoints(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {

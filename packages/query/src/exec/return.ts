@@ -1,7 +1,7 @@
 import { Columns } from '@themisdb/columnar';
 import { LikeInput, numbered } from './batches.ts';
 import { HeldMemory } from './memory.ts';
-import type { ColumnOperator } from './operator.ts';
+import { type ColumnOperator, type Run } from './operator.ts';
 import { DistinctRows } from './spill/distinct-rows.ts';
 import { inOrderOf } from './spill/sorter.ts';
 import { evaluated, type Calculation } from './vectors/calculation.ts';
@@ -14,30 +14,41 @@ export function makeDistinct(nodeId: number, register: number, value: Calculatio
     nodeId,
     columns: 'passes',
     async *open(input, run, origin) {
-      const distinct = new DistinctRows([register], run, nodeId);
-      const held = new HeldMemory(run.memory);
       const form = new LikeInput();
-      let count = 0;
-      try {
+      async function* values(): AsyncIterable<Columns> {
         for await (const { batch, vectors } of evaluated(input, [value], run)) {
           form.note(batch);
-          const values = numbered(
-            Columns.of([origin.row], batch.length).with([register], vectors),
-            position,
-            count,
-          );
-          count += batch.length;
-          for await (const found of distinct.addWithin(values, held))
-            yield* form.emit(found.without([position]), run);
+          yield Columns.of([origin.row], batch.length).with([register], vectors);
         }
-        held.release();
-        if (distinct.hasSpilled)
-          for await (const found of inOrderOf(distinct.rest(), [position], run, nodeId))
-            yield* form.emit(found.without([position]), run);
-      } finally {
-        held.release();
-        distinct.close();
       }
+      for await (const found of firstOccurrences(values(), register, run, nodeId))
+        yield* form.emit(found, run);
     },
   };
+}
+
+/** Yields the first row for each value of a register, in input order. */
+export async function* firstOccurrences(
+  input: AsyncIterable<Columns>,
+  register: number,
+  run: Run,
+  nodeId: number,
+): AsyncIterable<Columns> {
+  const distinct = new DistinctRows([register], run, nodeId);
+  const held = new HeldMemory(run.memory);
+  let count = 0;
+  try {
+    for await (const batch of input) {
+      for await (const found of distinct.addWithin(numbered(batch, position, count), held))
+        yield found.without([position]);
+      count += batch.length;
+    }
+    held.release();
+    if (distinct.hasSpilled)
+      for await (const found of inOrderOf(distinct.rest(), [position], run, nodeId))
+        yield found.without([position]);
+  } finally {
+    held.release();
+    distinct.close();
+  }
 }

@@ -8,8 +8,9 @@ import { mapRows } from './map-rows.ts';
 import { HeldMemory } from './memory.ts';
 import type { Batches, Run } from './operator.ts';
 import { DistinctRows } from './spill/distinct-rows.ts';
+import { firstOccurrences } from './return.ts';
 
-const keyRegister = -1;
+const keyRegister = -2;
 /** The memory of a key in a `Set`. */
 const keyBytes = 64;
 
@@ -20,24 +21,13 @@ export async function* firstMatches(
   run: Run,
   nodeId: number,
 ): Batches {
-  const distinct = new DistinctRows([keyRegister], run, nodeId);
-  const held = new HeldMemory(run.memory);
-  try {
-    for await (const batch of input) {
-      if (batch.length === 0) continue;
-      const keyed = Columns.of(batch).with(
-        [keyRegister],
-        [vectorOf(await mapRows(batch, run, key))],
-      );
-      for await (const found of distinct.addWithin(keyed, held))
-        yield* rowsOf(found.without([keyRegister]), run);
-    }
-    held.release();
-    for await (const found of distinct.rest()) yield* rowsOf(found.without([keyRegister]), run);
-  } finally {
-    held.release();
-    distinct.close();
+  async function* keyed(): AsyncIterable<Columns> {
+    for await (const batch of input)
+      if (batch.length > 0)
+        yield Columns.of(batch).with([keyRegister], [vectorOf(await mapRows(batch, run, key))]);
   }
+  for await (const found of firstOccurrences(keyed(), keyRegister, run, nodeId))
+    yield* rowsOf(found.without([keyRegister]), run);
 }
 
 const hints = {

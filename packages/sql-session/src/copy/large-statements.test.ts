@@ -29,6 +29,10 @@ const totals =
   'SELECT count(*), sum(n), (SELECT count(*) FROM log), (SELECT sum(id * n) FROM log) FROM t';
 
 const cases: Record<string, readonly [statement: string, expected: string]> = {
+  'an insert of computed values': [
+    'INSERT INTO t SELECT g, 1, repeat(md5(g::text), 1000) FROM generate_series(501, 600) g',
+    '400|100|0|',
+  ],
   'an upsert': ['INSERT INTO t TABLE t ON CONFLICT (id) DO UPDATE SET n = t.n + 1', '300|300|0|'],
   'an upsert that repeats a key': [
     `INSERT INTO t SELECT id, 0 FROM ${repeated} ON CONFLICT (id) DO UPDATE SET n = 1`,
@@ -69,6 +73,10 @@ const cases: Record<string, readonly [statement: string, expected: string]> = {
   'a trigger that changes the row in progress': [
     `${trigger('BEFORE DELETE ON t FOR EACH ROW', `${update}; INSERT INTO t SELECT id + 1000 FROM t ON CONFLICT DO NOTHING; RETURN OLD`)}; DELETE FROM t WHERE id = 1`,
     'ERROR 27000',
+  ],
+  'a cascade from one row': [
+    `CREATE TABLE p AS SELECT DISTINCT n FROM t; ALTER TABLE p ADD UNIQUE (n); ALTER TABLE t ADD FOREIGN KEY (n) REFERENCES p (n) ON UPDATE CASCADE; UPDATE p SET n = n + 100; DROP TABLE p CASCADE`,
+    '300|30000|0|',
   ],
   'a loop': [
     loop(`${update} WHERE id = r.id; INSERT INTO log VALUES (r.id, 1)`),
@@ -182,4 +190,17 @@ test.each(['t WHERE n = 0', 'generate_series(1, 300) g JOIN t ON id = g'])(
       expect(await sql.must(`EXPLAIN SELECT pad FROM ${from}`)).not.toContain('Seq Scan');
       expect((await sql.must(`SELECT pad FROM ${from}`)).match(/x+/g)).toHaveLength(300);
     }),
+);
+
+test.each(['SQL', 'AQL'])('a removal in %s can cascade to any number of rows', (language) =>
+  withDatabase({ ...small, shards: 3 }, async ({ open, database }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`${schema(1)}; INSERT INTO log SELECT id, 1 FROM t; CREATE INDEX ON log (id);
+      CREATE TABLE p (n int PRIMARY KEY); INSERT INTO p VALUES (0), (1); ${update} WHERE id = 7;
+      ALTER TABLE t ADD FOREIGN KEY (n) REFERENCES p ON DELETE CASCADE;
+      ALTER TABLE log ADD FOREIGN KEY (id) REFERENCES t ON DELETE CASCADE`);
+    if (language === 'SQL') await sql.must('DELETE FROM p WHERE n = 0');
+    else await database.query('FOR r IN p FILTER r.n == 0 REMOVE r IN p').all();
+    expect(await sql.must(totals)).toBe('1|1|1|7');
+  }),
 );

@@ -491,7 +491,7 @@ export class TransactionWriter {
     options: WriteOptions,
   ): Awaitable<AnyRecord | undefined> {
     const known = options.current;
-    if (known instanceof CommittedRecord && known.uuid === uuid) {
+    if (known instanceof CommittedRecord && known.uuid === uuid && !this.#state.hasLayers) {
       const text = keyText(known.recordKey);
       if (this.#state.writeBuffer.records.get(text) === undefined) {
         this.#state.noteRead(text);

@@ -46,3 +46,19 @@ test('a process far above the limit is not collected at every small growth', () 
   stop();
   expect(collections).toBe(0);
 });
+
+test('an earlier peak of the resident memory allows no more garbage', () => {
+  let [buffers, collections] = [100 * MiB, 0];
+  const stop = guardMemory(
+    640 * MiB,
+    { write: () => undefined },
+    {
+      measure: () => ({ resident: 900 * MiB, retained: buffers, buffers }),
+      collectGarbage: () => collections++,
+    },
+  );
+  buffers += 40 * MiB;
+  vi.advanceTimersByTime(1000);
+  stop();
+  expect(collections).toBe(2);
+});

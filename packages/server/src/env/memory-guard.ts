@@ -61,7 +61,8 @@ export function guardMemory(
     for (const name of measures) lowest[name] = Math.min(lowest[name], now[name]);
     const roomBytes = memoryBytes * targetShare - lowest.resident;
     // Collections cannot help a process whose live data exceeds the limit, such as a large program with an embedded database.
-    const excessBytes = Math.max(0, lowest.resident - memoryBytes);
+    // The resident size alone is no measure of that: it keeps its peak, so each excess would allow a larger one.
+    const excessBytes = Math.max(0, Math.min(lowest.resident, 2 * lowest.retained) - memoryBytes);
     const growthBytes = Math.max(roomBytes / 2, memoryBytes * growthShareMin) + excessBytes;
     const hasGrown =
       Math.max(now.resident - lowest.resident, now.retained - lowest.retained) >= growthBytes ||

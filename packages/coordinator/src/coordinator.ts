@@ -369,7 +369,7 @@ export class Coordinator implements Store, ChangeFeed {
         const priority = await this.#first.acquirePriority(conflicted, before, signal);
         this.#rowLocks.set(priority, { holder, wanted });
         // The client may never return.
-        void this.#context.retryPriority.untilEnd(priority).then(() => holder.close());
+        void this.#context.retryPriority.untilEnd(priority).then(() => holder.expire());
         return priority;
       } catch (error) {
         holder.close();
@@ -644,10 +644,7 @@ export class Coordinator implements Store, ChangeFeed {
         shards: this.#shards,
         scanRegion,
         tableLocks: (state) =>
-          new OptimisticTableLocks(
-            this.#holderOf(state) ?? new LockHolder(this.#pessimisticDeps, { isRestartable: true }),
-            state,
-          ),
+          new OptimisticTableLocks(this.#pessimisticDeps, this.#holderOf(state), state),
       },
       commit: (state) => {
         const grants = this.#holderOf(state)?.grants;

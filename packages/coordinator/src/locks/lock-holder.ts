@@ -97,6 +97,7 @@ export class LockHolder {
   #lease: { readonly sinceMs: number; readonly timer: TimerHandle } | undefined;
   #isVictim = false;
   #isClosed = false;
+  declare private isKept?: boolean;
 
   constructor(deps: LockHolderDeps, options: LockHolderOptions = {}) {
     const { clock, random } = deps.env;
@@ -271,6 +272,16 @@ export class LockHolder {
       const send = async (): Promise<unknown> => this.#send(shard, { sequence, releases });
       here.releasing = (here.releasing?.then(send) ?? send()).catch(() => undefined);
     }
+  }
+
+  /** Releases the locks of an idle retry, unless staged writes rely on them. */
+  expire(): void {
+    if (this.isKept !== true) this.close();
+  }
+
+  /** Keeps the locks until `close`. Returns false if they have expired. */
+  tryKeep(): boolean {
+    return (this.isKept = !this.#isClosed);
   }
 
   #on(shard: number): OnShard {

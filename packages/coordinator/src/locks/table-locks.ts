@@ -12,7 +12,7 @@ import {
   type TransactionState,
 } from '@themisdb/storage/internal';
 import { viewOf } from '../read/distributed-view.ts';
-import type { Acquisition, LockHolder } from './lock-holder.ts';
+import { LockHolder, type Acquisition, type LockHolderDeps } from './lock-holder.ts';
 import { restart } from './restart.ts';
 import { ownersOf } from '../read/shard-states.ts';
 
@@ -97,8 +97,10 @@ export class OptimisticTableLocks implements TableLocks {
   readonly holder: LockHolder;
   readonly #state: TransactionState;
 
-  constructor(holder: LockHolder, state: TransactionState) {
-    this.holder = holder;
+  /** @param queued The locks for which a retry has waited. */
+  constructor(deps: LockHolderDeps, queued: LockHolder | undefined, state: TransactionState) {
+    this.holder =
+      queued?.tryKeep() === true ? queued : new LockHolder(deps, { isRestartable: true });
     this.#state = state;
   }
 

@@ -3,6 +3,7 @@ import { openTestDatabase, withDatabase } from '@themisdb/database/testing';
 import { verify } from '@themisdb/storage';
 import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
+import type { Coordinator } from '@themisdb/coordinator';
 import { TestConnection } from '../testing/sql-connection.ts';
 
 /** The rows of `t` exceed both the memory of a query and the writes of a transaction. */
@@ -204,3 +205,39 @@ test.each(['SQL', 'AQL'])('a removal in %s can cascade to any number of rows', (
     expect(await sql.must(totals)).toBe('1|1|1|7');
   }),
 );
+
+test.each([
+  update,
+  `BEGIN; ${update}; COMMIT`,
+  `BEGIN; LOCK TABLE t; ${update} WHERE id = 1; COMMIT; ${update} WHERE id > 1`,
+])('a table can be locked while a shard owns no range: %s', (statement) =>
+  withDatabase({ ...small, shards: 2 }, async ({ open }) => {
+    const [sql, store] = [new TestConnection(open), open.store as Coordinator];
+    for await (const _ of store.moveRange({
+      range: store.shardMap.rangesOf(2)[0]!,
+      from: 2,
+      to: 1,
+    }));
+    await sql.must(schema(1));
+    await sql.must('ALTER TABLE t ADD other int');
+    await sql.must(statement);
+    expect(await sql.must(totals)).toBe('300|300|0|');
+  }),
+);
+
+test('a repeated query keeps its table lock while it is idle', () =>
+  withDatabase(small, async ({ open, env, database }) => {
+    const sql = new TestConnection(open);
+    await sql.must(schema(1));
+    const running = database
+      .query(
+        'LET rows = (FOR r IN t RETURN r) LET a = SLEEP(0.5) LET done = (FOR r IN rows UPDATE r WITH { n: r.n + 1 } IN t) LET b = SLEEP(5) FOR i IN 1..100 INSERT { id: 1, n: 1 } INTO log',
+      )
+      .all();
+    for (const ms of [200, 3000]) {
+      await env.timers.sleep(ms);
+      await sql.must(`${update} WHERE id > 0 AND id <= 20`);
+    }
+    await running;
+    expect(await sql.must(totals)).toBe('300|340|100|100');
+  }));

@@ -82,7 +82,9 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   mustOwnWriteSet(leaving.reduce(withoutRange, owned), writeSet);
   const missing = missingDefinitions(pipeline.catalog, writeSet);
   const catalog = missing.reduce(catalogAfter, pipeline.catalog);
-  mustMatchSchema(catalog, writeSet.schema);
+  // A shard that owns no range hears of no schema change. It takes part only to confirm a table lock.
+  if (owned.length > 0 || keys.shard === 1 || writeSet.transfer !== undefined)
+    mustMatchSchema(catalog, writeSet.schema);
   const { rows, schemaStep } = writeSet;
   if (schemaStep !== undefined && !followsCatalog(catalog, decodeStep(schemaStep), keys.shard))
     throw schemaChanged();

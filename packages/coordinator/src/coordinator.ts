@@ -63,7 +63,7 @@ import { Resolver } from './commit/resolver.ts';
 import { TransactionCommitter } from './commit/transaction-committer.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
 import { openAdvisoryLocks } from './locks/advisory-locks.ts';
-import { LockHolder } from './locks/lock-holder.ts';
+import type { LockHolder } from './locks/lock-holder.ts';
 import { awaitRemovalsOptimistically } from './locks/await-removals.ts';
 import { queueForLocks, WantedLocks } from './locks/row-locks.ts';
 import { InPlaceSplit, type SplitOptions } from './moves/in-place-split.ts';

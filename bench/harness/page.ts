@@ -10,8 +10,8 @@ const introduction = `# Performance
 ![The speed of ThemisDB relative to other systems, for each workload](images/performance.svg)
 
 A ratio above 1 means that ThemisDB is better than its peer. A target without a unit is a ratio.
-**Missed targets are bold.** All processes share one small machine, where runs can differ by a third or more.
-The last table names the commit on which each workload was measured.
+**Missed targets are bold.** All processes share one small machine, so runs can differ by a third or more.
+The last table names the commits.
 
 To repeat a row, run \`npm run bench -- WORKLOAD\` with [the options below](#measurements). This page is generated from
 \`bench/results\`; see [the benchmarks](../bench/README.md).`;

@@ -49,7 +49,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'SQL',
-    text: 'pgbench has 16 clients at scale 1, and TPC-H runs at scale 0.1 and 1. The first run of a query finds the column cache cold. `sql-cost` is the CPU time for a transaction, and `hot-rows` its syncs when each takes 5 ms longer.',
+    text: 'pgbench has 16 clients at scale 1, and TPC-H runs at scale 0.1 and 1. First runs find the column cache cold. `sql-cost` is the CPU time for a transaction, and `hot-rows` its syncs when each takes 5 ms longer.',
     plot: 'performance',
     workloads: {
       pgbench: {

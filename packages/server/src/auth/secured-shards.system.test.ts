@@ -275,6 +275,8 @@ test('a certificate that was never admitted gets nothing, and a member is named 
 
   const must = async (path: string, json = {}): Promise<void> => {
     const { status, text } = await order(path, json);
+    // Leadership moves while a node joins.
+    if (text.includes('NO_LEADER')) return await must(path, json);
     expect(status, text).toBe(200);
   };
   await must('/api/admin/shards', { shard_id: 'shard-003', empty: true });

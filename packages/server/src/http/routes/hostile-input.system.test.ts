@@ -147,11 +147,12 @@ test(
       expect([backup.statusCode, index.status]).toEqual([200, 201]);
       const feed = await server.send('GET', '/changefeed?collection=large');
       expect(feed.json).toMatchObject({ has_more: true });
-      for (const query of [
-        'FOR d IN large RETURN d',
-        'FOR i IN 0..35 RETURN DOCUMENT("large", TO_STRING(i))',
-      ])
-        expect(await send(hostileQuery(query, query, 600))).toBe('QUERY_MEMORY');
+      for (const [query, outcome] of [
+        ['FOR i IN 0..35 RETURN DOCUMENT("large", TO_STRING(i))', 'QUERY_MEMORY'],
+        // Its first batch ends early.
+        ['FOR d IN large RETURN d', '200'],
+      ] as const)
+        expect(await send(hostileQuery(query, query, 600))).toBe(outcome);
     }),
   timeoutMs,
 );

@@ -296,8 +296,10 @@ export async function removeMatching(
     collection,
     new Map([[name, value]]),
     undefined,
-  ))
+  )) {
     await removeIfPresent(transaction, collection, uuid);
+    await transaction.spill(collection);
+  }
 }
 
 /** Removes an entity, unless a cyclic cascade has already removed it. */

@@ -241,3 +241,22 @@ test('a repeated query keeps its table lock while it is idle', () =>
     await running;
     expect(await sql.must(totals)).toBe('300|340|100|100');
   }));
+
+test('the removal of a vertex can cascade to any number of edges', () =>
+  withDatabase({ ...small, shards: 3 }, async ({ database }) => {
+    await database.createCollection({ name: 'v' });
+    await database.createCollection({ name: 'e', type: 'edge' });
+    await database.createGraph({
+      name: 'g',
+      edgeDefinitions: [{ collection: 'e', from: ['v'], to: ['v'], onDelete: 'cascade' }],
+    });
+    await database.query('FOR k IN ["a", "b"] INSERT { _key: k } INTO v').all();
+    for (const from of ['v/a', 'v/a', 'v/b'])
+      await database
+        .query('FOR i IN 1..100 INSERT { _from: @from, _to: "v/b" } INTO e', { from })
+        .all();
+    await database.query('REMOVE "a" IN v').all();
+    expect(
+      await database.query('FOR x IN e COLLECT f = x._from WITH COUNT INTO n RETURN [f, n]').all(),
+    ).toEqual([['v/b', 100]]);
+  }));

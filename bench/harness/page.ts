@@ -11,10 +11,8 @@ const introduction = `# Performance
 
 A ratio above 1 means that ThemisDB is better than its peer. A target without a unit is a ratio.
 **Missed targets are bold.** All processes share one small machine, so runs can differ by a third or more.
-The last table names the commits.
 
-To repeat a row, run \`npm run bench -- WORKLOAD\` with [the options below](#measurements). This page is generated from
-\`bench/results\`; see [the benchmarks](../bench/README.md).`;
+To repeat a row, run \`npm run bench -- WORKLOAD\` with [the options below](#measurements). [The benchmarks](../bench/README.md) generate this page.`;
 
 /** Returns the generated files, by their paths in `docs/`. */
 export function generatedFiles(): Record<string, string> {

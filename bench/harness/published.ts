@@ -17,7 +17,7 @@ export interface Section {
 export const published: readonly Section[] = [
   {
     title: 'Documents',
-    text: 'One node with a million documents of 250 bytes, through the TypeScript client. `scan` and `join` use cached columns. `spill` is the CPU time for each document, with a cold cache and 32 MiB for a query.',
+    text: 'One node with a million documents of 250 bytes, through the SDK. `scan` and `join` use cached columns. `spill` is CPU time per document, with a cold cache and 32 MiB for a query.',
     plot: 'performance',
     workloads: {
       'point-read': { 'coalesced by the SDK': {}, 'one request each': {} },
@@ -30,7 +30,7 @@ export const published: readonly Section[] = [
       lookup: {
         'by key, 64 in flight': { ratio: 1 },
         'by key, one at a time': { ratio: 0.5 },
-
+        'count of 100 rows': { ratio: 1 },
         '100 whole rows': { ratio: 0.4 },
       },
       join: { 'by key, then count by group': {} },
@@ -49,7 +49,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'SQL',
-    text: 'pgbench has 16 clients at scale 1, and TPC-H runs at scale 0.1 and 1. First runs find the column cache cold. `sql-cost` is the CPU time for a transaction, and `hot-rows` its syncs when each takes 5 ms longer.',
+    text: 'pgbench has 16 clients at scale 1, and TPC-H runs at scale 0.1 and 1. First runs find the column cache cold. `sql-cost` is CPU time per transaction, and `hot-rows` its syncs when each takes 5 ms longer.',
     plot: 'performance',
     workloads: {
       pgbench: {
@@ -106,7 +106,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Several replicas',
-    text: 'Three nodes acknowledge a write once a majority has synced it. `failover` is the time from a fault of the leader to the next write of each client, which tries another node after a second; see also the [simulated times](internals/replication.md#failover).',
+    text: 'Three nodes acknowledge a write once a majority has synced it. `failover` is the time from a fault of the leader to the next write of each client, which tries another node after a second ([simulated times](internals/replication.md#failover)).',
     plot: 'performance',
     workloads: {
       'replicated-write': {
@@ -142,6 +142,7 @@ export const published: readonly Section[] = [
       },
       'request-cost': { 'counts above their limit': { value: 0 } },
       'round-trips': {
+        'update by key on 3x1, worst node': { value: 2 },
         'three updates on 3x1, worst node': { value: 8 },
         'three updates on 3x8, worst node': { value: 10 },
       },

@@ -104,7 +104,7 @@ describe('three processes', () => {
     // A write that times out before it is proposed has a known outcome, so the leader must be ready.
     expect((await send(leader, 'PUT', '/entity/c/alone', { json: {} })).status).toBeLessThan(300);
     for (const node of others) node.signal('SIGSTOP');
-    const headers = { 'x-request-timeout': '1000' };
+    const headers = { 'x-request-timeout': '300' };
     const put = await send(leader, 'PUT', '/entity/c/alone', { json: {}, headers });
     for (const node of others) node.signal('SIGCONT');
     expect([put.status, put.json.error?.code]).toEqual([503, 'UNKNOWN_OUTCOME']);

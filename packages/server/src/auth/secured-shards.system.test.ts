@@ -144,11 +144,18 @@ test('a node stores only the shards and ranges in its certificate, and leaders v
   expect(await asAdmin(limited, 'POST', '/api/admin/users', eve)).toBe(403);
   expect(await asAdmin(limited, 'GET', '/api/admin/backup')).toBe(403);
   expect(await asAdmin(limited, 'GET', '/collections')).toBe(200);
+  const peers = [limited, await connect(3, 'node', cluster.nodes[1])];
+  // Leadership can move, and only a leader runs a forwarded statement.
+  const atLeader = async (statement: object): Promise<string> => {
+    for (; ; await sleep(300))
+      for (const peer of peers.filter(({ state }) => state === 'up')) {
+        const response = await statementAsAdmin(peer, statement);
+        if (!response.includes('"NOT_LEADER"')) return response;
+      }
+  };
   const text = 'CREATE USER eve SUPERUSER';
-  expect(await statementAsAdmin(limited, { text })).toMatch(/PERMISSION_DENIED.*access:manage/);
-  expect(await statementAsAdmin(limited, { text: 'CREATE DATABASE shop' })).toContain(
-    '"command_tag"',
-  );
+  expect(await atLeader({ text })).toMatch(/PERMISSION_DENIED.*access:manage/);
+  expect(await atLeader({ text: 'CREATE DATABASE shop' })).toContain('"command_tag"');
   expect(await statementAsAdmin(limited, { text, signature: '', values: '' })).toBe('{}');
   const removed = await order('/api/admin/members', { type: 'remove', id: 3 });
   expect(removed.json.members, removed.text).toHaveLength(2);
@@ -275,8 +282,7 @@ test('a certificate that was never admitted gets nothing, and a member is named 
 
   const must = async (path: string, json = {}): Promise<void> => {
     const { status, text } = await order(path, json);
-    // Leadership moves while a node joins.
-    if (text.includes('NO_LEADER')) return await must(path, json);
+
     expect(status, text).toBe(200);
   };
   await must('/api/admin/shards', { shard_id: 'shard-003', empty: true });
@@ -294,6 +300,7 @@ test('a certificate that was never admitted gets nothing, and a member is named 
   );
   // The second split adds a shard.
   for (const id of [1, 2]) {
+    await until(first, rebalance, ({ state }) => state === 'balanced');
     await must('/api/v1/reshard/split', { from: 'shard-002' });
     await until(first, rebalance, ({ job }) => job.id === id && job.state === 'done');
   }

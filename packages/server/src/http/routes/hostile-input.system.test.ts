@@ -147,12 +147,18 @@ test(
       expect([backup.statusCode, index.status]).toEqual([200, 201]);
       const feed = await server.send('GET', '/changefeed?collection=large');
       expect(feed.json).toMatchObject({ has_more: true });
-      for (const [query, outcome] of [
-        ['FOR i IN 0..35 RETURN DOCUMENT("large", TO_STRING(i))', 'QUERY_MEMORY'],
-        // Its first batch ends early.
-        ['FOR d IN large RETURN d', '200'],
-      ] as const)
-        expect(await send(hostileQuery(query, query, 600))).toBe(outcome);
+      const [scan, lookup] = [
+        'FOR d IN large RETURN d',
+        'FOR i IN 0..35 RETURN DOCUMENT("large", TO_STRING(i))',
+      ];
+      const inOneBatch = JSON.stringify({
+        query: scan,
+        options: { batchSize: 1000, maxRuntime: 600 },
+      });
+      expect(await send({ ...hostileQuery(scan, scan), body: inOneBatch })).toBe('QUERY_MEMORY');
+      expect(await send(hostileQuery(lookup, lookup, 600))).toBe('QUERY_MEMORY');
+      // By default, a batch of large documents ends early.
+      expect(await send(hostileQuery(scan, scan, 600))).toBe('200');
     }),
   timeoutMs,
 );

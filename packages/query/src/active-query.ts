@@ -23,9 +23,9 @@ import type {
   QueryProfile,
   QueryRun,
   QueryStats,
-  QueryWarning,
   RunningQuery,
 } from './contract/query-engine.ts';
+import type { QueryWarning } from './plan/explanation.ts';
 import { isSingleRow, openResults, singleResult } from './exec/chain.ts';
 import { codeCallerOf } from './exec/let.ts';
 import { HeldMemory } from './exec/memory.ts';

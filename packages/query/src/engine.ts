@@ -29,21 +29,21 @@ import type { Sample } from './optimizer/statistics/samples.ts';
 import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
 import { Planner, type Prepared, type StepRequest } from './planner.ts';
 import { modifiesData, queryAccess } from './query-access.ts';
-import {
-  type Explanation,
-  type ParsedQuery,
-  type QueryAccess,
-  type QueryEngine,
-  type QueryEngineOptions,
-  type QueryIdentity,
-  type QueryLimits,
-  type QueryOptions,
-  type QueryRequest,
-  type QueryRun,
-  type ResultCacheStats,
-  type RunningQuery,
-  type ValueList,
+import type {
+  ParsedQuery,
+  QueryAccess,
+  QueryEngine,
+  QueryEngineOptions,
+  QueryIdentity,
+  QueryLimits,
+  QueryOptions,
+  QueryRequest,
+  QueryRun,
+  ResultCacheStats,
+  RunningQuery,
+  ValueList,
 } from './contract/query-engine.ts';
+import type { Explanation } from './plan/explanation.ts';
 import { CachedRun } from './results/cached-run.ts';
 import { ResultCache } from './results/result-cache.ts';
 import { requestKey } from './result-cache-key.ts';

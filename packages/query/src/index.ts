@@ -73,3 +73,7 @@ export {
   type AssignmentTarget,
 } from './sql/code-expression.ts';
 export { triggeredTables } from './plan/write-events.ts';
+
+export type * from './plan/bound-plan.ts';
+export type * from './plan/explanation.ts';
+export type { RoutingParameter, Strategy } from './plan/strategy.ts';

@@ -26,7 +26,8 @@ import {
   type SampleScope,
   type SampleStamp,
 } from './optimizer/statistics/samples.ts';
-import type { BoundPlan, QueryLimits, QueryRequest } from './contract/query-engine.ts';
+import type { QueryLimits, QueryRequest } from './contract/query-engine.ts';
+import type { BoundPlan } from './plan/bound-plan.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
 import { routineBinder, viewBinder } from './sql/view-in-aql.ts';
 

@@ -20,7 +20,13 @@ export {
   tokensAt,
   type IndexedTokens,
 } from './catalog/encryption.ts';
-export { indexOfSql, vectorSpecOf } from './catalog/definition.ts';
+export {
+  indexOfSql,
+  vectorSpecOf,
+  belongsToCollection,
+  columnIndexes,
+  columnOfFoldedField,
+} from './catalog/definition.ts';
 export {
   columnPairsOf,
   deferrableOn,
@@ -45,7 +51,13 @@ export { decodeValueAt } from './format/codec/decode.ts';
 export { writeRecordJson } from './format/record.ts';
 export { encodeValue } from './format/codec/encode.ts';
 export type { StoreLimits } from './format/limits.ts';
-export { formatTimestamp, msOfTimestamp, timestampOfMs, tryTimestamp } from './format/timestamp.ts';
+export {
+  formatTimestamp,
+  msOfTimestamp,
+  timestampOfMs,
+  tryTimestamp,
+  isFarAhead,
+} from './format/timestamp.ts';
 export {
   afterConflict,
   attemptsMaxDefault,
@@ -68,7 +80,7 @@ export { isRetention, oldestKept } from './series/retention.ts';
 export { positionOf } from './series/points.ts';
 export { addPoints, addTotals, emptyTotals, counterIncrease } from './series/totals.ts';
 export { PointRecord, type SeriesOfPoints } from './series/point-record.ts';
-export { decodeOwned, encodeOwned, withoutRange } from './format/owned-ranges.ts';
+export { decodeOwned, encodeOwned, withoutRange, wholeRing } from './format/owned-ranges.ts';
 
 export {
   verify,
@@ -89,10 +101,7 @@ export {
   type ShardWriteSet,
 } from './participant/write-set.ts';
 export { idempotencyToken } from './changes/idempotency-records.ts';
-export { isFarAhead } from './format/timestamp.ts';
-export { wholeRing } from './format/owned-ranges.ts';
-export { revealsState } from './contract/errors.ts';
-export { belongsToCollection, columnIndexes, columnOfFoldedField } from './catalog/definition.ts';
+export { revealsState, OffendingRow } from './contract/errors.ts';
 export { isKnownToHold, withRenamedTarget } from './catalog/migrations.ts';
 export { hasTarget, mustBeTruncatable, referencesTo } from './catalog/references.ts';
 export { metadataOf, type MetadataRecords } from './metadata.ts';
@@ -112,7 +121,6 @@ export { formatVersion } from './format/versions.ts';
 export type * from './contract/columns.ts';
 export { decodeVectors, encodeVectors } from './mvcc/columns/vector-codec.ts';
 export { inSchemaTransaction, runSchemaChange } from './transaction/run-schema-change.ts';
-export { OffendingRow } from './transaction/value-taken.ts';
 export type * from './contract/sequences.ts';
 export {
   drawValues,

@@ -9,7 +9,6 @@ import type {
   Quota,
   TextPosition,
   Value,
-  ValueObject,
 } from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
@@ -24,8 +23,9 @@ import type {
   Timestamp,
   Transaction,
 } from '@themisdb/storage';
-import type { Plan } from '../plan/node.ts';
-import type { RoutingParameter, Strategy } from '../plan/strategy.ts';
+import type { RoutingParameter } from '../plan/strategy.ts';
+import type { Explanation, QueryWarning } from '../plan/explanation.ts';
+import type { BoundPlan } from '../plan/bound-plan.ts';
 
 /**
  * Executes AQL queries against one store and returns their results in batches.
@@ -253,19 +253,6 @@ export interface SqlSource {
   readonly isPolicy?: true;
 }
 
-/** An unoptimized plan, as a front end hands it to the planner. */
-export interface BoundPlan {
-  readonly plan: Plan;
-  /** Returns a node id that the plan does not use. */
-  id(): number;
-  /** Long literals, which the plan references like parameters. */
-  readonly literals: ReadonlyMap<string, Value>;
-  /** The parameters whose values are embedded in the plan, and those that it reads at run time. */
-  readonly structuralParams: ReadonlySet<string>;
-  readonly runtimeParams: ReadonlySet<string>;
-  warn(code: string, message: string): void;
-}
-
 export interface QueryOptions {
   /** Also counts the rows that the last top-level LIMIT discards. */
   readonly fullCount?: boolean | undefined;
@@ -361,13 +348,6 @@ export interface QueryStats {
   readonly resultCache?: ResultCacheUse;
 }
 
-export interface QueryWarning {
-  readonly code: string;
-  /** The equivalent ArangoDB error number, if there is one. */
-  readonly arangoErrorNum?: number | undefined;
-  readonly message: string;
-}
-
 export interface RunningQuery {
   readonly id: string;
   readonly namespace: string;
@@ -408,45 +388,6 @@ export interface QueryAccess {
    * ways of addressing an entity are recognized.
    */
   readonly entity: { readonly collection: string; readonly key: string } | undefined;
-}
-
-/** The physical plan as data (JSON) and as text. */
-export interface Explanation {
-  readonly nodes: readonly ExplainedNode[];
-  readonly planText: string;
-  readonly estimatedCost: number;
-  readonly estimatedRows: number;
-  readonly rules: readonly string[];
-  readonly collections: readonly { readonly name: string; readonly access: 'read' | 'write' }[];
-  readonly warnings: readonly QueryWarning[];
-  readonly modifies: boolean;
-  /** Present only if the data is on several shards. */
-  readonly strategy?: Strategy;
-  /** Present only for SQL. */
-  readonly tree?: PlanTree;
-}
-
-/** A node of a plan in the terms of SQL. Types and properties have the names that PostgreSQL's EXPLAIN gives them. */
-export interface PlanTree extends Pick<ExplainedNode, 'estimatedRows' | 'estimatedCost'> {
-  /** The ids of the operator that emits the node's rows, and of the one that reads and spills them. */
-  readonly id: number;
-  readonly source: number | undefined;
-  readonly type: string;
-  readonly properties: Readonly<Record<string, string | number | readonly string[] | undefined>>;
-  readonly children: readonly PlanTree[];
-}
-
-export type { RoutingParameter, Strategy };
-
-export interface ExplainedNode {
-  readonly id: number;
-  /** Depth in subqueries: 0 at the top. */
-  readonly depth: number;
-  readonly type: string;
-  readonly text: string;
-  readonly estimatedRows: number;
-  readonly estimatedCost: number;
-  readonly details: ValueObject;
 }
 
 export interface QueryProfile extends Pick<Explanation, 'tree' | 'strategy'> {

@@ -1,7 +1,7 @@
 import { makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { printExpression } from '@themisdb/aql';
 import { parseJson } from '@themisdb/protocol';
-import type { ExplainedNode, Explanation, QueryWarning } from '../contract/query-engine.ts';
+import type { ExplainedNode, Explanation, QueryWarning } from '../plan/explanation.ts';
 import { estimateNode } from './cost.ts';
 import type { Estimate } from './cost-factors.ts';
 import { graphDetails, pathSearchText, traversalText } from './graph/explain.ts';
@@ -21,8 +21,7 @@ import { planTreeOf } from './sql/plan-tree.ts';
 import { concealing, type Statistics } from './rule.ts';
 import { parseSqlAggregate } from '../functions/sql-aggregates.ts';
 import { routineName, show } from '../plan/show.ts';
-import { strategyOf } from '../plan/strategy.ts';
-import { type Strategy } from '../contract/query-engine.ts';
+import { strategyOf, type Strategy } from '../plan/strategy.ts';
 import { nestedOf } from '../plan/variables.ts';
 import { routeOf, usesGlobalIndex } from '../plan/route.ts';
 

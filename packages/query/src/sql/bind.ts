@@ -12,7 +12,7 @@ import {
 import { findColumn, type CollectionInfo, type ColumnSpec, type SqlIndex } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
 import { rowExpressionText } from '../aql/row-expression.ts';
-import type { BoundPlan } from '../contract/query-engine.ts';
+import type { BoundPlan } from '../plan/bound-plan.ts';
 import { engineValue } from '../runtime/params.ts';
 import { asAccess } from '../plan/attribute-access.ts';
 import { callFunction } from './bind-call.ts';

@@ -42,7 +42,6 @@ import {
 } from '../system-catalog/stored-text.ts';
 import { accessOfNew, mayCreateIn } from './access-lists.ts';
 import { SourceText } from './source-text.ts';
-import type { TableChange } from './table-change.ts';
 
 export type RelationKind = 'table' | 'view' | 'materialized view' | 'sequence';
 export const anyRelation: readonly RelationKind[] = [
@@ -77,8 +76,8 @@ export class Ddl {
   readonly session: Session;
   readonly collections: Collections;
   readonly run: RunStatement;
-  /** For the modules that `TableChange` itself uses: a change of a table causes changes of its partitions. */
-  readonly beginChange: (table: CollectionInfo) => TableChange;
+  /** Takes a partition off the list of its parent. It is injected, because dropping and changing tables call each other. */
+  readonly forgetPartition: (table: CollectionInfo) => Promise<void>;
   /** Resolves names as the session does. */
   readonly names: SessionCatalog;
   readonly #running: RunningStatement;
@@ -88,9 +87,9 @@ export class Ddl {
     statement: Ddl['statement'],
     running: RunningStatement,
     run: RunStatement,
-    Change: typeof TableChange,
+    forgetPartition: (table: CollectionInfo, ddl: Ddl) => Promise<void>,
   ) {
-    this.beginChange = (table) => new Change(table, this);
+    this.forgetPartition = (table) => forgetPartition(table, this);
     this.statement = statement;
     this.session = running.scope.session;
     this.collections = new Collections(this.session, { handlesDependents: false });

@@ -4,7 +4,6 @@ import { sqlError, type pg } from '@themisdb/sql';
 import { runsCode, type CollectionInfo, type ForeignKeySpec } from '@themisdb/storage';
 import type { Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, ownersOf, viewsOn } from './dependencies.ts';
-import { forgetPartition } from './partitions.ts';
 
 const { nodesAs } = sqlTree;
 
@@ -68,7 +67,7 @@ export async function dropAll(
         ddl,
       );
     const sequences = ownedSequences(collection, ddl);
-    await forgetPartition(collection, ddl);
+    await ddl.forgetPartition(collection);
     await ddl.collections.drop(collection.name);
     await dropOrphans(sequences, ddl);
   }

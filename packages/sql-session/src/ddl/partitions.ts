@@ -9,30 +9,18 @@ import {
   isTemporary,
   sqlNameOf,
 } from '@themisdb/models';
-import { sqlTree } from '@themisdb/query';
-import { sqlError, unsupported, type pg } from '@themisdb/sql';
-import {
-  columnPairsOf,
-  encryptionOf,
-  type CollectionInfo,
-  type ForeignKeySpec,
-  type SqlPartitioning,
-} from '@themisdb/storage';
+import { sqlError, type pg } from '@themisdb/sql';
+import { encryptionOf, type CollectionInfo, type SqlPartitioning } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
 import { isSameIndex } from '../system-catalog/partition-rows.ts';
 import type { Ddl } from './ddl-context.ts';
-import { addIndexes } from './like-clause.ts';
 import { boundCheck, boundOf } from './partition-bounds.ts';
-import type { TableChange } from './table-change.ts';
+import { TableChange } from './table-change.ts';
 import type { TableDraft } from './table-draft.ts';
 import { ownTriggers, setTriggers } from './trigger-statements.ts';
-
-const { nodeAs, nodesAs } = sqlTree;
+import { inherit, current, setBound } from './partition-draft.ts';
 
 const depthMax = 8;
-
-const current = (name: string, { session }: Ddl): CollectionInfo =>
-  session.schema.catalog().find(session.namespace, name)!;
 
 export function mustBePartitioned(table: CollectionInfo): CollectionInfo {
   if (table.sql?.partitioning !== undefined) return table;
@@ -53,95 +41,6 @@ export function addColumnsOf(parent: CollectionInfo, draft: TableDraft): void {
   inherit(draft, parent);
 }
 
-const targetOf = (key: ForeignKeySpec): string =>
-  JSON.stringify([key.references.collection, columnPairsOf(key)]);
-
-/** Gives a partition the constraints and indexes that its parent has gained since `before`, and removes those that it has lost. */
-function inherit(draft: TableDraft, parent: CollectionInfo, before?: CollectionInfo): void {
-  const update = <Item>(
-    own: readonly Item[],
-    of: (table: CollectionInfo) => readonly Item[] | undefined,
-    isSame: (a: Item, b: Item) => boolean,
-  ): [kept: Item[], added: Item[]] => {
-    const [now, earlier] = [of(parent) ?? [], (before && of(before)) ?? []];
-    const lacks = (list: readonly Item[], item: Item): boolean =>
-      !list.some((each) => isSame(each, item));
-    return [
-      own.filter((each) => lacks(earlier, each) || !lacks(now, each)),
-      now.filter((each) => lacks(earlier, each) && lacks(own, each)),
-    ];
-  };
-  draft.checks = update(
-    draft.checks,
-    ({ sql }) => sql!.checks?.filter(({ isBound }) => !isBound),
-    (a, b) => a.name === b.name,
-  ).flat();
-  draft.foreignKeys = update(
-    draft.foreignKeys,
-    ({ foreignKeys }) => foreignKeys,
-    (a, b) => targetOf(a) === targetOf(b),
-  ).flat();
-  const [indexes, added] = update(draft.indexes, ({ sql }) => sql!.indexes, isSameIndex);
-  draft.indexes = indexes;
-  // A dump creates the indexes of the partitions itself.
-  const { tree } = draft.ddl.statement;
-  const named = nodeAs(tree, 'IndexStmt') ?? nodeAs(tree, 'AlterTableStmt');
-  if (before === undefined || named === undefined || named.relation!.inh === true)
-    addIndexes(draft, { indexes: added }, false);
-}
-
-/** The commands that the partitions repeat. A new column's keys and checks reach them as inherited constraints. */
-function forPartitions(commands: readonly pg.AlterTableCmd[]): pg.AlterTableCmd[] {
-  return commands
-    .filter(({ subtype }) =>
-      /^AT_((Add|Drop)Column|ColumnDefault|(Set|Drop)NotNull|AlterColumnType|DropExpression|(Alter|Validate)Constraint)$/.test(
-        subtype!,
-      ),
-    )
-    .map((command) => {
-      const column = nodeAs(command.def, 'ColumnDef');
-      const constraints = nodesAs(column?.constraints, 'Constraint').filter(({ contype }) =>
-        /NULL|DEFAULT|GENERATED/.test(contype!),
-      );
-      return column
-        ? {
-            ...command,
-            def: {
-              ColumnDef: {
-                ...column,
-                constraints: constraints.map((Constraint) => ({ Constraint })),
-              },
-            },
-          }
-        : command;
-    });
-}
-
-/** Passes a change of a partitioned table on to its partitions. */
-export async function changePartitions(before: CollectionInfo, change: TableChange): Promise<void> {
-  const { ddl, sequences } = change.draft;
-  const parent = current(before.name, ddl);
-  for (const { table, bound } of partitionsOf(parent, ddl.session.catalog)) {
-    if (sequences.size > 0 && change.commands.some(({ subtype }) => subtype === 'AT_AddColumn'))
-      throw unsupported(
-        'adding a serial or identity column to a table with partitions',
-        'Create a sequence, and use DEFAULT nextval(…).',
-      );
-    const own = ddl.beginChange(table);
-    for (const command of forPartitions(change.commands)) own.apply(command);
-    inherit(own.draft, parent, before);
-    setBound(own.draft, boundCheck(bound, parent));
-    await own.commit();
-  }
-}
-
-function setBound(draft: TableDraft, text: string | undefined): void {
-  draft.checks = [
-    ...draft.checks.filter(({ isBound }) => !isBound),
-    ...(text === undefined ? [] : [{ name: '', text, isBound: true as const }]),
-  ];
-}
-
 /** Changes the list of partitions, and with it the check of the default partition, whose rows are validated. */
 async function setPartitions(
   name: string,
@@ -158,7 +57,7 @@ async function setPartitions(
   });
   for (const { table, bound } of partitionsOf(parent, ddl.session.catalog)) {
     if (bound.kind !== 'default' || boundCheckOf(table) === boundCheck(bound, parent)) continue;
-    const own = ddl.beginChange(table);
+    const own = new TableChange(table, ddl);
     setBound(own.draft, boundCheck(bound, parent));
     await own.commit();
   }
@@ -212,7 +111,7 @@ export async function attachPartition(
   mustMatchParent(table, old, ddl);
   const bound = await boundOf(spec, sqlNameOf(table), old, ddl);
   const parent = await setPartitions(old.name, ddl, (all) => [...all, { name: table.name, bound }]);
-  const change = ddl.beginChange(table);
+  const change = new TableChange(table, ddl);
   change.draft.properties = { ...change.draft.properties, partitionOf: parent.name };
   inherit(change.draft, parent);
   setBound(change.draft, boundCheck(bound, parent));
@@ -248,7 +147,7 @@ export async function alterPartition(
       `relation "${name!.relname}" is not a partition of relation "${sqlNameOf(parent)}"`,
     );
   await forgetPartition(table, ddl);
-  const change = ddl.beginChange(table);
+  const change = new TableChange(table, ddl);
   change.draft.properties = { ...change.draft.properties, partitionOf: undefined };
   setBound(change.draft, undefined);
   await change.commit();

@@ -1,5 +1,5 @@
 import type { Value, ValueObject } from '@themisdb/base';
-import { domainOf, sqlColumnType, sqlNameOf } from '@themisdb/models';
+import { domainOf, sqlColumnType, sqlNameOf, partitionsOf } from '@themisdb/models';
 import { defaultOfColumn, nextvalText, rowExpressionCompiler, sqlTree } from '@themisdb/query';
 import {
   formatType,
@@ -25,7 +25,6 @@ import { optionsOf, type Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, viewsOn } from './dependencies.ts';
 import { dropAll, dropForeignKeys, dropOrphans } from './drop.ts';
 import { failBuild } from './failed-build.ts';
-import { changePartitions } from './partitions.ts';
 import { defineSequence } from './sequence-options.ts';
 import { changeSequence } from './sequence-statements.ts';
 import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
@@ -33,6 +32,8 @@ import { triggersWithoutColumn } from './trigger-statements.ts';
 import { changeBreaks, protectViews, survives } from './view-columns.ts';
 import { changeProperty } from './table-properties.ts';
 import { isWidening } from './widening.ts';
+import { current, forPartitions, inherit, setBound } from './partition-draft.ts';
+import { boundCheck } from './partition-bounds.ts';
 
 const { itemsOf, nodeAs, nodesAs } = sqlTree;
 
@@ -439,4 +440,22 @@ async function checkColumnDomain(
     `SELECT count(${quoteIdentifier(columnOfAttribute(column.name))}::${qualifiedName(name, schema)}${isArray === true ? '[]' : ''}) FROM ${qualifiedName(table.name, table.schema)}`,
     ddl,
   );
+}
+
+/** Passes a change of a partitioned table on to its partitions. */
+async function changePartitions(before: CollectionInfo, change: TableChange): Promise<void> {
+  const { ddl, sequences } = change.draft;
+  const parent = current(before.name, ddl);
+  for (const { table, bound } of partitionsOf(parent, ddl.session.catalog)) {
+    if (sequences.size > 0 && change.commands.some(({ subtype }) => subtype === 'AT_AddColumn'))
+      throw unsupported(
+        'adding a serial or identity column to a table with partitions',
+        'Create a sequence, and use DEFAULT nextval(…).',
+      );
+    const own = new TableChange(table, ddl);
+    for (const command of forPartitions(change.commands)) own.apply(command);
+    inherit(own.draft, parent, before);
+    setBound(own.draft, boundCheck(bound, parent));
+    await own.commit();
+  }
 }

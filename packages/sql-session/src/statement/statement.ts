@@ -32,7 +32,6 @@ import { withDependenciesLocked } from '../ddl/dependencies.ts';
 import { checkedOptions } from '../ddl/options.ts';
 import { keepingPoliciesValid } from '../ddl/policies.ts';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
-import { TableChange } from '../ddl/table-change.ts';
 import { withTypesRefreshed } from '../ddl/type-statements.ts';
 import { firesStatements } from '../plpgsql/trigger-functions.ts';
 import {
@@ -49,6 +48,7 @@ import { explainOptionsOf, explainRows } from './explain.ts';
 import { lockTables, takesTableLock } from './lock-table.ts';
 import { absentDropOf, refusalOf } from './refusals.ts';
 import type { Description, StatementCache } from './statement-cache.ts';
+import { forgetPartition } from '../ddl/partitions.ts';
 
 /** The declared types of a statement's parameters. */
 export type Declared = readonly (SqlType | undefined)[];
@@ -185,7 +185,7 @@ function ddlOf(
     { ...statement, declared },
     { scope, parser: scope.engine.cache.parser, signal, transaction },
     run,
-    TableChange,
+    forgetPartition,
   );
 }
 

@@ -15,9 +15,9 @@ import type {
   IndexInfo,
   IndexSpec,
   VectorSpec,
+  IndexDefinition,
 } from '../contract/catalog.ts';
 import type { IdSource } from '../contract/id-source.ts';
-import type { IndexDefinition } from '../contract/index-kind.ts';
 import type { SqlIndex } from '../contract/sql-definition.ts';
 import { parseAttributePath } from './attribute-path.ts';
 import { indexInfo, type IndexedCollection } from './index-info.ts';

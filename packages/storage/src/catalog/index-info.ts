@@ -1,6 +1,10 @@
 import { isWideDecimal, stringifyJson } from '@themisdb/protocol';
-import type { AttributePath, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
-import type { IndexDefinition } from '../contract/index-kind.ts';
+import type {
+  AttributePath,
+  CollectionInfo,
+  IndexInfo,
+  IndexDefinition,
+} from '../contract/catalog.ts';
 import { parseAttributePath } from './attribute-path.ts';
 import { isPersistent } from './persistent-index.ts';
 import { determinesPrefix, type ShardKeySpec } from './shard-key.ts';

@@ -1,8 +1,8 @@
 import { objectFrom, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { isDerived, valueAt } from '../format/codec/path-reader.ts';
-import type { ColumnSpec, IndexInfo, IndexSpec } from '../contract/catalog.ts';
-import type { IndexDefinition, IndexKind } from '../contract/index-kind.ts';
+import type { ColumnSpec, IndexInfo, IndexSpec, IndexDefinition } from '../contract/catalog.ts';
+import type { IndexKind } from '../contract/index-kind.ts';
 import { parseAttributePath } from './attribute-path.ts';
 
 type Tuple = readonly Value[];

@@ -1,7 +1,6 @@
 import type { columnTypeNames, EncryptionBody, Model, Uuid } from '@themisdb/protocol';
 import type { Value, ValueObject } from '@themisdb/base';
 import type { ObjectAccess } from './access.ts';
-import type { IndexDefinition } from './index-kind.ts';
 import type { Deferrable, SqlColumn, SqlDefinition } from './sql-definition.ts';
 
 /** The declaration of a collection. */
@@ -412,4 +411,18 @@ export interface Catalog {
 export interface EntityId {
   readonly collection: CollectionInfo;
   readonly uuid: Uuid;
+}
+
+/** The normalized declaration of an index, as stored in the catalog. */
+export interface IndexDefinition {
+  /** Attribute paths, such as "name.last" or "items[*].sku". */
+  readonly fields: readonly string[];
+  readonly unique: boolean;
+  readonly sparse: boolean;
+  /** See `IndexSpec.global`. Absent on a local index. */
+  readonly global?: true | undefined;
+  readonly deduplicate: boolean;
+  readonly storedValues: readonly string[];
+  /** Settings specific to the kind of index; usually empty. */
+  readonly params: ValueObject;
 }

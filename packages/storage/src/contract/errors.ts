@@ -1,4 +1,4 @@
-import { isThemisError } from '@themisdb/base';
+import { isThemisError, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
 export function closingError(): Error {
@@ -41,4 +41,17 @@ const silentCodes: ReadonlySet<string> = new Set([
  */
 export function revealsState(error: unknown): boolean {
   return isThemisError(error) && !silentKinds.has(error.kind) && !silentCodes.has(error.code);
+}
+
+/** The cause of an error about an existing row. The row is private, so that it is never logged or sent. */
+export class OffendingRow {
+  readonly #row: ValueObject;
+
+  constructor(row: ValueObject) {
+    this.#row = row;
+  }
+
+  get row(): ValueObject {
+    return this.#row;
+  }
 }

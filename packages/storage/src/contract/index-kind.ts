@@ -1,5 +1,5 @@
-import type { Value, ValueObject } from '@themisdb/base';
-import type { IndexInfo, IndexSpec } from './catalog.ts';
+import type { Value } from '@themisdb/base';
+import type { IndexInfo, IndexSpec, IndexDefinition } from './catalog.ts';
 import type { SegmentKind } from './search-index.ts';
 
 /**
@@ -45,18 +45,4 @@ export interface IndexKind {
    * document. Defining it slows down bulk imports.
    */
   check?(index: IndexInfo): (document: Value) => void;
-}
-
-/** The normalized declaration of an index, as stored in the catalog. */
-export interface IndexDefinition {
-  /** Attribute paths, such as "name.last" or "items[*].sku". */
-  readonly fields: readonly string[];
-  readonly unique: boolean;
-  readonly sparse: boolean;
-  /** See `IndexSpec.global`. Absent on a local index. */
-  readonly global?: true | undefined;
-  readonly deduplicate: boolean;
-  readonly storedValues: readonly string[];
-  /** Settings specific to the kind of index; usually empty. */
-  readonly params: ValueObject;
 }

@@ -32,7 +32,7 @@ import {
 import { onShard, RingFinder, tokenOfKey } from '../format/ring-keys.ts';
 import { inheritedHistoryKey } from '../mvcc/moved-history.ts';
 import { mergeOverlapping } from '../transaction/read-set.ts';
-import type { ShardContext } from '../transaction/context.ts';
+import type { ShardContext } from '../transaction/shard-context.ts';
 import { textRangesOf } from './transfer.ts';
 import type { ReadView } from '../mvcc/read-views.ts';
 import { isEntitySpace, regions, sentFileBytes, writesOfRun } from '../format/regions.ts';

@@ -30,7 +30,7 @@ import {
 } from '../format/keys.ts';
 import { writesOfRun } from '../format/regions.ts';
 import { sizedScan } from '../mvcc/sized-scan.ts';
-import type { ShardContext } from '../transaction/context.ts';
+import type { ShardContext } from '../transaction/shard-context.ts';
 import { addStatistics } from '../transaction/effects-writer.ts';
 import { sortPiece } from '../transaction/index-build.ts';
 import type { Prepared, PreparedTransactions } from './prepared-transactions.ts';

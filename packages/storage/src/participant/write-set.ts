@@ -31,7 +31,7 @@ import {
   writePackedRows,
   type PackedRows,
 } from '../transaction/bulk/packed-rows.ts';
-import type { ShardContext } from '../transaction/context.ts';
+import type { ShardContext } from '../transaction/shard-context.ts';
 import { ReadSet } from '../transaction/read-set.ts';
 import type { Effects, Locking } from '../transaction/validation.ts';
 import { PendingEntry, PendingRecord, WriteBuffer } from '../transaction/write-buffer.ts';

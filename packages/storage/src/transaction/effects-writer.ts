@@ -10,7 +10,7 @@ import { envelopeBytes, isStaged, makeTombstone, writeEnvelope } from '../format
 import { keyText, metaName, ownerBytes, space, type KeySpace } from '../format/keys.ts';
 import { timestampOfMs } from '../format/timestamp.ts';
 import type { Written } from '../mvcc/recent-writes.ts';
-import type { ShardContext } from './context.ts';
+import type { ShardContext } from './shard-context.ts';
 import type { Effects } from './validation.ts';
 import { periodOfKey } from '../format/timed-keys.ts';
 import { loadRecordOf } from '../format/loaded-changes.ts';

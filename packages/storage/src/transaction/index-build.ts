@@ -7,14 +7,14 @@ import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts'
 import { valueAt } from '../format/codec/path-reader.ts';
 import { envelopeBytes } from '../format/envelope.ts';
 import { ownedPrefixBytes, ownerBytes, space } from '../format/keys.ts';
-import type { ShardContext } from './context.ts';
+import type { ShardContext } from './shard-context.ts';
 import { decodeBody } from '../format/codec/row-codec.ts';
 import { EntrySorter } from './bulk/entry-sorter.ts';
 import { keysInRingRange } from '../format/ring-keys.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import { IndexStatisticsCache } from '../index/statistics.ts';
 import { sentFileBytes } from '../format/regions.ts';
-import { OffendingRow } from './value-taken.ts';
+import { OffendingRow } from '../contract/errors.ts';
 
 /**
  * Reads the first records of a ring range on this replica, and passes their sorted index entries on as run files. Returns

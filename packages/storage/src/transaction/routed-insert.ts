@@ -2,7 +2,7 @@ import type { ValueObject } from '@themisdb/base';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import { runsCode } from '../contract/stored-code.ts';
 import type { InsertOptions, RefusedRow, WriteResult } from '../contract/transaction.ts';
-import { tryDraw } from './document.ts';
+import { tryDraw } from './new-row.ts';
 import type { TransactionState } from './state.ts';
 import type { TransactionWriter } from './writer.ts';
 

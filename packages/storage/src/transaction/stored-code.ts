@@ -34,7 +34,7 @@ import type {
 } from '../contract/transaction.ts';
 import { keyText } from '../format/keys.ts';
 import { BufferedRecord, type AnyRecord } from '../format/record.ts';
-import { tryDraw } from './document.ts';
+import { tryDraw } from './new-row.ts';
 import { EarlierWrites } from './earlier-writes.ts';
 import { ReadSet } from './read-set.ts';
 import type { TransactionState } from './state.ts';

@@ -53,7 +53,7 @@ import type {
   WriteResult,
   WriteStatement,
 } from '../contract/transaction.ts';
-import { mustBeUnused, findIdempotencyRecord } from './commit.ts';
+import { mustBeUnused, findIdempotencyRecord } from './idempotency.ts';
 import type { TransactionContext } from './context.ts';
 import { footprintOf, writesInto, type Footprint } from './footprint.ts';
 import { readPoints, readTotals } from './read-points.ts';

@@ -4,7 +4,7 @@ import type { CollectionInfo } from '../contract/catalog.ts';
 import type { IdempotencyRecord } from '../contract/transaction.ts';
 import { keyText, type KeyText, type TextRange } from '../format/keys.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
-import type { ShardContext } from './context.ts';
+import type { ShardContext } from './shard-context.ts';
 import type { ReadSet } from './read-set.ts';
 import type { BulkWrites, WriteBuffer } from './write-buffer.ts';
 import { mustBeLive } from '../format/timed-keys.ts';

@@ -1,4 +1,4 @@
-import { concatBytes, type Value, type ValueObject } from '@themisdb/base';
+import { concatBytes, type Value } from '@themisdb/base';
 import { TupleReader } from '@themisdb/kv';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
@@ -70,19 +70,6 @@ function keyNamesOf(collection: CollectionInfo, index: IndexInfo): readonly stri
   return keys?.length === index.fields.length
     ? keys.map(({ column, text }) => column ?? text)
     : declaredFields(collection, index);
-}
-
-/** The cause of an error about an existing row. The row is private, so that it is never logged or sent. */
-export class OffendingRow {
-  readonly #row: ValueObject;
-
-  constructor(row: ValueObject) {
-    this.#row = row;
-  }
-
-  get row(): ValueObject {
-    return this.#row;
-  }
 }
 
 function valuesOfClaim(key: Uint8Array): Value[] {

@@ -26,7 +26,8 @@ import type {
 } from '../contract/transaction.ts';
 import { keyText, type KeyText } from '../format/keys.ts';
 import { CommittedRecord, type AnyRecord } from '../format/record.ts';
-import { keyExists, mergePatch, storedFormOf, toStored, tryDraw } from './document.ts';
+import { keyExists, mergePatch, toStored } from './document.ts';
+import { storedFormOf, tryDraw } from './new-row.ts';
 import { mustHoldSeries, mustNotHoldSeries } from '../series/check-points.ts';
 import { StoredCode } from './stored-code.ts';
 import {

@@ -2,7 +2,7 @@
 
 import { sqlNameOf } from '@themisdb/models';
 import { indexOfSql, type IndexInfo } from '@themisdb/storage';
-import type { ExplainedNode, PlanTree } from '../../contract/query-engine.ts';
+import type { ExplainedNode, PlanTree } from '../../plan/explanation.ts';
 import { operandsOf } from '../../expression/typed-call.ts';
 import { attribute, binary, reference } from '../../plan/build.ts';
 import type { Expression } from '../../plan/expression.ts';

@@ -17,7 +17,7 @@ import {
 import type { VersionCell } from '../../format/record.ts';
 import type { RawEntry } from '../../index/entries.ts';
 import type { Written } from '../../mvcc/recent-writes.ts';
-import type { ShardContext } from '../context.ts';
+import type { ShardContext } from '../shard-context.ts';
 import { PendingEntry, PendingRecord, type BuiltBulk, type BulkWrites } from '../write-buffer.ts';
 import type { AcceptedRows } from './packed-rows.ts';
 import { RowEntryWriter, type EntrySink } from './row-entries.ts';

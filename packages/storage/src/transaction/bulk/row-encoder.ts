@@ -1,7 +1,7 @@
 import { ByteWriter, utf8Encode, type ValueObject } from '@themisdb/base';
 import type { CollectionInfo } from '../../contract/catalog.ts';
 import type { EncodedRows, RowEncoder, RowEncoderOptions } from '../../contract/transaction.ts';
-import type { ShardContext } from '../context.ts';
+import type { ShardContext } from '../shard-context.ts';
 import { keyOfNew, toStored } from '../document.ts';
 import { RowBatch, rowFields } from './encoded-rows.ts';
 import { findAttributes } from './find-attributes.ts';

@@ -17,7 +17,7 @@ test('self time counts to packages, built-in functions to their callers, within 
     nodes: [
       frame(1, '(root)', '', [2, 3, 4]),
       frame(2, '(idle)', ''),
-      frame(3, 'pump', 'file:///x/packages/replication/dist/replica.js', [5]),
+      frame(3, 'pump', 'file:///x/packages/replication/dist/replica/replica.js', [5]),
       frame(4, 'emit', 'node:events'),
       frame(5, 'sort', ''),
     ],

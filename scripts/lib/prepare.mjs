@@ -99,7 +99,7 @@ export function buildConsole() {
     'packages/client',
     'packages/protocol',
     // The console bundles the function list for completion, and the demo data.
-    'packages/query/src/functions',
+    'packages/expression/src/functions',
     'examples/src',
   ];
   const newest = Math.max(...parts.map((part) => newestSource(join(root, part))));

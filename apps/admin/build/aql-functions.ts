@@ -12,7 +12,7 @@ export function aqlFunctions(): Plugin {
     resolveId: (source) => (source === id ? `\0${id}` : undefined),
     async load(source) {
       if (source !== `\0${id}`) return undefined;
-      const { functionTable } = await import('@themisdb/query');
+      const { functionTable } = await import('@themisdb/expression');
       const functions = [...functionTable].map(([name, { signature, summary }]) => ({
         name,
         signature,

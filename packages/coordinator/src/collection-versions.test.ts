@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
 import { tokensEnd } from '@themisdb/sharding';
-import type { CollectionInfo, Transaction } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { Transaction } from '@themisdb/storage';
 import { allOf, attempt, makeWorkplace, ShardGroup } from '@themisdb/storage/testing';
 import { makeSimEnv } from '@themisdb/testing';
 import { openOverGroups } from './testing/coordinators.ts';

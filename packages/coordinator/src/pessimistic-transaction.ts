@@ -16,7 +16,6 @@ import { defaultNamespace, themisError, type Uuid } from '@themisdb/protocol';
 import {
   revealsState,
   validatedError,
-  type CollectionInfo,
   type LockMode,
   type LockWait,
   type Placement,
@@ -27,6 +26,7 @@ import {
   type WaitPolicy,
   type WriteIntent,
 } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import {
   CommittedRecord,
   keyBytes,
@@ -47,9 +47,9 @@ import {
   type TransactionContext,
   type TransactionState,
 } from '@themisdb/storage/internal';
+import type { ShardMap } from '@themisdb/sharding';
 import type { TransactionCommitter } from './commit/transaction-committer.ts';
 import { viewOf, type DistributedView } from './read/distributed-view.ts';
-import type { ShardMap } from '@themisdb/sharding';
 import { awaitRemovals } from './locks/await-removals.ts';
 import {
   areLocksLost,

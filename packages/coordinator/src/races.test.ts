@@ -1,13 +1,8 @@
 import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
 import { equalArcs, loadTokenHash } from '@themisdb/sharding';
-import {
-  idempotencyToken,
-  runTransaction,
-  type CollectionInfo,
-  type Shard,
-  type Transaction,
-} from '@themisdb/storage';
+import { idempotencyToken, runTransaction, type Shard, type Transaction } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { allOf, doc, idOf, ShardGroup } from '@themisdb/storage/testing';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import type { Coordinator } from './coordinator.ts';

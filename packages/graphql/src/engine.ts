@@ -9,7 +9,7 @@ import { LRUCache } from 'lru-cache';
 import { hasCode, type ValueObject } from '@themisdb/base';
 import type { Session } from '@themisdb/database';
 import { catalogKey } from '@themisdb/query';
-import type { Catalog } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
 import { compileField } from './compile.ts';
 import { Document } from './document.ts';
 import { invalidRequest, overLimit, withTypedErrors } from './errors.ts';

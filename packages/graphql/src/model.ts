@@ -1,6 +1,11 @@
 import { isObject, type Value } from '@themisdb/base';
-import { sqlKindOf } from '@themisdb/models';
-import type { Catalog, CollectionInfo, ColumnSpec, ForeignKeySpec } from '@themisdb/storage';
+import {
+  sqlKindOf,
+  type Catalog,
+  type CollectionInfo,
+  type ColumnSpec,
+  type ForeignKeySpec,
+} from '@themisdb/catalog';
 import { scalars, type ScalarName } from './scalars.ts';
 
 export interface Column {

@@ -1,4 +1,4 @@
-import type { IndexInfo } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
 import { graphqlName, type Table } from './model.ts';
 
 /** The paths of the attributes that the argument `search` covers. */

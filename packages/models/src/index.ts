@@ -1,7 +1,11 @@
 export { compileSchema, type Validate, type Violation } from './document/json-schema.ts';
 export { tryCompilePattern } from '@themisdb/protocol/pattern';
 export { SchemaWork } from './document/schema-work.ts';
-export { compileDocumentSchema, type ValidateDocument } from './document/schema-rules.ts';
+export {
+  compileDocumentSchema,
+  type ValidateDocument,
+  schemaRules,
+} from './document/schema-rules.ts';
 export { ttlIndex, ttlTimeMs } from './document/ttl-index.ts';
 export { indexKinds } from './index-kinds.ts';
 export type * from './contract/index-planner.ts';
@@ -71,22 +75,6 @@ export {
 } from '@themisdb/protocol/time-zone';
 export { isSeriesFunction, seriesFunctions, type SeriesFunction } from './timeseries/functions.ts';
 export {
-  collectionNameOf,
-  collectionNamesOf,
-  databaseEntryName,
-  databaseNameOf,
-  namespaceOfDatabase,
-  isListed,
-  isTemporary,
-  mustHoldEntities,
-  mustHoldRows,
-  sqlKindOf,
-  sqlNameOf,
-  sqlSchemaOf,
-  temporaryOwnerOf,
-  temporarySchemaName,
-} from './relational/sql-names.ts';
-export {
   sqlViolation,
   domainOf,
   duplicateKey,
@@ -98,7 +86,6 @@ export { columnRules, mustHaveColumn } from './relational/column-rules.ts';
 export { convertValue } from './relational/convert-value.ts';
 export { checkReferences } from './relational/foreign-keys.ts';
 export { tryStoredTimestamp } from './relational/timestamps.ts';
-export { schemaRules } from './document/schema-rules.ts';
 export type * from './contract/row-expressions.ts';
 export { tryStored, tryStoredBytes, tryStoredUuid } from './relational/column-types.ts';
 export {
@@ -121,14 +108,4 @@ export {
   orderedValue,
   type Encoding,
 } from './relational/external-values.ts';
-export {
-  boundCheckOf,
-  partitionLeaves,
-  throughParent,
-  parentOf,
-  partitionsOf,
-  partitionTree,
-  type Partition,
-} from './relational/partitions.ts';
-export { isReadByQuery } from './relational/sql-names.ts';
 export { noPartitionFor } from './relational/partition-rules.ts';

@@ -18,6 +18,16 @@ import {
   type Timestamp,
   type Transaction,
 } from '@themisdb/storage';
+import {
+  type QueryWarning,
+  outlineOf,
+  explainPlan,
+  explanationValue,
+  readsOneValue,
+  routingParameterOf,
+  type RoutingParameter,
+} from '@themisdb/planner';
+import { valueBytes } from '@themisdb/expression';
 import type {
   FinishedQuery,
   QueryProfile,
@@ -25,7 +35,6 @@ import type {
   QueryStats,
   RunningQuery,
 } from './contract/query-engine.ts';
-import type { QueryWarning } from './plan/explanation.ts';
 import { isSingleRow, openResults, singleResult } from './exec/chain.ts';
 import { codeCallerOf } from './exec/let.ts';
 import { HeldMemory } from './exec/memory.ts';
@@ -34,11 +43,7 @@ import { Execution, asQueryError } from './exec/run.ts';
 import { withhold } from './exec/spill/spool.ts';
 import { SubqueryTooLarge } from './exec/subquery.ts';
 import { finalRevisions } from './final-revisions.ts';
-import { outlineOf } from './optimizer/outline.ts';
-import { explainPlan, explanationValue } from './optimizer/explain.ts';
 import type { Prepared } from './planner.ts';
-import { valueBytes } from './runtime/value-bytes.ts';
-import { readsOneValue, routingParameterOf, type RoutingParameter } from './plan/strategy.ts';
 import type { Row } from './exec/operator.ts';
 import { type ActiveQueryDeps, type QueryHost } from './query-host.ts';
 

@@ -17,6 +17,7 @@ import { indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type { FragmentOutput, FragmentSources, Store, Transaction } from '@themisdb/storage';
 import { loadSqlParser } from '@themisdb/sql';
+import { explainPlan, type Sample, type Explanation } from '@themisdb/planner';
 import { ActiveQuery } from './active-query.ts';
 import { writeInBatches } from './batched-write.ts';
 import type { Fragment } from './exec/fragment.ts';
@@ -24,8 +25,6 @@ import { runFragment } from './exec/run-fragment.ts';
 import { pastDeadline, asQueryError } from './exec/run.ts';
 import { QueryScheduler } from './exec/query-scheduler.ts';
 import { SpillFolder } from './exec/spill/spill-folder.ts';
-import { explainPlan } from './optimizer/explain.ts';
-import type { Sample } from './optimizer/statistics/samples.ts';
 import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
 import { Planner, type Prepared, type StepRequest } from './planner.ts';
 import { modifiesData, queryAccess } from './query-access.ts';
@@ -43,7 +42,6 @@ import type {
   RunningQuery,
   ValueList,
 } from './contract/query-engine.ts';
-import type { Explanation } from './plan/explanation.ts';
 import { CachedRun } from './results/cached-run.ts';
 import { ResultCache } from './results/result-cache.ts';
 import { requestKey } from './result-cache-key.ts';

@@ -1,13 +1,8 @@
 import type { Expression } from '@themisdb/aql';
 import { makeObject, type Value } from '@themisdb/base';
 import { indexKinds, type IndexScope, type PlannedIndexKind } from '@themisdb/models';
-import {
-  immediately,
-  valueAt,
-  type IndexInfo,
-  type Reads,
-  type SegmentIndex,
-} from '@themisdb/storage';
+import { immediately, valueAt, type Reads, type SegmentIndex } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
 import { expect, test } from 'vitest';
 import { TestDatabase } from './testing/test-database.ts';
 

@@ -1,12 +1,21 @@
 import type { Value } from '@themisdb/base';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import { findCast, types, type SqlContext } from '@themisdb/sql';
-import { mapOperands } from './expression/map-node.ts';
-import { identityId, relativeTime, routineOf, typedCallNames } from './expression/typed-call.ts';
-import { findFunction } from './functions/index.ts';
-import type { Expression } from './plan/expression.ts';
-import type { Pipeline, Plan } from './plan/node.ts';
-import { expressionsOf, nestedOf } from './plan/variables.ts';
+import {
+  mapOperands,
+  identityId,
+  relativeTime,
+  routineOf,
+  typedCallNames,
+  findFunction,
+} from '@themisdb/expression';
+import {
+  type Pipeline,
+  type Plan,
+  expressionsOf,
+  nestedOf,
+  type Expression,
+} from '@themisdb/planner';
 
 /** The optimizer treats these as nondeterministic, but they depend only on the snapshot and the caller. */
 const repeatable = /^(CURRENT_\w+|FAIL|ASSERT|WARN|NOOPT|NOEVAL)$/;

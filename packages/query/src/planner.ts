@@ -1,35 +1,44 @@
 import { LRUCache } from 'lru-cache';
 import { equalValues, isArray, typeRank, type Clock, type Value } from '@themisdb/base';
 import { parse, type Query } from '@themisdb/aql';
-import { isReadByQuery, type PlannedIndexKind } from '@themisdb/models';
+import { isReadByQuery, type Catalog, type CollectionInfo } from '@themisdb/catalog';
+import type { PlannedIndexKind } from '@themisdb/models';
 import { stringifyJson, type QueryAdvice } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, Store } from '@themisdb/storage';
+import type { Store } from '@themisdb/storage';
 import type { SqlParser } from '@themisdb/sql';
-import { lowerPlan, type Program } from './exec/lower.ts';
-import { engineValue } from './runtime/params.ts';
-import type { SyntaxTreeCache } from './parsed-query.ts';
-import { catalogKey } from './results/catalog-key.ts';
-import { bindQuery } from './aql/bind.ts';
-import { checkCopies } from './aql/copies.ts';
-import { checkSize } from './aql/size.ts';
-import { keysParameter, stepPlan, type BatchStep } from './plan/batch-steps.ts';
-import { withFullCount } from './plan/full-count.ts';
-import type { Pipeline, Plan } from './plan/node.ts';
-import { indexAdvice, isWorthwhile, routingAdvice } from './optimizer/advice.ts';
-import { optimize } from './optimizer/optimize.ts';
-import { concealing, type Statistics } from './optimizer/rule.ts';
-import { Parameters, type Assumption, type Params } from './optimizer/statistics/parameters.ts';
-import { scannedOnAllShards } from './plan/strategy.ts';
+import { engineValue, valueBytes } from '@themisdb/expression';
 import {
+  bindQuery,
+  checkCopies,
+  checkSize,
+  keysParameter,
+  stepPlan,
+  type BatchStep,
+  withFullCount,
+  type Pipeline,
+  type Plan,
+  indexAdvice,
+  isWorthwhile,
+  routingAdvice,
+  optimize,
+  concealing,
+  type Statistics,
+  Parameters,
+  type Assumption,
+  type Params,
+  scannedOnAllShards,
   Samples,
   type Sample,
   type SampleScope,
   type SampleStamp,
-} from './optimizer/statistics/samples.ts';
+  type BoundPlan,
+  routineBinder,
+  viewBinder,
+} from '@themisdb/planner';
+import { lowerPlan, type Program } from './exec/lower.ts';
+import type { SyntaxTreeCache } from './parsed-query.ts';
+import { catalogKey } from './results/catalog-key.ts';
 import type { QueryLimits, QueryRequest } from './contract/query-engine.ts';
-import type { BoundPlan } from './plan/bound-plan.ts';
-import { valueBytes } from './runtime/value-bytes.ts';
-import { routineBinder, viewBinder } from './sql/view-in-aql.ts';
 
 /** A compiled query together with its parameter values. */
 export interface Prepared {

@@ -10,7 +10,7 @@ import {
   type Node,
   type Query,
 } from '@themisdb/aql';
-import { collectionNameOf } from '@themisdb/models';
+import { collectionNameOf } from '@themisdb/catalog';
 import type { QueryAccess, QueryRequest } from './contract/query-engine.ts';
 
 /** One read or write in a query. A field is `undefined` if the query text does not determine it. */

@@ -1,6 +1,7 @@
 import type { QueryAdvice } from '@themisdb/protocol';
 import type { Env, Holder, InFlightList, Quota } from '@themisdb/base';
 import type { Store, Transaction, TransactionSource } from '@themisdb/storage';
+import type { Statistics } from '@themisdb/planner';
 import type {
   FinishedQuery,
   QueryIdentity,
@@ -9,7 +10,6 @@ import type {
 } from './contract/query-engine.ts';
 import type { QueryScheduler } from './exec/query-scheduler.ts';
 import type { SpillFolder } from './exec/spill/spill-folder.ts';
-import type { Statistics } from './optimizer/rule.ts';
 import type { Prepared, StepRequest } from './planner.ts';
 import type { CachedRun } from './results/cached-run.ts';
 import type { ResultCache } from './results/result-cache.ts';

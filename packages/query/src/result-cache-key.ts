@@ -1,7 +1,7 @@
 import { visit, type Query } from '@themisdb/aql';
 import { stringifyJson } from '@themisdb/protocol';
-import { isReadByQuery } from '@themisdb/models';
-import { findFunction } from './functions/index.ts';
+import { isReadByQuery } from '@themisdb/catalog';
+import { findFunction } from '@themisdb/expression';
 import { planKey, type Prepared } from './planner.ts';
 import type { QueryRequest } from './contract/query-engine.ts';
 

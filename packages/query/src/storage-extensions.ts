@@ -18,9 +18,8 @@ import {
   type RulesFactory,
   type WriteOrigin,
 } from '@themisdb/storage';
-import { bindRowExpression, splitIndexKey } from './aql/row-expression.ts';
-import { compileExpression, type EvaluationContext } from './expression/index.ts';
-import { QueryLocalCache } from './runtime/query-local-cache.ts';
+import { bindRowExpression, splitIndexKey } from '@themisdb/planner';
+import { compileExpression, type EvaluationContext, QueryLocalCache } from '@themisdb/expression';
 
 type Sources = Pick<Env, 'clock' | 'random'>;
 

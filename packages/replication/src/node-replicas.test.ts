@@ -3,7 +3,7 @@ import { MessageType } from '@themisdb/raft';
 import { makeSimEnv } from '@themisdb/testing';
 import type { Wal } from '@themisdb/wal';
 import { expect, test } from 'vitest';
-import type { RaftBatch, RaftReceiver, Replica } from './contract.ts';
+import type { RaftBatch, RaftReceiver, Replica } from './contract/contract.ts';
 import { NodeReplicas } from './node-replicas.ts';
 import { noTransport } from './open.ts';
 import { expectEqual, get, makeCollection, put, soon, strong } from './testing/group-use.ts';

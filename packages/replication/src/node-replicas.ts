@@ -1,13 +1,13 @@
 import { MemoryBudget, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { RaftReceiver, RaftTransport, Replica } from './contract.ts';
+import type { RaftReceiver, RaftTransport, Replica } from './contract/contract.ts';
 import { makeReplica, noTransport, type ReplicaOptions, type SharedOptions } from './open.ts';
-import { LogReader } from './log-reader.ts';
-import { LogStall } from './log-stall.ts';
-import { NodeHeartbeats } from './node-heartbeats.ts';
-import type { Budgets, RaftReplica, Ticker } from './replica.ts';
-import { defaultTiming, type Timing } from './timing.ts';
-import { NodeLoop } from './node-loop.ts';
+import { LogReader } from './log/log-reader.ts';
+import { LogStall } from './log/log-stall.ts';
+import { NodeHeartbeats } from './transport/node-heartbeats.ts';
+import type { Budgets, RaftReplica, Ticker } from './replica/replica.ts';
+import { defaultTiming, type Timing } from './contract/timing.ts';
+import { NodeLoop } from './transport/node-loop.ts';
 
 export interface NodeReplicasOptions extends SharedOptions {
   /** A positive id that no other machine has ever used. Default 1. */

@@ -2,16 +2,16 @@ import { themisError } from '@themisdb/protocol';
 import type { RaftConfig } from '@themisdb/raft';
 import { openMachine, type OpenMachineOptions } from '@themisdb/storage';
 import type { Wal } from '@themisdb/wal';
-import type { RaftReceiver, RaftTransport } from './contract.ts';
-import { isSnapshotIntact, removeSnapshotFiles } from './incoming-snapshot.ts';
-import { finishInstall } from './install.ts';
-import { decodeMembership, firstMembership, type Membership } from './membership.ts';
-import { OutgoingSnapshots } from './outgoing-snapshots.ts';
-import { fetchState } from './rebuild.ts';
-import type { LogReader } from './log-reader.ts';
-import { logGroupsOf, ReplicaLog } from './replica-log.ts';
-import { RaftReplica, type Budgets, type Ticker } from './replica.ts';
-import { ticksOf, type Timing } from './timing.ts';
+import type { RaftReceiver, RaftTransport } from './contract/contract.ts';
+import { isSnapshotIntact, removeSnapshotFiles } from './snapshots/incoming-snapshot.ts';
+import { finishInstall } from './snapshots/install.ts';
+import { decodeMembership, firstMembership, type Membership } from './log/membership.ts';
+import { OutgoingSnapshots } from './snapshots/outgoing-snapshots.ts';
+import { fetchState } from './snapshots/rebuild.ts';
+import type { LogReader } from './log/log-reader.ts';
+import { logGroupsOf, ReplicaLog } from './log/replica-log.ts';
+import { RaftReplica, type Budgets, type Ticker } from './replica/replica.ts';
+import { ticksOf, type Timing } from './contract/timing.ts';
 
 /** Options shared by all replicas of a node. */
 export interface SharedOptions extends Pick<

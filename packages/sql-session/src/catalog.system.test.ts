@@ -3,7 +3,7 @@ import { seedsByEffort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
 import { Prng } from '@themisdb/base';
 import { afterAll, describe, expect, test } from 'vitest';
-import { systemTables } from './system-catalog/system-tables.ts';
+import { systemTables } from './system-catalog/tables/system-tables.ts';
 import { startReference } from './testing/postgres-reference.ts';
 import { randomDdl } from './testing/random-ddl.ts';
 import { TestSql, type SqlOutcome } from './testing/sql.ts';

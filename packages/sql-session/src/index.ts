@@ -16,7 +16,7 @@ export type { SqlRow } from './statement/statement.ts';
 export type { AuditedChange } from './system-catalog/scope.ts';
 export type { Monitor, SessionSignal } from './system-catalog/monitor.ts';
 export { pidsOf } from './session/activity.ts';
-export { lockRows } from './system-catalog/pg-locks.ts';
+export { lockRows } from './system-catalog/tables/pg-locks.ts';
 export { mustAcceptConnections } from './system-catalog/databases.ts';
 export { Listener } from './notify/listener.ts';
 export { WalSender, type ReplicationChannel } from './publisher/wal-sender.ts';

@@ -5,7 +5,7 @@ import { withDatabase } from '@themisdb/database/testing';
 import { builtInRoutines, type RoutineDefinition } from '@themisdb/sql';
 import { sampleByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
-import { sessionFunctions } from './system-catalog/functions.ts';
+import { sessionFunctions } from './system-catalog/functions/functions.ts';
 import { TestConnection } from './testing/sql-connection.ts';
 
 const text = "repeat('a,', 17000000)";

@@ -10,7 +10,7 @@ import {
   type TestDatabase,
 } from '@themisdb/database/testing';
 import { TestSql } from './testing/sql.ts';
-import { systemTables } from './system-catalog/system-tables.ts';
+import { systemTables } from './system-catalog/tables/system-tables.ts';
 
 const shop = [
   "CREATE TABLE customers (id serial PRIMARY KEY, name text NOT NULL UNIQUE, since date DEFAULT '2020-01-01')",

@@ -1,4 +1,3 @@
-export type * from './contract/catalog.ts';
 export type * from './contract/command-log.ts';
 export * from './contract/constraints.ts';
 export type * from './contract/id-source.ts';
@@ -9,17 +8,9 @@ export { edgeUuid } from './index/memory/adjacency.ts';
 export * from './contract/search-index.ts';
 export type * from './contract/shard.ts';
 export type * from './contract/series.ts';
-export type * from './contract/sql-definition.ts';
 export type * from './contract/store.ts';
 export type * from './contract/transaction.ts';
 export { openValue, sealValue } from './format/sealed-value.ts';
-export {
-  declaredFields,
-  encryptionOf,
-  hasServerKeys,
-  tokensAt,
-  type IndexedTokens,
-} from './catalog/encryption.ts';
 export {
   indexOfSql,
   vectorSpecOf,
@@ -34,7 +25,6 @@ export {
   findColumn,
   isUniqueOn,
 } from './catalog/keys.ts';
-export { parseAttributePath } from './catalog/attribute-path.ts';
 export {
   hasDistinctNulls,
   isPersistent,
@@ -70,7 +60,7 @@ export {
   type RetryOptions,
   type RunOptions,
 } from './transaction/run.ts';
-export { waitUntil } from './transaction/retry-priority.ts';
+export { waitUntil } from './commit/retry-priority.ts';
 export { mergeSorted } from './transaction/merge-sorted.ts';
 export { asksCollectionVersion } from './participant/state-reader.ts';
 export { sizeOfCollection, sizeOfReplica } from './sizes.ts';
@@ -91,7 +81,6 @@ export {
 } from './verify.ts';
 export { entryForm } from './log/entries.ts';
 export { keyBytes, keyText, ownedPrefixBytes, isRecordKey, regionBytesOf } from './format/keys.ts';
-export { determinesPrefix, prefixOfAttribute } from './catalog/shard-key.ts';
 
 export type * from './participant/shard.ts';
 export {
@@ -105,7 +94,6 @@ export { revealsState, OffendingRow } from './contract/errors.ts';
 export { isKnownToHold, withRenamedTarget } from './catalog/migrations.ts';
 export { hasTarget, mustBeTruncatable, referencesTo } from './catalog/references.ts';
 export { metadataOf, type MetadataRecords } from './metadata.ts';
-export { publicVersionOf } from './catalog/schema-version.ts';
 export { readsGlobalEntries } from './index/range.ts';
 
 export type { CopyReport, CopyRequest } from './participant/splits.ts';
@@ -131,8 +119,7 @@ export {
   type SequenceState,
 } from './transaction/sequences.ts';
 export { mayHoldEdges } from './catalog/graphs.ts';
-export type * from './contract/access.ts';
-export { mustMatch, uuidIn } from './transaction/write-targets.ts';
+export { mustMatch, uuidIn } from './transaction/write/write-targets.ts';
 export type { Watch, Watches } from './contract/watch.ts';
 export {
   watchKeepAliveMs,
@@ -141,7 +128,6 @@ export {
   type WatchResult,
 } from './watch/shard-watches.ts';
 export * from './contract/stored-code.ts';
-export { clusterRoleOf, mustBePrimary, readOnlyRoles } from './catalog/cluster-role.ts';
 export type { Placement } from './contract/placement.ts';
 export { syncAtHome } from './transaction/sync-at-home.ts';
 export type { Redaction } from './changes/redact-responses.ts';

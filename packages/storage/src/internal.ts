@@ -7,7 +7,7 @@ export {
   schemaChanged,
 } from './participant/preconditions.ts';
 export { decodeAnalyzers } from './catalog/analyzers.ts';
-export { decodeEntry } from './catalog/catalog-codec.ts';
+export { decodeEntry, encodeEntry } from './catalog/catalog-codec.ts';
 export { type CatalogEntry, CatalogView } from './catalog/catalog.ts';
 export { decodeGraphs } from './catalog/graphs.ts';
 export { IndexKinds } from './catalog/index-kinds.ts';
@@ -17,11 +17,12 @@ export {
   type SchemaStep,
   encodeStep,
   entriesOfStep,
+  definitionsOf,
 } from './catalog/schema-step.ts';
 export { type FoundChange, findChange, changesPage } from './changes/describe-changes.ts';
 export { expiryEntryOf } from './changes/idempotency-records.ts';
 
-export { decodeChanges } from './format/change-codec.ts';
+export { decodeChanges, type ChangeRecord } from './format/change-codec.ts';
 export { decodeValue } from './format/codec/decode.ts';
 export { getU64 } from './format/codec/integers.ts';
 export { timestampOfCommand, operationsOf } from './format/command.ts';
@@ -43,6 +44,10 @@ export {
   keyText,
   keyBytes,
   type TextRange,
+  claimPrefixBytes,
+  ownedPrefixBytes,
+  ownerBytes,
+  textRangeOf,
 } from './format/keys.ts';
 export {
   type Ownership,
@@ -91,25 +96,23 @@ export {
 } from './participant/write-set.ts';
 export { type PointWrites } from './series/pending-points.ts';
 export { ShardStore } from './store.ts';
-export { packRows, type PackedRows } from './transaction/bulk/packed-rows.ts';
+export { packRows, type PackedRows } from './commit/packed-rows.ts';
 export { splitRows } from './transaction/bulk/split-rows.ts';
-export { type TransactionContext } from './transaction/context.ts';
-export { mustExist, notUnique } from './transaction/index-build.ts';
-export { mergeOverlapping, ReadSet } from './transaction/read-set.ts';
+export type { TransactionContext, TableLocks } from './transaction/context.ts';
+export { mustExist, notUnique } from './commit/index-build.ts';
+export { mergeOverlapping, ReadSet } from './commit/read-set.ts';
 export { TransactionState } from './transaction/state.ts';
 export { StoreTransaction } from './transaction/transaction.ts';
 
-export { checkInsert } from './transaction/check-insert.ts';
+export { checkInsert } from './transaction/write/check-insert.ts';
 export { BuildPositions } from './log/build-positions.ts';
 export { beingChanged } from './catalog/migrations.ts';
-export { afterInternalStep } from './catalog/schema-version.ts';
 export { advisoryLeaseMs, lockLeaseMs, tableKey } from './participant/lock-table.ts';
-export { lockModes, modeOfWrite, type LockModes } from './transaction/lock-modes.ts';
+export { lockModes, modeOfWrite, type LockModes } from './commit/lock-modes.ts';
 export { indexOwnRows } from './transaction/bulk/index-own-rows.ts';
-export type { PendingEntry, PendingRecord, WriteBufferMark } from './transaction/write-buffer.ts';
+export type { PendingEntry, PendingRecord, WriteBufferMark } from './commit/write-buffer.ts';
 export { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
 export { defaultSegmentLimits } from './index/segments/limits.ts';
-export { definitionsOf } from './catalog/schema-step.ts';
 export { sampleRecords } from './participant/sample.ts';
 
 export { decodeBody } from './format/codec/row-codec.ts';
@@ -119,14 +122,10 @@ export { readsDifferently } from './catalog/row-layout.ts';
 
 export { regions, writesOfRun } from './format/regions.ts';
 
-export { encodeEntry } from './catalog/catalog-codec.ts';
 export { watchedPageKeys, type StagedShare } from './contract/staging.ts';
-export type { ChangeRecord } from './format/change-codec.ts';
-export { claimPrefixBytes, ownedPrefixBytes, ownerBytes, textRangeOf } from './format/keys.ts';
 export { loadedChanges, sizeOfLoad } from './format/loaded-changes.ts';
 export { AreaClient, StagedLayer, type StagingDeps } from './transaction/bulk/staged-layer.ts';
-export type { TableLocks } from './transaction/context.ts';
-export { bufferChanges } from './transaction/index-changes.ts';
+export { bufferChanges } from './transaction/write/index-changes.ts';
 export type { ColumnRows } from './mvcc/columns/column-rows.ts';
 export type { ColumnSource } from './mvcc/columns/decode-columns.ts';
 export { holdState } from './log/held-state.ts';

@@ -1,5 +1,5 @@
 import type { CollectionSize } from '@themisdb/protocol';
-import type { CollectionInfo } from './contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { rangeOf, space, type Space } from './format/keys.ts';
 import type { ShardStore } from './store.ts';
 

@@ -1,6 +1,6 @@
 import type { TokenRange } from '@themisdb/sharding';
+import type { Catalog, CollectionInfo, IndexInfo, IndexStatistics } from '@themisdb/catalog';
 import { eraseMovedChanges } from './changes/erase-moved.ts';
-import type { Catalog, CollectionInfo, IndexInfo, IndexStatistics } from './contract/catalog.ts';
 import type { StoreStats } from './contract/store.ts';
 import type {
   PriorityLock,
@@ -12,7 +12,7 @@ import { isWholeRing } from './format/owned-ranges.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
 import type { Participant } from './participant/participant.ts';
-import { waitUntil, type PriorityHolder } from './transaction/retry-priority.ts';
+import { waitUntil, type PriorityHolder } from './commit/retry-priority.ts';
 import { StoreTransaction } from './transaction/transaction.ts';
 import { redactResponses, type Redaction } from './changes/redact-responses.ts';
 

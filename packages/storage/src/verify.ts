@@ -1,6 +1,6 @@
 import { crc32c, equalBytes } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
-import type { CollectionInfo, IndexInfo } from './contract/catalog.ts';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import { decodeCount } from './format/counters.ts';
 import { envelopeBytes } from './format/envelope.ts';
 import { metaName, ownerOf, rangeOf, space } from './format/keys.ts';

@@ -6,8 +6,8 @@ import {
   type OpenDatabase,
 } from '@themisdb/database';
 import { parseJson, themisError } from '@themisdb/protocol';
+import { mustBePrimary } from '@themisdb/catalog';
 import {
-  mustBePrimary,
   type RunOptions,
   runTransaction,
   type StoredRecord,

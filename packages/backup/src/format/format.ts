@@ -6,7 +6,7 @@ import type {
   GraphSpec,
   IndexSpec,
   RowLayout,
-} from '@themisdb/storage';
+} from '@themisdb/catalog';
 
 /**
  * A part of a backup is JSON, one value per line:

@@ -6,8 +6,13 @@ import {
   unrestricted,
   type OpenDatabase,
 } from '@themisdb/database';
-import { sqlNameOf, sqlSchemaOf } from '@themisdb/models';
-import { columnPairsOf, type CollectionInfo, type ForeignKeySpec } from '@themisdb/storage';
+import {
+  sqlNameOf,
+  sqlSchemaOf,
+  type CollectionInfo,
+  type ForeignKeySpec,
+} from '@themisdb/catalog';
+import { columnPairsOf } from '@themisdb/storage';
 
 type Named = Pick<CollectionInfo, 'name' | 'sql'>;
 

@@ -27,12 +27,11 @@ import {
 } from '@themisdb/protocol';
 import {
   inSchemaTransaction,
-  hasServerKeys,
   runTransaction,
-  type EncryptionSpec,
   type StagedCollection,
   type TransactionSchema,
 } from '@themisdb/storage';
+import { hasServerKeys, type EncryptionSpec } from '@themisdb/catalog';
 import { Format1Ids } from '../format/format-1.ts';
 import type { BackedUpIndex } from '../format/format.ts';
 import { PartReader, readHead, type Part, type RowSink } from './part-reader.ts';

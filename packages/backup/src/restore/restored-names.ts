@@ -1,13 +1,15 @@
-import { collectionNameOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
-import { nextvalText } from '@themisdb/query';
 import {
-  indexOfSql,
+  collectionNameOf,
+  sqlNameOf,
+  sqlSchemaOf,
   type CollectionInfo,
   type CollectionSpec,
   type ColumnSpec,
   type IndexSpec,
   type SqlDefinition,
-} from '@themisdb/storage';
+} from '@themisdb/catalog';
+import { nextvalText } from '@themisdb/planner';
+import { indexOfSql } from '@themisdb/storage';
 
 export type Neighbour = Pick<CollectionInfo, 'name' | 'sql'>;
 

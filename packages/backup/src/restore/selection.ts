@@ -7,7 +7,7 @@ import {
   tryFormatIso,
   type RestoreRequest,
 } from '@themisdb/protocol';
-import type { Catalog } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
 import type { BackedUpCollection } from '../format/format.ts';
 import { type Neighbour, RestoredNames } from './restored-names.ts';
 import type { CollectionHistory, Timeline } from './timeline.ts';

@@ -7,12 +7,10 @@ import {
   type Uuid,
 } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
+import { hasServerKeys, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import {
-  hasServerKeys,
   oldestKept,
   runTransaction,
-  type CollectionInfo,
-  type IndexInfo,
   type Loader,
   type SeriesWrite,
   type Transaction,

@@ -40,7 +40,7 @@ import {
   type Value,
   type ValueObject,
 } from '@themisdb/base';
-import { isTemporary } from '@themisdb/models';
+import { isTemporary, type CollectionInfo, readOnlyRoles } from '@themisdb/catalog';
 import { stringifyLosslessly, systemNamespace, themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import {
@@ -48,12 +48,10 @@ import {
   type ChangeFeed,
   type ChangesPage,
   type ChangesRequest,
-  type CollectionInfo,
   type DefinitionChange,
   formatTimestamp,
   formatVersion,
   type Points,
-  readOnlyRoles,
   type ResumeToken,
   type Store,
   type Transaction,

@@ -21,10 +21,10 @@ import {
   inSchemaTransaction,
   msOfTimestamp,
   tryTimestamp,
-  type IndexSpec,
   type Transaction,
   type TransactionSchema,
 } from '@themisdb/storage';
+import type { IndexSpec } from '@themisdb/catalog';
 import { Format1Ids } from '../format/format-1.ts';
 import {
   damaged,

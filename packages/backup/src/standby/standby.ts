@@ -8,12 +8,10 @@ import {
   type StateStore,
 } from '@themisdb/database';
 import { systemNamespace, themisError } from '@themisdb/protocol';
+import { clusterRoleOf, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import {
-  clusterRoleOf,
   runSchemaChange,
   runTransaction,
-  type Catalog,
-  type CollectionInfo,
   type Transaction,
   type TransactionSchema,
 } from '@themisdb/storage';

@@ -2,7 +2,8 @@
 import { objectFrom } from '@themisdb/base';
 import { systemNamespace, themisError } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
-import type { CollectionInfo, Transaction } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { Transaction } from '@themisdb/storage';
 
 export interface PrimaryAddress {
   readonly urls: readonly string[];

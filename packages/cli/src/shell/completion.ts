@@ -14,7 +14,7 @@ export async function completions(
   }
   const word = /[A-Za-z0-9_:-]*$/.exec(line)![0];
   if (word === '') return [[], ''];
-  const { functionTable } = await import('@themisdb/query');
+  const { functionTable } = await import('@themisdb/expression');
   const upper = word.toUpperCase();
   const matches = [
     ...collections.filter((name) => name.startsWith(word)),

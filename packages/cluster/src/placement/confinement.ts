@@ -1,4 +1,4 @@
-import type { CollectionInfo, IndexInfo } from '@themisdb/storage';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { Policy, PolicySubject } from '../state/cluster-state.ts';
 import { subjectText } from './policy-moves.ts';
 

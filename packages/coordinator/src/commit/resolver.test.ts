@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { isThemisError } from '@themisdb/base';
-import { runTransaction, type CollectionInfo, type Store } from '@themisdb/storage';
+import { runTransaction, type Store } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { doc, idOf } from '@themisdb/storage/testing';
 import { commitCalls, openCoordinator, type Carry } from '../testing/coordinators.ts';
 import { withShards } from '../testing/with-shards.ts';

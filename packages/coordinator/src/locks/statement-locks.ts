@@ -1,13 +1,7 @@
 import { assert, awaited, merge, perform, type Awaitable, type Task } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
-import type {
-  CollectionInfo,
-  KeyLock,
-  LockMode,
-  LockWait,
-  TransactionLocks,
-  WaitPolicy,
-} from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { KeyLock, LockMode, LockWait, TransactionLocks, WaitPolicy } from '@themisdb/storage';
 import {
   keyBytes,
   keyText,
@@ -24,9 +18,9 @@ import {
   type TextRange,
   type WriteBufferMark,
 } from '@themisdb/storage/internal';
+import type { ShardMap } from '@themisdb/sharding';
 import { partsOf } from '../read/shard-reads.ts';
 import { viewOf, type DistributedView } from '../read/distributed-view.ts';
-import type { ShardMap } from '@themisdb/sharding';
 import type { LockHolder } from './lock-holder.ts';
 import { restart, restartOf } from './restart.ts';
 import { WantedLocks, type LockScope } from './row-locks.ts';

@@ -1,7 +1,8 @@
 import { allOrFirstError } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { tokenOfShardKey, type ShardMap } from '@themisdb/sharding';
-import type { CollectionInfo, LockMode, LockWait, Placement } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { LockMode, LockWait, Placement } from '@themisdb/storage';
 import {
   KeySpace,
   keyText,

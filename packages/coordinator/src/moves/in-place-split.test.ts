@@ -1,13 +1,8 @@
 import type { Awaitable } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { equalArcs, tokensEnd } from '@themisdb/sharding';
-import {
-  runTransaction,
-  verify,
-  type CollectionInfo,
-  type Store,
-  type Transaction,
-} from '@themisdb/storage';
+import { runTransaction, verify, type Store, type Transaction } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { rangeOf, space, spaceOf, type ShardStore } from '@themisdb/storage/internal';
 import { allOf, doc, idOf, mustAgree, nearIndex, plain } from '@themisdb/storage/testing';
 import { sampleByEffort } from '@themisdb/testing/effort';

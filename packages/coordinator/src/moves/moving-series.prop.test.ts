@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import { tokensEnd } from '@themisdb/sharding';
-import { runTransaction, verify, type CollectionInfo, type Store } from '@themisdb/storage';
+import { runTransaction, verify, type Store } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { rangeOf, space, type ShardStore } from '@themisdb/storage/internal';
 import { doc, idOf } from '@themisdb/storage/testing';
 import { seedsByEffort } from '@themisdb/testing/effort';

@@ -1,13 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Prng } from '@themisdb/base';
 import { tokensEnd } from '@themisdb/sharding';
-import {
-  runTransaction,
-  verify,
-  type CollectionInfo,
-  type IndexSpec,
-  type Transaction,
-} from '@themisdb/storage';
+import { runTransaction, verify, type Transaction } from '@themisdb/storage';
+import type { CollectionInfo, IndexSpec } from '@themisdb/catalog';
 import { allOf, doc, idOf } from '@themisdb/storage/testing';
 import { sampleByEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';

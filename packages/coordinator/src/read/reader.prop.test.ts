@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Prng } from '@themisdb/base';
 import { tokensEnd } from '@themisdb/sharding';
-import { runTransaction, type CollectionInfo, type Transaction } from '@themisdb/storage';
+import { runTransaction, type Transaction } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { doc, idOf, mustAgree, nearIndex } from '@themisdb/storage/testing';
 import { sampleByEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';

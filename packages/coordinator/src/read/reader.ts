@@ -2,11 +2,8 @@ import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import {
   mergeSorted,
-  determinesPrefix,
-  type CollectionInfo,
   type EdgeLists,
   type EdgeRequest,
-  type IndexInfo,
   type InMemoryIndex,
   type SearchHit,
   type SearchRequest,
@@ -14,6 +11,7 @@ import {
   type SlotSet,
   type RecordHit,
 } from '@themisdb/storage';
+import { determinesPrefix, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import {
   CommittedRecord,
   hitOrder,

@@ -5,12 +5,8 @@ import type {
   IndexInfo,
   IndexStatistics,
   InMemoryStatistics,
-  OwnedRanges,
-  Shard,
-  ShardSample,
-  Store,
-  StoredRecord,
-} from '@themisdb/storage';
+} from '@themisdb/catalog';
+import type { OwnedRanges, Shard, ShardSample, Store, StoredRecord } from '@themisdb/storage';
 import {
   CommittedRecord,
   IndexStatisticsCache,

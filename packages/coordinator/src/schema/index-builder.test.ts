@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import { runTransaction, verify, type IndexInfo, type Store } from '@themisdb/storage';
+import { runTransaction, verify, type Store } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
 import { allOf, doc, longTime } from '@themisdb/storage/testing';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';

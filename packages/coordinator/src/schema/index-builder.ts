@@ -10,7 +10,8 @@ import {
   TimeSlice,
 } from '@themisdb/base';
 import type { ShardMap, TokenRange } from '@themisdb/sharding';
-import type { CollectionInfo, IndexInfo, Shard, TransactionOptions } from '@themisdb/storage';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import type { Shard, TransactionOptions } from '@themisdb/storage';
 import {
   AreaClient,
   bufferChanges,

@@ -1,12 +1,12 @@
 import type { Timers, TimerHandle } from '@themisdb/base';
 import {
   watchKeepAliveMs,
-  type Catalog,
   type Shard,
   type Transaction,
   type Watch,
   type Watches,
 } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
 import type { ShardStore, StoreTransaction } from '@themisdb/storage/internal';
 import { ShardWatcher } from './shard-watcher.ts';
 import { registrationsOf } from './watched-reads.ts';

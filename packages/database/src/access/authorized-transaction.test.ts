@@ -1,4 +1,5 @@
-import type { CollectionInfo, Transaction } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { Transaction } from '@themisdb/storage';
 import { describe, expect, test } from 'vitest';
 import { DecryptingTransaction } from '../encryption/decrypting-transaction.ts';
 import { DocumentCipher } from '../encryption/document-cipher.ts';

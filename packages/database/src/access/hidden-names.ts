@@ -1,7 +1,6 @@
 import { hasCode, isThemisError } from '@themisdb/base';
-import { partitionTree } from '@themisdb/models';
+import { partitionTree, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo } from '@themisdb/storage';
 
 /**
  * Rewrites a write error so that it names no collection that the principal may not read. Constraints

@@ -1,4 +1,4 @@
-import type { Catalog } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
 import { everyCollection, type Authorizer } from './permission.ts';
 import { isOwner, type Owner, type Principal } from './principal.ts';
 

@@ -1,4 +1,4 @@
-import { temporaryOwnerOf } from '@themisdb/models';
+import { temporaryOwnerOf } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import type { Owner, Principal } from './principal.ts';
 

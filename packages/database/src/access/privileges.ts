@@ -14,8 +14,10 @@ import {
   parentOf,
   sqlKindOf,
   sqlSchemaOf,
-} from '@themisdb/models';
-import type { Catalog, CollectionInfo, ObjectGrant } from '@themisdb/storage';
+  type Catalog,
+  type CollectionInfo,
+  type ObjectGrant,
+} from '@themisdb/catalog';
 import {
   everyCollection,
   withPrivateTables,

@@ -7,20 +7,17 @@
  * - A write tests the existing row first, and the new row just before the transaction buffers it.
  */
 import { isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
-import { sqlNameOf } from '@themisdb/models';
+import { sqlNameOf, type CollectionInfo, type IndexInfo, type Policy } from '@themisdb/catalog';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError, unsupported } from '@themisdb/sql';
 import {
   mustMatch,
   uuidIn,
-  type CollectionInfo,
   type IndexEntry,
-  type IndexInfo,
   type IndexRange,
   type InsertOptions,
   type LoadOptions,
-  type Policy,
   type PutOptions,
   type RefusedRow,
   type RowLoader,

@@ -4,7 +4,7 @@ import type {
   CatalogReader,
   CollectionInfo,
   GraphInfo,
-} from '@themisdb/storage';
+} from '@themisdb/catalog';
 import { everyCollection, mustBeAllowed } from './permission.ts';
 import { actingAs, type Owner, type Principal } from './principal.ts';
 import { ownerOf, type Privileges } from './privileges.ts';

@@ -1,13 +1,12 @@
 import { Cancellation } from '@themisdb/base';
-import { externalRow, hasEncodings, isTemporary, partitionTree } from '@themisdb/models';
+import { externalRow, hasEncodings } from '@themisdb/models';
+import { isTemporary, partitionTree, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import type {
-  Catalog,
   Change,
   ChangeFeed,
   ChangesPage,
   ChangesRequest,
-  CollectionInfo,
   ResumeToken,
 } from '@themisdb/storage';
 import { cannotFilter } from '../access/row-filter.ts';

@@ -2,7 +2,7 @@ import { TestSql } from '@themisdb/sql-session/testing';
 import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { describe, expect, test, vi } from 'vitest';
 import { objectFrom } from '@themisdb/base';
-import type { ColumnSpec, ForeignKeySpec } from '@themisdb/storage';
+import type { ColumnSpec, ForeignKeySpec } from '@themisdb/catalog';
 import type { Collection, Database } from '../embedded/types.ts';
 import { openTestDatabase, testRootKeys, withDatabase } from '../testing/test-database.ts';
 

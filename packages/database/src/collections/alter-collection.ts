@@ -7,19 +7,22 @@ import {
 } from '@themisdb/base';
 import { checkReferences, columnRules, convertValue, schemaRules } from '@themisdb/models';
 import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
-import { checkRowExpression, renameAttributes, rowExpressionCompiler } from '@themisdb/query';
+import { checkRowExpression, renameAttributes } from '@themisdb/planner';
+import { rowExpressionCompiler } from '@themisdb/query';
 import {
   hasServerKeys,
+  parseAttributePath,
+  tokensAt,
+  type CollectionInfo,
+  type SqlDefinition,
+} from '@themisdb/catalog';
+import {
   isKnownToHold,
   OffendingRow,
   oldestKept,
-  parseAttributePath,
   runTransaction,
-  tokensAt,
-  type CollectionInfo,
   type CollectionRules,
   type Loader,
-  type SqlDefinition,
   type StoredRecord,
   type Transaction,
   type WriteOrigin,

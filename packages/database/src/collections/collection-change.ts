@@ -1,13 +1,11 @@
 import { withDigits, type Awaitable, type Value, type ValueObject } from '@themisdb/base';
 import { convertValue, mustHaveColumn, tryStored } from '@themisdb/models';
 import { columnTypeText, isWideDecimal, otherAttributes, themisError } from '@themisdb/protocol';
-import { checkRowExpression, renameAttributes } from '@themisdb/query';
+import { checkRowExpression, renameAttributes } from '@themisdb/planner';
+import { columnIndexes, slotsMax, withRenamedTarget, type WriteOrigin } from '@themisdb/storage';
 import {
-  columnIndexes,
   encryptionOf,
   parseAttributePath,
-  slotsMax,
-  withRenamedTarget,
   type CollectionInfo,
   type CollectionSpec,
   type ColumnSpec,
@@ -16,8 +14,7 @@ import {
   type IndexSpec,
   type SchemaSpec,
   type SqlDefinition,
-  type WriteOrigin,
-} from '@themisdb/storage';
+} from '@themisdb/catalog';
 import { attributesOfField } from '../lookup/check-expressions.ts';
 import { indexSpecOf, specOf } from './declarations.ts';
 

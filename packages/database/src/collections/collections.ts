@@ -2,19 +2,19 @@ import { hasCode, objectFrom, suggest, type ValueObject } from '@themisdb/base';
 import {
   isListed,
   mustHoldEntities,
-  mustNotBeMaterialized,
   partitionLeaves,
   throughParent,
-} from '@themisdb/models';
-import { collectionUuidNamespace, parseUrn, themisError } from '@themisdb/protocol';
-import {
   hasServerKeys,
-  mustBeTruncatable,
-  runSchemaChange,
   type CollectionInfo,
   type CollectionSpec,
   type IndexInfo,
   type IndexSpec,
+} from '@themisdb/catalog';
+import { mustNotBeMaterialized } from '@themisdb/models';
+import { collectionUuidNamespace, parseUrn, themisError } from '@themisdb/protocol';
+import {
+  mustBeTruncatable,
+  runSchemaChange,
   type Store,
   type TransactionSchema,
 } from '@themisdb/storage';

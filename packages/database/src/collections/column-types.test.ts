@@ -1,7 +1,7 @@
 import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { describe, expect, test } from 'vitest';
 import type { Value } from '@themisdb/base';
-import type { ColumnSpec } from '@themisdb/storage';
+import type { ColumnSpec } from '@themisdb/catalog';
 import type { Collection, Database } from '../embedded/types.ts';
 import { testRootKeys, withDatabase } from '../testing/test-database.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ColumnSpec, ForeignKeySpec } from '@themisdb/storage';
+import type { ColumnSpec, ForeignKeySpec } from '@themisdb/catalog';
 import type { Collection, Database } from '../embedded/types.ts';
 import { testRootKeys, withDatabase } from '../testing/test-database.ts';
 import type { CollectionChange } from './collection-change.ts';

@@ -1,10 +1,9 @@
 import { themisError } from '@themisdb/protocol';
 import { objectFrom, type ValueObject } from '@themisdb/base';
-import { databaseEntryName, isTemporary } from '@themisdb/models';
+import { databaseEntryName, isTemporary, type CollectionInfo } from '@themisdb/catalog';
 import {
   inSchemaTransaction,
   runTransaction,
-  type CollectionInfo,
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';

@@ -1,10 +1,5 @@
-import {
-  vectorSpecOf,
-  type CollectionInfo,
-  type CollectionSpec,
-  type IndexInfo,
-  type IndexSpec,
-} from '@themisdb/storage';
+import { vectorSpecOf } from '@themisdb/storage';
+import type { CollectionInfo, CollectionSpec, IndexInfo, IndexSpec } from '@themisdb/catalog';
 
 /** Returns the declaration from which an identical collection can be created. */
 export function specOf(collection: CollectionInfo): CollectionSpec {

@@ -1,8 +1,15 @@
 // The dependencies that SQL creates between collections, for the callers that change collections without SQL.
 
-import { collectionNameOf, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import {
+  collectionNameOf,
+  sqlKindOf,
+  sqlNameOf,
+  sqlSchemaOf,
+  type Catalog,
+  type CollectionInfo,
+  type SqlName,
+} from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, SqlName } from '@themisdb/storage';
 
 /** Returns the names of the collections that hold the sequences of a table's columns. */
 export function sequenceNamesOf({

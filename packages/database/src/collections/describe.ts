@@ -1,25 +1,18 @@
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
 import {
   declaredFields,
-  indexOfSql,
   publicVersionOf,
-  vectorSpecOf,
   type Catalog,
   type CollectionInfo,
   type ColumnSpec,
   type IndexInfo,
-  type Store,
-} from '@themisdb/storage';
-import {
-  domainOf,
-  encodingOf,
-  externalValue,
   partitionLeaves,
-  sqlColumnType,
   sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
-} from '@themisdb/models';
+} from '@themisdb/catalog';
+import { indexOfSql, vectorSpecOf, type Store } from '@themisdb/storage';
+import { domainOf, encodingOf, externalValue, sqlColumnType } from '@themisdb/models';
 import { formatType } from '@themisdb/sql';
 
 /**

@@ -7,15 +7,8 @@ import {
 } from '@themisdb/base';
 import { ttlIndex, ttlTimeMs } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
-import {
-  clusterRoleOf,
-  type CollectionInfo,
-  immediateConstraints,
-  type IndexInfo,
-  lockInTheWay,
-  runTransaction,
-  type Store,
-} from '@themisdb/storage';
+import { clusterRoleOf, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
+import { immediateConstraints, lockInTheWay, runTransaction, type Store } from '@themisdb/storage';
 
 export interface ExpiryDeps {
   readonly store: Store;

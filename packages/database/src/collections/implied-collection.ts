@@ -1,6 +1,6 @@
 import type { ValueObject } from '@themisdb/base';
 import type { Urn } from '@themisdb/protocol';
-import type { CollectionSpec } from '@themisdb/storage';
+import type { CollectionSpec } from '@themisdb/catalog';
 
 /**
  * Infers a collection's declaration from a URN and the first document written to it. Returns undefined

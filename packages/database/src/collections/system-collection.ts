@@ -1,6 +1,7 @@
 import { hasCode } from '@themisdb/base';
 import { systemNamespace } from '@themisdb/protocol';
-import { type CollectionSpec, type IndexSpec, runSchemaChange } from '@themisdb/storage';
+import type { CollectionSpec, IndexSpec } from '@themisdb/catalog';
+import { runSchemaChange } from '@themisdb/storage';
 import type { OpenDatabase } from '../session/open-database.ts';
 
 /** Creates a collection in the system namespace when it is first needed. Any node may call this. */

@@ -2,13 +2,12 @@ import { equalValues, hasCode } from '@themisdb/base';
 import { checkReferences } from '@themisdb/models';
 import {
   isUniqueFor,
-  type CollectionInfo,
   type IndexEntry,
-  type IndexInfo,
   type Store,
   type Transaction,
   type VerifyFault,
 } from '@themisdb/storage';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 
 /**
  * Checks the constraints that span shards, on one snapshot of the whole database: no value of a unique index is held

@@ -1,10 +1,6 @@
 import type { Entity } from '@themisdb/protocol';
-import {
-  immediateConstraints,
-  type CollectionInfo,
-  type StoredRecord,
-  type WriteOptions,
-} from '@themisdb/storage';
+import { immediateConstraints, type StoredRecord, type WriteOptions } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { externalDocument, mustBeExternal } from '@themisdb/models';
 import { Collections } from '../collections/collections.ts';
 import { documentAfter } from '../entities/written-entity.ts';

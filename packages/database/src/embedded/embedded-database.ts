@@ -1,7 +1,8 @@
 import { assert } from '@themisdb/base';
 import { mustName, sqlObjects, type SqlResponse } from '@themisdb/protocol';
 import type { QueryOptions, QueryRequest } from '@themisdb/query';
-import { runTransaction, type CollectionSpec } from '@themisdb/storage';
+import { runTransaction } from '@themisdb/storage';
+import type { CollectionSpec } from '@themisdb/catalog';
 import { unrestricted } from '../access/principal.ts';
 import { embeddedCaller } from '../access/caller.ts';
 import { followChanges } from '../changes/changes.ts';

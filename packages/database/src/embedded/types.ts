@@ -11,18 +11,17 @@ import type {
   SeriesQueryRequest,
   SqlResponse,
 } from '@themisdb/protocol';
+import type { Change, ResumeToken, Isolation } from '@themisdb/storage';
 import type {
-  Change,
-  ResumeToken,
   CollectionInfo,
   CollectionSpec,
   GraphInfo,
   GraphSpec,
   IndexInfo,
   IndexSpec,
-  Isolation,
-} from '@themisdb/storage';
-import type { Explanation, QueryOptions, QueryRun } from '@themisdb/query';
+} from '@themisdb/catalog';
+import type { Explanation } from '@themisdb/planner';
+import type { QueryOptions, QueryRun } from '@themisdb/query';
 import type { CollectionChange } from '../collections/collection-change.ts';
 import type { CreateOptions } from '../collections/collections.ts';
 

@@ -1,6 +1,6 @@
 import { isObject, type ValueObject } from '@themisdb/base';
 import { ciphertextName, themisError, tokenNames } from '@themisdb/protocol';
-import { encryptionOf, type CollectionInfo } from '@themisdb/storage';
+import { encryptionOf, type CollectionInfo } from '@themisdb/catalog';
 
 /** The version, salt and authentication tag alone take 44 base64 characters. */
 const ciphertext = /^[A-Za-z0-9+/=]{44,}$/;

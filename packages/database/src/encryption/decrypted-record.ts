@@ -1,14 +1,7 @@
 import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import {
-  encryptionOf,
-  valueOfPath,
-  type AttributePath,
-  type CollectionInfo,
-  type PathReader,
-  type StoredRecord,
-  type Timestamp,
-} from '@themisdb/storage';
+import { encryptionOf, type AttributePath, type CollectionInfo } from '@themisdb/catalog';
+import { valueOfPath, type PathReader, type StoredRecord, type Timestamp } from '@themisdb/storage';
 import type { DocumentCipher } from './document-cipher.ts';
 
 /** An entity whose encrypted attributes are decrypted when they are read. */

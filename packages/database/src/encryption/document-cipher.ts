@@ -24,10 +24,9 @@ import {
   encryptionOf,
   hasServerKeys,
   type CollectionInfo,
-  type CollectionRules,
   type IndexedTokens,
-  type RulesFactory,
-} from '@themisdb/storage';
+} from '@themisdb/catalog';
+import type { CollectionRules, RulesFactory } from '@themisdb/storage';
 import { mustBeEncrypted } from './client-encrypted.ts';
 import { Keyrings, tokenKeysOf } from './keyrings.ts';
 import { mustBeUniqueUnderOldKeys } from './mixed-tokens.ts';

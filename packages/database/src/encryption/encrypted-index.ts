@@ -3,11 +3,11 @@ import {
   encryptionOf,
   parseAttributePath,
   tokensAt,
-  type IndexRange,
   type CollectionInfo,
   type IndexInfo,
   type IndexSpec,
-} from '@themisdb/storage';
+} from '@themisdb/catalog';
+import type { IndexRange } from '@themisdb/storage';
 import type { DocumentCipher } from './document-cipher.ts';
 
 /**

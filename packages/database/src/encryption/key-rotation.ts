@@ -21,7 +21,7 @@
 
 import { isThemisError } from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
-import { hasServerKeys, type CollectionInfo, type Keyring } from '@themisdb/storage';
+import { hasServerKeys, type CollectionInfo, type Keyring } from '@themisdb/catalog';
 import { tokenKeysOf } from './keyrings.ts';
 import { isUniqueByTokens } from './mixed-tokens.ts';
 import { rewriteStale, type ReencryptionDeps } from './rewrite-stale.ts';

@@ -1,7 +1,8 @@
 import { assert, utf8Decode, utf8Encode } from '@themisdb/base';
 import { FieldCipher, splitKeys, withNewKey, type RootKeys } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo, Keyring, Store } from '@themisdb/storage';
+import type { CollectionInfo, Keyring } from '@themisdb/catalog';
+import type { Store } from '@themisdb/storage';
 
 type Named = Pick<CollectionInfo, 'namespace' | 'name'>;
 

@@ -3,14 +3,11 @@
 // key with which that entity was last written.
 import { compareValues, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import { declaredFields, tokensAt, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import {
-  declaredFields,
   mergeSorted,
-  tokensAt,
   valueOfPath,
-  type CollectionInfo,
   type IndexEntry,
-  type IndexInfo,
   type IndexRange,
   type ScanRequest,
   type StoredRecord,

@@ -1,6 +1,7 @@
 import { makeObject, type Env } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import { lockInTheWay, runTransaction, type CollectionInfo, type Store } from '@themisdb/storage';
+import { lockInTheWay, runTransaction, type Store } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { DocumentCipher } from './document-cipher.ts';
 

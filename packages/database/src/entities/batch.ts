@@ -12,12 +12,11 @@ import {
 import {
   hasStoredCode,
   immediateConstraints,
-  type Catalog,
-  type CollectionInfo,
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
-import { mustBeExternal, mustHoldEntities } from '@themisdb/models';
+import { type Catalog, type CollectionInfo, mustHoldEntities } from '@themisdb/catalog';
+import { mustBeExternal } from '@themisdb/models';
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
 import { mustTable } from '../lookup/must-collection.ts';
 import { checkKey, resolveReference, targetOfKey, type Target } from '../lookup/reference.ts';

@@ -5,7 +5,7 @@ import {
   type ShortestPathRequest,
   type TraverseRequest,
 } from '@themisdb/protocol';
-import type { Catalog } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
 import { idOfReference } from '../lookup/reference.ts';
 
 /** An AQL query with its parameters. */

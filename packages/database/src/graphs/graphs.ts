@@ -1,6 +1,6 @@
 import { hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo, CollectionSpec, GraphInfo, GraphSpec } from '@themisdb/storage';
+import type { CollectionInfo, CollectionSpec, GraphInfo, GraphSpec } from '@themisdb/catalog';
 import { refuseTransaction } from '../collections/collections.ts';
 import type { Session } from '../session/session.ts';
 

@@ -36,12 +36,12 @@ import { tokenOfShardKey, tokenText } from '@themisdb/sharding';
 import {
   formatTimestamp,
   runTransaction,
-  type Catalog,
   type IdempotencyRecord,
   type Store,
   type Timestamp,
   type Transaction,
 } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Authorizer } from '../access/permission.ts';

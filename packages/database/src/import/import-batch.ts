@@ -1,5 +1,6 @@
 import type { ValueObject } from '@themisdb/base';
-import type { CollectionInfo, EncodedRows, RowLoader, Store, Rows } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { EncodedRows, RowLoader, Store, Rows } from '@themisdb/storage';
 import type {
   BatchPlan,
   CommittedBatch,

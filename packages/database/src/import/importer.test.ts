@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { ThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo, Store } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { Store } from '@themisdb/storage';
 import { makeSimEnv } from '@themisdb/testing';
 import { Importer } from './importer.ts';
 

@@ -20,15 +20,19 @@ import {
   immediateConstraints,
   runsCode,
   runTransaction,
-  type Catalog,
-  type CollectionInfo,
   type RowEncoder,
   type RowEncoderOptions,
   type Store,
   type Transaction,
 } from '@themisdb/storage';
+import {
+  type Catalog,
+  type CollectionInfo,
+  partitionLeaves,
+  throughParent,
+} from '@themisdb/catalog';
 import { uuidOfKey } from '@themisdb/sharding';
-import { mustBeExternal, partitionLeaves, throughParent, withJsonNulls } from '@themisdb/models';
+import { mustBeExternal, withJsonNulls } from '@themisdb/models';
 import { mustBeAllowed } from '../access/permission.ts';
 import { refuseTransaction } from '../collections/collections.ts';
 import { mustTable } from '../lookup/must-collection.ts';

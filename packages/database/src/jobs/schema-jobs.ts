@@ -3,12 +3,8 @@
 
 import type { Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import {
-  publicVersionOf,
-  type CollectionInfo,
-  type IndexInfo,
-  type Store,
-} from '@themisdb/storage';
+import { publicVersionOf, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
+import type { Store } from '@themisdb/storage';
 import type { CatalogView } from '@themisdb/storage/internal';
 import type { JobType } from './job-registry.ts';
 

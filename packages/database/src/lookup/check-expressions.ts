@@ -1,14 +1,14 @@
 import { mustHaveColumn, ttlIndex } from '@themisdb/models';
 import { doubleDigits, isWideDecimal, themisError } from '@themisdb/protocol';
-import { checkRowExpression, wholeDocument } from '@themisdb/query';
+import { checkRowExpression, wholeDocument } from '@themisdb/planner';
 import {
   encryptionOf,
-  isPersistent,
   parseAttributePath,
   type CollectionInfo,
   type CollectionSpec,
   type IndexSpec,
-} from '@themisdb/storage';
+} from '@themisdb/catalog';
+import { isPersistent } from '@themisdb/storage';
 
 /** Validates the computed defaults and generated columns of a declaration. @throws INVALID_FIELD, UNKNOWN_COLUMN */
 export function checkColumnExpressions(spec: CollectionSpec): void {

@@ -1,7 +1,12 @@
 import { suggest } from '@themisdb/base';
 import { defaultNamespace, themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo } from '@themisdb/storage';
-import { isListed, mustHoldEntities, mustHoldRows } from '@themisdb/models';
+import {
+  type Catalog,
+  type CollectionInfo,
+  isListed,
+  mustHoldEntities,
+  mustHoldRows,
+} from '@themisdb/catalog';
 
 /**
  * Looks up a collection by name.

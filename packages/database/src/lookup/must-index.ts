@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo, IndexInfo } from '@themisdb/storage';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 
 /** Looks up an index by name or id; the id may be a number or a string. @throws INDEX_NOT_FOUND */
 export function mustIndex(collection: CollectionInfo, nameOrId: string | number): IndexInfo {

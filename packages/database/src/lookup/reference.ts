@@ -7,7 +7,7 @@ import {
   themisError,
   type Uuid,
 } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo } from '@themisdb/storage';
+import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import { uuidOfKey } from '@themisdb/sharding';
 import { mustCollection } from './must-collection.ts';
 

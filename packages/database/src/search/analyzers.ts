@@ -1,7 +1,7 @@
 import type { ValueObject } from '@themisdb/base';
 import { analyzerNames, analyzerOf } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import type { AnalyzerInfo } from '@themisdb/storage';
+import type { AnalyzerInfo } from '@themisdb/catalog';
 import { refuseTransaction } from '../collections/collections.ts';
 import type { Session } from '../session/session.ts';
 

@@ -2,7 +2,7 @@ import { isArray, isNumber, isObject, type Value, type ValueObject } from '@them
 import { sqlColumnType } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import { utcContext } from '@themisdb/sql';
-import type { CollectionInfo, ColumnSpec, ColumnType } from '@themisdb/storage';
+import type { CollectionInfo, ColumnSpec, ColumnType } from '@themisdb/catalog';
 
 /**
  * Generates an AQL condition that is true if the attribute, or one of its elements, satisfies the

@@ -1,6 +1,6 @@
 import { objectFrom, type Value } from '@themisdb/base';
 import { themisError, type FulltextSearchRequest } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo } from '@themisdb/storage';
+import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { entityText, filterText } from './entity-filter.ts';
 

@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { HybridSearchRequest } from '@themisdb/protocol';
-import type { Catalog } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
 import { entityText, filterText } from './entity-filter.ts';
 import { fulltextCall, resolveTextFields } from './fulltext-query.ts';
 import { metricSyntax, resolveVectorIndex, type VectorQuery } from './vector-query.ts';

@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import { themisError, type VectorSearchRequest } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, IndexInfo } from '@themisdb/storage';
+import type { Catalog, CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { entityText, filterText } from './entity-filter.ts';
 

@@ -1,6 +1,6 @@
 import type { TimeSlice } from '@themisdb/base';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type {
-  CollectionInfo,
   PointRange,
   Points,
   PointsOrTotals,

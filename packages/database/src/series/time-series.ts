@@ -10,7 +10,8 @@ import {
   type SeriesQueryResponse,
   type SeriesQueryRequest,
 } from '@themisdb/protocol';
-import type { CollectionInfo, PointRange, Transaction } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { PointRange, Transaction } from '@themisdb/storage';
 import { mustCollection } from '../lookup/must-collection.ts';
 import type { Session, Written } from '../session/session.ts';
 import { aggregateGroup } from './aggregate-group.ts';

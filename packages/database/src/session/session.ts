@@ -15,7 +15,6 @@ import {
   hasStoredCode,
   retryOnConflict,
   validatedError,
-  type Catalog,
   type RetryOptions,
   type SchemaEditor,
   type Timestamp,
@@ -23,6 +22,7 @@ import {
   type TransactionOptions,
   type TransactionSource,
 } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
 import { AuthorizedTransaction, withoutAuthorization } from '../access/authorized-transaction.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Authorizer } from '../access/permission.ts';

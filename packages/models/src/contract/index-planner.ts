@@ -2,13 +2,13 @@ import type { Expression } from '@themisdb/aql';
 import type { Value } from '@themisdb/base';
 import type {
   IndexEntry,
-  IndexInfo,
   IndexKind,
   IndexRange,
   ScanRequest,
   SearchRequest,
   StoredRecord,
 } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
 import type { Meter, Steps } from './meter.ts';
 
 /** An index type with both its storage format and its query planner. */

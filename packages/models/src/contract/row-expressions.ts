@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
-import type { ColumnSpec, WriteOrigin } from '@themisdb/storage';
+import type { ColumnSpec } from '@themisdb/catalog';
+import type { WriteOrigin } from '@themisdb/storage';
 
 /** The work and memory that the expressions of one write have used. They share one limit. */
 export interface RowExpenses {

@@ -1,6 +1,7 @@
 import { makeObject, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo, CollectionRules, SchemaSpec } from '@themisdb/storage';
+import type { CollectionInfo, SchemaSpec } from '@themisdb/catalog';
+import type { CollectionRules } from '@themisdb/storage';
 import { compileSchema, type Violation } from './json-schema.ts';
 import type { SchemaWork } from './schema-work.ts';
 

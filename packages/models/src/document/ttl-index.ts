@@ -1,6 +1,7 @@
 import { objectFrom, type Value } from '@themisdb/base';
 import { themisError, tryParseDate } from '@themisdb/protocol';
-import { parseAttributePath, valueAt, type IndexInfo } from '@themisdb/storage';
+import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
+import { valueAt } from '@themisdb/storage';
 import type { PlannedIndexKind } from '../contract/index-planner.ts';
 import { isDate } from './formats.ts';
 

@@ -1,5 +1,5 @@
 import { objectFrom } from '@themisdb/base';
-import type { IndexInfo } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
 import { expect, test, vi } from 'vitest';
 import { geoIndex } from './geo-index.ts';
 

@@ -1,6 +1,7 @@
 import { isObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { parseAttributePath, valueAt, type IndexInfo } from '@themisdb/storage';
+import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
+import { valueAt } from '@themisdb/storage';
 import type { PlannedIndexKind } from '../contract/index-planner.ts';
 import {
   inTimeSlices,

@@ -1,12 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import type {
-  IndexEntry,
-  IndexInfo,
-  IndexRange,
-  ScanRequest,
-  StoredRecord,
-} from '@themisdb/storage';
+import type { IndexEntry, IndexRange, ScanRequest, StoredRecord } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
 import type { IndexSource } from '../contract/index-planner.ts';
 import {
   numberAt,

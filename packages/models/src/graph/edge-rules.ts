@@ -1,5 +1,6 @@
 import { splitEntityId, themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, CollectionRules, EdgeDefinition } from '@themisdb/storage';
+import type { Catalog, CollectionInfo, EdgeDefinition } from '@themisdb/catalog';
+import type { CollectionRules } from '@themisdb/storage';
 import { removeMatching } from '../relational/foreign-keys.ts';
 
 /**

@@ -8,12 +8,8 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { columnTypeText, themisError, type ErrorCode } from '@themisdb/protocol';
-import {
-  encryptionOf,
-  type CollectionInfo,
-  type CollectionRules,
-  type ColumnSpec,
-} from '@themisdb/storage';
+import { encryptionOf, type CollectionInfo, type ColumnSpec } from '@themisdb/catalog';
+import type { CollectionRules } from '@themisdb/storage';
 import type { CompileRowExpression, RowExpenses } from '../contract/row-expressions.ts';
 import { columnTypes, tryStored } from './column-types.ts';
 import { convertValue } from './convert-value.ts';

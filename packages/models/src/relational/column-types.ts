@@ -1,7 +1,7 @@
 import { isArray, isNumber, isObject, withDigits, type Value } from '@themisdb/base';
 import { decimals } from '@themisdb/sql';
 import { doubleDigits, isWideDecimal } from '@themisdb/protocol';
-import type { ColumnSpec, ColumnType } from '@themisdb/storage';
+import type { ColumnSpec, ColumnType } from '@themisdb/catalog';
 import { formatChecks } from '../document/formats.ts';
 import { significandOf, tryDecimal } from './decimal.ts';
 import { tryStoredTimestamp } from './timestamps.ts';

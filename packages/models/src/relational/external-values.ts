@@ -33,7 +33,8 @@ import {
   type CompositeDefinition,
   type SqlType,
 } from '@themisdb/sql';
-import type { CollectionInfo, ColumnSpec, StoredRecord } from '@themisdb/storage';
+import type { CollectionInfo, ColumnSpec } from '@themisdb/catalog';
+import type { StoredRecord } from '@themisdb/storage';
 import { storedFromText } from './sql-rules.ts';
 
 /** A map has the encodings of the fields of a composite type. */

@@ -8,18 +8,20 @@ import {
   isPersistent,
   keyOfPrimaryKey,
   shardKeyPosition,
-  type Catalog,
-  type CollectionInfo,
   type CollectionRules,
-  type ColumnSpec,
-  type ForeignKeySpec,
-  type IndexInfo,
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
+import {
+  type Catalog,
+  type CollectionInfo,
+  type ColumnSpec,
+  type ForeignKeySpec,
+  type IndexInfo,
+  sqlNameOf,
+} from '@themisdb/catalog';
 import { tryStored } from './column-types.ts';
 import { decimalSortKey } from './decimal.ts';
-import { sqlNameOf } from './sql-names.ts';
 import { shownValues, sqlViolation } from './sql-rules.ts';
 
 interface ForeignKey {

@@ -1,9 +1,14 @@
 import type { ValueObject } from '@themisdb/base';
-import type { Catalog, CollectionInfo, CollectionRules } from '@themisdb/storage';
+import {
+  type Catalog,
+  type CollectionInfo,
+  partitionLeaves,
+  mustHoldEntities,
+  sqlNameOf,
+} from '@themisdb/catalog';
+import type { CollectionRules } from '@themisdb/storage';
 import type { CompileRowExpression } from '../contract/row-expressions.ts';
 import { columnRules } from './column-rules.ts';
-import { partitionLeaves } from './partitions.ts';
-import { mustHoldEntities, sqlNameOf } from './sql-names.ts';
 import { sqlViolation } from './sql-rules.ts';
 
 /** The rules of a partitioned table, which passes new rows on and stores none. */

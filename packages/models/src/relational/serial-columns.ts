@@ -1,7 +1,12 @@
 import { tryParseInteger, type Value, type ValueObject } from '@themisdb/base';
 import { parseQualifiedName } from '@themisdb/sql';
-import type { Catalog, CollectionInfo, CollectionRules, ColumnSpec } from '@themisdb/storage';
-import { collectionNamesOf } from './sql-names.ts';
+import {
+  type Catalog,
+  type CollectionInfo,
+  type ColumnSpec,
+  collectionNamesOf,
+} from '@themisdb/catalog';
+import type { CollectionRules } from '@themisdb/storage';
 
 /** Lets every writer fill in the integer columns whose default is the next value of a sequence. */
 export function serialRules(table: CollectionInfo, catalog: Catalog): CollectionRules {

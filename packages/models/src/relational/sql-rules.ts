@@ -24,16 +24,20 @@ import {
 } from '@themisdb/sql';
 import {
   encryptionOf,
+  type CollectionInfo,
+  type ColumnSpec,
+  type SqlColumn,
+  sqlKindOf,
+  sqlNameOf,
+  sqlSchemaOf,
+} from '@themisdb/catalog';
+import {
   findColumn,
   keyOfPrimaryKey,
   shardKeyPosition,
-  type CollectionInfo,
   type CollectionRules,
-  type ColumnSpec,
-  type SqlColumn,
 } from '@themisdb/storage';
 import type { CompileRowExpression } from '../contract/row-expressions.ts';
-import { sqlKindOf, sqlNameOf, sqlSchemaOf } from './sql-names.ts';
 
 const columnTypes = new WeakMap<ColumnSpec, ColumnType>();
 

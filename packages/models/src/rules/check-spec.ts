@@ -7,16 +7,14 @@ import {
   otherAttributes,
   themisError,
 } from '@themisdb/protocol';
+import { columnPairsOf, isRetention, isUniqueOn } from '@themisdb/storage';
 import {
-  columnPairsOf,
   encryptionOf,
-  isRetention,
-  isUniqueOn,
   type Catalog,
   type CollectionSpec,
   type ColumnSpec,
   type ForeignKeySpec,
-} from '@themisdb/storage';
+} from '@themisdb/catalog';
 import { compileSchema } from '../document/json-schema.ts';
 import { columnTypes, tryStored } from '../relational/column-types.ts';
 import { decimalDigitsMax } from '../relational/decimal.ts';

@@ -2,12 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { objectFrom, type Awaitable, type Value, type ValueObject } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { loadTokenHash, uuidOfKey } from '@themisdb/sharding';
-import {
-  type CollectionInfo,
-  type CollectionSpec,
-  type Store,
-  type Transaction,
-} from '@themisdb/storage';
+import type { CollectionInfo, CollectionSpec } from '@themisdb/catalog';
+import type { Store, Transaction } from '@themisdb/storage';
 import { openStore } from '@themisdb/storage/testing';
 import { makeSimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';

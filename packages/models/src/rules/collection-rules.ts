@@ -1,11 +1,7 @@
 import type { ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import {
-  runsCode,
-  type Catalog,
-  type CollectionInfo,
-  type CollectionRules,
-} from '@themisdb/storage';
+import { runsCode, type CollectionRules } from '@themisdb/storage';
+import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import type { CompileRowExpression } from '../contract/row-expressions.ts';
 import { schemaRules } from '../document/schema-rules.ts';
 import { edgeRules, vertexRules } from '../graph/edge-rules.ts';

@@ -1,13 +1,13 @@
 import {
   immediately,
   type Cached,
-  type IndexInfo,
   type IndexSearch,
   type SegmentIndex,
   type SegmentKind,
   type SegmentSource,
   type SlotHit,
 } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
 import { runToCompletion } from '../contract/meter.ts';
 
 /** Writes a segment to blocks in memory, and opens it. */

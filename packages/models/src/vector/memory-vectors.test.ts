@@ -1,10 +1,6 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
-import {
-  parseAttributePath,
-  type IndexInfo,
-  type SlotHit,
-  type StoredRecord,
-} from '@themisdb/storage';
+import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
+import type { SlotHit, StoredRecord } from '@themisdb/storage';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { sampleByEffort } from '@themisdb/testing/effort';
 import { hitsIn } from '../testing/segments.ts';

@@ -1,7 +1,6 @@
 import { themisError } from '@themisdb/protocol';
 import {
   immediately,
-  type IndexInfo,
   type IndexSearch,
   type InMemoryIndex,
   type Reads,
@@ -10,6 +9,7 @@ import {
   type SlotSet,
   type StoredRecord,
 } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
 import { rowsMax } from './arena.ts';
 import { CodeTable, type Code } from './code-table.ts';
 import { Hnsw, type ScoredVector } from './hnsw.ts';

@@ -1,4 +1,4 @@
-import type { IndexInfo } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
 import { cosine, innerProduct, l2Distance, type Measure } from './measures.ts';
 
 /** The distance metric of a vector index. */

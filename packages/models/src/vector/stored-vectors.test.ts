@@ -1,12 +1,6 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
-import {
-  parseAttributePath,
-  type IndexInfo,
-  type SegmentIndex,
-  type SlotHit,
-  type SlotSet,
-  type StoredRecord,
-} from '@themisdb/storage';
+import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
+import type { SegmentIndex, SlotHit, SlotSet, StoredRecord } from '@themisdb/storage';
 import { describe, expect, test } from 'vitest';
 import { hitsIn, writeSegment } from '../testing/segments.ts';
 import { metrics } from './metric.ts';

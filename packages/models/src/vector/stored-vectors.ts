@@ -1,6 +1,5 @@
 import type {
   Cached,
-  IndexInfo,
   IndexSearch,
   Pause,
   Reads,
@@ -10,6 +9,7 @@ import type {
   SlotHit,
   SlotSet,
 } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
 import { rowsMax } from './arena.ts';
 import { ListDirectory, noPlace, rowBits, section } from './list-directory.ts';
 import { metricOf, type Metric } from './metric.ts';

@@ -1,6 +1,7 @@
 import { objectFrom } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { parseAttributePath, valueAt, type IndexKind } from '@themisdb/storage';
+import { parseAttributePath } from '@themisdb/catalog';
+import { valueAt, type IndexKind } from '@themisdb/storage';
 import { MemoryVectors } from './memory-vectors.ts';
 import { metricOf, metrics } from './metric.ts';
 import { StoredVectors } from './stored-vectors.ts';

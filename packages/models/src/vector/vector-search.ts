@@ -1,5 +1,6 @@
 import { isArray, isNumber, isObject, objectFrom, type Value } from '@themisdb/base';
-import type { IndexInfo, SearchRequest, StoredRecord } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
+import type { SearchRequest, StoredRecord } from '@themisdb/storage';
 import { metricOf } from './metric.ts';
 import { searchOptionsOf } from './search-options.ts';
 import { targetOf } from './vector-value.ts';

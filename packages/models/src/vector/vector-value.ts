@@ -1,6 +1,6 @@
 import { isArray, isNumber, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { IndexInfo } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
 
 /** The maximum magnitude of a component. A larger one would overflow a 32-bit float. */
 const largest = 3e38;

@@ -14,8 +14,8 @@ import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { QueryAdvice } from '@themisdb/protocol';
 import type { SqlContext, SqlParser } from '@themisdb/sql';
+import type { Catalog } from '@themisdb/catalog';
 import type {
-  Catalog,
   Consistency,
   Isolation,
   LockWaitListener,
@@ -23,9 +23,7 @@ import type {
   Timestamp,
   Transaction,
 } from '@themisdb/storage';
-import type { RoutingParameter } from '../plan/strategy.ts';
-import type { Explanation, QueryWarning } from '../plan/explanation.ts';
-import type { BoundPlan } from '../plan/bound-plan.ts';
+import type { RoutingParameter, Explanation, QueryWarning, BoundPlan } from '@themisdb/planner';
 
 /**
  * Executes AQL queries against one store and returns their results in batches.

@@ -1,14 +1,17 @@
 import { Columns, Constant, Struct, vectorOf } from '@themisdb/columnar';
 import { isArray, isObject, type Value } from '@themisdb/base';
-import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { KeySet } from '../runtime/key-table.ts';
-import { valueBytes } from '../runtime/value-bytes.ts';
-import { keyOf } from '../runtime/value-key.ts';
+import {
+  type Evaluate,
+  type EvaluationContext,
+  KeySet,
+  valueBytes,
+  keyOf,
+} from '@themisdb/expression';
 import { openColumns, openResults, rebatch, streamOf, type Chain } from './chain.ts';
 import { mapRows } from './map-rows.ts';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, ColumnOperator, Row, Run } from './operator.ts';
-import type { Reader, Source } from './scan.ts';
+import type { Reader, Source } from './scans/scan.ts';
 import { asColumns, asRows, LikeInput, rowsOf } from './batches.ts';
 
 /** Puts each item of a source into one register. */

@@ -1,6 +1,6 @@
 import { keyBytesMax, looksLikeUrn, parseUrn, splitEntityId, type Uuid } from '@themisdb/protocol';
 import { hasCode } from '@themisdb/base';
-import type { Catalog, CollectionInfo } from '@themisdb/storage';
+import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import { uuidOfKey } from '@themisdb/sharding';
 
 /** The uuid for a `_key`. Different keys can map to the same uuid, so callers must compare the record's `_key`. */

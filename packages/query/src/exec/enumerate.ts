@@ -1,8 +1,7 @@
 import { isArray, typeRank, type Value } from '@themisdb/base';
 import { Coded, Columns, concat, Constant, vectorOf, type Vector } from '@themisdb/columnar';
 import { themisError } from '@themisdb/protocol';
-import { integersBetween } from '../runtime/range.ts';
-import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { integersBetween, type Evaluate, type EvaluationContext } from '@themisdb/expression';
 import { columnRowsMax, columnRowsMin, rowsOf } from './batches.ts';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, Batch, ColumnOperator, Row, Run } from './operator.ts';

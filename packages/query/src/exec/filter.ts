@@ -1,7 +1,6 @@
 import { Columns, type Vector } from '@themisdb/columnar';
-import type { EvaluationContext } from '../runtime/contract.ts';
+import { type EvaluationContext, truthy } from '@themisdb/expression';
 import type { AnyBatch, AnyBatches, ColumnOperator, Row, Run } from './operator.ts';
-import { truthy } from '../runtime/convert.ts';
 import { positionsWhere } from './vectors/apply-closure.ts';
 import { rowsOf } from './batches.ts';
 import type { Calculation } from './vectors/calculation.ts';

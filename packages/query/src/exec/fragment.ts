@@ -1,8 +1,8 @@
 import { isArray, makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, IndexInfo } from '@themisdb/storage';
-import type { EvaluationContext, Row } from '../runtime/contract.ts';
-import type { Pipeline } from '../plan/node.ts';
+import type { Catalog, CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import type { EvaluationContext, Row } from '@themisdb/expression';
+import type { Pipeline } from '@themisdb/planner';
 import type { Chain } from './chain.ts';
 
 /**

@@ -1,6 +1,7 @@
 import { makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { Columns, type Vector } from '@themisdb/columnar';
-import type { CollectionInfo, FragmentReads, NodeRows } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { FragmentReads, NodeRows } from '@themisdb/storage';
 import { asColumns, asRows, columnRowsMin } from './batches.ts';
 import { openColumns, streamOf } from './chain.ts';
 import type { Fragment, FragmentProgram, FragmentSummary } from './fragment.ts';

@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
-import type { CompileScope, Row } from '../runtime/contract.ts';
-import { sameSteps } from '../plan/attribute-access.ts';
+import type { CompileScope, Row } from '@themisdb/expression';
+import { sameSteps } from '@themisdb/planner';
 
 export interface ProjectedAttribute {
   readonly variable: string;

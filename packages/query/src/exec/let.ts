@@ -1,9 +1,8 @@
 import { Columns } from '@themisdb/columnar';
 import { andThen, type Value } from '@themisdb/base';
 import type { CodeCaller } from '@themisdb/storage';
-import type { PlanNode } from '../plan/node.ts';
-import type { Evaluate } from '../runtime/contract.ts';
-import { valueBytes } from '../runtime/value-bytes.ts';
+import type { PlanNode } from '@themisdb/planner';
+import { type Evaluate, valueBytes } from '@themisdb/expression';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, ColumnOperator, Operator, Row, Run } from './operator.ts';
 import { rowsOf } from './batches.ts';

@@ -1,6 +1,6 @@
 import { themisError } from '@themisdb/protocol';
 import { isNumber, type Value } from '@themisdb/base';
-import type { Evaluate } from '../runtime/contract.ts';
+import type { Evaluate } from '@themisdb/expression';
 import type { AnyBatches, ColumnOperator, Origin, Run } from './operator.ts';
 
 export interface LimitDeps {

@@ -1,40 +1,43 @@
 import type { Value } from '@themisdb/base';
-import type { Catalog, WriteEvent, WriteIntent } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
+import type { WriteEvent, WriteIntent } from '@themisdb/storage';
 import {
   canRunOnShard,
   isColocatedJoin,
   isEachMovable,
-} from '../optimizer/rules/gather-from-shards.ts';
-import type { Expression, FunctionCall } from '../plan/expression.ts';
-import { compileCode } from '../expression/index.ts';
-import { triggerEventsOf } from '../plan/write-events.ts';
-import type { Evaluate } from '../runtime/contract.ts';
-import { growthOf, mustAggregate } from './aggregate-code.ts';
-import type {
-  CollectNode,
-  CountNode,
-  DerivedNode,
-  GatherNode,
-  Pipeline,
-  Plan,
-  PlanNode,
-  ReturnNode,
-  ScanNode,
-  SubqueryNode,
-} from '../plan/node.ts';
-import { variablesOf, variablesOfPipeline } from '../plan/variables.ts';
+  triggerEventsOf,
+  type CollectNode,
+  type CountNode,
+  type DerivedNode,
+  type GatherNode,
+  type Pipeline,
+  type Plan,
+  type PlanNode,
+  type ReturnNode,
+  type ScanNode,
+  type SubqueryNode,
+  variablesOf,
+  variablesOfPipeline,
+  writeByKey,
+  type WriteByKey,
+  reference,
+  type Expression,
+  type FunctionCall,
+} from '@themisdb/planner';
+import { compileCode, type Evaluate, compileSetCall } from '@themisdb/expression';
+import { growthOf, mustAggregate } from './grouping/aggregate-code.ts';
 import { makeAnalysis } from './analysis/analyse.ts';
 import type { Chain } from './chain.ts';
-import { makeCountCollect, makeCollect } from './collect.ts';
-import { makeCount } from './count.ts';
+import { makeCountCollect, makeCollect } from './grouping/collect.ts';
+import { makeCount } from './scans/count.ts';
 import { makeEnumerate, makeRangeEnumerate } from './enumerate.ts';
 import { makeFilter, testOf, type Test } from './filter.ts';
 import { pipelineValue, type Fragment, type FragmentProgram } from './fragment.ts';
 import { type GatherDeps, makeGather, readerOf } from './gather.ts';
-import type { CollectDeps } from './groups.ts';
+import type { CollectDeps } from './grouping/groups.ts';
 import { Layout } from './layout.ts';
 import { makeAwaitingLet, makeCallingLet, makeLet } from './let.ts';
-import { makeAnalytic } from './analytic.ts';
+import { makeAnalytic } from './grouping/analytic.ts';
 import {
   makeDerived,
   makeFunctionScan,
@@ -42,17 +45,16 @@ import {
   spoolSource,
   valueReader,
 } from './derived.ts';
-import { makeHashJoin } from './hash-join.ts';
-import { makeJoin } from './join.ts';
-import type { Field } from './read-record.ts';
-import { makeScan } from './scan.ts';
-import { compileSetCall } from '../expression/typed-call.ts';
+import { makeHashJoin } from './joins/hash-join.ts';
+import { makeJoin } from './joins/join.ts';
+import type { Field } from './scans/read-record.ts';
+import { makeScan } from './scans/scan.ts';
 import { makeLimit } from './limit.ts';
-import { makeLookup } from './lookup.ts';
-import { type LoweringTools, lowerScan, readAheadRowsOf, recordOf } from './lower-scan.ts';
+import { makeLookup } from './scans/lookup.ts';
+import { type LoweringTools, lowerScan, readAheadRowsOf, recordOf } from './scans/lower-scan.ts';
 import { lowerPathSearch, lowerTraversal } from './traversal/lower.ts';
-import { makeMaterialize } from './materialize.ts';
-import { isPlainTarget, makeModify } from './modify.ts';
+import { makeMaterialize } from './scans/materialize.ts';
+import { isPlainTarget, makeModify } from './writes/modify.ts';
 import type {
   AnyOperator,
   Batches,
@@ -64,15 +66,13 @@ import type {
 } from './operator.ts';
 import { makeDistinct } from './return.ts';
 import { makeSort } from './sort.ts';
-import { asStatement } from './statement-writes.ts';
+import { asStatement } from './writes/statement-writes.ts';
 import { makeSubquery, type SubqueryDeps } from './subquery.ts';
-import { makeUpsert } from './upsert.ts';
-import { windowClause } from './window-clause.ts';
-import { makeWordCount } from './word-count.ts';
-import { writeByKey, type WriteByKey } from '../plan/by-key.ts';
+import { makeUpsert } from './writes/upsert.ts';
+import { windowClause } from './grouping/window-clause.ts';
+import { makeWordCount } from './scans/word-count.ts';
 import { asRows } from './batches.ts';
 import { Calculation } from './vectors/calculation.ts';
-import { reference } from '../plan/build.ts';
 
 type Schema = Pick<LoweringTools, 'catalog' | 'indexKinds'>;
 

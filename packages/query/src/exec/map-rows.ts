@@ -1,4 +1,4 @@
-import type { EvaluationContext } from '../runtime/contract.ts';
+import type { EvaluationContext } from '@themisdb/expression';
 import type { Run } from './operator.ts';
 
 /** Maps items in time slices. `compute` may be called again for the same item (see `Run.advance`). */

@@ -1,7 +1,7 @@
 import type { Lease } from '@themisdb/base';
 import { memoryExhausted, themisError } from '@themisdb/protocol';
-import { valueBytes } from '../runtime/value-bytes.ts';
-import { isRecord, recordBytes } from './materialize.ts';
+import { valueBytes } from '@themisdb/expression';
+import { isRecord, recordBytes } from './scans/materialize.ts';
 import type { Batch, MemoryMeter, Row } from './operator.ts';
 
 const blockBytesMin = 16 * 1024;

@@ -2,10 +2,9 @@ import type { Columns } from '@themisdb/columnar';
 import type { Awaitable, Value } from '@themisdb/base';
 import type { Transaction } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
-import type { EvaluationContext, Row } from '../runtime/contract.ts';
+import type { EvaluationContext, Row, Steps } from '@themisdb/expression';
 import type { Fragment, MeasuredNode } from './fragment.ts';
 import type { TemporaryFile } from './spill/spill-folder.ts';
-import type { Steps } from '../runtime/steps.ts';
 import type { GraphReads, ShardWork } from '../contract/query-engine.ts';
 
 /**

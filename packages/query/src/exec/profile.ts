@@ -1,11 +1,11 @@
 import type { Clock } from '@themisdb/base';
+import type { Explanation } from '@themisdb/planner';
 import type {
   GraphReads,
   ProfiledNode,
   QueryProfile,
   ShardWork,
 } from '../contract/query-engine.ts';
-import type { Explanation } from '../plan/explanation.ts';
 import type { MeasuredNode } from './fragment.ts';
 import type { AnyBatches, Counters } from './operator.ts';
 

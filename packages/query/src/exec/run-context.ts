@@ -1,6 +1,5 @@
 import type { Env } from '@themisdb/base';
-import type { EvaluationContext } from '../runtime/contract.ts';
-import type { ReplayLog } from '../runtime/steps.ts';
+import type { EvaluationContext, ReplayLog } from '@themisdb/expression';
 
 /** The services that a context delegates to its execution. */
 export interface RunServices extends Pick<

@@ -2,12 +2,18 @@ import type { Env, Value, Holder, Quota } from '@themisdb/base';
 import { isErrorCode, errorSpec, themisError } from '@themisdb/protocol';
 import type { Transaction } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
-import type { EvaluationContext, InvariantList } from '../runtime/contract.ts';
-import type { KeyTable } from '../runtime/key-table.ts';
-import { QueryLocalCache } from '../runtime/query-local-cache.ts';
-import { ReplayLog, resume, EvaluationSuspended, type Steps } from '../runtime/steps.ts';
+import {
+  type EvaluationContext,
+  type InvariantList,
+  type KeyTable,
+  QueryLocalCache,
+  ReplayLog,
+  resume,
+  EvaluationSuspended,
+  type Steps,
+} from '@themisdb/expression';
+import type { QueryWarning } from '@themisdb/planner';
 import type { QueryIdentity } from '../contract/query-engine.ts';
-import type { QueryWarning } from '../plan/explanation.ts';
 import { Meter } from './memory.ts';
 import type { Counters, Run, ValueSpools } from './operator.ts';
 import type { Profiler } from './profile.ts';

@@ -1,4 +1,4 @@
-import type { Evaluate } from '../runtime/contract.ts';
+import type { Evaluate } from '@themisdb/expression';
 import { asColumns, LikeInput } from './batches.ts';
 import { limitValue } from './limit.ts';
 import type { ColumnOperator } from './operator.ts';

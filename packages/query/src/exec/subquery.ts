@@ -1,13 +1,12 @@
 import { Columns } from '@themisdb/columnar';
-import { valueBytes } from '../runtime/value-bytes.ts';
+import { valueBytes, type Evaluate } from '@themisdb/expression';
 import type { Value } from '@themisdb/base';
-import type { Evaluate } from '../runtime/contract.ts';
 import type { Test } from './filter.ts';
 import { openChain, openChainOn, openChainOver, openResults, type Chain } from './chain.ts';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Run } from './operator.ts';
 import { readFirst } from './spill/spool.ts';
-import { WrittenKeys } from './written-once.ts';
+import { WrittenKeys } from './writes/written-once.ts';
 
 export interface SubqueryDeps {
   readonly nodeId: number;

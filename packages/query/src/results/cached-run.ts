@@ -1,8 +1,9 @@
 import { isArray, isObject, makeObject, type Clock, type Value } from '@themisdb/base';
-import type { CollectionInfo, Transaction } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { Transaction } from '@themisdb/storage';
+import { valueBytes } from '@themisdb/expression';
 import { HeldMemory } from '../exec/memory.ts';
 import type { Execution } from '../exec/run.ts';
-import { valueBytes } from '../runtime/value-bytes.ts';
 import type { ResultCacheUse } from '../contract/query-engine.ts';
 import type { CachedResult, CollectionVersions, ResultCache } from './result-cache.ts';
 import { catalogKey } from './catalog-key.ts';

@@ -1,4 +1,4 @@
-import type { Catalog } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
 
 /** Identifies the visible catalog, so that only callers who see the same collections share cached results. */
 export function catalogKey(catalog: Catalog): string {

@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache';
 import type { Value } from '@themisdb/base';
+import type { QueryWarning } from '@themisdb/planner';
 import type { ResultCacheStats, ResultCacheUse } from '../contract/query-engine.ts';
-import type { QueryWarning } from '../plan/explanation.ts';
 
 /** Collection versions by collection id. */
 export type CollectionVersions = ReadonlyMap<number, string | undefined>;

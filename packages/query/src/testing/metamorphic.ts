@@ -3,7 +3,7 @@ import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { indexKinds } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
-import { ruleNames } from '../optimizer/optimize.ts';
+import { ruleNames } from '@themisdb/planner';
 import { evaluateNaively } from './naive.ts';
 import { randomDocuments, randomQuery } from './random-query.ts';
 import { TestDatabase } from './test-database.ts';

@@ -1,4 +1,4 @@
-import { testContext } from '../expression/testing.ts';
+import { testContext } from '@themisdb/expression/testing';
 import { compareValues, equalValues, isArray, isObject, type Value } from '@themisdb/base';
 import {
   children,
@@ -8,8 +8,12 @@ import {
   type Node,
   type Target,
 } from '@themisdb/aql';
-import { compileExpression, truthy, type EvaluationContext } from '../expression/index.ts';
-import { aggregateTable } from '../functions/index.ts';
+import {
+  compileExpression,
+  truthy,
+  type EvaluationContext,
+  aggregateTable,
+} from '@themisdb/expression';
 
 /**
  * A reference evaluator for differential tests. It evaluates clause by clause over lists of environments, without

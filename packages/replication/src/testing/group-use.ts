@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
 import { objectFrom, toHex, type ValueObject } from '@themisdb/base';
-import { verify, type CollectionInfo, type ShardStore } from '@themisdb/storage';
+import { verify, type ShardStore } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { withCoordinator } from '@themisdb/storage/testing';
 import { uuidOfKey } from '@themisdb/sharding';
-import type { Replica } from '../contract.ts';
-import type { SimOptions } from './sim-group.ts';
-import { SimGroup } from './sim-group.ts';
+import type { Replica } from '../contract/contract.ts';
+import { type SimOptions, SimGroup } from './sim-group.ts';
 
 export const strong = { type: 'strong' } as const;
 export const soon = { timeoutMs: 10_000 };

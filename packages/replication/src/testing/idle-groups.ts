@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { Replica } from '../contract.ts';
-import { defaultTiming } from '../timing.ts';
+import type { Replica } from '../contract/contract.ts';
+import { defaultTiming } from '../contract/timing.ts';
 import { makeCollection, put } from './group-use.ts';
 import { SimGroup, type SimOptions } from './sim-group.ts';
 

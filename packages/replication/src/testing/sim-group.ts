@@ -9,11 +9,10 @@ import type {
   RaftTransport,
   Replica,
   SnapshotRequest,
-} from '../contract.ts';
-import { decodeFrame, encodeFrame, type RaftFrame } from '../message-codec.ts';
+} from '../contract/contract.ts';
+import { decodeFrame, encodeFrame, type RaftFrame } from '../transport/message-codec.ts';
 import { NodeReplicas, type NodeReplicasOptions } from '../node-replicas.ts';
-import type { ReplicaOptions } from '../open.ts';
-import { noReceiver } from '../open.ts';
+import { type ReplicaOptions, noReceiver } from '../open.ts';
 
 // Compiling WebAssembly takes real time, which simulated time does not wait for.
 await loadTokenHash();

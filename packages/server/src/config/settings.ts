@@ -1,8 +1,7 @@
 import { themisError } from '@themisdb/protocol';
+import type { NodeAddress } from '@themisdb/cluster';
 import type { ConfigKey } from './keys.ts';
 import { readPeers } from './peers.ts';
-import type { NodeAddress } from '@themisdb/cluster';
-import type {} from './server-config.ts';
 
 export type Setting = string | number | boolean | readonly string[] | readonly NodeAddress[];
 

@@ -1,4 +1,4 @@
-import { namespaceOfDatabase } from '@themisdb/models';
+import { namespaceOfDatabase } from '@themisdb/catalog';
 import { boundScramMechanism, limitToRouter, scramMechanism } from '@themisdb/auth';
 import { hasCode } from '@themisdb/base';
 import { systemNamespace, type Principal } from '@themisdb/database';

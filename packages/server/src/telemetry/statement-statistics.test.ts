@@ -1,6 +1,6 @@
 import { silentLog, type Disk, type Log } from '@themisdb/base';
 import type { FinishedQuery } from '@themisdb/query';
-import type { Catalog } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { QueryAdvice, StatementBody } from '@themisdb/protocol';
-import { hasIndexOn, isWorthwhile } from '@themisdb/query';
-import type { Catalog } from '@themisdb/storage';
+import { hasIndexOn, isWorthwhile } from '@themisdb/planner';
+import type { Catalog } from '@themisdb/catalog';
 import { z } from 'zod';
 
 const sums = [

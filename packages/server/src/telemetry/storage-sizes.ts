@@ -2,7 +2,7 @@ import { totalBytes, type CollectionSize, type ShardSize } from '@themisdb/proto
 import { shardName } from '@themisdb/sharding';
 import { sizeOfCollection, sizeOfReplica } from '@themisdb/storage';
 import { systemNamespace } from '@themisdb/database';
-import { sqlKindOf } from '@themisdb/models';
+import { sqlKindOf } from '@themisdb/catalog';
 import type { NodeData } from '../contract/node-data.ts';
 
 /** The sizes of the replicas on one node. */

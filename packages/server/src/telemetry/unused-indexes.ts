@@ -1,5 +1,5 @@
 import type { UnusedIndex } from '@themisdb/protocol';
-import type { CollectionInfo, IndexInfo } from '@themisdb/storage';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { StatementTotals } from './statement-totals.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { functionTable } from '@themisdb/query';
+import { functionTable } from '@themisdb/expression';
 import { z } from 'zod';
 import type { Route } from '../http/routing/route.ts';
 

@@ -3,14 +3,14 @@ import { sessionBugs } from './session-bugs.ts';
 import { shardBugs } from './shard-bugs.ts';
 import { sqlBugs } from './sql-bugs.ts';
 
-const replica = 'replication/src/replica.ts';
-const loop = 'replication/src/core-loop.ts';
-const inbox = 'replication/src/inbox.ts';
-const applier = 'replication/src/applier.ts';
-const replicaLog = 'replication/src/replica-log.ts';
-const reads = 'replication/src/reads.ts';
-const incoming = 'replication/src/incoming-snapshot.ts';
-const fetching = 'replication/src/snapshot-fetch.ts';
+const replica = 'replication/src/replica/replica.ts';
+const loop = 'replication/src/replica/core-loop.ts';
+const inbox = 'replication/src/replica/inbox.ts';
+const applier = 'replication/src/replica/applier.ts';
+const replicaLog = 'replication/src/log/replica-log.ts';
+const reads = 'replication/src/replica/reads.ts';
+const incoming = 'replication/src/snapshots/incoming-snapshot.ts';
+const fetching = 'replication/src/replica/snapshot-fetch.ts';
 const pipeline = 'storage/src/log/pipeline.ts';
 const router = 'cluster/src/requests/request-router.ts';
 const replicated = 'storage/src/log/replicated-effects.ts';
@@ -198,7 +198,7 @@ const groupBugs: readonly PlantedBug[] = [
       thinkMs: 10,
       delayMs: 2,
     },
-    test: 'replication/src/reads.test.ts',
+    test: 'replication/src/replica/reads.test.ts',
   },
   {
     ...bug('a broken connection triggers an election during a lease', [
@@ -213,7 +213,7 @@ const groupBugs: readonly PlantedBug[] = [
     'the lease outlives a transfer and a step down',
     [reads, 'this.#leaseEndMs = Number.NEGATIVE_INFINITY;\n  }', '}'],
     [
-      'replication/src/core-state.ts',
+      'replication/src/replica/core-state.ts',
       'this.isLeading && this.term !== this.offeredTerm ? this.commitIndex : undefined',
       'this.commitIndex',
     ],
@@ -243,7 +243,7 @@ const groupBugs: readonly PlantedBug[] = [
       'return this.#context.machine.applied.timestamp >= timestamp;',
       'return this.#context.machine.applied.timestamp >= timestamp - 0x10_0000_0000n;',
     ]),
-    test: 'replication/src/reads.test.ts',
+    test: 'replication/src/replica/reads.test.ts',
   },
   {
     ...bug('bounded reads exceed their staleness bound', [
@@ -251,7 +251,7 @@ const groupBugs: readonly PlantedBug[] = [
       'if (this.#now() - this.#freshMs <= mode.maxLagMs) return;',
       'if (this.#now() - this.#freshMs <= 20 * mode.maxLagMs) return;',
     ]),
-    test: 'replication/src/reads.test.ts',
+    test: 'replication/src/replica/reads.test.ts',
   },
   {
     ...bug('a checkpoint does not drain the apply buffer', [
@@ -300,12 +300,12 @@ const groupBugs: readonly PlantedBug[] = [
   },
   {
     ...bug('a snapshot installation is not recorded in the WAL', [
-      'replication/src/state-record.ts',
+      'replication/src/log/state-record.ts',
       'out.u8(installing === undefined ? 0 : 1);\n  if (installing !== undefined) {',
       'out.u8(0);\n  if (installing !== undefined && installing.index < 0) {',
     ]),
     fixed: crashedInstalls,
-    test: 'replication/src/snapshots.test.ts',
+    test: 'replication/src/snapshots/snapshots.test.ts',
   },
   {
     ...bug('a snapshot download resumes after a failed write', [
@@ -320,7 +320,7 @@ const groupBugs: readonly PlantedBug[] = [
       checkpointKb: 4,
       cutNode: 40,
     }),
-    test: 'replication/src/incoming-snapshot.test.ts',
+    test: 'replication/src/snapshots/incoming-snapshot.test.ts',
   },
   {
     ...bug(
@@ -333,7 +333,7 @@ const groupBugs: readonly PlantedBug[] = [
       ],
     ),
     fixed: crashedInstalls,
-    test: 'replication/src/snapshots.test.ts',
+    test: 'replication/src/snapshots/snapshots.test.ts',
   },
   bug(
     'the last entries are applied again after a restart',
@@ -361,7 +361,7 @@ const groupBugs: readonly PlantedBug[] = [
     ...bug(
       'a replica that lost its disk is trusted',
       [
-        'replication/src/peers.ts',
+        'replication/src/replica/peers.ts',
         'if (known?.incarnation === incarnation) return !this.#learning.has(from);',
         'if (known !== undefined) return true;',
       ],
@@ -421,11 +421,11 @@ const groupBugs: readonly PlantedBug[] = [
   },
   {
     ...bug('a leader accepts commits before applying earlier terms', [
-      'replication/src/roles.ts',
+      'replication/src/replica/roles.ts',
       'leading.isReady || machine.applied.index < leading.index)',
       'leading.isReady)',
     ]),
-    test: 'replication/src/reads.test.ts',
+    test: 'replication/src/replica/reads.test.ts',
   },
   {
     ...bug('an unknown outcome is reported as a failure', [
@@ -441,7 +441,7 @@ const groupBugs: readonly PlantedBug[] = [
       'Math.max(machine.applied.index, state.restoredTo)',
       'machine.applied.index',
     ]),
-    test: 'replication/src/applier.test.ts',
+    test: 'replication/src/replica/applier.test.ts',
   },
   bug('the membership is not stored', [
     applyStep,
@@ -459,7 +459,7 @@ const groupBugs: readonly PlantedBug[] = [
       ],
     ),
     fixed: { churn: 12, cutNode: 12, checkpointKb: 200, logCacheKb: 200 },
-    test: 'replication/src/members.test.ts',
+    test: 'replication/src/replica/members.test.ts',
   },
   {
     ...bug(
@@ -479,11 +479,11 @@ const groupBugs: readonly PlantedBug[] = [
       flood: 1.5,
       streamBreakPercent: 0,
     },
-    test: 'replication/src/snapshots.test.ts',
+    test: 'replication/src/snapshots/snapshots.test.ts',
   },
   {
     ...bug('the entries that follow a snapshot in transit are evicted', [
-      'replication/src/retained-entries.ts',
+      'replication/src/replica/retained-entries.ts',
       'const joiner = this.#joiners.get(id);',
       'const joiner = this.#joiners.get(-id);',
     ]),
@@ -520,7 +520,7 @@ const groupBugs: readonly PlantedBug[] = [
       ],
     ),
     fixed: only({ registers: 1, fullStatePercent: 40, crash: 30, transfer: 60, churn: 12 }),
-    test: 'replication/src/replica-log.test.ts',
+    test: 'replication/src/log/replica-log.test.ts',
   },
   {
     ...bug(
@@ -559,7 +559,7 @@ const groupBugs: readonly PlantedBug[] = [
     test: 'storage/src/log/overtaken.test.ts',
   },
   bug('node heartbeats carry no hash of the quiesced groups', [
-    'replication/src/node-heartbeats.ts',
+    'replication/src/transport/node-heartbeats.ts',
     'if (hash === peer.followed.hash) {',
     'if (hash >= 0) {',
   ]),

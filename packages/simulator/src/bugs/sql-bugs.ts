@@ -71,11 +71,11 @@ export const sqlBugs: readonly PlantedBug[] = [
     { sqlSequences: 4, shards: 1 },
     'nextval waits as another session, and without a limit',
     [
-      sql('system-catalog/sequences'),
+      sql('system-catalog/functions/sequences'),
       '() => user.lockSession',
       '() => `${user.lockSession}-lease`',
     ],
-    [sql('system-catalog/sequences'), '() => user.lockWait()', '() => ({})'],
+    [sql('system-catalog/functions/sequences'), '() => user.lockWait()', '() => ({})'],
   ),
   {
     ...under({ sqlLoads: 3, sqlLists: 3 }, 'the commit of an expired transaction reports success', [

@@ -1,6 +1,7 @@
 import { objectFrom, type Prng, type Value, type ValueObject } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
-import type { CollectionInfo, StoredRecord, Transaction } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { StoredRecord, Transaction } from '@themisdb/storage';
 import { uuidOfKey } from '@themisdb/sharding';
 
 import type { Data } from '../world/service.ts';

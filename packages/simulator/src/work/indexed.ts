@@ -1,12 +1,6 @@
 import { hasCode, type Prng, type Value } from '@themisdb/base';
-import type {
-  CollectionInfo,
-  Comparison,
-  IndexInfo,
-  IndexSpec,
-  StoredRecord,
-  Transaction,
-} from '@themisdb/storage';
+import type { CollectionInfo, IndexInfo, IndexSpec } from '@themisdb/catalog';
+import type { Comparison, StoredRecord, Transaction } from '@themisdb/storage';
 import type { World } from '../world/world.ts';
 import { collectionOf, put, readOf, reading, writing } from './documents.ts';
 import type { Session } from './session.ts';

@@ -1,6 +1,6 @@
 // The text and CSV formats of COPY. Source: PostgreSQL's manual, "COPY", section "File Formats".
 
-import { sqlTree } from '@themisdb/query';
+import { sqlTree } from '@themisdb/planner';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import { isOn } from '../ddl/ddl-context.ts';
 

@@ -1,5 +1,6 @@
 import { memoryExhausted } from '@themisdb/protocol';
-import { runsCode, type CollectionInfo, type Loader, type TextColumn } from '@themisdb/storage';
+import { runsCode, type Loader, type TextColumn } from '@themisdb/storage';
+import { type CollectionInfo, sqlNameOf } from '@themisdb/catalog';
 import {
   isThemisError,
   makeObject,
@@ -10,14 +11,10 @@ import {
   type Value,
   type ValueObject,
 } from '@themisdb/base';
-import { sqlColumnType, sqlNameOf } from '@themisdb/models';
-import {
-  asSqlViolation,
-  defaultText,
-  tableColumns,
-  valueBytes,
-  type TableColumn,
-} from '@themisdb/query';
+import { sqlColumnType } from '@themisdb/models';
+import { asSqlViolation } from '@themisdb/query';
+import { defaultText, tableColumns, type TableColumn } from '@themisdb/planner';
+import { valueBytes } from '@themisdb/expression';
 import {
   decodeText,
   qualifiedName,

@@ -1,6 +1,6 @@
 // COPY TO STDOUT runs as a SELECT. For COPY FROM STDIN, see copy-from.ts.
 
-import type { CollectionInfo } from '@themisdb/storage';
+import { type CollectionInfo, sqlSchemaOf } from '@themisdb/catalog';
 import {
   throwIfAborted,
   type Abortable,
@@ -8,14 +8,13 @@ import {
   type Lease,
   type Value,
 } from '@themisdb/base';
-import { sqlSchemaOf } from '@themisdb/models';
 import {
   hasAttributes,
   mustRelation,
   sqlTree,
   tableColumns,
   type TableColumn,
-} from '@themisdb/query';
+} from '@themisdb/planner';
 import {
   qualifiedName,
   quoteIdentifier,
@@ -36,7 +35,7 @@ import { optionsOf } from '../ddl/ddl-context.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import type { TransactionBlock } from '../statement/transaction-block.ts';
 import { castName, CopyFrom } from './copy-from.ts';
-import { currentRelation } from '../system-catalog/sync-definitions.ts';
+import { currentRelation } from '../system-catalog/names/sync-definitions.ts';
 
 /** The COPY subprotocol of a connection. */
 export interface CopyChannel {

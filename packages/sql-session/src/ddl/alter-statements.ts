@@ -3,10 +3,16 @@
 
 import { isArray, type Value } from '@themisdb/base';
 import type { CollectionChange } from '@themisdb/database';
-import { sqlColumnType, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import { sqlColumnType } from '@themisdb/models';
+import {
+  sqlNameOf,
+  sqlSchemaOf,
+  type Catalog,
+  type CollectionInfo,
+  type ColumnSpec,
+} from '@themisdb/catalog';
 import { columnOfAttribute, stringifyJson, themisError } from '@themisdb/protocol';
 import { formatType, quoteIdentifier as quoted, types, type SqlType } from '@themisdb/sql';
-import type { Catalog, CollectionInfo, ColumnSpec } from '@themisdb/storage';
 
 type ColumnChange = NonNullable<CollectionChange['alterColumns']>[number];
 type ForeignKey = NonNullable<CollectionChange['addForeignKeys']>[number];

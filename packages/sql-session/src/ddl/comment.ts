@@ -1,17 +1,17 @@
-import { sqlTree } from '@themisdb/query';
+import { sqlTree } from '@themisdb/planner';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
-import type { CollectionInfo, SqlComment } from '@themisdb/storage';
-import { targetIndex } from './alter.ts';
+import type { CollectionInfo, SqlComment } from '@themisdb/catalog';
+import { targetIndex } from './tables/alter.ts';
 import { objectNameOf, objectWord, relationNameOf, type Ddl } from './ddl-context.ts';
 import { relationKinds } from './drop-objects.ts';
-import { targetType } from './enum-statements.ts';
-import { targetRoutine } from './routine-signature.ts';
-import { schemaCollection } from './schema-statements.ts';
-import { TableChange } from './table-change.ts';
-import { draftOf, type TableDraft } from './table-draft.ts';
-import { changeDatabase } from './database-statements.ts';
-import { changeExtension } from './extension-statements.ts';
-import { changeTrigger } from './trigger-statements.ts';
+import { targetType } from './types/enum-statements.ts';
+import { targetRoutine } from './routines/routine-signature.ts';
+import { schemaCollection } from './databases/schema-statements.ts';
+import { TableChange } from './tables/table-change.ts';
+import { draftOf, type TableDraft } from './tables/table-draft.ts';
+import { changeDatabase } from './databases/database-statements.ts';
+import { changeExtension } from './databases/extension-statements.ts';
+import { changeTrigger } from './routines/trigger-statements.ts';
 
 function changeTable(
   table: CollectionInfo,

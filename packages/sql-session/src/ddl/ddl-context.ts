@@ -7,7 +7,11 @@ import {
   sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
-} from '@themisdb/models';
+  type CollectionInfo,
+  type CollectionSpec,
+  type ObjectAccess,
+  type SqlDefinition,
+} from '@themisdb/catalog';
 import {
   findRelation,
   mustRelation,
@@ -15,7 +19,7 @@ import {
   type CodeVariables,
   type RelationName,
   type SqlSchema,
-} from '@themisdb/query';
+} from '@themisdb/planner';
 import {
   normalizeSql,
   sqlError,
@@ -25,22 +29,16 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import type {
-  CollectionInfo,
-  CollectionSpec,
-  ObjectAccess,
-  SqlDefinition,
-} from '@themisdb/storage';
-import { bindingSchema, contextOf } from '../system-catalog/binding-schema.ts';
-import type { Relations } from '../system-catalog/relations.ts';
+import { bindingSchema, contextOf } from '../system-catalog/names/binding-schema.ts';
+import type { Relations } from '../system-catalog/names/relations.ts';
 import type { RunningStatement, SessionCatalog } from '../system-catalog/session-catalog.ts';
 import {
   respelled,
   storedName,
   type Definition,
   type QualifiedName,
-} from '../system-catalog/stored-text.ts';
-import { accessOfNew, mayCreateIn } from './access-lists.ts';
+} from '../system-catalog/names/stored-text.ts';
+import { accessOfNew, mayCreateIn } from './access/access-lists.ts';
 import { SourceText } from './source-text.ts';
 
 export type RelationKind = 'table' | 'view' | 'materialized view' | 'sequence';

@@ -1,11 +1,10 @@
 // Finds the objects that depend on another one, including those that the caller may not see.
 
 import { sequenceNamesOf } from '@themisdb/database';
-import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
+import { collectionNameOf, sqlSchemaOf, type CollectionInfo } from '@themisdb/catalog';
 import { sqlError } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/storage';
-import { namesUsedBy, takes, withNames, type NameUse } from '../system-catalog/name-uses.ts';
-import { type Definition, type QualifiedName } from '../system-catalog/stored-text.ts';
+import { namesUsedBy, takes, withNames, type NameUse } from '../system-catalog/names/name-uses.ts';
+import { type Definition, type QualifiedName } from '../system-catalog/names/stored-text.ts';
 import { qualifiedNameOf, type Ddl } from './ddl-context.ts';
 
 export function dependedOn(what: string, dependent: CollectionInfo, ddl: Ddl): Error {

@@ -1,11 +1,10 @@
 // DROP of tables, views, sequences, types, functions and schemas.
 
-import { sqlKindOf, sqlNameOf } from '@themisdb/models';
-import { findRelation } from '@themisdb/query';
+import { sqlKindOf, sqlNameOf, type CollectionInfo } from '@themisdb/catalog';
+import { findRelation } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
-import { expressionPrefix, referencesIn } from '../system-catalog/stored-text.ts';
+import { expressionPrefix, referencesIn } from '../system-catalog/names/stored-text.ts';
 import { objectNameOf, qualifiedNameOf, type Ddl, type RelationKind } from './ddl-context.ts';
 import {
   dependedOn,
@@ -17,8 +16,8 @@ import {
   withSequenceRenamed,
 } from './dependencies.ts';
 import { dropAll, withPartitions } from './drop.ts';
-import { TableChange } from './table-change.ts';
-import { setTriggers } from './trigger-statements.ts';
+import { TableChange } from './tables/table-change.ts';
+import { setTriggers } from './routines/trigger-statements.ts';
 
 export const relationKinds: Readonly<Partial<Record<pg.ObjectType, RelationKind>>> = {
   OBJECT_TABLE: 'table',

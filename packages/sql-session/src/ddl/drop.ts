@@ -1,7 +1,13 @@
-import { partitionTree, sqlKindOf, sqlNameOf } from '@themisdb/models';
-import { sqlTree } from '@themisdb/query';
+import {
+  partitionTree,
+  sqlKindOf,
+  sqlNameOf,
+  type CollectionInfo,
+  type ForeignKeySpec,
+} from '@themisdb/catalog';
+import { sqlTree } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
-import { runsCode, type CollectionInfo, type ForeignKeySpec } from '@themisdb/storage';
+import { runsCode } from '@themisdb/storage';
 import type { Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, ownersOf, viewsOn } from './dependencies.ts';
 

@@ -5,13 +5,13 @@ import {
   isTemporary,
   parentOf,
   partitionTree,
-  sqlColumnType,
   sqlNameOf,
-} from '@themisdb/models';
+  type CollectionInfo,
+} from '@themisdb/catalog';
+import { sqlColumnType } from '@themisdb/models';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/storage';
-import { withTexts, type QualifiedName } from '../system-catalog/stored-text.ts';
-import { targetIndex } from './alter.ts';
+import { withTexts, type QualifiedName } from '../system-catalog/names/stored-text.ts';
+import { targetIndex } from './tables/alter.ts';
 import { anyRelation, objectNameOf, objectWord, qualifiedNameOf, type Ddl } from './ddl-context.ts';
 import {
   ownedSequences,
@@ -21,14 +21,14 @@ import {
   withNewName,
   withSequenceRenamed,
 } from './dependencies.ts';
-import { moveType, targetType } from './enum-statements.ts';
-import { renameInPartitions } from './partitions.ts';
-import { renameColumnInPolicies, renameInPolicies } from './policies.ts';
-import { moveRoutine } from './routine-statements.ts';
+import { moveType, targetType } from './types/enum-statements.ts';
+import { renameInPartitions } from './tables/partitions.ts';
+import { renameColumnInPolicies, renameInPolicies } from './access/policies.ts';
+import { moveRoutine } from './routines/routine-statements.ts';
 import { withRenamedColumn } from './source-text.ts';
-import { TableChange } from './table-change.ts';
-import { columnOfType } from './table-draft.ts';
-import { targetOfKind } from './type-statements.ts';
+import { TableChange } from './tables/table-change.ts';
+import { columnOfType } from './tables/table-draft.ts';
+import { targetOfKind } from './types/type-statements.ts';
 import { withColumnRenamed } from './view-columns.ts';
 
 /** Gives a table, view, sequence or type another name or schema. A table takes its indexes and sequences with it. */

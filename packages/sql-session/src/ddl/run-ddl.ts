@@ -1,8 +1,8 @@
-import { findRelation, sqlTree } from '@themisdb/query';
+import { findRelation, sqlTree } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
-import { accessChangeOf } from './access-statements.ts';
-import { alterTable, createIndex, dropIndexes, targetIndex } from './alter.ts';
+import { accessChangeOf } from './access/access-statements.ts';
+import { alterTable, createIndex, dropIndexes, targetIndex } from './tables/alter.ts';
 import { comment } from './comment.ts';
 import {
   createMaterializedView,
@@ -10,32 +10,41 @@ import {
   createTableAs,
   createView,
   refreshMaterializedView,
-} from './create.ts';
+} from './tables/create.ts';
 import { objectWord, qualifiedNameOf, type Ddl } from './ddl-context.ts';
 import { dropRelations, relationKinds } from './drop-objects.ts';
 import { truncate } from './drop.ts';
-import { alterEnum, createEnum, dropTypes } from './enum-statements.ts';
+import { alterEnum, createEnum, dropTypes } from './types/enum-statements.ts';
 import { move, rename, setSchema } from './rename.ts';
-import { targetRoutine } from './routine-signature.ts';
+import { targetRoutine } from './routines/routine-signature.ts';
 import {
   alterFunction,
   createAggregate,
   createFunction,
   dropRoutines,
-} from './routine-statements.ts';
-import { publicationChangeOf } from './publication-statements.ts';
-import { createSchema, dropSchemas, renameSchema } from './schema-statements.ts';
-import { alterSequence, createSequence } from './sequence-statements.ts';
+} from './routines/routine-statements.ts';
+import { publicationChangeOf } from './replication/publication-statements.ts';
+import { createSchema, dropSchemas, renameSchema } from './databases/schema-statements.ts';
+import { alterSequence, createSequence } from './sequences/sequence-statements.ts';
 import {
   alterDatabase,
   createDatabase,
   dropDatabase,
   setForDatabase,
-} from './database-statements.ts';
-import { changeExtension, createExtension, dropExtensions } from './extension-statements.ts';
-import { changeTrigger, createTrigger, dropTrigger } from './trigger-statements.ts';
-import { alterComposite, alterDomain, createComposite, createDomain } from './type-statements.ts';
-import { subscriptionChangeOf } from './subscription-statements.ts';
+} from './databases/database-statements.ts';
+import {
+  changeExtension,
+  createExtension,
+  dropExtensions,
+} from './databases/extension-statements.ts';
+import { changeTrigger, createTrigger, dropTrigger } from './routines/trigger-statements.ts';
+import {
+  alterComposite,
+  alterDomain,
+  createComposite,
+  createDomain,
+} from './types/type-statements.ts';
+import { subscriptionChangeOf } from './replication/subscription-statements.ts';
 
 /** A schema change. `run` returns the command tag if it differs from `tag`. */
 export interface SchemaChange {

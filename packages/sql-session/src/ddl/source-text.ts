@@ -1,7 +1,8 @@
 // The catalog stores expressions as SQL text, but the parser gives only the position at which a node begins.
 
 import { isThemisError } from '@themisdb/base';
-import { countWhile, parseSqlExpression, sqlTree } from '@themisdb/query';
+import { countWhile } from '@themisdb/query';
+import { parseSqlExpression, sqlTree } from '@themisdb/planner';
 import {
   quoteIdentifier,
   unsupported,
@@ -16,7 +17,7 @@ import {
   tokensByOffset,
   type Edit,
   type Parse,
-} from '../system-catalog/stored-text.ts';
+} from '../system-catalog/names/stored-text.ts';
 
 /** An expression can end this many tokens after the start of its last node, as in `x IS NOT DISTINCT FROM y::char(2)[]`. */
 const trailingTokensMax = 40;

@@ -1,9 +1,14 @@
 // Rewrites the literals in the stored texts of a table or view. Only the binder knows their types.
 
 import type { Value } from '@themisdb/base';
-import { bindStatement, compileRowExpression, sqlTree, type SqlSchema } from '@themisdb/query';
+import { bindStatement, compileRowExpression, sqlTree, type SqlSchema } from '@themisdb/planner';
 import { quoteLiteral, types, utcContext, type SqlType } from '@themisdb/sql';
-import { edited, withTexts, type Definition, type Edit } from '../system-catalog/stored-text.ts';
+import {
+  edited,
+  withTexts,
+  type Definition,
+  type Edit,
+} from '../system-catalog/names/stored-text.ts';
 import type { Ddl } from './ddl-context.ts';
 
 const { nodeAs, nodesAs } = sqlTree;

@@ -1,14 +1,13 @@
 // Checks and rewrites the views on a table whose columns change. A view is stored as text, and has to keep its meaning.
 
-import { sqlNameOf, sqlSchemaOf } from '@themisdb/models';
-import { bindStatement, sqlTree, tableColumns, type SqlSchema } from '@themisdb/query';
+import { sqlNameOf, sqlSchemaOf, type Catalog, type CollectionInfo } from '@themisdb/catalog';
+import { bindStatement, sqlTree, tableColumns, type SqlSchema } from '@themisdb/planner';
 import { quoteIdentifier, unsupported, type pg } from '@themisdb/sql';
-import type { Catalog, CollectionInfo } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
-import { edited, type Definition, type Edit } from '../system-catalog/stored-text.ts';
+import { edited, type Definition, type Edit } from '../system-catalog/names/stored-text.ts';
 import type { Ddl } from './ddl-context.ts';
 import { viewsOn } from './dependencies.ts';
-import { unlessInvalid } from '../system-catalog/bound-text.ts';
+import { unlessInvalid } from '../system-catalog/names/bound-text.ts';
 
 const { nodeAs } = sqlTree;
 

@@ -9,7 +9,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import { sqlTree, type SqlSchema } from '@themisdb/query';
+import { sqlTree, type SqlSchema } from '@themisdb/planner';
 
 // Prints expressions in PostgreSQL's normal form, which schema tools compare as text: with explicit casts, typed
 // literals, and parentheses around every operator.

@@ -1,4 +1,4 @@
-import { sqlTree } from '@themisdb/query';
+import { sqlTree } from '@themisdb/planner';
 import { qualifiedName, quoteIdentifier, types, type pg } from '@themisdb/sql';
 import { ExpressionPrinter, Unprintable } from './expression-printer.ts';
 

@@ -1,7 +1,7 @@
 // Parses PL/pgSQL by recursive descent. PostgreSQL's own parser reads the SQL inside it.
-import { isOutput, isPolymorphic, soleExpression, sqlTree } from '@themisdb/query';
+import { isOutput, isPolymorphic, soleExpression, sqlTree } from '@themisdb/planner';
 import { sqlError, type SqlParser } from '@themisdb/sql';
-import type { SqlRoutine } from '@themisdb/storage';
+import type { SqlRoutine } from '@themisdb/catalog';
 import { sqlstatesNamed } from './conditions.ts';
 import { Namespace, Reader } from './reader.ts';
 import {

@@ -1,4 +1,4 @@
-import { soleExpression, sqlTree } from '@themisdb/query';
+import { soleExpression, sqlTree } from '@themisdb/planner';
 import {
   quoteIdentifier,
   routineKindOf,
@@ -9,7 +9,7 @@ import {
   type SqlParser,
   type SqlToken,
 } from '@themisdb/sql';
-import type { SqlParameter } from '@themisdb/storage';
+import type { SqlParameter } from '@themisdb/catalog';
 import type { Sql, Target, Variable } from './syntax.ts';
 
 const { namesOf, nodeAs } = sqlTree;

@@ -1,8 +1,8 @@
 // The body of a function in the language SQL.
-import { isInput, type ResultColumn } from '@themisdb/query';
+import { isInput, type ResultColumn } from '@themisdb/planner';
 import { findCast, sqlError, types, type SqlParser, type SqlType } from '@themisdb/sql';
-import type { SqlRoutine } from '@themisdb/storage';
-import { resolvedInPublic } from '../system-catalog/stored-text.ts';
+import type { SqlRoutine } from '@themisdb/catalog';
+import { resolvedInPublic } from '../system-catalog/names/stored-text.ts';
 import { mustHaveParsableLength } from './parser.ts';
 import { Namespace } from './reader.ts';
 import type { Sql } from './syntax.ts';

@@ -1,7 +1,7 @@
 // The syntax tree of a function's body. Names of variables are resolved to slots, which are positions in a frame.
-import type { AssignmentTarget, CodeVariables } from '@themisdb/query';
+import type { AssignmentTarget, CodeVariables } from '@themisdb/planner';
 import type { ParsedStatement, pg } from '@themisdb/sql';
-import type { SqlRoutine } from '@themisdb/storage';
+import type { SqlRoutine } from '@themisdb/catalog';
 
 /** A statement of SQL inside stored code. An expression is kept as a SELECT. */
 export interface Sql {

@@ -11,23 +11,26 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { mustBeAllowed, type Session } from '@themisdb/database';
-import { sqlColumnType, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import { sqlColumnType } from '@themisdb/models';
+import {
+  sqlNameOf,
+  sqlSchemaOf,
+  type CollectionInfo,
+  type SqlPublication,
+} from '@themisdb/catalog';
 import type { LogicalMessage, Lsn, RelationMessage, Tuple } from '@themisdb/pgwire';
 import { stringifyJson, type Uuid } from '@themisdb/protocol';
-import { type TableColumn, tableColumns } from '@themisdb/query';
+import { type TableColumn, tableColumns, oidOfCollection } from '@themisdb/planner';
 import { type SqlContext, types } from '@themisdb/sql';
 import {
   type Change,
   type ChangesPage,
-  type CollectionInfo,
   formatTimestamp,
   msOfTimestamp,
-  type SqlPublication,
   type Timestamp,
 } from '@themisdb/storage';
 import { type CatalogView } from '@themisdb/storage/internal';
 import { lsnAfter, mustReplicate, rowLsnSpan, slotInvalidated } from '../replication/slots.ts';
-import { oidOfCollection } from '../system-catalog/oids.ts';
 import {
   isPublishedBy,
   mustPublication,

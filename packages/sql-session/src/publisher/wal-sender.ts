@@ -21,7 +21,7 @@ import {
   versionBefore,
 } from '../replication/slots.ts';
 import type { SqlSession } from '../session/session.ts';
-import { databaseOid } from '../system-catalog/oids.ts';
+import { databaseOid } from '../system-catalog/names/oids.ts';
 import { mustBePlugin } from '../system-catalog/publications.ts';
 import { Decoder } from './decoder.ts';
 

@@ -7,12 +7,8 @@ import {
 } from '@themisdb/database';
 import { systemNamespace, themisError } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
-import {
-  runTransaction,
-  type CollectionInfo,
-  type StoredRecord,
-  type Transaction,
-} from '@themisdb/storage';
+import { runTransaction, type StoredRecord, type Transaction } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 
 export interface Slot {
   readonly name: string;

@@ -1,11 +1,12 @@
 // DO and CALL. They are not statements of the transaction themselves, so that their code can commit.
 import { andFinally, andThen, type Awaitable } from '@themisdb/base';
 import { mustBeAllowed, withoutAuthorization } from '@themisdb/database';
-import { isOutput, sqlTree, type MarkedCall } from '@themisdb/query';
+import { isOutput, sqlTree, type MarkedCall } from '@themisdb/planner';
 import { sqlError, types, type pg } from '@themisdb/sql';
-import type { SqlRoutine, Transaction } from '@themisdb/storage';
+import type { SqlRoutine } from '@themisdb/catalog';
+import type { Transaction } from '@themisdb/storage';
 import { optionsOf } from '../ddl/ddl-context.ts';
-import { mustLanguage } from '../ddl/routine-statements.ts';
+import { mustLanguage } from '../ddl/routines/routine-statements.ts';
 import {
   fixedRows,
   prepareStatement,

@@ -9,20 +9,19 @@ import {
   type Value,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import { catalogKey, type ValueList } from '@themisdb/query';
 import {
-  catalogKey,
   CodeContext,
   compileCodeExpression,
   hasDomain,
   soleExpression,
-  valueBytes,
   type AssignmentTarget,
   type CodeExpression,
   type CodeVariables,
   type ResultColumn,
   type sqlTree,
-  type ValueList,
-} from '@themisdb/query';
+} from '@themisdb/planner';
+import { valueBytes } from '@themisdb/expression';
 import {
   openRecord,
   sqlError,
@@ -33,7 +32,8 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import type { Catalog, CodeCaller, Transaction } from '@themisdb/storage';
+import type { Catalog } from '@themisdb/catalog';
+import type { CodeCaller, Transaction } from '@themisdb/storage';
 import { isImmediate, schemaChangeOf } from '../ddl/run-ddl.ts';
 import type { Sql, Target } from '../plpgsql/syntax.ts';
 import type { SettingValues } from '../settings/settings.ts';
@@ -49,7 +49,7 @@ import {
   bindingSchema,
   contextOf,
   type StatementContext,
-} from '../system-catalog/binding-schema.ts';
+} from '../system-catalog/names/binding-schema.ts';
 import type { RunningStatement } from '../system-catalog/session-catalog.ts';
 import { drive, isErrorOfCode, withContext, type CodeSession } from './call-stack.ts';
 

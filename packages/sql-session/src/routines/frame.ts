@@ -1,5 +1,5 @@
 import type { Task, Value } from '@themisdb/base';
-import { collationFor, type sqlTree } from '@themisdb/query';
+import { collationFor, type sqlTree } from '@themisdb/planner';
 import { recordType, sqlError, types, type RecordField, type SqlType } from '@themisdb/sql';
 import type { Sql, Target, Variable } from '../plpgsql/syntax.ts';
 import type { SqlRow } from '../statement/statement.ts';

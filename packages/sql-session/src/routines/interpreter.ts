@@ -1,7 +1,9 @@
 // Runs the statements of PL/pgSQL. They are generators, so that a body without waits runs synchronously.
 import { awaited, hasCode, type Task, type ThemisError, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { isInput, isOutput, sqlTree, valueBytes, type ValueList } from '@themisdb/query';
+import { isInput, isOutput, sqlTree } from '@themisdb/planner';
+import { valueBytes } from '@themisdb/expression';
+import type { ValueList } from '@themisdb/query';
 import {
   describedRecord,
   innerArray,
@@ -16,7 +18,7 @@ import {
   type SqlErrorFields,
   type SqlType,
 } from '@themisdb/sql';
-import type { SqlRoutine } from '@themisdb/storage';
+import type { SqlRoutine } from '@themisdb/catalog';
 import { matchesCondition, sqlstatesNamed } from '../plpgsql/conditions.ts';
 import {
   returnsPseudoType,

@@ -1,8 +1,9 @@
 // Calls a function, procedure or aggregate in any language.
 import { awaited, type Awaitable, type Task, type Value } from '@themisdb/base';
-import { isInput, isPolymorphic, type RoutineCall } from '@themisdb/query';
+import { isInput, isPolymorphic, type RoutineCall } from '@themisdb/planner';
 import { describedRecord, qualifiedName, types } from '@themisdb/sql';
-import type { CollectionInfo, SqlName, SqlRoutine, Transaction } from '@themisdb/storage';
+import type { CollectionInfo, SqlName, SqlRoutine } from '@themisdb/catalog';
+import type { Transaction } from '@themisdb/storage';
 import { parseProgram } from '../plpgsql/parser.ts';
 import { parseSqlBody, returnsColumn } from '../plpgsql/sql-body.ts';
 import type { Program, Sql } from '../plpgsql/syntax.ts';

@@ -1,6 +1,6 @@
 // Converts between the entities that writers store and the rows that triggers see.
 import { isObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
-import { rowTypeOf, type sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
+import { rowTypeOf, type sqlTree, tableColumns, type TableColumn } from '@themisdb/planner';
 import {
   documentStorage,
   routineById,
@@ -8,7 +8,7 @@ import {
   utcContext,
   type ScalarRoutine,
 } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { SqlRow } from '../statement/statement.ts';
 import { plain } from './execution.ts';
 

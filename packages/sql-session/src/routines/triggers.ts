@@ -7,15 +7,16 @@ import {
   type Value,
   type ValueObject,
 } from '@themisdb/base';
-import { sqlNameOf, sqlSchemaOf, sqlViolation } from '@themisdb/models';
-import { tableColumns, valueBytes, type ValueList } from '@themisdb/query';
+import { sqlNameOf, sqlSchemaOf, type CollectionInfo, type SqlTrigger } from '@themisdb/catalog';
+import { sqlViolation } from '@themisdb/models';
+import { tableColumns, oidOfCollection } from '@themisdb/planner';
+import { valueBytes } from '@themisdb/expression';
+import type { ValueList } from '@themisdb/query';
 import { triggerArguments, types } from '@themisdb/sql';
 import {
   checksByCode,
   type CodeCaller,
-  type CollectionInfo,
   type RowEvent,
-  type SqlTrigger,
   type StatementTriggers,
   type Transaction,
   type WriteEvent,
@@ -25,8 +26,7 @@ import { Namespace } from '../plpgsql/reader.ts';
 import type { Sql } from '../plpgsql/syntax.ts';
 import { builtInTrigger, conditionNames, triggerFunction } from '../plpgsql/trigger-functions.ts';
 import type { SqlRow } from '../statement/statement.ts';
-import { oidOfCollection } from '../system-catalog/oids.ts';
-import { resolvedInPublic } from '../system-catalog/stored-text.ts';
+import { resolvedInPublic } from '../system-catalog/names/stored-text.ts';
 import { drive, makeList, type CodeSession } from './call-stack.ts';
 import { Execution, plain, type ExecutionOptions, type Slots } from './execution.ts';
 import { invokeRoutine } from './invoke.ts';

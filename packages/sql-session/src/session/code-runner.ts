@@ -1,17 +1,17 @@
 import { andFinally, andThen, throwIfAborted, type Awaitable, type Value } from '@themisdb/base';
 import { unrestricted, type Caller, type Principal } from '@themisdb/database';
-import type { RoutineCall } from '@themisdb/query';
+import type { RoutineCall } from '@themisdb/planner';
 import type {
   CodeCaller,
   CodeRunner,
-  CollectionInfo,
   StatementTriggers,
   Transaction,
   WriteOrigin,
 } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { invokeRoutine } from '../routines/invoke.ts';
 import { Triggers } from '../routines/triggers.ts';
-import type { StatementContext } from '../system-catalog/binding-schema.ts';
+import type { StatementContext } from '../system-catalog/names/binding-schema.ts';
 import type { SqlEngine } from './engine.ts';
 import { SqlSession } from './session.ts';
 

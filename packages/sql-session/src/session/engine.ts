@@ -1,5 +1,5 @@
 import type { OpenDatabase, PolicyQuery } from '@themisdb/database';
-import { clusterRoleOf } from '@themisdb/storage';
+import { clusterRoleOf } from '@themisdb/catalog';
 import { Notifications } from '../notify/notifications.ts';
 import type { ConnectToPublisher } from '../replication/publisher.ts';
 import { StatementCache, type ParseSql } from '../statement/statement-cache.ts';

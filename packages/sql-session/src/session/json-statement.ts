@@ -28,7 +28,8 @@ import {
   themisError,
   tooManyLiveRows,
 } from '@themisdb/protocol';
-import { notReadOnly, valueBytes, withoutClock } from '@themisdb/query';
+import { notReadOnly, withoutClock } from '@themisdb/query';
+import { valueBytes } from '@themisdb/expression';
 import {
   formatType,
   plainDocument,
@@ -41,8 +42,8 @@ import {
   type SqlContext,
   type SqlType,
 } from '@themisdb/sql';
-import type { CollectionInfo, Transaction } from '@themisdb/storage';
-import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
+import { type CollectionInfo, collectionNameOf, sqlSchemaOf } from '@themisdb/catalog';
+import type { Transaction } from '@themisdb/storage';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
 import { needsOwnTransaction } from '../routines/execution.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';

@@ -1,7 +1,7 @@
 // Step 3 of `statement/shipping.ts`.
 import { isThemisError, hasCode, type Value } from '@themisdb/base';
 import { actingAs, type Caller } from '@themisdb/database';
-import { valueBytes } from '@themisdb/query';
+import { valueBytes } from '@themisdb/expression';
 import { sqlError, sqlstateOf } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import { Portal } from '../statement/portal.ts';

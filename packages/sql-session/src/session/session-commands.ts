@@ -7,7 +7,7 @@ import {
   thenReturn,
   type Value,
 } from '@themisdb/base';
-import { sqlTree } from '@themisdb/query';
+import { sqlTree } from '@themisdb/planner';
 import {
   findCast,
   sqlError,

@@ -19,7 +19,7 @@ import {
   type TimerHandle,
 } from '@themisdb/base';
 import { holderOf, Session, tryConsistencyLevel } from '@themisdb/database';
-import { databaseNameOf, temporarySchemaName } from '@themisdb/models';
+import { databaseNameOf, temporarySchemaName, hasServerKeys } from '@themisdb/catalog';
 import { tryFormatIso, type SessionBody, type SqlResponse } from '@themisdb/protocol';
 import {
   normalizeSql,
@@ -30,12 +30,7 @@ import {
   type SqlContext,
   type SqlErrorFacts,
 } from '@themisdb/sql';
-import {
-  hasServerKeys,
-  type LockWait,
-  type LockWaitListener,
-  type Transaction,
-} from '@themisdb/storage';
+import type { LockWait, LockWaitListener, Transaction } from '@themisdb/storage';
 import type { CopyChannel } from '../copy/copy.ts';
 import { Listener } from '../notify/listener.ts';
 import { CallStack, type CodeSession } from '../routines/call-stack.ts';
@@ -56,10 +51,13 @@ import {
   type StatementScope,
 } from '../statement/statement.ts';
 import { TransactionBlock } from '../statement/transaction-block.ts';
-import { advisoryLocksLost, SessionAdvisoryLocks } from '../system-catalog/advisory-locks.ts';
+import {
+  advisoryLocksLost,
+  SessionAdvisoryLocks,
+} from '../system-catalog/functions/advisory-locks.ts';
 import { unmonitored, type Monitor } from '../system-catalog/monitor.ts';
 import type { AuditedChange } from '../system-catalog/scope.ts';
-import { SessionSequences } from '../system-catalog/sequences.ts';
+import { SessionSequences } from '../system-catalog/functions/sequences.ts';
 import { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { SessionRoles } from '../system-catalog/session-roles.ts';
 import { Activity, pidsOf } from './activity.ts';
@@ -84,7 +82,7 @@ import {
 } from './delivery.ts';
 import { databaseOf, optionPair } from '../system-catalog/databases.ts';
 import { messageLevels } from '../settings/setting-definitions.ts';
-import { syncDefinitions } from '../system-catalog/sync-definitions.ts';
+import { syncDefinitions } from '../system-catalog/names/sync-definitions.ts';
 export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly engine: SqlEngine;
   readonly session: Session;

@@ -4,7 +4,7 @@
  * after a crash, the server finds the schema with `temporarySchemasOf` and drops it.
  */
 import type { OpenDatabase } from '@themisdb/database';
-import { sqlNameOf, temporaryOwnerOf } from '@themisdb/models';
+import { sqlNameOf, temporaryOwnerOf } from '@themisdb/catalog';
 import { qualifiedName } from '@themisdb/sql';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 

@@ -1,5 +1,5 @@
 import { tryConsistencyLevel } from '@themisdb/database';
-import { sqlTree } from '@themisdb/query';
+import { sqlTree } from '@themisdb/planner';
 import {
   offsetText,
   quoteIdentifier,

@@ -1,6 +1,7 @@
-import { schemasFor, sqlTree } from '@themisdb/query';
+import { schemasFor, sqlTree } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
-import type { CollectionInfo, TableConstraint } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { TableConstraint } from '@themisdb/storage';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 
 /** The effect of the SET CONSTRAINTS statements of a transaction: whether constraints are deferred. */

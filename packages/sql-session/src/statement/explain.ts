@@ -1,7 +1,8 @@
 // The output of EXPLAIN, in PostgreSQL's formats.
 
 import { adviceText } from '@themisdb/protocol';
-import type { Explanation, PlanTree, ProfiledNode, QueryProfile } from '@themisdb/query';
+import type { Explanation, PlanTree } from '@themisdb/planner';
+import type { ProfiledNode, QueryProfile } from '@themisdb/query';
 import { quoteIdentifier, sqlError } from '@themisdb/sql';
 import { isOn } from '../ddl/ddl-context.ts';
 

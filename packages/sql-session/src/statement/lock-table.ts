@@ -1,10 +1,10 @@
 import { mustBeAllowed, withoutAuthorization } from '@themisdb/database';
-import { partitionTree } from '@themisdb/models';
-import { sqlTree } from '@themisdb/query';
+import { partitionTree } from '@themisdb/catalog';
+import { sqlTree } from '@themisdb/planner';
 import { unsupported, type pg } from '@themisdb/sql';
 import type { LockMode, Transaction } from '@themisdb/storage';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
-import { currentRelation } from '../system-catalog/sync-definitions.ts';
+import { currentRelation } from '../system-catalog/names/sync-definitions.ts';
 
 /**
  * PostgreSQL's table lock modes, by their number. Readers take no locks, so the two weakest modes have no effect,

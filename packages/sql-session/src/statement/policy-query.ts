@@ -1,8 +1,8 @@
 import { holderOf, type PolicyQuery } from '@themisdb/database';
-import { statementParams } from '@themisdb/query';
+import { statementParams } from '@themisdb/planner';
 import { sqlError } from '@themisdb/sql';
-import { bindingSchema, contextOf } from '../system-catalog/binding-schema.ts';
-import { bindPolicy, policyPrefix } from '../system-catalog/policy-text.ts';
+import { bindingSchema, contextOf } from '../system-catalog/names/binding-schema.ts';
+import { bindPolicy, policyPrefix } from '../system-catalog/names/policy-text.ts';
 import { settingsKey, type StatementScope } from './statement.ts';
 
 /** Implements `PolicyRunner` with the settings and functions of a session. */

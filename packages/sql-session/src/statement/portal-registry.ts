@@ -1,5 +1,5 @@
 import type { Lease, Value } from '@themisdb/base';
-import { valueBytes } from '@themisdb/query';
+import { valueBytes } from '@themisdb/expression';
 import { sqlError } from '@themisdb/sql';
 import { Portal, statementBytes, type SessionStatement } from './portal.ts';
 

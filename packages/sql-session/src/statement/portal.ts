@@ -10,7 +10,7 @@ import {
   type Value,
 } from '@themisdb/base';
 import { memoryExhausted } from '@themisdb/protocol';
-import { valueBytes } from '@themisdb/query';
+import { valueBytes } from '@themisdb/expression';
 import type { ParsedStatement } from '@themisdb/sql';
 import type { PreparedStatement, SqlRow, StatementResult } from './statement.ts';
 

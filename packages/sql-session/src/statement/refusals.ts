@@ -1,4 +1,4 @@
-import { sqlTree } from '@themisdb/query';
+import { sqlTree } from '@themisdb/planner';
 import { sqlTokens, unsupported, type ParsedStatement, type pg } from '@themisdb/sql';
 
 // The statements about kinds of objects that do not exist here.

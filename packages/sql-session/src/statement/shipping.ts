@@ -19,8 +19,9 @@
 import { throwIfAborted, type Awaitable, type Numeric, type Value } from '@themisdb/base';
 import { Values } from '@themisdb/columnar';
 import { themisError } from '@themisdb/protocol';
-import { valueBytes } from '@themisdb/query';
-import { decodeVectors, encodeVectors, type CollectionInfo } from '@themisdb/storage';
+import { valueBytes } from '@themisdb/expression';
+import { decodeVectors, encodeVectors } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { Portal } from './portal.ts';
 import { fixedRows, isPortableFunction, type SqlRow } from './statement.ts';
 import type { BlockOwner } from './transaction-block.ts';

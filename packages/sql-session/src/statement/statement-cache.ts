@@ -1,8 +1,8 @@
 import { LRUCache } from 'lru-cache';
 import { andThen, type Awaitable } from '@themisdb/base';
-import type { BoundStatement } from '@themisdb/query';
+import type { BoundStatement } from '@themisdb/planner';
 import type { ParsedStatement, SqlParser } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { ClusterFigure } from '../system-catalog/monitor.ts';
 
 /** The facts about a query that hold for one catalog, search path and list of declared types. */

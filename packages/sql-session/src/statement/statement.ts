@@ -6,16 +6,14 @@ import { holderOf, mustBeAllowed, withoutAuthorization } from '@themisdb/databas
 import {
   bindStatement,
   boundSettings,
-  catalogKey,
   sqlTree,
   statementParams,
   type BindOptions,
   type BoundStatement,
   type CodeVariables,
-  type QueryRequest,
-  type QueryRun,
   type ResultColumn,
-} from '@themisdb/query';
+} from '@themisdb/planner';
+import { catalogKey, type QueryRequest, type QueryRun } from '@themisdb/query';
 import {
   enumOf,
   sqlError,
@@ -26,29 +24,30 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import { hasServerKeys, type Catalog, type Transaction } from '@themisdb/storage';
+import { hasServerKeys, type Catalog } from '@themisdb/catalog';
+import type { Transaction } from '@themisdb/storage';
 import { Ddl, type RunStatement } from '../ddl/ddl-context.ts';
 import { withDependenciesLocked } from '../ddl/dependencies.ts';
-import { checkedOptions } from '../ddl/options.ts';
-import { keepingPoliciesValid } from '../ddl/policies.ts';
+import { checkedOptions } from '../ddl/tables/options.ts';
+import { keepingPoliciesValid } from '../ddl/access/policies.ts';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
-import { withTypesRefreshed } from '../ddl/type-statements.ts';
+import { withTypesRefreshed } from '../ddl/types/type-statements.ts';
 import { firesStatements } from '../plpgsql/trigger-functions.ts';
 import {
   bindingSchema,
   contextOf,
   type StatementContext,
-} from '../system-catalog/binding-schema.ts';
+} from '../system-catalog/names/binding-schema.ts';
 import { figuresReadBy, type Figures } from '../system-catalog/monitor.ts';
 import { collectReplicationRows, replicationTablesIn } from '../system-catalog/publications.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
-import { referencesIn, type Reference } from '../system-catalog/stored-text.ts';
+import { referencesIn, type Reference } from '../system-catalog/names/stored-text.ts';
 import { explainOptionsOf, explainRows } from './explain.ts';
 import { lockTables, takesTableLock } from './lock-table.ts';
 import { absentDropOf, refusalOf } from './refusals.ts';
 import type { Description, StatementCache } from './statement-cache.ts';
-import { forgetPartition } from '../ddl/partitions.ts';
+import { forgetPartition } from '../ddl/tables/partitions.ts';
 
 /** The declared types of a statement's parameters. */
 export type Declared = readonly (SqlType | undefined)[];

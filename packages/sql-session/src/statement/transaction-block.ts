@@ -1,6 +1,6 @@
 import { andThen, assert, hasCode, thenReturn, type Awaitable, type Lease } from '@themisdb/base';
 import { mustBeAllowed, mustNotBeAheadOfLog } from '@themisdb/database';
-import { isTemporary } from '@themisdb/models';
+import { isTemporary } from '@themisdb/catalog';
 import { prefixOfValue, ringRangeOfPrefix } from '@themisdb/sharding';
 import { sqlError, type pg } from '@themisdb/sql';
 import {
@@ -15,14 +15,14 @@ import {
 } from '@themisdb/storage';
 import type { SessionMemory } from '../settings/session-memory.ts';
 import type { SettingValues, SqlSettings } from '../settings/settings.ts';
-import { lockBytes } from '../system-catalog/advisory-locks.ts';
+import { lockBytes } from '../system-catalog/functions/advisory-locks.ts';
 import { RowIds } from '../system-catalog/row-ids.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { isDeferred, noOverrides, overridesAfter } from './constraint-modes.ts';
 import { IdleTimer } from './idle-timer.ts';
 import { stateAfter, type TransactionEvent, type TransactionState } from './transaction-state.ts';
-import { syncDefinitions } from '../system-catalog/sync-definitions.ts';
+import { syncDefinitions } from '../system-catalog/names/sync-definitions.ts';
 
 interface NamedSavepoint {
   readonly name: string;

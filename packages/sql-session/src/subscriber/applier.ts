@@ -1,13 +1,13 @@
 import type { Value } from '@themisdb/base';
 import type { RelationMessage, RowMessage, Tuple } from '@themisdb/pgwire';
-import { type TableColumn } from '@themisdb/query';
+import { type TableColumn } from '@themisdb/planner';
 import { qualifiedName, quoteIdentifier, sqlError, type SqlType } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { insertOfTexts } from '../copy/copy.ts';
 import type { SqlSession } from '../session/session.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import { publishedColumns } from '../system-catalog/publications.ts';
-import type { Relation } from '../system-catalog/relations.ts';
+import type { Relation } from '../system-catalog/names/relations.ts';
 
 /** A table of the publisher, with the local column for each of its columns. */
 interface Target {

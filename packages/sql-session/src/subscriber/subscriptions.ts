@@ -13,7 +13,7 @@
 // S2. The publisher is told no LSN that is not recorded, so nothing is lost.
 import { Cancellation, isThemisError, toHex } from '@themisdb/base';
 import { backgroundWorker, type JobAttempt, type JobType } from '@themisdb/database';
-import { databaseEntryName } from '@themisdb/models';
+import { databaseEntryName, type Catalog, clusterRoleOf } from '@themisdb/catalog';
 import {
   decodeLogical,
   encodeStatusUpdate,
@@ -24,7 +24,7 @@ import {
   type RelationMessage,
 } from '@themisdb/pgwire';
 import { qualifiedName, quoteIdentifier, quoteLiteral, sqlError, toSqlError } from '@themisdb/sql';
-import { type Catalog, clusterRoleOf } from '@themisdb/storage';
+import { oidOfCollection } from '@themisdb/planner';
 import { messagesOf, type RemoteConnection } from '../replication/publisher.ts';
 import {
   changeRecord,
@@ -36,7 +36,6 @@ import {
 import type { SqlEngine } from '../session/engine.ts';
 import { SqlSession } from '../session/session.ts';
 import { databaseOf } from '../system-catalog/databases.ts';
-import { oidOfCollection } from '../system-catalog/oids.ts';
 import { allSubscriptions, detachedSubscription } from '../system-catalog/publications.ts';
 import { Applier } from './applier.ts';
 

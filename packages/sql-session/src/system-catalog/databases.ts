@@ -1,6 +1,10 @@
 import { sqlError } from '@themisdb/sql';
-import { databaseEntryName, databaseNameOf } from '@themisdb/models';
-import type { Catalog, SqlDatabase } from '@themisdb/storage';
+import {
+  databaseEntryName,
+  databaseNameOf,
+  type Catalog,
+  type SqlDatabase,
+} from '@themisdb/catalog';
 
 // A database is a namespace. It exists as long as it has a collection, which can be its own entry.
 

@@ -1,8 +1,8 @@
-import { tableColumns } from '@themisdb/query';
+import { tableColumns } from '@themisdb/planner';
 import { enumOf } from '@themisdb/sql';
-import type { CollectionInfo, SqlDatabase, SqlExtension } from '@themisdb/storage';
-import type { Relations } from './relations.ts';
-import { oidOfName } from './oids.ts';
+import type { CollectionInfo, SqlDatabase, SqlExtension } from '@themisdb/catalog';
+import type { Relations } from './names/relations.ts';
+import { oidOfName } from './names/oids.ts';
 
 // The features that come from extensions in PostgreSQL. They are built in, and work without CREATE EXTENSION. An
 // extension is listed once it has been created, and while a table uses it, so that a dump creates it.

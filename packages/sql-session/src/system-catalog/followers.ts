@@ -1,7 +1,8 @@
 import type { OpenDatabase } from '@themisdb/database';
 import { parseLsn } from '@themisdb/pgwire';
 import { systemNamespace, type FollowerBody } from '@themisdb/protocol';
-import { clusterRoleOf, msOfTimestamp } from '@themisdb/storage';
+import { clusterRoleOf } from '@themisdb/catalog';
+import { msOfTimestamp } from '@themisdb/storage';
 import { readRecords } from '../replication/records.ts';
 import { holderOf, isLost, versionBefore } from '../replication/slots.ts';
 import { allSubscriptions } from './publications.ts';

@@ -2,16 +2,14 @@
 // parameters. This file lists them, so that pg_dump writes the statements that ddl/models.ts reads.
 
 import { stringifyJson } from '@themisdb/protocol';
+import { belongsToCollection, isPersistent, vectorSpecOf } from '@themisdb/storage';
 import {
-  belongsToCollection,
   declaredFields,
-  isPersistent,
-  vectorSpecOf,
   type Catalog,
   type CollectionInfo,
   type GraphInfo,
   type IndexInfo,
-} from '@themisdb/storage';
+} from '@themisdb/catalog';
 import { equalValues } from '@themisdb/base';
 
 export const tableMethods: readonly string[] = ['heap', 'document', 'edge', 'timeseries', 'vector'];

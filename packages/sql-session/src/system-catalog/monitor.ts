@@ -1,6 +1,6 @@
 import type { CollectionSize, SessionBody, StatementBody } from '@themisdb/protocol';
-import { lockRows, type LockOwner } from './pg-locks.ts';
-import type { SystemRow } from './system-row.ts';
+import { lockRows, type LockOwner } from './tables/pg-locks.ts';
+import type { SystemRow } from './tables/system-row.ts';
 
 /** The figures of the cluster that a statement reads. They are collected once, before it starts. */
 export interface Figures {

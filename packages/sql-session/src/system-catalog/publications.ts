@@ -8,18 +8,16 @@ import {
   parentOf,
   sqlKindOf,
   sqlSchemaOf,
-} from '@themisdb/models';
-import { formatLsn, parseLsn } from '@themisdb/pgwire';
-import { tryFormatIso } from '@themisdb/protocol';
-import { tableColumns, type TableColumn } from '@themisdb/query';
-import { sqlError, types, utcContext } from '@themisdb/sql';
-import {
   type Catalog,
   type CollectionInfo,
   hasServerKeys,
   type SqlPublication,
   type SqlSubscription,
-} from '@themisdb/storage';
+} from '@themisdb/catalog';
+import { formatLsn, parseLsn } from '@themisdb/pgwire';
+import { tryFormatIso } from '@themisdb/protocol';
+import { tableColumns, type TableColumn } from '@themisdb/planner';
+import { sqlError, types, utcContext } from '@themisdb/sql';
 import { readRecords } from '../replication/records.ts';
 import {
   changeSlot,
@@ -31,11 +29,11 @@ import {
   rowLsnSpan,
 } from '../replication/slots.ts';
 import { databaseOf } from './databases.ts';
-import { define, defineAwaited, scopeOf } from './define-function.ts';
-import { databaseOid, oidOfName, oidOfSchema } from './oids.ts';
-import type { Relation } from './relations.ts';
+import { define, defineAwaited, scopeOf } from './functions/define-function.ts';
+import { databaseOid, oidOfName, oidOfSchema } from './names/oids.ts';
+import type { Relation } from './names/relations.ts';
 import type { SessionCatalog } from './session-catalog.ts';
-import type { RowSource, SystemRow } from './system-row.ts';
+import type { RowSource, SystemRow } from './tables/system-row.ts';
 
 /** The change feed has no points, and the server cannot read what clients have encrypted. */
 export function isPublishable(table: CollectionInfo): boolean {

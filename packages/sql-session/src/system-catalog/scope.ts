@@ -4,10 +4,10 @@ import type { Transaction } from '@themisdb/storage';
 import type { Listener } from '../notify/listener.ts';
 import type { ListedSetting, SqlSettings } from '../settings/settings.ts';
 import type { ConnectToPublisher } from '../replication/publisher.ts';
-import type { SessionAdvisoryLocks } from './advisory-locks.ts';
+import type { SessionAdvisoryLocks } from './functions/advisory-locks.ts';
 import type { Monitor } from './monitor.ts';
 import type { RowIds } from './row-ids.ts';
-import type { SequenceUser, SessionSequences } from './sequences.ts';
+import type { SequenceUser, SessionSequences } from './functions/sequences.ts';
 import type { SessionRoles } from './session-roles.ts';
 
 export interface AuditedChange {

@@ -1,4 +1,11 @@
-import { isTemporary, sqlSchemaOf } from '@themisdb/models';
+import {
+  isTemporary,
+  sqlSchemaOf,
+  type Catalog,
+  type CollectionInfo,
+  type SqlDatabase,
+  type SqlTypeName,
+} from '@themisdb/catalog';
 import { isThemisError, type Abortable } from '@themisdb/base';
 import {
   databaseOwner,
@@ -9,8 +16,8 @@ import {
   type Session,
   withoutAuthorization,
 } from '@themisdb/database';
+import { catalogKey } from '@themisdb/query';
 import {
-  catalogKey,
   findRelation,
   isInput,
   parseSqlExpression,
@@ -19,7 +26,8 @@ import {
   sqlTree,
   typeDefinedBy,
   type SqlSchema,
-} from '@themisdb/query';
+  oidOfCollection,
+} from '@themisdb/planner';
 import {
   formatType,
   parseQualifiedName,
@@ -39,30 +47,24 @@ import {
   type SqlParser,
   type SqlType,
 } from '@themisdb/sql';
-import type {
-  Catalog,
-  CollectionInfo,
-  SqlDatabase,
-  SqlTypeName,
-  Transaction,
-} from '@themisdb/storage';
+import type { Transaction } from '@themisdb/storage';
 import type { Figures } from './monitor.ts';
-import { collationOids, firstOidOfBlock, oidOfCollection, oidOfSchema, ownerOid } from './oids.ts';
-import { Relations, type Index, type Relation } from './relations.ts';
+import { collationOids, firstOidOfBlock, oidOfSchema, ownerOid } from './names/oids.ts';
+import { Relations, type Index, type Relation } from './names/relations.ts';
 import type { SqlScope } from './scope.ts';
-import { defaultSearchPath, searchPathOf, type SearchPath } from './search-path.ts';
+import { defaultSearchPath, searchPathOf, type SearchPath } from './names/search-path.ts';
 import {
   respelled,
   type Parse,
   type QualifiedName,
   type Reference,
   type WrittenName,
-} from './stored-text.ts';
-import { systemTables } from './system-tables.ts';
+} from './names/stored-text.ts';
+import { systemTables } from './tables/system-tables.ts';
 import { databaseOf } from './databases.ts';
-import { builtInTypeNamed, listedType, rowTypesOf } from './listed-types.ts';
+import { builtInTypeNamed, listedType, rowTypesOf } from './tables/listed-types.ts';
 import { extensionOf } from './extensions.ts';
-import { routineByOid, routinesNamed } from './listed-routines.ts';
+import { routineByOid, routinesNamed } from './tables/listed-routines.ts';
 
 /** Callers who see the same collections share an entry. */
 const cached = new WeakMap<Catalog, Map<string, Relations>>();

@@ -17,7 +17,7 @@ import {
 import { sqlError, type pg } from '@themisdb/sql';
 import type { SettingsGuard, SqlSettings } from '../settings/settings.ts';
 import { optionPair } from './databases.ts';
-import { oidOfName, ownerOid } from './oids.ts';
+import { oidOfName, ownerOid } from './names/oids.ts';
 
 const databaseOwnerOid = 6171;
 /** Schemas grant privileges to these roles of PostgreSQL. They have no members here. */

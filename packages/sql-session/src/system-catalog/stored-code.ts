@@ -1,30 +1,30 @@
 // The system tables and functions that describe the functions and triggers of users.
 import { toHex, utf8Encode, type Value } from '@themisdb/base';
-import { sqlSchemaOf } from '@themisdb/models';
-import { isInput, isOutput } from '@themisdb/query';
+import {
+  sqlSchemaOf,
+  type CollectionInfo,
+  type SqlName,
+  type SqlParameter,
+  type SqlRoutine,
+  type SqlTrigger,
+  type SqlTypeName,
+  type TriggerEvent,
+} from '@themisdb/catalog';
+import { isInput, isOutput, oidOfCollection } from '@themisdb/planner';
 import { qualifiedName, quoteIdentifier, quoteLiteral, sqlError } from '@themisdb/sql';
-import type {
-  CollectionInfo,
-  SqlName,
-  SqlParameter,
-  SqlRoutine,
-  SqlTrigger,
-  SqlTypeName,
-  TriggerEvent,
-} from '@themisdb/storage';
-import { aclOf, ownerOidOf } from './access-rows.ts';
-import { BoundText } from './bound-text.ts';
+import { aclOf, ownerOidOf } from './tables/access-rows.ts';
+import { BoundText } from './names/bound-text.ts';
 import { optionPair } from './databases.ts';
-import { define } from './define-function.ts';
-import { expressionDefinition } from './definitions.ts';
-import { routineByOid, routinesNamed, type ListedRoutine } from './listed-routines.ts';
-import { firstOidOfBlock, oidOfCollection, oidOfSchema, triggersAt } from './oids.ts';
-import { parentRelation } from './partition-rows.ts';
-import { columnNumber, type Relation } from './relations.ts';
-import { namesIn } from './search-path.ts';
+import { define } from './functions/define-function.ts';
+import { expressionDefinition } from './functions/definitions.ts';
+import { routineByOid, routinesNamed, type ListedRoutine } from './tables/listed-routines.ts';
+import { firstOidOfBlock, oidOfSchema, triggersAt } from './names/oids.ts';
+import { parentRelation } from './tables/partition-rows.ts';
+import { columnNumber, type Relation } from './names/relations.ts';
+import { namesIn } from './names/search-path.ts';
 import type { SessionCatalog } from './session-catalog.ts';
-import { inExpression, type QualifiedName } from './stored-text.ts';
-import { perRelation, type RowSource, type SystemRow } from './system-row.ts';
+import { inExpression, type QualifiedName } from './names/stored-text.ts';
+import { perRelation, type RowSource, type SystemRow } from './tables/system-row.ts';
 
 const languageOids = { internal: 12, sql: 14, plpgsql: 13_565 };
 const modeCodes = { in: 'i', out: 'o', inout: 'b', variadic: 'v', table: 't' };

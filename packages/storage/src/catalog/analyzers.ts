@@ -1,6 +1,6 @@
 import { equalValues, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { mustName } from '@themisdb/protocol';
-import type { AnalyzerInfo } from '../contract/catalog.ts';
+import type { AnalyzerInfo } from '@themisdb/catalog';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 
 /** @throws INVALID_NAME */

@@ -7,7 +7,7 @@ import type {
   ForeignKeySpec,
   IndexInfo,
   SchemaSpec,
-} from '../contract/catalog.ts';
+} from '@themisdb/catalog';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import type { CatalogEntry } from './catalog.ts';

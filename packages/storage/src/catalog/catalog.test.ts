@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { MemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
-import type { CollectionSpec } from '../contract/catalog.ts';
+import type { CollectionSpec } from '@themisdb/catalog';
 import { allOf, doc, openTestStore, withStore, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
 import { CatalogView, type CatalogEntry } from './catalog.ts';

@@ -6,10 +6,10 @@ import type {
   GraphInfo,
   IndexInfo,
   RowLayout,
-} from '../contract/catalog.ts';
+  SqlDefinition,
+} from '@themisdb/catalog';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import type { SqlDefinition } from '../contract/sql-definition.ts';
 import { EntrySet } from './entry-set.ts';
 import { withDeclaredGraphs } from './graphs.ts';
 

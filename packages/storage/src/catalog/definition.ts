@@ -9,22 +9,22 @@ import {
   themisError,
   uuidV5,
 } from '@themisdb/protocol';
-import type {
-  CollectionInfo,
-  CollectionSpec,
-  IndexInfo,
-  IndexSpec,
-  VectorSpec,
-  IndexDefinition,
-} from '../contract/catalog.ts';
+import {
+  type CollectionInfo,
+  type CollectionSpec,
+  type IndexInfo,
+  type IndexSpec,
+  type VectorSpec,
+  type IndexDefinition,
+  type SqlIndex,
+  parseAttributePath,
+  publicVersionOf,
+} from '@themisdb/catalog';
 import type { IdSource } from '../contract/id-source.ts';
-import type { SqlIndex } from '../contract/sql-definition.ts';
-import { parseAttributePath } from './attribute-path.ts';
 import { indexInfo, type IndexedCollection } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
 import { columnPairsOf, fieldOfColumn } from './keys.ts';
 import { firstLayout } from './row-layout.ts';
-import { publicVersionOf } from './schema-version.ts';
 
 /** Validates the declaration of a collection and fills in the defaults. */
 export async function defineCollection(

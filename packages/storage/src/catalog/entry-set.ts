@@ -1,5 +1,5 @@
 import { assert } from '@themisdb/base';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 
 interface Entry {
   readonly info: CollectionInfo;

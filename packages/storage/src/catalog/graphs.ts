@@ -8,7 +8,7 @@ import type {
   GraphInfo,
   GraphOptions,
   GraphSpec,
-} from '../contract/catalog.ts';
+} from '@themisdb/catalog';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 
 /** Validates the declaration of a graph and fills in the defaults. @throws INVALID_NAME, INVALID_GRAPH */

@@ -1,13 +1,14 @@
 import { isWideDecimal, stringifyJson } from '@themisdb/protocol';
-import type {
-  AttributePath,
-  CollectionInfo,
-  IndexInfo,
-  IndexDefinition,
-} from '../contract/catalog.ts';
-import { parseAttributePath } from './attribute-path.ts';
+import {
+  type AttributePath,
+  type CollectionInfo,
+  type IndexInfo,
+  type IndexDefinition,
+  parseAttributePath,
+  determinesPrefix,
+  type ShardKeySpec,
+} from '@themisdb/catalog';
 import { isPersistent } from './persistent-index.ts';
-import { determinesPrefix, type ShardKeySpec } from './shard-key.ts';
 
 /** The properties of a collection that its indexes depend on. */
 export type IndexedCollection = ShardKeySpec & Pick<CollectionInfo, 'columns' | 'colocatedIn'>;

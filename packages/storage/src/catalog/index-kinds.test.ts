@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { makeObject } from '@themisdb/base';
 import { makeSimEnv } from '@themisdb/testing';
+import type { IndexInfo } from '@themisdb/catalog';
 import { valueAt } from '../format/codec/path-reader.ts';
-import type { IndexInfo } from '../contract/catalog.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
 import type { IndexRange, Transaction } from '../contract/transaction.ts';
 import { allOf, doc, idOf, openTestStore, plain, withStore, write } from '../testing/test-store.ts';

@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import type { IndexInfo } from '../contract/catalog.ts';
+import type { IndexInfo } from '@themisdb/catalog';
 import type { IndexKind } from '../contract/index-kind.ts';
 import { persistentIndex } from './persistent-index.ts';
 

@@ -1,7 +1,12 @@
 import { attributeOfColumn } from '@themisdb/protocol';
-import type { CollectionInfo, ColumnSpec, ForeignKeySpec, IndexInfo } from '../contract/catalog.ts';
+import type {
+  CollectionInfo,
+  ColumnSpec,
+  ForeignKeySpec,
+  IndexInfo,
+  SqlIndex,
+} from '@themisdb/catalog';
 import { isPersistent } from './persistent-index.ts';
-import type { SqlIndex } from '../contract/sql-definition.ts';
 
 /** Returns the columns of a foreign key, each with the column that it refers to. The shard key is not included. */
 export function columnPairsOf({

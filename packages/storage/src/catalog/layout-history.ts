@@ -1,7 +1,7 @@
 // A change of columns writes no row, so an old version of a row can be read under any later layout. The change feed
 // must nevertheless show each row with the columns that it had when it was written.
 
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { Timestamp } from '../contract/transaction.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import type { CatalogEntry, LayoutChange } from './catalog.ts';

@@ -21,13 +21,16 @@
 
 import { assert } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type {
-  CollectionInfo,
-  ForeignKeySpec,
-  IndexInfo,
-  IndexSpec,
-  Migration,
-} from '../contract/catalog.ts';
+import {
+  type CollectionInfo,
+  type ForeignKeySpec,
+  type IndexInfo,
+  type IndexSpec,
+  type Migration,
+  afterChange,
+  afterInternalStep,
+  publicVersionOf,
+} from '@themisdb/catalog';
 import type { IdSource } from '../contract/id-source.ts';
 import type { CatalogEntry, CatalogView } from './catalog.ts';
 import { checkIndexCount, defineCollection, defineIndex, isSameIndex } from './definition.ts';
@@ -35,7 +38,6 @@ import type { IndexKinds } from './index-kinds.ts';
 import { columnPairsOf } from './keys.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { entriesOfStep, type SchemaStep } from './schema-step.ts';
-import { afterChange, afterInternalStep, publicVersionOf } from './schema-version.ts';
 import { firstLayout, nextLayout } from './row-layout.ts';
 import { builtUnder, indexInfo } from './index-info.ts';
 

@@ -1,9 +1,14 @@
 import { objectFrom, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import {
+  type ColumnSpec,
+  type IndexInfo,
+  type IndexSpec,
+  type IndexDefinition,
+  parseAttributePath,
+} from '@themisdb/catalog';
 import { isDerived, valueAt } from '../format/codec/path-reader.ts';
-import type { ColumnSpec, IndexInfo, IndexSpec, IndexDefinition } from '../contract/catalog.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
-import { parseAttributePath } from './attribute-path.ts';
 
 type Tuple = readonly Value[];
 

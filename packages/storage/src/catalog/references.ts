@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, ForeignKeySpec } from '../contract/catalog.ts';
+import type { Catalog, CollectionInfo, ForeignKeySpec } from '@themisdb/catalog';
 import type { CatalogView } from './catalog.ts';
 import { columnPairsOf, isUniqueOn } from './keys.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';

@@ -1,4 +1,4 @@
-import type { CollectionSpec, ColumnSpec, Migration, RowLayout } from '../contract/catalog.ts';
+import type { CollectionSpec, ColumnSpec, Migration, RowLayout } from '@themisdb/catalog';
 import { shardKeyPosition } from '../format/primary-key.ts';
 
 function slottedNames(columns: readonly ColumnSpec[]): string[] {

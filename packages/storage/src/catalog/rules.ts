@@ -1,4 +1,4 @@
-import type { Catalog, CollectionInfo } from '../contract/catalog.ts';
+import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import type { CollectionRules, RulesFactory } from '../contract/store.ts';
 
 /**

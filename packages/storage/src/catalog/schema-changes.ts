@@ -1,16 +1,18 @@
 import { hasCode, isThemisError, type Env, type ValueObject } from '@themisdb/base';
 import { mustName, themisError } from '@themisdb/protocol';
-import type {
-  AlterableSpec,
-  AnalyzerInfo,
-  CollectionInfo,
-  CollectionSpec,
-  GraphInfo,
-  GraphOptions,
-  GraphSpec,
-  IndexInfo,
-  IndexSpec,
-} from '../contract/catalog.ts';
+import {
+  type AlterableSpec,
+  type AnalyzerInfo,
+  type CollectionInfo,
+  type CollectionSpec,
+  type GraphInfo,
+  type GraphOptions,
+  type GraphSpec,
+  type IndexInfo,
+  type IndexSpec,
+  afterChange,
+  afterInternalStep,
+} from '@themisdb/catalog';
 import type { IdSource } from '../contract/id-source.ts';
 import { defineAnalyzer, isSameAnalyzer } from './analyzers.ts';
 import type { CatalogEntry, CatalogView } from './catalog.ts';
@@ -31,7 +33,6 @@ import type { IndexKinds } from './index-kinds.ts';
 import { beingChanged, Migrations, mustNotBeMigrating } from './migrations.ts';
 import { mustHaveTargets } from './references.ts';
 import { entriesOfStep, type SchemaStep } from './schema-step.ts';
-import { afterChange, afterInternalStep } from './schema-version.ts';
 import { nextLayout } from './row-layout.ts';
 import type { StagedCollection } from '../contract/locks.ts';
 

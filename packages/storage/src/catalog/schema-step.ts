@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '@themisdb/base';
-import type { AnalyzerInfo, GraphInfo } from '../contract/catalog.ts';
+import type { AnalyzerInfo, GraphInfo } from '@themisdb/catalog';
 import type { DefinitionChange } from '../contract/store.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { ChangeOperation, ChangeRecord } from '../format/change-codec.ts';

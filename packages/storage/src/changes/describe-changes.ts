@@ -1,8 +1,8 @@
 import type { KvEngine, KvSnapshot } from '@themisdb/kv';
 import { formatUrn, themisError } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
-import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Change, ChangesRequest, ChangesPage } from '../contract/store.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { isErased, type ChangeRecord } from '../format/change-codec.ts';

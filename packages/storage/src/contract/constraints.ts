@@ -1,5 +1,4 @@
-import type { CollectionInfo } from './catalog.ts';
-import type { Deferrable } from './sql-definition.ts';
+import type { CollectionInfo, Deferrable } from '@themisdb/catalog';
 
 /** A constraint of SQL, with the table that declares it. */
 export interface TableConstraint {

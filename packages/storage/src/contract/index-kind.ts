@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import type { IndexInfo, IndexSpec, IndexDefinition } from './catalog.ts';
+import type { IndexInfo, IndexSpec, IndexDefinition } from '@themisdb/catalog';
 import type { SegmentKind } from './search-index.ts';
 
 /**

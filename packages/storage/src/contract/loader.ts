@@ -1,5 +1,5 @@
 import type { Awaitable, Value, ValueObject } from '@themisdb/base';
-import type { IndexInfo } from './catalog.ts';
+import type { IndexInfo } from '@themisdb/catalog';
 
 /** The records of a collection, the entries of an index, or its claims or global entries (`isPlaced`). */
 export type RunContent = 'records' | { readonly index: IndexInfo; readonly isPlaced: boolean };

@@ -8,7 +8,7 @@ import type {
   IndexSpec,
   Migration,
   RowLayout,
-} from './catalog.ts';
+} from '@themisdb/catalog';
 
 /**
  * The first four are PostgreSQL's row-level lock modes. `remove` is `update` for a row that is being deleted, and

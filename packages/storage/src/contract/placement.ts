@@ -1,6 +1,6 @@
 import type { PolicyDefinition } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
-import type { CollectionInfo } from './catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 
 /** The placement policies of a cluster, as one node sees them. A store has none unless a policy exists. */
 export interface Placement {

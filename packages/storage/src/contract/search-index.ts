@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { type TokenRange } from '@themisdb/sharding';
-import type { IndexInfo } from './catalog.ts';
+import type { IndexInfo } from '@themisdb/catalog';
 import type { StoredRecord } from './transaction.ts';
 
 /**

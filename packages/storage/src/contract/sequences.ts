@@ -1,5 +1,5 @@
 import type { Numeric } from '@themisdb/base';
-import type { CollectionInfo } from './catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { LockWait } from './locks.ts';
 
 export interface SequencePosition {

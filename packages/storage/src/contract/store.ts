@@ -13,7 +13,8 @@ import type {
   IndexInfo,
   IndexSpec,
   IndexStatistics,
-} from './catalog.ts';
+  SqlIndex,
+} from '@themisdb/catalog';
 import type { AdvisoryLocks } from './locks.ts';
 import type { FragmentRunner } from './shard.ts';
 import type { StoredCodeHost } from './stored-code.ts';
@@ -30,7 +31,6 @@ import type {
   TransactionOptions,
   WriteOrigin,
 } from './transaction.ts';
-import type { SqlIndex } from './sql-definition.ts';
 import type { Points } from './series.ts';
 import type { Sequences } from './sequences.ts';
 import type { Watches } from './watch.ts';

@@ -1,7 +1,13 @@
 // The interface through which a transaction runs functions and triggers. The package `sql-session` implements it.
 import type { Awaitable, Value, ValueObject } from '@themisdb/base';
-import type { Catalog, CollectionInfo, ColumnSpec } from './catalog.ts';
-import type { SqlCheck, SqlTrigger, TriggerEvent } from './sql-definition.ts';
+import type {
+  Catalog,
+  CollectionInfo,
+  ColumnSpec,
+  SqlCheck,
+  SqlTrigger,
+  TriggerEvent,
+} from '@themisdb/catalog';
 import type { StatementClock, Transaction, WriteOrigin, WriteResult } from './transaction.ts';
 
 /** The query on whose behalf stored code runs. */

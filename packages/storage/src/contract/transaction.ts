@@ -1,8 +1,14 @@
 import type { Awaitable, ByteWriter, Lease, Value, ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
+import type {
+  AttributePath,
+  Catalog,
+  CollectionInfo,
+  IndexInfo,
+  RowLayout,
+} from '@themisdb/catalog';
 import type { EdgeLists, EdgeRequest } from './adjacency.ts';
-import type { AttributePath, Catalog, CollectionInfo, IndexInfo, RowLayout } from './catalog.ts';
 import type {
   AdvisoryLocks,
   LockMode,

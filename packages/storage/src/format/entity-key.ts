@@ -1,7 +1,7 @@
 // The key of a changed entity. For a removal, the change log stores it, because the history may be deleted earlier.
 
 import { makeObject, type Value, type ValueObject } from '@themisdb/base';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { Change } from '../contract/store.ts';
 import type { CommittedRecord } from './record.ts';
 import { openValue, sealValue } from './sealed-value.ts';

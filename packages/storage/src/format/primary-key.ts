@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import { stringifyJson, uuidV5 } from '@themisdb/protocol';
 import { prefixOfValue } from '@themisdb/sharding';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 
 /** Texts up to this length fit into a `_key`, whatever their characters and the length of a shard key prefix. */
 const plainLengthMax = 40;

@@ -9,7 +9,7 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { formatUrn, uuidFromBytes, type Uuid } from '@themisdb/protocol';
-import type { AttributePath, CollectionInfo } from '../contract/catalog.ts';
+import type { AttributePath, CollectionInfo } from '@themisdb/catalog';
 import type { AttributeReader, StoredRecord, Timestamp } from '../contract/transaction.ts';
 import { PathReader, valueOfPath, type DerivedName } from './codec/path-reader.ts';
 import { writeDocumentJson, type DerivedParts } from './codec/to-json.ts';

@@ -1,7 +1,7 @@
 import { isArray, isObject, type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { LRUCache } from 'lru-cache';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { decodeField } from './codec/packed-row.ts';
 
 // Caches the decoded documents of large records that contain coordinates, so that every read of a version

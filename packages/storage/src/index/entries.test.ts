@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { compareBytes, type Value } from '@themisdb/base';
-import type { IndexSpec } from '../contract/catalog.ts';
+import type { IndexSpec } from '@themisdb/catalog';
 import { KeySpace } from '../format/keys.ts';
 import { doc, persistent } from '../testing/test-store.ts';
 import { EntryEncoder, StoredEntry } from './entries.ts';

@@ -1,8 +1,8 @@
 import { assert, isObject, type Value, ByteWriter } from '@themisdb/base';
 import { TupleReader, TupleWriter } from '@themisdb/kv';
 import { themisError, uuidFromBytes, type Uuid } from '@themisdb/protocol';
+import type { IndexInfo } from '@themisdb/catalog';
 import { hasDistinctNulls, isPersistent } from '../catalog/persistent-index.ts';
-import type { IndexInfo } from '../contract/catalog.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
 import type { IndexEntry } from '../contract/transaction.ts';
 import { decodeValueAt } from '../format/codec/decode.ts';

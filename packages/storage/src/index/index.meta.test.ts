@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { compareValues, hasCode, type Prng, type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { sampleByEffort } from '@themisdb/testing/effort';
-import type { CollectionInfo, IndexInfo, IndexSpec } from '../contract/catalog.ts';
+import type { CollectionInfo, IndexInfo, IndexSpec } from '@themisdb/catalog';
 import type { IndexRange, StoredRecord, Transaction } from '../contract/transaction.ts';
 import { valueAt } from '../format/codec/path-reader.ts';
 import { makeWorld, randomDocument, type ModelWorld } from '../testing/model.ts';

@@ -1,6 +1,6 @@
 import { prefixEnd, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { IndexInfo } from '../contract/catalog.ts';
+import type { IndexInfo } from '@themisdb/catalog';
 import type { IndexRange } from '../contract/transaction.ts';
 import type { EntryEncoder } from './entries.ts';
 

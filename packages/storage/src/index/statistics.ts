@@ -1,6 +1,6 @@
 import { crc32c } from '@themisdb/base';
+import type { IndexInfo, IndexStatistics } from '@themisdb/catalog';
 import { ownedPrefixBytes, ownerBytes } from '../format/keys.ts';
-import type { IndexInfo, IndexStatistics } from '../contract/catalog.ts';
 
 /**
  * Estimates of the entries and distinct keys in each index. They are local to this node, kept in memory,

@@ -1,7 +1,7 @@
 import type { TokenRange } from '@themisdb/sharding';
 import { ByteReader, ByteWriter } from '@themisdb/base';
+import type { IndexInfo } from '@themisdb/catalog';
 import { isBuilding } from '../catalog/index-info.ts';
-import type { IndexInfo } from '../contract/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { CommandWriter } from '../format/command.ts';
 import { metaName } from '../format/keys.ts';

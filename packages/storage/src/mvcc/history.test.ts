@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
+import { makeSimEnv } from '@themisdb/testing';
+import type { MemoryEngine } from '@themisdb/kv';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { Timestamp } from '../contract/transaction.ts';
 import { timestampOfMs } from '../format/timestamp.ts';
 import {
@@ -13,9 +16,6 @@ import {
   write,
 } from '../testing/test-store.ts';
 import { rangeOf, space } from '../format/keys.ts';
-import { makeSimEnv } from '@themisdb/testing';
-import type { MemoryEngine } from '@themisdb/kv';
-import { sampleByEffort } from '@themisdb/testing/effort';
 import type { OneShard } from '../testing/one-shard.ts';
 
 type State = Record<string, unknown>;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { Timestamp } from '../contract/transaction.ts';
 import { openHeld, type HeldStore } from '../testing/held-log.ts';
 import { allOf, doc, idOf, write } from '../testing/test-store.ts';

@@ -1,7 +1,7 @@
 import { hasCode, noItems, thenReturn, type Awaitable } from '@themisdb/base';
 import { keyBytes, keyText, ownedPrefixBytes, type KeyText } from '../format/keys.ts';
-import { Footprint } from '../transaction/footprint.ts';
-import { lockModes } from '../transaction/lock-modes.ts';
+import { Footprint } from '../commit/footprint.ts';
+import { lockModes } from '../commit/lock-modes.ts';
 import type { ParticipantContext } from './context.ts';
 import { affects } from './in-doubt.ts';
 import type { Holder } from './lock-table.ts';

@@ -2,7 +2,7 @@ import { systemNamespace } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { CommitKind } from '../contract/disk-admission.ts';
 import { ownerOf } from '../format/keys.ts';
-import type { Effects } from '../transaction/validation.ts';
+import type { Effects } from '../commit/validation.ts';
 import type { ShardWriteSet } from './write-set.ts';
 
 export function kindOfWriteSet(

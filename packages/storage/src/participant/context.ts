@@ -1,7 +1,7 @@
 import type { CatalogHistory } from '../catalog/catalog-history.ts';
 import type { StoredIds } from '../catalog/stored-ids.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
-import type { ShardContext } from '../transaction/shard-context.ts';
+import type { ShardContext } from '../commit/context.ts';
 import type { LockTable } from './lock-table.ts';
 import type { PreparedTransactions } from './prepared-transactions.ts';
 import type { RecentStates } from './recent-states.ts';

@@ -5,7 +5,7 @@ import { metaName, ownerBytes, ownerOf, rangeOf, space, spaceOf } from '../forma
 import { hasToken } from '../format/owned-ranges.ts';
 import { RingFinder, tokenOfKey } from '../format/ring-keys.ts';
 import type { ReadView } from '../mvcc/read-views.ts';
-import type { ShardContext } from '../transaction/shard-context.ts';
+import type { ShardContext } from '../commit/context.ts';
 
 const retryMs = 1000;
 

@@ -1,5 +1,5 @@
 import type { KeyText } from '../format/keys.ts';
-import type { LockModes } from '../transaction/lock-modes.ts';
+import type { LockModes } from '../commit/lock-modes.ts';
 
 export interface ModeGroup<Holder> {
   readonly modes: LockModes;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { makeSimEnv } from '@themisdb/testing';
 import { KeySpace, type KeyText } from '../format/keys.ts';
-import { lockModes } from '../transaction/lock-modes.ts';
+import { lockModes } from '../commit/lock-modes.ts';
 import { LockTable, type Holder } from './lock-table.ts';
 import type { LockRequest } from './shard.ts';
 

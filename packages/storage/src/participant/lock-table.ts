@@ -1,9 +1,9 @@
 import { appended, assert, noItems, toHex, type Env, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { keyBytes, keyText, space, spaceOf, type KeySpace, type KeyText } from '../format/keys.ts';
-import { Footprint } from '../transaction/footprint.ts';
-import { conflictsOf, lockModes, modeOfWrite, type LockModes } from '../transaction/lock-modes.ts';
-import type { Effects } from '../transaction/validation.ts';
+import { Footprint } from '../commit/footprint.ts';
+import { conflictsOf, lockModes, modeOfWrite, type LockModes } from '../commit/lock-modes.ts';
+import type { Effects } from '../commit/validation.ts';
 import { HoldersByMode } from './holders-by-mode.ts';
 import type { LockRequest } from './shard.ts';
 import type { BuiltCommand, CommitPosition } from '../mvcc/shard-state.ts';

@@ -7,7 +7,7 @@ import type { OwnedRanges } from '../contract/shard.ts';
 import { keyBytes } from '../format/keys.ts';
 import { coversRanges, hasToken, isWholeRing } from '../format/owned-ranges.ts';
 import { ringRangeOf, tokenOfKey } from '../format/ring-keys.ts';
-import { tokenOfRow } from '../transaction/bulk/packed-rows.ts';
+import { tokenOfRow } from '../commit/packed-rows.ts';
 import type { ParticipantContext } from './context.ts';
 import type { SchemaVersions } from './shard.ts';
 import type { ShardWriteSet } from './write-set.ts';

@@ -14,9 +14,9 @@ import { keyBytes, textRangeOf, type TextRange } from '../format/keys.ts';
 import { hasToken, ownsStill, withoutRange } from '../format/owned-ranges.ts';
 import { tokenOfKey } from '../format/ring-keys.ts';
 import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state.ts';
-import { TransactionProposal } from '../transaction/commit.ts';
-import { EffectsWriter, type CommitTimestamps } from '../transaction/effects-writer.ts';
-import { Validation, type Effects, type Locks } from '../transaction/validation.ts';
+import { TransactionProposal } from '../commit/proposal.ts';
+import { EffectsWriter, type CommitTimestamps } from '../commit/effects-writer.ts';
+import { Validation, type Effects, type Locks } from '../commit/validation.ts';
 import { kindOfWriteSet } from './commit-kind.ts';
 import type { ParticipantContext } from './context.ts';
 import {

@@ -1,4 +1,5 @@
 import { assert } from '@themisdb/base';
+import type { IndexInfo } from '@themisdb/catalog';
 import { encodeAnalyzers } from '../catalog/analyzers.ts';
 import { encodeColocated, encodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
@@ -15,7 +16,6 @@ import {
   type Clearing,
   type SchemaStep,
 } from '../catalog/schema-step.ts';
-import type { IndexInfo } from '../contract/catalog.ts';
 import type { CommandWriter } from '../format/command.ts';
 import {
   keyText,
@@ -28,8 +28,8 @@ import {
 } from '../format/keys.ts';
 import type { Written } from '../mvcc/recent-writes.ts';
 import type { BuiltCommand } from '../mvcc/shard-state.ts';
-import type { CommitTimestamps } from '../transaction/effects-writer.ts';
-import type { Locks } from '../transaction/validation.ts';
+import type { CommitTimestamps } from '../commit/effects-writer.ts';
+import type { Locks } from '../commit/validation.ts';
 import type { ParticipantContext } from './context.ts';
 import { hasPlacedEntries } from '../catalog/persistent-index.ts';
 import { withLayoutHistory } from '../catalog/layout-history.ts';

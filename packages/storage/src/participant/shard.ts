@@ -8,7 +8,7 @@ import type { FragmentOutput, OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { WaitPolicy } from '../contract/locks.ts';
 import type { KeyText, TextRange } from '../format/keys.ts';
-import type { LockModes } from '../transaction/lock-modes.ts';
+import type { LockModes } from '../commit/lock-modes.ts';
 import type { ShardWriteSet } from './write-set.ts';
 import type { Stager } from '../contract/staging.ts';
 import type { ColumnRows } from '../mvcc/columns/column-rows.ts';

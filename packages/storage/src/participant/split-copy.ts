@@ -31,8 +31,8 @@ import {
 } from '../format/keys.ts';
 import { onShard, RingFinder, tokenOfKey } from '../format/ring-keys.ts';
 import { inheritedHistoryKey } from '../mvcc/moved-history.ts';
-import { mergeOverlapping } from '../transaction/read-set.ts';
-import type { ShardContext } from '../transaction/shard-context.ts';
+import { mergeOverlapping } from '../commit/read-set.ts';
+import type { ShardContext } from '../commit/context.ts';
 import { textRangesOf } from './transfer.ts';
 import type { ReadView } from '../mvcc/read-views.ts';
 import { isEntitySpace, regions, sentFileBytes, writesOfRun } from '../format/regions.ts';

@@ -8,7 +8,7 @@ import { metaName, ownerOf, rangeOf, space, spaceOf, type Space } from '../forma
 import { coversRanges, type Ownership } from '../format/owned-ranges.ts';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 import { IndexStatisticsCache } from '../index/statistics.ts';
-import type { ShardContext } from '../transaction/shard-context.ts';
+import type { ShardContext } from '../commit/context.ts';
 import { DisownedEntries } from './disowned-entries.ts';
 import type { PreparedTransactions } from './prepared-transactions.ts';
 import { copiedSpaces, SplitCopy } from './split-copy.ts';

@@ -30,9 +30,9 @@ import {
 } from '../format/keys.ts';
 import { writesOfRun } from '../format/regions.ts';
 import { sizedScan } from '../mvcc/sized-scan.ts';
-import type { ShardContext } from '../transaction/shard-context.ts';
-import { addStatistics } from '../transaction/effects-writer.ts';
-import { sortPiece } from '../transaction/index-build.ts';
+import type { ShardContext } from '../commit/context.ts';
+import { addStatistics } from '../commit/effects-writer.ts';
+import { sortPiece } from '../commit/index-build.ts';
 import type { Prepared, PreparedTransactions } from './prepared-transactions.ts';
 
 const throttledBytesPerMs = 40_000;

@@ -11,9 +11,9 @@ import {
   type ScanOptions,
 } from '@themisdb/kv';
 import { uuidFromBytes } from '@themisdb/protocol';
+import type { IndexInfo } from '@themisdb/catalog';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeList, EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
-import type { IndexInfo } from '../contract/catalog.ts';
 import type { SearchRequest } from '../contract/search-index.ts';
 import type { FragmentOutput, OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -30,7 +30,7 @@ import {
 } from '../format/keys.ts';
 import { CommittedRecord } from '../format/record.ts';
 import type { EntityChange } from '../index/segments/index-reader.ts';
-import { mergeScan } from '../transaction/merge-scan.ts';
+import { mergeScan } from '../commit/merge-scan.ts';
 import type { ParticipantContext } from './context.ts';
 import type { PinnedState } from './in-doubt.ts';
 import { ownedIn } from './preconditions.ts';

@@ -29,7 +29,7 @@ import {
 } from '../format/owned-ranges.ts';
 import { listInheritedHistory, listMovedHistory } from '../mvcc/moved-history.ts';
 import type { BuiltCommand } from '../mvcc/shard-state.ts';
-import type { Locks } from '../transaction/validation.ts';
+import type { Locks } from '../commit/validation.ts';
 import type { ParticipantContext } from './context.ts';
 import { emptyWriteSet, sinceWithoutReads, type ShardWriteSet } from './write-set.ts';
 import { slotTags } from '../format/timed-keys.ts';

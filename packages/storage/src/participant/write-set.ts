@@ -8,8 +8,8 @@ import {
 } from '@themisdb/base';
 import { themisError, uuidFromBytes } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
+import type { IndexInfo } from '@themisdb/catalog';
 import type { CatalogView } from '../catalog/catalog.ts';
-import type { IndexInfo } from '../contract/catalog.ts';
 import type { IdempotencyRecord, Timestamp } from '../contract/transaction.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import {
@@ -24,17 +24,17 @@ import { encodeOwned, readOwned } from '../format/owned-ranges.ts';
 import { CommittedRecord } from '../format/record.ts';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 import { PendingPoints, type PointWrites } from '../series/pending-points.ts';
-import { BulkInsert } from '../transaction/bulk/bulk-insert.ts';
+import { BulkInsert } from '../commit/bulk-insert.ts';
 import {
   readPackedRows,
   unpackRows,
   writePackedRows,
   type PackedRows,
-} from '../transaction/bulk/packed-rows.ts';
-import type { ShardContext } from '../transaction/shard-context.ts';
-import { ReadSet } from '../transaction/read-set.ts';
-import type { Effects, Locking } from '../transaction/validation.ts';
-import { PendingEntry, PendingRecord, WriteBuffer } from '../transaction/write-buffer.ts';
+} from '../commit/packed-rows.ts';
+import type { ShardContext } from '../commit/context.ts';
+import { ReadSet } from '../commit/read-set.ts';
+import type { Effects, Locking } from '../commit/validation.ts';
+import { PendingEntry, PendingRecord, WriteBuffer } from '../commit/write-buffer.ts';
 import type { SchemaVersions } from './shard.ts';
 import type { StagedShare } from '../contract/staging.ts';
 

@@ -14,9 +14,8 @@ import {
   tryParseDate,
   uuidOfPlainKey,
 } from '@themisdb/protocol';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import { type CollectionInfo, mustPrefix } from '@themisdb/catalog';
 import type { Points, SeriesWrite } from '../contract/series.ts';
-import { mustPrefix } from '../catalog/shard-key.ts';
 
 /** Converts a point's time to milliseconds since 1970. @throws INVALID_POINT */
 export function timeOf(given: Value): number {

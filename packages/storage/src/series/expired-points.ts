@@ -1,5 +1,5 @@
 import { retentionNowMs } from '@themisdb/base';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { CommandWriter } from '../format/command.ts';
 import { rangeOf, space } from '../format/keys.ts';
 import type { ShardState } from '../mvcc/shard-state.ts';

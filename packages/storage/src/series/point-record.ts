@@ -1,7 +1,7 @@
 import { makeObject, type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import type { AttributePath } from '@themisdb/catalog';
 import { valueOfPath, type PathReader } from '../format/codec/path-reader.ts';
-import type { AttributePath } from '../contract/catalog.ts';
 import type { StoredRecord, Timestamp } from '../contract/transaction.ts';
 
 /** The properties that all points of a series share. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { rangeOf, space } from '../format/keys.ts';
 import { doc, idOf, withStore, write } from '../testing/test-store.ts';
 import { oldestKept } from './retention.ts';

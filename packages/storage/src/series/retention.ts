@@ -7,7 +7,7 @@ import {
   millisPerDay,
   tryParseDuration,
 } from '@themisdb/protocol';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 
 /** Whether `text` is a valid retention period: a positive ISO 8601 duration. */
 export function isRetention(text: string): boolean {

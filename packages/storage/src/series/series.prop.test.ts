@@ -3,7 +3,7 @@ import { Prng } from '@themisdb/base';
 import { makeSimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
 import { sampleByEffort } from '@themisdb/testing/effort';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { Transaction } from '../contract/transaction.ts';
 import { rangeOf, space, type KeySpace } from '../format/keys.ts';
 import { doc, idOf, longTime, openTestStore } from '../testing/test-store.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { hasCode, type Env, type Prng, type Value } from '@themisdb/base';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { verify } from '../verify.ts';
 import { allOf, doc, idOf } from './test-store.ts';
 import { loggedChanges } from './logged-changes.ts';

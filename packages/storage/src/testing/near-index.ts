@@ -1,7 +1,7 @@
 import { assert, makeObject, type Value } from '@themisdb/base';
 import { expect } from 'vitest';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import { valueAt } from '../format/codec/path-reader.ts';
-import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
 import { immediately, type Reads, type SegmentIndex } from '../contract/search-index.ts';
 import type { Transaction } from '../contract/transaction.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { hasCode, type Env, type Prng } from '@themisdb/base';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { Store } from '../contract/store.ts';
 import type { Timestamp, Transaction } from '../contract/transaction.ts';
 import { allOf, doc, idOf } from './test-store.ts';

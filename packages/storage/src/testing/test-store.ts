@@ -4,9 +4,9 @@ import { type Uuid } from '@themisdb/protocol';
 import { loadTokenHash, uuidOfKey } from '@themisdb/sharding';
 import { makeSimEnv, type RunLimits, type SimEnv } from '@themisdb/testing';
 import { openWal, type Wal } from '@themisdb/wal';
+import type { CollectionInfo, IndexInfo, IndexSpec } from '@themisdb/catalog';
 import { defineIndex } from '../catalog/definition.ts';
 import { IndexKinds } from '../catalog/index-kinds.ts';
-import type { CollectionInfo, IndexInfo, IndexSpec } from '../contract/catalog.ts';
 import type { StoredRecord, Transaction } from '../contract/transaction.ts';
 import { openStore, type OneShard, type OpenStoreOptions } from './one-shard.ts';
 

@@ -1,7 +1,7 @@
 import { compareBytes, concatBytes, equalBytes } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import type { KvEntry } from '@themisdb/kv';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { ScanRequest, StoredRecord, Timestamp } from '../contract/transaction.ts';
 import { isTombstone, timestampOf } from '../format/envelope.ts';
 import { rangeOf, recordKeyBytes, space } from '../format/keys.ts';

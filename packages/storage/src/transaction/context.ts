@@ -5,8 +5,8 @@ import type { KeyText } from '../format/keys.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { TransactionState } from './state.ts';
 import type { Stager } from '../contract/staging.ts';
-import type { WriteBufferMark } from './write-buffer.ts';
-import type { StorageContext } from './shard-context.ts';
+import type { WriteBufferMark } from '../commit/write-buffer.ts';
+import type { StorageContext } from '../commit/context.ts';
 
 /** The dependencies of a transaction, whether it runs on one shard or across several. */
 export interface TransactionContext extends StorageContext {

@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { FragmentReads, NodeRows } from '../contract/transaction.ts';
 import { keyText, rangeOf, space, type TextRange } from '../format/keys.ts';
 

@@ -1,6 +1,6 @@
 import type { Awaitable } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
-import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { Isolation, Transaction } from '../contract/transaction.ts';
 import { allOf, doc, idOf, withStore, write } from '../testing/test-store.ts';
 import type { OneShard } from '../testing/one-shard.ts';

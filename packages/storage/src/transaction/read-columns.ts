@@ -1,6 +1,6 @@
 import { assert, pooledBytes } from '@themisdb/base';
 import { compareAt, copyBytes, keyAfter } from '@themisdb/kv';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { ColumnPath, ScannedColumns } from '../contract/columns.ts';
 import type { StoredRecord } from '../contract/transaction.ts';
 import { keyText, ownerBytes, rangeOf, space, type KeyText } from '../format/keys.ts';

@@ -1,6 +1,6 @@
 import type { KvRange } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { PointRange, Points, PointsOrTotals, PointTotals } from '../contract/series.ts';
 import { keyText, rangeOf } from '../format/keys.ts';
 import { tokenOfKey } from '../format/ring-keys.ts';

@@ -1,4 +1,3 @@
-import { isUniqueFor } from '../catalog/persistent-index.ts';
 import {
   andThen,
   assert,
@@ -12,7 +11,8 @@ import {
 import type { KvEntry } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { type TokenRange } from '@themisdb/sharding';
-import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import { type CollectionInfo, type IndexInfo, ringRangesOfEntries } from '@themisdb/catalog';
+import { isUniqueFor } from '../catalog/persistent-index.ts';
 import type { IndexEntry, IndexRange, ScanRequest, StoredRecord } from '../contract/transaction.ts';
 import { decodeCount } from '../format/counters.ts';
 import { keyText, metaName, ownerBytes, rangeOf, space, type KeyText } from '../format/keys.ts';
@@ -21,9 +21,8 @@ import { keysInRingRange } from '../format/ring-keys.ts';
 import { isKeyEnough, StoredEntry } from '../index/entries.ts';
 import { globalRangeOf, keyRangeOf, readsGlobalEntries, type KeyRange } from '../index/range.ts';
 import { rowsPerRead, sizedScan } from '../mvcc/sized-scan.ts';
-import { mergeScan } from './merge-scan.ts';
+import { mergeScan } from '../commit/merge-scan.ts';
 import type { TransactionState } from './state.ts';
-import { ringRangesOfEntries } from '../catalog/shard-key.ts';
 
 const scanBatchEntries = 512;
 const lastReadMax = 1000;

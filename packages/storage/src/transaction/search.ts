@@ -1,6 +1,6 @@
 import { uuidFromBytes } from '@themisdb/protocol';
 import type { Value } from '@themisdb/base';
-import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { EntityChange } from '../index/segments/index-reader.ts';
 import type { SearchHit, SearchRequest } from '../contract/search-index.ts';
 import { keyText, rangeOf, space } from '../format/keys.ts';

@@ -13,7 +13,7 @@ import {
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
-import type { Catalog, CollectionInfo } from '../contract/catalog.ts';
+import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import type {
   SequencePosition as Position,
   Sequences,

@@ -2,7 +2,7 @@ import { assert, hasCode, retentionNowMs, TimeSlice, type Lease } from '@themisd
 import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
 import type { KvSnapshot } from '@themisdb/kv';
 import { tokenOf } from '@themisdb/sharding';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { TransactionCode } from '../contract/stored-code.ts';
 import type {
   IdempotencyRecord,
@@ -17,16 +17,16 @@ import { provisionalFrom } from '../format/timestamp.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
 import type { TableLocks, TransactionContext } from './context.ts';
-import type { EarlierWrites, VisibleItems } from './earlier-writes.ts';
-import { ReadSet } from './read-set.ts';
-import { waitUntil, type PriorityHolder, type WaitFor } from './retry-priority.ts';
+import type { EarlierWrites, VisibleItems } from './write/earlier-writes.ts';
+import { ReadSet } from '../commit/read-set.ts';
+import { waitUntil, type PriorityHolder, type WaitFor } from '../commit/retry-priority.ts';
 import {
   WriteBuffer,
   type PendingEntry,
   type PendingRecord,
   type WriteBufferMark,
-} from './write-buffer.ts';
-import { DeferredConstraints, type PendingViolations } from './deferred-constraints.ts';
+} from '../commit/write-buffer.ts';
+import { DeferredConstraints, type PendingViolations } from './write/deferred-constraints.ts';
 import { StagedLayer } from './bulk/staged-layer.ts';
 import { withStagedReads } from './bulk/staged-reads.ts';
 import { isSpillDue, spillLargest } from './bulk/spill.ts';

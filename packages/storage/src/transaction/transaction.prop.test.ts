@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { hasCode, invariants, type Awaitable, type ValueObject } from '@themisdb/base';
 import { sampleByEffort } from '@themisdb/testing/effort';
-import type { CollectionInfo, IndexSpec } from '../contract/catalog.ts';
+import type { CollectionInfo, IndexSpec } from '@themisdb/catalog';
 import type { Transaction } from '../contract/transaction.ts';
 import { makeWorld, randomDocument, type Model, type ModelWorld } from '../testing/model.ts';
 import { allOf, idOf, plain, withStore } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
-import { mergePatch } from './document.ts';
+import { mergePatch } from '../commit/document.ts';
 import type { OneShard } from '../testing/one-shard.ts';
 
 // Runs transactions of random reads and writes against a map as the model. Every read must match the model,

@@ -8,10 +8,10 @@ import {
 } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
+import type { Catalog, CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import { beingChanged } from '../catalog/migrations.ts';
 import { idempotencySuffix, idempotencyToken } from '../changes/idempotency-records.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
-import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type {
   LockMode,
   TransactionLocks,
@@ -55,14 +55,14 @@ import type {
 } from '../contract/transaction.ts';
 import { mustBeUnused, findIdempotencyRecord } from './idempotency.ts';
 import type { TransactionContext } from './context.ts';
-import { footprintOf, writesInto, type Footprint } from './footprint.ts';
+import { footprintOf, writesInto, type Footprint } from '../commit/footprint.ts';
 import { readPoints, readTotals } from './read-points.ts';
 import { readCollectionVersion } from './reader.ts';
 import { runOnShards } from './fragments.ts';
-import { RoutedInsert } from './routed-insert.ts';
+import { RoutedInsert } from './write/routed-insert.ts';
 import { measureIndex, searchIndex } from './search.ts';
 import { TransactionState } from './state.ts';
-import { TransactionWriter } from './writer.ts';
+import { TransactionWriter } from './write/writer.ts';
 import * as asOf from './as-of.ts';
 import * as reader from './reader.ts';
 import type { TransactionConstraints } from '../contract/constraints.ts';

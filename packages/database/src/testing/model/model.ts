@@ -3,7 +3,7 @@
 // copy.
 
 import type { Value } from '@themisdb/base';
-import type { ColumnSpec, ForeignKeySpec } from '@themisdb/storage';
+import type { ColumnSpec, ForeignKeySpec } from '@themisdb/catalog';
 
 export type Row = Record<string, Value>;
 

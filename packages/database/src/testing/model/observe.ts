@@ -1,7 +1,8 @@
 import { equalValues } from '@themisdb/base';
 import { decimalSortKey } from '@themisdb/models';
 import { isWideDecimal, stringifyJson } from '@themisdb/protocol';
-import { declaredFields, type CollectionInfo, type Transaction } from '@themisdb/storage';
+import { declaredFields, type CollectionInfo } from '@themisdb/catalog';
+import type { Transaction } from '@themisdb/storage';
 import type { TestDatabase } from '../test-database.ts';
 import type { Model, Row, SqlTable, Table } from './model.ts';
 

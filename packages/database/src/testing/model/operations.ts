@@ -3,7 +3,7 @@
 
 import { objectFrom, type Prng, type Value } from '@themisdb/base';
 import { tryFormatIso } from '@themisdb/protocol';
-import type { CollectionSpec, ColumnSpec, ForeignKeySpec } from '@themisdb/storage';
+import type { CollectionSpec, ColumnSpec, ForeignKeySpec } from '@themisdb/catalog';
 import type { CollectionChange } from '../../collections/collection-change.ts';
 import type { Database, DatabaseTransaction } from '../../embedded/types.ts';
 import {

@@ -1,7 +1,7 @@
 import { restoreBackup, takeBackup, takeRunBackup, type Part } from '@themisdb/backup/testing';
 import { hasCode, isThemisError } from '@themisdb/base';
 import type { Coordinator } from '@themisdb/coordinator';
-import type { CollectionInfo } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { KeyManager } from '../../encryption/key-rotation.ts';
 import type { OpenDatabase } from '../../session/open-database.ts';

@@ -1,5 +1,6 @@
 import { isObject, objectFrom, Prng, type Value } from '@themisdb/base';
-import type { IndexInfo, SegmentIndex, SlotHit, SlotSet, StoredRecord } from '@themisdb/storage';
+import type { IndexInfo } from '@themisdb/catalog';
+import type { SegmentIndex, SlotHit, SlotSet, StoredRecord } from '@themisdb/storage';
 import { expect, test } from 'vitest';
 import { hitsIn, writeSegment } from '../../testing/segments.ts';
 import { countsOf, scoreTexts } from '../score-text.ts';

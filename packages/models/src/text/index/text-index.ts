@@ -1,16 +1,15 @@
 import { assert, isArray, objectFrom, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import {
-  parseAttributePath,
-  type IndexInfo,
-  type IndexKind,
-  type IndexSearch,
-  type InMemoryIndex,
-  type Reads,
-  type SearchRequest,
-  type SegmentIndex,
-  type SlotSet,
-  type StoredRecord,
+import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
+import type {
+  IndexKind,
+  IndexSearch,
+  InMemoryIndex,
+  Reads,
+  SearchRequest,
+  SegmentIndex,
+  SlotSet,
+  StoredRecord,
 } from '@themisdb/storage';
 import { runToCompletion, type Meter, type Steps } from '../../contract/meter.ts';
 import { analyzerOf, defaultTextAnalyzer } from '../analyzers.ts';

@@ -1,7 +1,7 @@
 import { isObject, objectFrom, suggest, type Awaitable, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Evaluate } from '../../runtime/contract.ts';
-import type { AnalysisNode } from '../../plan/graph/analysis.ts';
+import type { Evaluate } from '@themisdb/expression';
+import type { AnalysisNode } from '@themisdb/planner';
 import type { Batches, Operator, Row, Run } from '../operator.ts';
 import { connectedComponents } from './connected-components.ts';
 import { readGraph, type GraphTable } from './graph-table.ts';

@@ -1,11 +1,12 @@
-import { PathReader, type CollectionInfo } from '@themisdb/storage';
+import { PathReader } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { Awaitable, Value } from '@themisdb/base';
+import { vertexId, type EdgeSource, type Link } from '@themisdb/planner';
 import { HeldMemory } from '../memory.ts';
 import type { Run } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';
 import { EdgeList } from './edge-list.ts';
 import { VertexOverflow } from './vertex-overflow.ts';
-import { vertexId, type EdgeSource, type Link } from '../../plan/graph/link-table.ts';
 
 /** A whole graph whose vertices are numbered from 0, in the order of their first occurrence. */
 export interface GraphTable {

@@ -11,9 +11,9 @@ import {
 } from '@themisdb/columnar';
 import { themisError } from '@themisdb/protocol';
 import { decodeVectors, encodeVectors } from '@themisdb/storage';
-import { valueBytes } from '../../runtime/value-bytes.ts';
+import { valueBytes } from '@themisdb/expression';
 import { columnRowsMax } from '../batches.ts';
-import { isRecord } from '../materialize.ts';
+import { isRecord } from '../scans/materialize.ts';
 import { HeldMemory, overLimit } from '../memory.ts';
 import type { Row, Run } from '../operator.ts';
 import type { Extent, TemporaryFile } from './spill-folder.ts';

@@ -12,9 +12,7 @@ import {
   type Vector,
 } from '@themisdb/columnar';
 import { compareAt, RadixSort, TupleWriter } from '@themisdb/kv';
-import { isText } from '../../expression/kernels/kernel.ts';
-import { MergeSorter } from '../../runtime/merge-sort.ts';
-import { valueBytes } from '../../runtime/value-bytes.ts';
+import { isText, MergeSorter, valueBytes } from '@themisdb/expression';
 import type { Run } from '../operator.ts';
 
 export interface SortColumn {

@@ -6,8 +6,8 @@ import {
   type Quota,
   type Value,
 } from '@themisdb/base';
+import { valueBytes } from '@themisdb/expression';
 import type { ValueList } from '../../contract/query-engine.ts';
-import { valueBytes } from '../../runtime/value-bytes.ts';
 import { Meter } from '../memory.ts';
 import type { QueryFiles, SpillFolder } from './spill-folder.ts';
 import { Spool, type SpoolCursor } from './spool.ts';

@@ -1,4 +1,4 @@
-import { recordBytes } from '../materialize.ts';
+import { recordBytes } from '../scans/materialize.ts';
 import type { Run } from '../operator.ts';
 import type { EdgePage, Neighbours } from './neighbours.ts';
 import { stepBytes } from './step.ts';

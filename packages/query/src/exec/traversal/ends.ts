@@ -1,7 +1,7 @@
 import { isNumber, isObject, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { StoredRecord } from '@themisdb/storage';
-import { fetchRecords } from '../fetch-records.ts';
+import { fetchRecords } from '../scans/fetch-records.ts';
 import type { Run } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 

@@ -1,7 +1,7 @@
 import type { Uuid } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo } from '@themisdb/storage';
+import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import { findEntity, type EntityLocation } from '../entity-id.ts';
-import { fetchRecords } from '../fetch-records.ts';
+import { fetchRecords } from '../scans/fetch-records.ts';
 import type { Run } from '../operator.ts';
 import type { Edge } from './neighbours.ts';
 import type { Step } from './step.ts';

@@ -1,8 +1,7 @@
-import type { Evaluate } from '../../runtime/contract.ts';
-import { truthy } from '../../runtime/convert.ts';
-import type { GraphPlan, TraversalNode } from '../../plan/graph/graph-node.ts';
+import { type Evaluate, truthy } from '@themisdb/expression';
+import type { GraphPlan, TraversalNode } from '@themisdb/planner';
 import { mapRows } from '../map-rows.ts';
-import { recordBytes } from '../materialize.ts';
+import { recordBytes } from '../scans/materialize.ts';
 import type { Run } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 import type { EdgePage, Neighbours } from './neighbours.ts';

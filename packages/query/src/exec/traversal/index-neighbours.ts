@@ -2,18 +2,25 @@ import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import {
   edgeUuid,
-  type CollectionInfo,
   type EdgeList,
   type EdgeLists,
   type IndexEntry,
   type StoredRecord,
 } from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { uuidOfKey } from '@themisdb/sharding';
-import { edgeSides, endOf, type EdgeSide } from '../../plan/graph/edge-access.ts';
-import type { EdgePlan, KnownAttribute } from '../../plan/graph/graph-node.ts';
+import {
+  edgeSides,
+  endOf,
+  type EdgeSide,
+  type EdgePlan,
+  type KnownAttribute,
+  tryValueOfKey,
+  vertexId,
+  type LinkEnd,
+} from '@themisdb/planner';
 import type { Run } from '../operator.ts';
 import { pageEdges, type Edge, type EdgePage, type Neighbours } from './neighbours.ts';
-import { tryValueOfKey, vertexId, type LinkEnd } from '../../plan/graph/link-table.ts';
 
 /** The cost of opening a range, in work units. */
 const rangeUnits = 500;

@@ -1,14 +1,14 @@
 import { assert } from '@themisdb/base';
-import type { Evaluate } from '../../runtime/contract.ts';
-import type {
-  GraphOutput,
-  GraphPlan,
-  PathSearchNode,
-  StepTest,
-  TraversalNode,
-} from '../../plan/graph/graph-node.ts';
-import { partsUsed } from '../../plan/graph/parts-used.ts';
-import type { LoweringTools } from '../lower-scan.ts';
+import type { Evaluate } from '@themisdb/expression';
+import {
+  type GraphOutput,
+  type GraphPlan,
+  type PathSearchNode,
+  type StepTest,
+  type TraversalNode,
+  partsUsed,
+} from '@themisdb/planner';
+import type { LoweringTools } from '../scans/lower-scan.ts';
 import type { Operator } from '../operator.ts';
 import { makePathSearch } from './path-search.ts';
 import type { EdgeDeps } from './neighbours-of.ts';

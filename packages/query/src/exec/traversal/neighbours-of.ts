@@ -1,7 +1,6 @@
 import { isArray, type Value } from '@themisdb/base';
-import type { Evaluate } from '../../runtime/contract.ts';
-import { unique } from '../../functions/array-set.ts';
-import type { EdgePlan, KnownAttribute } from '../../plan/graph/graph-node.ts';
+import { type Evaluate, unique } from '@themisdb/expression';
+import type { EdgePlan, KnownAttribute } from '@themisdb/planner';
 import type { Row, Run } from '../operator.ts';
 import { CountedNeighbours } from './counted-neighbours.ts';
 import { IndexNeighbours } from './index-neighbours.ts';

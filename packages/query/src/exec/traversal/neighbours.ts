@@ -1,8 +1,8 @@
 import { objectFrom, type Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
-import { endOf } from '../../plan/graph/edge-access.ts';
-import type { Link } from '../../plan/graph/link-table.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { StoredRecord } from '@themisdb/storage';
+import { endOf, type Link } from '@themisdb/planner';
 
 /** An edge as seen from one of its ends. */
 export interface Edge {

@@ -1,4 +1,4 @@
-import type { GraphPlan } from '../../plan/graph/graph-node.ts';
+import type { GraphPlan } from '@themisdb/planner';
 import { SearchFrontier } from './ball.ts';
 import { byWeight } from './by-weight.ts';
 import { Expander, type ExpanderDeps, type ExpanderTools } from './expander.ts';

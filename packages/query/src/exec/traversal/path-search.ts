@@ -1,6 +1,7 @@
-import type { Catalog, StoredRecord } from '@themisdb/storage';
-import type { Evaluate } from '../../runtime/contract.ts';
-import type { EdgePlan, GraphPlan, PathSearchNode } from '../../plan/graph/graph-node.ts';
+import type { Catalog } from '@themisdb/catalog';
+import type { StoredRecord } from '@themisdb/storage';
+import type { Evaluate } from '@themisdb/expression';
+import type { EdgePlan, GraphPlan, PathSearchNode } from '@themisdb/planner';
 import { mapRows } from '../map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
 import { allShortestPaths, boundedPaths } from './bounded-paths.ts';

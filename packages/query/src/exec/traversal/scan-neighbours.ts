@@ -1,7 +1,7 @@
-import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
-import { edgeSides, endOf, type EdgeSide } from '../../plan/graph/edge-access.ts';
-import type { EdgePlan } from '../../plan/graph/graph-node.ts';
-import { recordBytes } from '../materialize.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { StoredRecord } from '@themisdb/storage';
+import { edgeSides, endOf, type EdgeSide, type EdgePlan } from '@themisdb/planner';
+import { recordBytes } from '../scans/materialize.ts';
 import type { Run } from '../operator.ts';
 import { pageEdges, type Edge, type EdgePage, type Neighbours } from './neighbours.ts';
 

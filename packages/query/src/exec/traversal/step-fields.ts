@@ -1,5 +1,5 @@
 import { fromDouble, makeObject, type Value } from '@themisdb/base';
-import { depthPart, type PathPart } from '../../plan/graph/graph-node.ts';
+import { depthPart, type PathPart } from '@themisdb/planner';
 import type { Row } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 import { pathTo, type Step } from './step.ts';

@@ -1,5 +1,5 @@
 import { type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../../runtime/contract.ts';
+import type { EvaluationContext } from '@themisdb/expression';
 import type { Test } from '../filter.ts';
 import { mapRows } from '../map-rows.ts';
 import type { Run } from '../operator.ts';

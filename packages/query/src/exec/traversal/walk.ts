@@ -1,6 +1,6 @@
-import type { Catalog } from '@themisdb/storage';
-import type { Evaluate } from '../../runtime/contract.ts';
-import type { TraversalNode } from '../../plan/graph/graph-node.ts';
+import type { Catalog } from '@themisdb/catalog';
+import type { Evaluate } from '@themisdb/expression';
+import type { TraversalNode } from '@themisdb/planner';
 import { mapRows } from '../map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
 import { breadthFirst } from './breadth-first.ts';

@@ -1,6 +1,6 @@
 import { isNumber } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { WeightPlan } from '../../plan/graph/graph-node.ts';
+import type { WeightPlan } from '@themisdb/planner';
 import type { Run } from '../operator.ts';
 import type { Edge } from './neighbours.ts';
 import { warnOnce } from './warn-once.ts';

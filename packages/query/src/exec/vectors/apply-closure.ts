@@ -9,8 +9,8 @@ import {
   vectorOf,
   type Vector,
 } from '@themisdb/columnar';
+import type { Evaluate } from '@themisdb/expression';
 import type { Run } from '../operator.ts';
-import type { Evaluate } from '../../runtime/contract.ts';
 
 export interface Closure {
   readonly run: Evaluate;

@@ -9,19 +9,25 @@ import {
   type Vector,
   vectorOf,
 } from '@themisdb/columnar';
-import type { Expression } from '../../plan/expression.ts';
+import {
+  truthy,
+  compileCode,
+  isMovable,
+  mapOperands,
+  attributeWithText,
+  routineOf,
+  kernelOf,
+  quotientKernelOf,
+  signatureOf,
+  keepingKernel,
+  isText,
+  type Kernel,
+  type CompileScope,
+  type Evaluate,
+} from '@themisdb/expression';
+import { asAccess, eachAccess, type Expression } from '@themisdb/planner';
 import { columnRowsMin, rowsOf } from '../batches.ts';
 import type { AnyBatch, Run } from '../operator.ts';
-import { truthy } from '../../runtime/convert.ts';
-import { compileCode } from '../../expression/compile.ts';
-import { isMovable } from '../../expression/movable.ts';
-import { mapOperands } from '../../expression/map-node.ts';
-import { asAccess, eachAccess } from '../../plan/attribute-access.ts';
-import { attributeWithText, routineOf } from '../../expression/typed-call.ts';
-import { kernelOf, quotientKernelOf, signatureOf } from '../../expression/kernels/index.ts';
-import { keepingKernel } from '../../expression/kernels/numbers.ts';
-import { isText, type Kernel } from '../../expression/kernels/kernel.ts';
-import type { CompileScope, Evaluate } from '../../runtime/contract.ts';
 import { applyClosure, Declined, positionsWhere, type Closure } from './apply-closure.ts';
 
 /**

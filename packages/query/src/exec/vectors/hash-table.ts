@@ -14,10 +14,12 @@ import {
   Values,
   type Vector,
 } from '@themisdb/columnar';
-import { isText } from '../../expression/kernels/kernel.ts';
-import type { EvaluationContext } from '../../runtime/contract.ts';
-import { mustBeComparableAtOnce } from '../../runtime/large-value.ts';
-import { keyOf } from '../../runtime/value-key.ts';
+import {
+  isText,
+  type EvaluationContext,
+  mustBeComparableAtOnce,
+  keyOf,
+} from '@themisdb/expression';
 import type { Run } from '../operator.ts';
 import { firstPositions, tryCodes } from './apply-closure.ts';
 

@@ -8,12 +8,16 @@ import {
   type Vector,
 } from '@themisdb/columnar';
 import type { Value } from '@themisdb/base';
-import { parseSqlAggregate } from '../../functions/sql-aggregates.ts';
-import { signatureOf } from '../../expression/kernels/index.ts';
-import { doublesOf, plainNumbers } from '../../expression/kernels/kernel.ts';
-import { decimalKernel, unitsOf } from '../../expression/kernels/numbers.ts';
-import type { Accumulator } from '../../functions/aggregates.ts';
-import type { EvaluationContext } from '../../runtime/contract.ts';
+import {
+  parseSqlAggregate,
+  signatureOf,
+  doublesOf,
+  plainNumbers,
+  decimalKernel,
+  unitsOf,
+  type Accumulator,
+  type EvaluationContext,
+} from '@themisdb/expression';
 
 /** The part of one aggregate that is kept in typed arrays, until it is merged into the accumulators of the groups. */
 export interface Totals {

@@ -1,5 +1,5 @@
 import { utf8Encode, type Value } from '@themisdb/base';
-import type { AttributePath, RowLayout } from '../../contract/catalog.ts';
+import type { AttributePath, RowLayout } from '@themisdb/catalog';
 import type { AttributeReader } from '../../contract/transaction.ts';
 import { getU16, getU32 } from './integers.ts';
 import { fixedSizes, skipValue } from './skip.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { makeObject, Prng, type Value } from '@themisdb/base';
+import type { ColumnSpec } from '@themisdb/catalog';
 import { firstLayout, nextLayout } from '../../catalog/row-layout.ts';
-import type { ColumnSpec } from '../../contract/catalog.ts';
 import { randomValue } from '../../testing/random-value.ts';
-import { BodyArena } from '../../transaction/document.ts';
+import { BodyArena } from '../../commit/document.ts';
 import { defaultLimits } from '../limits.ts';
 import { PathReader, valueOfPath } from './path-reader.ts';
 import { decodeBody } from './row-codec.ts';

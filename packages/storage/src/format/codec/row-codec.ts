@@ -5,7 +5,7 @@ import {
   type Value,
   type ValueObject,
 } from '@themisdb/base';
-import type { CollectionInfo, ColumnSpec, RowLayout } from '../../contract/catalog.ts';
+import type { CollectionInfo, ColumnSpec, RowLayout } from '@themisdb/catalog';
 import type { StoreLimits } from '../limits.ts';
 import { keyOfPrimaryKey } from '../primary-key.ts';
 import { tryWriteDate, tryWriteDecimal } from './compact.ts';

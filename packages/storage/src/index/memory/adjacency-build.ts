@@ -1,6 +1,6 @@
 import { compareBytes, type Env } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
-import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { closingError } from '../../contract/errors.ts';
 import {
   keyText,

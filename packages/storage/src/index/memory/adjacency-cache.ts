@@ -1,5 +1,5 @@
 import { hasCode } from '@themisdb/base';
-import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { Counters } from '../../format/counters.ts';
 import { AdjacencyBuild, type AdjacencyBuildDeps } from './adjacency-build.ts';
 import type { RecordWrite } from './record-writes.ts';

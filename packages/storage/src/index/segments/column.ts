@@ -1,5 +1,5 @@
 import { isArray, isNumber, type Value } from '@themisdb/base';
-import type { AttributePath, CollectionInfo } from '../../contract/catalog.ts';
+import type { AttributePath, CollectionInfo } from '@themisdb/catalog';
 import type { Comparison } from '../../contract/search-index.ts';
 import type { StoredRecord } from '../../contract/transaction.ts';
 import { grown } from '../memory/slot-table.ts';

@@ -1,8 +1,8 @@
 import { compareBytes } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
+import { type CollectionInfo } from '@themisdb/catalog';
 import type { ShardState } from '../../mvcc/shard-state.ts';
-import { type CollectionInfo } from '../../contract/catalog.ts';
 
 interface Ranked {
   readonly uuid: Uuid;

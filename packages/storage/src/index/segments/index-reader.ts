@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import type { IndexInfo } from '@themisdb/catalog';
 import type { EdgeLists, EdgeRequest } from '../../contract/adjacency.ts';
-import type { IndexInfo } from '../../contract/catalog.ts';
 import type { SearchHit, SearchRequest } from '../../contract/search-index.ts';
 import type { StoredRecord } from '../../contract/transaction.ts';
 import type { TransactionView } from '../../mvcc/read-views.ts';

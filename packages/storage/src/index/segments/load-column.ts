@@ -1,4 +1,4 @@
-import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { Comparison } from '../../contract/search-index.ts';
 import { ownerBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';

@@ -1,5 +1,5 @@
 import { ByteWriter } from '@themisdb/base';
-import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import {
   immediately,
   type InMemoryIndex,

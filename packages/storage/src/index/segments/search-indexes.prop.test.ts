@@ -3,7 +3,7 @@ import type { Prng } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
 import { sampleByEffort } from '@themisdb/testing/effort';
-import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { LogEntry } from '../../contract/command-log.ts';
 import type { Transaction } from '../../contract/transaction.ts';
 import type { SegmentLimits } from './limits.ts';

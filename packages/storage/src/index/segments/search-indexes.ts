@@ -8,9 +8,9 @@ import {
 } from '@themisdb/base';
 import type { KvEngine, KvOperation, KvWrite } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
+import type { CollectionInfo, IndexInfo, InMemoryStatistics } from '@themisdb/catalog';
 import type { CatalogView } from '../../catalog/catalog.ts';
 import type { IndexKinds } from '../../catalog/index-kinds.ts';
-import type { CollectionInfo, IndexInfo, InMemoryStatistics } from '../../contract/catalog.ts';
 import { closingError } from '../../contract/errors.ts';
 import { setU53 } from '../../format/codec/integers.ts';
 import type { Counters } from '../../format/counters.ts';

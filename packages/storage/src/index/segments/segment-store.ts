@@ -1,7 +1,7 @@
 import { hasCode, type Env } from '@themisdb/base';
 import type { KvEngine, KvOperation } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import type { IndexInfo } from '../../contract/catalog.ts';
+import type { IndexInfo } from '@themisdb/catalog';
 import { closingError } from '../../contract/errors.ts';
 import type { Reads, SegmentKind, SegmentSource } from '../../contract/search-index.ts';
 import { DiskSegment, section } from './disk-segment.ts';

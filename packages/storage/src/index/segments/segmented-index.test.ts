@@ -3,7 +3,7 @@ import { hasCode, MemoryBudget, Prng, type Env, type Value } from '@themisdb/bas
 import { makeMemoryEngine, type KvBatch, type KvEngine, type KvEntry } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { makeSimEnv } from '@themisdb/testing';
-import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { rangeOf, space, spaceOf } from '../../format/keys.ts';
 import { openMachine } from '../../open.ts';
 import { mustAgree, nearIndex } from '../../testing/near-index.ts';

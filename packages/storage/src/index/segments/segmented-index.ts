@@ -35,7 +35,7 @@ import {
 } from '@themisdb/base';
 import type { KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { ownedPrefixBytes, rangeOf, space, type KeySpace } from '../../format/keys.ts';
 import type { ReadView, ReadViews } from '../../mvcc/read-views.ts';
 import type { RecordWrite } from '../memory/record-writes.ts';

@@ -1,8 +1,8 @@
 import { assert, type Value } from '@themisdb/base';
 import { themisError, uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
+import { type IndexInfo, type CollectionInfo } from '@themisdb/catalog';
 import type { EdgeLists, EdgeRequest } from '../../contract/adjacency.ts';
-import { type IndexInfo, type CollectionInfo } from '../../contract/catalog.ts';
 import type {
   IndexSearch,
   Pause,

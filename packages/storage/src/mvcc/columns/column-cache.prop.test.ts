@@ -3,7 +3,7 @@ import { hasCode } from '@themisdb/base';
 import { makeMemoryEngine, withReadCache } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
 import { sampleByEffort } from '@themisdb/testing/effort';
-import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { ScannedColumns } from '../../contract/columns.ts';
 import type { Transaction } from '../../contract/transaction.ts';
 import { allOf, doc, idOf, openTestStore, withStore, write } from '../../testing/test-store.ts';

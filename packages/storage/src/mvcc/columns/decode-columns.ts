@@ -13,7 +13,7 @@ import {
   type Vector,
 } from '@themisdb/columnar';
 import { stringifyJson } from '@themisdb/protocol';
-import type { RowLayout } from '../../contract/catalog.ts';
+import type { RowLayout } from '@themisdb/catalog';
 import type { ColumnPath } from '../../contract/columns.ts';
 import { compactType } from '../../format/codec/compact.ts';
 import { skipValue } from '../../format/codec/skip.ts';

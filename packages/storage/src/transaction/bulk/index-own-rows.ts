@@ -1,12 +1,12 @@
 import { concatBytes } from '@themisdb/base';
 import { blockOf, entriesOfBlock } from '@themisdb/kv';
 import { uuidFromBytes } from '@themisdb/protocol';
-import type { IndexInfo } from '../../contract/catalog.ts';
+import type { IndexInfo } from '@themisdb/catalog';
 import { envelopeBytes } from '../../format/envelope.ts';
 import { tokenBytes } from '../../format/keys.ts';
 import { CommittedRecord, type AnyRecord } from '../../format/record.ts';
-import { addRecords, notUnique } from '../index-build.ts';
-import { bufferChanges } from '../index-changes.ts';
+import { addRecords, notUnique } from '../../commit/index-build.ts';
+import { bufferChanges } from '../write/index-changes.ts';
 import { readRecord, scanRecords } from '../reader.ts';
 import type { TransactionState } from '../state.ts';
 import { SortedRows } from './sorted-rows.ts';

@@ -3,7 +3,7 @@ import { hasCode, utf8Encode } from '@themisdb/base';
 import type { MemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
 import { sampleByEffort } from '@themisdb/testing/effort';
-import type { CollectionInfo, IndexSpec } from '../../contract/catalog.ts';
+import type { CollectionInfo, IndexSpec } from '@themisdb/catalog';
 import type { EncodedRows } from '../../contract/transaction.ts';
 import { makeWorld, randomDocument } from '../../testing/model.ts';
 import {

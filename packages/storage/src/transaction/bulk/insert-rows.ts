@@ -1,13 +1,13 @@
-import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { RefusedRow } from '../../contract/transaction.ts';
 import { keyText, recordKeyBytes, space } from '../../format/keys.ts';
 import type { TransactionContext } from '../context.ts';
-import { keyExists } from '../document.ts';
+import { keyExists } from '../../commit/document.ts';
 import type { TransactionState } from '../state.ts';
-import { BulkInsert } from './bulk-insert.ts';
-import type { RowBatch } from './encoded-rows.ts';
+import { BulkInsert } from '../../commit/bulk-insert.ts';
+import type { RowBatch } from '../../commit/encoded-rows.ts';
 import { takesRows } from './row-encoder.ts';
-import { RowTable } from './row-table.ts';
+import { RowTable } from '../../commit/row-table.ts';
 import { ownerWriter } from './owner.ts';
 
 /** Whether the rows can be buffered without being decoded. If not, they must go through `insertMany`. */

@@ -10,7 +10,7 @@ import {
 import { NdjsonReader, stringifyJson, type NdjsonLine } from '@themisdb/protocol';
 import { sampleByEffort } from '@themisdb/testing/effort';
 import { findAttributes } from './find-attributes.ts';
-import type { RowBatch } from './encoded-rows.ts';
+import type { RowBatch } from '../../commit/encoded-rows.ts';
 import { decodeText } from '../../format/codec/text.ts';
 import type { RowEncoder } from '../../contract/transaction.ts';
 import { randomText, randomValue } from '../../testing/random-value.ts';

@@ -1,7 +1,7 @@
 import { utf8Decode } from '@themisdb/base';
 import { writeUuid, writeUuidOfKey, writeUuidText } from '@themisdb/protocol';
 import { tokenOf, tokenOfBytes, tokenOfShardKey, uuidOfKey } from '@themisdb/sharding';
-import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { setU32, setU64 } from '../../format/codec/integers.ts';
 import { tokenBytes } from '../../format/keys.ts';
 

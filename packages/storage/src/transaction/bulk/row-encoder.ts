@@ -1,9 +1,9 @@
 import { ByteWriter, utf8Encode, type ValueObject } from '@themisdb/base';
-import type { CollectionInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { EncodedRows, RowEncoder, RowEncoderOptions } from '../../contract/transaction.ts';
-import type { ShardContext } from '../shard-context.ts';
-import { keyOfNew, toStored } from '../document.ts';
-import { RowBatch, rowFields } from './encoded-rows.ts';
+import type { ShardContext } from '../../commit/context.ts';
+import { keyOfNew, toStored } from '../../commit/document.ts';
+import { RowBatch, rowFields } from '../../commit/encoded-rows.ts';
 import { findAttributes } from './find-attributes.ts';
 import { JsonRowWriter } from './json-row.ts';
 import { hasPlacedEntries } from '../../catalog/persistent-index.ts';

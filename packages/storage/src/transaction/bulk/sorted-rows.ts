@@ -1,10 +1,10 @@
 import { concatBytes, emptyBytes, type TimeSlice } from '@themisdb/base';
 import { compareAt, Sorter, type KvBlock } from '@themisdb/kv';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import { hasPlacedEntries } from '../../catalog/persistent-index.ts';
-import type { CollectionInfo, IndexInfo } from '../../contract/catalog.ts';
 import { space } from '../../format/keys.ts';
 import type { TransactionState } from '../state.ts';
-import { EntrySorter, lineBytes, lineOf } from './entry-sorter.ts';
+import { EntrySorter, lineBytes, lineOf } from '../../commit/entry-sorter.ts';
 import type { LayerWrite, StagedLayer } from './staged-layer.ts';
 
 /** The sorted entries for one region. */

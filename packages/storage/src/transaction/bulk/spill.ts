@@ -1,7 +1,7 @@
 import { concatBytes } from '@themisdb/base';
 import { removalMarker, Sorter } from '@themisdb/kv';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { referencesTo } from '../../catalog/references.ts';
-import type { CollectionInfo } from '../../contract/catalog.ts';
 import { tombstonesSpace } from '../../contract/staging.ts';
 import type { ChangeRecord } from '../../format/change-codec.ts';
 import { isTombstone, stagedEnvelope } from '../../format/envelope.ts';
@@ -15,9 +15,9 @@ import {
   type TextRange,
 } from '../../format/keys.ts';
 import { pageChangesMax } from '../../format/loaded-changes.ts';
-import { changeOf } from '../effects-writer.ts';
+import { changeOf } from '../../commit/effects-writer.ts';
 import type { TransactionState } from '../state.ts';
-import type { PendingEntry, PendingRecord } from '../write-buffer.ts';
+import type { PendingEntry, PendingRecord } from '../../commit/write-buffer.ts';
 import type { AreaClient, StagedLayer } from './staged-layer.ts';
 
 /** The share of its limits at which a transaction begins to stage its writes. */

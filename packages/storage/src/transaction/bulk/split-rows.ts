@@ -1,13 +1,13 @@
 import { assert, makeObject, type ValueObject } from '@themisdb/base';
 import { prefixOfValue, ringRangeOfPrefix, tokenOf, uuidOfKey } from '@themisdb/sharding';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { hasPlacedEntries } from '../../catalog/persistent-index.ts';
-import type { CollectionInfo } from '../../contract/catalog.ts';
 import { runsCode } from '../../contract/stored-code.ts';
 import type { RowPart, Rows } from '../../contract/transaction.ts';
 import type { TransactionContext } from '../context.ts';
-import { RowBatch } from './encoded-rows.ts';
+import { RowBatch } from '../../commit/encoded-rows.ts';
 import { recordKeysOf } from './insert-rows.ts';
-import { tokenOfRow } from './packed-rows.ts';
+import { tokenOfRow } from '../../commit/packed-rows.ts';
 
 /** Implements `Store.splitRows`. */
 export function splitRows(

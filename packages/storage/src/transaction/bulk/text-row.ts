@@ -1,5 +1,5 @@
 import { ByteWriter, makeObject, type Value, type ValueObject } from '@themisdb/base';
-import type { CollectionInfo, ColumnSpec } from '../../contract/catalog.ts';
+import type { CollectionInfo, ColumnSpec } from '@themisdb/catalog';
 import type { Loader, TextColumn } from '../../contract/loader.ts';
 import { writeDate, writeDecimal } from '../../format/codec/compact.ts';
 import {
@@ -11,7 +11,7 @@ import {
 import { decodeField, fieldAt, PackedRowWriter } from '../../format/codec/packed-row.ts';
 import { derivedKey, encodeColumn } from '../../format/codec/row-codec.ts';
 import type { StoreLimits } from '../../format/limits.ts';
-import type { KeyMaker } from '../key-maker.ts';
+import type { KeyMaker } from '../../commit/key-maker.ts';
 
 export type TextRow = Parameters<Loader['addFields']>[0];
 

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { objectFrom } from '@themisdb/base';
 import { Analyzers } from '@themisdb/database';
 import type { AnalyzerBody } from '@themisdb/protocol';
-import type { AnalyzerInfo } from '@themisdb/storage';
+import type { AnalyzerInfo } from '@themisdb/catalog';
 import { currentCatalog, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { jsonObject } from '../../routing/schemas.ts';

@@ -16,7 +16,7 @@ import {
   type CollectionSpecBody,
   type SchemaBody,
 } from '@themisdb/protocol';
-import type { CollectionInfo, CollectionSpec, SchemaSpec } from '@themisdb/storage';
+import type { CollectionInfo, CollectionSpec, SchemaSpec } from '@themisdb/catalog';
 import { alterCollection } from '@themisdb/sql-session';
 import { currentCatalog, leader } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { Graphs } from '@themisdb/database';
 import type { GraphBody, GraphSpecBody } from '@themisdb/protocol';
-import type { GraphInfo } from '@themisdb/storage';
+import type { GraphInfo } from '@themisdb/catalog';
 import { currentCatalog, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { empty, json } from '../../transport/response.ts';

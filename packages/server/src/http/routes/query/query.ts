@@ -3,7 +3,7 @@ import { hideLiterals } from '@themisdb/aql';
 import { themisError } from '@themisdb/protocol';
 import { normalizeSql } from '@themisdb/sql';
 import { pidsOf } from '@themisdb/sql-session';
-import { hasServerKeys } from '@themisdb/storage';
+import { hasServerKeys } from '@themisdb/catalog';
 import { planningCatalog, here, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';

@@ -1,0 +1,51 @@
+import { parseExpression } from '@themisdb/aql';
+import { expect, test } from 'vitest';
+import { compileExpression } from './compile.ts';
+import type { EvaluationContext, Row } from '../runtime/contract.ts';
+import { testContext, testScope } from '../testing/evaluate.ts';
+
+const names = Array.from({ length: 5000 }, (_, i) => `n${i}`);
+const people = names.map((name) => ({ name }));
+
+/** Evaluates `text` for many rows, and returns the total work in units. */
+function evaluateOften(text: string): { found: number; work: number } {
+  let work = 0;
+  const context: EvaluationContext = {
+    ...testContext(),
+    work: (units) => {
+      work += units;
+      return false;
+    },
+  };
+  const scope = testScope({ variables: { x: '', names, people } });
+  const evaluate = compileExpression(parseExpression(text), scope);
+  let found = 0;
+  for (let i = 0; i < 2000; i++) {
+    const row: Row = [`n${i * 5}`, names, people];
+    if (evaluate(row, context) === true) found++;
+  }
+  return { found, work };
+}
+
+test.each([
+  'x IN names',
+  'x IN people[*].name',
+  'x IN UNION(names, ["a"])',
+  'NOT (x NOT IN people[*].name)',
+  'people[*].name ANY == x',
+  'names ANY == x',
+  'NOT (names NONE == x)',
+  'NOT (names ALL != x)',
+])('the list is made and indexed once for all rows: %s', (text) => {
+  const { found, work } = evaluateOften(text);
+  expect(found).toBe(1000);
+  expect(work).toBeLessThan(50 * names.length);
+});
+
+test('a list that differs between rows is made for each', () => {
+  const context = testContext();
+  const scope = testScope({ variables: { a: 1, b: 1 } });
+  const evaluate = compileExpression(parseExpression('5 IN PUSH([a], b)'), scope);
+  const rows = [1, 5, 5, 5, 2, 2, 2, 5].map((b) => evaluate([1, b], context));
+  expect(rows).toEqual([false, true, true, true, false, false, false, true]);
+});

@@ -1,0 +1,69 @@
+export { mustFindFunction } from './compiler/call.ts';
+export { makeFoldingContext, tryEvaluateConstant } from './compiler/code.ts';
+export { compileCode, compileExpression } from './compiler/compile.ts';
+export {
+  constantValue,
+  foldConstants,
+  isConstant,
+  valueToExpression,
+} from './compiler/constant.ts';
+export { literalValue } from './compiler/literal-value.ts';
+export { mapOperands } from './compiler/map-node.ts';
+export { isMovable, needsSession } from './compiler/movable.ts';
+export { sqlForms } from './compiler/sql-forms.ts';
+export {
+  attributeWithText,
+  compileSetCall,
+  identityId,
+  isPureTypedCall,
+  isTypedCall,
+  mustHaveRoutine,
+  nonStrictMark,
+  objectWithOnly,
+  operandsOf,
+  relativeTime,
+  routineOf,
+  typedCallNames,
+} from './compiler/typed-call.ts';
+export {
+  type Accumulator,
+  type AggregateFunction,
+  aggregateTable,
+} from './functions/aggregates.ts';
+export { unique } from './functions/array-set.ts';
+export { decimalAggregates } from './functions/decimal.ts';
+export { finite } from './functions/define.ts';
+export type { Encodings } from './functions/external.ts';
+export { type Analysis, isAnalysis } from './functions/graph-analyses.ts';
+export { nearnessMetrics } from './functions/nearness.ts';
+export {
+  parseSqlAggregate,
+  type SortedInput,
+  SortingAccumulator,
+  sqlAggregate,
+  sqlAggregateName,
+} from './functions/sql-aggregates.ts';
+export { findFunction, functionTable } from './functions/table.ts';
+export { phraseArguments } from './functions/text.ts';
+export { kernelOf, quotientKernelOf, signatureOf } from './kernels/index.ts';
+export { doublesOf, isText, type Kernel, plainNumbers } from './kernels/kernel.ts';
+export { decimalKernel, keepingKernel, unitsOf } from './kernels/numbers.ts';
+export type {
+  CompileScope,
+  Evaluate,
+  EvaluationContext,
+  InvariantList,
+  Row,
+} from './runtime/contract.ts';
+export { toInteger, truthy } from './runtime/convert.ts';
+export { add, subtract } from './runtime/exact.ts';
+export { KeySet, KeyTable } from './runtime/key-table.ts';
+export { isSmall, mustBeComparableAtOnce } from './runtime/large-value.ts';
+export { MergeSorter, sortInSteps } from './runtime/merge-sort.ts';
+export { engineValue } from './runtime/params.ts';
+export { QueryLocalCache } from './runtime/query-local-cache.ts';
+export { integersBetween } from './runtime/range.ts';
+export { EvaluationSuspended, ReplayLog, resume, settle, type Steps } from './runtime/steps.ts';
+export { type PatternSyntax, prefixOf, textAfter } from './runtime/text-prefix.ts';
+export { valueBytes } from './runtime/value-bytes.ts';
+export { keyOf, valueKey } from './runtime/value-key.ts';

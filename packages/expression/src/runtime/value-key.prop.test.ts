@@ -1,0 +1,53 @@
+import { compareValues, equalValues, Prng, type Value } from '@themisdb/base';
+import { stringifyJson } from '@themisdb/protocol';
+import { expect, test } from 'vitest';
+import { randomValue } from '../testing/random-value.ts';
+import type { EvaluationContext } from './contract.ts';
+import { jsonInSteps } from './json-steps.ts';
+import { compareInSteps } from './large-value.ts';
+import type { Steps } from './steps.ts';
+import { runTimeSliced } from '../testing/evaluate.ts';
+import { keysOf, valueKey } from './value-key.ts';
+
+const seed = 77;
+
+test(`keys are equal when == says so, seed ${String(seed)}`, () => {
+  const prng = new Prng(seed);
+  for (let round = 0; round < 100; round++) {
+    const values = Array.from({ length: 30 }, () => randomValue(prng, 3));
+    for (const a of values) {
+      for (const b of values)
+        if ((valueKey(a) === valueKey(b)) !== equalValues(a, b))
+          expect.fail(`${String(valueKey(a))} and ${String(valueKey(b))}`);
+    }
+  }
+});
+
+test('large values have the keys, order and JSON text of small ones', () => {
+  const prng = new Prng(seed);
+  for (let round = 0; round < 20; round++) {
+    const many = (): Value => Array.from({ length: 200 }, () => randomValue(prng, 3));
+    const [a, b] = [many(), many()];
+    const changed = (a as readonly Value[]).with(prng.below(200), 'changed');
+    const run = <T>(open: (context: EvaluationContext) => Steps<T>): T =>
+      runTimeSliced(open, { sliceUnits: 500 }).value;
+    expect(run((context) => keysOf([a, b], context))).toEqual([valueKey(a), valueKey(b)]);
+    for (const other of [b, a, changed]) {
+      const order = run((context) => compareInSteps(a, other, context));
+      expect(Math.sign(order)).toBe(Math.sign(compareValues(a, other)));
+    }
+    expect(run((context) => jsonInSteps(a, 'plain', context))).toBe(stringifyJson(a));
+  }
+});
+
+test(`the order of values is total, seed ${String(seed)}`, () => {
+  const prng = new Prng(seed);
+  for (let i = 0; i < 20_000; i++) {
+    const [a, b, c] = [randomValue(prng, 3), randomValue(prng, 3), randomValue(prng, 3)];
+    const ab = Math.sign(compareValues(a, b));
+    const antisymmetric = ab === -Math.sign(compareValues(b, a)) + 0;
+    const transitive = ab > 0 || compareValues(b, c) > 0 || compareValues(a, c) <= 0;
+    if (antisymmetric && transitive && compareValues(a, a) === 0) continue;
+    expect.fail(stringifyJson([a, b, c]));
+  }
+});

@@ -1,0 +1,158 @@
+export { bindQuery } from './aql/bind.ts';
+export { checkCopies } from './aql/copies.ts';
+export { checkSize } from './aql/size.ts';
+export { hasIndexOn, indexAdvice, isWorthwhile, routingAdvice } from './optimizer/advice.ts';
+export { explainPlan, explanationValue } from './optimizer/explain.ts';
+export { optimize, ruleNames } from './optimizer/optimize.ts';
+export { outlineOf } from './optimizer/outline.ts';
+export { ginKeysOfField } from './optimizer/paths/gin.ts';
+export { concealing, type Statistics } from './optimizer/rule.ts';
+export {
+  canRunOnShard,
+  isColocatedJoin,
+  isEachMovable,
+} from './optimizer/rules/gather-from-shards.ts';
+export { sqlTextOfField } from './optimizer/sql/sql-text.ts';
+export { Distribution } from './optimizer/statistics/distribution.ts';
+export { type Assumption, Parameters, type Params } from './optimizer/statistics/parameters.ts';
+export {
+  type Sample,
+  Samples,
+  type SampleScope,
+  type SampleStamp,
+} from './optimizer/statistics/samples.ts';
+export { asAccess, eachAccess, sameSteps } from './plan/attribute-access.ts';
+export { type BatchStep, keysParameter, stepPlan } from './plan/batch-steps.ts';
+export type { BoundPlan } from './plan/bound-plan.ts';
+export { binary, reference } from './plan/build.ts';
+export { writeByKey, type WriteByKey } from './plan/by-key.ts';
+export { coveredBy } from './plan/covering.ts';
+export type { Explanation, PlanTree, QueryWarning } from './plan/explanation.ts';
+export { withFullCount } from './plan/full-count.ts';
+export type { AnalysisNode } from './plan/graph/analysis.ts';
+export { type EdgeSide, edgeSides, endOf } from './plan/graph/edge-access.ts';
+export {
+  depthPart,
+  type EdgePlan,
+  type GraphOutput,
+  type GraphPlan,
+  type KnownAttribute,
+  type PathPart,
+  type PathSearchNode,
+  type StepTest,
+  type TraversalNode,
+  type WeightPlan,
+} from './plan/graph/graph-node.ts';
+export {
+  type EdgeSource,
+  type Link,
+  type LinkEnd,
+  tryValueOfKey,
+  vertexId,
+} from './plan/graph/link-table.ts';
+export { partsUsed } from './plan/graph/parts-used.ts';
+export { isLocal, keyOf } from './plan/join-keys.ts';
+export {
+  type Access,
+  type CollectNode,
+  type CountNode,
+  type DerivedNode,
+  type FieldOrder,
+  type GatherNode,
+  type HashAccess,
+  type IndexAccess,
+  type JoinNode,
+  type ModifyOptions,
+  partitionAttribute,
+  type Pipeline,
+  type Plan,
+  type PlanNode,
+  type PointsAccess,
+  type ReturnNode,
+  type ScanNode,
+  type SubqueryNode,
+  type WindowNode,
+} from './plan/node.ts';
+export {
+  type AnalyticFunction,
+  type AnalyticNode,
+  type Frame,
+  isStreaming,
+} from './plan/relational.ts';
+export { routeOf } from './plan/route.ts';
+export {
+  bindRowExpression,
+  checkRowExpression,
+  renameAttributes,
+  splitIndexKey,
+  wholeDocument,
+} from './plan/row-expression.ts';
+export { routineName } from './plan/show.ts';
+export {
+  readsOneValue,
+  type RoutingParameter,
+  routingParameterOf,
+  scannedOnAllShards,
+} from './plan/strategy.ts';
+export { shortestPaths, Usage } from './plan/usage.ts';
+export { expressionsOf, nestedOf, variablesOf, variablesOfPipeline } from './plan/variables.ts';
+export { triggeredTables, triggerEventsOf } from './plan/write-events.ts';
+export {
+  type BindOptions,
+  bindStatement,
+  type BoundStatement,
+  type CompiledExpression,
+  compileGinIndex,
+  compileRowExpression,
+  type ExpressionUse,
+  indexedExpression,
+  type ResultColumn,
+  statementParams,
+} from './sql/bind.ts';
+export {
+  declaredColumn,
+  findRelation,
+  hasAttributes,
+  mustRelation,
+  type RelationName,
+  schemasFor,
+  type TableColumn,
+  tableColumns,
+} from './sql/collection-table.ts';
+export {
+  boundSettings,
+  type CodeVariables,
+  parseExpression as parseSqlExpression,
+  type RoutineCall,
+  type SqlSchema,
+} from './sql/context.ts';
+export { collationFor } from './sql/expressions/collations.ts';
+export { textSearchConfigOf } from './sql/expressions/text-search.ts';
+export { routineBinder, viewBinder } from './sql/queries/view-in-aql.ts';
+export { outputType, soleExpression } from './sql/routines/bind-routine.ts';
+export {
+  type AssignmentTarget,
+  CodeContext,
+  type CodeExpression,
+  compileCodeExpression,
+} from './sql/routines/code-expression.ts';
+export {
+  isInput,
+  isOutput,
+  isPolymorphic,
+  type MarkedCall,
+  routinesIn,
+  signatureType,
+} from './sql/routines/routine-overloads.ts';
+export {
+  defaultOfColumn,
+  hasDomain,
+  oidBlocks,
+  oidOfCollection,
+  rowTypeOf,
+  typeDefinedBy,
+  typeEntryNamed,
+} from './sql/user-types.ts';
+export { defaultText, nextvalText } from './sql/writes/write-target.ts';
+export * as sqlTree from './sql/tree.ts';
+export type { Expression, FunctionCall } from './plan/expression.ts';

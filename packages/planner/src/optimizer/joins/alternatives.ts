@@ -1,0 +1,287 @@
+// Rewrites that are better for some data and worse for other data. The pipeline is planned in both forms.
+
+import type { Value } from '@themisdb/base';
+import { valueToExpression, isMovable, attributeWithText, routineOf } from '@themisdb/expression';
+import { asAccess } from '../../plan/attribute-access.ts';
+import { binary, isNotNull, reference } from '../../plan/build.ts';
+import type { Binary, Expression } from '../../plan/expression.ts';
+import type {
+  CollectNode,
+  FilterNode,
+  Pipeline,
+  PlanNode,
+  PlanSortKey,
+  ReturnNode,
+} from '../../plan/node.ts';
+import { inlined, mapPipeline, substitute } from '../../plan/rewrite.ts';
+import {
+  definitionsOf,
+  isUncorrelated,
+  rowVariablesOf,
+  variablesOfNode,
+} from '../../plan/variables.ts';
+import { attributeWithInteger } from '../implied-conditions.ts';
+import type { RuleContext } from '../rule.ts';
+import { moveFiltersUp } from '../rules/move-filters-up.ts';
+import { acceptsFilters } from '../rules/push-into-derived.ts';
+import { limitAfter, rowsWanted } from '../rules/sort-limit.ts';
+import { orderKeysOf } from './goal.ts';
+import { hasNoEffects, isRowByRow } from './join-graph.ts';
+
+/** Returns the pipeline with another form of the node at `at`, if there is one. */
+type Alternative = (pipeline: Pipeline, at: number, context: RuleContext) => Pipeline | undefined;
+
+/** By the names of their optimizer switches. */
+export const alternatives: Readonly<Record<string, Alternative>> = {
+  'join-subqueries': joinSubquery,
+  'reverse-semi-joins': reverseSemiJoin,
+  'optimize-min-max': readExtremes,
+  'push-limit-into-subqueries': pushTopRows,
+  'sort-by-attribute': sortByAttribute,
+};
+
+function filterOf(condition: Expression, context: RuleContext): FilterNode {
+  return { type: 'filter', id: context.id(), condition };
+}
+
+function returnOf(value: Expression, context: RuleContext, distinct = false): ReturnNode {
+  return { type: 'return', id: context.id(), value, distinct };
+}
+
+function topRows(keys: readonly PlanSortKey[], count: Expression, context: RuleContext): Pipeline {
+  return [
+    { type: 'sort', id: context.id(), keys, top: undefined },
+    { type: 'limit', id: context.id(), offset: undefined, count, fullCount: false },
+  ];
+}
+
+/** Turns `x IN (subquery)` into a semi-join, which looks up each `x` instead of computing the whole subquery. */
+function joinSubquery(pipeline: Pipeline, at: number, context: RuleContext): Pipeline | undefined {
+  const node = pipeline[at]!;
+  if (
+    node.type !== 'subquery' ||
+    node.when !== undefined ||
+    node.isSpooled === true ||
+    !hasNoEffects(node)
+  )
+    return undefined;
+  const [user, ...others] = pipeline.filter((each) => variablesOfNode(each).has(node.variable));
+  if (user?.type !== 'filter' || user.condition.type !== 'Binary' || others.length > 0)
+    return undefined;
+  const { operator, left, right } = user.condition;
+  if (
+    operator !== 'IN' ||
+    right.type !== 'Reference' ||
+    rowVariablesOf(left).includes(node.variable) ||
+    !isMovable(left)
+  )
+    return undefined;
+  const [inner, last] = [node.body.slice(0, -1), node.body.at(-1)];
+  if (
+    last?.type !== 'return' ||
+    !(node.once || pipeline.slice(at, pipeline.indexOf(user)).every(isRowByRow))
+  )
+    return undefined;
+  const item = `#${context.id()}`;
+  const matches: Pipeline = inner.every(isRowByRow)
+    ? [...inner, filterOf(binary('==', last.value, left), context)]
+    : [
+        { type: 'derived', id: context.id(), variable: item, bodies: [node.body] },
+        filterOf(binary('==', reference(item, left.span), left), context),
+      ];
+  const body = moveFiltersUp.apply(
+    [...matches, returnOf(valueToExpression(true, left.span), context)],
+    context,
+  );
+  const join: PlanNode = {
+    type: 'join',
+    id: context.id(),
+    kind: 'semi',
+    variable: node.variable,
+    body,
+  };
+  return pipeline.map((each) => (each === user ? join : each)).toSpliced(at, 1);
+}
+
+/** Turns a semi-join into an inner join with the distinct keys of its body, so that it can start from that side. */
+function reverseSemiJoin(
+  pipeline: Pipeline,
+  at: number,
+  context: RuleContext,
+): Pipeline | undefined {
+  const node = pipeline[at]!;
+  if (node.type !== 'join' || node.kind !== 'semi' || !hasNoEffects(node)) return undefined;
+  const own = new Set(node.body.flatMap(definitionsOf));
+  const isInner = (part: Expression): boolean =>
+    rowVariablesOf(part).every((name) => own.has(name));
+  const isOuter = (part: Expression): boolean =>
+    !rowVariablesOf(part).some((name) => own.has(name));
+  const [body, outside, keys]: [PlanNode[], PlanNode[], Expression[]] = [[], [], []];
+  for (const each of node.body.slice(0, -1)) {
+    if (each.type !== 'filter' || isInner(each.condition)) body.push(each);
+    else if (isOuter(each.condition)) outside.push(each);
+    else {
+      const { condition } = each;
+      const sides =
+        condition.type === 'Binary' && condition.operator === '=='
+          ? [condition.left, condition.right]
+          : [];
+      const [inner, outer] = [sides.find(isInner), sides.find(isOuter)];
+      if (inner === undefined || outer === undefined) return undefined;
+      const { span } = inner;
+      const index = valueToExpression(keys.push(inner) - 1, span);
+      const key: Expression = {
+        type: 'Index',
+        span,
+        object: reference(node.variable, span),
+        index,
+      };
+      outside.push(filterOf(binary('==', outer, key), context));
+    }
+  }
+  if (keys.length === 0) return undefined;
+  body.push(returnOf({ type: 'Array', span: keys[0]!.span, elements: keys }, context, true));
+  const derived: PlanNode = {
+    type: 'derived',
+    id: context.id(),
+    variable: node.variable,
+    bodies: [body],
+  };
+  return isUncorrelated(derived) ? pipeline.toSpliced(at, 1, derived, ...outside) : undefined;
+}
+
+const extremesMax = 16;
+
+/** The orders whose first rows decide all aggregates of a node, if they are minima and maxima without groups. */
+function extremesOf({ groups, aggregates, into, count }: CollectNode): readonly PlanSortKey[] {
+  const keys = aggregates.flatMap(({ function: name, argument, extreme }) =>
+    name === 'MIN' || name === 'MAX'
+      ? { expression: argument, descending: name === 'MAX' }
+      : (extreme ?? []),
+  );
+  const hasOthers =
+    groups.length > 0 || (into ?? count) !== undefined || keys.length < aggregates.length;
+  return hasOthers || keys.length > extremesMax ? [] : keys;
+}
+
+/** Aggregates only the first row in the order of each minimum and maximum, which an index can find at once. */
+function readExtremes(pipeline: Pipeline, at: number, context: RuleContext): Pipeline | undefined {
+  const node = pipeline[at]!;
+  const keys = node.type === 'collect' && hasNoEffects(node) ? extremesOf(node) : [];
+  if (keys.length === 0) return undefined;
+  const { span } = keys[0]!.expression;
+  const firstBy = (key: PlanSortKey): Pipeline => [
+    filterOf(isNotNull(key.expression), context),
+    ...topRows([key], valueToExpression(1, span), context),
+  ];
+  if (keys.length === 1) {
+    const limited = pipeline.toSpliced(at, 0, ...firstBy(keys[0]!));
+    return (
+      pushTopRows(limited, at + 1, context) ?? sortByAttribute(limited, at + 1, context) ?? limited
+    );
+  }
+  return asUnion(pipeline, at, keys.map(firstBy), context);
+}
+
+/** Replaces the filtered scan that ends at `at` by a union of its copies, each followed by one of `tails`. */
+function asUnion(
+  pipeline: Pipeline,
+  at: number,
+  tails: readonly Pipeline[],
+  context: RuleContext,
+): Pipeline | undefined {
+  const start = pipeline.slice(0, at).findLastIndex(({ type }) => type !== 'filter');
+  const [scan, ...filters] = pipeline.slice(start, at);
+  if (scan?.type !== 'scan' || !filters.every(hasNoEffects)) return undefined;
+  const bodies = tails.map((tail): Pipeline => {
+    const row = reference(`#${context.id()}`, { start: 0, end: 0 });
+    const rest = mapPipeline([...filters, ...tail], (each) => substitute(each, scan.variable, row));
+    return [{ ...scan, variable: row.name }, ...rest, returnOf(row, context)].map((each) => ({
+      ...each,
+      id: context.id(),
+    }));
+  });
+  return pipeline.toSpliced(start, at - start, {
+    type: 'derived',
+    id: context.id(),
+    variable: scan.variable,
+    bodies,
+  });
+}
+
+/** The first rows of a union are among the first rows of its operands, which their indexes can deliver. */
+function pushTopRows(pipeline: Pipeline, at: number, context: RuleContext): Pipeline | undefined {
+  const sort = pipeline[at]!;
+  if (sort.type !== 'sort') return undefined;
+  const start = pipeline
+    .slice(0, at)
+    .findLastIndex(
+      (node) => node.type !== 'filter' && !(node.type === 'join' && node.kind === 'left'),
+    );
+  const [source, limit] = [pipeline[start], limitAfter(pipeline.slice(at + 1))];
+  if (source?.type !== 'derived' || limit === undefined || !acceptsFilters(source))
+    return undefined;
+  const filters = pipeline.slice(start, at).filter((node) => node.type === 'filter');
+  const isOwn = (node: PlanNode): boolean =>
+    [...variablesOfNode(node)].every((name) => name === source.variable || name.startsWith('@'));
+  if (![sort, ...filters].every(isOwn) || ![source, sort, limit, ...filters].every(hasNoEffects))
+    return undefined;
+  if (source.bodies.some((body) => (body.at(-1) as ReturnNode).distinct)) return undefined;
+  const bodies = source.bodies.map((body) => {
+    const last = body.at(-1) as ReturnNode;
+    const added = [
+      ...filters.map(({ condition }) => filterOf(condition, context)),
+      ...topRows(sort.keys, rowsWanted(limit), context),
+    ];
+    return [
+      ...body.slice(0, -1),
+      ...mapPipeline(added, (each) => inlined(each, source.variable, last.value)),
+      last,
+    ];
+  });
+  return pipeline.with(start, { ...source, bodies });
+}
+
+/**
+ * An index on an attribute has the order of `doc->>'at'` only among strings. The first rows are therefore among the
+ * first strings, the first nulls, and the values of other types, which are usually none. The same goes for integers.
+ */
+function sortByAttribute(
+  pipeline: Pipeline,
+  at: number,
+  context: RuleContext,
+): Pipeline | undefined {
+  const sort = pipeline[at]!;
+  const limit = sort.type === 'sort' ? limitAfter(pipeline.slice(at + 1)) : undefined;
+  if (sort.type !== 'sort' || limit === undefined) return undefined;
+  const end = pipeline.slice(0, at).findLastIndex(({ type }) => type !== 'let') + 1;
+  const lets = pipeline.slice(end, at);
+  const [first] = orderKeysOf(sort.keys, lets);
+  const text = attributeWithText(first!.expression);
+  // A typed column is null for a fraction, whereas a cast fails.
+  const attribute =
+    text ??
+    (routineOf(first!.expression) === 'typed'
+      ? undefined
+      : attributeWithInteger(first!.expression));
+  const rest = sort.keys.slice(first!.isNullLargest ? 2 : 1);
+  const row = attribute && asAccess(attribute)?.variable;
+  const isOwn = rest.every(({ expression }) => rowVariablesOf(expression).join() === row);
+  if (row === undefined || !isOwn || ![...lets, sort, limit].every(hasNoEffects)) return undefined;
+  const is = (operator: Binary['operator'], value: Value): PlanNode =>
+    filterOf(binary(operator, attribute!, valueToExpression(value, attribute!.span)), context);
+  const top = topRows(
+    [{ expression: attribute!, descending: first!.descending }, ...rest],
+    rowsWanted(limit),
+    context,
+  );
+  const [below, from, next] =
+    text === undefined ? [is('<=', true), is('>', true), ''] : [is('<', ''), is('>=', ''), []];
+  const tails = [
+    [is('==', null), ...top],
+    [is('>', null), below],
+    [from, is('<', next), ...top],
+    [is('>=', next)],
+  ];
+  return asUnion(pipeline, end, tails, context);
+}

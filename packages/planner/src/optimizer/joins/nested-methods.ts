@@ -1,0 +1,184 @@
+// The ways to run the steps of a join that are not scans. The pipelines inside them are planned for their use.
+
+import { operandsOf } from '@themisdb/expression';
+import type { DerivedNode, JoinNode, PlanNode, SubqueryNode } from '../../plan/node.ts';
+import { isUncorrelated } from '../../plan/variables.ts';
+import { buildCost, costs, shares } from '../cost-factors.ts';
+import { estimateNode } from '../cost.ts';
+import { acceptsFilters, withFilters } from '../rules/push-into-derived.ts';
+import { hasNoEffects, isLoop, type ReadyFilters } from './join-graph.ts';
+import {
+  withEstimate,
+  type Demand,
+  type Load,
+  type Method,
+  type Planned,
+  type Planning,
+  type SearchContext,
+} from './method.ts';
+import { keyOf } from '../../plan/join-keys.ts';
+
+const assumedRounds = 10;
+export const once: Demand = { runs: 1, isOnce: true, wanted: Infinity };
+
+/** The ways to join a derived table: run it for each outer row, also with the join's conditions inside, or hash it. */
+export class DerivedMethods {
+  readonly #node: DerivedNode;
+  readonly #filters: ReadyFilters;
+  readonly #context: SearchContext;
+  readonly #keys: readonly ReturnType<typeof keyOf>[];
+  #lateral: DerivedNode | undefined;
+
+  constructor(node: DerivedNode, filters: ReadyFilters, context: SearchContext) {
+    this.#node = node;
+    this.#filters = filters;
+    this.#context = context;
+    this.#keys = filters.nodes.map(({ condition }) => keyOf(condition, node.variable));
+  }
+
+  *list(load: Load): Planning<Method[]> {
+    const [node, context, filters] = [this.#node, this.#context, this.#filters.nodes];
+    const isHashed =
+      node.keys !== undefined ||
+      (!load.isOnce && isUncorrelated(node) && context.isOn('hash-derived-tables'));
+    const all = { ...load, wanted: Infinity };
+    const whole = yield* planDerived(node, isHashed ? once : all, context);
+    context.estimator.sizes.set(node.variable, whole.rows);
+    const rows = node.keys
+      ? 1
+      : whole.rows * context.estimator.selectivity(this.#filters.independent, node.variable);
+    const residual = filters.filter((_, i) => this.#keys[i] === undefined);
+    const methodOf = (planned: Planned, rest: typeof filters): Method => ({
+      ...planned,
+      nodes: withEstimate(planned.nodes[0]!, rest, rows),
+      rows,
+      sorted: 0,
+    });
+    const methods: Method[] = [];
+    if (isHashed) {
+      const keys = [...(node.keys ?? []), ...this.#keys.filter((key) => key !== undefined)];
+      methods.push({
+        ...methodOf({ ...whole, nodes: [{ ...(whole.nodes[0] as DerivedNode), keys }] }, residual),
+        cost: costs.hash * (keys.length > 0 ? 1 : whole.rows),
+        setupCost: whole.setupCost + whole.cost + buildCost(whole.rows),
+        uses: node.keys ? whole.uses : [...whole.uses, 'hash-derived-tables'],
+      });
+    } else {
+      const first = { ...load, wanted: Math.max(1, whole.rows * load.share) };
+      methods.push(
+        methodOf(load.share < 1 ? yield* planDerived(node, first, context) : whole, filters),
+      );
+    }
+    if (residual.length === filters.length || !acceptsFilters(node) || !hasNoEffects(node))
+      return methods;
+    if (!context.isOn('push-filters-into-subqueries')) return methods;
+    this.#lateral ??= withFilters(
+      node,
+      filters.filter((each) => !residual.includes(each)),
+      context,
+    );
+    const lateral = yield* planDerived(this.#lateral, all, context);
+    // It is worth the risk of many more outer rows only if the conditions have reached an index.
+    if (lateral.cost + lateral.setupCost < (whole.cost + whole.setupCost) / 4)
+      methods.push(methodOf(lateral, residual));
+    return methods;
+  }
+}
+
+function* planDerived(
+  node: DerivedNode,
+  demand: Demand,
+  context: SearchContext,
+): Planning<Planned> {
+  const parts: Planned[] = [];
+  for (const body of node.bodies) {
+    const rounds = node.recursion !== undefined && parts.length === 1 ? assumedRounds : 1;
+    const part = yield* context.plan(
+      body,
+      rounds === 1 ? demand : { runs: demand.runs * rounds, isOnce: false, wanted: Infinity },
+    );
+    if (node.recursion !== undefined && rounds === 1)
+      context.estimator.sizes.set(node.recursion.working, part.rows);
+    parts.push({ ...part, rows: part.rows * rounds, cost: part.cost * rounds });
+  }
+  const sum = (name: 'rows' | 'cost' | 'setupCost'): number =>
+    parts.reduce((all, part) => all + part[name], 0);
+  return {
+    nodes: [{ ...node, bodies: parts.map(({ nodes }) => nodes) }],
+    rows: sum('rows'),
+    cost: sum('cost') + costs.subquery,
+    setupCost: sum('setupCost'),
+    isSingle: parts.length === 1 && parts[0]!.isSingle,
+    uses: parts.flatMap(({ uses }) => uses),
+  };
+}
+
+/** The only way to run any other step. */
+export function* methodOf(
+  node: PlanNode,
+  filters: ReadyFilters,
+  load: Load,
+  context: SearchContext,
+): Planning<Method> {
+  const planned =
+    node.type === 'join'
+      ? yield* planJoin(node, load, context)
+      : node.type === 'subquery'
+        ? yield* planSubquery(node, load, context)
+        : planPlain(node, context);
+  const tests = filters.nodes.map((filter) => ({
+    ...filter,
+    fanOut: context.estimator.selectivity([filter.condition]),
+  }));
+  const rows = tests.reduce((all, { fanOut }) => all * fanOut, planned.rows);
+  return { ...planned, nodes: [...planned.nodes, ...tests], rows, sorted: 0 };
+}
+
+function* planJoin(node: JoinNode, load: Load, context: SearchContext): Planning<Planned> {
+  const { kind } = node;
+  const endsAtMatch = kind !== 'left' && node.body.filter(isLoop).length === 1;
+  let body = yield* context.plan(node.body, { ...load, wanted: endsAtMatch ? 1 : Infinity });
+  if (kind === 'left' && load.share < 1 && !body.isSingle)
+    body = yield* context.plan(node.body, { ...load, wanted: Math.max(1, body.rows * load.share) });
+  const matched = Math.min(1, body.rows);
+  const rows = {
+    left: Math.max(1, body.rows),
+    semi: matched,
+    anti: Math.max(shares.equality, 1 - matched),
+  }[kind];
+  return {
+    ...body,
+    nodes: [{ ...node, body: body.nodes, fanOut: rows }],
+    rows,
+    isSingle: kind !== 'left' || body.isSingle,
+  };
+}
+
+function* planSubquery(node: SubqueryNode, load: Load, context: SearchContext): Planning<Planned> {
+  const body = yield* context.plan(node.body, node.once ? once : { ...load, wanted: Infinity });
+  context.estimator.sizes.set(node.variable, body.rows);
+  return {
+    nodes: [{ ...node, body: body.nodes }],
+    rows: 1,
+    cost: node.once ? 0 : body.cost + costs.subquery,
+    setupCost: body.setupCost + (node.once ? body.cost : 0),
+    isSingle: true,
+    uses: body.uses,
+  };
+}
+
+function planPlain(node: PlanNode, { statistics, estimator }: SearchContext): Planned {
+  const sized =
+    node.type === 'enumerate' ? { ...node, fanOut: estimator.listLength(node.list) } : node;
+  const { rows, cost } = estimateNode(sized, { rows: 1, cost: 0 }, statistics);
+  const [list] = node.type === 'function-scan' ? operandsOf(node.calls[0]!, 'call ["unnest(') : [];
+  const isSingle = ['let', 'lookup', 'count'].includes(node.type);
+  return {
+    nodes: [sized],
+    rows: list ? estimator.listLength(list) : rows,
+    cost,
+    setupCost: 0,
+    isSingle,
+    uses: [],
+  };
+}

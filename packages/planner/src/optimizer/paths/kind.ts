@@ -1,0 +1,58 @@
+import type { IndexPlan, IndexScope } from '@themisdb/models';
+import type { IndexInfo } from '@themisdb/catalog';
+import { isMovable } from '@themisdb/expression';
+import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
+import { show } from '../../plan/show.ts';
+import { costs } from '../cost-factors.ts';
+import { estimateAccess } from '../cost.ts';
+import { isKnown, type AccessPath, type PathRequest } from './access-path.ts';
+
+/** The paths of the indexes whose kind brings an `IndexPlanner`, such as geo indexes. Filters are still rechecked. */
+export function kindPaths(request: PathRequest): AccessPath[] {
+  const { scan, filters, order, context } = request;
+  if (!context.indexesReadable || scan.hint !== undefined) return [];
+  return scan.collection.indexes.flatMap((index) => {
+    const planner = context.indexKinds.find(({ type }) => type === index.type)?.planner;
+    if (planner === undefined || index.state !== 'ready') return [];
+    const scope = scopeOf(index, request);
+    const name = `use-${index.type}-index`;
+    const pathOf = (
+      plan: IndexPlan | undefined,
+      sorted: number,
+      uses: readonly string[],
+    ): AccessPath[] => {
+      if (plan === undefined) return [];
+      const access = { type: 'kind', index, ...plan } as const;
+      const { rows, cost } = estimateAccess(access, scan, context.statistics);
+      const totalCost = sorted === 0 ? cost : costs.search + rows * costs.rankedHit;
+      return [{ access, covered: [], sorted, rows, startupCost: costs.search, totalCost, uses }];
+    };
+    const [filtered] = filters
+      .flatMap((filter) => planner.forFilter?.(filter, scope) ?? [])
+      .sort((a, b) => a.share - b.share);
+    const key = order?.limit && order.keys[0];
+    const ordered =
+      key?.isNullLargest === false ? planner.forSort?.(key, scope, filtered) : undefined;
+    return [
+      ...pathOf(filtered, 0, [name]),
+      ...pathOf(ordered, 1, [...(filtered ? [name] : []), `${name}-for-sort`]),
+    ];
+  });
+}
+
+function scopeOf(index: IndexInfo, request: PathRequest): IndexScope {
+  return {
+    index,
+    show,
+    isKnown: (expression) => isMovable(expression) && isKnown(expression, request),
+    areFields: (expressions) =>
+      expressions.length === index.paths.length &&
+      expressions
+        .map(asAccess)
+        .every(
+          (path, i) =>
+            path?.variable === request.scan.variable &&
+            sameSteps(path.steps, index.paths[i]!.steps),
+        ),
+  };
+}

@@ -1,0 +1,246 @@
+import { assert } from '@themisdb/base';
+import type { IndexInfo } from '@themisdb/catalog';
+import type { Expression } from '../../plan/expression.ts';
+import { sameExpression } from '../../plan/show.ts';
+import type {
+  CountNode,
+  LetNode,
+  Pipeline,
+  PlanNode,
+  ScanNode,
+  SearchAccess,
+} from '../../plan/node.ts';
+import { resolveVariable } from '../../plan/rewrite.ts';
+import type { RuleContext } from '../rule.ts';
+import { estimateSearch } from '../search/estimate-search.ts';
+import { list, literal, patternExpression } from '../../plan/search/search-term.ts';
+import {
+  conditionAcross,
+  indexedSteps,
+  isScore,
+  textConditionOf,
+  textIndexesOf,
+  type TextCondition,
+  type ScoreCall,
+  type SearchedAttribute,
+} from '../search/text-condition.ts';
+import { variablesOf } from '../../plan/variables.ts';
+import { costs } from '../cost-factors.ts';
+import { estimateAccess } from '../cost.ts';
+import { cheapest, isKnown, type AccessPath, type PathRequest } from './access-path.ts';
+
+/** Searches of text indexes: for full-text filters, and best first for a sort by relevance. */
+export function textPaths(request: PathRequest, found: readonly AccessPath[]): AccessPath[] {
+  const { scan, filters, context } = request;
+  if (!context.indexesReadable) return [];
+  const paths = textIndexesOf(scan).flatMap((index): AccessPath[] => {
+    const conditions = filters.map((filter) => textConditionOf(filter, scan, index, context));
+    const served = conditions.filter((each) => each !== undefined);
+    if (served.length === 0) return [];
+    const access = searchFor(index, served, context);
+    const covered = filters.filter((_, i) => conditions[i]?.isExact === true);
+    const { rows, cost } = estimateAccess(access, scan, context.statistics);
+    return [
+      {
+        access,
+        covered,
+        sorted: 0,
+        rows,
+        startupCost: costs.search,
+        totalCost: cost,
+        uses: ['use-text-index'],
+      },
+    ];
+  });
+  const best = cheapest([...paths, ...found]);
+  const filtered = paths.find((path) => path === best);
+  if (filtered === undefined && best !== undefined && best.totalCost < fewRowsCost) return paths;
+  return [...paths, ...rankedPaths(request, filtered)];
+}
+
+/** Below this cost, scoring the rows of another index is no slower than filtering the top hits of the text index. */
+const fewRowsCost = 1_000;
+
+function searchFor(
+  index: IndexInfo,
+  conditions: readonly TextCondition[],
+  context: RuleContext,
+): SearchAccess {
+  const [first] = conditions;
+  const { span } = first!.query;
+  const condition =
+    conditions.length === 1
+      ? first!.query
+      : patternExpression(span, {
+          all: list(
+            span,
+            conditions.map(({ query }) => query),
+          ),
+        });
+  const query = patternExpression(span, { condition });
+  return {
+    type: 'search',
+    index,
+    query,
+    wanted: undefined,
+    rows: estimateSearch(index, query, context),
+    text: conditions.map(({ text }) => text).join(' and '),
+  };
+}
+
+/**
+ * Serves `SORT FULLTEXT(d.text, words) DESC LIMIT n` with a top-k search, and likewise a sort by BM25(). If the query
+ * also stores the FULLTEXT() score in a variable, the index supplies that identical value.
+ */
+function rankedPaths(
+  { scan, order, later, context }: PathRequest,
+  filtered: AccessPath | undefined,
+): AccessPath[] {
+  const key = order?.limit && order.keys[0];
+  const score = key?.expression;
+  if (key?.descending !== true || key.isNullLargest || !isScore(score!)) return [];
+  const counts = later.find((node) => isCountFor(node, score));
+  const isPositive = later.some((node) => isAboveZero(node, score, later));
+  const search =
+    counts &&
+    bestFirst({ ...scan, access: filtered?.access ?? scan.access }, score, isPositive, context);
+  if (
+    search === undefined ||
+    !isKnown(search.query, { scan, later: later.filter((node) => node !== counts) })
+  )
+    return [];
+  const named = later.find(
+    (node): node is LetNode =>
+      node.type === 'let' && node.value === score && score.name === 'fulltext',
+  );
+  const rows =
+    search.rest === true
+      ? context.estimator.count(scan)
+      : estimateAccess(search, scan, context.statistics).rows;
+  return [
+    {
+      access: { ...search, wanted: order!.limit, score: named?.variable },
+      covered: filtered?.covered ?? [],
+      sorted: 1,
+      rows,
+      startupCost: costs.search,
+      totalCost: costs.search + rows * costs.rankedHit,
+      uses: [...(filtered?.uses ?? []), 'use-text-index-for-sort'],
+      // The search needs the term statistics, so they are computed first.
+      adapt: (nodes) =>
+        nodes
+          .filter(({ id }) => id !== counts!.id && id !== named?.id)
+          .flatMap((node) => (node.id === scan.id ? [counts!, node] : [node])),
+    },
+  ];
+}
+
+function isCountFor(node: PlanNode, { arguments: [counts] }: ScoreCall): node is CountNode {
+  return node.type === 'count' && counts?.type === 'Reference' && counts.name === node.variable;
+}
+
+/** Whether a node is `FILTER score > 0`, which excludes non-matching rows. */
+function isAboveZero(node: PlanNode, score: ScoreCall, between: Pipeline): boolean {
+  if (node.type !== 'filter' || node.condition.type !== 'Binary') return false;
+  const { operator, left, right } = node.condition;
+  if (operator !== '>' || right.type !== 'Number' || right.value < 0) return false;
+  return sameExpression(resolveVariable(left, between), score);
+}
+
+function bestFirst(
+  scan: ScanNode,
+  score: ScoreCall,
+  isPositive: boolean,
+  context: RuleContext,
+): SearchAccess | undefined {
+  const { access } = scan;
+  const found = access.type === 'search' ? access : undefined;
+  if (found === undefined && access.type !== 'full') return undefined;
+  const { span } = score;
+  for (const index of found === undefined ? textIndexesOf(scan) : [found.index]) {
+    const terms = termsOf(score, scan, index);
+    if (terms === undefined || terms.length === 0) continue;
+    const own = conditionAcross(terms);
+    const by = score.name === 'fulltext' ? 'BM25' : score.name.toUpperCase();
+    const query = (condition: Expression): Expression =>
+      patternExpression(span, { condition, score: scoreExpression(score, terms) });
+    if (found !== undefined) {
+      const condition = conditionOf(found);
+      const isSame = sameExpression(condition, own.query);
+      // Give up if the query filters on one search but sorts by the FULLTEXT() score of another. A row
+      // that matches only the filter must score 0, and an index query cannot express that.
+      if (score.name === 'fulltext' && !isSame) return undefined;
+      return { ...found, query: query(condition), text: `${found.text}, best first by ${by}` };
+    }
+    if (score.name !== 'fulltext') return undefined;
+    const rows = estimateSearch(index, patternExpression(span, { condition: own.query }), context);
+    const text = `${own.text}, best first by ${by}`;
+    const rest = isPositive ? {} : { rest: true };
+    return {
+      type: 'search',
+      index,
+      query: query(own.query),
+      wanted: undefined,
+      rows,
+      ...rest,
+      text,
+    };
+  }
+  return undefined;
+}
+
+interface ScoredTerm extends SearchedAttribute {
+  readonly boost: Expression;
+}
+
+/** Returns the terms of a scoring call, provided that one index covers all of them. */
+function termsOf(
+  score: ScoreCall,
+  scan: ScanNode,
+  index: IndexInfo,
+): readonly ScoredTerm[] | undefined {
+  const { name } = score;
+  const given = score.arguments.slice({ fulltext: 1, bm25: 3, tfidf: 2 }[name]);
+  const terms: ScoredTerm[] = [];
+  for (let i = 0; i < given.length; i += 4) {
+    const [text, pattern, analyzer, boost] = given.slice(i);
+    const steps = indexedSteps(text!, analyzer!, scan, index);
+    if (steps === undefined || variablesOf(pattern!).has(scan.variable)) return undefined;
+    terms.push({ steps, pattern: pattern!, boost: boost! });
+  }
+  return terms;
+}
+
+/** Builds the scoring part of a text index query (see `TextQuery.score` in `@themisdb/models`). */
+function scoreExpression(score: ScoreCall, terms: readonly ScoredTerm[]): Expression {
+  const { span, name } = score;
+  const [counts, ...settings] = score.arguments;
+  const by = {
+    fulltext: [literal('bm25', span)],
+    bm25: [literal('bm25', span), ...settings.slice(0, 2)],
+    tfidf: [literal('tfidf', span), ...settings.slice(0, 1)],
+  }[name];
+  return patternExpression(span, {
+    by: list(span, by),
+    terms: list(
+      span,
+      terms.map(({ steps, pattern, boost }, i) =>
+        patternExpression(span, {
+          path: literal(steps, span),
+          pattern,
+          boost,
+          counts: { type: 'Index', span, object: counts!, index: literal(i, span) },
+        }),
+      ),
+    ),
+  });
+}
+
+function conditionOf({ query }: SearchAccess): Expression {
+  const [first] = query.type === 'Object' ? query.properties : [];
+  assert(
+    first?.type === 'NamedProperty' && first.name === 'condition',
+    'a text query has a condition',
+  );
+  return first.value;
+}

@@ -1,0 +1,154 @@
+import { isArray } from '@themisdb/base';
+import { vectorIndex } from '@themisdb/models';
+import { literalValue } from '@themisdb/expression';
+import type { Expression, Property } from '../../plan/expression.ts';
+import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
+import { vectorDistanceCallOf, type VectorDistanceCall } from '../../plan/nearness.ts';
+import type { Pipeline, PlanNode, ScanNode, SearchAccess } from '../../plan/node.ts';
+import { resolveVariable } from '../../plan/rewrite.ts';
+import { list, literal } from '../../plan/search/search-term.ts';
+import { sameExpression, show } from '../../plan/show.ts';
+import { operatorOf } from '../condition.ts';
+import { costs } from '../cost-factors.ts';
+import { cheapest, isKnown, type AccessPath, type PathRequest } from './access-path.ts';
+
+/**
+ * Serves `SORT APPROX_NEAR_COSINE(d.f, @q) DESC LIMIT n` with a search of a vector index, which delivers rows in the
+ * order of their distance for as long as later nodes ask for more. Another index can restrict it to the rows that it finds.
+ */
+export function vectorPaths(request: PathRequest, found: readonly AccessPath[]): AccessPath[] {
+  const { scan, order, context } = request;
+  const [key, ...others] = order?.limit === undefined ? [] : order.keys;
+  const nearness = key && vectorDistanceCallOf(key.expression);
+  if (nearness === undefined || others.length > 0 || !context.indexesReadable) return [];
+  const access =
+    key!.descending === nearness.metric.isSimilarity ? nearestAccess(scan, nearness) : undefined;
+  if (access === undefined || !isKnown(access.query, request)) return [];
+  const count = context.estimator.count(scan);
+  const other = cheapest(found.filter(({ sorted }) => sorted === 0));
+  const rows = other?.rows ?? count;
+  if (other !== undefined && (other.access.type !== 'index' || (rows < rowsMin && count > rowsMin)))
+    return [];
+  const within =
+    other?.access.type === 'index' && other.totalCost < Math.max(count, costs.scanMin)
+      ? { access: other.access, isNarrow: rows < Math.min(count * narrowShare, narrowRowsMax) }
+      : undefined;
+  return [
+    {
+      access: { ...access, wanted: order!.limit, within, where: comparisonsOf(request) },
+      covered: [],
+      sorted: 1,
+      rows,
+      startupCost: Math.min(rows, costs.search),
+      totalCost: Math.min(rows, costs.search) + rows * costs.rankedHit,
+      uses: [...(within ? other!.uses : []), 'use-vector-index'],
+      adapt: (nodes) =>
+        nodes.filter((node) => !isMissingVectorFilter(node, key!.expression, nodes)),
+    },
+  ];
+}
+
+/** Converts filters that compare an attribute with a value known before the search to `Comparison`s. */
+function comparisonsOf({ scan, filters, context }: PathRequest): Expression | undefined {
+  // A vector index cannot evaluate filters on an encrypted collection, because it would compare ciphertext.
+  if (scan.collection.encryption !== undefined) return undefined;
+  const comparisons = filters.flatMap((filter) => {
+    const ofElements = elementComparison(filter);
+    return context.estimator
+      .conditions(ofElements ?? filter, scan)
+      .filter(
+        ({ kind, steps, onlyFor }) =>
+          kind !== 'contains' && steps.length > 0 && onlyFor === undefined,
+      )
+      .map((condition) => {
+        const { steps, value } = condition;
+        const { span } = value;
+        const flag = literal(ofElements !== undefined, span);
+        return list(span, [
+          literal(steps, span),
+          literal(operatorOf(condition), span),
+          value,
+          flag,
+        ]);
+      });
+  });
+  return comparisons[0] && list(comparisons[0].span, comparisons);
+}
+
+/**
+ * Converts a call such as `HAS_VALUE(d.year, ">", 2020)` to `d.year > 2020`. The call implies this
+ * comparison as long as the attribute is not an array.
+ */
+function elementComparison(node: Expression): Expression | undefined {
+  if (node.type !== 'FunctionCall' || node.name !== 'HAS_VALUE') return undefined;
+  const [value, operator, right, path] = node.arguments;
+  const steps = path === undefined ? [] : literalValue(path);
+  if (operator?.type !== 'String' || !isArray(steps)) return undefined;
+  const { span } = node;
+  const left = steps.reduce<Expression>(
+    (object, name) => ({ type: 'Member', span, object, name: name as string }),
+    value!,
+  );
+  const known = (['==', '!=', 'IN', '<', '<=', '>', '>='] as const).find(
+    (each) => each === operator.value,
+  );
+  return known === undefined
+    ? undefined
+    : { type: 'Binary', span, operator: known, left, right: right! };
+}
+
+/** Below this row count, an exact comparison is faster than an index search. */
+const rowsMin = 50;
+/** Below this selectivity, an unfiltered search would mostly return rows that the filters reject. */
+const narrowShare = 0.03;
+/** Above this number of index entries, evaluating the filters inside the vector index is faster. */
+const narrowRowsMax = 300;
+
+/**
+ * Whether a node is the filter that `filterMissingVectors` added to drop rows without a vector. A vector
+ * index never returns such rows, so the filter can be removed.
+ */
+function isMissingVectorFilter(node: PlanNode, key: Expression, nodes: Pipeline): boolean {
+  if (node.type !== 'filter' || node.condition.type !== 'Binary') return false;
+  const { operator, left, right } = node.condition;
+  return (
+    operator === '!=' && right.type === 'Null' && sameExpression(resolveVariable(left, nodes), key)
+  );
+}
+
+function nearestAccess(
+  scan: ScanNode,
+  { stored, target, options, metric }: VectorDistanceCall,
+): SearchAccess | undefined {
+  const path = asAccess(stored);
+  if (scan.hint !== undefined || path?.variable !== scan.variable) return undefined;
+  const index = scan.collection.indexes.find(
+    ({ type, state, paths, params }) =>
+      type === vectorIndex.type &&
+      state === 'ready' &&
+      params['metric'] === metric.name &&
+      sameSteps(paths[0]!.steps, path.steps),
+  );
+  if (index === undefined) return undefined;
+  const shown = show(target);
+  const text = `nearest to ${shown.length > 40 ? 'a vector' : shown} by ${metric.name}`;
+  return { type: 'search', index, query: queryOf(target, options), wanted: undefined, text };
+}
+
+/** Builds the query for a vector index: the vector alone, or the vector with options. */
+function queryOf(vector: Expression, options: Expression | undefined): Expression {
+  if (options === undefined) return vector;
+  const { span } = vector;
+  const property = (name: string, value: Expression): Property => ({
+    type: 'NamedProperty',
+    span,
+    name,
+    value,
+    shorthand: false,
+  });
+  return {
+    type: 'Object',
+    span,
+    properties: [property('vector', vector), property('options', options)],
+  };
+}

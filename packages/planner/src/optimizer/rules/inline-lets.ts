@@ -1,0 +1,71 @@
+import { children, type Node } from '@themisdb/aql';
+import { isConstant, mapOperands } from '@themisdb/expression';
+import type { Expression } from '../../plan/expression.ts';
+import { asAccess } from '../../plan/attribute-access.ts';
+import type { Pipeline } from '../../plan/node.ts';
+import { mapPipeline } from '../../plan/rewrite.ts';
+import type { Rule } from '../rule.ts';
+import { variablesOf, variablesOfNode } from '../../plan/variables.ts';
+
+/**
+ * Inlines a LET whose value is an attribute, a variable or a constant, so that later rules see `doc.age > 5` instead of
+ * a variable. The LET is then unused.
+ */
+export const inlineLets: Rule = {
+  name: 'inline-lets',
+  apply(pipeline) {
+    const known = new Map<string, Expression>();
+    let changed = false;
+    const out = pipeline.flatMap((node): Pipeline => {
+      const isUsed = known.size > 0 && [...variablesOfNode(node)].some((name) => known.has(name));
+      const [written] = isUsed
+        ? mapPipeline([node], (part) => resolveVariable(part, known))
+        : [node];
+      changed ||= isUsed;
+      if (written!.type === 'let' && isPlain(written!.value)) {
+        known.set(written!.variable, written!.value);
+      }
+      return [written!];
+    });
+    return changed ? out : pipeline;
+  },
+};
+
+/** Substitutes the values of known variables in an expression. */
+function resolveVariable(
+  expression: Expression,
+  known: ReadonlyMap<string, Expression>,
+): Expression {
+  if (![...variablesOf(expression)].some((name) => known.has(name))) return expression;
+  const change = (part: Expression): Expression =>
+    (part.type === 'Reference' && known.get(part.name)) || mapOperands(part, change);
+  return change(expression);
+}
+
+/** Whether an expression is cheap to recompute and has the same value everywhere. */
+export function isPlain(value: Expression): boolean {
+  switch (value.type) {
+    case 'Null':
+    case 'Boolean':
+    case 'Number':
+    case 'String':
+      return true;
+    case 'Array':
+    case 'Object':
+      return isConstant(value) && countNodes(value, partsMax) < partsMax;
+    default:
+      return asAccess(value) !== undefined;
+  }
+}
+
+/** Larger constants are not inlined, because repeated inlining could make them grow exponentially. */
+const partsMax = 200;
+
+function countNodes(node: Node, most: number): number {
+  let count = 1;
+  for (const part of children(node)) {
+    if (count >= most) break;
+    count += countNodes(part, most - count);
+  }
+  return count;
+}

@@ -1,0 +1,53 @@
+import type { Metric } from '@themisdb/models';
+import { nearnessMetrics } from '@themisdb/expression';
+import type { Expression, FunctionCall } from './expression.ts';
+import { asAccess } from './attribute-access.ts';
+import type { Pipeline, PlanNode } from './node.ts';
+import { resolveVariable } from './rewrite.ts';
+
+/** A call of `APPROX_NEAR_COSINE` or a similar vector function. */
+export interface VectorDistanceCall {
+  readonly call: FunctionCall;
+  readonly metric: Metric;
+  /** The stored vector. `target` is the query vector. */
+  readonly stored: Expression;
+  readonly target: Expression;
+  readonly options: Expression | undefined;
+}
+
+export function vectorDistanceCallOf(node: Expression): VectorDistanceCall | undefined {
+  const metric = node.type === 'FunctionCall' ? nearnessMetrics.get(node.name) : undefined;
+  if (node.type !== 'FunctionCall' || metric === undefined) return undefined;
+  const [stored, target, options] = node.arguments;
+  return { call: node, metric, stored: stored!, target: target!, options };
+}
+
+/** Normalizes the argument order. As in ArangoDB, a query may pass the stored vector first or second. */
+export function withStoredVectorFirst(node: FunctionCall): FunctionCall {
+  const [first, second, ...options] = node.arguments;
+  if (!nearnessMetrics.has(node.name) || first === undefined || second === undefined) return node;
+  const isStored = (part: Expression): boolean => (asAccess(part)?.steps.length ?? 0) > 0;
+  if (isStored(first) || !isStored(second)) return node;
+  return { ...node, arguments: [second, first, ...options] };
+}
+
+/**
+ * Adds a filter before a SORT by vector distance that drops rows without a vector, as a vector index does. Otherwise
+ * those rows would rank as nearest, because null sorts before all numbers.
+ */
+export function filterMissingVectors(pipeline: Pipeline, id: () => number): Pipeline {
+  return pipeline.flatMap((node, i): PlanNode[] => {
+    const key = node.type === 'sort' ? node.keys[0]?.expression : undefined;
+    const nearness = key && vectorDistanceCallOf(resolveVariable(key, pipeline.slice(0, i)));
+    if (nearness === undefined) return [node];
+    const { span } = nearness.call;
+    const condition: Expression = {
+      type: 'Binary',
+      span,
+      operator: '!=',
+      left: key!,
+      right: { type: 'Null', span },
+    };
+    return [{ type: 'filter', id: id(), condition }, node];
+  });
+}

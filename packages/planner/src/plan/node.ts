@@ -1,0 +1,495 @@
+import type { Awaitable, Value } from '@themisdb/base';
+import type { IndexPlan } from '@themisdb/models';
+import type { CodeCaller, TransactionCode } from '@themisdb/storage';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import type { Expression } from './expression.ts';
+import type { AnalysisNode } from './graph/analysis.ts';
+import type { PathSearchNode, TraversalNode } from './graph/graph-node.ts';
+import type * as relational from './relational.ts';
+
+/**
+ * A node of the logical plan. Each query or subquery is a pipeline of nodes in execution order. The binder builds the
+ * plan, optimizer rules rewrite it, and `exec/lower.ts` turns it into operators. Nodes are immutable plain data, so
+ * rules build new ones.
+ *
+ * All names in a plan's expressions are resolved. A `Reference` names a variable that is unique in the whole query
+ * (`x~2` is the second variable called `x`), a bind parameter (`@name`) or a temporary variable (`#3`).
+ * A subquery is a separate node that runs first and stores its result in a temporary variable, so
+ * expressions are always synchronous.
+ */
+export type PlanNode =
+  | ScanNode
+  | GatherNode
+  | EnumerateNode
+  | TraversalNode
+  | PathSearchNode
+  | AnalysisNode
+  | FilterNode
+  | LetNode
+  | SubqueryNode
+  | LookupNode
+  | MaterializeNode
+  | CountNode
+  | SortNode
+  | LimitNode
+  | CollectNode
+  | WindowNode
+  | DerivedNode
+  | JoinNode
+  | relational.FunctionScanNode
+  | relational.AnalyticNode
+  | ModifyNode
+  | UpsertNode
+  | ReturnNode;
+
+interface Estimated {
+  /** The estimated output rows for each input row. That of a loop includes the filters after it, which have 1. */
+  readonly fanOut?: number | undefined;
+}
+
+export type Pipeline = readonly PlanNode[];
+
+export interface DerivedNode extends relational.DerivedNode<Pipeline>, Estimated {}
+export interface JoinNode extends relational.JoinNode<Pipeline>, Estimated {}
+
+interface NodeBase extends Estimated {
+  /** Unique in the plan; kept by rewrites that keep the node's meaning. */
+  readonly id: number;
+}
+
+/** `FOR variable IN collection`, with its access path and filters. */
+export interface ScanNode extends NodeBase {
+  readonly type: 'scan';
+  readonly variable: string;
+  readonly collection: CollectionInfo;
+  readonly access: Access;
+  /** Evaluated on every row before the rest of the record is decoded. */
+  readonly filters: readonly Expression[];
+  /** Conditions that the access path guarantees, and that need no evaluation. */
+  readonly covered: readonly Expression[];
+  readonly output: ScanOutput;
+  /** The total number of rows needed, from a following LIMIT. */
+  readonly limit: Expression | undefined;
+  readonly hint: IndexHint | undefined;
+  /**
+   * Conditions that restrict the scan to certain shard key values, most selective first. The filters are
+   * still rechecked.
+   */
+  readonly routes?: readonly Route[] | undefined;
+  /** The cost that the join search has estimated for each input row, unless the rows come from a hash table. */
+  readonly cost?: number | undefined;
+  /** Set if probably only this many rows are read before the query ends. The scan then starts with small batches. */
+  readonly firstRows?: number | undefined;
+  /** Set if the collection is too small for a scan on another node to be worth a round trip. */
+  readonly isSmall?: boolean | undefined;
+  /** The estimated size of a joined collection. */
+  readonly collectionRows?: number | undefined;
+  /** For a join, the estimated number of rows that one lookup reads. */
+  readonly lookupRows?: number | undefined;
+  /** Whether one row for each input row is enough, as in a semi-join. */
+  readonly isFirstMatch?: boolean | undefined;
+}
+
+/** An equality or IN condition from which the shard key value of every matching row can be derived. */
+export interface Route extends EqualBound {
+  readonly attribute: string;
+}
+
+/**
+ * Runs the first part of a query (`body`) on the nodes that lead the shards. The body starts with a scan,
+ * which joins may follow. It may end with a top-k sort, or with a COLLECT that computes only partial aggregates
+ * for a later node to merge. Otherwise the rows arrive in the order of their shards.
+ */
+export interface GatherNode extends NodeBase {
+  readonly type: 'gather';
+  /** The scanned collection. */
+  readonly collection: CollectionInfo;
+  readonly shards: number;
+  readonly body: Pipeline;
+  /** The variable that holds the position, in ring order, of the shard that a row was scanned on. */
+  readonly position: string;
+  /** The variables that later nodes need. Projected attributes have their own registers. */
+  readonly variables: readonly string[];
+  readonly projections: readonly { readonly variable: string; readonly steps: readonly string[] }[];
+}
+
+/** The parts of each row that the filters and later nodes need. */
+export interface ScanOutput {
+  /**
+   * When the whole document is decoded: never, before the filters (`early`), after them (`late`), or in a later
+   * MaterializeNode (`record`).
+   */
+  readonly document: 'none' | 'early' | 'late' | 'record';
+  /** These attributes go into registers of their own. */
+  readonly projections: readonly Projection[];
+}
+export interface Projection {
+  readonly steps: readonly string[];
+  /** Whether the filters need the attribute. Other attributes are only read for rows that pass. */
+  readonly early: boolean;
+}
+
+export interface IndexHint {
+  readonly names: readonly string[];
+  readonly force: boolean;
+  readonly disable: boolean;
+}
+
+export type Access =
+  FullAccess | PrimaryAccess | IndexAccess | KindAccess | SearchAccess | PointsAccess | HashAccess;
+
+export interface FullAccess {
+  readonly type: 'full';
+}
+
+/** A lookup by `_key`, `_id` or `_urn`, with one read per distinct value. */
+export interface PrimaryAccess {
+  readonly type: 'primary';
+  readonly attribute: '_key' | '_id' | '_urn';
+  readonly value: Expression;
+  /** Whether `value` is an array of keys, from an IN condition. */
+  readonly many: boolean;
+}
+
+/** A scan of one or more index ranges. For an OR condition, the ranges may belong to different indexes. */
+export interface IndexAccess {
+  readonly type: 'index';
+  readonly ranges: readonly IndexRangePlan[];
+  /** If later nodes rely on the order: that of the first fields of the index. A field with one value has any. */
+  readonly order: readonly FieldOrder[] | undefined;
+  /** An index-only scan: the index has all required attributes, so no records are read. */
+  readonly covering: boolean;
+  /** Whether an entity can be found twice and must be deduplicated. */
+  readonly deduplicate: boolean;
+}
+
+export interface FieldOrder {
+  readonly descending: boolean;
+  /** Null is the smallest value in an index and in AQL, but by default the largest in SQL. */
+  readonly isNullLargest: boolean;
+  /** For an enum type: its values in ascending order. The range must list those that it reads. */
+  readonly labels?: readonly string[] | undefined;
+}
+
+export interface IndexRangePlan {
+  readonly index: IndexInfo;
+  readonly equal: readonly EqualBound[];
+  /** For a skip scan: the position in `equal` of a field without a condition, whose distinct values are all tried. */
+  readonly skipped?: number | undefined;
+  readonly lower: RangeBound | undefined;
+  readonly upper: RangeBound | undefined;
+}
+export interface EqualBound {
+  readonly value: Expression;
+  /**
+   * Whether `value` is an array, from an IN condition. Its distinct elements are looked up in index
+   * order.
+   */
+  readonly many: boolean;
+}
+export interface RangeBound {
+  readonly value: Expression;
+  readonly inclusive: boolean;
+}
+
+/**
+ * An access path that is planned and executed by the index type itself, such as a geo search. The
+ * filters from which it was derived are still evaluated on each row.
+ */
+export interface KindAccess extends IndexPlan {
+  readonly type: 'kind';
+  readonly index: IndexInfo;
+}
+
+/** The hits of a search index, best first. The filters are still rechecked. */
+export interface SearchAccess {
+  readonly type: 'search';
+  readonly index: IndexInfo;
+  /** The query in the format of the index kind (`SearchRequest.query`). */
+  readonly query: Expression;
+  /** The number of result rows needed. */
+  readonly wanted: Expression | undefined;
+  /** The variable that gets the score of each hit; 0 for other rows. */
+  readonly score?: string | undefined;
+  /** Whether the non-matching rows follow the hits. This is needed if the query sorts by score without filtering. */
+  readonly rest?: boolean;
+  /** The estimated number of hits, if known. */
+  readonly rows?: number | undefined;
+  /** The filters that the index can evaluate (`SearchRequest.where`). */
+  readonly where?: Expression | undefined;
+  /**
+   * A scan of another index that finds every row that can pass the filters. The search can be restricted
+   * to those rows.
+   */
+  readonly within?: SearchLimits | undefined;
+  /** The description in EXPLAIN, such as "nearest to @q by cosine". */
+  readonly text: string;
+}
+
+/** The candidate set that a search is restricted to if too many hits fail the filters. */
+export interface SearchLimits {
+  readonly access: IndexAccess;
+  /** Whether the set is small enough to restrict the search from the start. */
+  readonly isNarrow: boolean;
+}
+
+/** A scan of time series points, one series after another, each in time order. */
+export interface PointsAccess {
+  readonly type: 'points';
+  /** The access path for the series, which are the collection's entities. */
+  readonly series: FullAccess | IndexAccess;
+  /** Conditions on tags only, evaluated once per series. */
+  readonly seriesFilters: readonly Expression[];
+  readonly times: readonly TimeBound[];
+  /** Limits each series to its earliest or latest `count` points. */
+  readonly ends: { readonly count: Expression; readonly latest: boolean } | undefined;
+}
+
+export interface TimeBound extends RangeBound {
+  readonly kind: 'lower' | 'upper' | 'equal';
+}
+
+/** The inner side of an equality join, read once into a hash table. */
+export interface HashAccess {
+  readonly type: 'hash';
+  /** How the build side is read; does not depend on outer rows. */
+  readonly build: FullAccess | IndexAccess;
+  /** Conditions on the inner variable only, evaluated while building the table. */
+  readonly buildFilters: readonly Expression[];
+  readonly keys: readonly { readonly inner: Expression; readonly outer: Expression }[];
+
+  /** If there turn out to be at most `rowsMax` outer rows, each is looked up by this path, and no table is built. */
+  readonly lookup?:
+    { readonly access: PrimaryAccess | IndexAccess; readonly rowsMax: number } | undefined;
+}
+
+/** `FOR variable IN expression`. */
+export interface EnumerateNode extends NodeBase {
+  readonly type: 'enumerate';
+  readonly variable: string;
+  readonly list: Expression;
+  /** Set if `list` can give the number of a spool instead of an array. See `Run.spools`. */
+  readonly isSpooled?: boolean | undefined;
+}
+
+export interface FilterNode extends NodeBase {
+  readonly type: 'filter';
+  readonly condition: Expression;
+}
+
+export interface LetNode extends NodeBase {
+  readonly type: 'let';
+  readonly variable: string;
+  readonly value: Expression;
+  /** Whether the value is a volatile typed call that returns a promise, such as `nextval`. */
+  readonly awaits?: boolean;
+  /** Passes the value, unless it is null, through stored code. */
+  readonly through?: (value: Value, code: TransactionCode, caller: CodeCaller) => Awaitable<Value>;
+  /** Whether the number of its evaluations may change, although the value cannot move. */
+  readonly isCrossable?: boolean;
+}
+
+/** The array of a subquery's results. */
+export interface SubqueryNode extends NodeBase {
+  readonly type: 'subquery';
+  readonly variable: string;
+  readonly body: Pipeline;
+  /** A guard. If it is false, the subquery does not run and its result is empty. */
+  readonly when: Expression | undefined;
+  /** Whether the subquery is uncorrelated, and therefore computed once per execution on first use. */
+  readonly once: boolean;
+  /** The values of the outer row that determine the result. Rows of a batch in which they are equal share it. */
+  readonly determinedBy?: readonly Expression[] | undefined;
+  readonly modifies: boolean;
+  /** Set if the variable receives the number of a spool that holds the results. Such a subquery must run once. */
+  readonly isSpooled?: boolean | undefined;
+  /** For the spool of a MERGE: the position in each result of the matched key, which must not repeat. */
+  readonly matchedKeyAt?: number;
+  /** Set if the statement has another plan that does not need the array. See `SubqueryTooLarge`. */
+  readonly isJoinable?: boolean | undefined;
+}
+
+/** DOCUMENT(): entities fetched by id. */
+export interface LookupNode extends NodeBase {
+  readonly type: 'lookup';
+  readonly variable: string;
+  /** An expression that gives the collection's name, in the form with two arguments. */
+  readonly collection: Expression | undefined;
+  readonly ids: Expression;
+}
+
+/** Decodes the documents of a scan that produced encoded records. */
+export interface MaterializeNode extends NodeBase {
+  readonly type: 'materialize';
+  readonly variable: string;
+}
+
+/**
+ * Counts the entities of a collection, as in COUNT(collection). If `words` is not empty, the node instead computes
+ * the term statistics that a relevance score needs.
+ */
+export interface CountNode extends NodeBase {
+  readonly type: 'count';
+  readonly variable: string;
+  readonly collection: CollectionInfo;
+  readonly words: readonly CountedWords[];
+}
+
+/**
+ * Term statistics for one attribute: the number of documents with tokens, the total number of tokens, and the document
+ * frequency of each term in the pattern.
+ */
+export interface CountedWords {
+  readonly steps: readonly string[];
+  readonly analyzer: Value;
+  readonly pattern: Expression;
+  /** The index that provides the statistics. Without one, all texts are scanned. */
+  readonly index?: IndexInfo | undefined;
+}
+
+export interface SortNode extends NodeBase {
+  readonly type: 'sort';
+  readonly keys: readonly PlanSortKey[];
+  /** Makes this a top-k sort. The value is offset + count of a following LIMIT. */
+  readonly top: Expression | undefined;
+  /** The number of leading keys by which the input is sorted already. A top-k sort then ends early. */
+  readonly presorted?: number | undefined;
+  /** A variable that orders rows with equal keys. See `GatherNode.position`. */
+  readonly tieBreaker?: string | undefined;
+}
+export interface PlanSortKey {
+  readonly expression: Expression;
+  readonly descending: boolean;
+}
+
+export interface LimitNode extends NodeBase {
+  readonly type: 'limit';
+  readonly offset: Expression | undefined;
+  readonly count: Expression;
+  /** Whether to keep reading after the limit to count all rows. */
+  readonly fullCount: boolean;
+}
+
+export interface CollectNode extends NodeBase {
+  readonly type: 'collect';
+  readonly groups: readonly NamedExpression[];
+  readonly aggregates: readonly PlanAggregate[];
+  /** The values of groups that exist even without rows, as the totals of grouping sets do. */
+  readonly fixedGroups?: readonly (readonly Value[])[] | undefined;
+  /** For each row of a group, `value` goes into the array `variable`. */
+  readonly into: NamedExpression | undefined;
+  readonly count: string | undefined;
+  /** `hash` accepts any input order, `sorted` needs grouped input, and `count` only counts rows. */
+  readonly method: 'hash' | 'sorted' | 'count';
+  /** Whether to emit the groups in ascending order. */
+  readonly ordered: boolean;
+  /**
+   * For two-stage aggregation: `partial` emits accumulator states, and `whole` merges them. Undefined for a single
+   * stage.
+   */
+  readonly stage?: 'partial' | 'whole';
+}
+export interface NamedExpression {
+  readonly variable: string;
+  readonly value: Expression;
+}
+export interface PlanAggregate {
+  readonly variable: string;
+  /** The name of the aggregate function, in upper case. */
+  readonly function: string;
+  readonly argument: Expression;
+  /** For `min` and `max` of SQL: the order in which the deciding row is the first whose key is not null. */
+  readonly extreme?: PlanSortKey | undefined;
+}
+
+export interface WindowNode extends NodeBase {
+  readonly type: 'window';
+  /** The value on which range-based frames are defined. If undefined, frames are row-based. */
+  readonly range: Expression | undefined;
+  readonly preceding: Expression;
+  readonly following: Expression;
+  readonly aggregates: readonly PlanAggregate[];
+}
+
+export interface ModifyNode extends NodeBase {
+  readonly type: 'modify';
+  readonly operation: 'insert' | 'update' | 'replace' | 'remove';
+  readonly collection: CollectionInfo;
+  /** For update, replace and remove: a key, or a document with a key. */
+  readonly key: Expression | undefined;
+  readonly document: Expression | undefined;
+  readonly options: ModifyOptions;
+  readonly old: string;
+  readonly new: string;
+  /** Whether later nodes use OLD. `newUsed` is the same for NEW. */
+  readonly oldUsed: boolean;
+  readonly newUsed: boolean;
+}
+
+export interface ModifyOptions {
+  readonly ignoreErrors: boolean;
+  readonly keepNull: boolean;
+  readonly mergeObjects: boolean;
+  readonly ignoreRevs: boolean;
+  readonly overwriteMode: 'ignore' | 'replace' | 'update' | 'conflict';
+  readonly versionAttribute: string | undefined;
+  /** The number of documents per transaction, if the query commits in batches. */
+  readonly commitEvery: number | undefined;
+  /** Whether the write is an SQL statement, which writes each row at most once. See `Transaction.beginStatement`. */
+  readonly isStatement?: boolean;
+  /** Set for a write in WITH, which the command tag leaves out. */
+  readonly isUncounted?: boolean;
+  /** Set if no row of an SQL statement can be matched twice. */
+  readonly isDistinct?: boolean;
+  /** Set for an action of MERGE. */
+  readonly isMerge?: true;
+  /**
+   * For a partitioned table: its partitions. In SQL, the key is then the `_id` of a row, and a new row, or a patch that changes
+   * the partition key, names its destination in `partitionAttribute`.
+   */
+  readonly partitions?: readonly CollectionInfo[] | undefined;
+}
+
+/** No stored document has this attribute. */
+export const partitionAttribute = '_urn';
+
+export interface UpsertNode extends NodeBase {
+  readonly type: 'upsert';
+  readonly collection: CollectionInfo;
+  /** Finds the matching documents. Only the first one is used. */
+  readonly search: Pipeline;
+  readonly insert: Expression;
+  /** Computes the update for the matched document, which it sees as `old`. If it returns nothing, the row is dropped. */
+  readonly modify: Pipeline;
+  readonly modifyKind: 'update' | 'replace';
+  readonly options: ModifyOptions;
+  readonly old: string;
+  readonly new: string;
+}
+
+export interface ReturnNode extends NodeBase {
+  readonly type: 'return';
+  readonly value: Expression;
+  readonly distinct: boolean;
+}
+
+/** The logical plan of a query, with the metadata that the binder collected. */
+export interface Plan {
+  readonly root: Pipeline;
+  readonly modifies: boolean;
+  /** Set if the plan must be run in batches of this size (see `batch-steps.ts`). */
+  readonly commitEvery?: number | undefined;
+  /** Bind parameters read at run time: variables `@name`. */
+  readonly parameters: readonly string[];
+  readonly reads: readonly CollectionInfo[];
+  readonly writes: readonly CollectionInfo[];
+  /** In SQL, the tables, views and sequences whose definitions the plan relies on. */
+  readonly definitions?: readonly CollectionInfo[];
+  /** The ids of the collections whose statistics would reveal rows that the caller may not see. */
+  readonly concealed?: ReadonlySet<number>;
+  readonly warnings: readonly PlanWarning[];
+}
+export interface PlanWarning {
+  readonly code: string;
+  readonly message: string;
+}

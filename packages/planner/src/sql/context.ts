@@ -1,0 +1,400 @@
+import type { Value } from '@themisdb/base';
+import {
+  sqlError,
+  unsupported,
+  type DomainDefinition,
+  type ParsedStatement,
+  type pg,
+  type RecordField,
+  type RoutineDefinition,
+  type SqlContext,
+  type SqlType,
+} from '@themisdb/sql';
+import type { Catalog, CollectionInfo } from '@themisdb/catalog';
+import type { Expression } from '../plan/expression.ts';
+import type { PlanNode } from '../plan/node.ts';
+import type { Names, Scope as NameScope, Variables } from './scope.ts';
+import {
+  aqlCall,
+  arrayOf,
+  dependence,
+  heldBy,
+  literal,
+  tooComplex,
+  variable,
+  type Typed,
+} from './expressions/typed.ts';
+import { nodeAs, nodesAs, type ModifiedType } from './tree.ts';
+
+/** The surroundings in which a statement is bound. */
+export interface SqlSchema {
+  readonly namespace: string;
+  readonly catalog: Catalog;
+  /** The schemas in which unqualified names are looked up, after `pg_catalog`. */
+  readonly searchPath: readonly string[];
+  /** The schema that `pg_temp` stands for. */
+  readonly temporarySchema: string | undefined;
+  /** Finds a type that is not built in. @throws 3F000 if the schema does not exist. */
+  userType(name: string, schema: string | undefined): ModifiedType | undefined;
+  /** Finds the functions of users that have a name, in the order of the search path. */
+  routines(name: string, schema: string | undefined): readonly CollectionInfo[];
+  /** Parses the body of a function, whose names follow the search path. */
+  parseBody(text: string): readonly ParsedStatement[];
+  /** For a statement in stored code. */
+  readonly variables?: CodeVariables | undefined;
+  /** Whether the text is to be stored. Its dependencies must then be evident from its syntax. */
+  readonly isDefinition?: boolean;
+  /** Whether a schema has built-in functions, possibly those of an extension. @throws 3F000 */
+  hasRoutines(schema: string): boolean;
+  /** Called for each expression with its type. */
+  readonly onExpression?: (node: pg.Node, type: ModifiedType) => void;
+  /** Called for each string literal with the type as which it is read, except in the views that are expanded. */
+  readonly onLiteral?: (type: SqlType, value: Value, location: number | undefined) => void;
+  /** Called for each name of a column in a query, except in the views that are expanded. */
+  readonly onColumn?: NameScope['onColumn'];
+  /** Called for each `*` in a select list with the names that it stands for, except in the views that are expanded. */
+  readonly onStar?: (columns: readonly (readonly string[])[], location: number | undefined) => void;
+  /** Called for each natural join with the names of the columns that it compares. */
+  readonly onNaturalJoin?: (columns: readonly string[]) => void;
+  /** Reads one of `boundSettings`. */
+  setting(name: string): string | undefined;
+  /** For the conversion of literals. */
+  readonly context: SqlContext;
+  /** The functions that need the session. They include `system_rows` and `system_values` (see system-lookups.ts), and `sequence_state(oid)`. */
+  readonly functions: readonly RoutineDefinition[];
+  /** The names of those functions that return a promise. */
+  readonly awaitedFunctions: ReadonlySet<string>;
+  /** Set for a query in AQL. */
+  readonly lacksSession?: boolean;
+  /** Returns the columns of a system table. */
+  systemTable(schema: string, name: string): readonly SystemColumn[] | undefined;
+  oidOf(collection: CollectionInfo): number;
+  collectionOf?(oid: number): CollectionInfo | undefined;
+  /** Parses the stored text of a view, or of an expression after SELECT. Its names do not depend on the search path. */
+  parse(text: string): pg.Node;
+}
+
+/** The names by which a statement in stored code refers to its parameters. */
+export interface CodeVariables {
+  /** A path is a name, a label and a name, or a number such as `$1`. Longer paths come first. */
+  readonly names: readonly {
+    readonly path: readonly string[];
+    readonly parameter: number;
+    readonly domain?: DomainDefinition | undefined;
+    readonly collation?: string | undefined;
+  }[];
+  /** The transition tables of a trigger, which are arrays of rows. */
+  readonly tables?: readonly { readonly name: string; readonly parameter: number }[];
+  readonly conflict: Variables['conflict'];
+}
+
+/** A function with the types of one call. */
+export interface RoutineCall {
+  readonly entry: CollectionInfo;
+  /** The types of all parameters. The arguments are null for those that are only outputs. */
+  readonly parameters: readonly ModifiedType[];
+  /** For a set, the type of one row. The call then returns a list. */
+  readonly result: ModifiedType;
+  /** For an aggregate, whose one argument is the list of its input rows. */
+  readonly aggregate?: { readonly state: ModifiedType; readonly inputs: readonly SqlType[] };
+}
+
+export interface SystemColumn extends RecordField {
+  /** Whether the rows with given values, which are never null, can be computed without the others. */
+  readonly isKey: boolean;
+}
+
+export interface SystemScan {
+  readonly table: string;
+  readonly columns: readonly SystemColumn[];
+  /** The calls of its plan node. */
+  readonly calls: Expression[];
+}
+
+/** The nodes that produce some rows, and the names of their columns. */
+export interface Relation extends Names {
+  /** They work row by row, so they can follow those of another relation. */
+  readonly nodes: readonly PlanNode[];
+}
+
+export interface Output {
+  readonly name: string;
+  readonly value: Typed;
+}
+
+/** A query without its final projection. Literals among its outputs may still have the type `unknown`. */
+export interface BoundSelect {
+  readonly nodes: PlanNode[];
+  readonly outputs: readonly Output[];
+  /** Whether the nodes work row by row, so that the query can be merged into an outer one. */
+  readonly isRowByRow: boolean;
+}
+
+/** A bound INSERT, UPDATE or DELETE. It has outputs only with RETURNING. */
+export interface BoundWrite {
+  readonly nodes: PlanNode[];
+  readonly outputs: readonly Output[] | undefined;
+}
+
+/** A write in WITH. See write-queries.ts. */
+export interface WriteQuery {
+  readonly collection: CollectionInfo;
+  readonly partitions?: readonly CollectionInfo[] | undefined;
+  readonly nodes: readonly PlanNode[];
+  /** The array of the rows that it has updated or deleted, unless it only inserts. */
+  readonly oldRows: Expression | undefined;
+  /** The array of the keys of the rows that it has inserted or updated. */
+  readonly newKeys: Expression;
+}
+
+/** In the query that evaluates a policy: the item of FROM that stands for its table, whose rows are not filtered. */
+export interface PolicySubject {
+  readonly range: pg.RangeVar;
+  readonly table: CollectionInfo;
+  /** Whether the rows are the elements of the first parameter. */
+  readonly isGiven: boolean;
+}
+
+/** A WITH query. It is inlined at each reference, unless it has to be materialized. */
+export interface Cte {
+  readonly query?: pg.Node;
+  use(location: number | undefined): BoundSelect;
+}
+
+export type Scope = NameScope<Cte>;
+
+/** The place of an expression in a statement. */
+export interface Site {
+  readonly context: BindContext;
+  readonly scope: Scope;
+  /** The name of the clause in messages. */
+  readonly clause: string;
+  /** Receives the nodes that have to run before the expression. Undefined in the definition of a table. */
+  readonly nodes: PlanNode[] | undefined;
+  /** The condition under which the expression is evaluated, inside CASE or COALESCE. */
+  readonly guard?: Expression | undefined;
+  /** In the shape of a packed list: the row that has its literals. */
+  readonly packedRow?: Expression | undefined;
+  /** Set where aggregates, window functions and set-returning functions are allowed. */
+  readonly allowsAggregates?: boolean | undefined;
+  readonly window?: ((call: pg.FuncCall, site: Site) => Typed) | undefined;
+  /** Set in a query that is grouped by `time_bucket_gapfill()`. */
+  readonly gapFilling?: ((name: string, call: pg.FuncCall, site: Site) => Typed) | undefined;
+  readonly setCall?: ((call: Typed) => Typed) | undefined;
+}
+
+/** The entry points by which expressions and queries bind each other. */
+export interface Binders {
+  expression(node: pg.Node, site: Site): Typed;
+  select(select: pg.SelectStmt, outer: Scope, context: BindContext): BoundSelect;
+  write(tree: pg.Node, outer: Scope, context: BindContext): BoundWrite;
+}
+
+/** The settings whose values become part of a plan, with their defaults. */
+export const boundDefaults: Readonly<Record<string, string>> = {
+  default_text_search_config: 'pg_catalog.english',
+  'pg_trgm.similarity_threshold': '0.3',
+  'pg_trgm.word_similarity_threshold': '0.6',
+  'pg_trgm.strict_word_similarity_threshold': '0.5',
+};
+export const boundSettings: readonly string[] = Object.keys(boundDefaults);
+
+/** The name of the parameter that holds the time zone and the start of the transaction. */
+export const clockParameter = 'clock';
+
+/** Each parameter takes a register in every row. More than this many are therefore passed as one array. */
+export const separateParametersMax = 200;
+export const parameterArray = 'all';
+const parametersMax = 65_535;
+
+/** Planning takes quadratic time in places, and views and WITH queries can multiply the nodes. */
+const nodesMax = 10_000;
+const sharedSizeMin = 30;
+
+/** The state shared while binding one statement. */
+export class BindContext {
+  /** Within a view, it has the catalog of the view's owner. */
+  schema: SqlSchema;
+  readonly binders: Binders;
+  /** By the number of a parameter, less one. The binder fills in the types that the client left open. */
+  readonly parameterTypes: (SqlType | undefined)[];
+  /** The values of the parameters, unless the statement is only being described. A plan depends on which are null. */
+  readonly values: readonly Value[] | undefined;
+  /** Lists of parameters that all get the type that is inferred for the first. */
+  readonly parametersOfOneType: (readonly number[])[] = [];
+  readonly literals: Map<string, Value> = new Map();
+  readonly reads: Set<CollectionInfo> = new Set();
+  readonly writes: Set<CollectionInfo> = new Set();
+  /** The collection that each loop variable ranges over. */
+  readonly scans: Map<string, CollectionInfo> = new Map();
+  /** The tables and views that the text of the statement names. */
+  readonly named: Set<CollectionInfo> = new Set();
+  /** The relations that it uses, also through views and `regclass` literals. */
+  readonly definitions: Set<CollectionInfo> = new Set();
+  /** The names of the functions of `SqlSchema.functions` that it calls, and of the system tables that it reads. */
+  readonly sessionCalls: Set<string> = new Set();
+  /** By the variable of their rows. */
+  readonly systemScans: Map<string, SystemScan> = new Map();
+  readonly writeQueries: WriteQuery[] = [];
+  /** The calls of stored code that are the same for all rows. They run before the rest of the statement. */
+  readonly prelude: PlanNode[] = [];
+  /** The functions that it calls, except for those that are inlined. */
+  readonly routines: Set<CollectionInfo> = new Set();
+  /** The functions that are being inlined, outermost first. */
+  readonly inlining: CollectionInfo[] = [];
+  /** For the variable of a set-returning call in a select list: the nodes that follow the call. */
+  readonly afterSets: Map<string, PlanNode[]> = new Map();
+  /** The WITH clause of the statement itself, which is the only one that may write. */
+  topWithClause: pg.WithClause | undefined;
+  /** For the query that computes the arguments of CALL. */
+  procedure:
+    (RoutineCall & { readonly match: { readonly positions: readonly number[] } }) | undefined;
+  /** See `BindOptions`. */
+  joinsSubqueries = false;
+  subject: PolicySubject | undefined;
+  /** The tables in FROM to which a clause such as FOR UPDATE applies. */
+  readonly lockedRanges: Set<pg.RangeVar> = new Set();
+  /** For each table in FROM, the WHERE clause that can rule out partitions. */
+  readonly conditions: Map<pg.RangeVar, pg.Node | undefined> = new Map();
+  /** Counts the calls of volatile functions. */
+  volatileCalls = 0;
+  /** The work of the calls that were evaluated while binding. */
+  foldedUnits = 0;
+  /** Whether the statement has a clause such as FOR UPDATE. */
+  locksRows = false;
+  /** The number of views that are being expanded. */
+  viewDepth = 0;
+  /** Set for an expression that is stored in the catalog, and evaluated outside any query. */
+  isRowExpression = false;
+  #nextId = 1;
+  #queries = 0;
+
+  constructor(
+    schema: SqlSchema,
+    binders: Binders,
+    parameterTypes: readonly (SqlType | undefined)[] = [],
+    values?: readonly Value[],
+  ) {
+    this.schema = schema;
+    this.binders = binders;
+    this.parameterTypes = [...parameterTypes];
+    this.values = values;
+  }
+
+  id(): number {
+    return this.#nextId++;
+  }
+
+  /** The form in which a plan names a collection. See `CollectionUse`. */
+  using(collection: CollectionInfo, privileges: string, isPrefiltered?: boolean): CollectionInfo {
+    const { reader } = this.schema.catalog;
+    if (reader === undefined || (privileges === 'r' && reader.role === undefined))
+      return collection;
+    return { ...collection, use: { collection, privileges, role: reader.role, isPrefiltered } };
+  }
+
+  /** Notes the use of a parameter, and returns its type if that is known. @throws 42P02 */
+  declareParameter(number: number, location?: number): SqlType | undefined {
+    const { parameterTypes } = this;
+    if (number < 1 || number > parametersMax || this.isRowExpression)
+      throw sqlError('42P02', `there is no parameter $${number}`, { location });
+    while (parameterTypes.length < number) parameterTypes.push(undefined);
+    return parameterTypes[number - 1];
+  }
+
+  get hasParameterArray(): boolean {
+    return this.parameterTypes.length > separateParametersMax;
+  }
+
+  get allParameters(): Expression {
+    return this.hasParameterArray
+      ? variable(`@${parameterArray}`)
+      : arrayOf(this.parameterTypes.map((_, i) => variable(`@${i + 1}`)));
+  }
+
+  /** Counts a query. Views and WITH queries are bound again for each reference, which can take exponential time. */
+  countQuery(): void {
+    if (++this.#queries > nodesMax) throw tooComplex();
+  }
+
+  /** Returns a new variable. `hint` makes it recognizable in EXPLAIN. */
+  variable(hint?: string): string {
+    if (this.#nextId > nodesMax) throw tooComplex();
+    return hint === undefined ? `#${this.id()}` : `${hint.replace(/\W/g, '_')}~${this.id()}`;
+  }
+
+  /** A row expression leaves the time zone open, and gets that of each writer. */
+  get clock(): Expression {
+    if (
+      this.isRowExpression &&
+      this.inlining.some(({ sql }) => sql!.routine!.volatility === 'immutable')
+    )
+      return literal(['UTC', 0]);
+    return this.isRowExpression
+      ? arrayOf([literal(null), aqlCall('DATE_NOW')])
+      : variable(`@${clockParameter}`);
+  }
+
+  /** Passes a long constant like a parameter, so that the optimizer does not have to traverse it. */
+  longLiteral(value: Value): Expression {
+    if (this.isRowExpression) return literal(value);
+    const name = `#${this.literals.size + 1}`;
+    this.literals.set(name, value);
+    return variable(`@${name}`);
+  }
+
+  filter(condition: Expression): PlanNode {
+    return { type: 'filter', id: this.id(), condition };
+  }
+
+  return(value: Expression, distinct: boolean = false): PlanNode {
+    return { type: 'return', id: this.id(), value, distinct };
+  }
+
+  limit(count: Expression, offset?: Expression): PlanNode {
+    return { type: 'limit', id: this.id(), offset, count, fullCount: false };
+  }
+
+  /** Computes a value into a new variable. */
+  let(value: Typed, nodes: PlanNode[]): Typed {
+    const name = this.variable();
+    nodes.push({ type: 'let', id: this.id(), variable: name, value: value.expression });
+    return heldBy(variable(name), value);
+  }
+}
+
+export function bind(node: pg.Node, site: Site): Typed {
+  return site.context.binders.expression(node, site);
+}
+
+/** Prepares a value for being used several times: a volatile or large one is computed once, where that is possible. */
+export function shared(value: Typed, { context, nodes, guard }: Site): Typed {
+  const isWorthIt = value.dependence === dependence.volatile || value.size >= sharedSizeMin;
+  return isWorthIt && nodes !== undefined && guard === undefined
+    ? context.let(value, nodes)
+    : value;
+}
+
+/** @throws 0A000 in the definition of a table, where no node can run. */
+export function mustNodes(
+  { nodes, clause }: Site,
+  what: string,
+  location: number | undefined,
+): PlanNode[] {
+  if (nodes !== undefined) return nodes;
+  if (what === 'subquery')
+    throw sqlError('0A000', `cannot use subquery in ${clause}`, { location });
+  throw unsupported(
+    `${what} in ${clause}`,
+    'Compute the value in the statement that writes the row.',
+    location,
+  );
+}
+
+export function parseExpression(
+  text: string,
+  { schema }: { readonly schema: Pick<SqlSchema, 'parse'> },
+): pg.Node {
+  return nodesAs(nodeAs(schema.parse(`SELECT ${text}`), 'SelectStmt')!.targetList, 'ResTarget')[0]!
+    .val!;
+}

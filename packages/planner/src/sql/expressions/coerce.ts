@@ -1,0 +1,354 @@
+import { isArray, isThemisError, type Value } from '@themisdb/base';
+import {
+  callUnitsMax,
+  commonType,
+  documentStorage,
+  findCast,
+  isCollatable,
+  modifierId,
+  resolveFunction,
+  routineById,
+  sqlError,
+  sqlstateOf,
+  stackId,
+  types,
+  untyped,
+  utcContext,
+  type CastContext,
+  type SqlType,
+  type Volatility,
+} from '@themisdb/sql';
+import {
+  tryEvaluateConstant,
+  sqlForms,
+  nonStrictMark,
+  relativeTime,
+  typedCallNames,
+  valueBytes,
+} from '@themisdb/expression';
+import type { Expression } from '../../plan/expression.ts';
+import type { BindContext } from '../context.ts';
+import type { ModifiedType } from '../tree.ts';
+import {
+  commonCollation,
+  constant,
+  dependence,
+  form,
+  literal,
+  span,
+  typed,
+  type Typed,
+} from './typed.ts';
+
+export interface Routine {
+  readonly id: string;
+  readonly resultType: SqlType;
+  readonly isStrict: boolean;
+  readonly volatility: Volatility | 'session';
+  /** Whether the result is null only if an operand is. */
+  readonly keepsValues?: boolean;
+}
+
+const foldedBytesMax = 65_536;
+/** Binding cannot be interrupted, so all calls of a statement share this limit. */
+const foldedUnitsMax = callUnitsMax / 4;
+const inlinedElementsMax = 100;
+
+/** Calls a routine with operands of the right types. An immutable scalar routine of constants is evaluated at once. */
+export function invoke(
+  routine: Routine,
+  operands: readonly Typed[],
+  context: BindContext,
+  isScalar: boolean = true,
+): Typed {
+  const { id, resultType, isStrict } = routine;
+  const readsCatalog =
+    routine.volatility === 'stable' &&
+    [resultType, ...operands.map(({ type }) => type)].some(namesObjects);
+  const volatility = readsCatalog ? 'session' : routine.volatility;
+  if (
+    isScalar &&
+    volatility === 'immutable' &&
+    operands.every((each) => each.constant !== undefined)
+  ) {
+    const value = tryEvaluate(
+      routine,
+      operands.map((each) => each.constant!),
+      context,
+    );
+    if (value !== undefined)
+      return {
+        ...constantOf(value, resultType, context, operands[0]?.location),
+        collation: isCollatable(resultType) ? commonCollation(operands) : undefined,
+      };
+  }
+  if (volatility === 'volatile') context.volatileCalls++;
+  const expression: Expression = {
+    type: 'FunctionCall',
+    span,
+    name: typedCallNames[volatility],
+    arguments: [
+      literal(isStrict ? id : nonStrictMark + id),
+      ...(volatility === 'immutable' ? [] : [context.clock]),
+      ...operands.map((each) => each.expression),
+    ],
+  };
+  const isNullable = routine.keepsValues !== true || operands.some((each) => each.isNullable);
+  return typed(expression, resultType, operands, {
+    dependence: dependence[volatility],
+    isNullable,
+  });
+}
+
+/** Whether the text form of a type contains the names of catalog objects. */
+function namesObjects(type: SqlType): boolean {
+  const { name, fields = [] } = type.element ?? type;
+  return (
+    (name.startsWith('reg') && name !== 'regconfig') ||
+    fields.some((field) => namesObjects(field.type))
+  );
+}
+
+/** Returns undefined after an error, which must be raised only if the expression is evaluated. */
+function tryEvaluate(
+  { id, isStrict }: Routine,
+  values: readonly Value[],
+  context: BindContext,
+): Value | undefined {
+  if (isStrict && values.includes(null)) return null;
+  const form = sqlForms.get(id);
+  if (context.foldedUnits > foldedUnitsMax) return undefined;
+  if (form !== undefined) return tryEvaluateConstant(form(values.map((value) => () => value)));
+  const postpone = (): Error => sqlError('54000', 'the value is computed later');
+  try {
+    return routineById(id)(values, {
+      ...utcContext,
+      charge(bytes) {
+        if (bytes > foldedBytesMax + 4 * valueBytes(values)) throw postpone();
+      },
+      warn() {
+        throw postpone();
+      },
+      work(units) {
+        if ((context.foldedUnits += units) > foldedUnitsMax) throw postpone();
+      },
+    });
+  } catch (error) {
+    if (isThemisError(error)) return undefined;
+    throw error;
+  }
+}
+
+export function constantOf(
+  value: Value,
+  type: SqlType,
+  context: BindContext,
+  location?: number,
+): Typed {
+  if (!isArray(value) || value.length <= inlinedElementsMax) return constant(value, type, location);
+  return typed(context.longLiteral(value), type, [], {
+    constant: value,
+    isNullable: false,
+    location,
+  });
+}
+
+/** Calls a strict conversion of one value, such as a sort key. Without an id the value stays as it is. */
+export function converted(
+  id: string | undefined,
+  value: Typed,
+  type: SqlType,
+  context: BindContext,
+): Typed {
+  if (id === undefined) return value;
+  return invoke(
+    { id, resultType: type, isStrict: true, volatility: 'immutable', keepsValues: true },
+    [value],
+    context,
+  );
+}
+
+/** Converts a jsonb value to the form that storage and AQL have. Values of other types stay as they are. */
+export function asDocument(value: Typed, context: BindContext): Typed {
+  const { type } = value;
+  return type === types.jsonb ? converted(documentStorage.storeId, value, type, context) : value;
+}
+
+/** Converts a value to a type, or returns undefined if no cast is allowed in this context. */
+export function tryCoerce(
+  value: Typed,
+  type: SqlType,
+  kind: CastContext,
+  context: BindContext,
+): Typed | undefined {
+  if (value.type === type) return value;
+  if (value.parameter !== undefined) return parameterAs(value, type, kind, context);
+  if (
+    value.type === types.unknown &&
+    value.constant !== undefined &&
+    !isRelativeTime(value.constant, type)
+  )
+    return {
+      ...literalAs(value, type, context),
+      collation: isCollatable(type) ? value.collation : undefined,
+    };
+  if (value.type === untyped && (type === types.text || type === types.jsonb)) {
+    const { expression, collation } = value;
+    return type === types.jsonb
+      ? typed(expression, type, [value], { path: expression })
+      : typed(form('typed', [expression, literal('string')]), type, [value], {
+          textOf: expression,
+          collation,
+        });
+  }
+  const cast = findCast(value.type, type, kind);
+  if (cast === undefined) return undefined;
+  if (cast.id !== undefined) {
+    const keepsValues = type !== types.time && type !== types.timetz && type !== untyped;
+    return invoke(
+      { ...cast, id: cast.id, resultType: type, isStrict: true, keepsValues },
+      [value],
+      context,
+    );
+  }
+  if (type === types.record) return value;
+  return {
+    ...value,
+    type,
+    typmod: -1,
+    stored: undefined,
+    origin: undefined,
+    declared: undefined,
+    truth: undefined,
+    path: undefined,
+  };
+}
+
+/** A plan is reused, so a literal such as `'now'` has to be read when it runs. */
+function isRelativeTime(text: Value, type: SqlType): boolean {
+  return (type.element ?? type).category === 'D' && relativeTime.test(text as string);
+}
+
+function literalAs(
+  { constant: text, location }: Typed,
+  type: SqlType,
+  context: BindContext,
+): Typed {
+  try {
+    const value = text === null ? null : type.input(text as string, context.schema.context);
+    if (value !== null && context.viewDepth === 0)
+      context.schema.onLiteral?.(type, value, location);
+    const relation = type === types.regclass && context.schema.collectionOf?.(value as number);
+    if (relation) context.definitions.add(relation);
+    return constantOf(value, type, context, location);
+  } catch (error) {
+    if (!isThemisError(error)) throw error;
+    throw sqlError(sqlstateOf(error), error.message, { ...error.details, location });
+  }
+}
+
+/** A parameter without a declared type gets the type that its first use asks for. */
+function parameterAs(
+  value: Typed,
+  type: SqlType,
+  kind: CastContext,
+  context: BindContext,
+): Typed | undefined {
+  const known = (context.parameterTypes[value.parameter! - 1] ??= type);
+  return tryCoerce({ ...value, type: known, parameter: undefined }, type, kind, context);
+}
+
+/** Converts an operand to the type that overload resolution or `commonType` has chosen. */
+export function coerce(value: Typed, type: SqlType, context: BindContext): Typed {
+  const result = tryCoerce(value, type, 'implicit', context);
+  if (result !== undefined) return result;
+  if (value.parameter !== undefined)
+    throw sqlError('42P08', `inconsistent types deduced for parameter $${value.parameter}`, {
+      location: value.location,
+    });
+  throw cannotCast(value, type, value.location);
+}
+
+export function cannotCast(value: Typed, type: SqlType, location: number | undefined): Error {
+  return sqlError('42846', `cannot cast type ${value.type.displayName} to ${type.displayName}`, {
+    location,
+  });
+}
+
+/** Converts a value to a type and fits it to the type's modifier, as CAST or an assignment does. */
+export function tryFit(
+  value: Typed,
+  { type, typmod }: ModifiedType,
+  kind: CastContext,
+  context: BindContext,
+): Typed | undefined {
+  if (
+    type === types.bit &&
+    kind === 'explicit' &&
+    (value.type === types.int4 || value.type === types.int8)
+  )
+    return {
+      ...invoke(
+        resolveFunction('bit', [types.int8, types.int4]),
+        [value, constant(typmod, types.int4)],
+        context,
+      ),
+      typmod,
+    };
+  // The fields of an interval type decide what a bare number in its literal means.
+  const isInterval = type === types.interval && typmod >= 0 && value.type === types.unknown;
+  const given =
+    isInterval && typeof value.constant === 'string'
+      ? constant(type.input(value.constant, context.schema.context, typmod), type, value.location)
+      : value;
+  const result = tryCoerce(given, type, kind, context);
+  if (result === undefined || result.typmod === typmod) return result;
+  const fitted = converted(modifierId(type, typmod, kind === 'explicit'), result, type, context);
+  return { ...fitted, typmod };
+}
+
+/** Gives a literal or parameter that nothing has typed the type text. */
+export function resolved(value: Typed, context: BindContext): Typed {
+  return value.type === types.unknown ? coerce(value, types.text, context) : value;
+}
+
+/** Converts the argument of a clause such as WHERE. @throws 42804 */
+export function mustBe(type: SqlType, value: Typed, clause: string, context: BindContext): Typed {
+  const result = tryCoerce(value, type, 'assignment', context);
+  if (result !== undefined) return result;
+  throw sqlError(
+    '42804',
+    `argument of ${clause} must be type ${type.displayName}, not type ${value.type.displayName}`,
+    {
+      location: value.location,
+    },
+  );
+}
+
+/** Converts the alternatives of a construct such as CASE to their common type. */
+export function unified(
+  values: readonly Typed[],
+  construct: string,
+  context: BindContext,
+): ModifiedType & { readonly values: Typed[] } {
+  const type = commonType(
+    values.map((each) => each.type),
+    construct,
+    values.at(-1)?.location,
+  );
+  const results = values.map((each) => coerce(each, type, context));
+  const typmod = results.every((each) => each.typmod === results[0]!.typmod)
+    ? (results[0]?.typmod ?? -1)
+    : -1;
+  const collation = commonCollation(results);
+  return {
+    type,
+    typmod,
+    values: collation ? results.map((each) => ({ ...each, collation })) : results,
+  };
+}
+
+/** Converts a list of arrays, which has their type, to one array with a further dimension. */
+export function stackedArrays(list: Typed, context: BindContext): Typed {
+  return converted(stackId(list.type), list, list.type, context);
+}

@@ -1,0 +1,157 @@
+// The measurements and predicates of PostGIS. They become calls of AQL's functions, which a geo index can serve.
+
+import {
+  isSpatial,
+  resolveFunction,
+  sqlError,
+  types,
+  unsupported,
+  untyped,
+  type SqlType,
+} from '@themisdb/sql';
+import type { Expression } from '../../plan/expression.ts';
+import { coerce, invoke, tryCoerce } from './coerce.ts';
+import type { BindContext } from '../context.ts';
+import {
+  aqlCall,
+  binary,
+  constant,
+  dependence,
+  form,
+  isNull,
+  joined,
+  literal,
+  typed,
+  type Typed,
+} from './typed.ts';
+
+interface SpatialFunction {
+  readonly parameters: readonly SqlType[];
+  readonly result: SqlType;
+  /** Whether the optional argument `use_spheroid` follows. For geometry, PostGIS would measure in degrees. */
+  readonly measures?: true;
+  build(...operands: Expression[]): Expression;
+}
+
+const { geography, float8, bool } = types;
+const pair = [geography, geography];
+/** A distance on the spheroid differs from that on the sphere by less than this factor. */
+const spheroidFactor = 1.006;
+
+function direct(name: string, parameters: readonly SqlType[], result: SqlType): SpatialFunction {
+  return { parameters, result, build: (...operands) => aqlCall(name.toUpperCase(), ...operands) };
+}
+
+const functions = new Map<string, SpatialFunction>([
+  ...['st_intersects', 'st_covers', 'st_coveredby', 'st_contains', 'st_within', 'st_equals'].map(
+    (name) => [name, direct(name, pair, bool)] as const,
+  ),
+  ['st_makeenvelope', direct('st_makeenvelope', [float8, float8, float8, float8], types.geometry)],
+  ['st_distancesphere', direct('st_distance', pair, float8)],
+  ['st_distance', { ...direct('st_distance', pair, float8), measures: true }],
+  ['st_area', { ...direct('st_area', [geography], float8), measures: true }],
+  [
+    'st_dwithin',
+    {
+      parameters: [...pair, float8],
+      result: bool,
+      measures: true,
+      build: (a, b, metres, ellipsoid) =>
+        binary(
+          '&&',
+          aqlCall('ST_DWITHIN', a, b, binary('*', metres, literal(spheroidFactor))),
+          binary('<=', aqlCall('ST_DISTANCE', a, b, ellipsoid), metres),
+        ),
+    },
+  ],
+]);
+
+/** Returns undefined unless the function is one of those above. */
+export function bindSpatialCall(
+  name: string,
+  given: readonly Typed[],
+  context: BindContext,
+  location?: number,
+): Typed | undefined {
+  const found = functions.get(name);
+  if (found === undefined) return undefined;
+  if (name === 'st_makeenvelope' && given.length === 5) {
+    const operands = [
+      bindSpatialCall(name, given.slice(0, 4), context, location)!,
+      coerce(given[4]!, types.int4, context),
+    ];
+    return invoke(resolveFunction('st_setsrid', [types.geometry, types.int4]), operands, context);
+  }
+  const { parameters, result, measures } = found;
+  const wanted = measures ? [...parameters, bool] : parameters;
+  const all = measures && given.length < wanted.length ? [...given, constant(true, bool)] : given;
+  const operands = all.flatMap((value, i) =>
+    value.type === untyped && wanted[i] === geography
+      ? value
+      : ((wanted[i] && tryCoerce(value, wanted[i], 'implicit', context)) ?? []),
+  );
+  if (all.length !== wanted.length || operands.length < all.length)
+    throw sqlError(
+      '42883',
+      `function ${name}(${given.map(({ type }) => type.displayName).join(', ')}) does not exist`,
+      {
+        location,
+        hint: `The function is ${name}(${parameters.map(({ displayName }) => displayName).join(', ')}).`,
+      },
+    );
+  if (measures)
+    mustBeInMetres(
+      `${name}()`,
+      given.filter((_, i) => wanted[i] === geography),
+      location,
+    );
+  const call = found.build(
+    ...operands.map(({ type, expression }) =>
+      type === bool ? form('case', [expression, literal('wgs84'), literal('sphere')]) : expression,
+    ),
+  );
+  const present = operands
+    .filter(({ isNullable }) => isNullable)
+    .map(({ expression }) => isNull(expression, false));
+  const value = form('case', [
+    joined('&&', present),
+    form('valid shapes', [call, literal(name)]),
+    literal(null),
+  ]);
+  const truth = (holds: boolean): Expression =>
+    holds ? joined('&&', [...present, call]) : binary('==', value, literal(false));
+  return typed(value, result, operands, { truth: result === bool ? truth : undefined });
+}
+
+function mustBeInMetres(what: string, shapes: readonly Typed[], location?: number): void {
+  if (!shapes.some(({ type }) => type === geography || type === untyped))
+    throw unsupported(
+      `${what} on geometry, which measures in degrees,`,
+      'Cast an argument to geography to measure in metres.',
+      location,
+    );
+}
+
+/** Binds `<->` between shapes, which is their distance on a sphere. Returns undefined for any other operation. */
+export function bindNearness(
+  name: string,
+  left: Typed,
+  right: Typed,
+  context: BindContext,
+): Typed | undefined {
+  if (name !== '<->' || !(isSpatial(left.type) || isSpatial(right.type))) return undefined;
+  mustBeInMetres('the operator <->', [left, right], left.location);
+  const [a, b] = [left, right].map((each) =>
+    each.type === untyped ? each : coerce(each, geography, context),
+  ) as [Typed, Typed];
+  const result = bindSpatialCall('st_distancesphere', [a, b], context)!;
+  if (
+    !(a.hasGeoIndex === true || b.hasGeoIndex === true) ||
+    result.dependence === dependence.volatile
+  )
+    return result;
+  return {
+    ...result,
+    nearest: { expression: aqlCall('ST_DISTANCE', a.expression, b.expression), descending: false },
+  };
+}

@@ -1,0 +1,336 @@
+// A partitioned table reads as the UNION ALL of its partitions. A comparison of the partition key with a literal or a
+// parameter leaves out the others: at once if it can, and otherwise by a filter in front of each scan.
+
+import {
+  boundCheckOf,
+  type Partition,
+  partitionsOf,
+  partitionTree,
+  throughParent,
+  type CollectionInfo,
+} from '@themisdb/catalog';
+import { packedRowsOf, types, type pg } from '@themisdb/sql';
+import { constantValue } from '@themisdb/expression';
+import type { Expression } from '../plan/expression.ts';
+import { partitionAttribute, type PlanNode } from '../plan/node.ts';
+import { callFunction } from './expressions/bind-call.ts';
+import { tryFit } from './expressions/coerce.ts';
+import { tableColumns, tableOver } from './collection-table.ts';
+import { bind, parseExpression, type BindContext, type Site } from './context.ts';
+import { compare } from './expressions/operators.ts';
+import { Scope as NameScope, type Table } from './scope.ts';
+import { itemsOf, namesOf, nodeAs, typeOfNode, walk } from './tree.ts';
+import {
+  aqlCall,
+  binary,
+  constant,
+  form,
+  joined,
+  literal,
+  member,
+  objectOf,
+  truthOf,
+  typed,
+  variable,
+  type Typed,
+} from './expressions/typed.ts';
+
+/** The hidden column that has the id of a row's collection. */
+export const partitionIdColumn = 'partition id';
+
+/** A condition that may be known while binding. */
+type Guard = boolean | Expression;
+
+function combined(operator: '&&' | '||', guards: readonly Guard[]): Guard {
+  const open = guards.filter((each) => typeof each !== 'boolean');
+  if (guards.includes(operator === '||')) return operator === '||';
+  return open.length === 0 ? operator === '&&' : joined(operator, open);
+}
+
+const mirrored: Readonly<Record<string, string>> = {
+  '=': '=',
+  '<': '>',
+  '<=': '>=',
+  '>': '<',
+  '>=': '<=',
+};
+const listedMax = 100;
+
+/** Whether an expression has one value for the whole statement. */
+function isFixed(node: pg.Node): boolean {
+  let result = true;
+  walk(node, (each) => {
+    result &&=
+      'FuncCall' in each
+        ? namesOf(each.FuncCall.funcname).join() === 'now'
+        : /^(A_Const|A_Expr|ParamRef|TypeCast|String|SQLValueFunction)$/.test(typeOfNode(each));
+  });
+  return result;
+}
+
+/** Yields the conditions of the form `column operator value`. Of several values, one must match. */
+function* comparisons(
+  where: pg.Node | undefined,
+  isKey: (node: pg.Node | undefined) => boolean,
+): Generator<readonly [string, readonly pg.Node[]]> {
+  const { boolop, args = [] } = nodeAs(where, 'BoolExpr') ?? {};
+  if (boolop === 'AND_EXPR') for (const each of args) yield* comparisons(each, isKey);
+  const { kind, name, lexpr, rexpr } = nodeAs(where, 'A_Expr') ?? {};
+  const operator = namesOf(name).join();
+  if (kind === 'AEXPR_OP' && Object.hasOwn(mirrored, operator)) {
+    if (isKey(lexpr)) yield [operator, [rexpr!]];
+    else if (isKey(rexpr) && lexpr !== undefined) yield [mirrored[operator]!, [lexpr]];
+  } else if (
+    kind === 'AEXPR_IN' &&
+    operator === '=' &&
+    isKey(lexpr) &&
+    !packedRowsOf(itemsOf(rexpr))
+  )
+    yield ['=', itemsOf(rexpr)];
+  else if (kind === 'AEXPR_BETWEEN' && isKey(lexpr))
+    for (const [i, end] of itemsOf(rexpr).entries()) yield [i === 0 ? '>=' : '<=', [end]];
+}
+
+/** For each partition of a table, the condition under which it can have rows that satisfy the WHERE clause. */
+function guardsOf(
+  parent: CollectionInfo,
+  partitions: readonly Partition[],
+  range: pg.RangeVar | undefined,
+  context: BindContext,
+): Guard[] {
+  const { keys } = parent.sql!.partitioning!;
+  const column = tableColumns(parent).find(
+    ({ name, spec }) => name === keys[0]!.column && spec?.sql?.collation === undefined,
+  );
+  if (range === undefined || column === undefined || range.alias?.colnames !== undefined)
+    return partitions.map(() => true);
+  const site: Site = { context, scope: new NameScope(), nodes: undefined, clause: 'WHERE' };
+  const spellings = [column.name, `${range.alias?.aliasname ?? range.relname}\0${column.name}`];
+  const isKey = (node: pg.Node | undefined): boolean =>
+    spellings.includes(namesOf(nodeAs(node, 'ColumnRef')?.fields).join('\0'));
+  const known = (test: Typed): Guard => {
+    const value = constantValue(truthOf(test), { bind: () => undefined });
+    return value === undefined ? truthOf(test) : value === true;
+  };
+  const holds = (text: string, operator: string, value: pg.Node): Guard =>
+    known(
+      compare(
+        operator as '=',
+        constant(column.type.input(text, context.schema.context), column.type),
+        bind(value, site),
+        context,
+      ),
+    );
+  const mayMatch = ({ bound }: Partition, operator: string, value: pg.Node): Guard => {
+    if (bound.kind === 'list')
+      return combined(
+        '||',
+        bound.values.map((each) => each !== null && holds(each, operator, value)),
+      );
+    if (bound.kind === 'range') {
+      const [from, to] = [bound.from[0]!, bound.to[0]!];
+      return combined('&&', [
+        typeof from === 'number' ||
+          operator.startsWith('>') ||
+          holds(from, operator === '<' ? '<' : '<=', value),
+        typeof to === 'number' ||
+          operator.startsWith('<') ||
+          holds(to, keys.length > 1 ? '>=' : '>', value),
+      ]);
+    }
+    // After a conversion, several keys can be equal to one value.
+    if (
+      operator !== '=' ||
+      keys.length > 1 ||
+      ![column.type, types.unknown, types.int4].includes(bind(value, site).type)
+    )
+      return true;
+    if (bound.kind === 'hash') {
+      const given = bind(value, site);
+      const remainder = callFunction(
+        'partition_remainder',
+        [
+          given.type === types.unknown
+            ? tryFit(given, { type: column.type, typmod: -1 }, 'assignment', context)!
+            : given,
+          constant(bound.modulus, types.int4),
+        ],
+        site,
+      );
+      return known(compare('=', remainder, constant(bound.remainder, types.int4), context));
+    }
+    const isElsewhere = combined(
+      '||',
+      partitions.map((each) => each.bound.kind !== 'default' && mayMatch(each, '=', value)),
+    );
+    return typeof isElsewhere === 'boolean'
+      ? !isElsewhere
+      : binary('!=', isElsewhere, literal(true));
+  };
+  const usable = [...comparisons(context.conditions.get(range), isKey)].filter(
+    ([, values]) => values.length <= listedMax && values.every(isFixed),
+  );
+  return partitions.map((each) =>
+    combined(
+      '&&',
+      usable.map(([operator, values]) =>
+        combined(
+          '||',
+          values.map((value) => mayMatch(each, operator, value)),
+        ),
+      ),
+    ),
+  );
+}
+
+/** Notes the WHERE clause that applies to the tables of a FROM clause. */
+export function noteCondition(
+  { fromClause, whereClause }: pg.SelectStmt,
+  context: BindContext,
+): void {
+  walk(whereClause && fromClause, (node) => {
+    if ('RangeVar' in node) context.conditions.set(node.RangeVar, whereClause);
+    return (
+      'JoinExpr' in node &&
+      (node.JoinExpr.usingClause ?? node.JoinExpr.isNatural ?? node.JoinExpr.alias) === undefined
+    );
+  });
+}
+
+/** The form in which a plan names a partition that it reaches through a table. */
+function through(
+  partition: CollectionInfo,
+  parent: CollectionInfo,
+  context: BindContext,
+): CollectionInfo {
+  context.definitions.add(partition);
+  return throughParent(partition, parent, context.schema.catalog);
+}
+
+export interface Branch {
+  readonly partition: CollectionInfo;
+  /** The nodes that precede its scan. */
+  readonly guard: readonly PlanNode[];
+}
+
+/** The partitions that a statement has to read. If there is none, the table stands for them, because it is empty. */
+export function branchesOf(
+  table: CollectionInfo,
+  range: pg.RangeVar | undefined,
+  context: BindContext,
+): Branch[] {
+  const below = (parent: CollectionInfo, guard: Guard): Branch[] => {
+    if (guard === false) return [];
+    const partition = parent === table ? table : through(parent, table, context);
+    if (parent.sql!.partitioning === undefined) {
+      context.reads.add(parent);
+      return [{ partition, guard: guard === true ? [] : [context.filter(guard)] }];
+    }
+    const partitions = partitionsOf(parent, context.schema.catalog);
+    return guardsOf(parent, partitions, range, context).flatMap((own, i) =>
+      below(partitions[i]!.table, combined('&&', [guard, own])),
+    );
+  };
+  const branches = range === undefined || range.inh === true ? below(table, true) : [];
+  return branches.length > 0 ? branches : [{ partition: table, guard: [] }];
+}
+
+/** A loop over the entities of the partitions. */
+export function scanPartitions(
+  row: string,
+  table: CollectionInfo,
+  range: pg.RangeVar | undefined,
+  context: BindContext,
+  scan: (row: string, table: CollectionInfo, context: BindContext) => PlanNode[],
+): PlanNode[] {
+  const branches = branchesOf(table, range, context);
+  if (branches.length === 1) return scan(row, branches[0]!.partition, context);
+  const bodies = branches.map(({ partition, guard }) => {
+    const inner = context.variable(partition.name);
+    return [...guard, ...scan(inner, partition, context), context.return(variable(inner))];
+  });
+  return [{ type: 'derived', id: context.id(), variable: row, bodies }];
+}
+
+/** All partitions that can hold rows. */
+export function leavesOf(table: CollectionInfo, context: BindContext): CollectionInfo[] {
+  return partitionTree(table, context.schema.catalog)
+    .slice(1)
+    .map((each) => through(each, table, context))
+    .filter(({ sql }) => sql!.partitioning === undefined);
+}
+
+export function isInPartition(row: Expression, { name }: CollectionInfo): Expression {
+  return aqlCall('STARTS_WITH', member(row, '_id'), literal(`${name}/`));
+}
+
+/** Gives a partitioned table the system columns of the partition, among `leaves`, that holds a row. */
+export function withPartitionColumns(
+  table: Table,
+  row: Expression,
+  leaves: readonly CollectionInfo[],
+  { schema }: BindContext,
+): Table {
+  const choice = (of: (leaf: CollectionInfo) => number): Expression =>
+    leaves.length <= 1
+      ? literal(of(leaves[0] ?? table.collection!))
+      : form('case', [
+          ...leaves.flatMap((leaf) => [isInPartition(row, leaf), literal(of(leaf))]),
+          literal(null),
+        ]);
+  const own = [
+    {
+      name: 'tableoid',
+      isHidden: true,
+      get: () =>
+        typed(
+          choice((leaf) => schema.oidOf(leaf)),
+          types.oid,
+        ),
+    },
+    {
+      name: partitionIdColumn,
+      isHidden: true,
+      get: () =>
+        typed(
+          choice(({ id }) => id),
+          types.int8,
+        ),
+    },
+  ];
+  return {
+    ...table,
+    columns: [
+      ...table.columns.filter(
+        ({ name, isHidden }) => !isHidden || (name !== 'ctid' && name !== 'tableoid'),
+      ),
+      ...own,
+    ],
+  };
+}
+
+/** The name of the partition whose bounds accept a row, or null. */
+export function partitionFor(
+  row: Expression,
+  table: CollectionInfo,
+  leaves: readonly CollectionInfo[],
+  context: BindContext,
+): Expression {
+  const { columns } = tableOver(table, row, '', context.schema);
+  const site: Site = {
+    context,
+    scope: new NameScope(undefined, { tables: [], columns }),
+    nodes: undefined,
+    clause: 'a partition key',
+  };
+  const arms = leaves.flatMap((leaf) => [
+    bind(parseExpression(boundCheckOf(leaf)!, context), site).expression,
+    literal(leaf.name),
+  ]);
+  return arms.length === 0 ? literal(null) : form('case', [...arms, literal(null)]);
+}
+
+/** Adds its destination to a document or a patch. See `ModifyOptions.partitions`. */
+export function routed(document: Expression, partition: Expression): Expression {
+  return aqlCall('MERGE', document, objectOf([[partitionAttribute, partition]]));
+}

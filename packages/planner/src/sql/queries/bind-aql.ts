@@ -1,0 +1,205 @@
+// The table functions aql(), traverse(), shortest_path() and pagerank(). Their AQL is bound into the plan of the SQL statement.
+
+import { parse } from '@themisdb/aql';
+import { isObject, isThemisError, type Value } from '@themisdb/base';
+import { sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
+import { bindQuery } from '../../aql/bind.ts';
+import { checkCopies } from '../../aql/copies.ts';
+import { checkSize } from '../../aql/size.ts';
+import type { Expression } from '../../plan/expression.ts';
+import { bindArguments } from '../expressions/bind-call.ts';
+import { asDocument, mustBe } from '../expressions/coerce.ts';
+import type { Site } from '../context.ts';
+import type { Column } from '../scope.ts';
+import { namesOf } from '../tree.ts';
+import { element, literal, member, typed, variable, type Typed } from '../expressions/typed.ts';
+import { findRelation } from '../collection-table.ts';
+
+/** The parameters of each function, of which the first `required` must be given. */
+const signatures: Readonly<
+  Record<string, { types: readonly SqlType[]; required: number; usage: string }>
+> = {
+  aql: {
+    types: [types.text, types.jsonb],
+    required: 1,
+    usage: 'aql(query text [, parameters jsonb])',
+  },
+  traverse: {
+    types: [types.text, types.text, types.int4, types.int4, types.text],
+    required: 2,
+    usage:
+      'traverse(graph text, start text [, min_depth integer [, max_depth integer [, direction text]]])',
+  },
+  shortest_path: {
+    types: [types.text, types.text, types.text, types.text, types.text],
+    required: 3,
+    usage: 'shortest_path(graph text, start text, target text [, direction text [, weight text]])',
+  },
+  pagerank: {
+    types: [types.text, types.jsonb],
+    required: 1,
+    usage: 'pagerank(graph text [, options jsonb])',
+  },
+};
+
+const embeddedLengthMax = 20_000;
+
+/** Binds a call of one of these functions in FROM, and returns its columns. Returns undefined for other functions. */
+export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undefined {
+  const name = namesOf(call.funcname).join('.');
+  if (!Object.hasOwn(signatures, name)) return undefined;
+  const { context } = site;
+  const { location } = call;
+  const { types: wanted, required, usage } = signatures[name]!;
+  const given = bindArguments(call, site);
+  if (given.length < required || given.length > wanted.length)
+    throw sqlError('42883', `function ${name} does not take ${given.length} arguments`, {
+      hint: `The function is ${usage}.`,
+      location,
+    });
+  const values = given.map((value, i) =>
+    asDocument(mustBe(wanted[i]!, value, name, context), context),
+  );
+  const constantAt = (i: number, otherwise?: Value): Value => {
+    const value = i < values.length ? values[i]!.constant : otherwise;
+    if (value !== undefined && value !== null) return value;
+    throw unsupported(
+      `a null or variable argument ${i + 1} of ${name}()`,
+      'Write it as a literal, because the plan depends on it.',
+      location,
+    );
+  };
+  const held = (value: Typed): Expression => context.let(value, site.nodes!).expression;
+
+  if (name === 'aql') {
+    const known = values[1] === undefined ? {} : values[1].constant;
+    if (known !== undefined && !isObject(known))
+      throw sqlError('22023', 'the parameters of aql() must be a JSON object', { location });
+    const all = known === undefined ? held(values[1]!) : undefined;
+    const parameter = (key: string): Expression =>
+      all === undefined ? context.longLiteral(known![key]!) : member(all, key);
+    const row = embed(constantAt(0) as string, known, parameter, site, location);
+    return [{ name: 'value', get: () => typed(row, types.jsonb, [], { path: row }) }];
+  }
+
+  const written = constantAt(0) as string;
+  const { catalog, namespace } = context.schema;
+  const isGraph = catalog.findGraph(namespace, written) !== undefined;
+  const [, schemaname, relname] = /^(?:([^.]+)\.)?(.*)$/s.exec(written)!;
+  const graph = isGraph
+    ? written
+    : (findRelation({ relname: relname!, ...(schemaname && { schemaname }) }, context.schema)
+        ?.name ?? written);
+  const source = isGraph ? 'GRAPH @graph' : '@@edges';
+  const directionAt = (i: number): string => {
+    const direction = constantAt(i, 'outbound') as string;
+    if (/^(outbound|inbound|any)$/i.test(direction)) return direction.toUpperCase();
+    throw sqlError('22023', `invalid direction "${direction}"`, {
+      hint: 'Use outbound, inbound or any.',
+      location,
+    });
+  };
+  /** Runs a query whose results are arrays of the columns. */
+  const rowsOf = (
+    text: string,
+    constants: Record<string, Value>,
+    columns: Record<string, SqlType>,
+  ): Column[] => {
+    const known: Record<string, Value> = {
+      '@edges': graph,
+      graph,
+      start: '',
+      target: '',
+      ...constants,
+    };
+    const computed = ['start', 'target'].map((key, i) =>
+      text.includes(`@${key}`) ? held(values[i + 1]!) : undefined,
+    );
+    const parameter = (key: string): Expression =>
+      computed[['start', 'target'].indexOf(key)] ?? literal(known[key]!);
+    const row = embed(text, known, parameter, site, location);
+    return Object.entries(columns).map(([column, type], i) => ({
+      name: column,
+      get: () =>
+        typed(
+          element(row, i),
+          type,
+          [],
+          type === types.jsonb ? { path: element(row, i) } : { isNullable: false },
+        ),
+    }));
+  };
+  if (name === 'pagerank')
+    return rowsOf(
+      'FOR r IN PAGERANK(@graph, @options) RETURN [r.vertex, r.rank]',
+      { options: constantAt(1, {}) },
+      { vertex: types.text, rank: types.float8 },
+    );
+  const steps = { depth: types.int4, vertex: types.jsonb, edge: types.jsonb };
+  if (name === 'shortest_path') {
+    const options = values.length > 4 ? 'OPTIONS { weightAttribute: @weight }' : '';
+    const path = `FOR v, e IN ${directionAt(3)} SHORTEST_PATH @start TO @target ${source} ${options} RETURN [v, e]`;
+    const text = `LET path = (${path}) FOR i IN 0..LENGTH(path) FILTER i < LENGTH(path) RETURN [i, path[i][0], path[i][1]]`;
+    return rowsOf(text, { weight: constantAt(4, '') }, steps);
+  }
+  const depthMin = constantAt(2, 1) as number;
+  const depths = `${depthMin}..${constantAt(3, depthMin) as number}`;
+  return rowsOf(
+    `FOR v, e, p IN ${depths} ${directionAt(4)} @start ${source} RETURN [LENGTH(p.edges), v, e]`,
+    {},
+    steps,
+  );
+}
+
+/**
+ * Appends the nodes of an AQL query to the site, and returns the variable that holds its rows.
+ *
+ * @param params Undefined if the values are known only at run time.
+ */
+function embed(
+  text: string,
+  params: Readonly<Record<string, Value>> | undefined,
+  parameter: (key: string) => Expression,
+  { context, nodes }: Site,
+  location: number | undefined,
+): Expression {
+  if (text.length > embeddedLengthMax)
+    throw sqlError('54001', `the query of aql() is longer than ${embeddedLengthMax} characters`, {
+      hint: 'Pass long values as parameters.',
+      location,
+    });
+  const { catalog, namespace } = context.schema;
+  try {
+    const query = parse(text);
+    checkSize(query, text);
+    checkCopies(query, text);
+    const host = {
+      id: () => context.id(),
+      variable: (hint?: string) => context.variable(hint),
+      literals: context.literals,
+      parameter,
+      knowsParams: params !== undefined,
+    };
+    const { plan } = bindQuery(query, { text, namespace, catalog, params: params ?? {}, host });
+    if (plan.modifies)
+      throw unsupported('a write in aql()', 'Use INSERT, UPDATE or DELETE.', location);
+    for (const collection of plan.reads)
+      for (const set of [context.reads, context.named]) set.add(collection);
+    const row = context.variable('aql');
+    nodes!.push({ type: 'derived', id: context.id(), variable: row, bodies: [plan.root] });
+    return variable(row);
+  } catch (error) {
+    if (!isThemisError(error) || error.position === undefined) throw error;
+    // The position refers to the AQL text, which the client would take for a position in the statement.
+    const { line, column } = error.position;
+    const sqlstate = error.code.endsWith('NOT_FOUND')
+      ? '42P01'
+      : error.code === 'NOT_IMPLEMENTED'
+        ? '0A000'
+        : '42601';
+    throw sqlError(sqlstate, error.message, {
+      detail: `At line ${line}, column ${column} of the AQL query: ${text.slice(0, 200)}`,
+      location,
+    });
+  }
+}

@@ -1,0 +1,576 @@
+import { sqlKindOf, sqlNameOf, type CollectionInfo } from '@themisdb/catalog';
+import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import { columnOfAttribute } from '@themisdb/protocol';
+import type { Expression } from '../../plan/expression.ts';
+import { type PlanNode } from '../../plan/node.ts';
+import { invokeCall, resolveCall } from '../expressions/bind-call.ts';
+import { coalesce } from '../expressions/bind-expression.ts';
+import { bindFunctions } from './bind-functions.ts';
+import { bindCondition } from '../expressions/bind-subquery.ts';
+import { resolved, unified } from '../expressions/coerce.ts';
+import { mustRelation, tableOver } from '../collection-table.ts';
+import {
+  bind,
+  type BindContext,
+  type BoundSelect,
+  type PolicySubject,
+  type Relation,
+  type Scope,
+  type SystemColumn,
+} from '../context.ts';
+import { compare } from '../expressions/operators.ts';
+import { branchesOf, withPartitionColumns } from '../partitions.ts';
+import {
+  fieldsOf,
+  Scope as NameScope,
+  tableWithAttribute,
+  type Column,
+  type Names,
+  type Table,
+} from '../scope.ts';
+import { sampled } from './table-sample.ts';
+import { namesOf, nodeAs, typeOfNode } from '../tree.ts';
+import {
+  arrayOf,
+  constant,
+  dependence,
+  element,
+  heldBy,
+  literal,
+  truthOf,
+  typed,
+  variable,
+  type Typed,
+} from '../expressions/typed.ts';
+import { scanSnapshot } from '../writes/write-queries.ts';
+
+/** The place of an item in a FROM clause. */
+interface FromSite {
+  readonly context: BindContext;
+  /** The scope of the query, which has no tables yet. */
+  readonly scope: Scope;
+  /** The earlier items, which a LATERAL item can see. */
+  readonly earlier: Names;
+}
+
+const noRelation: Relation = { nodes: [], tables: [], columns: [] };
+
+/** Binds the items of a FROM clause, which follow `first`. */
+export function bindFrom(
+  items: readonly pg.Node[] | undefined,
+  scope: Scope,
+  context: BindContext,
+  first: Relation = noRelation,
+): Relation {
+  return (items ?? []).reduce(
+    (earlier, item) => crossJoin(earlier, bindItem(item, { context, scope, earlier })),
+    first,
+  );
+}
+
+function crossJoin(left: Relation, right: Relation): Relation {
+  const twice = right.tables.find(({ name }) => left.tables.some((table) => table.name === name));
+  if (twice !== undefined)
+    throw sqlError('42712', `table name "${twice.name}" specified more than once`);
+  return { ...bothNames(left, right), nodes: [...left.nodes, ...right.nodes] };
+}
+
+function bothNames(left: Names, right: Names): Names {
+  return {
+    tables: [...left.tables, ...right.tables],
+    columns: [...left.columns, ...right.columns],
+  };
+}
+
+function bindItem(item: pg.Node, site: FromSite): Relation {
+  const { context, scope, earlier } = site;
+  if ('RangeVar' in item) return bindNamed(item.RangeVar, site);
+  if ('JoinExpr' in item) return bindJoin(item.JoinExpr, site);
+  if ('RangeTableSample' in item)
+    return sampled(bindItem(item.RangeTableSample.relation!, site), item.RangeTableSample, {
+      context,
+      scope,
+    });
+  if ('RangeFunction' in item) {
+    const { nodes, table } = bindFunctions(
+      item.RangeFunction,
+      new NameScope(scope, earlier),
+      context,
+    );
+    return relationOf(nodes, table, item.RangeFunction.alias);
+  }
+  if (!('RangeSubselect' in item))
+    throw unsupported(`${typeOfNode(item)} in FROM`, 'Use a subquery.');
+  const { lateral, subquery, alias } = item.RangeSubselect;
+  if (alias === undefined)
+    throw sqlError('42601', 'subquery in FROM must have an alias', {
+      hint: 'For example, FROM (SELECT ...) [AS] foo.',
+    });
+  const outer = lateral === true ? new NameScope(scope, earlier) : scope;
+  return fromSelect(
+    context.binders.select(nodeAs(subquery, 'SelectStmt')!, outer, context),
+    alias.aliasname!,
+    alias,
+    context,
+  );
+}
+
+/** Makes one table the only one of a relation, under its alias. */
+export function relationOf(
+  nodes: readonly PlanNode[],
+  table: Table,
+  alias: pg.Alias | undefined,
+): Relation {
+  const names = namesOf(alias?.colnames);
+  const name = alias?.aliasname ?? table.name;
+  const available = table.columns.filter(({ isHidden }) => isHidden !== true).length;
+  if (names.length > available)
+    throw sqlError(
+      '42P10',
+      `table "${name}" has ${available} columns available but ${names.length} columns specified`,
+    );
+  const columns = table.columns.map((column, i) =>
+    i < names.length ? { ...column, name: names[i]! } : column,
+  );
+  return { nodes, tables: [{ ...table, name, columns }], columns };
+}
+
+/** The values that nested pipelines hand to the outer one, as one array. It grows as the outer query uses columns. */
+class Exports {
+  readonly variable: string;
+  readonly #lists: Expression[][];
+
+  constructor(bodies: number, name: string) {
+    this.variable = name;
+    this.#lists = Array.from({ length: bodies }, () => []);
+  }
+
+  result(body: number): Expression {
+    return arrayOf(this.#lists[body]!);
+  }
+
+  #add(values: readonly (Expression | undefined)[]): Expression {
+    this.#lists.forEach((list, i) => list.push(values[i] ?? literal(null)));
+    return element(variable(this.variable), this.#lists[0]!.length - 1);
+  }
+
+  /** Returns the outer form of a column. `sources` has its value in each body, or undefined where it is null. */
+  column(sources: readonly (Column | undefined)[], isNullable: boolean): Column {
+    const first = sources.find((source) => source !== undefined)!;
+    let value: Typed | undefined;
+    const add = (): Typed => {
+      const inner = sources.map((source) => source?.get());
+      const held = heldBy(this.#add(inner.map((each) => each?.expression)), first.get());
+      const { comparableId } = first.get().stored ?? {};
+      let key: Expression | undefined;
+      const addKey = (): Expression => this.#add(inner.map((each) => each?.stored!.expression));
+      // A condition on the stored form can move into the bodies, and use an index there.
+      const stored =
+        comparableId === undefined
+          ? undefined
+          : {
+              comparableId,
+              get expression() {
+                return (key ??= addKey());
+              },
+            };
+      return { ...held, stored, isNullable: isNullable || held.isNullable };
+    };
+    return { ...first, get: () => (value ??= add()) };
+  }
+
+  /** Returns the outer form of names that are null if a row has no match. They may have been bound once for each body. */
+  nullable(sources: readonly (Names | undefined)[]): Names {
+    const first = sources.find((source) => source !== undefined)!;
+    const made = new Map<Column, Column>();
+    const outer = (pick: (names: Names) => Column): Column => {
+      if (!made.has(pick(first)))
+        made.set(
+          pick(first),
+          this.column(
+            sources.map((source) => source && pick(source)),
+            true,
+          ),
+        );
+      return made.get(pick(first))!;
+    };
+    const present = { name: '', get: () => constant(true, types.bool) };
+    return {
+      columns: first.columns.map((_, i) => outer(({ columns }) => columns[i]!)),
+      tables: first.tables.map((table, t) => ({
+        ...table,
+        columns: table.columns.map((_, i) => outer(({ tables }) => tables[t]!.columns[i]!)),
+        attribute:
+          table.attribute && ((name) => outer(({ tables }) => tables[t]!.attribute!(name))),
+        match: this.column(
+          sources.map(
+            (source) => source && { ...present, get: source.tables[t]!.match ?? present.get },
+          ),
+          true,
+        ).get,
+      })),
+    };
+  }
+}
+
+/** Turns a query into a table. One that works row by row is merged into the outer query. */
+function fromSelect(
+  select: BoundSelect,
+  name: string,
+  alias: pg.Alias | undefined,
+  context: BindContext,
+): Relation {
+  const values = select.outputs.map(({ value }) => resolved(value, context));
+  if (select.isRowByRow && values.every((value) => value.dependence < dependence.volatile)) {
+    const nodes = [...select.nodes];
+    const small = values.map((value) => (value.size > 100 ? context.let(value, nodes) : value));
+    return relationOf(
+      nodes,
+      {
+        name,
+        columns: select.outputs.map((each, i) => ({ name: each.name, get: () => small[i]! })),
+      },
+      alias,
+    );
+  }
+  const exports = new Exports(1, context.variable(name));
+  const columns = select.outputs.map((each, i) =>
+    exports.column([{ name: each.name, get: () => values[i]! }], false),
+  );
+  const bodies = [[...select.nodes, context.return(exports.result(0))]];
+  return relationOf(
+    [{ type: 'derived', id: context.id(), variable: exports.variable, bodies }],
+    { name, columns, isDerived: true },
+    alias,
+  );
+}
+
+function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
+  const { schemaname, relname, alias, location } = range;
+  const name = relname!;
+  if (range === context.subject?.range) return fromSubject(context.subject, context);
+  const cte = schemaname === undefined ? scope.findCte(name) : undefined;
+  if (cte !== undefined) return fromSelect(cte.use(location), name, alias, context);
+  const transition =
+    schemaname === undefined &&
+    scope.variables &&
+    context.schema.variables?.tables?.find((each) => each.name === name);
+  if (transition) {
+    const list = bind(
+      { ParamRef: { number: transition.parameter } },
+      { context, scope: new NameScope(), nodes: undefined, clause: 'FROM' },
+    );
+    const row = context.variable(name);
+    const type = list.type.element!;
+    const columns = fieldsOf(typed(variable(row), type)).map((value, i) => ({
+      name: type.fields![i]!.name,
+      get: () => value,
+    }));
+    // A derived table can be the inner side of a hash join.
+    const inner = context.variable();
+    const loop: PlanNode = {
+      type: 'enumerate',
+      id: context.id(),
+      variable: inner,
+      list: list.expression,
+      isSpooled: true,
+    };
+    return relationOf(
+      [
+        {
+          type: 'derived',
+          id: context.id(),
+          variable: row,
+          bodies: [[loop, context.return(variable(inner))]],
+        },
+      ],
+      { name, columns },
+      alias,
+    );
+  }
+  const system = context.schema.systemTable(schemaname ?? 'pg_catalog', name);
+  if (system !== undefined)
+    return fromSystemTable(`${schemaname ?? 'pg_catalog'}.${name}`, system, range, context);
+  if (schemaname === 'information_schema' && /^(sql_|_pg_)/.test(name))
+    throw unsupported(
+      `the view information_schema.${name}`,
+      'Query the tables of pg_catalog.',
+      location,
+    );
+  const collection = mustRelation(range, context.schema);
+  if (context.viewDepth === 0) context.named.add(collection);
+  context.definitions.add(collection);
+  // Without values, the query is only described, or is that of a new view.
+  if (collection.sql?.view?.materialized === 'empty' && context.values !== undefined)
+    throw sqlError('55000', `materialized view "${name}" has not been populated`, {
+      hint: 'Use the REFRESH MATERIALIZED VIEW command.',
+    });
+  if (sqlKindOf(collection) === 'view')
+    return fromSelect(bindView(collection, context), name, alias, context);
+  if (collection.sql?.sequence !== undefined)
+    return fromSelect(bindSequence(collection, context), name, alias, context);
+  context.reads.add(collection);
+  const used = context.using(collection, context.lockedRanges.has(range) ? 'rw' : 'r');
+  if (collection.sql?.partitioning !== undefined) return fromPartitions(used, range, context);
+  const row = context.variable(alias?.aliasname ?? name);
+  return relationOf(
+    scanSnapshot(row, used, context),
+    tableOver(collection, variable(row), name, context.schema),
+    alias,
+  );
+}
+
+function fromPartitions(
+  parent: CollectionInfo,
+  range: pg.RangeVar,
+  context: BindContext,
+): Relation {
+  const parts = branchesOf(parent, range, context).map(({ partition, guard }) => {
+    const row = context.variable(sqlNameOf(partition));
+    const table = withPartitionColumns(
+      tableOver(parent, variable(row), range.relname!, context.schema),
+      variable(row),
+      [partition],
+      context,
+    );
+    return { guard, table, nodes: scanSnapshot(row, partition, context) };
+  });
+  const { nodes, table } = parts[0]!;
+  if (parts.length === 1) return relationOf(nodes, table, range.alias);
+  const exports = new Exports(parts.length, context.variable(range.relname));
+  const columns = table.columns.map((_, i) =>
+    exports.column(
+      parts.map((each) => each.table.columns[i]),
+      false,
+    ),
+  );
+  const bodies = parts.map((each, i) => [
+    ...each.guard,
+    ...each.nodes,
+    context.return(exports.result(i)),
+  ]);
+  return relationOf(
+    [{ type: 'derived', id: context.id(), variable: exports.variable, bodies }],
+    { ...table, columns },
+    range.alias,
+  );
+}
+
+function fromSubject({ range, table, isGiven }: PolicySubject, context: BindContext): Relation {
+  const row = context.variable(range.relname);
+  context.reads.add(table);
+  const nodes: PlanNode[] = isGiven
+    ? [{ type: 'enumerate', id: context.id(), variable: row, list: variable('@1') }]
+    : scanSnapshot(row, context.using(table, ''), context);
+  return relationOf(
+    nodes,
+    tableOver(table, variable(row), range.relname!, context.schema),
+    undefined,
+  );
+}
+
+/** A sequence is a relation with one row. */
+function bindSequence(sequence: CollectionInfo, context: BindContext): BoundSelect {
+  const { schema, binders } = context;
+  const text = `SELECT state[1] AS last_value, 0::int8 AS log_cnt, state[2] = 1 AS is_called
+    FROM (SELECT sequence_state(${schema.oidOf(sequence)}) AS state OFFSET 0) AS sequence`;
+  return binders.select(nodeAs(schema.parse(text), 'SelectStmt')!, new NameScope(), context);
+}
+
+const viewDepthMax = 50;
+
+export function bindView(view: CollectionInfo, context: BindContext): BoundSelect {
+  const { text, outputs: wanted } = view.sql!.view!;
+  if (++context.viewDepth > viewDepthMax)
+    throw sqlError(
+      '42P17',
+      `infinite recursion detected in rules for relation "${sqlNameOf(view)}"`,
+    );
+  const { schema } = context;
+  if (schema.catalog.reader !== undefined)
+    context.schema = { ...schema, catalog: schema.catalog.reader.within(view) };
+  const query = nodeAs(context.schema.parse(text), 'SelectStmt')!;
+  // No condition of the outer query moves past OFFSET.
+  const isBarrier = view.sql!.tuning?.options?.some((each) =>
+    /^security_barrier=(t|y|on|1)/i.test(each),
+  );
+  const select = context.binders.select(
+    isBarrier === true ? { limitOffset: { A_Const: { ival: {} } }, ...query } : query,
+    new NameScope(),
+    context,
+  );
+  context.schema = schema;
+  context.viewDepth--;
+  const unused = [...select.outputs];
+  const outputs = view.columns!.map(({ name }, i) => {
+    const at = unused.findIndex((each) => each.name === wanted[i]);
+    if (at < 0)
+      throw sqlError(
+        '42703',
+        `column "${wanted[i]}" of view "${sqlNameOf(view)}" does not exist any more`,
+      );
+    const origin = { tableOid: context.schema.oidOf(view), columnNumber: i + 1 };
+    return { name: columnOfAttribute(name), value: { ...unused.splice(at, 1)[0]!.value, origin } };
+  });
+  return { ...select, outputs };
+}
+
+function fromSystemTable(
+  name: string,
+  fields: readonly SystemColumn[],
+  { relname, alias }: pg.RangeVar,
+  context: BindContext,
+): Relation {
+  context.sessionCalls.add(name);
+  const call = invokeCall(
+    resolveCall('system_rows', [constant(name, types.text)], context),
+    context,
+  );
+  const [inner, row] = [context.variable(), context.variable(alias?.aliasname ?? relname)];
+  const calls = [call.expression];
+  context.systemScans.set(row, { table: name, columns: fields, calls });
+  const body: PlanNode[] = [
+    { type: 'function-scan', id: context.id(), variable: inner, calls },
+    context.return(element(variable(inner), 0)),
+  ];
+  const columns = fields.map(({ name, type }, i) => ({
+    name,
+    get: () => typed(element(variable(row), i), type),
+  }));
+  const tableOid = (): Typed =>
+    constant(context.schema.context.catalog.oidOf('regclass', name)!, types.oid);
+  const table = {
+    name: relname!,
+    columns: [...columns, { name: 'tableoid', isHidden: true, get: tableOid }],
+    primaryKey: fields[0]!.name === 'oid' ? [0] : undefined,
+  };
+  return relationOf(
+    [{ type: 'derived', id: context.id(), variable: row, bodies: [body] }],
+    table,
+    alias,
+  );
+}
+
+/** Both sides of a join, and the nodes that test its condition. */
+interface Sides {
+  readonly left: Relation;
+  readonly right: Relation;
+  readonly test: readonly PlanNode[];
+  /** The names of the columns of USING or NATURAL. */
+  readonly using: readonly string[];
+}
+
+function bindSides(join: pg.JoinExpr, site: FromSite): Sides {
+  const { context, scope, earlier } = site;
+  const left = bindItem(join.larg!, site);
+  const seesLeft = join.jointype === 'JOIN_INNER' || join.jointype === 'JOIN_LEFT';
+  const right = bindItem(
+    join.rarg!,
+    seesLeft ? { ...site, earlier: bothNames(earlier, left) } : site,
+  );
+  const test: PlanNode[] = [];
+  bindCondition(join.quals, {
+    context,
+    scope: new NameScope(scope, crossJoin(left, right)),
+    nodes: test,
+    clause: 'JOIN/ON',
+  });
+  const visible = ({ columns }: Names): string[] =>
+    columns.filter(({ isHidden }) => isHidden !== true).map(({ name }) => name);
+  const using =
+    join.isNatural === true
+      ? visible(left).filter((name) => visible(right).includes(name))
+      : namesOf(join.usingClause);
+  if (join.isNatural === true) context.schema.onNaturalJoin?.(using);
+  for (const [i, name] of using.entries()) {
+    if (using.indexOf(name) !== i)
+      throw sqlError('42701', `column name "${name}" appears more than once in USING clause`);
+    const [a, b] = [usedColumn(left, name, 'left').get(), usedColumn(right, name, 'right').get()];
+    unified([a, b], 'JOIN/USING', context);
+    test.push(context.filter(truthOf(compare('=', a, b, context))));
+  }
+  return { left, right, test, using };
+}
+
+function usedColumn({ columns, tables }: Names, name: string, side: string): Column {
+  const found = columns.filter((column) => column.name === name);
+  if (found.length === 1) return found[0]!;
+  const open = found.length === 0 ? tableWithAttribute(tables, name) : undefined;
+  if (open !== undefined) return open.attribute!(name);
+  throw found.length === 0
+    ? sqlError(
+        '42703',
+        `column "${name}" specified in USING clause does not exist in ${side} table`,
+      )
+    : sqlError('42702', `common column name "${name}" appears more than once in ${side} table`);
+}
+
+function bindJoin(join: pg.JoinExpr, site: FromSite): Relation {
+  const { context } = site;
+  const sides = bindSides(join, site);
+  const { using } = sides;
+  const { nodes, left, right } = joinedSides(join, sides, site);
+  const merged = using.map((name): Column => {
+    const [a, b] = [usedColumn(left, name, 'left'), usedColumn(right, name, 'right')];
+    const { values, ...type } = unified([a.get(), b.get()], 'JOIN/USING', context);
+    if (join.jointype === 'JOIN_FULL') return { name, get: () => coalesce(values, type) };
+    const [column, value] = join.jointype === 'JOIN_RIGHT' ? [b, values[1]!] : [a, values[0]!];
+    return column.get().type === type.type ? column : { name, get: () => value };
+  });
+  const { tables, columns: all } = bothNames(left, right);
+  const columns = [...merged, ...all.filter(({ name }) => !using.includes(name))];
+  if (join.alias !== undefined)
+    return relationOf(
+      nodes,
+      { name: '', columns: columns.filter(({ isHidden }) => isHidden !== true) },
+      join.alias,
+    );
+  const aliased = join.join_using_alias && {
+    name: join.join_using_alias.aliasname!,
+    columns: merged,
+  };
+  return { nodes, tables: aliased ? [...tables, aliased] : tables, columns };
+}
+
+function joinedSides(
+  join: pg.JoinExpr,
+  { left, right, test }: Sides,
+  site: FromSite,
+): { nodes: PlanNode[]; left: Names; right: Names } {
+  const { context } = site;
+  if (join.jointype === 'JOIN_INNER')
+    return { nodes: [...left.nodes, ...right.nodes, ...test], left, right };
+  const [kept, optional] = join.jointype === 'JOIN_RIGHT' ? [right, left] : [left, right];
+  const exports = new Exports(1, context.variable(optional.tables[0]?.name));
+  const body = [...optional.nodes, ...test, context.return(exports.result(0))];
+  const nodes: PlanNode[] = [
+    ...kept.nodes,
+    { type: 'join', id: context.id(), kind: 'left', variable: exports.variable, body },
+  ];
+  const nullable = exports.nullable([optional]);
+  if (join.jointype === 'JOIN_RIGHT') return { nodes, left: nullable, right };
+  if (join.jointype === 'JOIN_LEFT') return { nodes, left, right: nullable };
+  // A full join is the left join, followed by the rows on the right that have no match.
+  const again = bindSides(join, site);
+  const unmatched = [...again.left.nodes, ...again.test, context.return(literal(true))];
+  const all = new Exports(2, context.variable());
+  const bodies: PlanNode[][] = [
+    [...nodes, context.return(all.result(0))],
+    [
+      ...again.right.nodes,
+      {
+        type: 'join',
+        id: context.id(),
+        kind: 'anti',
+        variable: context.variable(),
+        body: unmatched,
+      },
+      context.return(all.result(1)),
+    ],
+  ];
+  return {
+    nodes: [{ type: 'derived', id: context.id(), variable: all.variable, bodies }],
+    left: all.nullable([left, undefined]),
+    right: all.nullable([nullable, again.right]),
+  };
+}

@@ -1,0 +1,194 @@
+// Functions in FROM.
+
+import { recordType, sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import type { Expression } from '../../plan/expression.ts';
+import type { PlanNode } from '../../plan/node.ts';
+import { bindAqlFunction } from './bind-aql.ts';
+import { bindArguments, bindFuncCall, invokeCall, resolveCall } from '../expressions/bind-call.ts';
+import { bindRoutineArguments, invokeRoutine, resolveRoutine } from '../routines/bind-routine.ts';
+import { coerce, resolved, tryFit } from '../expressions/coerce.ts';
+import { bind, type BindContext, type Scope, type Site, type SqlSchema } from '../context.ts';
+import { isOutput, routinesFor } from '../routines/routine-overloads.ts';
+import type { Column, Table } from '../scope.ts';
+import {
+  columnNameOf,
+  itemsOf,
+  namesOf,
+  nodeAs,
+  nodesAs,
+  resolveTypeName,
+  type ModifiedType,
+} from '../tree.ts';
+import { constant, element, literal, typed, variable, type Typed } from '../expressions/typed.ts';
+
+interface Item {
+  readonly node: pg.Node;
+  /** The column definition list. */
+  readonly definitions: readonly (ModifiedType & { readonly name: string })[];
+}
+
+function itemsOfRange({ functions, coldeflist }: pg.RangeFunction, schema: SqlSchema): Item[] {
+  return functions!.map(itemsOf).flatMap(([node, own]): Item[] => {
+    const definitions = nodesAs(coldeflist ?? itemsOf(own), 'ColumnDef').map(
+      ({ colname, typeName }) => ({
+        name: colname!,
+        ...resolveTypeName(typeName!, schema),
+      }),
+    );
+    const call = nodeAs(node, 'FuncCall');
+    // unnest(a, b) stands for ROWS FROM (unnest(a), unnest(b)).
+    const isSpread = namesOf(call?.funcname).at(-1) === 'unnest' && call!.args !== undefined;
+    const nodes = isSpread
+      ? call!.args!.map((arg) => ({ FuncCall: { ...call, args: [arg] } }))
+      : [node!];
+    return nodes.map((each) => ({ node: each, definitions }));
+  });
+}
+
+export function bindFunctions(
+  range: pg.RangeFunction,
+  scope: Scope,
+  context: BindContext,
+): { nodes: PlanNode[]; table: Table } {
+  const { ordinality, alias } = range;
+  const nodes: PlanNode[] = [];
+  const site: Site = { context, scope, nodes, clause: 'functions in FROM' };
+  const items = itemsOfRange(range, context.schema);
+  const name = columnNameOf(items[0]!.node) ?? '?column?';
+  const only = items.length === 1 ? nodeAs(items[0]!.node, 'FuncCall') : undefined;
+  const fromAql = only && bindAqlFunction(only, site);
+  if (fromAql !== undefined) {
+    if (ordinality === true || items[0]!.definitions.length > 0)
+      throw unsupported(
+        'WITH ORDINALITY or a column definition list for this function',
+        'Use row_number(), or cast the columns.',
+      );
+    return { nodes, table: { name, columns: fromAql, isScalar: fromAql.length === 1 } };
+  }
+  const [inner, row] = [context.variable(), context.variable(alias?.aliasname)];
+  const calls: Expression[] = [];
+  let isRow = false;
+  const columns = items.flatMap((item): Column[] => {
+    const { value, columnName, isSet } = bindItem(item, site);
+    isRow ||= value.type.composite !== undefined;
+    const call = isSet
+      ? value
+      : items.length > 1
+        ? invokeCall(resolveCall('single_row', [value], context), context)
+        : undefined;
+    const held = call
+      ? typed(element(variable(row), calls.push(call.expression) - 1), value.type, [], {
+          collation: value.collation,
+        })
+      : context.let(value, nodes);
+    const scalarName =
+      columnName ??
+      (items.length === 1 ? alias?.aliasname : undefined) ??
+      columnNameOf(item.node) ??
+      '?column?';
+    return (
+      value.type.fields?.map((field, i) => {
+        const column = typed(element(held.expression, i), field.type);
+        const fitted = tryFit(column, item.definitions[i] ?? column, 'assignment', context)!;
+        return { name: field.name, get: () => fitted };
+      }) ?? [{ name: scalarName, get: () => held }]
+    );
+  });
+  const isScalar =
+    !isRow && columns.length === 1 && ordinality !== true && items[0]!.definitions.length === 0;
+  const number = calls.length === 0 ? literal(1) : element(variable(row), calls.length);
+  if (ordinality === true)
+    columns.push({
+      name: 'ordinality',
+      get: () => typed(number, types.int8, [], { isNullable: false }),
+    });
+  // With the subqueries of its arguments inside, the table is uncorrelated and can be hashed.
+  const body: PlanNode[] = [
+    ...(calls.length > 0 ? nodes.splice(0) : []),
+    { type: 'function-scan', id: context.id(), variable: inner, calls },
+    context.return(variable(inner)),
+  ];
+  if (calls.length > 0)
+    nodes.push({ type: 'derived', id: context.id(), variable: row, bodies: [body] });
+  return { nodes, table: { name, columns, isScalar } };
+}
+
+interface BoundItem {
+  readonly value: Typed;
+  readonly isSet: boolean;
+  readonly columnName?: string | undefined;
+}
+
+function bindItem({ node, definitions }: Item, site: Site): BoundItem {
+  const { context } = site;
+  const call = nodeAs(node, 'FuncCall');
+  if (call === undefined) return { value: resolved(bind(node, site), context), isSet: false };
+  const { location } = call;
+  const name = namesOf(call.funcname).at(-1)!;
+  const own =
+    routinesFor(call, context.schema).length > 0
+      ? bindUserItem(call, definitions, site)
+      : undefined;
+  if (own !== undefined) return own;
+  const [, format, action, suffix] = /^(jsonb?)_(to|populate)_(record(?:set)?)$/.exec(name) ?? [];
+  if (action === 'to' && definitions.length === 0)
+    throw sqlError(
+      '42601',
+      'a column definition list is required for functions returning "record"',
+      { location },
+    );
+  if (definitions.length > 0) {
+    if (action === undefined)
+      throw sqlError(
+        '42601',
+        'a column definition list is only allowed for functions returning "record"',
+        { location },
+      );
+    const type = recordType(definitions.map(({ name, type }) => ({ name, type })));
+    const given = bindArguments(call, site);
+    const base =
+      action === 'to' || given[0]?.constant === null
+        ? constant(null, type)
+        : coerce(given[0]!, type, context);
+    const found = resolveCall(
+      `${format}_populate_${suffix}`,
+      [base, ...given.slice(Number(action !== 'to'))],
+      context,
+      location,
+    );
+    return { value: invokeCall(found, context), isSet: found.routine.kind === 'set' };
+  }
+  let result: BoundItem | undefined;
+  // Only the outermost call may return a set.
+  const value = bindFuncCall(
+    call,
+    site,
+    (set, columnName) => (result = { value: set, isSet: true, columnName }).value,
+  );
+  return result ?? { value: resolved(value, context), isSet: false };
+}
+
+function bindUserItem(
+  call: pg.FuncCall,
+  definitions: Item['definitions'],
+  site: Site,
+): BoundItem | undefined {
+  const { location } = call;
+  const count = site.nodes!.length;
+  const bound = resolveRoutine(call, bindRoutineArguments(call, site), site);
+  if (bound === undefined || bound.aggregate !== undefined) return void site.nodes!.splice(count);
+  const isOpen = bound.result.type === types.record;
+  if (isOpen !== definitions.length > 0)
+    throw sqlError(
+      '42601',
+      `a column definition list is ${isOpen ? 'required' : 'only allowed'} for functions returning "record"`,
+      { location },
+    );
+  const { returnsSet = false, parameters } = bound.entry.sql!.routine!;
+  const value = invokeRoutine(
+    isOpen ? { ...bound, result: { type: recordType(definitions), typmod: -1 } } : bound,
+    site,
+    location,
+  );
+  return { value, isSet: returnsSet, columnName: parameters.find(isOutput)?.name };
+}

@@ -1,0 +1,442 @@
+// Calls of the functions of users. A function of one expression is inlined, so that indexes and shards can evaluate it.
+// Any other runs on the node of the query, in a LET that waits for it.
+import { andThen, isThemisError, type Value, type ValueObject } from '@themisdb/base';
+import {
+  concreteTypes,
+  type pg,
+  qualifiedName,
+  recordType,
+  sqlError,
+  type SqlType,
+  types,
+  unsupported,
+  untyped,
+} from '@themisdb/sql';
+import { runsCode } from '@themisdb/storage';
+import type { CollectionInfo, SqlRoutine, SqlTypeName } from '@themisdb/catalog';
+import { isMovable, identityId, typedCallNames } from '@themisdb/expression';
+import type { Expression } from '../../plan/expression.ts';
+import type { PlanNode } from '../../plan/node.ts';
+import { variablesOf } from '../../plan/variables.ts';
+import { coerce, invoke, mustBe, tryFit } from '../expressions/coerce.ts';
+import { deniedUse } from '../collection-table.ts';
+import {
+  bind,
+  parseExpression,
+  type BindContext,
+  type RoutineCall,
+  type Scope,
+  type Site,
+  type SqlSchema,
+} from '../context.ts';
+import {
+  chooseRoutine,
+  declaredType,
+  isInput,
+  isOutput,
+  isPolymorphic,
+  routinesFor,
+  signatureType,
+  type MarkedCall,
+  type Match,
+} from './routine-overloads.ts';
+import { Scope as NameScope, variablesAt } from '../scope.ts';
+import { namesOf, nodeAs, nodesAs, walk, type ModifiedType } from '../tree.ts';
+import {
+  aqlCall,
+  arrayOf,
+  constant,
+  dependence,
+  form,
+  isNull,
+  joined,
+  literal,
+  typed,
+  variable,
+  type Typed,
+} from '../expressions/typed.ts';
+import { expanding, inDomain } from '../user-types.ts';
+
+export interface BoundRoutine extends RoutineCall {
+  readonly operands: readonly Typed[];
+  readonly match: Match;
+}
+
+/** The type of the result that the output parameters make. */
+export function outputType(
+  { parameters, kind }: SqlRoutine,
+  all: readonly ModifiedType[],
+): ModifiedType | undefined {
+  const outputs = parameters.flatMap((each, i) =>
+    isOutput(each) ? { ...all[i]!, name: each.name } : [],
+  );
+  if (outputs.length <= Number(kind !== 'procedure')) return outputs[0];
+  return {
+    type: recordType(
+      outputs.map(({ name, type }, i) => ({ name: name ?? `column${i + 1}`, type })),
+    ),
+    typmod: -1,
+  };
+}
+
+export function bindRoutineArguments({ args = [] }: pg.FuncCall, site: Site): Typed[] {
+  return args.map((node) => bind(nodeAs(node, 'NamedArgExpr')?.arg ?? node, site));
+}
+
+export function noSuchRoutine(call: MarkedCall, given: readonly Typed[]): Error {
+  const kind = call.isProcedure === true ? 'procedure' : 'function';
+  return sqlError(
+    '42883',
+    `${kind} ${namesOf(call.funcname).join('.')}(${given.map(({ type }) => type.displayName).join(', ')}) does not exist`,
+    {
+      location: call.location,
+      hint: `No ${kind} matches the given name and argument types. You might need to add explicit type casts.`,
+    },
+  );
+}
+
+/** Chooses an overload, and converts the arguments. Returns undefined if the call means no function of a user. */
+export function resolveRoutine(
+  call: MarkedCall,
+  given: readonly Typed[],
+  site: Site,
+): BoundRoutine | undefined {
+  const { context } = site;
+  const { schema } = context;
+  const match = chooseRoutine(call, given, schema);
+  if (match === undefined) return undefined;
+  const { entry, positions, isSpread } = match;
+  const routine = entry.sql!.routine!;
+  mustBeCallable(routine, call);
+  const isNamed =
+    context.subject === undefined && context.viewDepth === 0 && site.clause !== 'DEFAULT';
+  if (schema.catalog.reader?.mayExecute(entry, isNamed) === false)
+    throw deniedUse(entry, `${routine.kind} ${routine.name}`, 'EXECUTE', schema);
+  context.definitions.add(entry);
+  const defaults = routine.parameters.map(({ default: text }, i) =>
+    text === undefined || positions.includes(i)
+      ? undefined
+      : expanding(context, () =>
+          bind(parseExpression(text, context), { ...site, scope: new NameScope() }),
+        ),
+  );
+  const pairs = [
+    ...given.map(({ type }, i) => [match.declared[i]!, type] as const),
+    ...defaults.flatMap((value, i) =>
+      value ? [[declaredType(routine.parameters[i]!.type, schema), value.type] as const] : [],
+    ),
+  ].filter(([declared]) => typeof declared === 'string');
+  const concrete = concreteTypes(
+    pairs.map(([declared]) => declared),
+    pairs.map(([, type]) => (type === untyped ? types.jsonb : type)),
+  );
+  const typeOf = (type: SqlTypeName): ModifiedType =>
+    isPolymorphic(type)
+      ? { type: concrete(declaredType(type, schema)), typmod: -1 }
+      : signatureType(type, schema);
+  const parameters = routine.parameters.map(({ type }) => typeOf(type));
+  const operands = routine.parameters.map((parameter, i) => {
+    const { type, domain } = parameters[i]!;
+    const own = given.filter((_, at) => positions[at] === i);
+    if (isSpread && parameter.mode === 'variadic') {
+      const items = own.map((each) => coerce(each, type.element!, context));
+      return typed(arrayOf(items.map(({ expression }) => expression)), type, items);
+    }
+    const value = mustBe(
+      type,
+      own[0] ?? defaults[i] ?? constant(null, type),
+      routine.name,
+      context,
+    );
+    if (!isInput(parameter)) return constant(null, type);
+    if (type === types.record) parameters[i] = { type: value.type, typmod: -1 };
+    return domain
+      ? inDomain(tryFit(value, parameters[i]!, 'assignment', context)!, domain, site)
+      : value;
+  });
+  const aggregate = routine.aggregate && {
+    state: typeOf(routine.aggregate.state),
+    inputs: given.map(({ type }) => type),
+  };
+  return {
+    entry,
+    parameters,
+    operands,
+    match,
+    result: outputType(routine, parameters) ?? typeOf(routine.result),
+    ...(aggregate && { aggregate }),
+  };
+}
+
+function mustBeCallable({ kind, name, result }: SqlRoutine, call: MarkedCall): void {
+  const { location, isProcedure = false } = call;
+  if (isProcedure !== (kind === 'procedure'))
+    throw sqlError('42809', `${name} is ${isProcedure ? 'not ' : ''}a procedure`, {
+      location,
+      hint: isProcedure ? 'To call a function, use SELECT.' : 'To call a procedure, use CALL.',
+    });
+  if (result.name === 'trigger' && result.schema === 'pg_catalog')
+    throw sqlError('0A000', 'trigger functions can only be called as triggers');
+  if (
+    kind !== 'aggregate' &&
+    (call.agg_star ?? call.agg_distinct ?? call.agg_order ?? call.agg_filter ?? call.over) !==
+      undefined
+  )
+    throw sqlError('42809', `${name} is not an aggregate function`, { location });
+}
+
+/** Returns the value of a call. For a set, that is a call for a function scan. */
+export function invokeRoutine(bound: BoundRoutine, site: Site, location?: number): Typed {
+  const inlined = tryInline(bound, site);
+  if (inlined !== undefined) return inlined;
+  const value = emitCall(bound, bound.operands, site, location);
+  if (bound.entry.sql!.routine!.returnsSet !== true) return value;
+  return invoke(
+    { id: identityId, resultType: value.type, isStrict: true, volatility: 'immutable' },
+    [value],
+    site.context,
+    false,
+  );
+}
+
+/** An expression that the optimizer neither moves, repeats nor sends to another node. */
+function pinned(value: Expression, context: BindContext): Expression {
+  return aqlCall(typedCallNames.volatile, literal(identityId), context.clock, value);
+}
+
+function emitCall(
+  { entry, parameters, result, aggregate }: RoutineCall,
+  operands: readonly Typed[],
+  site: Site,
+  location: number | undefined,
+): Typed {
+  const { context, guard, clause } = site;
+  const { name, volatility } = entry.sql!.routine!;
+  if (site.nodes === undefined) {
+    if (volatility !== 'immutable' && /index|generation/.test(clause))
+      throw sqlError('42P17', `functions in ${clause} must be marked IMMUTABLE`);
+    throw unsupported(
+      `calling ${name}() in ${clause}`,
+      'Use a function that is one expression without subqueries, or fill a column in a trigger.',
+      location,
+    );
+  }
+  const call: RoutineCall = { entry, parameters, result, ...(aggregate && { aggregate }) };
+  const args = arrayOf(operands.map(({ expression }) => expression));
+  const value = pinned(
+    guard === undefined ? args : form('case', [guard, args, literal(null)]),
+    context,
+  );
+  const used = [...variablesOf(value)];
+  const isCondition = clause === 'WHERE' || clause === 'JOIN/ON';
+  // Computed in advance, the value can be looked up in an index.
+  const isFixed =
+    isCondition &&
+    volatility !== 'volatile' &&
+    isMovable(args) &&
+    used.every((each) => /^@(?!written)/.test(each));
+  const target = (isFixed ? '@' : '') + context.variable(name);
+  const afterSet = [...context.afterSets].findLast(([each]) => used.includes(each))?.[1];
+  if (afterSet !== undefined) context.afterSets.set(target, afterSet);
+  context.routines.add(entry);
+  if (volatility === 'volatile') context.volatileCalls++;
+  (afterSet ?? (isFixed ? context.prelude : site.nodes)).push({
+    type: 'let',
+    id: context.id(),
+    variable: target,
+    value,
+    through: (values, code, caller) => code.call(call, values as readonly Value[], caller),
+    isCrossable: isCondition || volatility !== 'volatile',
+  });
+  return typed(variable(target), result.type, [], { location, declared: result.domain });
+}
+
+/** Wraps a built-in function in an SQL function, for which the transaction opens a session. */
+export function callInSession(
+  name: string,
+  operands: readonly Typed[],
+  result: SqlType,
+  site: Site,
+): Typed {
+  const nameOf = (type: SqlType): SqlTypeName => ({ schema: 'pg_catalog', name: type.name });
+  const routine: SqlRoutine = {
+    name,
+    kind: 'function',
+    language: 'sql',
+    volatility: 'stable',
+    parameters: operands.map(({ type }) => ({ mode: 'in', type: nameOf(type) })),
+    result: nameOf(result),
+    body: `SELECT ${qualifiedName(name, 'pg_catalog')}(${operands.map((_, i) => `$${i + 1}`).join()})`,
+  };
+  // The wrapper belongs to the view or the function that is being bound.
+  const [owner] = site.context.definitions;
+  const call = {
+    entry: { ...owner!, sql: { routine } },
+    parameters: operands.map(({ type }) => ({ type, typmod: -1 })),
+    result: { type: result, typmod: -1 },
+  };
+  return emitCall(call, operands, site, undefined);
+}
+
+/** The expression of a query that has nothing else. */
+export function soleExpression(tree: pg.Node | undefined): pg.Node | undefined {
+  const { targetList, op: _op, limitOption: _limit, ...rest } = nodeAs(tree, 'SelectStmt') ?? {};
+  return targetList?.length === 1 && Object.keys(rest).length === 0
+    ? nodeAs(targetList[0], 'ResTarget')!.val
+    : undefined;
+}
+
+function inlineBody(
+  { language, body, statements, equivalent, settings, isSecurityDefiner, returnsSet }: SqlRoutine,
+  { context, nodes }: Site,
+): pg.Node | undefined {
+  const { schema } = context;
+  // An index or a generated column has no other way to call the function.
+  const isRequired = nodes === undefined;
+  if (
+    returnsSet === true ||
+    (!isRequired && (language !== 'sql' || isSecurityDefiner === true || settings !== undefined))
+  )
+    return undefined;
+  const trees =
+    statements?.map((text) => schema.parse(text)) ??
+    schema.parseBody(language === 'sql' ? body : (equivalent ?? '')).map(({ tree }) => tree);
+  let node = trees.length === 1 ? soleExpression(trees[0]) : undefined;
+  walk(node, (each) => {
+    if ('SubLink' in each) node = undefined;
+  });
+  return node;
+}
+
+function tryInline({ entry, operands, result }: BoundRoutine, site: Site): Typed | undefined {
+  const { context } = site;
+  const routine = entry.sql!.routine!;
+  if (
+    context.inlining.includes(entry) ||
+    result.type.category === 'P' ||
+    operands.some((each) => each.dependence === dependence.volatile)
+  )
+    return undefined;
+  const inputs = routine.parameters.flatMap((each, i) =>
+    isInput(each) ? { name: each.name, value: operands[i]! } : [],
+  );
+  const scope: Scope = new NameScope();
+  scope.variables = variablesAt(
+    inputs.flatMap(({ name, value }, i) =>
+      [[`$${i + 1}`], ...(name ? [[routine.name, name], [name]] : [])].map((path) => ({
+        path,
+        get: () => value,
+      })),
+    ),
+    'use_column',
+  );
+  const inner: Site = {
+    context,
+    scope,
+    nodes: site.nodes && [],
+    clause: site.nodes ? 'function' : site.clause,
+  };
+  context.inlining.push(entry);
+  try {
+    const node = inlineBody(routine, site);
+    const fitted =
+      node &&
+      tryFit(
+        expanding(context, () => bind(node, inner)),
+        result,
+        routine.language === 'sql' ? 'assignment' : 'explicit',
+        context,
+      );
+    if (fitted === undefined) return undefined;
+    let value = result.domain ? inDomain(fitted, result.domain, inner) : fitted;
+    if (inner.nodes?.length) return undefined;
+    if (routine.isStrict === true && inputs.length > 0)
+      value = typed(
+        form('case', [
+          joined(
+            '||',
+            inputs.map((each) => isNull(each.value.expression)),
+          ),
+          literal(null),
+          value.expression,
+        ]),
+        value.type,
+        [value, ...operands],
+      );
+    // In a definition, the declared volatility counts.
+    const declared =
+      routine.volatility === 'immutable' && value.dependence <= dependence.stable
+        ? dependence.immutable
+        : Math.max(dependence.stable, value.dependence);
+    return {
+      ...value,
+      origin: undefined,
+      location: undefined,
+      typmod: -1,
+      dependence: context.isRowExpression
+        ? Math.max(declared, ...operands.map((each) => each.dependence))
+        : value.dependence,
+    };
+  } catch (error) {
+    // The body has an aggregate or a set, or the call is going to report the error.
+    if (isThemisError(error)) return undefined;
+    throw error;
+  } finally {
+    context.inlining.pop();
+  }
+}
+
+export function isUserAggregate(call: pg.FuncCall, schema: SqlSchema): boolean {
+  return routinesFor(call, schema).some(({ sql }) => sql!.routine!.kind === 'aggregate');
+}
+
+/** The inputs of a group are collected in an array, over which stored code then runs the transition function. */
+export function bindUserAggregate(call: pg.FuncCall, site: Site): Typed | undefined {
+  const { args = [], agg_star: _star, agg_distinct, agg_order, ...rest } = call;
+  const rowOf = (items: pg.Node[]): pg.Node => ({ RowExpr: { args: items } });
+  const order =
+    agg_distinct === true
+      ? agg_order &&
+        nodesAs(agg_order, 'SortBy').map((item) => ({
+          SortBy: { ...item, node: rowOf([item.node!]) },
+        }))
+      : agg_order;
+  const rows = bind(
+    {
+      FuncCall: {
+        ...rest,
+        ...(agg_distinct && { agg_distinct }),
+        ...(order && { agg_order: order }),
+        funcname: ['pg_catalog', 'array_agg'].map((sval) => ({ String: { sval } })),
+        args: [rowOf(args)],
+      },
+    },
+    site,
+  );
+  const bound = resolveRoutine(
+    call,
+    rows.type.element!.fields!.map(({ type }) => constant(null, type)),
+    site,
+  );
+  return bound?.aggregate && emitCall(bound, [rows], site, call.location);
+}
+
+/** Computes the row that ON CONFLICT proposes. Its BEFORE triggers fire before the search for a conflict. */
+export function proposal(
+  name: string,
+  value: Expression,
+  table: CollectionInfo,
+  context: BindContext,
+): PlanNode[] {
+  const node = { type: 'let', id: context.id(), variable: name, value } as const;
+  if (!runsCode(table) || table.sql?.partitioning !== undefined) return [node];
+  return [
+    {
+      ...node,
+      value: pinned(value, context),
+      through: (row, code) =>
+        andThen(code.propose(table, row as ValueObject), (changed) => changed ?? null),
+    },
+    context.filter(isNull(variable(name), false)),
+  ];
+}

@@ -1,0 +1,231 @@
+// The expressions of stored code. Those without subqueries skip the planner, and are evaluated directly.
+import { awaited, perform, type Awaitable, type Task, type Value } from '@themisdb/base';
+import { mustFitBudget, types, type pg, type SqlContext, type SqlType } from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/catalog';
+import {
+  compileExpression,
+  type Evaluate,
+  type EvaluationContext,
+  QueryLocalCache,
+} from '@themisdb/expression';
+import type { Expression } from '../../plan/expression.ts';
+import type { PlanNode } from '../../plan/node.ts';
+import { isAggregateCall } from '../expressions/bind-call.ts';
+import { isUserAggregate } from './bind-routine.ts';
+import { binders, parameterVariables } from '../bind.ts';
+import { resolved, tryCoerce, tryFit } from '../expressions/coerce.ts';
+import {
+  bind,
+  BindContext,
+  clockParameter,
+  parameterArray,
+  shared,
+  type Scope,
+  type Site,
+  type SqlSchema,
+} from '../context.ts';
+import { fieldsOf, Scope as NameScope } from '../scope.ts';
+import { withPart } from '../expressions/subscripts.ts';
+import { walk, type ModifiedType } from '../tree.ts';
+import {
+  arrayOf,
+  constant,
+  form,
+  isNull,
+  literal,
+  typed,
+  type Typed,
+} from '../expressions/typed.ts';
+import { inDomain } from '../user-types.ts';
+
+/** The place to which an expression is assigned. */
+export interface AssignmentTarget extends ModifiedType {
+  /** For an assignment to an element or a field: the whole value, and the steps to the part. */
+  readonly part?: { readonly whole: pg.Node; readonly steps: readonly pg.Node[] };
+}
+
+export interface CodeEvaluation {
+  readonly context: EvaluationContext;
+  call(
+    through: NonNullable<Extract<PlanNode, { type: 'let' }>['through']>,
+    args: Value,
+  ): Awaitable<Value>;
+}
+
+export interface CodeExpression {
+  readonly type: SqlType;
+  /** The functions and domains that it uses. */
+  readonly definitions: readonly CollectionInfo[];
+  /** Whether it calls stored code that reads the snapshot of its caller. */
+  readonly readsSnapshot: boolean;
+  readonly sessionCalls: ReadonlySet<string>;
+  evaluate(params: readonly Value[], clock: Value, evaluation: CodeEvaluation): Awaitable<Value>;
+}
+
+/** PL/pgSQL converts through the text form if there is no assignment cast, and converts rows field by field. */
+function converted(value: Typed, target: ModifiedType, site: Site): Typed {
+  const { context } = site;
+  const { fields } = target.type;
+  if (fields !== undefined && value.type.fields !== undefined && value.type !== target.type) {
+    const row = shared(value, site);
+    const given = fieldsOf(row);
+    const items = fields.map(({ type, typmod = -1 }, i) =>
+      converted(given[i] ?? constant(null, type), { type, typmod }, site),
+    );
+    return typed(
+      form('case', [
+        isNull(row.expression),
+        literal(null),
+        arrayOf(items.map(({ expression }) => expression)),
+      ]),
+      target.type,
+      items,
+    );
+  }
+  return (
+    tryFit(value, target, 'assignment', context) ??
+    tryFit(tryCoerce(value, types.text, 'explicit', context)!, target, 'explicit', context)!
+  );
+}
+
+function needsPlanner(tree: unknown, schema: SqlSchema): boolean {
+  let needs = false;
+  walk(
+    tree,
+    (node) =>
+      !(needs ||=
+        'SubLink' in node ||
+        ('FuncCall' in node &&
+          (node.FuncCall.over !== undefined ||
+            isAggregateCall(node.FuncCall) ||
+            isUserAggregate(node.FuncCall, schema)))),
+  );
+  return needs;
+}
+
+/** Compiles an expression over parameters. Returns undefined if it has to run as a query. */
+export function compileCodeExpression(
+  node: pg.Node,
+  schema: SqlSchema,
+  declared: readonly SqlType[],
+  target?: AssignmentTarget,
+): CodeExpression | undefined {
+  if (needsPlanner([node, target?.part], schema)) return undefined;
+  const context = new BindContext(schema, binders, declared);
+  const scope: Scope = new NameScope();
+  scope.variables = parameterVariables(context);
+  const nodes: PlanNode[] = [];
+  let hasSet = false as boolean;
+  const site: Site = {
+    context,
+    scope,
+    nodes,
+    clause: 'SELECT',
+    setCall: (call) => ((hasSet = true), call),
+  };
+  const given = bind(node, site);
+  const whole = target?.part
+    ? withPart(
+        bind(target.part.whole, site),
+        target.part.steps,
+        (type) => converted(given, { type, typmod: -1 }, site),
+        site,
+      )
+    : given;
+  const value = target
+    ? inDomain(converted(whole, target, site), target.domain, site)
+    : resolved(whole, context);
+  if (hasSet || !nodes.every((each) => each.type === 'let')) return undefined;
+  const { literals, hasParameterArray } = context;
+  const names = [
+    ...(hasParameterArray ? [parameterArray] : declared.map((_, i) => i + 1)),
+    clockParameter,
+    ...literals.keys(),
+  ]
+    .map((name) => `@${name}`)
+    .concat(nodes.map((each) => each.variable));
+  const compile = (expression: Expression): Evaluate =>
+    compileExpression(expression, {
+      register: (name) => (names.includes(name) ? names.indexOf(name) : undefined),
+      projection: () => undefined,
+      hoisted: () => undefined,
+      allocate: () => names.push('') - 1,
+      bind: () => undefined,
+    });
+  const steps = nodes.map((each) => ({
+    through: each.through,
+    register: names.indexOf(each.variable),
+    run: compile(each.value),
+  }));
+  const [last, constants] = [compile(value.expression), [...literals.values()]];
+  function* stepwise(row: Value[], evaluation: CodeEvaluation): Task<Value> {
+    for (const { run, through, register } of steps) {
+      const own = yield* awaited(run(row, evaluation.context));
+      row[register] =
+        through === undefined || own === null ? own : yield* awaited(evaluation.call(through, own));
+    }
+    return last(row, evaluation.context);
+  }
+  return {
+    type: value.type,
+    definitions: [...context.definitions],
+    sessionCalls: context.sessionCalls,
+    readsSnapshot: [...context.routines].some(({ sql }) => sql!.routine!.volatility === 'stable'),
+    evaluate(params, clock, evaluation) {
+      const row = hasParameterArray ? [params] : params.slice();
+      row.push(clock);
+      for (const each of constants) row.push(each);
+      return steps.length === 0
+        ? last(row, evaluation.context)
+        : perform(stepwise(row, evaluation));
+    },
+  };
+}
+
+/** The context of one direct evaluation. It cannot pause, so all its calls together have a budget. */
+export class CodeContext implements EvaluationContext {
+  readonly namespace = '';
+  readonly canPause = false;
+  replayLog: undefined;
+  readonly session: SqlContext;
+  #units = 0;
+
+  constructor(session: SqlContext) {
+    this.session = session;
+  }
+
+  get nowMs(): number {
+    return this.session.nowMs;
+  }
+
+  get listIndexes(): EvaluationContext['listIndexes'] {
+    return new QueryLocalCache(this);
+  }
+
+  get invariantLists(): EvaluationContext['invariantLists'] {
+    return new QueryLocalCache(this);
+  }
+
+  random(): number {
+    return this.session.random();
+  }
+
+  randomBytes(length: number): Uint8Array {
+    return this.session.randomBytes(length);
+  }
+
+  warn(): void {}
+
+  release(): void {}
+
+  nextTimeSlice(): void {}
+
+  charge(bytes: number): void {
+    this.session.charge(bytes);
+  }
+
+  work(units: number): boolean {
+    mustFitBudget((this.#units += units));
+    return false;
+  }
+}

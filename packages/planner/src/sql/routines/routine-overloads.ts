@@ -1,0 +1,193 @@
+// Finds the function of a user that a call means.
+import {
+  sqlSchemaOf,
+  type Catalog,
+  type CollectionInfo,
+  type SqlParameter,
+  type SqlTypeName,
+} from '@themisdb/catalog';
+import {
+  chooseOverload,
+  sqlError,
+  types,
+  untyped,
+  type DeclaredType,
+  type Overload,
+  type pg,
+} from '@themisdb/sql';
+import type { SqlSchema } from '../context.ts';
+import { namesOf, nodeAs, resolveTypeName, walk, type ModifiedType } from '../tree.ts';
+import type { Typed } from '../expressions/typed.ts';
+
+const indexes = new WeakMap<Catalog, Map<string, Map<string, CollectionInfo[]>>>();
+
+/** The overloads of a name, in the order of the schemas. */
+export function routinesIn(
+  catalog: Catalog,
+  namespace: string,
+  name: string,
+  schemas: readonly string[],
+): CollectionInfo[] {
+  if (!indexes.has(catalog)) indexes.set(catalog, new Map());
+  let byName = indexes.get(catalog)!.get(namespace);
+  if (byName === undefined) {
+    indexes.get(catalog)!.set(namespace, (byName = new Map()));
+    for (const entry of catalog.collections(namespace)) {
+      const routine = entry.sql?.routine;
+      if (routine !== undefined)
+        byName.set(routine.name, [...(byName.get(routine.name) ?? []), entry]);
+    }
+  }
+  const all = byName.get(name);
+  return all === undefined
+    ? []
+    : schemas.flatMap((schema) => all.filter((each) => sqlSchemaOf(each) === schema));
+}
+
+/** A call with the marks that the parser does not make. */
+export interface MarkedCall extends pg.FuncCall {
+  /** In a stored text: the only schema besides `pg_catalog` in which the name is looked up. */
+  storedSchema?: string;
+  readonly isProcedure?: boolean;
+}
+
+export function routinesFor(
+  { funcname, storedSchema }: MarkedCall,
+  schema: SqlSchema,
+): readonly CollectionInfo[] {
+  const [name, qualifier = storedSchema] = namesOf(funcname).reverse();
+  return schema.routines(name!, qualifier);
+}
+
+export function callsRoutine(tree: unknown, schema: SqlSchema): boolean {
+  let found = false;
+  walk(
+    tree,
+    (node) => !(found ||= 'FuncCall' in node && routinesFor(node.FuncCall, schema).length > 0),
+  );
+  return found;
+}
+
+export const isInput = ({ mode }: SqlParameter): boolean => mode !== 'out' && mode !== 'table';
+export const isOutput = ({ mode }: SqlParameter): boolean => mode !== 'in' && mode !== 'variadic';
+
+export function isPolymorphic({ schema, name }: SqlTypeName): boolean {
+  return (
+    schema === 'pg_catalog' &&
+    /^any(element|array|nonarray|enum|compatible(array|nonarray)?)$/.test(name)
+  );
+}
+
+/** Resolves a type of a signature that is not polymorphic. */
+export function signatureType(
+  { schema, name, isArray }: SqlTypeName,
+  names: Pick<SqlSchema, 'userType'>,
+): ModifiedType {
+  return resolveTypeName(
+    {
+      names: [schema, name].map((sval) => ({ String: { sval } })),
+      ...(isArray === true && { arrayBounds: [] }),
+    },
+    names,
+  );
+}
+
+export function declaredType(type: SqlTypeName, schema: Pick<SqlSchema, 'userType'>): DeclaredType {
+  return isPolymorphic(type)
+    ? (type.name.replace('compatiblenonarray', 'compatible') as DeclaredType)
+    : signatureType(type, schema).type;
+}
+
+export interface Match extends Overload {
+  readonly entry: CollectionInfo;
+  /** For each argument, the position of its parameter. */
+  readonly positions: readonly number[];
+  /** Whether the last arguments are the elements of a variadic array. */
+  readonly isSpread: boolean;
+}
+
+/** @param names For each argument, its name in named notation. */
+function tryMatch(
+  entry: CollectionInfo,
+  names: readonly (string | undefined)[],
+  call: MarkedCall,
+  schema: SqlSchema,
+): Match | undefined {
+  const { parameters } = entry.sql!.routine!;
+  const wanted = parameters.filter((each) => call.isProcedure === true || isInput(each));
+  const isSpread =
+    wanted.at(-1)?.mode === 'variadic' &&
+    call.func_variadic !== true &&
+    names.length >= wanted.length;
+  const taken = names.map((name, i) =>
+    name === undefined
+      ? wanted[isSpread ? Math.min(i, wanted.length - 1) : i]
+      : wanted.find((each) => each.name === name),
+  );
+  if (
+    taken.includes(undefined) ||
+    (isSpread ? names.some(Boolean) : new Set(taken).size < taken.length)
+  )
+    return undefined;
+  if (wanted.some((each) => !taken.includes(each) && each.default === undefined)) return undefined;
+  const declared = taken.map((each) => {
+    const type = declaredType(each!.type, schema);
+    if (!isSpread || each!.mode !== 'variadic') return type;
+    return typeof type !== 'string'
+      ? type.element!
+      : type === 'anyarray'
+        ? 'anyelement'
+        : 'anycompatible';
+  });
+  return { entry, declared, isSpread, positions: taken.map((each) => parameters.indexOf(each!)) };
+}
+
+/** Returns undefined if no function of a user fits, or a built-in one fits better. */
+export function chooseRoutine(
+  call: MarkedCall,
+  given: readonly Typed[],
+  schema: SqlSchema,
+): Match | undefined {
+  const { location } = call;
+  const names = given.map((_, i) => nodeAs(call.args?.[i], 'NamedArgExpr')?.name);
+  for (const [i, name] of names.entries()) {
+    if (name === undefined && names[i - 1] !== undefined)
+      throw sqlError('42601', 'positional argument cannot follow named argument', { location });
+    if (name !== undefined && names.indexOf(name) < i)
+      throw sqlError('42601', `argument name "${name}" used more than once`, { location });
+  }
+  const matches = routinesFor(call, schema).flatMap(
+    (entry) => tryMatch(entry, names, call, schema) ?? [],
+  );
+  // Among those with the same types, an earlier schema goes first, then a matching domain, and then a fixed list.
+  const rank = ({ entry, positions, isSpread }: Match): number =>
+    1000 * matches.findIndex((each) => sqlSchemaOf(each.entry) === sqlSchemaOf(entry)) +
+    Number(isSpread) -
+    2 *
+      positions.filter(
+        (at, i) =>
+          entry.sql!.routine!.parameters[at]!.type.name ===
+          (given[i]!.declared ?? given[i]!.type).name,
+      ).length;
+  const visible = matches.filter(
+    (own) =>
+      !matches.some(
+        (other) =>
+          rank(other) < rank(own) && other.declared.every((type, i) => type === own.declared[i]),
+      ),
+  );
+  const args = given.map(({ type }) =>
+    type === untyped &&
+    !visible.some(({ declared }) => declared.some((each) => typeof each === 'string'))
+      ? types.unknown
+      : type,
+  );
+  const [name, qualifier] = namesOf(call.funcname).reverse();
+  return chooseOverload(
+    name!,
+    visible,
+    args,
+    qualifier !== undefined || names.some(Boolean) ? undefined : schema.functions,
+    location,
+  );
+}

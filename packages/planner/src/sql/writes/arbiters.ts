@@ -1,0 +1,108 @@
+// Chooses the unique constraints and indexes to which ON CONFLICT applies.
+
+import { sqlNameOf, type CollectionInfo, type Deferrable } from '@themisdb/catalog';
+import { sqlError, type pg } from '@themisdb/sql';
+import { relationOf } from '../queries/bind-from.ts';
+import type { Target } from './write-target.ts';
+import { bind, parseExpression } from '../context.ts';
+import { isInferred } from './index-inference.ts';
+import { nodesAs } from '../tree.ts';
+import { hasAttributes } from '../collection-table.ts';
+
+/** A unique constraint or index, in the terms of SQL. */
+interface Arbiter {
+  readonly name: string;
+  readonly keys: readonly pg.Node[];
+  readonly predicate?: pg.Node | undefined;
+  readonly nullsNotDistinct?: boolean | undefined;
+  readonly deferrable?: Deferrable | undefined;
+}
+
+function columnNode(name: string): pg.Node {
+  return { ColumnRef: { fields: [{ String: { sval: name } }] } };
+}
+
+function arbitersOf({ context, columns }: Target, collection: CollectionInfo): Arbiter[] {
+  const declared = collection.sql?.indexes ?? [];
+  const isColumn = (field: string): boolean =>
+    columns.some(({ name, rest }) => name === field && rest === undefined) ||
+    (hasAttributes(collection) && /^\w+$/.test(field));
+  const others = collection.indexes.filter(
+    ({ unique, fields }) =>
+      unique && !declared.some((each) => each.fields.join() === fields.join()),
+  );
+  return [
+    ...columns
+      .filter(({ attribute, isHidden }) => attribute === '_key' && isHidden !== true)
+      .map(({ name }) => ({ name: `${collection.name}_pkey`, keys: [columnNode(name)] })),
+    ...declared
+      .filter(({ isUnique }) => isUnique)
+      .map(({ name, keys, predicate, nullsNotDistinct, deferrable }) => ({
+        name,
+        deferrable,
+        keys: keys.map(({ text }) => parseExpression(text, context)),
+        predicate: predicate === undefined ? undefined : parseExpression(predicate, context),
+        nullsNotDistinct,
+      })),
+    ...others
+      .filter(({ fields }) => fields.every(isColumn))
+      .map(({ name, fields, sparse }) => ({
+        name,
+        keys: fields.map(columnNode),
+        nullsNotDistinct: !sparse,
+      })),
+  ];
+}
+
+/** Without a conflict target, the unique indexes that only a partition has count too. */
+export function arbitersByTable(
+  clause: pg.OnConflictClause,
+  target: Target,
+): (Arbiter & { readonly table: CollectionInfo })[] {
+  const chosen = chooseArbiters(clause, target);
+  return (target.partitions ?? [target.written]).flatMap((table) =>
+    (clause.infer === undefined ? arbitersOf(target, table) : chosen).map((each) => ({
+      ...each,
+      table,
+    })),
+  );
+}
+
+function chooseArbiters(
+  { infer, action, location }: pg.OnConflictClause,
+  target: Target,
+): Arbiter[] {
+  const all = arbitersOf(target, target.collection);
+  if (infer === undefined) {
+    if (action === 'ONCONFLICT_NOTHING') return all;
+    throw sqlError(
+      '42601',
+      'ON CONFLICT DO UPDATE requires inference specification or constraint name',
+      {
+        location,
+        hint: 'For example, ON CONFLICT (column_name).',
+      },
+    );
+  }
+  if (infer.conname !== undefined) {
+    const named = all.filter(({ name }) => name === infer.conname);
+    if (named.length > 0) return named;
+    throw sqlError(
+      '42704',
+      `constraint "${infer.conname}" for table "${sqlNameOf(target.collection)}" does not exist`,
+    );
+  }
+  const site = target.site('ON CONFLICT', [], relationOf([], target.table('#'), undefined));
+  const keys = nodesAs(infer.indexElems, 'IndexElem').map(
+    ({ name, expr }) => expr ?? columnNode(name!),
+  );
+  for (const key of keys) bind(key, site);
+  const found = all.filter((each) =>
+    isInferred(each, { keys, predicate: infer.whereClause }, site),
+  );
+  if (found.length > 0) return found;
+  throw sqlError(
+    '42P10',
+    'there is no unique or exclusion constraint matching the ON CONFLICT specification',
+  );
+}

@@ -1,0 +1,449 @@
+import { partitionTree } from '@themisdb/catalog';
+import { packedRowsOf, sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
+import type { Expression } from '../../plan/expression.ts';
+import { partitionAttribute, type PlanNode } from '../../plan/node.ts';
+import { bindList } from '../expressions/bind-expression.ts';
+import { relationOf } from '../queries/bind-from.ts';
+import { bindClaimed } from '../queries/claimed-rows.ts';
+import { proposal } from '../routines/bind-routine.ts';
+import { bindCondition, bindRowSubquery } from '../expressions/bind-subquery.ts';
+import type { TableColumn } from '../collection-table.ts';
+import {
+  bind,
+  parseExpression,
+  type BindContext,
+  type BoundSelect,
+  type BoundWrite,
+  type Scope,
+  type Site,
+} from '../context.ts';
+import { compare, isDistinct } from '../expressions/operators.ts';
+import { scanPartitions } from '../partitions.ts';
+import { Scope as NameScope, type Names, type Table } from '../scope.ts';
+import { typeOfPart, withPart } from '../expressions/subscripts.ts';
+import { nodeAs, nodesAs } from '../tree.ts';
+import {
+  binary,
+  constant,
+  form,
+  isNull,
+  literal,
+  member,
+  truthOf,
+  typed,
+  type Typed,
+  variable,
+} from '../expressions/typed.ts';
+import { mustHaveOneLength, ValuesList } from '../queries/value-lists.ts';
+import { scanUnwritten } from './write-queries.ts';
+import { SetCalls } from '../queries/set-calls.ts';
+import { attributeAs } from '../expressions/attributes.ts';
+import { arbitersByTable } from './arbiters.ts';
+import { assigned, Target, writeOptions, type Assignments } from './write-target.ts';
+
+function isGenerated({ spec }: TableColumn, override?: pg.OverridingKind): boolean {
+  return (
+    spec?.generated !== undefined ||
+    (spec?.sql?.identity === 'always' &&
+      (override ?? 'OVERRIDING_NOT_SET') === 'OVERRIDING_NOT_SET')
+  );
+}
+
+/** Binds an INSERT, UPDATE or DELETE. */
+export function bindWrite(tree: pg.Node, outer: Scope, context: BindContext): BoundWrite {
+  if ('InsertStmt' in tree) return bindInsert(tree.InsertStmt, outer, context);
+  if ('UpdateStmt' in tree) return bindUpdate(tree.UpdateStmt, outer, context);
+  if ('DeleteStmt' in tree) return bindDelete(tree.DeleteStmt, outer, context);
+  throw unsupported('MERGE in WITH or COPY', 'Run it as a statement of its own.');
+}
+
+function bindInsert(insert: pg.InsertStmt, outer: Scope, context: BindContext): BoundWrite {
+  const target = new Target(insert, 'INSERT', outer, context);
+  const { nodes, document } = bindNewRows(insert, target, target.scope);
+  const node = insert.onConflictClause
+    ? bindOnConflict(insert.onConflictClause, document, nodes, target)
+    : target.write('insert', undefined, target.routed(document, nodes));
+  nodes.push(node);
+  // `RETURNING xmax = 0` is the usual way to tell an inserted row from an updated one.
+  const get = (): Typed =>
+    typed(form('case', [isNull(variable(node.old)), literal(0), literal(1)]), types.oid);
+  const columns = target.columns.some(({ name }) => name === 'xmax')
+    ? []
+    : [{ name: 'xmax', isHidden: true, get }];
+  return target.returning(insert.returningClause, node.new, nodes, { tables: [], columns });
+}
+
+/** Binds the documents that an INSERT writes, with their defaults. */
+export function bindNewRows(
+  insert: pg.InsertStmt,
+  target: Target,
+  scope: Scope,
+): { nodes: PlanNode[]; document: Expression } {
+  const written = nodesAs(insert.cols, 'ResTarget');
+  const named = written.map((each) => target.mustColumn(each));
+  const twice = named.find(
+    (column, i) =>
+      named.indexOf(column) !== i &&
+      !(written[i]!.indirection && written[named.indexOf(column)]!.indirection),
+  );
+  // A field or an element is first bound like a column of its own.
+  const listed =
+    insert.cols &&
+    named.map((column, i) =>
+      written[i]!.indirection
+        ? {
+            ...column,
+            typmod: -1,
+            type: typeOfPart(column.type, written[i]!.indirection, target.site('INSERT', [])),
+          }
+        : column,
+    );
+  if (twice !== undefined)
+    throw sqlError('42701', `column "${twice.name}" specified more than once`);
+  const { nodes, values } = bindInsertSource(insert, listed, target, scope);
+  for (const [i, { indirection }] of written.entries()) {
+    if (indirection === undefined) continue;
+    const [column, part] = [named[i]!, values.get(listed![i]!)];
+    if (part === undefined) throw sqlError('0A000', 'cannot set a part of a column to DEFAULT');
+    values.delete(listed![i]!);
+    values.set(
+      column,
+      assigned(
+        column,
+        withPart(
+          values.get(column) ?? constant(null, column.type),
+          indirection,
+          () => part,
+          target.site('INSERT', nodes),
+        ),
+        target.context,
+      ),
+    );
+  }
+  for (const column of target.columns) {
+    if (insert.override === 'OVERRIDING_USER_VALUE' && column.spec?.sql?.identity !== undefined)
+      values.delete(column);
+    const value = values.has(column)
+      ? undefined
+      : target.defaultOf(column, target.site('DEFAULT', nodes));
+    if (value !== undefined) values.set(column, value);
+  }
+  return { nodes, document: target.documentOf(values) };
+}
+
+/** Binds the rows to insert, and converts their values to the types of the columns. */
+function bindInsertSource(
+  insert: pg.InsertStmt,
+  listed: readonly TableColumn[] | undefined,
+  target: Target,
+  scope: Scope,
+): { nodes: PlanNode[]; values: Assignments } {
+  const { context } = target;
+  const select = nodeAs(insert.selectStmt, 'SelectStmt');
+  if (select === undefined) return { nodes: [], values: new Map() };
+  const columnsFor = (count: number): readonly TableColumn[] => {
+    const columns =
+      listed ??
+      target.columns.filter(({ isHidden, isProperty }) => isHidden !== true && isProperty !== true);
+    if (count > columns.length)
+      throw sqlError('42601', 'INSERT has more expressions than target columns');
+    if (count < (listed?.length ?? 0))
+      throw sqlError('42601', 'INSERT has more target columns than expressions');
+    return columns.slice(0, count);
+  };
+  const given = (column: TableColumn, value: Typed): Typed => {
+    if (!isGenerated(column, insert.override)) return assigned(column, value, context);
+    throw sqlError('428C9', `cannot insert a non-DEFAULT value into column "${column.name}"`, {
+      hint:
+        column.spec!.generated === undefined
+          ? 'Use OVERRIDING SYSTEM VALUE to override.'
+          : undefined,
+    });
+  };
+  const { valuesLists, sortClause, limitCount, limitOffset, withClause } = select;
+  if (
+    valuesLists === undefined ||
+    (sortClause ?? limitCount ?? limitOffset ?? withClause) !== undefined
+  ) {
+    const { nodes, outputs }: BoundSelect = context.binders.select(select, scope, context);
+    return {
+      nodes,
+      values: new Map(
+        columnsFor(outputs.length).map((column, i) => [column, given(column, outputs[i]!.value)]),
+      ),
+    };
+  }
+  // A single row is like a select list, in which functions can return sets.
+  const sets =
+    valuesLists.length === 1 && packedRowsOf(valuesLists) === undefined
+      ? new SetCalls(context)
+      : undefined;
+  const list = new ValuesList(valuesLists, {
+    context,
+    scope: new NameScope(scope),
+    clause: 'VALUES',
+    setCall: sets?.add.bind(sets),
+  });
+  const rows = list.rows.map((row, n) =>
+    row.flatMap((node, i) =>
+      'SetToDefault' in node ? [undefined] : bindList([node], list.siteOf(n, i)),
+    ),
+  );
+  mustHaveOneLength(rows);
+  const written = [...columnsFor(rows[0]!.length).entries()].filter(([i]) =>
+    rows.some((row) => row[i] !== undefined),
+  );
+  const cells = rows.map((row, n) =>
+    written.map(([i, column]) =>
+      row[i]
+        ? given(column, row[i])
+        : (target.defaultOf(column, list.siteOf(n, i)) ?? noDefault(column)),
+    ),
+  );
+  const { nodes, outputs } = list.select(
+    cells,
+    written.map(([i]) => i),
+  );
+  nodes.push(...(sets?.nodes ?? []));
+  return { nodes, values: new Map(written.map(([, column], i) => [column, outputs[i]!.value])) };
+}
+
+/** The value of DEFAULT for a column whose default, if it has one, cannot be computed here. */
+function noDefault({ name, type, spec }: TableColumn): Typed {
+  if (spec?.defaultExpression === undefined) return constant(null, type);
+  throw unsupported(
+    `DEFAULT for column "${name}", whose default is an AQL expression,`,
+    'Leave the column out of the INSERT, or give its value.',
+  );
+}
+
+function bindOnConflict(
+  clause: pg.OnConflictClause,
+  document: Expression,
+  nodes: PlanNode[],
+  target: Target,
+): Extract<PlanNode, { type: 'upsert' }> {
+  const { context, written: collection } = target;
+  if (collection.model === 'timeseries')
+    throw unsupported(
+      'ON CONFLICT on a time series',
+      'A plain INSERT replaces the point of the same time.',
+    );
+  const proposed = context.variable('excluded');
+  nodes.push(...proposal(proposed, document, collection, context));
+  const excluded = withGenerated(target.table(proposed, 'excluded'), target);
+  const { partitions } = target;
+  const insert =
+    partitions === undefined
+      ? variable(proposed)
+      : context.let(typed(target.routed(variable(proposed), nodes), types.record), nodes)
+          .expression;
+  const bodies = arbitersByTable(clause, target).map(
+    ({ table: searched, keys, predicate, nullsNotDistinct, deferrable }) => {
+      if (deferrable !== undefined)
+        throw sqlError(
+          '55000',
+          'ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters',
+        );
+      // DO NOTHING also yields to a row that a policy hides.
+      const [existing, row] = target.scan(
+        clause.action === 'ONCONFLICT_NOTHING' ? '' : 'r',
+        searched,
+      );
+      const body = [...existing.nodes];
+      if (partitions !== undefined)
+        body.unshift(
+          context.filter(binary('==', member(insert, partitionAttribute), literal(searched.name))),
+        );
+      const sites = [existing, relationOf([], excluded, undefined)].map((names) =>
+        target.site('ON CONFLICT', body, names),
+      );
+      for (const key of keys) {
+        const [a, b] = sites.map((site) => bind(key, site)) as [Typed, Typed];
+        body.push(
+          context.filter(
+            nullsNotDistinct
+              ? truthOf(isDistinct(a, b, context), false)
+              : truthOf(compare('=', a, b, context)),
+          ),
+        );
+      }
+      for (const site of sites) bindCondition(predicate, site);
+      return [...body, context.return(variable(row))];
+    },
+  );
+  const [found, old] = [context.variable(), context.variable('old')];
+  const search: PlanNode[] = [
+    { type: 'derived', id: context.id(), variable: found, bodies },
+    context.return(variable(found)),
+  ];
+  const table = target.table(old);
+  const modify: PlanNode[] = [];
+  const site = target.site('UPDATE', modify, {
+    tables: [table, excluded],
+    columns: [...table.columns, ...excluded.columns],
+  });
+  if (clause.action === 'ONCONFLICT_NOTHING') modify.push(context.filter(literal(false)));
+  bindCondition(clause.whereClause, { ...site, clause: 'WHERE' });
+  const values = bindAssignments(clause.targetList, target, site);
+  modify.push(context.return(target.documentOf(values, old)));
+  const rest = {
+    modifyKind: operationOf(values),
+    options: { ...writeOptions, partitions },
+    old,
+    new: context.variable('new'),
+  };
+  return {
+    type: 'upsert',
+    id: context.id(),
+    collection,
+    search,
+    insert,
+    modify,
+    ...rest,
+  };
+}
+
+/** The generated columns of a proposed row are not computed yet. */
+function withGenerated(table: Table, { columns, context }: Target): Table {
+  const scope: Scope = new NameScope(undefined, { tables: [], columns: table.columns });
+  const computed = table.columns.map((column, i) => {
+    const { generated, sql } = columns[i]?.spec ?? {};
+    if (generated === undefined || sql?.expression === undefined) return column;
+    const site = { context, scope, nodes: undefined, clause: 'a generated column' };
+    return {
+      ...column,
+      get: () =>
+        assigned(columns[i]!, bind(parseExpression(sql.expression!, context), site), context),
+    };
+  });
+  return { ...table, columns: computed };
+}
+
+export function operationOf(values: Assignments): 'update' | 'replace' {
+  return [...values.keys()].some(({ rest }) => rest !== undefined) ? 'replace' : 'update';
+}
+
+export function bindAssignments(
+  list: readonly pg.Node[] | undefined,
+  target: Target,
+  site: Site,
+): Assignments {
+  const values: Assignments = new Map();
+  const partial = new Set<TableColumn>();
+  let row: (Typed | undefined)[] = [];
+  const valueOf = (node: pg.Node): Typed | undefined =>
+    'SetToDefault' in node ? undefined : bind(node, site);
+  for (const item of nodesAs(list, 'ResTarget')) {
+    const { indirection, ...whole } = item;
+    const column = target.mustColumn(whole);
+    const { source, colno, ncolumns } = nodeAs(item.val, 'MultiAssignRef') ?? {};
+    if (colno === 1) {
+      if (!('SubLink' in source! || 'RowExpr' in source!))
+        throw sqlError(
+          '0A000',
+          'source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression',
+        );
+      row =
+        'SubLink' in source
+          ? bindRowSubquery(source.SubLink, site)
+          : source.RowExpr.args!.map(valueOf);
+      if (row.length !== ncolumns)
+        throw sqlError('42601', 'number of columns does not match number of values');
+    }
+    let value = colno === undefined ? valueOf(item.val!) : row[colno - 1];
+    if (values.has(column) && (indirection === undefined || !partial.has(column)))
+      throw sqlError('42601', `multiple assignments to same column "${column.name}"`);
+    if (indirection !== undefined) {
+      const part = value;
+      if (part === undefined) throw sqlError('0A000', 'cannot set an array element to DEFAULT');
+      const fit = (type: SqlType): Typed => assigned({ ...column, type }, part, site.context);
+      value = withPart(
+        attributeAs(
+          types.jsonb,
+          values.get(column) ?? bind(target.reference(column), site),
+          site.context,
+        ),
+        indirection,
+        fit,
+        site,
+      );
+      partial.add(column);
+    }
+    if (value !== undefined && isGenerated(column))
+      throw sqlError('428C9', `column "${column.name}" can only be updated to DEFAULT`);
+    if (column.attribute === '_key')
+      throw sqlError('42P10', '_key cannot be updated', {
+        hint: 'Delete the row, and insert a new one.',
+        location: item.location,
+      });
+    if (column.spec?.generated !== undefined) continue;
+    values.set(
+      column,
+      value
+        ? assigned(column, value, site.context)
+        : (target.defaultOf(column, site) ?? noDefault(column)),
+    );
+  }
+  return values;
+}
+
+/** Binds the rows that an UPDATE or DELETE affects. */
+function bindAffected(
+  target: Target,
+  from: readonly pg.Node[] | undefined,
+  where: pg.Node | undefined,
+): { row: string; site: Site; others: Names } {
+  const [own, row] = target.scan();
+  const { written, range, context } = target;
+  context.conditions.set(range, where);
+  const nodes =
+    target.partitions === undefined
+      ? scanUnwritten(row, written, context)
+      : scanPartitions(row, written, range, context, scanUnwritten);
+  const { sorting, ...all } = bindClaimed(from, target.scope, target.context, { ...own, nodes });
+  const site = target.site('WHERE', [...all.nodes], all);
+  bindCondition(where, site);
+  site.nodes!.push(...sorting);
+  return {
+    row,
+    site,
+    others: { tables: all.tables.slice(1), columns: all.columns.slice(own.columns.length) },
+  };
+}
+
+function bindUpdate(update: pg.UpdateStmt, outer: Scope, context: BindContext): BoundWrite {
+  const target = new Target(update, 'UPDATE', outer, context);
+  if (target.collection.model === 'timeseries')
+    throw unsupported(
+      'UPDATE of a time series',
+      'INSERT a point with the same time and tags, which replaces the old one.',
+    );
+  const { row, site, others } = bindAffected(target, update.fromClause, update.whereClause);
+  const values = bindAssignments(update.targetList, target, { ...site, clause: 'UPDATE' });
+  const patch = target.documentOf(values, row);
+  const mayMove = partitionTree(target.collection, context.schema.catalog).some(({ sql }) =>
+    sql?.partitioning?.keys.some(({ column }) =>
+      [...values.keys()].some(({ name }) => name === (column ?? name)),
+    ),
+  );
+  const node = target.write(
+    operationOf(values),
+    target.keyOf(row),
+    mayMove ? target.routed(patch, site.nodes!, variable(row)) : patch,
+    update.fromClause === undefined,
+  );
+  return target.returning(update.returningClause, node.new, [...site.nodes!, node], others);
+}
+
+function bindDelete(remove: pg.DeleteStmt, outer: Scope, context: BindContext): BoundWrite {
+  const target = new Target(remove, 'DELETE', outer, context);
+  const { row, site, others } = bindAffected(target, remove.usingClause, remove.whereClause);
+  const key = target.collection.model === 'timeseries' ? variable(row) : target.keyOf(row);
+  return target.returning(
+    remove.returningClause,
+    row,
+    [...site.nodes!, target.write('remove', key, undefined, remove.usingClause === undefined)],
+    others,
+  );
+}

@@ -1,0 +1,60 @@
+// Compares the expressions of ON CONFLICT with those of an index. Either may be in the form that the catalog shows.
+
+import { types, type pg } from '@themisdb/sql';
+import { bind, type Site } from '../context.ts';
+import { fingerprint } from '../queries/grouping.ts';
+import { namesOf, nodeAs } from '../tree.ts';
+
+/** Removes the differences between an expression and its normal form: implicit casts, and the spelling of IN. */
+function plain(tree: unknown, site: Site): unknown {
+  if (Array.isArray(tree)) return tree.map((each) => plain(each, site));
+  if (typeof tree !== 'object' || tree === null) return tree;
+  const node = tree as pg.Node;
+  if ('A_Const' in node) {
+    const { ival, fval, sval } = node.A_Const;
+    return ival === undefined ? (fval?.fval ?? sval?.sval ?? node) : String(ival.ival ?? 0);
+  }
+  if ('TypeCast' in node && isImplicit(node, site)) return plain(node.TypeCast.arg, site);
+  if ('A_ArrayExpr' in node) return { List: { items: plain(node.A_ArrayExpr.elements, site) } };
+  const { kind, name } = nodeAs(node, 'A_Expr') ?? {};
+  if ('A_Expr' in node && kind === 'AEXPR_IN') {
+    const quantified = namesOf(name)[0] === '=' ? 'AEXPR_OP_ANY' : 'AEXPR_OP_ALL';
+    return plain({ A_Expr: { ...node.A_Expr, kind: quantified } }, site);
+  }
+  return Object.fromEntries(Object.entries(tree).map(([key, each]) => [key, plain(each, site)]));
+}
+
+function isImplicit(cast: { TypeCast: pg.TypeCast }, site: Site): boolean {
+  const { arg, typeName } = cast.TypeCast;
+  if (typeName!.typmods !== undefined) return false;
+  if ('A_Const' in arg!) return true;
+  return [arg!, cast].every((each) => {
+    const { type } = bind(each, site);
+    return [types.text, types.varchar].includes(type.element ?? type);
+  });
+}
+
+function conjunctsOf(node: pg.Node | undefined): pg.Node[] {
+  if (node === undefined) return [];
+  const { boolop, args } = nodeAs(node, 'BoolExpr') ?? {};
+  return boolop === 'AND_EXPR' ? args!.flatMap(conjunctsOf) : [node];
+}
+
+interface IndexShape {
+  readonly keys: readonly pg.Node[];
+  readonly predicate?: pg.Node | undefined;
+}
+
+/** Whether an index has the wanted keys, and the wanted predicate includes all of its conditions. */
+export function isInferred(index: IndexShape, wanted: IndexShape, site: Site): boolean {
+  const printOf = (node: pg.Node): string => fingerprint(plain(node, site), site.scope);
+  const includes = (all: readonly pg.Node[], some: readonly pg.Node[]): boolean => {
+    const prints = new Set(all.map(printOf));
+    return some.every((node) => prints.has(printOf(node)));
+  };
+  return (
+    includes(index.keys, wanted.keys) &&
+    includes(wanted.keys, index.keys) &&
+    includes(conjunctsOf(wanted.predicate), conjunctsOf(index.predicate))
+  );
+}

@@ -1,0 +1,315 @@
+import { mustNotBeMaterialized } from '@themisdb/models';
+import { sqlNameOf, type CollectionInfo } from '@themisdb/catalog';
+import {
+  qualifiedName,
+  quoteLiteral,
+  sqlError,
+  types,
+  unsupported,
+  untyped,
+  type pg,
+} from '@themisdb/sql';
+import { scanAll } from '../../plan/build.ts';
+import type { Expression } from '../../plan/expression.ts';
+import type { ModifyOptions, PlanNode } from '../../plan/node.ts';
+import { relationOf } from '../queries/bind-from.ts';
+import { bindTargets } from '../queries/bind-select.ts';
+import { bindWith } from '../queries/bind-with.ts';
+import { asDocument, converted, tryFit } from '../expressions/coerce.ts';
+import {
+  hasAttributes,
+  mustRelation,
+  tableColumns,
+  tableOver,
+  type TableColumn,
+} from '../collection-table.ts';
+import {
+  bind,
+  parseExpression,
+  type BindContext,
+  type BoundWrite,
+  type Relation,
+  type Scope,
+  type Site,
+} from '../context.ts';
+import { leavesOf, partitionFor, routed, withPartitionColumns } from '../partitions.ts';
+import { Scope as NameScope, type Names, type Table } from '../scope.ts';
+import {
+  aqlCall,
+  constant,
+  form,
+  member,
+  objectOf,
+  typed,
+  type Typed,
+  variable,
+} from '../expressions/typed.ts';
+import { defaultOfColumn } from '../user-types.ts';
+import { privilegesOfWrite } from './write-privileges.ts';
+
+export type Assignments = Map<TableColumn, Typed>;
+
+export const writeOptions: ModifyOptions = {
+  ignoreErrors: false,
+  keepNull: true,
+  mergeObjects: false,
+  ignoreRevs: true,
+  overwriteMode: 'conflict',
+  versionAttribute: undefined,
+  commitEvery: undefined,
+  isStatement: true,
+};
+
+/** The table that a statement writes. */
+export class Target {
+  readonly collection: CollectionInfo;
+  readonly columns: readonly TableColumn[];
+  readonly scope: Scope;
+  readonly context: BindContext;
+  /** The collection as the nodes that write it name it. */
+  readonly written: CollectionInfo;
+  /** Set for a partitioned table. */
+  readonly partitions: readonly CollectionInfo[] | undefined;
+  readonly range: pg.RangeVar;
+  readonly #name: string;
+  readonly #attributes = new Map<string, TableColumn>();
+
+  constructor(statement: pg.DeleteStmt, verb: string, outer: Scope, context: BindContext) {
+    const { relation, withClause } = statement;
+    const { relname, schemaname, alias, location } = relation!;
+    if (context.schema.systemTable(schemaname ?? 'pg_catalog', relname!) !== undefined)
+      throw sqlError('42501', `permission denied for table ${relname}`);
+    this.collection = mustRelation(relation!, context.schema);
+    const { view, sequence } = this.collection.sql ?? {};
+    if (sequence !== undefined) throw sqlError('42809', `cannot change sequence "${relname}"`);
+    mustNotBeMaterialized(this.collection);
+    if (view !== undefined)
+      throw unsupported(`${verb} on a view`, 'Write to the underlying table.', location);
+    this.written =
+      context.schema.catalog.reader === undefined || verb === 'MERGE'
+        ? this.collection
+        : context.using(this.collection, privilegesOfWrite(statement, verb), verb !== 'INSERT');
+    this.partitions = this.collection.sql?.partitioning && leavesOf(this.written, context);
+    this.range = relation!;
+    this.columns = tableColumns(this.collection);
+    this.context = context;
+    this.scope = new NameScope(outer);
+    this.#name = alias?.aliasname ?? relname!;
+    context.writes.add(this.collection);
+    bindWith(withClause, this.scope, context);
+  }
+
+  table(row: string, name: string = this.#name): Table {
+    const table = tableOver(this.collection, variable(row), name, this.context.schema);
+    return this.partitions === undefined
+      ? table
+      : withPartitionColumns(table, variable(row), this.partitions, this.context);
+  }
+
+  keyOf(row: string): Expression {
+    return member(variable(row), this.partitions === undefined ? '_key' : '_id');
+  }
+
+  /** For a partitioned table, adds the destination to a new row, or to the patch of the row `old`. */
+  routed(document: Expression, nodes: PlanNode[], old?: Expression): Expression {
+    const { partitions, collection, context } = this;
+    if (partitions === undefined) return document;
+    const hold = (value: Expression): Expression =>
+      context.let(typed(value, types.record), nodes).expression;
+    const given = hold(document);
+    return routed(
+      given,
+      partitionFor(
+        old === undefined ? given : hold(aqlCall('MERGE', old, given)),
+        collection,
+        partitions,
+        context,
+      ),
+    );
+  }
+
+  /** Returns the loop over the table's rows, and its variable. */
+  scan(
+    privileges: string = 'r',
+    table: CollectionInfo = this.written,
+  ): readonly [Relation, string] {
+    const row = this.context.variable(this.#name);
+    this.context.reads.add(this.collection);
+    return [
+      relationOf(
+        [
+          scanAll(
+            this.context.id(),
+            row,
+            table.use ? { ...table, use: { ...table.use, privileges } } : table,
+          ),
+        ],
+        this.table(row),
+        undefined,
+      ),
+      row,
+    ];
+  }
+
+  site(clause: string, nodes: PlanNode[], names?: Names): Site {
+    return { context: this.context, scope: new NameScope(this.scope, names), nodes, clause };
+  }
+
+  reference({ name }: TableColumn): pg.Node {
+    return { ColumnRef: { fields: [this.#name, name].map((sval) => ({ String: { sval } })) } };
+  }
+
+  mustColumn({ name, location }: pg.ResTarget): TableColumn {
+    const column = this.columns.find((each) => each.name === name) ?? this.#attribute(name!);
+    if (column === undefined)
+      throw sqlError(
+        '42703',
+        `column "${name}" of relation "${sqlNameOf(this.collection)}" does not exist`,
+        { location },
+      );
+
+    if (column.isReadOnly === true)
+      throw sqlError('428C9', `column "${name}" cannot be written`, { location });
+    return column;
+  }
+
+  #attribute(name: string): TableColumn | undefined {
+    if (hasAttributes(this.collection) && name !== '_id' && !this.#attributes.has(name))
+      this.#attributes.set(name, {
+        name,
+        attribute: name,
+        type: untyped,
+        typmod: -1,
+        isNotNull: false,
+      });
+    return this.#attributes.get(name);
+  }
+
+  /** Returns the default of a column, or undefined if the collection's own rules supply the value. */
+  defaultOf(column: TableColumn, site: Site): Typed | undefined {
+    const { generated, defaultExpression, default: preset } = column.spec ?? {};
+    if (generated !== undefined) return undefined;
+    const text = defaultText(this.collection, column);
+    if (text !== undefined) {
+      const { context } = this;
+      return assigned(
+        column,
+        bind(parseExpression(text, context), {
+          ...site,
+          scope: new NameScope(),
+          clause: 'DEFAULT',
+        }),
+        context,
+      );
+    }
+    if (defaultExpression !== undefined || column.spec === undefined) return undefined;
+    const loaded = converted(
+      column.storage?.loadId,
+      constant(preset ?? null, column.type),
+      column.type,
+      this.context,
+    );
+    return { ...loaded, typmod: column.typmod };
+  }
+
+  /** Builds the document that an INSERT writes, or the patch of an UPDATE. `old` is the row that is updated. */
+  documentOf(values: Assignments, old?: string): Expression {
+    const objectWith = (isWanted: (column: TableColumn) => boolean): Expression =>
+      objectOf(
+        [...values]
+          .filter(([column]) => column.rest === undefined && isWanted(column))
+          .map(([{ attribute, storage }, { expression }]) => [
+            attribute,
+            storage?.storeId === undefined ? expression : form(storage.storeId, [expression]),
+          ]),
+      );
+    // A new document lacks the attributes that are NULL. A dump has the properties in `doc` too, where they are exact.
+    const isOptional = ({ isProperty, type }: TableColumn): boolean =>
+      old === undefined && (isProperty === true || type === untyped);
+    const rest = [...values].find(([column]) => column.rest !== undefined)?.[1];
+    const own = objectWith((column) => !isOptional(column));
+    const hasOptional = [...values.keys()].some(isOptional);
+    if (rest === undefined && !hasOptional) return own;
+    const ends = old !== undefined && this.collection.type === 'edge' ? ['_from', '_to'] : [];
+    const kept = objectOf(ends.map((name) => [name, member(variable(old!), name)]));
+    return aqlCall(
+      'MERGE',
+      hasOptional ? form('without nulls', [objectWith(isOptional)]) : kept,
+      ...(rest ? [form('attributes', [asDocument(rest, this.context).expression])] : []),
+      own,
+    );
+  }
+
+  returning(
+    clause: pg.ReturningClause | undefined,
+    row: string,
+    nodes: PlanNode[],
+    others?: Names,
+  ): BoundWrite {
+    if (clause === undefined) return { nodes, outputs: undefined };
+    const table = this.table(row);
+    const names = {
+      tables: [table, ...(others?.tables ?? [])],
+      columns: [...table.columns, ...(others?.columns ?? [])],
+    };
+    return { nodes, outputs: bindTargets(clause.exprs, this.site('RETURNING', nodes, names)) };
+  }
+
+  write(
+    operation: 'insert' | 'update' | 'replace' | 'remove',
+    key: Expression | undefined,
+    document: Expression | undefined,
+    isDistinct = false,
+  ): Extract<PlanNode, { type: 'modify' }> {
+    const { context, written: collection } = this;
+    const rows = {
+      old: context.variable('old'),
+      new: context.variable('new'),
+      oldUsed: true,
+      newUsed: true,
+    };
+    return {
+      type: 'modify',
+      id: context.id(),
+      operation,
+      collection,
+      key,
+      document,
+      options: { ...writeOptions, isDistinct, partitions: this.partitions },
+      ...rows,
+    };
+  }
+}
+
+/** The text of a column's default, if it was declared in SQL. */
+export function defaultText(collection: CollectionInfo, { spec }: TableColumn): string | undefined {
+  if (spec?.sql === undefined || spec.generated !== undefined) return undefined;
+  const { identity, sequence } = spec.sql;
+  return identity === undefined
+    ? defaultOfColumn(spec)
+    : nextvalText(sequence!, collection.sql?.schema);
+}
+
+/** The stored text of a default that draws from a sequence. */
+export function nextvalText(sequence: string, schema: string = 'public'): string {
+  return `nextval(${quoteLiteral(qualifiedName(sequence, schema === 'public' ? undefined : schema))}::regclass)`;
+}
+
+/** Converts a value for a column, as an assignment does. @throws 42804 */
+export function assigned(
+  column: TableColumn,
+  value: Typed,
+  context: BindContext,
+  what: string = 'expression',
+): Typed {
+  const result = tryFit(value, column, 'assignment', context);
+  if (result !== undefined) return result;
+  throw sqlError(
+    '42804',
+    `column "${column.name}" is of type ${column.type.displayName} but ${what} is of type ${value.type.displayName}`,
+    {
+      location: value.location,
+      hint: 'You will need to rewrite or cast the expression.',
+    },
+  );
+}

@@ -1,0 +1,102 @@
+import { Columns, Numbers, sequence } from '@themisdb/columnar';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { ScannedColumns, StoredRecord } from '@themisdb/storage';
+import type { AnyBatch, AnyBatches, ColumnOperator, Operator, Row, Run } from '../operator.ts';
+import { recordReader, type Field } from './read-record.ts';
+import { filterBatch, type Conditions } from '../filter.ts';
+import { asRows, rowsOf } from '../batches.ts';
+import { openOperator } from '../chain.ts';
+
+export interface ColumnScanDeps {
+  readonly collection: CollectionInfo;
+  readonly fields: readonly Field[];
+  readonly conditions: Conditions;
+  /** The same scan over records. See `Transaction.scanColumns` for its uses. */
+  readonly byRecords: Operator;
+  /** Creates the same scan for shards on other nodes. */
+  readonly remote: (() => ColumnOperator) | undefined;
+  /** A register for the position of a row in its segment. */
+  readonly position: number;
+  /** Whether a later operator reads a register. */
+  isRead(register: number): boolean;
+}
+
+const columnsMax = 100;
+/** Beyond this, the rows that pass the filters are read from their records, which keeps wide rows out of the cache. */
+const lateColumnsMax = 12;
+
+const isColumn = ({ steps }: Field): boolean =>
+  steps.length > 0 && !['_id', '_rev', '_urn'].includes(steps[0]!);
+
+/** A full scan through the column cache. Returns undefined if every record would have to be read anyway. */
+export function tryColumnScan(deps: ColumnScanDeps): ColumnOperator | undefined {
+  const { collection, fields, conditions, byRecords, position } = deps;
+  const late = fields.filter(({ early }) => !early);
+  const needsRecords =
+    !late.every(isColumn) || (late.length > lateColumnsMax && conditions.length > 0);
+  const cached = needsRecords ? fields.filter(({ early }) => early) : fields;
+  if (
+    !cached.every(isColumn) ||
+    cached.length > columnsMax ||
+    (needsRecords && conditions.length === 0)
+  )
+    return undefined;
+  const [paths, registers] = [
+    cached.map(({ steps }) => steps),
+    cached.map(({ register }) => register),
+  ];
+  const reader = recordReader(late);
+  let remote: ColumnOperator | undefined;
+
+  async function* rowsOfPart(part: ScannedColumns<StoredRecord>, outer: Row, run: Run): AnyBatches {
+    let all = Columns.of([outer], part.length).with(registers, part.vectors);
+    if (needsRecords)
+      all = all.with([position], [new Numbers(new Float64Array(sequence(part.length)))]);
+    for await (const found of filterBatch(part.isSmall ? all.rows() : all, conditions, run)) {
+      const batch =
+        found instanceof Columns
+          ? found.without(registers.filter((each) => !deps.isRead(each)))
+          : found;
+      if (!needsRecords) yield batch;
+      else
+        for (const rows of rowsOf(batch, run))
+          yield* withRecords(
+            rows,
+            await part.records(Int32Array.from(rows, (row) => row[position] as number)),
+          );
+    }
+  }
+
+  function* withRecords(rows: Row[], records: readonly StoredRecord[]): Generator<AnyBatch, void> {
+    for (let start = 0, end = 0; end < rows.length; start = end) {
+      for (let bytes = 0; end < rows.length && bytes < 2 ** 20; bytes += records[end++]!.byteLength)
+        reader.late(records[end]!, rows[end]!);
+      yield rows.slice(start, end);
+    }
+  }
+
+  return {
+    nodeId: byRecords.nodeId,
+    columns: 'makes',
+    async *open(input, run, origin) {
+      for await (const outers of asRows(input, run))
+        for (const [i, outer] of outers.entries()) {
+          const parts = await run.transaction.scanColumns(collection, paths);
+          if (parts === undefined || parts === 'remote') {
+            yield* openOperator(
+              (parts && (remote ??= deps.remote?.())) ?? byRecords,
+              outers.slice(i),
+              run,
+              origin,
+            );
+            break;
+          }
+          for await (const part of parts) {
+            run.counters.scannedFull += part.length;
+            if (run.checkpoint()) await run.pause();
+            yield* rowsOfPart(part, outer, run);
+          }
+        }
+    },
+  };
+}

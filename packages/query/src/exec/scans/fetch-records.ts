@@ -1,0 +1,62 @@
+import type { Uuid } from '@themisdb/protocol';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { StoredRecord } from '@themisdb/storage';
+import type { EntityLocation } from '../entity-id.ts';
+import type { Run } from '../operator.ts';
+
+/**
+ * Fetches records in input order, with one read per collection. An entry is undefined if the record is missing or has a
+ * different key, since different keys can map to the same uuid.
+ */
+export async function fetchRecords(
+  places: readonly (EntityLocation | undefined)[],
+  run: Run,
+): Promise<(StoredRecord | undefined)[]> {
+  const wanted = new Map<CollectionInfo, Map<Uuid, StoredRecord | undefined>>();
+  for (const place of places) {
+    if (place === undefined) continue;
+    let records = wanted.get(place.collection);
+    if (records === undefined) wanted.set(place.collection, (records = new Map()));
+    records.set(place.uuid, undefined);
+  }
+  for (const [collection, records] of wanted) {
+    const found = await run.transaction.getMany(collection, [...records.keys()]);
+    for (const record of found) {
+      if (record === undefined) continue;
+      run.counters.documentLookups++;
+      records.set(record.uuid, record);
+    }
+  }
+  return places.map((place) => {
+    const record = place && wanted.get(place.collection)!.get(place.uuid);
+    if (record === undefined || place!.key === undefined) return record;
+    return record.read(keyPath) === place!.key ? record : undefined;
+  });
+}
+
+const keyPath = { steps: ['_key'] };
+
+const partBytes = 2 * 2 ** 20;
+const firstPartRows = 100;
+/** The number of records that make up `partBytes`, judging by those last read. */
+const partRows = new WeakMap<CollectionInfo, number>();
+
+/** Reads the records of the uuids from `start` on, but no more than a few megabytes of them. */
+export async function fetchPart(
+  collection: CollectionInfo,
+  uuids: readonly Uuid[],
+  start: number,
+  { transaction }: Run,
+): Promise<(StoredRecord | undefined)[]> {
+  if (uuids.length === 1) return [await transaction.get(collection, uuids[0]!)];
+  const records = await transaction.getMany(
+    collection,
+    uuids.slice(start, start + (partRows.get(collection) ?? firstPartRows)),
+  );
+  let [count, bytes] = [0, 1];
+  // If the records are larger than expected, the rest is read again later.
+  while (count < records.length && bytes < 2 * partBytes)
+    bytes += records[count++]?.byteLength ?? 0;
+  partRows.set(collection, Math.ceil((count * partBytes) / bytes));
+  return count === records.length ? records : records.slice(0, count);
+}

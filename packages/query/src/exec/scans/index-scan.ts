@@ -1,0 +1,161 @@
+import { equalValues, isArray, type Value } from '@themisdb/base';
+import type { Uuid } from '@themisdb/protocol';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import type { IndexEntry, IndexRange, StoredRecord } from '@themisdb/storage';
+import { type Evaluate, sortInSteps } from '@themisdb/expression';
+import type { FieldOrder } from '@themisdb/planner';
+import { after, compareInOrder, isEmpty, readInOrder, type ReadRange } from './index-order.ts';
+import type { Row, Run } from '../operator.ts';
+import { firstBatchRows, inGrowingBatches, type Source } from './scan.ts';
+import { fetchPart } from './fetch-records.ts';
+
+/** A range of an index whose values are computed from the outer row. */
+export interface RangeCode {
+  readonly index: IndexInfo;
+  readonly equal: readonly { readonly value: Evaluate; readonly many: boolean }[];
+  readonly skipped: number | undefined;
+  readonly lower: BoundCode | undefined;
+  readonly upper: BoundCode | undefined;
+}
+interface BoundCode {
+  readonly value: Evaluate;
+  readonly inclusive: boolean;
+}
+
+export interface IndexScanDeps {
+  readonly collection: CollectionInfo;
+  readonly ranges: readonly RangeCode[];
+  readonly order: readonly FieldOrder[];
+  /** See `ScanNode.firstRows`. */
+  readonly firstRows: number | undefined;
+  /** Whether an entity can be found twice and must be deduplicated. */
+  readonly deduplicate: boolean;
+}
+
+/** Scans the entries of the index ranges, one range after another, each in the wanted order. */
+export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
+  return {
+    async *open(outer, run, limit, ringRanges) {
+      const seen = deps.deduplicate ? new Set<Uuid>() : undefined;
+      const { collection, order, firstRows } = deps;
+      const onReadAhead = (change: number): void => void (run.counters.scannedIndex += change);
+      for (const code of deps.ranges) {
+        const scan = (range: IndexRange, reverse: boolean, most: number | undefined): Entries => {
+          const batchRows = most === undefined ? firstBatchRows(firstRows ?? limit) : undefined;
+          const request = { ringRanges, reverse, limit: most, batchRows, onReadAhead };
+          return run.transaction.scanIndex(collection, code.index, range, request);
+        };
+        const enough = seen === undefined ? limit : undefined;
+        const read: ReadRange = (range, reverse, readsAhead) =>
+          counted(scan(range, reverse, readsAhead ? undefined : enough), run);
+        for await (const range of rangesOf(code, order, outer, run, scan)) {
+          const isPlain = order.length === 0;
+          for await (const all of isPlain
+            ? scan(range, false, enough)
+            : readInOrder(range, order, read)) {
+            if (isPlain) run.counters.scannedIndex += all.length;
+            const entries = seen
+              ? all.filter(({ uuid }) => !seen.has(uuid) && seen.add(uuid))
+              : all;
+            if (entries.length > 0) yield entries;
+          }
+          // Check the time slice here, because the usual check happens once per batch. Empty ranges
+          // produce no batches, so a long list of them would block the event loop.
+          if (run.checkpoint()) await run.pause();
+        }
+      }
+    },
+  };
+}
+
+/** Fetching so few records together takes hardly longer than fetching one. */
+const fetchedRowsMin = 4;
+
+/** Fetches the records of the index entries in batches. */
+export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
+  const entries = entryScan(deps);
+  return {
+    async *open(outer, run, limit, ringRanges) {
+      const first = limit ?? (deps.firstRows && Math.max(deps.firstRows, fetchedRowsMin));
+      const batches = entries.open(outer, run, limit, ringRanges);
+      for await (const batch of inGrowingBatches(batches, first)) {
+        const uuids = batch.map((entry) => entry.uuid);
+        for (let start = 0; start < uuids.length;) {
+          const records = await fetchPart(deps.collection, uuids, start, run);
+          start += records.length;
+          run.counters.documentLookups += records.length;
+          yield records.filter((record) => record !== undefined);
+        }
+      }
+    },
+  };
+}
+
+type Entries = AsyncIterable<readonly IndexEntry[]>;
+
+async function* counted(batches: Entries, run: Run): Entries {
+  for await (const batch of batches) {
+    run.counters.scannedIndex += batch.length;
+    yield batch;
+  }
+}
+
+const storedOrder: FieldOrder = { descending: false, isNullLargest: false };
+
+/** Produces one range per combination of IN values, in the wanted order and without duplicates. */
+async function* rangesOf(
+  code: RangeCode,
+  order: readonly FieldOrder[],
+  row: Row,
+  run: Run,
+  scan: (range: IndexRange, reverse: boolean, limit: number) => Entries,
+): AsyncGenerator<IndexRange, void> {
+  const lists: (readonly Value[])[] = [];
+  for (const { value, many } of code.equal) {
+    const computed = await run.evaluate((context) => value(row, context));
+    if (many && !isArray(computed)) return;
+    const list = many
+      ? await distinctInOrder(computed as readonly Value[], order[lists.length] ?? storedOrder, run)
+      : [computed];
+    lists.push(list);
+  }
+  const [lower, upper] = await run.evaluate((context) =>
+    [code.lower, code.upper].map(
+      (bound) => bound && { value: bound.value(row, context), inclusive: bound.inclusive },
+    ),
+  );
+  if (isEmpty({ lower, upper })) return;
+  const { skipped } = code;
+  if (skipped === undefined) {
+    for (const equal of combinations(lists)) yield { equal, lower, upper };
+    return;
+  }
+  for (const equal of combinations(lists.slice(0, skipped)))
+    for (let rest: IndexRange = { equal }; ;) {
+      let value: Value | undefined;
+      for await (const [entry] of counted(scan(rest, false, 1), run))
+        if (entry !== undefined) value = entry.values[skipped];
+      if (run.checkpoint()) await run.pause();
+      if (value === undefined) break;
+      for (const more of combinations(lists.slice(skipped + 1)))
+        yield { equal: [...equal, value, ...more], lower, upper };
+      rest = after(rest, value, false);
+    }
+}
+
+/** The Cartesian product of the lists, with the last list varying fastest. */
+function* combinations(lists: readonly (readonly Value[])[]): Generator<readonly Value[], void> {
+  const [first, ...others] = lists;
+  if (first === undefined) return yield [];
+  for (const value of first) for (const rest of combinations(others)) yield [value, ...rest];
+}
+
+async function distinctInOrder(
+  values: readonly Value[],
+  order: FieldOrder,
+  run: Run,
+): Promise<readonly Value[]> {
+  const compare = (a: Value, b: Value): number => compareInOrder(a, b, order);
+  const sorted = await run.finish(sortInSteps(values, compare, run.pausable));
+  return sorted.filter((value, i) => i === 0 || !equalValues(value, sorted[i - 1]!));
+}

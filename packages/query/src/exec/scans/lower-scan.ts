@@ -1,0 +1,441 @@
+import type { PlannedIndexKind } from '@themisdb/models';
+import type { Catalog } from '@themisdb/catalog';
+import type { IndexEntry, SearchHit, StoredRecord, WriteIntent } from '@themisdb/storage';
+import { type Evaluate, isMovable } from '@themisdb/expression';
+import {
+  type Access,
+  type HashAccess,
+  type IndexAccess,
+  type PointsAccess,
+  type ScanNode,
+  routeOf,
+  binary,
+  isLocal,
+  keyOf,
+  coveredBy,
+  sameSteps,
+  shortestPaths,
+  Usage,
+  type Expression,
+} from '@themisdb/planner';
+import { testOf, type Test } from '../filter.ts';
+import { makeHashJoin } from '../joins/hash-join.ts';
+import { entryScan, recordScan, type IndexScanDeps } from './index-scan.ts';
+import { kindScan } from './kind-scan.ts';
+import type { Layout } from '../layout.ts';
+import type { AnyOperator, ColumnOperator, Operator } from '../operator.ts';
+import { pointsScan } from './points-scan.ts';
+import { makePrimaryScan } from './primary-scan.ts';
+import { entryReader, recordReader, type Field } from './read-record.ts';
+import { hitReader, matchCount, searchScan, type SearchScanDeps } from './search-scan.ts';
+import { fullScan, makeScan, type Reader, type Source } from './scan.ts';
+import { routedSource } from './routed-source.ts';
+import { makeAdaptiveJoin } from '../joins/adaptive-join.ts';
+import type { Calculation } from '../vectors/calculation.ts';
+import { tryColumnScan } from './column-scan.ts';
+
+/** The services shared while lowering plan nodes to operators. */
+export interface LoweringTools {
+  readonly layout: Layout;
+  readonly catalog: Catalog;
+  readonly indexKinds: readonly PlannedIndexKind[];
+  /** The ids of the plan nodes that may emit their rows in any order. */
+  readonly unordered: ReadonlySet<number>;
+  /** The ids of the nodes at the end of a semi-join or anti-join. */
+  readonly semiJoins: ReadonlySet<number>;
+  /** Restricts the inner scan of a hash join to this node's shards, if no others can have matches. */
+  innerSide(join: ScanNode, scan: AnyOperator): AnyOperator;
+  /** Prepares a full scan for running where its shards are, if it can. `keys` are those of the join that it serves. */
+  remoteScan(
+    scan: ScanNode,
+    fields: readonly Field[],
+    keys: readonly Expression[],
+  ): (() => ColumnOperator) | undefined;
+  compile(expression: Expression): Evaluate;
+  calculate(expression: Expression): Calculation;
+  maybe(expression: Expression | undefined): Evaluate | undefined;
+  /** Compiles the conjunction of the conditions. Undefined if there are none. */
+  test(conditions: readonly Expression[]): Test | undefined;
+}
+
+/** A source of items, paired with a reader for the same item type. */
+type Reading =
+  | { readonly source: Source<SearchHit>; readonly reader: Reader<SearchHit> }
+  | { readonly source: Source<null>; readonly reader: Reader<null> }
+  | { readonly source: Source<StoredRecord>; readonly reader: Reader<StoredRecord> }
+  | { readonly source: Source<IndexEntry>; readonly reader: Reader<IndexEntry> };
+
+/** @param isConsumed Whether all rows of the scan are going to be read, in any order. */
+export function lowerScan(
+  node: ScanNode,
+  lowering: LoweringTools,
+  isConsumed: boolean,
+  lock?: WriteIntent,
+): AnyOperator {
+  const { access, collection } = node;
+  if (access.type === 'hash') return lowerHashJoin(node, lowering, isConsumed);
+  const hashed = isConsumed ? tryAsHashJoin(node) : undefined;
+  if (hashed !== undefined) return lowerHashJoin(hashed, lowering, true, node);
+  if (access.type === 'primary') {
+    // Compile the key before the loop variable is declared, because it is computed from the outer row.
+    const value = lowering.compile(access.value);
+    const reader = recordReader(declareFields(node, lowering));
+    const { attribute, many } = access;
+    const test = lowering.test(node.filters);
+    return makePrimaryScan(node.id, { collection, attribute, value, many, reader, test, lock });
+  }
+  const open = routedSourceOf(node, access, lowering);
+  return scanOf(node, open, declareFields(node, lowering), lowering);
+}
+
+/** Uses the column cache for a scan of everything. One that may end early fills no segment. */
+function scanOf(
+  node: ScanNode,
+  open: (fields: readonly Field[]) => AnyReading,
+  fields: readonly Field[],
+  lowering: LoweringTools,
+  keys: readonly number[] = [],
+  keyValues: readonly Expression[] = [],
+): AnyOperator {
+  const { layout } = lowering;
+  const { collection, firstRows, isFirstMatch } = node;
+  const reading = open(fields);
+  const conditions = node.filters.map((filter) => lowering.calculate(filter));
+  const limit = lowering.maybe(node.limit);
+  const byRecords = makeScan(node.id, {
+    ...reading,
+    test: testOf(conditions),
+    limit,
+    firstRows,
+    isFirstMatch,
+  });
+  layout.resetReads(fields.map(({ register }) => register));
+  if (
+    node.access.type !== 'full' ||
+    isFirstMatch === true ||
+    (limit ?? firstRows ?? routeOf(node)) !== undefined
+  )
+    return byRecords;
+  const isRead = (register: number): boolean => keys.includes(register) || layout.isRead(register);
+  return (
+    tryColumnScan({
+      collection,
+      fields,
+      conditions,
+      byRecords,
+      remote: lowering.remoteScan(node, fields, keyValues),
+      position: layout.allocate(),
+      isRead,
+    }) ?? byRecords
+  );
+}
+
+/** Returns the hash join that can replace a join by lookups, should there be many outer rows. */
+function tryAsHashJoin(node: ScanNode): ScanNode | undefined {
+  const { access, variable, output, collectionRows } = node;
+  const isLookup =
+    access.type === 'primary' ||
+    (access.type === 'index' &&
+      access.order === undefined &&
+      access.ranges.every(({ index }) => index.type === 'persistent'));
+  if (
+    !isLookup ||
+    collectionRows === undefined ||
+    output.document !== 'none' ||
+    (node.limit ?? node.hint ?? node.routes) !== undefined
+  )
+    return undefined;
+  const all = [...node.covered, ...node.filters];
+  const usage = new Usage(variable);
+  for (const condition of all) usage.add(condition);
+  const keys = all.flatMap((condition) => keyOf(condition, variable) ?? []);
+  const others = all.filter((condition) => keyOf(condition, variable) === undefined);
+  // The table must be as selective as the lookup.
+  const isEqui = node.covered.every((each) => !others.includes(each) || isLocal(each, variable));
+  if (
+    usage.whole ||
+    keys.length === 0 ||
+    !isEqui ||
+    !all.every(isMovable) ||
+    (access.type === 'primary' && access.many)
+  )
+    return undefined;
+  // A condition could fail for a row that no lookup would have found, so all are tested after the join.
+  const paths = shortestPaths([...output.projections.map(({ steps }) => steps), ...usage.paths]);
+  return {
+    ...node,
+    access: {
+      type: 'hash',
+      build: { type: 'full' },
+      buildFilters: [],
+      keys,
+      lookup: { access, rowsMax: Infinity },
+    },
+    filters: others,
+    output: { document: 'none', projections: paths.map((steps) => ({ steps, early: true })) },
+  };
+}
+
+/** The number of cached rows that a scan reads in the time of a seek in an index, and of reading a row by its key. */
+const inCachedRows = { seek: 600, row: 200 };
+/** Lookups that read fewer rows in all are never worth a scan. */
+const lookedUpRowsMin = 500;
+
+// The source and reader of a Reading have the same item type, which the union cannot express.
+interface AnyReading {
+  readonly source: Source<unknown>;
+  readonly reader: Reader<unknown>;
+}
+
+function routedSourceOf(
+  node: ScanNode,
+  access: Exclude<Access, { type: 'hash' | 'primary' }>,
+  lowering: LoweringTools,
+): (fields: readonly Field[]) => AnyReading {
+  const route = routeOf(node);
+  const code = route && { ...route, value: lowering.compile(route.value) };
+  const open = sourceOf(node, access, lowering);
+  return (fields) => {
+    const { source, reader } = open(fields) as AnyReading;
+    return { source: code === undefined ? source : routedSource(source, code), reader };
+  };
+}
+
+/** Compiles the access path, and then declares the variable and pairs the source with a reader. */
+function sourceOf(
+  node: ScanNode,
+  access: Exclude<Access, { type: 'hash' | 'primary' }>,
+  lowering: LoweringTools,
+): (fields: readonly Field[]) => Reading {
+  if (access.type === 'full') {
+    return (fields) => ({
+      source: fullScan(node.collection, node.firstRows),
+      reader: recordReader(fields),
+    });
+  }
+  if (access.type === 'kind') {
+    const { index } = access;
+    const source = kindScan({
+      collection: node.collection,
+      index,
+      planner: lowering.indexKinds.find(({ type }) => type === index.type)!.planner,
+      inputs: Object.entries(access.inputs).map(([name, value]) => [name, lowering.compile(value)]),
+    });
+    return (fields) => ({ source, reader: recordReader(fields) });
+  }
+  if (access.type === 'search') {
+    const deps: SearchScanDeps = {
+      collection: node.collection,
+      index: access.index,
+      query: lowering.compile(access.query),
+      wanted: lowering.maybe(access.wanted),
+      where: lowering.maybe(access.where),
+      rest: access.rest === true,
+      within: access.within && {
+        entries: entryScan(indexParts(node, access.within.access, lowering)),
+        isNarrow: access.within.isNarrow,
+      },
+    };
+    const score = access.score === undefined ? undefined : lowering.layout.declare(access.score);
+    const wantsAll = access.wanted === undefined && node.limit === undefined;
+    return (fields) =>
+      wantsAll && fields.length === 0
+        ? { source: matchCount(deps), reader: { early() {}, late() {} } }
+        : { source: searchScan(deps), reader: hitReader(recordReader(fields), score) };
+  }
+  if (access.type === 'points') return pointsOf(node, access, lowering);
+  const deps = indexParts(node, access, lowering);
+  if (!access.covering) {
+    return (fields) => ({ source: recordScan(deps), reader: recordReader(fields) });
+  }
+  const { index } = access.ranges[0]!;
+  return (fields) => ({ source: entryScan(deps), reader: entryReader(fields, index) });
+}
+
+function pointsOf(
+  node: ScanNode,
+  access: PointsAccess,
+  lowering: LoweringTools,
+): (fields: readonly Field[]) => Reading {
+  const series =
+    access.series.type === 'full'
+      ? fullScan(node.collection)
+      : recordScan(indexParts(node, access.series, lowering));
+  const times = access.times.map(({ kind, value, inclusive }) => ({
+    kind,
+    value: lowering.compile(value),
+    inclusive,
+  }));
+  const ends = access.ends && {
+    count: lowering.compile(access.ends.count),
+    latest: access.ends.latest,
+  };
+  return (fields) => {
+    const reader = recordReader(fields);
+    const test = lowering.test(access.seriesFilters);
+    const { collection } = node;
+    return { source: pointsScan({ collection, series, reader, test, times, ends }), reader };
+  };
+}
+
+function indexParts(node: ScanNode, access: IndexAccess, lowering: LoweringTools): IndexScanDeps {
+  return {
+    collection: node.collection,
+    order: access.order ?? [],
+    firstRows: access === node.access ? node.firstRows : undefined,
+    deduplicate: access.deduplicate,
+    ranges: access.ranges.map(({ index, equal, skipped, lower, upper }) => ({
+      index,
+      skipped,
+      equal: equal.map(({ value, many }) => ({ value: lowering.compile(value), many })),
+      lower: lower && { value: lowering.compile(lower.value), inclusive: lower.inclusive },
+      upper: upper && { value: lowering.compile(upper.value), inclusive: upper.inclusive },
+    })),
+  };
+}
+
+/** Returns how many outer rows a join reads before it hashes. In a query that may end early, the scan has to be worth that. */
+export function readAheadRowsOf(
+  { access, collectionRows = 0 }: ScanNode,
+  isConsumed: boolean,
+): number {
+  return access.type === 'hash' &&
+    (isConsumed || (access.build.type === 'full' && collectionRows >= 1000))
+    ? collectionRows / 2
+    : 0;
+}
+
+/** @param planned The join by lookups that the planner chose instead, if it did. */
+function lowerHashJoin(
+  node: ScanNode,
+  lowering: LoweringTools,
+  isConsumed: boolean,
+  planned?: ScanNode,
+): AnyOperator {
+  const { layout } = lowering;
+  const { collectionRows = 0 } = node;
+  const access = node.access as HashAccess;
+  const outerKeys = access.keys.map((key) => lowering.calculate(key.outer));
+  const open = routedSourceOf({ ...node, firstRows: undefined }, access.build, lowering);
+  const fields = declareFields(node, lowering);
+  const all = fields.map(({ register }) => register);
+  const innerKeys = access.keys.map((key) => lowering.calculate(key.inner));
+  const keyRegisters = all.filter(layout.isRead);
+  const byLookup = access.lookup && lookupOf(node, fields, lowering, planned);
+  const inner = {
+    ...node,
+    access: access.build,
+    filters: access.buildFilters,
+    limit: undefined,
+    firstRows: undefined,
+    isFirstMatch: undefined,
+  };
+  const build = scanOf(
+    inner,
+    open,
+    fields,
+    lowering,
+    keyRegisters,
+    access.keys.map((key) => key.inner),
+  );
+  let registers: readonly number[] | undefined;
+  const byHash = makeHashJoin({
+    nodeId: node.id,
+    build: lowering.innerSide(node, build),
+    registers: () => (registers ??= all.filter(layout.isRead)),
+    innerKeys,
+    outerKeys,
+    ignoresOrder: lowering.unordered.has(node.id),
+    semiRegister: lowering.semiJoins.has(node.id) ? layout.allocate() : undefined,
+    position: layout.allocate(),
+    readAheadRows: readAheadRowsOf(node, isConsumed),
+    conditions: node.filters.map((filter) => lowering.calculate(filter)),
+  });
+  if (byLookup === undefined) return byHash;
+  const { access: path, rowsMax } = access.lookup!;
+  const rows = Math.max(1, node.lookupRows ?? 1);
+  const cost = (path.type === 'index' ? inCachedRows.seek : 0) + rows * inCachedRows.row;
+  const whenCached = Math.min(rowsMax, Math.max(1, lookedUpRowsMin / rows, collectionRows / cost));
+  // A scan would make a transaction that writes conflict with every other writer.
+  return makeAdaptiveJoin(byLookup, byHash, whenCached, async ({ transaction }) =>
+    'columns' in build &&
+    transaction.readOnly &&
+    (await transaction.scanColumns(node.collection, [])) !== undefined
+      ? whenCached
+      : rowsMax,
+  );
+}
+
+function lookupOf(
+  node: ScanNode,
+  all: readonly Field[],
+  lowering: LoweringTools,
+  planned: ScanNode | undefined,
+): Operator {
+  const { keys, buildFilters, lookup } = node.access as HashAccess;
+  const path = lookup!.access;
+  const fields = all.map((field) => ({ ...field, early: true }));
+  const test = lowering.test(
+    planned?.filters ?? [
+      ...keys.map(({ inner, outer }) => binary('==', inner, outer)),
+      ...buildFilters,
+      ...node.filters,
+    ],
+  );
+  const reader = recordReader(fields);
+  if (path.type === 'primary')
+    return makePrimaryScan(node.id, {
+      ...path,
+      collection: node.collection,
+      value: lowering.compile(path.value),
+      reader,
+      test,
+      lock: undefined,
+    });
+  const deps = indexParts(planned ?? node, path, lowering);
+  const { index } = path.ranges[0]!;
+  const covered = fields.filter(({ steps }) => coveredBy(index, steps) !== undefined);
+  const isCovering =
+    planned !== undefined &&
+    path.covering &&
+    planned.output.projections.every(({ steps }) =>
+      covered.some((field) => sameSteps(field.steps, steps)),
+    );
+  const reading = (
+    isCovering
+      ? { source: entryScan(deps), reader: entryReader(covered, index) }
+      : { source: recordScan(deps), reader }
+  ) as AnyReading;
+  return makeScan(node.id, {
+    ...reading,
+    test,
+    limit: undefined,
+    firstRows: planned?.firstRows,
+    isFirstMatch: planned?.isFirstMatch,
+  });
+}
+
+/** The internal variable name for the register that holds a scan's encoded records. */
+export function recordOf(variable: string): string {
+  return `${variable}\u0000record`;
+}
+
+/** Allocates contiguous registers for a scan's fields, starting with the fields that the filters need. */
+function declareFields(node: ScanNode, lowering: LoweringTools): Field[] {
+  const { layout } = lowering;
+  const { document, projections } = node.output;
+  const ordered = [...projections].sort((a, b) => Number(b.early) - Number(a.early));
+  const fields: Field[] = ordered.map(({ steps, early }) => ({
+    register: layout.declareProjection(node.variable, steps),
+    steps,
+    early,
+  }));
+  if (document === 'record') {
+    const register = layout.declare(recordOf(node.variable));
+    fields.push({ register, steps: [], early: false, asRecord: true });
+  } else if (document !== 'none') {
+    const register = layout.declare(node.variable);
+    fields.push({ register, steps: [], early: document === 'early' });
+  }
+  return fields;
+}

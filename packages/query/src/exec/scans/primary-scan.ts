@@ -1,0 +1,162 @@
+import { andThen, isArray, type Awaitable, type Value } from '@themisdb/base';
+import type { Uuid } from '@themisdb/protocol';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { StoredRecord, WriteIntent } from '@themisdb/storage';
+import { type Evaluate, type EvaluationContext, settle, type Steps } from '@themisdb/expression';
+import { uuidOfId, uuidOfKeyValue, uuidOfUrn } from '../entity-id.ts';
+import type { Test } from '../filter.ts';
+import { mapRows } from '../map-rows.ts';
+import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
+import type { Reader } from './scan.ts';
+import { fetchPart } from './fetch-records.ts';
+
+export interface PrimaryScanDeps {
+  readonly collection: CollectionInfo;
+  readonly attribute: '_key' | '_id' | '_urn';
+  readonly value: Evaluate;
+  readonly many: boolean;
+  /** Set if the statement writes the row whenever it exists. */
+  readonly lock: WriteIntent | undefined;
+  readonly reader: Reader<StoredRecord>;
+  readonly test: Test | undefined;
+}
+
+/** Scans by primary key. The keys of a whole batch of outer rows are fetched in one read. */
+export function makePrimaryScan(nodeId: number, deps: PrimaryScanDeps): Operator {
+  return {
+    nodeId,
+    open: (input, run) => lookUpRows(input, deps, run),
+    mapRow: deps.many ? undefined : (row, run) => lookUpRow(row, deps, run),
+  };
+}
+
+function lookUpRow(row: Row, deps: PrimaryScanDeps, run: Run): Awaitable<Row | undefined> {
+  return andThen(
+    andThen(run.evaluateFor(deps.value, row), lockAndFetch, deps, run),
+    fillRow,
+    row,
+    deps,
+    run,
+  );
+}
+
+function lockAndFetch(
+  key: Value,
+  deps: PrimaryScanDeps,
+  { transaction }: Run,
+): Awaitable<StoredRecord | undefined> {
+  const uuid = uuidOf(deps, key);
+  if (uuid === undefined) return undefined;
+  const { collection, lock } = deps;
+  const locking = lock && transaction.lockForWrite(collection, uuid, lock);
+  return locking instanceof Promise
+    ? locking.then(transaction.get.bind(transaction, collection, uuid))
+    : transaction.get(collection, uuid);
+}
+
+function fillRow(
+  record: StoredRecord | undefined,
+  row: Row,
+  deps: PrimaryScanDeps,
+  run: Run,
+): Awaitable<Row | undefined> {
+  if (record === undefined) return undefined;
+  run.counters.scannedIndex++;
+  if (deps.test === undefined) return filled(row, record, deps, run, run.pausable);
+  return run.evaluate(filled.bind(undefined, row, record, deps, run));
+}
+
+/** Reads a record into a row. Returns undefined if the row fails the scan's filter. */
+function filled(
+  row: Row,
+  record: StoredRecord,
+  { reader, test }: PrimaryScanDeps,
+  run: Run,
+  context: EvaluationContext,
+): Row | undefined {
+  reader.early(record, row);
+  if (test !== undefined && !test(row, context)) {
+    run.counters.filtered++;
+    return undefined;
+  }
+  reader.late(record, row);
+  return row;
+}
+
+async function* lookUpRows(input: Batches, deps: PrimaryScanDeps, run: Run): Batches {
+  const { collection } = deps;
+  for await (const batch of input) {
+    const wanted = await mapRows(batch, run, (row, context) => uuidsOf(deps, row, context));
+    for (const { outers, uuids } of questions(batch, wanted, run.batchRows))
+      for (let start = 0; start < uuids.length;) {
+        const records = await fetchPart(collection, uuids, start, run);
+        const owners = outers.slice(start, (start += records.length));
+        for (const record of records) if (record !== undefined) run.counters.scannedIndex++;
+        const rows = await mapRows(
+          records,
+          run,
+          (record, context, i) => record && filled(owners[i]!.slice(), record, deps, run, context),
+        );
+        if (run.checkpoint()) await run.pause();
+        const out = rows.filter((row) => row !== undefined);
+        if (out.length > 0) yield out;
+      }
+  }
+}
+
+/** A batch of uuids to fetch, each with its outer row. */
+interface LookupBatch {
+  readonly outers: Row[];
+  readonly uuids: Uuid[];
+}
+
+function* questions(
+  batch: Batch,
+  wanted: readonly (readonly Uuid[])[],
+  uuidsMax: number,
+): Generator<LookupBatch, void> {
+  let question: LookupBatch = { outers: [], uuids: [] };
+  for (const [i, outer] of batch.entries()) {
+    for (const uuid of wanted[i]!) {
+      question.outers.push(outer);
+      question.uuids.push(uuid);
+      if (question.uuids.length < uuidsMax) continue;
+      yield question;
+      question = { outers: [], uuids: [] };
+    }
+  }
+  if (question.uuids.length > 0) yield question;
+}
+
+/** The distinct uuids that a row looks up. Values that are invalid for the key attribute are ignored. */
+function uuidsOf(deps: PrimaryScanDeps, row: Row, context: EvaluationContext): readonly Uuid[] {
+  const value = deps.value(row, context);
+  if (deps.many) return isArray(value) ? settle(distinctUuids(deps, value, context), context) : [];
+  const uuid = uuidOf(deps, value);
+  return uuid === undefined ? [] : [uuid];
+}
+
+function* distinctUuids(
+  deps: PrimaryScanDeps,
+  values: readonly Value[],
+  context: EvaluationContext,
+): Steps<readonly Uuid[]> {
+  const uuids = new Set<Uuid>();
+  context.charge(values.length * uuidBytes);
+  for (const value of values) {
+    if (context.work(uuidUnits)) yield;
+    const uuid = uuidOf(deps, value);
+    if (uuid !== undefined) uuids.add(uuid);
+  }
+  return [...uuids];
+}
+
+// The cost of hashing a key to its uuid, in units of `EvaluationContext.work`.
+const uuidUnits = 50;
+const uuidBytes = 80;
+
+function uuidOf({ attribute, collection }: PrimaryScanDeps, value: Value): Uuid | undefined {
+  if (typeof value !== 'string') return undefined;
+  if (attribute === '_key') return uuidOfKeyValue(collection, value);
+  return attribute === '_id' ? uuidOfId(collection, value) : uuidOfUrn(collection, value);
+}

@@ -1,0 +1,42 @@
+import { isArray, type Value } from '@themisdb/base';
+import { ringRangesOfPrefixes } from '@themisdb/sharding';
+import { prefixOfAttribute } from '@themisdb/catalog';
+import type { Evaluate } from '@themisdb/expression';
+import type { Source } from './scan.ts';
+
+export interface RouteCode {
+  readonly attribute: string;
+  readonly value: Evaluate;
+  readonly many: boolean;
+}
+
+/**
+ * The maximum number of shard key values to route by. More values would touch nearly every shard anyway,
+ * so a single unrouted scan is cheaper.
+ */
+const valuesMax = 1000;
+
+/**
+ * Wraps the source of a scan that filters on a shard key. For each outer row, it computes the possible
+ * shard key values, and reads only the parts of the hash ring where those values are stored.
+ */
+export function routedSource<Item>(
+  source: Source<Item>,
+  { attribute, value, many }: RouteCode,
+): Source<Item> {
+  return {
+    ...source,
+    async *open(outer, run, limit) {
+      const given = await run.evaluate((context) => value(outer, context));
+      const values: readonly Value[] = many ? (isArray(given) ? given : []) : [given];
+      if (values.length > valuesMax) return yield* source.open(outer, run, limit);
+      const ringRanges = ringRangesOfPrefixes(
+        values.flatMap((each) => prefixOfAttribute(attribute, each) ?? []),
+      );
+      if (run.checkpoint()) await run.pause();
+      if (ringRanges.length === 0) return;
+      run.ringRanges = ringRanges;
+      yield* source.open(outer, run, limit, ringRanges);
+    },
+  };
+}

@@ -1,0 +1,137 @@
+import type { Value } from '@themisdb/base';
+import type { Uuid } from '@themisdb/protocol';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import type { IndexEntry, SearchHit, SearchRequest, StoredRecord } from '@themisdb/storage';
+import type { Evaluate } from '@themisdb/expression';
+import type { Run } from '../operator.ts';
+import type { Reader, Source } from './scan.ts';
+
+export interface SearchScanDeps {
+  readonly collection: CollectionInfo;
+  readonly index: IndexInfo;
+  readonly query: Evaluate;
+  readonly wanted: Evaluate | undefined;
+  readonly where: Evaluate | undefined;
+  /** Whether the records that do not match the search are also returned, after all hits. */
+  readonly rest: boolean;
+  /**
+   * A scan of another index that finds every row that can pass the filters. If the filters reject too
+   * many hits, the search is repeated on only those rows (see `SearchLimits`).
+   */
+  readonly within: { readonly entries: Source<IndexEntry>; readonly isNarrow: boolean } | undefined;
+}
+
+/** How many hits per requested row may fail the filters before the search is restricted to `within`. */
+const rejectedPerRowMax = 10;
+const hitsMin = 50;
+
+/** Streams records from a search index, best first, until the filters and the following LIMIT are satisfied. */
+export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
+  const { collection, query, wanted, where, rest, within } = deps;
+  return {
+    isEager: true,
+    async *open(outer, run, _limit, ringRanges) {
+      const request = await run.evaluate((context): SearchRequest => {
+        const count = wanted?.(outer, context);
+        return {
+          ringRanges,
+          query: query(outer, context),
+          wanted: typeof count === 'number' ? count : undefined,
+          where: where?.(outer, context) as SearchRequest['where'],
+        };
+      });
+      const seen = new Set<Uuid>();
+      const isKept = rest || within !== undefined;
+      let isNarrow = within?.isNarrow === true;
+      if (!isNarrow) {
+        const enough = Math.max(hitsMin, rejectedPerRowMax * (request.wanted ?? Infinity));
+        for await (const hits of searchHits(deps, request, run)) {
+          if (isKept) for (const { record } of hits) seen.add(record.uuid);
+          yield hits;
+          isNarrow = within !== undefined && seen.size >= enough;
+          if (isNarrow) break;
+        }
+      }
+      if (within !== undefined && isNarrow) {
+        const among = await entitiesOf(
+          within.entries.open(outer, run, undefined, ringRanges),
+          seen,
+          run,
+        );
+        yield* searchHits(deps, { ...request, among }, run);
+      }
+      if (!rest) return;
+      for await (const records of run.transaction.scan(collection, { ringRanges })) {
+        run.counters.scannedFull += records.length;
+        yield records.filter(({ uuid }) => !seen.has(uuid)).map((record) => ({ record, score: 0 }));
+      }
+    },
+  };
+}
+
+/** Creates a reader for search hits. `register` receives the score, if the query uses it. */
+export function hitReader(
+  records: Reader<StoredRecord>,
+  register: number | undefined,
+): Reader<SearchHit> {
+  return {
+    early({ record, score }, row) {
+      if (register !== undefined) row[register] = score;
+      records.early(record, row);
+    },
+    late: ({ record }, row) => records.late(record, row),
+    bytesOf: ({ record }) => record.byteLength,
+  };
+}
+
+/** Produces an empty item per match without reading records, for queries that use no attributes. */
+export function matchCount(deps: SearchScanDeps): Source<null> {
+  return {
+    async *open(outer, run) {
+      const query = await run.evaluate((context) => deps.query(outer, context));
+      const [count = 0] = await measureIndex(deps, query, run);
+      run.counters.scannedIndex += count;
+      for (let left = count; left > 0; left -= run.batchRows)
+        yield new Array<null>(Math.min(left, run.batchRows)).fill(null);
+    },
+  };
+}
+
+export async function measureIndex(
+  { collection, index }: Pick<SearchScanDeps, 'collection' | 'index'>,
+  query: Value,
+  run: Run,
+): Promise<readonly number[]> {
+  const steps = run.transaction.measure(collection, index, query);
+  let next = await steps.next();
+  for (; next.done !== true; next = await steps.next()) if (run.checkpoint()) await run.pause();
+  return next.value;
+}
+
+export async function* searchHits(
+  { collection, index }: Pick<SearchScanDeps, 'collection' | 'index'>,
+  request: SearchRequest,
+  run: Run,
+): AsyncGenerator<readonly SearchHit[], void> {
+  const { transaction, counters } = run;
+  for await (const hits of transaction.search(collection, index, request)) {
+    counters.scannedIndex += hits.length;
+    counters.documentLookups += hits.length;
+    if (hits.length > 0) yield hits;
+    if (run.checkpoint()) await run.pause();
+  }
+}
+
+/** The entities that the index entries refer to, excluding those already returned. */
+async function entitiesOf(
+  entries: AsyncIterable<readonly IndexEntry[]>,
+  given: ReadonlySet<Uuid>,
+  run: Run,
+): Promise<ReadonlySet<Uuid>> {
+  const found = new Set<Uuid>();
+  for await (const batch of entries) {
+    for (const { uuid } of batch) if (!given.has(uuid)) found.add(uuid);
+    if (run.checkpoint()) await run.pause();
+  }
+  return found;
+}

@@ -1,0 +1,507 @@
+import {
+  andFinally,
+  andThen,
+  hasCode,
+  isNumber,
+  isThemisError,
+  merge,
+  orElse,
+  thenReturn,
+  type Awaitable,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
+import { tryFormatIso } from '@themisdb/protocol';
+import {
+  runsCode,
+  type Loader,
+  type StoredRecord,
+  type WriteOptions,
+  type WriteResult,
+} from '@themisdb/storage';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { Evaluate } from '@themisdb/expression';
+import type { ModifyOptions, Expression } from '@themisdb/planner';
+import { mapRows } from '../map-rows.ts';
+import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
+import { destinationOf, inPartition, inPartitionOf } from './partition-writes.ts';
+import { readFirst } from '../spill/spool.ts';
+import { asSqlViolation, asStatement } from './statement-writes.ts';
+import {
+  changesOf,
+  documentOf,
+  ifVersionOf,
+  mustTarget,
+  tryTarget,
+  type Target,
+} from './write-target.ts';
+import { firstMatches } from './written-once.ts';
+
+export interface ModifyDeps {
+  readonly nodeId: number;
+  readonly operation: 'insert' | 'update' | 'replace' | 'remove';
+  readonly collection: CollectionInfo;
+  readonly key: Evaluate | undefined;
+  readonly document: Evaluate | undefined;
+  /** See `isPlainTarget`. */
+  readonly isTargetPlain: boolean;
+  readonly options: ModifyOptions;
+  /** The registers for OLD and NEW, if later operators use them. */
+  readonly old: number | undefined;
+  readonly new: number | undefined;
+}
+
+/**
+ * INSERT, UPDATE, REPLACE and REMOVE. All input is read before the first write, so that no row sees the effect of
+ * another (the Halloween problem). With `ignoreErrors`, rows whose write is rejected are skipped and counted.
+ */
+export function makeModify(deps: ModifyDeps): Operator {
+  const { nodeId, collection, options } = deps;
+  const mapRow =
+    collection.model === 'timeseries'
+      ? undefined
+      : (row: Row, run: Run) => modifyRow(row, deps, run);
+  if (options.isStatement !== true)
+    return { nodeId, mapRow, open: (input, run) => modifyRows(input, deps, run) };
+  return {
+    nodeId,
+    mapRow: mapRow && ((row, run) => modifyAsStatement(row, deps, run)),
+    open: (input, run) => asStatement(modifyRows(input, deps, run), collection, run),
+  };
+}
+
+function modifyAsStatement(row: Row, deps: ModifyDeps, run: Run): Awaitable<Row | undefined> {
+  const { finish, close } = run.transaction.beginStatement(deps.collection, run.pausable.session);
+  return andFinally(() => andThen(modifyRow(row, deps, run), afterFinish, finish), close);
+}
+
+const afterFinish = (
+  row: Row | undefined,
+  finish: () => Awaitable<void>,
+): Awaitable<Row | undefined> => thenReturn(finish(), row);
+
+function modifyRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Row | undefined> {
+  const { options } = deps;
+  const writing = options.ignoreErrors
+    ? ignoring(options, run, writeRow.bind(undefined, row, deps, run))
+    : writeRow(row, deps, run);
+  return andThen(writing, finishIfWritten, row, deps, run);
+}
+
+function finishIfWritten(
+  outcome: Outcome | undefined,
+  row: Row,
+  deps: ModifyDeps,
+  run: Run,
+): Row | undefined {
+  return isWritten(outcome) ? finishRow(row, outcome, deps, run) : undefined;
+}
+
+/** A row that a trigger has suppressed is neither counted nor returned. */
+export function isWritten(outcome: Outcome | undefined): outcome is Outcome {
+  return outcome !== undefined && !('isSkipped' in outcome);
+}
+
+async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
+  const { nodeId, key, options } = deps;
+  // A join can match a row several times.
+  const matches =
+    options.isStatement === true && options.isDistinct !== true && key !== undefined
+      ? firstMatches(input, key, run, nodeId)
+      : input;
+  let loader = undefined as Loader | undefined;
+  const choose = (rows: number): void => {
+    if (rows >= loadedRowsMin) loader = tryBeginLoad(deps, run);
+  };
+  try {
+    for await (const batch of readFirst(matches, run, nodeId, choose)) {
+      const out = await (loader
+        ? loadBatch(loader, batch, deps, run)
+        : writeBatch(batch, deps, run));
+      const spilling = loader ? undefined : run.transaction.spill(deps.collection);
+      if (spilling !== undefined) await spilling;
+      if (out.length > 0) yield out;
+      releaseReturned(run);
+    }
+    if (loader !== undefined) await loader.finish();
+  } finally {
+    if (loader !== undefined) await loader.close();
+  }
+}
+
+const loadedRowsMin = 5000;
+
+/** A plain INSERT of SQL needs no result for each row, and its statement does not read the rows. */
+function tryBeginLoad(deps: ModifyDeps, run: Run): Loader | undefined {
+  const { collection, options } = deps;
+  const isPlain =
+    deps.operation === 'insert' &&
+    options.isStatement === true &&
+    options.overwriteMode === 'conflict' &&
+    !options.ignoreErrors &&
+    (deps.new ?? deps.old ?? options.isMerge) === undefined;
+  if (
+    !isPlain ||
+    runsCode(collection) ||
+    options.partitions !== undefined ||
+    collection.model === 'timeseries'
+  )
+    return undefined;
+  return run.transaction.beginLoad(collection, {
+    isStatement: true,
+    avoidsLock: true,
+    refusal: (error, _, written) => asSqlViolation(error, { collection, written }, run),
+  });
+}
+
+async function loadBatch(loader: Loader, batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+  for await (const { documents } of documentsOf(batch, deps, run))
+    for (const document of documents) {
+      const adding = loader.add(document, run.counters.writesExecuted);
+      if (adding !== undefined) await adding;
+      if (deps.options.isUncounted !== true) run.counters.writesExecuted++;
+    }
+  return batch;
+}
+
+/** The outcome of one row's write. `skipped` means that no write was needed. */
+export type Outcome =
+  | Pick<WriteResult, 'before' | 'after' | 'isMerged' | 'isSkipped'>
+  | { readonly skipped: true; readonly before: StoredRecord | undefined };
+
+async function writeBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+  const { operation, options } = deps;
+  if (
+    operation === 'insert' &&
+    options.partitions === undefined &&
+    options.overwriteMode === 'conflict' &&
+    !runsCode(deps.collection)
+  ) {
+    return insertBatch(batch, deps, run);
+  }
+  if (operation === 'remove' && deps.collection.model === 'timeseries')
+    return removePoints(batch, deps, run);
+  const out: Batch = [];
+  const readsAhead =
+    operation !== 'insert' &&
+    deps.isTargetPlain &&
+    options.partitions === undefined &&
+    batch.length > 1;
+  let [readEnd, readRows] = [0, readRowsFirst];
+  for (const [i, row] of batch.entries()) {
+    // The writes of a single batch can exceed the limits too. A spill discards the records that were read ahead.
+    const spilling = i > 0 ? run.transaction.spill(deps.collection) : undefined;
+    if (spilling !== undefined) {
+      await spilling;
+      readEnd = i;
+    }
+    if (readsAhead && i === readEnd) {
+      readEnd += readRows;
+      readRows = await readTargets(batch.slice(i, readEnd), deps, run);
+    }
+
+    const writing = modifyRow(row, deps, run);
+    if ((writing instanceof Promise ? await writing : writing) !== undefined) out.push(row);
+    if (run.checkpoint()) await run.pause();
+  }
+  return out;
+}
+
+/** Whether the expression that names the entity to write can be evaluated twice, without a different result or a warning. */
+export function isPlainTarget(target: Expression | undefined): boolean {
+  return target?.type === 'Member' ? isPlainTarget(target.object) : target?.type === 'Reference';
+}
+
+const readRowsFirst = 32;
+const readRowsMax = 1000;
+const readBytes = 2 ** 20;
+
+/**
+ * Reads the records that some rows will modify in one call. The transaction keeps them for these writes, each of
+ * which would otherwise wait for a read of its own.
+ *
+ * @returns The number of rows whose records should be read next.
+ */
+async function readTargets(rows: Batch, deps: ModifyDeps, run: Run): Promise<number> {
+  const { collection } = deps;
+  const uuids = (await mapRows(rows, run, deps.key ?? deps.document!)).flatMap(
+    (key) => tryTarget(key, collection)?.uuid ?? [],
+  );
+  const bytes = 1 + (await run.transaction.prefetch(collection, uuids));
+  return Math.ceil(Math.min(readRowsMax, 4 * rows.length, (rows.length * readBytes) / bytes));
+}
+
+async function insertBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+  const { collection, options } = deps;
+  const out: Batch = [];
+  for await (const { rows, documents } of documentsOf(batch, deps, run)) {
+    if (out.length > 0) await run.transaction.spill(collection);
+    const results = await run.transaction.insertMany(collection, documents);
+    const failed = options.isStatement === true ? results.findIndex((each) => 'error' in each) : -1;
+    if (failed >= 0) {
+      const { error } = results[failed] as { readonly error: unknown };
+      throw await asSqlViolation(error, { collection, written: documents[failed]! }, run);
+    }
+    out.push(...(await finishRows(rows, results, deps, run)));
+  }
+  return out;
+}
+
+/** Computes the documents to insert, in several parts if they are large. Rows whose error is ignored are left out. */
+async function* documentsOf(
+  batch: Batch,
+  deps: ModifyDeps,
+  run: Run,
+): AsyncIterable<{ readonly rows: Row[]; readonly documents: ValueObject[] }> {
+  const { memory, pausable } = run;
+  for (let i = 0; i < batch.length;) {
+    const [rows, documents]: [Row[], ValueObject[]] = [[], []];
+    for (
+      let isFull = false;
+      i < batch.length && !isFull;
+      i = pausable.mustPause ? await run.advance(i) : i + 1
+    )
+      try {
+        documents.push(documentOf(deps.document!(batch[i]!, pausable), 'INSERT', deps));
+        rows.push(batch[i]!);
+        isFull = memory.transient > 8 * memory.blockBytes;
+      } catch (error) {
+        if (isRefusal(error)) ignore(error, deps.options, run);
+        else run.interrupted(error);
+      }
+    yield { rows, documents };
+    if (run.checkpoint()) await run.pause();
+  }
+}
+
+async function removePoints(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+  const points = await mapRows(batch, run, deps.key!);
+  const results = await run.transaction.removePoints(deps.collection, points);
+  return finishRows(batch, results, deps, run);
+}
+
+async function finishRows(
+  rows: readonly Row[],
+  results: readonly (WriteResult | { readonly error: unknown })[],
+  deps: ModifyDeps,
+  run: Run,
+): Promise<Batch> {
+  const out: Batch = [];
+  for (const [i, result] of results.entries()) {
+    if ('error' in result) ignore(result.error, deps.options, run);
+    else if (isWritten(result)) out.push(finishRow(rows[i]!, result, deps, run));
+  }
+  if (run.checkpoint()) await run.pause();
+  return out;
+}
+
+/** Returns the result of `write`, or undefined if it was rejected and errors are ignored. */
+export function ignoring<T>(
+  options: ModifyOptions,
+  run: Run,
+  write: () => Awaitable<T>,
+): Awaitable<T | undefined> {
+  return options.ignoreErrors
+    ? orElse<T | undefined>(write, (error) => ignore(error, options, run))
+    : write();
+}
+
+/** Counts a rejected write if errors are ignored, and otherwise throws its error. */
+function ignore(error: unknown, options: ModifyOptions, run: Run): undefined {
+  if (!options.ignoreErrors || !isRefusal(error)) throw error;
+  run.counters.writesIgnored++;
+}
+
+/** Whether an error concerns one write only, rather than the query, transaction or store. */
+function isRefusal(error: unknown): boolean {
+  return (
+    isThemisError(error) &&
+    ['invalid', 'conflict', 'not-found'].includes(error.kind) &&
+    !['WRITE_CONFLICT', 'QUERY_KILLED', 'AQL_WARNING', 'TRANSACTION_TOO_LARGE'].includes(error.code)
+  );
+}
+
+function writeRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
+  return andThen(
+    deps.document === undefined ? null : valueOf(deps.document, row, run),
+    writeDocument,
+    row,
+    deps,
+    run,
+  );
+}
+
+function writeDocument(document: Value, row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
+  if (deps.options.partitions !== undefined) return writeToPartition(document, row, deps, run);
+  if (deps.operation === 'insert')
+    return insertOrOverwrite(documentOf(document, 'INSERT', deps), deps, run);
+  return andThen(
+    deps.key === undefined ? document : valueOf(deps.key, row, run),
+    writeTarget,
+    document,
+    deps,
+    run,
+  );
+}
+
+/** Only SQL moves a row to another partition: by a deletion and an insertion, as in PostgreSQL. */
+async function writeToPartition(
+  routed: Value,
+  row: Row,
+  deps: ModifyDeps,
+  run: Run,
+): Promise<Outcome> {
+  if (deps.options.isStatement !== true) {
+    const named = deps.key === undefined ? routed : await valueOf(deps.key, row, run);
+    return await writeTarget(
+      named,
+      routed,
+      await inPartitionOf(named, clauses[deps.operation], deps, run),
+      run,
+    );
+  }
+  const id = deps.key && ((await valueOf(deps.key, row, run)) as string);
+  const from = id?.slice(0, id.indexOf('/'));
+  const [to = from, document] = destinationOf(routed);
+  const target = inPartition(deps, to);
+  await run.transaction.spill(target.collection);
+  if (id === undefined) return await insertOrOverwrite(document, target, run);
+  const key = id.slice(from!.length + 1);
+  if (to === from) return await writeTarget(key, document, target, run);
+  const removal = await writeTarget(
+    key,
+    null,
+    { ...inPartition(deps, from), operation: 'remove' },
+    run,
+  );
+  if ('isSkipped' in removal) return removal;
+  const [, moved] = destinationOf({ ...removal.before!.document(), ...document });
+  const insertion = await insertOrOverwrite(moved, target, run);
+  return 'skipped' in insertion || 'isSkipped' in insertion
+    ? insertion
+    : { before: removal.before, after: insertion.after };
+}
+
+const clauses = { insert: 'INSERT', update: 'UPDATE', replace: 'REPLACE', remove: 'REMOVE' };
+
+function writeTarget(key: Value, document: Value, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
+  const { operation, collection, options } = deps;
+  const clause = clauses[operation];
+  const target = mustTarget(key, collection, clause);
+  const writeOptions = {
+    ifVersion: options.ignoreRevs ? undefined : ifVersionOf(key),
+    key: target.key,
+  };
+  return operation === 'update' || operation === 'replace'
+    ? writeChange(operation, target, changesOf(document, clause, deps), writeOptions, deps, run)
+    : run.transaction.remove(collection, target.uuid, writeOptions);
+}
+
+export function valueOf(code: Evaluate, row: Row, run: Run): Value | Promise<Value> {
+  return run.evaluateFor(code, row);
+}
+
+/** Updates or replaces a document, unless `versionAttribute` shows that the change is older than the stored one. */
+export function writeChange(
+  operation: 'update' | 'replace',
+  target: Target,
+  change: ValueObject,
+  writeOptions: WriteOptions,
+  deps: Pick<ModifyDeps, 'collection' | 'options'>,
+  run: Run,
+): Awaitable<Outcome> {
+  const { collection, options } = deps;
+  const { versionAttribute, keepNull, mergeObjects } = options;
+  if (versionAttribute !== undefined)
+    return andThen(run.transaction.get(collection, target.uuid), (current): Awaitable<Outcome> =>
+      current !== undefined && isOutdated(change, current, versionAttribute)
+        ? { skipped: true, before: current }
+        : writeChange(
+            operation,
+            target,
+            change,
+            writeOptions,
+            { collection, options: { ...options, versionAttribute: undefined } },
+            run,
+          ),
+    );
+  const writing =
+    operation === 'replace'
+      ? run.transaction.replace(collection, target.uuid, change, writeOptions)
+      : run.transaction.update(
+          collection,
+          target.uuid,
+          change,
+          merge(writeOptions, { removeNulls: !keepNull, mergeObjects }),
+        );
+  if (options.isStatement !== true || !(writing instanceof Promise)) return writing;
+  return writing.catch(async (error: unknown) => {
+    throw await asSqlViolation(error, { collection, written: change, key: target.key }, run);
+  });
+}
+
+function isOutdated(change: ValueObject, current: StoredRecord, attribute: string): boolean {
+  const next = change[attribute];
+  const now = current.read({ steps: [attribute] });
+  return isNumber(next) && isNumber(now) && next <= now;
+}
+
+/** INSERT with an `overwriteMode`, which determines how an existing key is handled. */
+function insertOrOverwrite(document: ValueObject, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
+  const { collection, options } = deps;
+  return orElse<Outcome>(
+    () => run.transaction.insert(collection, document),
+    async (error) => {
+      if (!hasCode(error, 'KEY_EXISTS') || options.overwriteMode === 'conflict')
+        throw options.isStatement === true
+          ? await asSqlViolation(error, { collection, written: document }, run)
+          : error;
+      const target = mustTarget(document, collection, 'INSERT');
+      if (options.overwriteMode === 'ignore') return { skipped: true, before: undefined };
+      return await writeChange(
+        options.overwriteMode,
+        target,
+        changesOf(document, 'INSERT', deps),
+        {},
+        deps,
+        run,
+      );
+    },
+  );
+}
+
+/** Sets OLD and NEW (null if absent) and counts the write. */
+export function finishRow(
+  row: Row,
+  outcome: Outcome,
+  registers: Pick<ModifyDeps, 'old' | 'new' | 'options'>,
+  run: Run,
+): Row {
+  const skipped = 'skipped' in outcome;
+  if (skipped) run.counters.writesIgnored++;
+  else if (registers.options.isUncounted !== true) run.counters.writesExecuted++;
+  if (!skipped && outcome.isMerged === true) {
+    const time = tryFormatIso(outcome.after!.read({ steps: ['time'] }) as number);
+    run.context.warn(
+      'INVALID_POINT',
+      `The point at ${time} replaced another point of its series in the same millisecond. Times are kept in whole milliseconds: tell such points apart with a tag.`,
+    );
+  }
+  const after = skipped ? outcome.before : outcome.after;
+  if (registers.old !== undefined) row[registers.old] = documentIn(outcome.before, run);
+  if (registers.new !== undefined) row[registers.new] = documentIn(after, run);
+  return row;
+}
+
+function documentIn(record: StoredRecord | undefined, run: Run): Value {
+  if (record === undefined) return null;
+  run.returnedBytes += record.byteLength;
+  run.memory.charge(record.byteLength);
+  return record.document();
+}
+
+/** Releases the memory of OLD and NEW once their rows have been passed on. */
+export function releaseReturned(run: Run): void {
+  run.memory.release(run.returnedBytes);
+  run.returnedBytes = 0;
+}

@@ -1,0 +1,43 @@
+import type { Log } from '@themisdb/base';
+import type { Wal } from '@themisdb/wal';
+import { ticksOf, type Timing } from '../contract/timing.ts';
+
+/**
+ * The number of election timeouts after which the log counts as stalled. A silent peer is given only one, but
+ * the log gets more, so that a disk that is merely slow does not cause elections.
+ */
+const stalledAfterElections = 2;
+
+/**
+ * Detects a stalled log: writes are waiting, and none has completed for two election timeouts. A node with a
+ * stalled log cannot commit. It therefore stops sending heartbeats and Raft messages for the shards that it
+ * leads, so that other nodes take over. A full disk does not count as a stall, because writes then fail
+ * immediately.
+ */
+export class LogStall {
+  readonly #wal: Pick<Wal, 'stats'>;
+  readonly #log: Log;
+  readonly #ticksMax: number;
+  #ticks = 0;
+  #syncs = 0;
+
+  constructor(wal: Pick<Wal, 'stats'>, log: Log, timing: Timing) {
+    this.#wal = wal;
+    this.#log = log;
+    this.#ticksMax = stalledAfterElections * ticksOf(timing).election;
+  }
+
+  get isStalled(): boolean {
+    return this.#ticks >= this.#ticksMax;
+  }
+
+  tick(): void {
+    const wasStalled = this.isStalled;
+    const { waitingAppends, syncs } = this.#wal.stats();
+    this.#ticks = waitingAppends > 0 && syncs === this.#syncs ? this.#ticks + 1 : 0;
+    this.#syncs = syncs;
+    if (this.isStalled === wasStalled) return;
+    if (wasStalled) this.#log.write('info', 'the log completes writes again');
+    else this.#log.write('warn', 'the log has stalled; other nodes will take over the leadership');
+  }
+}

@@ -1,0 +1,112 @@
+import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { themisError } from '@themisdb/protocol';
+import { openWal, type Wal } from '@themisdb/wal';
+import { expect, test } from 'vitest';
+import { votersOnly } from '../contract/conf-state.ts';
+import { LogReader } from './log-reader.ts';
+import { logGroupsOf, ReplicaLog } from './replica-log.ts';
+
+const confState = votersOnly([1, 2, 3]);
+const peer = { nodeId: 2, incarnation: 5 };
+const stateGroup = (1 | 0x8000_0000) >>> 0;
+
+async function openLog(
+  env: SimEnv,
+  wal: Wal,
+  options: { readonly nodeId?: number; readonly applied?: number } = {},
+): Promise<ReplicaLog> {
+  return ReplicaLog.open({
+    env,
+    wal,
+    logged: await new LogReader(wal).read(logGroupsOf(1)),
+    shard: 1,
+    nodeId: options.nodeId ?? 1,
+    firstReplicaId: 1,
+    applied: () => ({ index: options.applied ?? 0, term: 1, timestamp: 0n }),
+    confState: () => confState,
+    isRebuilding: false,
+    snapshot: () => undefined,
+  });
+}
+
+/** Opens a log whose state records fail with DISK_FULL whenever `isFull` returns true. */
+async function withFullDisk(
+  isFull: (index: number) => boolean,
+  body: (log: ReplicaLog, env: SimEnv) => Promise<void>,
+): Promise<{ before: ReplicaLog; after: ReplicaLog }> {
+  const env = makeSimEnv(3);
+  return env.run(async () => {
+    const wal = await openWal(env, { directory: 'wal', segmentBytes: 64 * 1024 });
+    const append = wal.append.bind(wal);
+    wal.append = async (records) => {
+      const { group, index } = records[0]!;
+      if (group === stateGroup && isFull(index))
+        throw themisError('DISK_FULL', { message: 'planted' });
+      return append(records);
+    };
+    const before = await openLog(env, wal);
+    await body(before, env);
+    env.crash();
+    const again = await openWal(env, { directory: 'wal', segmentBytes: 64 * 1024 });
+    return { before, after: await openLog(env, again) };
+  });
+}
+
+test('old state records are kept while a newer one waits for space', async () => {
+  const isFull = (index: number): boolean => index > 64;
+  const { before, after } = await withFullDisk(isFull, async (log, env) => {
+    for (let term = 1; term <= 62; term++) await append(log, [], { term, vote: 1 });
+    const last = append(log, [], { term: 63, vote: 2 });
+    void log.saveState({ peers: new Map([[2, peer]]) }).catch(() => undefined);
+    await last;
+    await env.timers.sleep(50);
+  });
+  expect(after.state).toMatchObject({ incarnation: before.state.incarnation, term: 63, vote: 2 });
+});
+
+test('a state record that waited for space is not written after a later vote', async () => {
+  let refused = 0;
+  const isFull = (index: number): boolean => index === 2 && refused++ === 0;
+  const { after } = await withFullDisk(isFull, async (log) => {
+    const waiting = log.saveState({ peers: new Map([[2, peer]]) });
+    await append(log, [], { term: 7, vote: 3 });
+    await waiting;
+  });
+  expect(after.state).toMatchObject({ term: 7, vote: 3 });
+  expect(after.state.peers.get(2)).toEqual(peer);
+});
+
+test.each([
+  { nodeId: 2, applied: 2, code: 'CONFIG_INVALID' },
+  // The log holds 3 to 5.
+  { nodeId: 1, applied: 1, code: 'LOG_CORRUPT' },
+  { nodeId: 1, applied: 6, code: 'LOG_CORRUPT' },
+  { nodeId: 1, applied: 2, code: undefined },
+  { nodeId: 1, applied: 5, code: undefined },
+])('a log that belongs to another node or state is not opened: $code', (wanted) => {
+  const env = makeSimEnv(4);
+  return env.run(async () => {
+    const wal = await openWal(env, { directory: 'wal', segmentBytes: 64 * 1024 });
+    const log = await openLog(env, wal);
+    const entries = [1, 2, 3, 4, 5].map((index) => {
+      return { index, term: 1, type: undefined, data: undefined };
+    });
+    await append(log, [entries], { term: 1, vote: 1 });
+    await log.truncateBefore(3);
+    const again = openLog(env, wal, wanted);
+    if (wanted.code === undefined) expect((await again).lastIndex()).toBe(5);
+    else await expect(again).rejects.toMatchObject({ code: wanted.code });
+  });
+});
+
+function append(
+  log: ReplicaLog,
+  runs: Parameters<ReplicaLog['append']>[0],
+  hardState: { term: number; vote: number },
+): Promise<void> {
+  return new Promise((resolve, reject) =>
+    log.append(runs, hardState, (error) =>
+      error === undefined ? resolve() : reject(error as Error),
+    ),
+  );
+}

@@ -1,0 +1,212 @@
+import { describeRun, type PackedRun } from '@themisdb/kv';
+import { compareBytes, hasCode, type Disk, type DiskFile, type Env } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { SentRun } from '@themisdb/storage';
+import type { RaftTransport } from '../contract/contract.ts';
+import {
+  decodeChunk,
+  encodeChunk,
+  encodeEnd,
+  encodeHead,
+  type SnapshotHead,
+} from './snapshot-chunks.ts';
+
+type SnapshotSource = Pick<RaftTransport, 'fetchSnapshot'>;
+
+const folder = 'snapshots';
+const lengthBytes = 4;
+/** One sync of a whole snapshot would hold up the syncs of the log on the same disk. */
+const unsyncedBytesMax = 2 * 2 ** 20;
+
+/**
+ * A snapshot being downloaded. Its chunks are verified and written to a file, which is used only once it
+ * is complete and durable, so an interrupted fetch changes nothing. The next attempt resumes where the
+ * last one ended. After a disk error the download restarts with a new file, because the old file's
+ * contents are unknown.
+ */
+export class IncomingSnapshot {
+  readonly file: string;
+  /** The estimated share that has been downloaded. */
+  share = 0;
+  readonly #disk: Disk;
+  readonly #shard: number;
+  readonly #id: string | undefined;
+  #head: SnapshotHead | undefined;
+  #position = 0;
+  #count = 0;
+  #after: Uint8Array | undefined;
+
+  constructor(
+    env: Pick<Env, 'disk'>,
+    place: { readonly shard: number; readonly id: string | undefined },
+  ) {
+    this.#disk = env.disk;
+    this.#shard = place.shard;
+    this.#id = place.id;
+    this.file = snapshotFile(place.shard, place.id ?? 'rebuild');
+  }
+
+  /** The number of bytes downloaded so far. */
+  get bytes(): number {
+    return this.#position;
+  }
+
+  /** Resolves with the snapshot's header once the whole snapshot is durable. */
+  async fetch(transport: SnapshotSource, from: number, signal: AbortSignal): Promise<SnapshotHead> {
+    try {
+      return await this.#fetch(transport, from, signal);
+    } catch (error) {
+      if (hasCode(error, 'DISK_FULL', 'DISK_IO')) await this.#forget();
+      throw error;
+    }
+  }
+
+  async #fetch(
+    transport: SnapshotSource,
+    from: number,
+    signal: AbortSignal,
+  ): Promise<SnapshotHead> {
+    await this.#disk.makeDirectory(folder);
+    const file = await this.#disk.open(this.file, { create: true });
+    try {
+      await file.truncate(this.#position);
+      this.#count = 0;
+      const id = this.#id ?? this.#head?.id;
+      const request = { shard: this.#shard, id, after: this.#after };
+      let synced = this.#position;
+      for await (const bytes of transport.fetchSnapshot(from, request, signal)) {
+        const isEnd = this.#check(bytes);
+        await this.#write(file, bytes);
+        if (!isEnd && this.#position - synced < unsyncedBytesMax) continue;
+        synced = this.#position;
+        await file.datasync();
+        if (!isEnd) continue;
+        await this.#disk.syncDirectory(folder);
+        // The folder may be new, so its directory entry must be synced too.
+        await this.#disk.syncDirectory('');
+        return this.#head!;
+      }
+    } finally {
+      await file.close();
+    }
+    throw themisError('SNAPSHOT_GONE', { message: `snapshot ${this.#id} is truncated` });
+  }
+
+  async #forget(): Promise<void> {
+    this.#head = this.#after = undefined;
+    this.#position = this.#count = this.share = 0;
+    await this.#disk.remove(this.file);
+  }
+
+  #check(bytes: Uint8Array): boolean {
+    const chunk = decodeChunk(bytes);
+    if (chunk.type === 'run') {
+      this.#checkRun(chunk.run);
+      this.share = Math.max(this.share, chunk.run.share ?? 0);
+      return false;
+    }
+    if (chunk.type === 'head') {
+      if (this.#head !== undefined && this.#head.id !== chunk.head.id)
+        throw this.#corrupt(`became ${chunk.head.id}`);
+      this.#head = chunk.head;
+      return false;
+    }
+    if (this.#head === undefined) throw this.#corrupt('has no head');
+    if (chunk.count !== this.#count)
+      throw this.#corrupt(`has ${this.#count} of ${chunk.count} entries`);
+    this.share = 1;
+    return true;
+  }
+
+  #checkRun({ position, file }: SentRun): void {
+    if (this.#after && compareBytes(position, this.#after) <= 0)
+      throw this.#corrupt('is out of order');
+    this.#count += describeRun(file).entries;
+    this.#after = Uint8Array.from(position);
+  }
+
+  async #write(file: DiskFile, bytes: Uint8Array): Promise<void> {
+    const length = new Uint8Array(lengthBytes);
+    new DataView(length.buffer).setUint32(0, bytes.length);
+    await file.write(this.#position, length);
+    await file.write(this.#position + lengthBytes, bytes);
+    this.#position += lengthBytes + bytes.length;
+  }
+
+  #corrupt(how: string): Error {
+    return themisError('DATA_CORRUPT', { message: `snapshot ${this.#id} ${how}` });
+  }
+}
+
+/**
+ * Writes a small, locally built snapshot for `finishInstall`. Resolves with its path once it is durable.
+ */
+export async function writeSnapshotFile(
+  disk: Disk,
+  shard: number,
+  { head, entries }: { readonly head: SnapshotHead; readonly entries: PackedRun },
+): Promise<string> {
+  const incoming = new IncomingSnapshot({ disk }, { shard, id: head.id });
+  const chunks = [
+    encodeHead(head),
+    encodeChunk({ ...entries, position: entries.region }),
+    encodeEnd(describeRun(entries.file).entries),
+  ];
+  const source = {
+    async *fetchSnapshot() {
+      yield* chunks;
+    },
+  };
+  await incoming.fetch(source, 0, new AbortController().signal);
+  return incoming.file;
+}
+
+export function snapshotFile(shard: number, id: string): string {
+  return `${folder}/${shard}-${id}`;
+}
+
+/**
+ * Reads the entries of a complete snapshot file.
+ * @throws DATA_CORRUPT if the file is truncated or damaged.
+ */
+export async function* readSnapshotFile(
+  disk: Disk,
+  path: string,
+  onProgress?: (bytes: number) => void,
+): AsyncIterable<PackedRun> {
+  const file = await disk.open(path, { readOnly: true });
+  try {
+    for (let position = 0; ;) {
+      const head = await file.read(position, lengthBytes);
+      if (head.length < lengthBytes)
+        throw themisError('DATA_CORRUPT', { message: `${path} is truncated` });
+      const length = new DataView(head.buffer, head.byteOffset).getUint32(0);
+      const chunk = decodeChunk(await file.read(position + lengthBytes, length));
+      if (chunk.type === 'end') return;
+      if (chunk.type === 'run') yield chunk.run;
+      position += lengthBytes + length;
+      onProgress?.(position);
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+/** Whether the snapshot file exists and is complete and undamaged. */
+export async function isSnapshotIntact(disk: Disk, path: string): Promise<boolean> {
+  try {
+    for await (const _ of readSnapshotFile(disk, path));
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'FILE_NOT_FOUND', 'DATA_CORRUPT')) return false;
+    throw error;
+  }
+}
+
+/** Removes the shard's abandoned and installed snapshot files, except `keep`. */
+export async function removeSnapshotFiles(disk: Disk, shard: number, keep?: string): Promise<void> {
+  for (const name of await disk.list(folder)) {
+    const path = `${folder}/${name}`;
+    if (name.startsWith(`${shard}-`) && path !== keep) await disk.remove(path, { gradually: true });
+  }
+}

@@ -1,0 +1,116 @@
+// The lists of grants, and the owners and grants of new objects.
+
+import {
+  databaseOwner,
+  initialGrants,
+  privilegeKindOf,
+  schemaEntryOf,
+  type Securable,
+  type Session,
+} from '@themisdb/database';
+import {
+  collectionNameOf,
+  isTemporary,
+  sqlSchemaOf,
+  type ObjectAccess,
+  type ObjectGrant,
+} from '@themisdb/catalog';
+
+const order = Array.from('arwdDxtXUCTc');
+const union = (a: string, b: string): string =>
+  order.filter((each) => (a + b).includes(each)).join('');
+export const except = (a: string, b: string): string =>
+  order.filter((each) => a.includes(each) && !b.includes(each)).join('');
+
+const isSame = (a: ObjectGrant, b: ObjectGrant): boolean =>
+  a.role === b.role && a.grantor === b.grantor;
+
+export function withGrant(
+  grants: readonly ObjectGrant[],
+  added: ObjectGrant,
+): readonly ObjectGrant[] {
+  const all = grants.some((each) => isSame(each, added)) ? grants : [...grants, added];
+  return all.map((each) =>
+    isSame(each, added)
+      ? {
+          ...each,
+          privileges: union(each.privileges, added.privileges),
+          grantable: union(each.grantable, added.grantable),
+        }
+      : each,
+  );
+}
+
+export function withoutGrant(
+  grants: readonly ObjectGrant[],
+  removed: ObjectGrant,
+): readonly ObjectGrant[] {
+  return grants
+    .map((each) =>
+      isSame(each, removed)
+        ? {
+            ...each,
+            privileges: except(each.privileges, removed.privileges),
+            grantable: except(each.grantable, removed.grantable),
+          }
+        : each,
+    )
+    .filter(({ privileges }) => privileges !== '');
+}
+
+/** Removes the privileges to which no chain of grant options leads from the owner. */
+export function withoutOrphans(grants: readonly ObjectGrant[]): readonly ObjectGrant[] {
+  const options = new Map<string | undefined, string>([[undefined, order.join('')]]);
+  const supported = (held: string, grantor: string | undefined): string =>
+    except(held, except(held, options.get(grantor) ?? ''));
+  for (let isGrowing = true; isGrowing;) {
+    isGrowing = false;
+    for (const { role, grantor, grantable } of grants) {
+      const all = union(options.get(role) ?? '', supported(grantable, grantor));
+      isGrowing ||= all !== (options.get(role) ?? '');
+      options.set(role, all);
+    }
+  }
+  return grants
+    .map((each) => ({
+      ...each,
+      privileges: supported(each.privileges, each.grantor),
+      grantable: supported(each.grantable, each.grantor),
+    }))
+    .filter(({ privileges }) => privileges !== '');
+}
+
+/** The owner of the objects that a session creates. A user who manages the namespace loses them together with that permission. */
+export function creatorOf({ caller, privileges }: Session): string {
+  const { principal } = caller;
+  return principal.type === 'user' &&
+    (principal.login !== undefined || !privileges.ownsDatabase(caller))
+    ? principal.name
+    : databaseOwner;
+}
+
+/** Applies ALTER DEFAULT PRIVILEGES. The grants for a schema add to those for the database. */
+export function accessOfNew(object: Securable, session: Session): ObjectAccess | undefined {
+  if (object.name === collectionNameOf('')) return undefined;
+  const [owner, kind] = [creatorOf(session), privilegeKindOf(object)];
+  const [general, special] = ['pg_catalog', sqlSchemaOf(object)].map(
+    (schema) =>
+      schemaEntryOf(session.schema.catalog(), session.namespace, schema).access?.defaults?.find(
+        (each) => each.owner === owner && each.kind === kind,
+      )?.grants,
+  );
+  const grants = special?.reduce(withGrant, general ?? initialGrants(kind)) ?? general;
+  return owner === databaseOwner ? grants && { grants } : { owner, grants };
+}
+
+/** Whether the caller has received the privilege to create objects in a schema. `pg_catalog` stands for the database. */
+export function mayCreateIn(
+  schema: string,
+  { caller: { principal }, privileges, namespace, schema: editor }: Session,
+): boolean {
+  const has = (name: string, privilege: string): boolean =>
+    privileges.has(principal, schemaEntryOf(editor.catalog(), namespace, name), privilege);
+  return isTemporary(schema)
+    ? privileges.isSqlRole(principal) && has('pg_catalog', 'T')
+    : has(schema, 'C');
+}

@@ -1,0 +1,278 @@
+// GRANT, REVOKE, ALTER DEFAULT PRIVILEGES and OWNER TO.
+
+import {
+  everyRole,
+  grantsOf,
+  initialGrants,
+  mustBeAllowed,
+  ownerOf,
+  privilegeKindOf,
+  privilegesOfKind,
+} from '@themisdb/database';
+import {
+  collectionNameOf,
+  databaseEntryName,
+  namespaceOfDatabase,
+  sqlNameOf,
+  sqlSchemaOf,
+  hasServerKeys,
+  type CollectionInfo,
+  type ObjectGrant,
+} from '@themisdb/catalog';
+import { mustRelation, sqlTree } from '@themisdb/planner';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import { routinesNamed } from '../../system-catalog/tables/listed-routines.ts';
+import { privilegeNames } from '../../system-catalog/functions/privileges.ts';
+import { creatorOf, except, withGrant, withoutGrant, withoutOrphans } from './access-lists.ts';
+import { changeDatabase, entryOf } from '../databases/database-statements.ts';
+import { objectNameOf, objectWord, type Ddl } from '../ddl-context.ts';
+import { targetType } from '../types/enum-statements.ts';
+import { changeOwner, mustActFor, ownerNamed, tryOwner } from './owners.ts';
+import { mustRoutine } from '../routines/routine-signature.ts';
+import { schemaCollection } from '../databases/schema-statements.ts';
+
+const { itemsOf, namesOf, nodeAs, nodesAs } = sqlTree;
+
+const kinds: Readonly<Partial<Record<pg.ObjectType, string>>> = {
+  OBJECT_TABLE: 'r',
+  OBJECT_SEQUENCE: 'S',
+  OBJECT_FUNCTION: 'f',
+  OBJECT_PROCEDURE: 'f',
+  OBJECT_ROUTINE: 'f',
+  OBJECT_AGGREGATE: 'f',
+  OBJECT_TYPE: 'T',
+  OBJECT_DOMAIN: 'T',
+  OBJECT_SCHEMA: 'n',
+  OBJECT_DATABASE: 'd',
+};
+
+function kindOf(type: pg.ObjectType): string {
+  const kind = kinds[type];
+  if (kind !== undefined) return kind;
+  throw unsupported(
+    `an owner or a privilege for a ${objectWord(type)}`,
+    'Leave the statement out.',
+  );
+}
+
+async function schemaEntry(name: string, ddl: Ddl): Promise<CollectionInfo> {
+  const { schema, namespace } = ddl.session;
+  return (
+    schema.catalog().find(namespace, collectionNameOf('', ddl.mustSchema(name))) ??
+    (await schemaCollection(name, ddl))
+  );
+}
+
+/** The entry of the session's database needs no permission to be created, because a new one grants nothing. */
+async function databaseEntry(name: string, ddl: Ddl): Promise<CollectionInfo> {
+  const { schema, namespace: own } = ddl.session;
+  const namespace = namespaceOfDatabase(name);
+  if (namespace !== own) await changeDatabase(name, ddl, () => ({}));
+  return (
+    schema.catalog().find(namespace, databaseEntryName) ??
+    (await ddl.collections.create(entryOf({}))).collection
+  );
+}
+
+async function objectOf(node: pg.Node, type: pg.ObjectType, ddl: Ddl): Promise<CollectionInfo> {
+  const kind = kindOf(type);
+  const range = nodeAs(node, 'RangeVar');
+  if (range !== undefined) {
+    const relation = mustRelation(range, ddl.schema);
+    if (kind === 'S' && privilegeKindOf(relation) !== kind)
+      throw sqlError('42809', `"${range.relname}" is not a sequence`);
+    return relation;
+  }
+  if (kind === 'f') return mustRoutine(node, type, ddl);
+  const name = objectNameOf(node);
+  return kind === 'T'
+    ? targetType(name, ddl)!
+    : await (kind === 'n' ? schemaEntry : databaseEntry)(name.relname!, ddl);
+}
+
+/** @throws 0LP01 for a privilege that such objects do not have. */
+function lettersOf({ privileges, objtype }: pg.GrantStmt, kind: string): string {
+  const [all] = privilegesOfKind[kind]!;
+  const letters = nodesAs(privileges, 'AccessPriv').map(({ priv_name: written = '', cols }) => {
+    if (cols !== undefined)
+      throw unsupported('a column privilege', 'Grant SELECT on a view that has these columns.');
+    const name = written.toUpperCase().replace(/^TEMP$/, 'TEMPORARY');
+    const letter = Object.keys(privilegeNames).find((each) => privilegeNames[each] === name);
+    if (letter === undefined) throw sqlError('42601', `unrecognized privilege type "${written}"`);
+    if (!all.includes(letter))
+      throw sqlError(
+        '0LP01',
+        `invalid privilege type ${name} for ${objectWord(objtype).toLowerCase()}`,
+      );
+    return letter;
+  });
+  return letters.join('') || all;
+}
+
+function applied(
+  grants: readonly ObjectGrant[],
+  statement: pg.GrantStmt,
+  { letters, owner, grantor }: { letters: string; owner: string; grantor?: string | undefined },
+  ddl: Ddl,
+): readonly ObjectGrant[] {
+  const { is_grant: isGrant, grant_option: isOption, grantees } = statement;
+  return nodesAs(grantees, 'RoleSpec').reduce((list, spec) => {
+    const role = ddl.role(spec, true);
+    if (isGrant && isOption && role === everyRole)
+      throw sqlError('0LP01', 'grant options can only be granted to roles');
+    // An owner always has all privileges.
+    if (role === owner) return list;
+    return isGrant
+      ? withGrant(list, { role, privileges: letters, grantable: isOption ? letters : '', grantor })
+      : withoutGrant(list, {
+          role,
+          privileges: isOption ? '' : letters,
+          grantable: letters,
+          grantor,
+        });
+  }, grants);
+}
+
+async function grantOn(object: CollectionInfo, statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
+  const {
+    caller: { principal },
+    privileges,
+  } = ddl.session;
+  const { namespace, name: collection } = object;
+  const wanted = lettersOf(statement, privilegeKindOf(object));
+  const request = { permission: 'collection:manage', namespace, collection } as const;
+  const isOwner = privileges.isAllowed(principal, request);
+  const shown =
+    sqlNameOf(object) || (collection === databaseEntryName ? namespace : sqlSchemaOf(object));
+  if (
+    !isOwner &&
+    (privileges.granted(principal, object) === '' || !privileges.isWithinLimits(principal, request))
+  )
+    throw sqlError(
+      '42501',
+      `permission denied for ${objectWord(statement.objtype).toLowerCase()} ${shown}`,
+    );
+  const option = isOwner
+    ? undefined
+    : grantsOf(object).find(
+        ({ role, grantable }) =>
+          privileges.rolesOf(principal).includes(role) &&
+          except(wanted, grantable) !== except(wanted, ''),
+      );
+  const letters = Array.from(wanted)
+    .filter((each) =>
+      isOwner ? privileges.has(principal, object, each) : option?.grantable.includes(each),
+    )
+    .join('');
+  if (letters === '' || (letters !== wanted && statement.privileges !== undefined))
+    ddl.scope.notice(
+      'WARNING',
+      statement.is_grant ? '01007' : '01006',
+      `${letters ? 'not all' : 'no'} privileges ${statement.is_grant ? 'were granted' : 'could be revoked'} for "${shown}"`,
+    );
+  if (letters === '') return;
+  // SELECT includes the plaintext of encrypted attributes.
+  if (hasServerKeys(object))
+    mustBeAllowed({ principal, namespace }, 'encrypted:read', privileges.isAllowed, collection);
+  const changed = applied(
+    grantsOf(object),
+    statement,
+    { letters, owner: ownerOf(object), grantor: option?.role },
+    ddl,
+  );
+  const grants = withoutOrphans(changed);
+  if (statement.behavior !== 'DROP_CASCADE' && JSON.stringify(grants) !== JSON.stringify(changed))
+    throw sqlError('2BP01', 'dependent privileges exist', {
+      hint: 'Use CASCADE to revoke them too.',
+    });
+  await ddl.changeAccess(object, { grants });
+}
+
+/** Whether GRANT names a system table or a built-in function, which every role may use. */
+function isBuiltIn(node: pg.Node, { names, schema: binding }: Ddl): boolean {
+  const range = nodeAs(node, 'RangeVar');
+  if (range !== undefined)
+    return binding.systemTable(range.schemaname ?? 'pg_catalog', range.relname!) !== undefined;
+  const [name, schema] = namesOf(nodeAs(node, 'ObjectWithArgs')?.objname).reverse();
+  return (
+    name !== undefined &&
+    names.routines(name, schema).length === 0 &&
+    names.hasRoutines(schema ?? 'pg_catalog') &&
+    routinesNamed(name).length > 0
+  );
+}
+
+export async function grant(statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
+  const { targtype, objtype, objects, grantees, grantor } = statement;
+  const kind = kindOf(objtype!);
+  for (const spec of nodesAs(grantees, 'RoleSpec')) ddl.role(spec, true);
+  if (grantor !== undefined && ownerNamed(grantor, ddl) !== creatorOf(ddl.session))
+    throw sqlError('0A000', 'grantor must be current user');
+  for (const node of objects!) {
+    if (isBuiltIn(node, ddl)) {
+      lettersOf(statement, kind);
+      if (statement.is_grant === true) continue;
+      throw unsupported(
+        'REVOKE on a system table or a built-in function',
+        'Leave the statement out. Every role may use these objects.',
+      );
+    }
+    const schema =
+      targtype === 'ACL_TARGET_ALL_IN_SCHEMA' ? ddl.mustSchema(namesOf([node])[0]!) : undefined;
+    const all =
+      schema === undefined
+        ? [await objectOf(node, objtype!, ddl)]
+        : ddl.everyCollection.filter(
+            (each) =>
+              sqlSchemaOf(each) === schema &&
+              privilegeKindOf(each) === kind &&
+              (objtype === 'OBJECT_ROUTINE' ||
+                (each.sql?.routine?.kind === 'procedure') === (objtype === 'OBJECT_PROCEDURE')),
+          );
+    for (const object of all) await grantOn(object, statement, ddl);
+  }
+}
+
+export async function alterDefaultPrivileges(
+  { options, action }: pg.AlterDefaultPrivilegesStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const listed = (name: string): readonly pg.Node[] =>
+    nodesAs(options, 'DefElem').flatMap(({ defname, arg }) =>
+      defname === name ? itemsOf(arg) : [],
+    );
+  const [kind, schemas] = [kindOf(action!.objtype!), namesOf(listed('schemas'))];
+  const letters = lettersOf(action!, kind);
+  const owners = nodesAs(listed('roles'), 'RoleSpec').map((spec) => ownerNamed(spec, ddl));
+  const { caller, privileges, namespace } = ddl.session;
+  if (
+    !privileges.holdsAnywhere(caller, 'C') ||
+    !privileges.isWithinLimits(caller.principal, { permission: 'collection:manage', namespace })
+  )
+    mustBeAllowed(caller, 'collection:manage', privileges.isAllowed);
+  if (kind === 'n' && schemas.length > 0)
+    throw sqlError('0LP01', 'cannot use IN SCHEMA clause when using GRANT/REVOKE ON SCHEMAS');
+  for (const owner of owners.length > 0 ? owners : [creatorOf(ddl.session)])
+    for (const schema of schemas.length > 0 ? schemas : [undefined]) {
+      mustActFor(owner, ddl);
+      const entry = await (schema === undefined
+        ? databaseEntry(ddl.scope.databaseName, ddl)
+        : schemaEntry(schema, ddl));
+      const { defaults = [] } = entry.access ?? {};
+      const old = defaults.find((each) => each.owner === owner && each.kind === kind);
+      const initial = schema === undefined ? initialGrants(kind) : [];
+      const grants = applied(old?.grants ?? initial, action!, { letters, owner }, ddl);
+      const own =
+        JSON.stringify(grants) === JSON.stringify(initial) ? [] : [{ owner, kind, grants }];
+      await ddl.changeAccess(entry, {
+        defaults: [...defaults.filter((each) => each !== old), ...own],
+      });
+    }
+}
+
+export async function alterOwner(
+  { objectType, object, newowner }: pg.AlterOwnerStmt,
+  ddl: Ddl,
+): Promise<void> {
+  await changeOwner(await objectOf(object!, objectType!, ddl), await tryOwner(newowner!, ddl), ddl);
+}

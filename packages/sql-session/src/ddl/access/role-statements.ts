@@ -1,0 +1,319 @@
+// CREATE, ALTER and DROP ROLE, and memberships. A role is a user of the server, in all its databases.
+
+import {
+  databaseOwner,
+  membershipsOf,
+  rolesNamedBy,
+  type RoleEdit,
+  type SqlRole,
+  type SqlRoles,
+} from '@themisdb/database';
+import {
+  databaseEntryName,
+  databaseNameOf,
+  sqlKindOf,
+  sqlNameOf,
+  sqlSchemaOf,
+  type ObjectGrant,
+} from '@themisdb/catalog';
+import { tryParseDate } from '@themisdb/protocol';
+import { sqlTree } from '@themisdb/planner';
+import { sqlError, types, unsupported, utcContext, type pg } from '@themisdb/sql';
+import { isPredefinedRole } from '../../system-catalog/session-roles.ts';
+import { withoutOrphans } from './access-lists.ts';
+import { settingsAfter } from '../databases/database-statements.ts';
+import { isOn, optionsOf, type Ddl } from '../ddl-context.ts';
+import { dependedOn } from '../dependencies.ts';
+import { dropObjects } from '../drop-objects.ts';
+import { changeOwner, mustActFor, ownerNamed } from './owners.ts';
+
+const { itemsOf, nodesAs } = sqlTree;
+
+const rolesMax = 10_000;
+const flags = {
+  canlogin: 'canLogIn',
+  superuser: 'isSuperuser',
+  inherit: 'inherits',
+  bypassrls: 'bypassesRowSecurity',
+} as const;
+const ofSuperusers = {
+  createdb: 'CREATEDB',
+  createrole: 'CREATEROLE',
+  isreplication: 'REPLICATION',
+};
+
+function edit(ddl: Ddl, change: RoleEdit): void {
+  ddl.scope.roles.edit(change);
+  ddl.auditAccess();
+}
+
+function mustRole(roles: SqlRoles, name: string): SqlRole {
+  const role = roles.get(name);
+  if (role !== undefined) return role;
+  if (isPredefinedRole(name))
+    throw unsupported(
+      `changing the role "${name}" or its members`,
+      'Give the user a role such as monitor, viewer or editor with themisdb user.',
+    );
+  if (name === databaseOwner)
+    throw unsupported(
+      'changing a role that is not a user of the server',
+      'Create the user with themisdb user add.',
+    );
+  throw sqlError('42704', `role "${name}" does not exist`);
+}
+
+function mustBeNew(roles: SqlRoles, name: string, ddl: Ddl): void {
+  if (name.startsWith('pg_') || name === 'token')
+    throw sqlError('42939', `role name "${name}" is reserved`);
+  if (roles.has(name) || name === ddl.scope.roles.loginName)
+    throw sqlError('42710', `role "${name}" already exists`);
+  if (!/^\w[\w.@+-]*$/.test(name))
+    throw sqlError('42602', `invalid role name "${name}"`, {
+      hint: 'Use letters, digits and _.@+-.',
+    });
+  if (roles.size >= rolesMax) throw sqlError('54000', `a server can have ${rolesMax} roles`);
+}
+
+function passwordOf(arg: pg.Node | undefined): string | null {
+  const password = sqlTree.nodeAs(arg, 'String')?.sval || null;
+  if (/^(SCRAM-SHA-256\$|md5[\da-f]{32}$)/.test(password ?? ''))
+    throw unsupported(
+      'a password that is already hashed',
+      'Give the password itself, which also serves logins over HTTP.',
+    );
+  if (password !== null && password.length > 1024)
+    throw sqlError('22023', 'a password can have 1024 characters');
+  return password;
+}
+
+function attributesOf(options: readonly pg.Node[] | undefined, ddl: Ddl): Partial<SqlRole> {
+  const given = optionsOf(options);
+  if (given.size < (options?.length ?? 0))
+    throw sqlError('42601', 'conflicting or redundant options');
+  if (given.has('adminmembers')) throw adminOption();
+  if ((given.get('connectionlimit') ?? '-1') !== '-1')
+    throw unsupported(
+      'CONNECTION LIMIT',
+      'Limit the connections in the configuration of the server, or in a pool.',
+    );
+  for (const [name, word] of Object.entries(ofSuperusers))
+    if (isOn(given.get(name)) && !isOn(given.get('superuser')))
+      throw unsupported(
+        `${word} without SUPERUSER`,
+        'Grant permissions on namespaces with themisdb user, or make the role the owner of a database.',
+      );
+  const password = nodesAs(options, 'DefElem').find(({ defname }) => defname === 'password');
+  const until = given.get('validUntil');
+  const end =
+    until &&
+    types.timestamptz.output(types.timestamptz.input(until, ddl.scope.context), utcContext);
+  return {
+    ...Object.fromEntries(
+      Object.entries(flags).flatMap(([name, flag]) =>
+        given.has(name) ? [[flag, isOn(given.get(name))]] : [],
+      ),
+    ),
+    ...(password && { password: passwordOf(password.arg), passwordEndsMs: undefined }),
+    ...(end !== undefined && {
+      passwordEndsMs:
+        end === 'infinity' ? undefined : (tryParseDate(`${end.replace(' ', 'T')}:00`) ?? 0),
+    }),
+  };
+}
+
+const adminOption = (): Error =>
+  unsupported(
+    'ADMIN OPTION',
+    'Memberships are managed by the users with the permission access:manage.',
+  );
+
+function listed(options: readonly pg.Node[] | undefined, name: string, ddl: Ddl): string[] {
+  return nodesAs(options, 'DefElem').flatMap(({ defname, arg }) =>
+    defname === name ? rolesIn(itemsOf(arg), ddl) : [],
+  );
+}
+
+const rolesIn = (nodes: readonly pg.Node[] | undefined, ddl: Ddl): string[] =>
+  nodesAs(nodes, 'RoleSpec').map((spec) => ddl.role(spec));
+
+function setMembers(
+  roles: Map<string, SqlRole>,
+  group: string,
+  members: readonly string[],
+  isMember: boolean,
+): void {
+  mustRole(roles, group);
+  // A client that is not a user can already become every role.
+  for (const name of members.filter((each) => each !== databaseOwner)) {
+    if (isMember && membershipsOf(roles, group, false).has(name))
+      throw sqlError('0LP01', `role "${group}" is a member of role "${name}"`);
+    const member = mustRole(roles, name);
+    roles.set(name, {
+      ...member,
+      memberOf: [...member.memberOf.filter((each) => each !== group), ...(isMember ? [group] : [])],
+    });
+  }
+}
+
+export function createRole(
+  { role: name = '', stmt_type, options }: pg.CreateRoleStmt,
+  ddl: Ddl,
+): void {
+  const plain = {
+    isSuperuser: false,
+    inherits: true,
+    bypassesRowSecurity: false,
+    memberOf: [],
+    settings: [],
+    isFromSql: true,
+  };
+  const role = {
+    ...plain,
+    name,
+    canLogIn: stmt_type === 'ROLESTMT_USER',
+    ...attributesOf(options, ddl),
+  };
+  const [groups, members] = [
+    listed(options, 'addroleto', ddl),
+    listed(options, 'rolemembers', ddl),
+  ];
+  edit(ddl, (roles) => {
+    mustBeNew(roles, name, ddl);
+    roles.set(name, role);
+    for (const group of groups) setMembers(roles, group, [name], true);
+    setMembers(roles, name, members, true);
+  });
+  if (role.password && ddl.session.caller.principal.type === 'unrestricted')
+    ddl.scope.notice(
+      'WARNING',
+      '01000',
+      'this server asks for no passwords until its first administrator is created with: themisdb user add',
+    );
+}
+
+export function alterRole({ role, options, action }: pg.AlterRoleStmt, ddl: Ddl): void {
+  const [name, attributes, members] = [
+    ddl.role(role!),
+    attributesOf(options, ddl),
+    listed(options, 'rolemembers', ddl),
+  ];
+  edit(ddl, (roles) => {
+    roles.set(name, { ...mustRole(roles, name), ...attributes });
+    setMembers(roles, name, members, action === 1);
+  });
+}
+
+export function setForRole({ role, database, setstmt }: pg.AlterRoleSetStmt, ddl: Ddl): void {
+  if (role === undefined || database !== undefined)
+    throw unsupported(
+      'ALTER ROLE with ALL or IN DATABASE',
+      'Use ALTER DATABASE … SET, or leave the clause out.',
+    );
+  const name = ddl.role(role);
+  edit(ddl, (roles) => {
+    const old = mustRole(roles, name);
+    roles.set(name, { ...old, settings: settingsAfter(old.settings, setstmt!, ddl) });
+  });
+}
+
+export function grantRole(
+  { granted_roles, grantee_roles, is_grant, opt }: pg.GrantRoleStmt,
+  ddl: Ddl,
+): void {
+  if (opt !== undefined) throw adminOption();
+  const members = rolesIn(grantee_roles, ddl);
+  edit(ddl, (roles) => {
+    for (const { priv_name: group } of nodesAs(granted_roles, 'AccessPriv'))
+      setMembers(roles, ddl.scope.roles.stored(group!) ?? group!, members, is_grant === true);
+  });
+}
+
+export function dropRoles({ roles: specs, missing_ok }: pg.DropRoleStmt, ddl: Ddl): void {
+  const { roles: own } = ddl.scope;
+  const catalog = ddl.session.schema.catalog();
+  for (const { rolename: name } of nodesAs(specs, 'RoleSpec')) {
+    if (name === undefined)
+      throw sqlError('22023', 'cannot use special role specifier in DROP ROLE');
+    if (
+      [own.loginName, ddl.names.userName, ddl.scope.setting('session_authorization')].includes(name)
+    )
+      throw sqlError('55006', 'current user cannot be dropped');
+    if (missing_ok === true && !own.all.has(name)) {
+      ddl.notice(`role "${name}" does not exist, skipping`);
+      continue;
+    }
+    const user = catalog
+      .namespaces()
+      .flatMap((each) => catalog.collections(each))
+      .find((each) => rolesNamedBy(each).includes(name));
+    edit(ddl, (roles) => {
+      const members = [...roles.values()].filter(({ memberOf }) => memberOf.includes(name));
+      setMembers(
+        roles,
+        name,
+        members.map((each) => each.name),
+        false,
+      );
+      if (user !== undefined)
+        throw sqlError(
+          '2BP01',
+          `role "${name}" cannot be dropped because some objects depend on it`,
+          {
+            detail: `${sqlKindOf(user)} ${sqlNameOf(user) || sqlSchemaOf(user)} in database ${databaseNameOf(user.namespace)}`,
+            hint: 'Run REASSIGN OWNED and DROP OWNED in that database first.',
+          },
+        );
+      roles.delete(name);
+    });
+  }
+}
+
+function formerOwners(nodes: readonly pg.Node[] | undefined, ddl: Ddl): string[] {
+  const names = rolesIn(nodes, ddl);
+  for (const name of names) mustActFor(name, ddl);
+  if (names.includes(databaseOwner))
+    throw sqlError('2BP01', 'the objects of this role are required by the database system');
+  return names;
+}
+
+export async function reassignOwned(
+  { roles, newrole }: pg.ReassignOwnedStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const [names, owner] = [formerOwners(roles, ddl), ownerNamed(newrole!, ddl)];
+  for (const object of ddl.everyCollection)
+    if (names.includes(object.access?.owner ?? '')) await changeOwner(object, owner, ddl);
+}
+
+export async function dropOwned({ roles, behavior }: pg.DropOwnedStmt, ddl: Ddl): Promise<void> {
+  const [names, cascades] = [formerOwners(roles, ddl), behavior === 'DROP_CASCADE'];
+  const owned = ddl.everyCollection.filter(
+    ({ name, access }) => name !== databaseEntryName && names.includes(access?.owner ?? ''),
+  );
+  const schemas = owned.filter(({ sql }) => sql?.isSchema).map(sqlSchemaOf);
+  const inside = ddl.everyCollection.filter(
+    (each) => schemas.includes(sqlSchemaOf(each)) && !owned.includes(each),
+  );
+  if (inside.length > 0 && !cascades)
+    throw dependedOn(`schema ${sqlSchemaOf(inside[0]!)}`, inside[0]!, ddl);
+  for (const { name } of [...owned, ...inside]) ddl.mustManage(name);
+  await dropObjects([...owned, ...inside], cascades, ddl);
+  const isKept = (role: string): boolean => !names.includes(role);
+  const kept = (grants: readonly ObjectGrant[]): readonly ObjectGrant[] =>
+    withoutOrphans(grants.filter(({ role }) => isKept(role)));
+  for (const object of ddl.everyCollection.filter((each) => !rolesNamedBy(each).every(isKept))) {
+    const { grants, defaults, policies } = object.access!;
+    // Otherwise a role could remove itself from a restrictive policy.
+    ddl.mustManage(object.name);
+    await ddl.changeAccess(object, {
+      grants: grants && kept(grants),
+      defaults: defaults
+        ?.filter(({ owner }) => isKept(owner))
+        .map((each) => ({ ...each, grants: kept(each.grants) })),
+      policies: policies
+        ?.map((each) => ({ ...each, roles: each.roles.filter(isKept) }))
+        .filter((each) => each.roles.length > 0),
+    });
+  }
+}

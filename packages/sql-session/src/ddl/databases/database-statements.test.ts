@@ -1,0 +1,38 @@
+import { namespaceOfDatabase } from '@themisdb/catalog';
+import { unrestricted } from '@themisdb/database';
+import { withDatabase } from '@themisdb/database/testing';
+import { expect, test } from 'vitest';
+import { TestConnection } from '../../testing/sql-connection.ts';
+import { mustAcceptConnections } from '../../system-catalog/databases.ts';
+
+test('a database of any name exists while it is empty, has its own defaults, and can be a template', () =>
+  withDatabase({ shards: 3 }, async ({ open }) => {
+    const connect = (name: string): TestConnection => {
+      mustAcceptConnections(open.store.catalog(), namespaceOfDatabase(name));
+      return new TestConnection(open, unrestricted, namespaceOfDatabase(name));
+    };
+    const admin = connect('postgres');
+    expect(() => connect('my-app.Test')).toThrow('database "my-app.Test" does not exist');
+    await admin.must('CREATE DATABASE "my-app.Test"');
+    expect(await admin.query('CREATE DATABASE "my-app.Test"')).toBe('ERROR 42P04');
+    expect(await admin.must('SELECT datname FROM pg_database WHERE NOT datistemplate')).toBe(
+      'default, my-app.Test, postgres',
+    );
+    await admin.must(`ALTER DATABASE "my-app.Test" SET timezone = 'Asia/Tokyo'`);
+    const app = connect('my-app.Test');
+    expect(await app.must("SELECT current_database(), current_setting('timezone')")).toBe(
+      'my-app.Test|Asia/Tokyo',
+    );
+    await app.must(`CREATE EXTENSION pgcrypto; CREATE TABLE p (id serial PRIMARY KEY); CREATE TABLE c (p int UNIQUE REFERENCES p);
+      INSERT INTO p DEFAULT VALUES; INSERT INTO c VALUES (1); CREATE MATERIALIZED VIEW m AS TABLE c`);
+
+    await admin.must('CREATE DATABASE copy TEMPLATE "my-app.Test"');
+    await admin.must('DROP DATABASE "my-app.Test"');
+    const copy = connect('copy');
+    expect(
+      await copy.must("SELECT p, nextval('p_id_seq'), (SELECT count(*) FROM pg_extension) FROM m"),
+    ).toBe('1|2|2');
+    expect(await copy.query('INSERT INTO c VALUES (1)')).toBe('ERROR 23505');
+    expect(await copy.query('DELETE FROM p')).toBe('ERROR 23503');
+    expect(await admin.query('DROP DATABASE "my-app.Test"')).toBe('ERROR 3D000');
+  }));

@@ -1,0 +1,233 @@
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import { isName } from '@themisdb/protocol';
+import {
+  databaseEntryName,
+  databaseNameOf,
+  namespaceOfDatabase,
+  type CollectionSpec,
+  type SqlDatabase,
+} from '@themisdb/catalog';
+import {
+  Collections,
+  copyNamespace,
+  databaseOwner,
+  embeddedCaller,
+  everyCollection,
+  mustBeAllowed,
+  Session,
+  systemNamespace,
+} from '@themisdb/database';
+import { isOn, optionsOf, type Ddl } from '../ddl-context.ts';
+import {
+  assignedText,
+  changeableSetting,
+  settingValue,
+} from '../../settings/setting-definitions.ts';
+import {
+  builtInTemplates,
+  databaseOf,
+  optionPair,
+  unknownDatabase,
+} from '../../system-catalog/databases.ts';
+import { checkedOptions, mustBeDefaultStorage } from '../tables/options.ts';
+import { mustActFor, tryOwner } from '../access/owners.ts';
+
+// CREATE, ALTER and DROP DATABASE. See system-catalog/databases.ts.
+
+/** Returns a session in a database, if the caller may manage all its collections. */
+function sessionIn(name: string, { session: { database, caller } }: Ddl): Session {
+  const namespace = namespaceOfDatabase(name);
+  if (!isName(namespace) || name === systemNamespace)
+    throw sqlError('42602', `invalid database name "${name}"`);
+  const other = embeddedCaller(namespace, caller.principal, caller.signal);
+  mustBeAllowed(other, 'collection:manage', database.isAllowed, everyCollection);
+  return new Session(database, other);
+}
+
+function exists({ database, namespace }: Session): boolean {
+  return database.store.catalog().namespaces().includes(namespace);
+}
+
+export function entryOf(database: SqlDatabase): CollectionSpec {
+  return {
+    name: databaseEntryName,
+    model: 'relational',
+    columns: [],
+    sql: { name: '', schema: 'pg_catalog', isSchema: true, database },
+  };
+}
+
+function propertiesOf(given: ReadonlyMap<string, string>): SqlDatabase {
+  // An option with the value DEFAULT reads as `true`.
+  if (!/^(utf-?8|unicode|6|true)$/i.test(given.get('encoding') ?? 'true'))
+    throw unsupported('an encoding other than UTF8', 'Leave the option out.');
+  if (!/^(-1|true)$/.test(given.get('connection_limit') ?? 'true'))
+    throw unsupported(
+      'CONNECTION LIMIT',
+      'Limit the connections in the configuration of the server, or in a pool.',
+    );
+  if (given.get('tablespace') !== 'true') mustBeDefaultStorage(given.get('tablespace'));
+  return {
+    ...(given.has('is_template') && { isTemplate: isOn(given.get('is_template')) }),
+    ...(given.has('allow_connections') && {
+      refusesConnections: !isOn(given.get('allow_connections')),
+    }),
+  };
+}
+
+export async function createDatabase(
+  { dbname, options }: pg.CreatedbStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const session = sessionIn(dbname!, ddl);
+  const { store } = session.database;
+  const given = checkedOptions(options, 'CREATE DATABASE');
+  const properties = propertiesOf(given);
+  const duplicate = (): Error => sqlError('42P04', `database "${dbname}" already exists`);
+  if (exists(session) || builtInTemplates.includes(dbname!)) throw duplicate();
+  const from = given.get('template') ?? 'true';
+  const template =
+    from === 'true' || builtInTemplates.includes(from) ? undefined : sessionIn(from, ddl);
+  if (template !== undefined && !exists(template))
+    throw sqlError('3D000', `template database "${from}" does not exist`);
+  const locale = given.get('icu_locale') ?? given.get('lc_collate') ?? given.get('locale') ?? 'C';
+  if (!/^(C|POSIX|C\.utf-?8|true)$/i.test(locale))
+    ddl.scope.notice(
+      'WARNING',
+      '01000',
+      `the database has the collation "C" instead of "${locale}"; declare other collations on its columns`,
+    );
+  const rolename = given.get('owner') ?? 'true';
+  const owner = rolename === 'true' ? undefined : await tryOwner({ rolename }, ddl);
+  const access = owner === undefined || owner === databaseOwner ? undefined : { owner };
+  if (access !== undefined) mustActFor(access.owner, ddl);
+  const collections = new Collections(session);
+  const isColocated = given.has('colocation')
+    ? isOn(given.get('colocation'))
+    : template && store.catalog().isColocated(template.namespace);
+  if (isColocated === true) await collections.setColocated(true);
+  const { extensions } =
+    template === undefined ? {} : databaseOf(store.catalog(), template.namespace);
+  // A copy that a crash has interrupted accepts no connections, and can only be dropped.
+  const first = entryOf(template === undefined ? properties : { refusesConnections: true });
+  const { collection: entry, isNew } = await collections.create(
+    { ...first, access },
+    { ifNotExists: true },
+  );
+  if (!isNew) throw duplicate();
+  if (template === undefined) return;
+  try {
+    await copyNamespace(template, session);
+    await store.alterCollection(store.catalog().byId(entry.id)!, {
+      sql: entryOf({ extensions, ...properties }).sql,
+    });
+  } catch (error) {
+    await store.dropNamespace(session.namespace).catch(() => undefined);
+    throw error;
+  }
+}
+
+/** Changes the properties of a database, as part of the session's transaction. */
+export async function changeDatabase(
+  name: string,
+  ddl: Ddl,
+  change: (before: SqlDatabase) => SqlDatabase,
+): Promise<void> {
+  const session = sessionIn(name, ddl);
+  if (!exists(session) && session.namespace !== ddl.session.namespace) throw unknownDatabase(name);
+  session.schemaTransaction = ddl.session.schemaTransaction;
+  const collections = new Collections(session, { handlesDependents: false });
+  const before = session.schema.catalog().find(session.namespace, databaseEntryName)?.sql?.database;
+  const entry = entryOf({ ...before, ...change(before ?? {}) });
+  await (before === undefined
+    ? collections.create(entry)
+    : collections.alter(entry.name, { sql: { definition: entry.sql! } }));
+}
+
+export function alterDatabase({ dbname, options }: pg.AlterDatabaseStmt, ddl: Ddl): Promise<void> {
+  const properties = propertiesOf(checkedOptions(options, 'ALTER DATABASE'));
+  if (
+    properties.refusesConnections === true &&
+    namespaceOfDatabase(dbname!) === ddl.session.namespace
+  )
+    throw sqlError('22023', 'cannot disallow connections for current database');
+  return changeDatabase(dbname!, ddl, () => properties);
+}
+
+const settingsMax = 100;
+
+export function setForDatabase(
+  { dbname, setstmt }: pg.AlterDatabaseSetStmt,
+  ddl: Ddl,
+): Promise<void> {
+  return changeDatabase(dbname!, ddl, ({ settings = [] }) => ({
+    settings: settingsAfter(settings, setstmt!, ddl),
+  }));
+}
+
+/** Applies SET or RESET to the settings with which the sessions of a database or a role start. */
+export function settingsAfter(
+  before: readonly string[],
+  setstmt: pg.VariableSetStmt,
+  ddl: Ddl,
+): string[] {
+  const { kind, name = '' } = setstmt;
+  if (kind === 'VAR_RESET_ALL') return [];
+  const text = kind === 'VAR_SET_CURRENT' ? ddl.scope.setting(name) : assignedText(setstmt);
+  const definition = changeableSetting(name);
+  if (definition.isRestricted === true)
+    throw unsupported(
+      `a default of ${name} for a database or a role`,
+      'Run SET in the sessions that need it.',
+    );
+  const added = text === undefined ? [] : [`${definition.name}=${settingValue(definition, text)}`];
+  const settings = [...before.filter((each) => optionPair(each)[0] !== definition.name), ...added];
+  if (settings.length > settingsMax)
+    throw sqlError('54000', `a database or a role can have at most ${settingsMax} settings`);
+  return settings;
+}
+
+export async function dropDatabase(
+  { dbname, missing_ok, options }: pg.DropdbStmt,
+  ddl: Ddl,
+): Promise<void> {
+  if (namespaceOfDatabase(dbname!) === ddl.session.namespace)
+    throw sqlError('55006', 'cannot drop the currently open database');
+  const session = sessionIn(dbname!, ddl);
+  const { namespace, database } = session;
+  if (
+    builtInTemplates.includes(dbname!) ||
+    databaseOf(database.store.catalog(), namespace).isTemplate === true
+  )
+    throw sqlError('42809', 'cannot drop a template database');
+  await awaitUnused(namespace, optionsOf(options).has('force'), ddl);
+  if (exists(session))
+    await ddl.scope.audited([{ namespace, operation: 'drop' }], () =>
+      new Collections(session).dropAll(),
+    );
+  else if (missing_ok === true) ddl.notice(`database "${dbname}" does not exist, skipping`);
+  else throw sqlError('3D000', `database "${dbname}" does not exist`);
+}
+
+const closing = { pollMs: 100, polls: 50 };
+
+/** Gives the connections to a database some time to end, and with `isForced` closes them. @throws 55006 */
+async function awaitUnused(
+  namespace: string,
+  isForced: boolean,
+  { scope: { monitor }, session: { caller, database } }: Ddl,
+): Promise<void> {
+  for (let poll = 0; ; poll++) {
+    const { sessions = [] } = await caller.wait(monitor.collect('sessions'));
+    const users = sessions.filter((each) => each.namespace === namespace);
+    if (users.length === 0) return;
+    if (poll === closing.polls)
+      throw sqlError(
+        '55006',
+        `database "${databaseNameOf(namespace)}" is being accessed by other users`,
+        { hint: 'Close their connections, or add WITH (FORCE).' },
+      );
+    if (isForced) for (const { pid } of users) await monitor.signal(pid, 'terminate');
+    await caller.wait(database.env.timers.sleep(closing.pollMs));
+  }
+}

@@ -1,0 +1,144 @@
+// CREATE, ALTER and DROP SCHEMA. The schema `public` always exists: DROP SCHEMA only empties it.
+
+import {
+  collectionNameOf,
+  isTemporary,
+  sqlKindOf,
+  sqlSchemaOf,
+  type CollectionInfo,
+} from '@themisdb/catalog';
+import { sqlTree } from '@themisdb/planner';
+import { quoteIdentifier, sqlError, sqlTokens, type ParsedStatement, type pg } from '@themisdb/sql';
+import { publicSchemaComment } from '../../system-catalog/tables/descriptions.ts';
+import { qualifiedNameOf, type Ddl } from '../ddl-context.ts';
+import { dependedOn, ownersOf } from '../dependencies.ts';
+import { dropObjects } from '../drop-objects.ts';
+import { changeOwner, tryOwner } from '../access/owners.ts';
+import { move } from '../rename.ts';
+import { moveExtensions } from './extension-statements.ts';
+
+function contentsOf(schema: string, ddl: Ddl): CollectionInfo[] {
+  return ddl.everyCollection.filter((each) => sqlSchemaOf(each) === schema);
+}
+
+/** Returns the collection that stands for a schema, which has its comment. It is created if necessary. */
+export async function schemaCollection(schema: string, ddl: Ddl): Promise<CollectionInfo> {
+  ddl.mustManage(collectionNameOf('', schema));
+  const found = contentsOf(schema, ddl).find(({ sql }) => sql?.isSchema);
+  return (
+    found ??
+    ddl.create(
+      { schema, name: '' },
+      {
+        model: 'relational',
+        columns: [],
+        sql: { isSchema: true, ...(schema === 'public' && { comment: publicSchemaComment }) },
+      },
+    )
+  );
+}
+
+function isNewSchema(name: string, ddl: Ddl, mayExist: boolean = false): boolean {
+  ddl.mustManage(collectionNameOf('', name));
+  if (name.startsWith('pg_'))
+    throw sqlError('42939', `unacceptable schema name "${name}"`, {
+      detail: 'The prefix "pg_" is reserved for system schemas.',
+    });
+  if (name !== 'information_schema' && contentsOf(name, ddl).length === 0) return true;
+  if (!mayExist) throw sqlError('42P06', `schema "${name}" already exists`);
+  ddl.notice(`schema "${name}" already exists, skipping`, '42P06');
+  return false;
+}
+
+export async function createSchema(
+  { schemaname, authrole, schemaElts, if_not_exists }: pg.CreateSchemaStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const name = schemaname ?? authrole!.rolename ?? ddl.names.userName;
+  if (isNewSchema(name, ddl, if_not_exists) && name !== 'public')
+    await changeOwner(
+      await schemaCollection(name, ddl),
+      authrole && (await tryOwner(authrole, ddl)),
+      ddl,
+    );
+  if (schemaElts !== undefined) await createElements(name, ddl);
+}
+
+const elementOrder = [
+  'CreateSeqStmt',
+  'CreateStmt',
+  'ViewStmt',
+  'IndexStmt',
+  'CreateTrigStmt',
+  'GrantStmt',
+];
+
+/** Runs the statements inside CREATE SCHEMA, with the new schema at the front of the search path. */
+async function createElements(schema: string, ddl: Ddl): Promise<void> {
+  const {
+    scope,
+    statement: { text },
+  } = ddl;
+  const starts = [...sqlTokens(text)]
+    .filter((token) => /^(create|grant)$/i.test(token.text))
+    .slice(1)
+    .map(({ start }) => start);
+  const rank = ({ tree }: ParsedStatement): number =>
+    elementOrder.indexOf(sqlTree.typeOfNode(tree));
+  const elements = starts
+    .map((start, i) => ddl.parse(text.slice(start, starts[i + 1])))
+    .sort((a, b) => rank(a) - rank(b));
+  const path = scope.setting('search_path');
+  scope.changeSetting('search_path', `${quoteIdentifier(schema)}, ${path}`, true);
+  try {
+    for (const element of elements) {
+      const { relation, view, sequence } = Object.values(element.tree)[0] as Partial<
+        Record<string, pg.RangeVar>
+      >;
+      const { schemaname = schema } = relation ?? view ?? sequence ?? {};
+      if (schemaname !== schema)
+        throw sqlError(
+          '42P15',
+          `CREATE specifies a schema (${schemaname}) different from the one being created (${schema})`,
+        );
+      await ddl.run(element);
+    }
+  } finally {
+    scope.changeSetting('search_path', path, true);
+  }
+}
+
+export async function dropSchemas(
+  { objects, behavior, missing_ok }: pg.DropStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const cascades = behavior === 'DROP_CASCADE';
+  const given = sqlTree.namesOf(objects).flatMap((name) => {
+    if (missing_ok === true && name !== 'pg_temp' && !ddl.names.path.existing.has(name)) {
+      ddl.notice(`schema "${name}" does not exist, skipping`);
+      return [];
+    }
+    const contents = contentsOf(ddl.mustSchema(name), ddl);
+    for (const each of contents) ddl.mustManage(each.name);
+    const object = contents.find((each) => sqlKindOf(each) !== 'schema');
+    if (object !== undefined && !cascades) throw dependedOn(`schema ${name}`, object, ddl);
+    return contents;
+  });
+  await dropObjects([...new Set(given)], cascades, ddl);
+  for (const name of sqlTree.namesOf(objects)) await moveExtensions(name, undefined, ddl);
+}
+
+export async function renameSchema({ subname, newname }: pg.RenameStmt, ddl: Ddl): Promise<void> {
+  const [from, schema] = [ddl.mustSchema(subname!), newname!];
+  if (isTemporary(from)) throw sqlError('0A000', 'cannot rename a temporary schema');
+  isNewSchema(schema, ddl);
+  const contents = contentsOf(from, ddl);
+  for (const { name } of contents) ddl.mustManage(name);
+  await ddl.redefine(await schemaCollection(from, ddl), {}, { schema, name: '' });
+  await moveExtensions(from, schema, ddl);
+  // A table takes its sequences with it.
+  for (const each of contents.filter(
+    (other) => sqlKindOf(other) !== 'schema' && ownersOf(other, ddl).length === 0,
+  ))
+    await move(ddl.collections.get(each.name), { ...qualifiedNameOf(each), schema }, ddl);
+}

@@ -1,0 +1,186 @@
+// CREATE, ALTER and DROP PUBLICATION. Each table and schema knows the publications that list it, so it can be renamed.
+import {
+  sqlNameOf,
+  sqlSchemaOf,
+  type CollectionInfo,
+  type SqlPublication,
+} from '@themisdb/catalog';
+import { sqlTree } from '@themisdb/planner';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import { oidOfName } from '../../system-catalog/names/oids.ts';
+import { isPublishable, mustPublication } from '../../system-catalog/publications.ts';
+import { changeDatabase } from '../databases/database-statements.ts';
+import { anyRelation, isOn, optionsOf, type Ddl } from '../ddl-context.ts';
+import { schemaCollection } from '../databases/schema-statements.ts';
+
+const allOperations = ['insert', 'update', 'delete', 'truncate'];
+const publicationsMax = 100;
+
+/** Returns undefined unless the statement concerns a publication. */
+export function publicationChangeOf(
+  tree: pg.Node,
+): { readonly tag: string; run(ddl: Ddl): Promise<void> } | undefined {
+  if ('CreatePublicationStmt' in tree)
+    return { tag: 'CREATE PUBLICATION', run: (ddl) => create(tree.CreatePublicationStmt, ddl) };
+  if ('DropStmt' in tree && tree.DropStmt.removeType === 'OBJECT_PUBLICATION')
+    return { tag: 'DROP PUBLICATION', run: (ddl) => drop(tree.DropStmt, ddl) };
+  const tag = 'ALTER PUBLICATION';
+  if ('AlterPublicationStmt' in tree)
+    return { tag, run: (ddl) => alter(tree.AlterPublicationStmt, ddl) };
+  if ('RenameStmt' in tree && tree.RenameStmt.renameType === 'OBJECT_PUBLICATION') {
+    const { object, newname } = tree.RenameStmt;
+    return {
+      tag,
+      run: (ddl) => save({ ...named(sqlTree.namesOf([object!])[0]!, ddl), name: newname! }, ddl),
+    };
+  }
+  // A publication belongs to the owners of its database. Dumps have this statement.
+  if ('AlterOwnerStmt' in tree && tree.AlterOwnerStmt.objectType === 'OBJECT_PUBLICATION')
+    return {
+      tag,
+      run: (ddl) => save(named(sqlTree.namesOf([tree.AlterOwnerStmt.object!])[0]!, ddl), ddl),
+    };
+  return undefined;
+}
+
+function named(name: string, { session }: Ddl): SqlPublication {
+  return mustPublication(session.schema.catalog(), session.namespace, name);
+}
+
+function save(publication: SqlPublication, ddl: Ddl): Promise<void> {
+  return changeDatabase(ddl.scope.databaseName, ddl, ({ publications = [] }) => {
+    const others = publications.filter(({ id }) => id !== publication.id);
+    if (others.some(({ name }) => name === publication.name))
+      throw sqlError('42710', `publication "${publication.name}" already exists`);
+    if (others.length >= publicationsMax)
+      throw sqlError('54000', `a database can have at most ${publicationsMax} publications`);
+    return { publications: [...others, publication] };
+  });
+}
+
+function operationsIn(options: readonly pg.Node[] | undefined): string[] | undefined {
+  const given = optionsOf(options);
+  for (const [name, value] of given) {
+    if (name === 'publish') continue;
+    if (name !== 'publish_via_partition_root')
+      throw sqlError('42601', `unrecognized publication parameter: "${name}"`);
+    if (isOn(value)) throw unsupported(name, 'Create the same partitions on the subscriber.');
+  }
+  const operations = given
+    .get('publish')
+    ?.toLowerCase()
+    .split(/[\s,]+/)
+    .filter((each) => each !== '');
+  const unknown = operations?.find((each) => !allOperations.includes(each));
+  if (unknown !== undefined)
+    throw sqlError('42601', `unrecognized value for publication option "publish": "${unknown}"`);
+  return operations;
+}
+
+async function membersIn(
+  objects: readonly pg.Node[] | undefined,
+  ddl: Ddl,
+): Promise<CollectionInfo[]> {
+  const members: CollectionInfo[] = [];
+  for (const { name, pubtable } of sqlTree.nodesAs(objects, 'PublicationObjSpec')) {
+    if ((pubtable?.whereClause ?? pubtable?.columns) !== undefined)
+      throw unsupported(
+        'a row filter or a column list in a publication',
+        'Publish the whole table.',
+      );
+    const member =
+      pubtable === undefined
+        ? await schemaCollection(ddl.mustSchema(name ?? ddl.names.path.listed[0] ?? ''), ddl)
+        : ddl.target(pubtable.relation!, anyRelation)!;
+    if (pubtable !== undefined && !isPublishable(member))
+      throw sqlError('22023', `cannot add relation "${sqlNameOf(member)}" to publication`, {
+        detail:
+          'Views, sequences, temporary tables, time series and collections that clients encrypt cannot be published.',
+      });
+    members.push(member);
+  }
+  return members;
+}
+
+async function setListed(
+  members: readonly CollectionInfo[],
+  id: number,
+  isListed: boolean,
+  ddl: Ddl,
+): Promise<void> {
+  for (const member of members) {
+    const publications = [
+      ...(member.access?.publications ?? []).filter((each) => each !== id),
+      ...(isListed ? [id] : []),
+    ];
+    await ddl.changeAccess(member, {
+      publications: publications.length > 0 ? publications : undefined,
+    });
+  }
+}
+
+function clear(id: number, ddl: Ddl): Promise<void> {
+  return setListed(
+    ddl.everyCollection.filter(({ access }) => access?.publications?.includes(id)),
+    id,
+    false,
+    ddl,
+  );
+}
+
+async function create(
+  { pubname, options, pubobjects, for_all_tables = false }: pg.CreatePublicationStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const id = oidOfName(`publication ${ddl.session.database.env.random.u32()}`);
+  await save(
+    {
+      id,
+      name: pubname!,
+      hasAllTables: for_all_tables,
+      operations: operationsIn(options) ?? allOperations,
+    },
+    ddl,
+  );
+  await setListed(await membersIn(pubobjects, ddl), id, true, ddl);
+  ddl.auditAccess();
+}
+
+async function alter(
+  { pubname, options, pubobjects, action }: pg.AlterPublicationStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const publication = named(pubname!, ddl);
+  await save({ ...publication, operations: operationsIn(options) ?? publication.operations }, ddl);
+  if (pubobjects === undefined) return;
+  if (publication.hasAllTables)
+    throw sqlError('55000', `publication "${pubname}" is defined as FOR ALL TABLES`);
+  if (action === 'AP_SetObjects') await clear(publication.id, ddl);
+  const [members, adds] = [await membersIn(pubobjects, ddl), action !== 'AP_DropObjects'];
+  const wrong = members.find(
+    ({ access }) => (access?.publications ?? []).includes(publication.id) === adds,
+  );
+  if (wrong !== undefined)
+    throw sqlError(
+      adds ? '42710' : '42704',
+      `"${sqlNameOf(wrong) || sqlSchemaOf(wrong)}" is ${adds ? 'already' : 'not'} a member of publication "${pubname}"`,
+    );
+  await setListed(members, publication.id, adds, ddl);
+}
+
+async function drop({ objects, missing_ok }: pg.DropStmt, ddl: Ddl): Promise<void> {
+  for (const name of sqlTree.namesOf(objects)) {
+    if (
+      missing_ok === true &&
+      ddl.names.database.publications?.some((each) => each.name === name) !== true
+    ) {
+      ddl.notice(`publication "${name}" does not exist, skipping`);
+      continue;
+    }
+    const { id } = named(name, ddl);
+    await changeDatabase(ddl.scope.databaseName, ddl, ({ publications = [] }) => ({
+      publications: publications.filter((each) => each.id !== id),
+    }));
+    await clear(id, ddl);
+  }
+}

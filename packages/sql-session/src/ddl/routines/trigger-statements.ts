@@ -1,0 +1,308 @@
+// CREATE, ALTER and DROP TRIGGER. The triggers of a table are part of its definition.
+import {
+  parentOf,
+  partitionsOf,
+  sqlKindOf,
+  sqlNameOf,
+  type CollectionInfo,
+  type SqlDefinition,
+  type SqlName,
+  type SqlTrigger,
+  type TriggerEvent,
+} from '@themisdb/catalog';
+import {
+  bindStatement,
+  rowTypeOf,
+  sqlTree,
+  tableColumns,
+  type RelationName,
+} from '@themisdb/planner';
+import { qualifiedName, sqlError, unsupported, type pg } from '@themisdb/sql';
+import { returnsPseudoType } from '../../plpgsql/syntax.ts';
+import { conditionNames, isBuiltInTrigger } from '../../plpgsql/trigger-functions.ts';
+import { eventBits } from '../../system-catalog/stored-code.ts';
+import {
+  edited,
+  expressionPrefix,
+  inExpression,
+  type Edit,
+} from '../../system-catalog/names/stored-text.ts';
+import { deferrableOf } from '../tables/constraint-attributes.ts';
+import { anyRelation, qualifiedNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
+
+const { namesOf, nodesAs } = sqlTree;
+const triggersMax = 200;
+const timingBits = { before: 2, instead: 64 };
+
+/** Partitions have copies of the row triggers of their parent. */
+export async function setTriggers(
+  table: CollectionInfo,
+  all: readonly SqlTrigger[],
+  ddl: Ddl,
+): Promise<CollectionInfo> {
+  const triggers = all.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const twice = triggers.find(({ name }, i) => name === triggers[i + 1]?.name);
+  if (twice !== undefined)
+    throw sqlError(
+      '42710',
+      `trigger "${twice.name}" for relation "${sqlNameOf(table)}" already exists`,
+    );
+  if (triggers.length > triggersMax)
+    throw sqlError('54000', `a table can have at most ${triggersMax} triggers`);
+  for (const { table: partition } of partitionsOf(table, ddl.session.catalog))
+    await setTriggers(
+      partition,
+      [...ownTriggers(partition, table), ...triggers.filter(({ level }) => level === 'row')],
+      ddl,
+    );
+  return await ddl.session.schema.alterCollection(table, {
+    sql: { ...table.sql, triggers: triggers.length > 0 ? triggers : undefined },
+  });
+}
+
+/** The triggers that a partition has not inherited. */
+export function ownTriggers({ sql }: CollectionInfo, parent: CollectionInfo): SqlTrigger[] {
+  return (sql!.triggers ?? []).filter(
+    ({ name }) => !parent.sql!.triggers?.some((each) => each.name === name && each.level === 'row'),
+  );
+}
+
+export async function createTrigger(create: pg.CreateTrigStmt, ddl: Ddl): Promise<void> {
+  const {
+    trigname,
+    relation,
+    row = false,
+    timing = 0,
+    events = 0,
+    whenClause,
+    isconstraint,
+    replace = false,
+  } = create;
+  const table = ddl.target(relation!, ['table', 'view'], false, 't')!;
+  const isView = table.sql?.view !== undefined;
+  if (isView ? row && timing !== timingBits.instead : timing === timingBits.instead)
+    throw sqlError('42809', `"${relation!.relname}" is a ${sqlKindOf(table)}`, {
+      detail: 'It cannot have triggers of this kind.',
+    });
+  if (isView)
+    throw unsupported(
+      'a trigger on a view',
+      'Views are read-only. Call a function that writes to the tables.',
+    );
+  if (table.model === 'timeseries' || table.encryption !== undefined)
+    throw unsupported(
+      'a trigger on a time series or an encrypted collection',
+      'Follow the change feed.',
+    );
+  const transitions = nodesAs(create.transitionRels, 'TriggerTransition');
+  if (transitions.length > 0 && table.sql?.partitioning !== undefined)
+    throw unsupported('a transition table for a partitioned table', 'Use a row trigger.');
+  const trigger: SqlTrigger = {
+    name: trigname!,
+    timing: timing === timingBits.before ? 'before' : 'after',
+    level: row ? 'row' : 'statement',
+    events: (Object.keys(eventBits) as TriggerEvent[]).filter((event) => events & eventBits[event]),
+    columns: create.columns && namesOf(create.columns),
+    condition: whenClause && ddl.source.of(whenClause),
+    function: mustTriggerFunction(create, ddl),
+    args: nodesAs(create.args, 'String').map(({ sval = '' }) => sval),
+    enabled: 'O',
+    oldTable: transitions.find(({ isNew }) => !isNew)?.name,
+    newTable: transitions.find(({ isNew }) => isNew)?.name,
+    isConstraint: isconstraint,
+    deferrable: deferrableOf(create),
+  };
+  if (row && trigger.events.includes('truncate'))
+    throw sqlError('0A000', 'TRUNCATE FOR EACH ROW triggers are not supported');
+  for (const [i, name] of (trigger.columns ?? []).entries()) {
+    if (tableColumns(table).every((each) => each.name !== name))
+      throw sqlError('42703', `column "${name}" of relation "${relation!.relname}" does not exist`);
+    if (trigger.columns!.indexOf(name) < i)
+      throw sqlError('42701', `column "${name}" specified more than once`);
+  }
+  for (const transition of transitions) checkTransition(trigger, transition);
+  if (whenClause !== undefined) checkCondition(trigger, whenClause, table, ddl);
+  await setTriggers(
+    table,
+    [
+      ...(table.sql?.triggers ?? []).filter(
+        (each) => !replace || each.name !== trigname || each.isConstraint,
+      ),
+      trigger,
+    ],
+    ddl,
+  );
+}
+
+function mustTriggerFunction({ funcname }: pg.CreateTrigStmt, ddl: Ddl): SqlName {
+  const [name, schema] = namesOf(funcname).reverse() as [string, string?];
+  const entry = ddl.names
+    .routines(name, schema)
+    .find(({ sql }) => sql!.routine!.parameters.length === 0);
+  if (
+    entry === undefined &&
+    isBuiltInTrigger(name) &&
+    ddl.names.hasRoutines(schema ?? 'pg_catalog')
+  )
+    return { schema: 'pg_catalog', name };
+  if (entry === undefined)
+    throw sqlError('42883', `function ${namesOf(funcname).join('.')}() does not exist`);
+  if (!returnsPseudoType(entry.sql!.routine!, 'trigger'))
+    throw sqlError('42P17', `function ${name} must return type trigger`);
+  if (!ddl.session.privileges.has(ddl.session.caller.principal, entry, 'X'))
+    throw sqlError('42501', `permission denied for function ${name}`);
+  return qualifiedNameOf(entry);
+}
+
+function checkTransition(
+  { timing, events, columns, oldTable, newTable }: SqlTrigger,
+  { isNew = false, isTable, name }: pg.TriggerTransition,
+): void {
+  const side = isNew ? 'NEW' : 'OLD';
+  if (timing !== 'after')
+    throw sqlError('42P17', 'transition table name can only be specified for an AFTER trigger');
+  if (isTable !== true || events.length > 1 || columns !== undefined || events[0] === 'truncate')
+    throw sqlError(
+      '0A000',
+      'transition tables need a trigger for one of INSERT, UPDATE and DELETE, without a column list',
+    );
+  if (events[0] === (isNew ? 'delete' : 'insert'))
+    throw sqlError(
+      '42P17',
+      `${side} TABLE cannot be specified for a trigger on ${events[0].toUpperCase()}`,
+    );
+  if (oldTable === newTable || name !== (isNew ? newTable : oldTable))
+    throw sqlError('42P17', `${side} TABLE needs one name of its own`);
+}
+
+function checkCondition(
+  { level, events, condition }: SqlTrigger,
+  clause: pg.Node,
+  table: CollectionInfo,
+  ddl: Ddl,
+): void {
+  sqlTree.walk(clause, (node) => {
+    if ('SubLink' in node) throw sqlError('0A000', 'cannot use subquery in trigger WHEN condition');
+    if (!('ColumnRef' in node)) return;
+    const [side, column] = namesOf(node.ColumnRef.fields);
+    const lacking =
+      level === 'statement'
+        ? level
+        : events.find((event) => event === (side === 'old' ? 'insert' : 'delete'))?.toUpperCase();
+    if (lacking !== undefined)
+      throw sqlError(
+        '42P17',
+        `${lacking} trigger's WHEN condition cannot reference ${side!.toUpperCase()} values`,
+      );
+    if (/^(ctid|tableoid)$/.test(column ?? ''))
+      throw sqlError('42P17', "a trigger's WHEN condition cannot reference system columns");
+  });
+  const { parsed, names, slots } = conditionNames().link(
+    ddl.parseStored(`SELECT WHERE ${condition}`),
+  );
+  bindStatement(
+    parsed.tree,
+    { ...ddl.schema, variables: { names, conflict: 'error' } },
+    slots.map(() => rowTypeOf(table)),
+  );
+}
+
+function mustHaveTrigger(table: CollectionInfo, name: string): readonly SqlTrigger[] {
+  if (table.sql?.triggers?.some((each) => each.name === name)) return table.sql.triggers;
+  throw sqlError('42704', `trigger "${name}" for table "${sqlNameOf(table)}" does not exist`);
+}
+
+export async function changeTrigger(
+  relation: RelationName,
+  name: string,
+  patch: Partial<SqlTrigger>,
+  ddl: Ddl,
+): Promise<void> {
+  const table = ddl.target(relation, anyRelation)!;
+  await setTriggers(
+    table,
+    mustHaveTrigger(table, name).map((each) => (each.name === name ? { ...each, ...patch } : each)),
+    ddl,
+  );
+}
+
+export async function dropTrigger({ objects, missing_ok }: pg.DropStmt, ddl: Ddl): Promise<void> {
+  const parts = namesOf(sqlTree.itemsOf(objects![0]));
+  const name = parts.pop()!;
+  const table = ddl.target(relationNameOf(parts), anyRelation, missing_ok);
+  if (table === undefined) return;
+  if (missing_ok === true && !table.sql?.triggers?.some((each) => each.name === name))
+    return ddl.notice(
+      `trigger "${name}" for relation "${parts.join('.')}" does not exist, skipping`,
+    );
+  const parent = parentOf(table, ddl.session.schema.catalog());
+  if (parent?.sql!.triggers?.some((each) => each.name === name && each.level === 'row'))
+    throw sqlError(
+      '2BP01',
+      `cannot drop trigger ${name} because it is inherited from table ${sqlNameOf(parent)}`,
+    );
+  await setTriggers(
+    table,
+    mustHaveTrigger(table, name).filter((each) => each.name !== name),
+    ddl,
+  );
+}
+
+/** Carries out ENABLE and DISABLE TRIGGER among the commands of ALTER TABLE. */
+export async function enableTriggers(
+  table: CollectionInfo | undefined,
+  commands: readonly pg.AlterTableCmd[],
+  ddl: Ddl,
+): Promise<void> {
+  if (table === undefined) return;
+  let triggers = table.sql?.triggers;
+  for (const { subtype, name } of commands.filter((each) => each.subtype!.includes('Trig'))) {
+    const enabled = (/Disable|Always|Replica/.exec(subtype!)?.[0][0] ??
+      'O') as SqlTrigger['enabled'];
+    if (name !== undefined) mustHaveTrigger(table, name);
+    triggers = triggers?.map((each) =>
+      (name ?? each.name) === each.name ? { ...each, enabled } : each,
+    );
+  }
+  if (triggers !== undefined) await setTriggers(table, triggers, ddl);
+}
+
+/** Returns the same trigger unless it names the column. */
+export function triggerWithColumn(
+  trigger: SqlTrigger,
+  from: string,
+  to: string,
+  ddl: Ddl,
+): SqlTrigger {
+  const { columns, condition } = trigger;
+  const edits: Edit[] = [];
+  sqlTree.walk(condition && ddl.names.parse(expressionPrefix + condition), (node) => {
+    const { fields, location } = sqlTree.nodeAs(node, 'ColumnRef') ?? {};
+    const [side, name] = namesOf(fields);
+    if (name === from)
+      edits.push({ location: location!, tokens: 3, text: qualifiedName(to, side) });
+  });
+  if (edits.length === 0 && columns?.includes(from) !== true) return trigger;
+  return {
+    ...trigger,
+    columns: columns?.map((name) => (name === from ? to : name)),
+    condition: condition && inExpression(condition, (text) => edited(text, edits)),
+  };
+}
+
+/** @throws 2BP01 without `cascades`, if a trigger names the column. */
+export function triggersWithoutColumn(
+  triggers: SqlDefinition['triggers'],
+  column: string,
+  cascades: boolean,
+  ddl: Ddl,
+): SqlDefinition['triggers'] {
+  return triggers?.filter((each) => {
+    const isKept = triggerWithColumn(each, column, column, ddl) === each;
+    if (isKept || cascades) return isKept;
+    throw sqlError('2BP01', `cannot drop column ${column} because other objects depend on it`, {
+      detail: `trigger ${each.name} depends on column ${column}`,
+      hint: 'Use DROP ... CASCADE to drop the dependent objects too.',
+    });
+  });
+}

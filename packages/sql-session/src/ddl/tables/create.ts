@@ -1,0 +1,363 @@
+import {
+  isTemporary,
+  sqlNameOf,
+  sqlSchemaOf,
+  type CollectionInfo,
+  type ColumnSpec,
+  type SqlDefinition,
+  type SqlView,
+} from '@themisdb/catalog';
+import { sqlColumnType } from '@themisdb/models';
+import { bindStatement, sqlTree, type BoundStatement } from '@themisdb/planner';
+import {
+  formatType,
+  qualifiedName,
+  quoteIdentifier,
+  sqlError,
+  unsupported,
+  type pg,
+} from '@themisdb/sql';
+import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
+import { referencesIn } from '../../system-catalog/names/stored-text.ts';
+import type { Ddl } from '../ddl-context.ts';
+import { addLike } from './like-clause.ts';
+import { checkedOptions, mustBeDefaultStorage, tuningOf } from './options.ts';
+import { partitioningOf } from './partition-bounds.ts';
+import { addColumnsOf, attachPartition, mustBePartitioned } from './partitions.ts';
+import { withTimesFixed } from '../stored-literals.ts';
+import { createSequencesOf } from './table-change.ts';
+import { columnOfType, TableDraft } from './table-draft.ts';
+import { protectViews, withStarsExpanded } from '../view-columns.ts';
+import { declareModel, entityTypeOf, withOptions } from './models.ts';
+import { tableMethods } from '../../system-catalog/models.ts';
+import { encryptionOption } from './json-options.ts';
+
+const { namesOf, nodeAs } = sqlTree;
+
+const commitActions: Readonly<Partial<Record<pg.OnCommitAction, SqlDefinition['onCommit']>>> = {
+  ONCOMMIT_DROP: 'drop',
+  ONCOMMIT_DELETE_ROWS: 'delete rows',
+};
+
+async function createFrom(
+  draft: TableDraft,
+  { rel, options, onCommit: action = 'ONCOMMIT_NOOP', tableSpaceName, accessMethod }: pg.IntoClause,
+): Promise<CollectionInfo> {
+  mustBeDefaultStorage(tableSpaceName, accessMethod);
+  if (action !== 'ONCOMMIT_NOOP' && !isTemporary(draft.schema))
+    throw sqlError('42P16', 'ON COMMIT can only be used on temporary tables');
+  // The other storage parameters of PostgreSQL have no effect.
+  const given = checkedOptions(options, 'table');
+  if (given.has('shard_key')) draft.shardKey = attributeOfColumn(given.get('shard_key')!);
+  draft.encryption = encryptionOption(given) ?? draft.encryption;
+  const { shardKey, encryption } = draft;
+  if (shardKey !== undefined) {
+    draft.change(shardKey, { notNull: true });
+    if (!/^(text|varchar|int[248]|uuid)$/.test(draft.column(shardKey).sql!.type))
+      throw unsupported(
+        `the type of the shard key "${shardKey}"`,
+        'Choose a column of type text, varchar, uuid or an integer type.',
+      );
+  }
+  const type = entityTypeOf(draft);
+  await createSequencesOf(draft);
+  const { sql, ...rest } = draft.finish();
+  const own = { ...sql, onCommit: commitActions[action], tuning: tuningOf(options, rel) };
+  return await draft.ddl.create(
+    draft,
+    withOptions(
+      { model: 'relational', type, shardKey, encryption, ...rest, sql: own },
+      given,
+      draft.ddl,
+    ),
+  );
+}
+
+export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void> {
+  const {
+    relation,
+    tableElts = [],
+    inhRelations,
+    partspec,
+    partbound,
+    ofTypename,
+    if_not_exists,
+    tablespacename = 'pg_default',
+    oncommit,
+  } = create;
+  const name = ddl.place(relation!);
+  if (partbound === undefined && (inhRelations ?? ofTypename))
+    throw unsupported('table inheritance', 'Use PARTITION BY, or copy the columns with LIKE.');
+  if (!ddl.isNew(name, if_not_exists)) return;
+  // A partitioned table has no access method, so a dump leaves that of the previous table in effect.
+  const preset = partspec ? undefined : ddl.scope.setting('default_table_access_method');
+  const method = create.accessMethod ?? preset ?? 'heap';
+  if (method !== 'heap' && tableMethods.includes(method)) {
+    mustBeDefaultStorage(tablespacename);
+    if (partspec ?? partbound)
+      throw unsupported(
+        `partitioning a table USING ${method}`,
+        'Its rows are distributed over the shards automatically.',
+      );
+    if (oncommit !== 'ONCOMMIT_NOOP')
+      throw unsupported(`ON COMMIT for a table USING ${method}`, 'Leave the clause out.');
+    const spec = {
+      ...declareModel(method, tableElts, ddl),
+      sql: { tuning: tuningOf(create.options, relation) },
+    };
+    return void (await ddl.create(
+      name,
+      withOptions(spec, checkedOptions(create.options, 'table'), ddl),
+    ));
+  }
+  const draft = new TableDraft(ddl, name);
+  const parent =
+    partbound && mustBePartitioned(ddl.target(nodeAs(inhRelations![0], 'RangeVar')!, ['table'])!);
+  if (parent !== undefined) addColumnsOf(parent, draft);
+  const constraints = tableElts.flatMap((element): [pg.Constraint, string | undefined][] => {
+    if ('Constraint' in element) return [[element.Constraint, undefined]];
+    if ('ColumnDef' in element)
+      return (
+        parent ? overrideColumn(element.ColumnDef, draft) : draft.addColumn(element.ColumnDef)
+      ).map((each) => [each, element.ColumnDef.colname]);
+    addLike(draft, nodeAs(element, 'TableLikeClause')!);
+    return [];
+  });
+  for (const [constraint, column] of constraints) draft.addConstraint(constraint, column);
+  if (partspec !== undefined) draft.properties = { partitioning: partitioningOf(partspec, draft) };
+  const table = await createFrom(draft, {
+    ...create,
+    rel: relation!,
+    onCommit: oncommit!,
+    tableSpaceName: tablespacename,
+  });
+  if (parent !== undefined) await attachPartition(parent, table, partbound!, ddl);
+}
+
+/** Applies the options that a partition gives a column of its parent. */
+function overrideColumn(
+  { colname, constraints }: pg.ColumnDef,
+  draft: TableDraft,
+): pg.Constraint[] {
+  if (
+    sqlTree.nodesAs(constraints, 'Constraint').some(({ contype }) => contype === 'CONSTR_DEFAULT')
+  )
+    draft.setDefault(colname!, undefined);
+  return draft.addColumnOptions(draft.column(colname!).name, constraints);
+}
+
+/** The columns that hold the results of a query. */
+function columnsOf(
+  { columns, parameterTypes }: BoundStatement,
+  names: readonly string[],
+  verb: string,
+): ColumnSpec[] {
+  if (parameterTypes.length > 0)
+    throw unsupported(`a parameter in ${verb}`, 'Write the value as a literal.');
+  if (names.length > columns!.length)
+    throw sqlError('42601', `${verb} specifies more column names than columns`);
+  const specs = columns!.map((column, i) => columnOfType(names[i] ?? column.name, column));
+  const twice = specs.find(({ name }, i) => specs.findIndex((each) => each.name === name) !== i);
+  if (twice !== undefined)
+    throw sqlError('42701', `column "${columnOfAttribute(twice.name)}" specified more than once`);
+  return specs;
+}
+
+/** It is only a warning, because a summary of all tenants has no shard key. */
+function warnIfUnconfined({ ddl, name, shardKey }: TableDraft, { plan }: BoundStatement): void {
+  const source = plan.reads.find((each) => each.shardKey !== undefined);
+  const { placement } = ddl.session.database.store;
+  if (shardKey !== undefined || source === undefined) return;
+  if (placement !== undefined && placement.confinedTenants.size > 0)
+    ddl.scope.notice(
+      'WARNING',
+      '01000',
+      `"${name}" has no shard key, so the placement policies of tenants do not cover its rows`,
+      { hint: `Create it WITH (shard_key = ${source.shardKey}).` },
+    );
+}
+
+/** CREATE TABLE AS and SELECT INTO. Returns the command tag. */
+export async function createTableAs(
+  { query, into, if_not_exists }: pg.CreateTableAsStmt,
+  ddl: Ddl,
+): Promise<string> {
+  const { rel, colNames, skipData } = into!;
+  const { variables, declared } = ddl.statement;
+  if (!('SelectStmt' in query!))
+    throw unsupported('CREATE TABLE AS EXECUTE', 'Write the query in the statement.');
+  const name = ddl.place(rel!);
+  if (!ddl.isNew(name, if_not_exists)) return 'CREATE TABLE AS';
+  const draft = new TableDraft(ddl, name);
+  const bound = variables
+    ? { ...bindStatement(query, { ...ddl.schema, variables }, declared!), parameterTypes: [] }
+    : bindStatement(query, ddl.schema, []);
+  draft.columns = columnsOf(bound, namesOf(colNames), 'CREATE TABLE AS');
+  // The new table must not take the place of one that the query reads.
+  const selectStmt = JSON.parse(JSON.stringify(query)) as pg.Node;
+  for (const each of referencesIn(selectStmt)) {
+    const schema = ddl.names.schemaOf(each.kind, each);
+    if (schema !== undefined) each.qualify(schema);
+  }
+  await createFrom(draft, into!);
+  warnIfUnconfined(draft, bound);
+  if (skipData === true) return 'CREATE TABLE AS';
+  const { count } = await ddl.run({
+    ...ddl.statement,
+    tree: {
+      InsertStmt: { relation: { schemaname: name.schema, relname: name.name }, selectStmt },
+    },
+  });
+  return `SELECT ${count}`;
+}
+
+export async function createView(
+  { view, aliases, query, replace, withCheckOption, options }: pg.ViewStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const bound = bindStatement(query!, ddl.schema, []);
+  const readsTemporary = bound.named.some((each) => isTemporary(each.name));
+  if (readsTemporary && view!.relpersistence !== 't')
+    ddl.notice(`view "${view!.relname}" will be a temporary view`);
+  const name = ddl.place(readsTemporary ? { ...view, relpersistence: 't' } : view!);
+  if (withCheckOption !== 'NO_CHECK_OPTION' || checkedOptions(options, 'view').has('check_option'))
+    throw unsupported('WITH CHECK OPTION', 'Views are read-only; leave the clause out.');
+  const old =
+    replace === true && ddl.relations.named(name) !== undefined
+      ? ddl.target({ schemaname: name.schema, relname: name.name }, ['view'])
+      : undefined;
+  if (old === undefined) ddl.isNew(name);
+  // The parser rewrites CREATE RECURSIVE VIEW to a WITH query, which has no location.
+  const isRecursive = nodeAs(query, 'SelectStmt')!.withClause?.location === -1;
+  const [self, list] = [
+    quoteIdentifier(name.name),
+    namesOf(aliases).map(quoteIdentifier).join(', '),
+  ];
+  const text = ddl.source.viewQuery((given) =>
+    isRecursive
+      ? `WITH RECURSIVE ${self} (${list}) AS (${given}) SELECT ${list} FROM ${self}`
+      : given,
+  );
+  const columns = columnsOf(bound, namesOf(aliases), 'CREATE VIEW');
+  const sql = { view: viewOf(text, bound, columns, ddl), tuning: tuningOf(options) };
+  if (old === undefined)
+    return void (await ddl.create(name, {
+      model: 'relational',
+      columns,
+      sql,
+    }));
+  mustExtend(old, columns);
+  const changed = { columns, sql: { ...old.sql, ...sql } };
+  await protectViews(old, changed, ddl);
+  await ddl.redefine(old, changed);
+}
+
+function viewOf(
+  text: string,
+  bound: BoundStatement,
+  columns: readonly ColumnSpec[],
+  ddl: Ddl,
+): SqlView {
+  if (bound.plan.modifies)
+    throw sqlError('0A000', 'views must not contain data-modifying statements in WITH');
+  const view = {
+    text: withStarsExpanded(text, ddl),
+    outputs: bound.columns!.map((column) => column.name),
+    sources: bound.named.map((each) => each.name),
+  };
+  return withTimesFixed({ columns, sql: { view } }, '', ddl).sql!.view!;
+}
+
+/** A materialized view is a table with a stored query. Returns the command tag. */
+export async function createMaterializedView(
+  { query, into, if_not_exists }: pg.CreateTableAsStmt,
+  ddl: Ddl,
+): Promise<string> {
+  const verb = 'CREATE MATERIALIZED VIEW';
+  const name = ddl.place(into!.rel!);
+  if (!ddl.isNew(name, if_not_exists)) return verb;
+  const bound = bindStatement(query!, ddl.schema, []);
+  if (bound.named.some((each) => isTemporary(each.name)))
+    throw sqlError('0A000', 'materialized views must not use temporary tables or views');
+  const draft = new TableDraft(ddl, name);
+  draft.columns = columnsOf(bound, namesOf(into!.colNames), verb);
+  const view = viewOf(
+    ddl.source.viewQuery((text) => text),
+    bound,
+    draft.columns,
+    ddl,
+  );
+  const count = await populate(await createFrom(draft, into!), view, into!.skipData, ddl);
+  warnIfUnconfined(draft, bound);
+  return count === undefined ? verb : `SELECT ${count}`;
+}
+
+/** The transaction fills a private copy, so readers see the old rows until it commits, with or without CONCURRENTLY. */
+export async function refreshMaterializedView(
+  { relation, concurrent, skipData }: pg.RefreshMatViewStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const { name, sql } = ddl.target(relation!, ['materialized view'])!;
+  if (concurrent === true) {
+    if (sql!.view!.materialized === 'empty')
+      throw sqlError(
+        '0A000',
+        'CONCURRENTLY cannot be used when the materialized view is not populated',
+      );
+    if (skipData === true)
+      throw sqlError('42601', 'CONCURRENTLY and WITH NO DATA options cannot be used together');
+    if (
+      !sql!.indexes?.some(
+        ({ isUnique, predicate, keys }) =>
+          isUnique && !predicate && keys.every(({ column }) => column),
+      )
+    )
+      throw sqlError(
+        '55000',
+        `cannot refresh materialized view "${relation!.relname}" concurrently`,
+        {
+          hint: 'Create a unique index with no WHERE clause on one or more columns of the materialized view.',
+        },
+      );
+  }
+  await ddl.collections.truncate(name);
+  const table = await ddl.redefine(ddl.collections.get(name), { sql: { view: undefined } });
+  const fill = (): Promise<unknown> => populate(table, sql!.view!, skipData, ddl);
+  // The owner has written the query, and can read its result.
+  await (table.access?.owner === undefined ? fill() : ddl.scope.roles.asOwnerOf(table, fill));
+}
+
+/** Fills an empty table, and turns it into a materialized view. Returns the number of rows. */
+async function populate(
+  table: CollectionInfo,
+  view: SqlView,
+  skipData: boolean | undefined,
+  ddl: Ddl,
+): Promise<number | undefined> {
+  const columns = table.columns!.map(({ name }) => quoteIdentifier(name)).join(', ');
+  const target = qualifiedName(sqlNameOf(table), sqlSchemaOf(table));
+  const insert = `INSERT INTO ${target} SELECT ${columns} FROM (${view.text}) query ${columns && `(${columns})`}`;
+  const filled = skipData === true ? undefined : await ddl.run(ddl.parseStored(insert));
+  await ddl.redefine(ddl.collections.get(table.name), {
+    sql: { view: { ...view, materialized: filled ? 'populated' : 'empty' } },
+  });
+  return filled?.count;
+}
+
+/** CREATE OR REPLACE VIEW may only add columns. @throws 42P16 */
+function mustExtend(view: CollectionInfo, columns: readonly ColumnSpec[]): void {
+  const shown = (column: ColumnSpec): string =>
+    formatType(sqlColumnType(column).type, sqlColumnType(column).typmod);
+  for (const [i, before] of view.columns!.entries()) {
+    const after = columns[i];
+    const problem =
+      after === undefined
+        ? `cannot drop columns from view "${sqlNameOf(view)}"`
+        : after.name !== before.name
+          ? `cannot change name of view column "${before.name}" to "${after.name}"`
+          : shown(after) !== shown(before)
+            ? `cannot change data type of view column "${before.name}" from ${shown(before)} to ${shown(after)}`
+            : undefined;
+    if (problem !== undefined) throw sqlError('42P16', problem);
+  }
+}

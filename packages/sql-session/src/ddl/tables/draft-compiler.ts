@@ -1,0 +1,144 @@
+// Turns the SQL text in a table's draft into the expressions and fields that storage evaluates.
+
+import { domainOf, sqlColumnType } from '@themisdb/models';
+import { compileGinIndex, defaultOfColumn, hasDomain, parseSqlExpression } from '@themisdb/planner';
+import { quoteIdentifier, sqlError, unsupported } from '@themisdb/sql';
+import {
+  encryptionOf,
+  type CollectionInfo,
+  type ColumnSpec,
+  type SqlIndex,
+} from '@themisdb/catalog';
+import { fieldOfColumn, indexOfSql } from '@themisdb/storage';
+import { attributesOfField, encryptedIndex } from '@themisdb/database';
+import { columnOfAttribute } from '@themisdb/protocol';
+import { invertedClassOf, isInverted } from '../../system-catalog/tables/operator-classes.ts';
+import type { DraftIndex, TableDraft } from './table-draft.ts';
+
+/** Compiles the default or the generation expression of a column. */
+export function compileColumn(draft: TableDraft, given: ColumnSpec): ColumnSpec {
+  const isChecked = hasDomain({ type: sqlColumnType(given).type, domain: domainOf(given) });
+  const domainCheck = isChecked
+    ? (draft.compile(quoteIdentifier(columnOfAttribute(given.name)), { kind: 'domain' }).text ??
+      true)
+    : undefined;
+  // The default that a column has from its domain is compiled again too.
+  const column: ColumnSpec =
+    (domainCheck ?? given.sql?.domainCheck) === undefined
+      ? given
+      : {
+          ...given,
+          default: undefined,
+          defaultExpression: undefined,
+          sql: { ...given.sql!, domainCheck, needsSession: undefined },
+        };
+  const text = defaultOfColumn(column);
+  if (text === undefined) return column;
+  if (column.generated === undefined) {
+    const { constant, text: computed } = draft.compile(text, {
+      kind: 'DEFAULT expression',
+      column,
+    });
+    return {
+      ...column,
+      sql: { ...column.sql!, needsSession: computed === undefined || undefined },
+      default: constant ?? undefined,
+      defaultExpression: constant === undefined ? computed : undefined,
+    };
+  }
+  const {
+    text: generated,
+    isImmutable,
+    columns,
+  } = draft.compile(text, { kind: 'column generation expression', column });
+  if (!isImmutable) throw sqlError('42P17', 'generation expression is not immutable');
+  const other = columns.find((name) => draft.column(name).generated !== undefined);
+  if (other !== undefined)
+    throw sqlError(
+      '42P17',
+      `cannot use generated column "${other}" in column generation expression`,
+    );
+  return { ...column, generated };
+}
+
+/** Determines the stored fields of an index. For an encrypted column, these are its search tokens. */
+export function compileIndex(draft: TableDraft, index: DraftIndex): SqlIndex {
+  const plain = compileFields(draft, index);
+  if (draft.encryption === undefined) return plain;
+  for (const field of [...plain.fields, ...(plain.claimFields ?? [])]) {
+    const secret = attributesOfField(field).find((name) => encryptionOf(draft, name));
+    if (secret !== undefined && index.constraint === 'primary')
+      throw unsupported(
+        `the encrypted column "${secret}" in a primary key`,
+        'A primary key is stored in plaintext. Use UNIQUE, and another primary key.',
+      );
+    if (secret !== undefined && secret !== field)
+      throw unsupported(
+        `an index that computes with the encrypted column "${secret}"`,
+        'Leave out expressions, WHERE and DEFERRABLE, and use a type whose values are compared as they are stored, such as text.',
+      );
+  }
+  return { ...plain, fields: encryptedIndex(draft, indexOfSql(plain)).fields };
+}
+
+/** The fields of an index over the plaintext. */
+export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
+  const { keys, isUnique, constraint } = index;
+  const { schema } = draft.ddl;
+  const predicate =
+    index.predicate === undefined ? undefined : parseSqlExpression(index.predicate, { schema });
+  const { method } = index;
+  if (isInverted(method)) {
+    const table = {
+      name: draft.name,
+      model: 'relational',
+      columns: [...draft.columns],
+      indexes: [],
+    } as unknown as CollectionInfo;
+    const parsed = keys.map(({ text, operatorClass }) => ({
+      node: parseSqlExpression(text, { schema }),
+      classFor: invertedClassOf.bind(undefined, method, operatorClass),
+    }));
+    return {
+      ...index,
+      textConfig: undefined,
+      ...compileGinIndex(parsed, predicate, table, schema),
+      isEnforcing: false,
+    };
+  }
+  const fields = keys.map(({ column, text }) => {
+    const type = column === undefined ? undefined : sqlColumnType(draft.column(column));
+    if (type?.type.isComparable === false)
+      throw sqlError(
+        '42704',
+        `data type ${type.type.displayName} has no default operator class for access method "btree"`,
+      );
+    // A row with a null field is not null itself.
+    const key = predicate !== undefined && index.nullsNotDistinct === true ? `ROW(${text})` : text;
+    const partial = draft.compile(key, { kind: 'index expression', predicate });
+    if (!partial.isImmutable)
+      throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
+    if (predicate !== undefined) return `(${partial.text})`;
+    return column !== undefined && isIndexedAsStored(draft.column(column))
+      ? fieldOfColumn(draft.column(column).name)
+      : `(${partial.text})`;
+  });
+  if (index.deferrable !== undefined) {
+    const claimFields = keys.map(
+      ({ text }) => `(NOT_NULL(${draft.compile(text, { kind: 'index expression' }).text}))`,
+    );
+    return { ...index, fields, claimFields, isEnforcing: false };
+  }
+  // The `_key` makes a primary key unique, unless equal values can be stored in different forms.
+  const isEnforcing =
+    isUnique &&
+    (constraint !== 'primary' ||
+      keys.some(({ column }) => !isIndexedAsStored(draft.column(column!))));
+  return { ...index, fields: [...new Set(fields)], isEnforcing };
+}
+
+/** The index of an enum column holds the labels. It serves only equality, but survives ALTER TYPE. */
+function isIndexedAsStored(column: ColumnSpec): boolean {
+  const { type, isOrdered } = sqlColumnType(column);
+  return isOrdered || type.enum !== undefined;
+}

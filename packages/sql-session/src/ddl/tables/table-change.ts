@@ -1,0 +1,461 @@
+import type { Value, ValueObject } from '@themisdb/base';
+import { domainOf, sqlColumnType } from '@themisdb/models';
+import {
+  sqlNameOf,
+  partitionsOf,
+  type CollectionInfo,
+  type ColumnSpec,
+  type SqlDefinition,
+} from '@themisdb/catalog';
+import { defaultOfColumn, nextvalText, sqlTree } from '@themisdb/planner';
+import { rowExpressionCompiler } from '@themisdb/query';
+import {
+  formatType,
+  qualifiedName,
+  quoteIdentifier,
+  sqlError,
+  unsupported,
+  type pg,
+} from '@themisdb/sql';
+import { columnPairsOf, findColumn, isUniqueOn, type WriteOrigin } from '@themisdb/storage';
+import { columnOfAttribute } from '@themisdb/protocol';
+import { foreignKeyName } from '../../system-catalog/names/relations.ts';
+import type { QualifiedName } from '../../system-catalog/names/stored-text.ts';
+import { optionsOf, type Ddl } from '../ddl-context.ts';
+import { dependedOn, ownedSequences, viewsOn } from '../dependencies.ts';
+import { dropAll, dropForeignKeys, dropOrphans } from '../drop.ts';
+import { failBuild } from './failed-build.ts';
+import { defineSequence } from '../sequences/sequence-options.ts';
+import { changeSequence } from '../sequences/sequence-statements.ts';
+import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
+import { triggersWithoutColumn } from '../routines/trigger-statements.ts';
+import { changeBreaks, protectViews, survives } from '../view-columns.ts';
+import { changeProperty } from './table-properties.ts';
+import { isWidening } from './widening.ts';
+import { current, forPartitions, inherit, setBound } from './partition-draft.ts';
+import { boundCheck } from './partition-bounds.ts';
+
+const { itemsOf, nodeAs, nodesAs } = sqlTree;
+
+/** Creates the sequences that the new columns of a draft need. */
+export async function createSequencesOf({ ddl, schema, sequences }: TableDraft): Promise<void> {
+  for (const [name, sequence] of sequences)
+    await ddl.create({ schema, name }, { sql: { sequence } });
+}
+
+/** Computes the new value of a column from the old row. */
+type Conversion = (row: ValueObject) => Value | Promise<Value>;
+
+/** One atomic change of a table, which the store carries out as a migration. */
+export class TableChange {
+  readonly draft: TableDraft;
+  readonly #old: CollectionInfo;
+  readonly #conversions = new Map<string, Conversion>();
+  /** The old columns whose values may change or go. */
+  readonly #changed = new Set<string>();
+  readonly #dropped: string[] = [];
+  /** The new columns that have one value in all existing rows. */
+  readonly #constants = new Map<string, Conversion>();
+  /** The options for the sequences of identity columns, by the name of the sequence. */
+  readonly #sequenceOptions = new Map<string, readonly pg.Node[]>();
+  renamed: Record<string, string> = {};
+  cascades = false;
+  readonly commands: pg.AlterTableCmd[] = [];
+
+  constructor(old: CollectionInfo, ddl: Ddl) {
+    this.#old = old;
+    this.draft = draftOf(old, ddl);
+  }
+
+  apply(command: pg.AlterTableCmd): void {
+    const { draft } = this;
+    const { subtype, def, missing_ok, behavior } = command;
+    const name = command.name!;
+    this.commands.push(command);
+    this.cascades ||= behavior === 'DROP_CASCADE';
+    switch (subtype) {
+      case 'AT_AddColumn':
+        return this.#addColumn(nodeAs(def, 'ColumnDef')!, missing_ok === true);
+      case 'AT_DropColumn':
+        if (missing_ok === true && !draft.hasColumn(name))
+          return draft.ddl.notice(
+            `column "${name}" of relation "${draft.name}" does not exist, skipping`,
+          );
+        if (findColumn(this.#old.columns, name) !== undefined)
+          this.#dropped.push(draft.column(name).name);
+        draft.properties = {
+          ...draft.properties,
+          triggers: triggersWithoutColumn(
+            draft.properties.triggers,
+            name,
+            this.cascades,
+            draft.ddl,
+          ),
+        };
+        return draft.dropColumn(name);
+      case 'AT_ColumnDefault':
+        return draft.setDefault(name, def);
+      case 'AT_SetNotNull':
+        return draft.change(name, { notNull: true });
+      case 'AT_DropNotNull':
+        if (draft.primaryKey?.columns.includes(draft.column(name).name))
+          throw sqlError('42P16', `column "${name}" is in a primary key`);
+        if (draft.column(name).sql?.identity !== undefined)
+          throw sqlError(
+            '42601',
+            `column "${name}" of relation "${draft.name}" is an identity column`,
+          );
+        return draft.change(name, { notNull: undefined });
+      case 'AT_AlterColumnType':
+        return this.#setType(name, nodeAs(def, 'ColumnDef')!);
+      case 'AT_AddConstraint':
+        return draft.addConstraint(nodeAs(def, 'Constraint')!);
+      case 'AT_DropConstraint':
+        return this.#dropConstraint(name, missing_ok === true);
+      case 'AT_AddIdentity':
+        if (
+          draft.column(name).notNull !== true ||
+          (draft.column(name).sql?.expression ?? draft.column(name).sql?.identity) !== undefined
+        )
+          throw sqlError(
+            '55000',
+            `column "${name}" of relation "${draft.name}" must be declared NOT NULL, and have no default, before identity can be added`,
+          );
+        return draft.addIdentity(name, nodeAs(def, 'Constraint')!);
+      case 'AT_DropIdentity':
+        if (draft.column(name).sql?.identity !== undefined)
+          return draft.change(name, {}, { identity: undefined, sequence: undefined });
+        if (missing_ok !== true)
+          throw sqlError(
+            '55000',
+            `column "${name}" of relation "${draft.name}" is not an identity column`,
+          );
+        return;
+      case 'AT_DropExpression':
+        if (draft.column(name).generated !== undefined)
+          return draft.change(name, { generated: undefined }, { expression: undefined });
+        if (missing_ok === true) return;
+        throw sqlError(
+          '55000',
+          `column "${name}" of relation "${draft.name}" is not a stored generated column`,
+        );
+      case 'AT_SetIdentity':
+        return this.#setIdentity(name, itemsOf(def));
+      default:
+        return changeProperty(draft, command);
+    }
+  }
+
+  /** Gives each value of a column a new one. */
+  convert(name: string, conversion: Conversion): void {
+    this.#conversions.set(name, conversion);
+    this.#changed.add(name);
+  }
+
+  #setIdentity(name: string, options: readonly pg.Node[]): void {
+    const { draft } = this;
+    const { identity, sequence } = draft.column(name).sql ?? {};
+    if (identity === undefined)
+      throw sqlError(
+        '55000',
+        `column "${name}" of relation "${draft.name}" is not an identity column`,
+      );
+    const when = optionsOf(options).get('generated');
+    // The parser gives the code of the letter in `pg_attribute.attidentity`.
+    if (when !== undefined)
+      draft.change(
+        name,
+        {},
+        { identity: String.fromCharCode(Number(when)) === 'a' ? 'always' : 'by default' },
+      );
+    if (nodesAs(options, 'DefElem').some(({ defname }) => defname !== 'generated'))
+      this.#addSequenceOptions(sequence!, options);
+  }
+
+  #addSequenceOptions(sequence: string, options: readonly pg.Node[]): void {
+    const { sequences } = this.draft;
+    if (sequences.has(sequence))
+      return void sequences.set(
+        sequence,
+        defineSequence(options, undefined, sequences.get(sequence)),
+      );
+    this.#sequenceOptions.set(sequence, [
+      ...(this.#sequenceOptions.get(sequence) ?? []),
+      ...options,
+    ]);
+  }
+
+  #addColumn(definition: pg.ColumnDef, mayExist: boolean): void {
+    const { draft } = this;
+    const { ddl } = draft;
+    const name = definition.colname!;
+    if (mayExist && draft.hasColumn(name))
+      return ddl.notice(
+        `column "${name}" of relation "${draft.name}" already exists, skipping`,
+        '42701',
+      );
+    for (const constraint of draft.addColumn(definition)) draft.addConstraint(constraint, name);
+    const column = draft.column(name);
+    const [{ sequence }, expression] = [column.sql!, defaultOfColumn(column)];
+    if (column.generated !== undefined) return;
+    // Existing rows get the default of this command, even if a later one sets another.
+    if ((sequence ?? expression) === undefined)
+      return void this.#constants.set(column.name, () => null);
+    const {
+      text,
+      constant,
+      isVolatile = true,
+    } = sequence === undefined
+      ? draft.compile(expression!, { kind: 'DEFAULT expression', column })
+      : {};
+    if (constant !== undefined) return void this.#constants.set(column.name, () => constant);
+    const values = isVolatile ? this.#conversions : this.#constants;
+    if (text !== undefined) return void values.set(column.name, this.#evaluator(text));
+    // Only a session can compute this default.
+    const { type, typmod, store } = sqlColumnType(column);
+    const query = ddl.parseStored(
+      `SELECT (${sequence === undefined ? expression : nextvalText(sequence, draft.schema)})::${formatType(type, typmod)}`,
+    );
+    values.set(column.name, async () => {
+      const value = (await ddl.run(query)).rows[0]![0]!;
+      return value === null || store === undefined ? value : store(value);
+    });
+  }
+
+  #setType(name: string, { typeName, collClause, raw_default: using }: pg.ColumnDef): void {
+    const { draft } = this;
+    const before = draft.column(name);
+    const { precision, scale, type, sql } = columnOfType(
+      name,
+      sqlTree.resolveTypeName(typeName!, draft.ddl.names),
+      collClause,
+    );
+    draft.change(name, { type, precision, scale }, sql);
+    if (
+      before.sql?.identity !== undefined &&
+      !/^int\d$/.test(sqlColumnType(draft.column(name)).type.name)
+    )
+      throw sqlError('22023', 'identity column type must be smallint, integer, or bigint');
+    // The sequence of an identity column has the type of that column.
+    if (before.sql?.identity !== undefined)
+      this.#addSequenceOptions(before.sql.sequence!, [
+        { DefElem: { defname: 'as', arg: { TypeName: typeName! } } },
+      ]);
+    if (before.sql === undefined && before.default !== undefined)
+      draft.change(name, { default: undefined });
+    if (before.generated !== undefined) return void this.#changed.add(before.name);
+    const old = this.#old.columns!;
+    const isKept = findColumn(old, name) !== undefined && !this.#conversions.has(before.name);
+    if (isKept && isWidening(before, draft.column(name)) && this.#isPlainCast(using, name)) return;
+    const value = using ?? { ColumnRef: { fields: [{ String: { sval: name } }] } };
+    const { text } = draft.compile(
+      value,
+      { kind: 'transform expression', column: draft.column(name) },
+      old,
+    );
+    if (text === undefined)
+      throw unsupported(
+        'a function of the session in USING',
+        'Change the type first, and then update the rows.',
+      );
+    this.#conversions.set(before.name, this.#evaluator(text));
+    if (using !== undefined) this.#changed.add(before.name);
+  }
+
+  /** Whether USING is absent, or only casts the column to its new type, as migration tools write it. */
+  #isPlainCast(using: pg.Node | undefined, name: string): boolean {
+    if (using === undefined) return true;
+    const cast = nodeAs(using, 'TypeCast');
+    if (sqlTree.namesOf(nodeAs(cast?.arg ?? using, 'ColumnRef')?.fields).join() !== name)
+      return false;
+    const wanted = sqlColumnType(this.draft.column(name));
+    const { type, typmod } = cast
+      ? sqlTree.resolveTypeName(cast.typeName!, this.draft.ddl.names)
+      : wanted;
+    return type === wanted.type && typmod === wanted.typmod;
+  }
+
+  #evaluator(text: string): Conversion {
+    const evaluate = rowExpressionCompiler(this.draft.ddl.session.database.env)(
+      text,
+      this.#old.columns!,
+    );
+    const origin = this.#origin;
+    return (row) => evaluate(row, { units: 0, bytes: 0 }, origin);
+  }
+
+  get #origin(): WriteOrigin {
+    const { names, schema } = this.draft.ddl;
+    return { writer: { principal: { type: 'user', name: names.userName } }, clock: schema.context };
+  }
+
+  #dropConstraint(name: string, mayBeMissing: boolean): void {
+    const { draft } = this;
+    const count = (): number =>
+      draft.checks.length + draft.indexes.length + draft.foreignKeys.length;
+    const before = count();
+    draft.checks = draft.checks.filter((each) => each.name !== name);
+    draft.indexes = draft.indexes.filter(
+      (each) => each.name !== name || each.constraint === undefined,
+    );
+    draft.foreignKeys = draft.foreignKeys.filter((key) => foreignKeyName(draft.name, key) !== name);
+    if (count() < before) return;
+    const message = `constraint "${name}" of relation "${draft.name}" does not exist`;
+    if (!mayBeMissing) throw sqlError('42704', message);
+    draft.ddl.notice(`${message}, skipping`);
+  }
+
+  /** @param checksDependents False if the caller changes the dependent views too. */
+  async commit(checksDependents: boolean = true): Promise<void> {
+    const { draft } = this;
+    const { ddl } = draft;
+    const old = this.#old;
+    const sequences = ownedSequences(old, ddl);
+    await createSequencesOf(draft);
+    const { columns, foreignKeys, sql } = draft.finish();
+    if (checksDependents) await this.#releaseDependents({ ...old, columns, sql });
+    const keyOf = ({ primaryKey }: CollectionInfo['sql'] = {}): string | undefined =>
+      primaryKey?.columns.map((name) => this.renamed[name] ?? name).join();
+    const isRekeyed = sql.primaryKey !== undefined && keyOf(sql) !== keyOf(old.sql);
+    const missingValues = new Map<string, Value>();
+    for (const [name, compute] of this.#constants) missingValues.set(name, await compute({}));
+    const conversions = [...this.#conversions].filter(([name]) =>
+      columns.some((column) => column.name === name),
+    );
+    const altering = ddl.collections.alter(old.name, {
+      dropColumns: this.#dropped,
+      renameColumns: this.renamed,
+      columns,
+      foreignKeys,
+      sql: {
+        definition: sql,
+        changedColumns: [...this.#changed, ...(isRekeyed ? ['_key'] : [])],
+        missingValues,
+        conversions: new Map(conversions),
+        origin: this.#origin,
+      },
+    });
+    await altering.catch((error: unknown) => failBuild(error, { ...old, columns, sql }));
+    for (const sequence of sequences) {
+      const options = this.#sequenceOptions.get(sqlNameOf(sequence));
+      if (options !== undefined) await changeSequence(sequence, options, ddl);
+    }
+    if (sql.partitioning !== undefined && checksDependents) await changePartitions(old, this);
+    await dropOrphans(sequences, ddl);
+    if (checksDependents) await this.#checkByQuery(columns, sql);
+  }
+
+  /** Checks the existing rows against new domains, and against new constraints that call stored code. */
+  async #checkByQuery(
+    columns: readonly ColumnSpec[],
+    { checks = [], type }: SqlDefinition,
+  ): Promise<void> {
+    const [{ ddl, name, schema }, old] = [this.draft, this.#old];
+    if (type !== undefined) return;
+    for (const column of columns) {
+      const domain = domainOf(column);
+      if (
+        domain !== undefined &&
+        domain !== domainOf(old.columns!.find((each) => each.name === column.name))
+      )
+        await checkColumnDomain(this.draft, column, ddl);
+    }
+    for (const { name: constraint, text, callsCode, isNotValid } of checks) {
+      if (
+        callsCode !== true ||
+        isNotValid === true ||
+        old.sql?.checks?.some((each) => each.text === text && !each.isNotValid)
+      )
+        continue;
+      if (
+        (await queryLockedTable(
+          `SELECT FROM ${qualifiedName(name, schema)} WHERE NOT (${text}) LIMIT 1`,
+          ddl,
+        )) > 0
+      )
+        throw sqlError(
+          '23514',
+          `check constraint "${constraint}" of relation "${name}" is violated by some row`,
+          { constraint },
+        );
+    }
+  }
+
+  /** Checks the views and foreign keys that depend on the table, and with CASCADE drops those that the change breaks. */
+  async #releaseDependents(after: CollectionInfo): Promise<void> {
+    const { ddl, name } = this.draft;
+    const old = this.#old;
+    const what =
+      this.#dropped.length > 0
+        ? `column ${columnOfAttribute(this.#dropped[0]!)} of table ${name}`
+        : `a constraint of table ${name}`;
+    await protectViews(old, { columns: after.columns }, ddl);
+    const views = viewsOn(old, ddl).filter((view) => !survives(view, after, ddl));
+    const dropsKey = old.sql?.primaryKey !== undefined && after.sql!.primaryKey === undefined;
+    if (views.length > 0 && this.#dropped.length === 0 && !dropsKey)
+      throw changeBreaks(old, views[0]!, ddl);
+    const kept = (index: CollectionInfo['indexes'][number]): boolean =>
+      !old.sql?.indexes?.some(({ fields }) => fields.join() === index.fields.join()) ||
+      after.sql!.indexes!.some(
+        ({ fields, isEnforcing }) => isEnforcing && fields.join() === index.fields.join(),
+      );
+    const isBroken = (key: NonNullable<CollectionInfo['foreignKeys']>[number]): boolean => {
+      const columns = columnPairsOf(key).map(({ references }) => references);
+      if (
+        key.references.collection !== old.name ||
+        columns[0] === '_key' ||
+        Object.keys(this.renamed).length > 0
+      )
+        return false;
+      return !isUniqueOn(
+        { sql: after.sql, indexes: old.indexes.filter(kept) },
+        columns,
+        old.shardKey,
+      );
+    };
+    const tables = ddl.everyCollection.filter(
+      (other) => other.id !== old.id && other.foreignKeys?.some(isBroken),
+    );
+    const [dependent] = [...views, ...tables];
+    if (dependent !== undefined && !this.cascades) throw dependedOn(what, dependent, ddl);
+    await dropAll(views, true, ddl);
+    for (const table of tables) await dropForeignKeys(table, isBroken, ddl);
+  }
+}
+
+/** Counts the results of a query on the newest rows of a table, whose writers a schema change is holding off. */
+export async function queryLockedTable(text: string, ddl: Ddl): Promise<number> {
+  await ddl.session.schemaTransaction?.schema!.refresh();
+  return (await ddl.run(ddl.parseStored(text))).count;
+}
+
+/** @throws 23502 or 23514 if a stored value violates the domain of its column. */
+async function checkColumnDomain(
+  table: QualifiedName,
+  column: ColumnSpec,
+  ddl: Ddl,
+): Promise<void> {
+  const { name, schema, isArray } = domainOf(column)!;
+  await queryLockedTable(
+    `SELECT count(${quoteIdentifier(columnOfAttribute(column.name))}::${qualifiedName(name, schema)}${isArray === true ? '[]' : ''}) FROM ${qualifiedName(table.name, table.schema)}`,
+    ddl,
+  );
+}
+
+/** Passes a change of a partitioned table on to its partitions. */
+async function changePartitions(before: CollectionInfo, change: TableChange): Promise<void> {
+  const { ddl, sequences } = change.draft;
+  const parent = current(before.name, ddl);
+  for (const { table, bound } of partitionsOf(parent, ddl.session.catalog)) {
+    if (sequences.size > 0 && change.commands.some(({ subtype }) => subtype === 'AT_AddColumn'))
+      throw unsupported(
+        'adding a serial or identity column to a table with partitions',
+        'Create a sequence, and use DEFAULT nextval(…).',
+      );
+    const own = new TableChange(table, ddl);
+    for (const command of forPartitions(change.commands)) own.apply(command);
+    inherit(own.draft, parent, before);
+    setBound(own.draft, boundCheck(bound, parent));
+    await own.commit();
+  }
+}

@@ -1,0 +1,564 @@
+import { domainOf, sqlColumnType } from '@themisdb/models';
+import {
+  collationFor,
+  compileRowExpression,
+  nextvalText,
+  parseSqlExpression,
+  sqlTree,
+  tableColumns,
+  type CompiledExpression,
+  type ExpressionUse,
+} from '@themisdb/planner';
+import {
+  columnStorage,
+  enumOf,
+  formatType,
+  sqlError,
+  types,
+  unsupported,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
+import { columnPairsOf, findColumn } from '@themisdb/storage';
+import type {
+  CollectionInfo,
+  ColumnSpec,
+  EncryptionSpec,
+  ForeignKeySpec,
+  SqlCheck,
+  SqlColumn,
+  SqlComment,
+  SqlDefinition,
+  SqlIndex,
+  SqlSequence,
+} from '@themisdb/catalog';
+import { encryptionAfter } from '@themisdb/database';
+import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
+import { foreignKeyName } from '../../system-catalog/names/relations.ts';
+import { inExpression, type QualifiedName } from '../../system-catalog/names/stored-text.ts';
+import { mustBeSupported, withAttributes } from './constraint-attributes.ts';
+import { qualifiedNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
+import { compileColumn, compileIndex } from './draft-compiler.ts';
+import { addKey } from './draft-indexes.ts';
+import { foreignKeyOf } from './foreign-key.ts';
+import { defineSequence } from '../sequences/sequence-options.ts';
+import { withRenamedColumn } from '../source-text.ts';
+import { withTimesFixed } from '../stored-literals.ts';
+import { triggerWithColumn } from '../routines/trigger-statements.ts';
+import { columnTuningAfter } from './tuning.ts';
+
+const { namesOf, nodeAs, nodesAs } = sqlTree;
+
+export type DraftIndex = Omit<SqlIndex, 'fields' | 'isEnforcing'>;
+
+const serialTypes: Readonly<Record<string, SqlType>> = {
+  smallserial: types.int2,
+  serial2: types.int2,
+  serial: types.int4,
+  serial4: types.int4,
+  bigserial: types.int8,
+  serial8: types.int8,
+};
+const columnsMax = 1600;
+
+/** The declaration of a column that holds a type. */
+export function columnOfType(
+  name: string,
+  {
+    type,
+    typmod,
+    domain,
+    collation = domain?.collation,
+  }: sqlTree.ModifiedType & Pick<SqlColumn, 'collation'>,
+  clause?: pg.CollateClause,
+): ColumnSpec {
+  if (columnOfAttribute(name) !== name)
+    throw sqlError('42701', `column name "${name}" conflicts with a system column name`, {
+      hint: `A column "${columnOfAttribute(name)}" is stored under this name. Choose another one.`,
+    });
+  return {
+    name: attributeOfColumn(name),
+    ...columnStorage(type, typmod).column,
+    sql: {
+      type: type.name,
+      typmod: typmod < 0 ? undefined : typmod,
+      enum: enumOf(type),
+      composite: (type.element ?? type).composite,
+      domain,
+      collation: clause ? collationFor(clause, type) : collation,
+    },
+  };
+}
+
+/**
+ * The definition of a table while CREATE TABLE or ALTER TABLE changes it. It holds expressions as SQL text, and
+ * `finish` compiles them all for the final columns.
+ */
+export class TableDraft {
+  readonly schema: string;
+  readonly name: string;
+  columns: ColumnSpec[];
+  foreignKeys: ForeignKeySpec[];
+  checks: Omit<SqlCheck, 'expression'>[];
+  /** The parts of the definition that need no compilation. */
+  properties: Pick<
+    SqlDefinition,
+    | 'onCommit'
+    | 'view'
+    | 'tuning'
+    | 'skipsForeignKeys'
+    | 'triggers'
+    | 'partitioning'
+    | 'partitionOf'
+  >;
+  indexes: DraftIndex[];
+  comment: string | undefined;
+  indexComments: readonly SqlComment[];
+  constraintComments: readonly SqlComment[];
+  shardKey: string | undefined;
+  encryption: EncryptionSpec | undefined;
+  /** The sequences that new columns need. */
+  readonly sequences: Map<string, SqlSequence> = new Map();
+  readonly ddl: Ddl;
+  readonly old: CollectionInfo | undefined;
+  /** Foreign keys wait for the end of the statement, because they can refer to keys that it declares later. */
+  readonly #pendingKeys: {
+    readonly constraint: pg.Constraint;
+    readonly columns: readonly string[];
+  }[] = [];
+
+  constructor(ddl: Ddl, { schema, name }: QualifiedName, old?: CollectionInfo) {
+    this.ddl = ddl;
+    this.old = old;
+    this.schema = schema;
+    this.name = name;
+    this.columns = [...(old?.columns ?? [])];
+    this.foreignKeys = [...(old?.foreignKeys ?? [])];
+    this.checks = [...(old?.sql?.checks ?? [])];
+    this.indexes = [...(old?.sql?.indexes ?? [])];
+    this.properties = old?.sql ?? {};
+    this.comment = old?.sql?.comment;
+    this.indexComments = old?.sql?.indexComments ?? [];
+    this.constraintComments = old?.sql?.constraintComments ?? [];
+    this.shardKey = old?.shardKey;
+    this.encryption = old?.encryption;
+  }
+
+  get primaryKey(): SqlDefinition['primaryKey'] {
+    const index = this.indexes.find(({ constraint }) => constraint === 'primary');
+    return (
+      index && {
+        name: index.name,
+        columns: index.keys.map(({ column }) => this.column(column!).name),
+      }
+    );
+  }
+
+  /** Whether the table has the text columns `_from` and `_to`, which make its rows edges. */
+  get hasEnds(): boolean {
+    return ['_from', '_to'].every(
+      (end) => this.hasColumn(end) && sqlColumnType(this.column(end)).type === types.text,
+    );
+  }
+
+  hasColumn(name: string): boolean {
+    return findColumn(this.columns, name) !== undefined;
+  }
+
+  /** A table that was declared over HTTP also has the column `_key`. */
+  isTaken(name: string): boolean {
+    return (
+      this.hasColumn(name) ||
+      (this.old !== undefined &&
+        tableColumns(this.old).some((each) => each.name === name && !each.spec && !each.isHidden))
+    );
+  }
+
+  column(name: string): ColumnSpec {
+    const found = findColumn(this.columns, name);
+    if (found === undefined)
+      throw sqlError('42703', `column "${name}" of relation "${this.name}" does not exist`);
+    return found;
+  }
+
+  /** Changes a column. One that was declared over HTTP keeps the SQL type that it was seen as. */
+  change(name: string, patch: Partial<ColumnSpec>, sql?: Partial<SqlColumn>): void {
+    const column = this.column(name);
+    const { type, typmod } = sqlColumnType(column);
+    const declared = sql && {
+      sql: { type: type.name, typmod: typmod < 0 ? undefined : typmod, ...column.sql, ...sql },
+    };
+    this.columns[this.columns.indexOf(column)] = { ...column, ...patch, ...declared };
+  }
+
+  compile(
+    text: string | pg.Node,
+    use: ExpressionUse,
+    columns: readonly ColumnSpec[] = this.columns,
+  ): CompiledExpression {
+    const { schema } = this.ddl;
+    const node = typeof text === 'string' ? parseSqlExpression(text, { schema }) : text;
+    return compileRowExpression(node, use, { name: this.name, columns }, schema);
+  }
+
+  /** Adds a column, and returns the constraints of its definition that may name other columns. */
+  addColumn({
+    colname,
+    typeName,
+    collClause,
+    constraints,
+    compression,
+    storage_name,
+  }: pg.ColumnDef): pg.Constraint[] {
+    const name = colname!;
+    if (this.isTaken(name))
+      throw sqlError(
+        '42701',
+        this.old
+          ? `column "${name}" of relation "${this.name}" already exists`
+          : `column "${name}" specified more than once`,
+      );
+    if (this.columns.length >= columnsMax)
+      throw sqlError('54011', `tables can have at most ${columnsMax} columns`);
+    const typeText = namesOf(typeName!.names).join('.');
+    const serial = Object.hasOwn(serialTypes, typeText) ? serialTypes[typeText] : undefined;
+    this.columns.push(
+      columnOfType(
+        name,
+        serial ? { type: serial, typmod: -1 } : sqlTree.resolveTypeName(typeName!, this.ddl.names),
+        collClause,
+      ),
+    );
+    const dimensions = typeName!.arrayBounds?.length ?? 0;
+    if (dimensions > 1) this.change(name, {}, { tuning: { dimensions } });
+    for (const [subtype, sval] of [
+      ['AT_SetCompression', compression],
+      ['AT_SetStorage', storage_name],
+    ] as const)
+      if (sval !== undefined)
+        this.change(
+          name,
+          {},
+          { tuning: columnTuningAfter(this.column(name), { subtype, def: { String: { sval } } }) },
+        );
+    if (serial !== undefined) {
+      const sequence = this.#addSequence(name, undefined);
+      this.change(
+        name,
+        { notNull: true },
+        { sequence, expression: nextvalText(sequence, this.schema) },
+      );
+    }
+    return this.addColumnOptions(name, constraints);
+  }
+
+  /** Returns the constraints that may name other columns. */
+  addColumnOptions(name: string, constraints: readonly pg.Node[] | undefined): pg.Constraint[] {
+    return withAttributes(nodesAs(constraints, 'Constraint')).filter(
+      (constraint) => !this.#addColumnConstraint(name, constraint),
+    );
+  }
+
+  #addSequence(column: string, options: readonly pg.Node[] | undefined): string {
+    const given = nodesAs(options, 'DefElem').find(({ defname }) => defname === 'sequence_name');
+    const { schemaname = this.schema, relname } = relationNameOf(
+      namesOf(sqlTree.itemsOf(given?.arg)),
+    );
+    if (this.ddl.mustSchema(schemaname) !== this.schema)
+      throw sqlError('55000', 'sequence must be in same schema as table it is linked to');
+    const name =
+      relname ?? this.ddl.freeName(this, [column], 'seq', (each) => this.sequences.has(each));
+    this.ddl.isNew({ schema: this.schema, name });
+    this.sequences.set(name, defineSequence(options, sqlColumnType(this.column(column)).type));
+    return name;
+  }
+
+  /** Returns false for a constraint that belongs to the table. */
+  #addColumnConstraint(name: string, constraint: pg.Constraint): boolean {
+    const { contype, raw_expr, location } = constraint;
+    const { sql } = this.column(name);
+    if (
+      /DEFAULT|IDENTITY|GENERATED/.test(contype!) &&
+      (sql!.expression ?? sql!.identity) !== undefined
+    )
+      throw sqlError(
+        '42601',
+        `multiple default values specified for column "${name}" of table "${this.name}"`,
+        { location },
+      );
+    if (contype === 'CONSTR_NOTNULL') this.change(name, { notNull: true });
+    else if (contype === 'CONSTR_DEFAULT') this.setDefault(name, raw_expr);
+    else if (contype === 'CONSTR_IDENTITY') this.addIdentity(name, constraint);
+    else if (contype === 'CONSTR_GENERATED') {
+      if (constraint.generated_kind !== 's')
+        throw sqlError('42601', 'generated columns must be STORED', { location });
+      this.change(name, { generated: '' }, { expression: this.ddl.source.of(raw_expr!) });
+    } else return contype === 'CONSTR_NULL';
+    return true;
+  }
+
+  addIdentity(name: string, { generated_when, options }: pg.Constraint): void {
+    if (!/^int\d$/.test(sqlColumnType(this.column(name)).type.name))
+      throw sqlError('22023', 'identity column type must be smallint, integer, or bigint');
+    this.change(
+      name,
+      { notNull: true },
+      {
+        identity: generated_when === 'a' ? 'always' : 'by default',
+        sequence: this.#addSequence(name, options),
+      },
+    );
+  }
+
+  setDefault(name: string, expression: pg.Node | undefined): void {
+    const column = this.column(name);
+    if (column.generated !== undefined || column.sql?.identity !== undefined)
+      throw sqlError(
+        '42601',
+        `column "${name}" of relation "${this.name}" is ${column.sql?.identity ? 'an identity' : 'a generated'} column`,
+      );
+    const literal = nodeAs(expression, 'A_Const');
+    const { type, typmod } = sqlColumnType(column);
+    // PostgreSQL keeps DEFAULT NULL if the type has a modifier.
+    const text =
+      expression && (literal?.isnull !== true || typmod >= 0 || domainOf(column))
+        ? this.ddl.source.of(expression)
+        : undefined;
+    // A string keeps its type when that of the column changes.
+    const shown =
+      text && (literal?.sval ?? literal?.isnull) ? `${text}::${formatType(type, -1)}` : text;
+    // The sequences of new columns do not exist before `finish`.
+    const isEarly = [...this.sequences.keys()].some((sequence) => text?.includes(sequence));
+    if (expression !== undefined && !isEarly)
+      this.compile(expression, { kind: 'DEFAULT expression', column });
+    this.change(
+      name,
+      { default: undefined, defaultExpression: undefined },
+      { expression: shown, needsSession: undefined },
+    );
+  }
+
+  hasConstraint(name: string): boolean {
+    return (
+      this.checks.some((check) => check.name === name) ||
+      this.indexes.some((index) => index.name === name) ||
+      this.foreignKeys.some((key) => foreignKeyName(this.name, key) === name)
+    );
+  }
+
+  /** Returns the given name of a new constraint, or makes one. */
+  constraintName({ conname }: pg.Constraint, parts: readonly string[], label: string): string {
+    if (conname === undefined)
+      return this.ddl.freeName(this, parts, label, (name) => this.hasConstraint(name));
+    if (this.hasConstraint(conname))
+      throw sqlError('42710', `constraint "${conname}" for relation "${this.name}" already exists`);
+    return conname;
+  }
+
+  /** @param column The column in whose definition the constraint stands. */
+  addConstraint(constraint: pg.Constraint, column?: string): void {
+    const { contype, raw_expr, location } = constraint;
+    mustBeSupported(constraint);
+    const listed = (nodes: readonly pg.Node[] | undefined): string[] =>
+      column === undefined ? namesOf(nodes) : [column];
+    if (contype === 'CONSTR_FOREIGN')
+      this.#pendingKeys.push({ constraint, columns: listed(constraint.fk_attrs) });
+    else if (contype === 'CONSTR_PRIMARY' || contype === 'CONSTR_UNIQUE')
+      addKey(this, constraint, listed(constraint.keys));
+    else if (contype === 'CONSTR_CHECK') {
+      const { columns } = this.compile(raw_expr!, { kind: 'check constraint' });
+      this.checks.push({
+        name: this.constraintName(constraint, columns.length === 1 ? columns : [], 'check'),
+        text: this.ddl.source.of(raw_expr!),
+        isNotValid: this.old && constraint.skip_validation,
+        isNoInherit: constraint.is_no_inherit,
+      });
+    } else
+      throw unsupported(
+        contype === 'CONSTR_EXCLUSION' ? 'an exclusion constraint' : 'this kind of constraint',
+        'Use UNIQUE, or check the condition in a SERIALIZABLE transaction.',
+        location,
+      );
+  }
+
+  #reads(text: string | undefined, column: string): boolean {
+    return text !== undefined && this.#renamed(text, column, `${column} `) !== this.#renamed(text);
+  }
+
+  #renamed(text: string, from?: string, to?: string): string {
+    return inExpression(text, (statement) =>
+      withRenamedColumn(statement, from, to, this.ddl.names.parse),
+    );
+  }
+
+  /** Removes a column, with the constraints and indexes of this table that use it. */
+  dropColumn(name: string): void {
+    const column = this.column(name);
+    const dependent = this.columns.find(
+      (each) => each.generated !== undefined && this.#reads(each.sql?.expression, name),
+    );
+    if (dependent !== undefined)
+      throw sqlError(
+        '2BP01',
+        `cannot drop column ${name} of table ${this.name} because other objects depend on it`,
+        { detail: `Column ${dependent.name} is generated from it.` },
+      );
+    this.columns.splice(this.columns.indexOf(column), 1);
+    this.checks = this.checks.filter(({ text }) => !this.#reads(text, name));
+    this.indexes = this.indexes.filter(
+      ({ keys, predicate, included }) =>
+        !included?.includes(name) &&
+        ![predicate, ...keys.map(({ text }) => text)].some((text) => this.#reads(text, name)),
+    );
+    this.foreignKeys = this.foreignKeys.filter(
+      (key) => !columnPairsOf(key).some((pair) => pair.column === column.name),
+    );
+    this.encryption &&= encryptionAfter(
+      this.encryption,
+      (each) => each === column.name,
+      (each) => each,
+    );
+  }
+
+  renameColumn(from: string, to: string): void {
+    const name = (each: string): string => (each === from ? to : each);
+    const stored = this.column(from).name;
+    const attribute = (each: string): string => (each === stored ? attributeOfColumn(to) : each);
+    this.shardKey &&= attribute(this.shardKey);
+    this.encryption &&= encryptionAfter(this.encryption, () => false, attribute);
+    const text = (each: string): string => this.#renamed(each, from, to);
+    const own = this.old!.name;
+    const { partitioning } = this.properties;
+    if (partitioning !== undefined) {
+      const keys = partitioning.keys.map((key) => ({
+        column: key.column && name(key.column),
+        text: text(key.text),
+      }));
+      this.properties = { ...this.properties, partitioning: { ...partitioning, keys } };
+    }
+    this.properties = {
+      ...this.properties,
+      triggers: this.properties.triggers?.map((each) =>
+        triggerWithColumn(each, from, to, this.ddl),
+      ),
+    };
+    this.columns = this.columns.map((column) => ({
+      ...column,
+      name: attribute(column.name),
+      ...(column.generated !== undefined &&
+        column.sql?.expression !== undefined && {
+          sql: { ...column.sql, expression: text(column.sql.expression) },
+        }),
+    }));
+    this.checks = this.checks.map((check) => ({ ...check, text: text(check.text) }));
+    this.indexes = this.indexes.map((index) => ({
+      ...index,
+      keys: index.keys.map((key) => ({
+        ...key,
+        column: key.column && name(key.column),
+        text: text(key.text),
+      })),
+      included: index.included?.map(name),
+      predicate: index.predicate && text(index.predicate),
+    }));
+    this.foreignKeys = this.foreignKeys.map((key) => {
+      const isOwn = key.references.collection === own;
+      const [first, ...more] = columnPairsOf(key).map((pair) => ({
+        column: attribute(pair.column),
+        references: isOwn ? attribute(pair.references) : pair.references,
+      }));
+      const references = isOwn ? { collection: own, column: first!.references } : key.references;
+      return {
+        ...key,
+        column: first!.column,
+        references,
+        ...(more.length > 0 && { moreColumns: more }),
+      };
+    });
+  }
+
+  /** Compiles the definition. The sequences of its columns must exist by now. */
+  finish(): { columns: ColumnSpec[]; foreignKeys: ForeignKeySpec[]; sql: SqlDefinition } {
+    this.columns = this.columns.map((column) => compileColumn(this, column));
+    const { primaryKey, shardKey, comment, name } = this;
+    const ends = (columns: readonly ColumnSpec[] = []): string =>
+      columns
+        .flatMap((each) =>
+          /^_(from|to)$/.test(each.name) ? `${each.name} ${each.sql?.type} ${each.notNull}` : [],
+        )
+        .join();
+    if (
+      this.old !== undefined &&
+      (this.old.type === 'edge' || this.hasEnds) &&
+      ends(this.old.columns) !== ends(this.columns)
+    )
+      throw unsupported(
+        'adding, changing or dropping the text columns _from and _to',
+        'Create a new table, and copy the rows with INSERT … SELECT.',
+      );
+    if (shardKey !== undefined && primaryKey?.columns.includes(shardKey) === false)
+      throw sqlError(
+        '42P16',
+        `the primary key of "${name}" must include its shard key "${shardKey}"`,
+      );
+    for (const { column } of this.properties.partitioning?.keys ?? [])
+      if (
+        this.indexes.some(
+          ({ isUnique, keys }) =>
+            isUnique && (column === undefined || keys.every((key) => key.column !== column)),
+        )
+      )
+        throw sqlError(
+          '0A000',
+          'unique constraint on partitioned table must include all partitioning columns',
+        );
+    const indexes = this.indexes.map((index) => compileIndex(this, index));
+    const checks = this.checks.map((check) => {
+      const { text } = this.compile(check.text, { kind: 'check constraint' });
+      return { ...check, expression: text ?? 'true', callsCode: text === undefined || undefined };
+    });
+    const sql = {
+      ...this.properties,
+      ...this.ddl.storageNames(this).sql,
+      // Rows can share the value of a deferrable primary key for a while, so it cannot be their `_key`.
+      primaryKey: indexes.some((each) => each.name === primaryKey?.name && each.deferrable)
+        ? undefined
+        : primaryKey,
+      checks,
+      indexes,
+      comment,
+      indexComments: this.#existing(this.indexComments),
+      constraintComments: this.#existing(this.constraintComments),
+    };
+    const stored = indexes
+      .filter(({ isEnforcing }) => isEnforcing)
+      .map(({ fields }) => ({ fields, state: 'ready', unique: true, type: 'persistent' }));
+    const own = {
+      sql,
+      columns: this.columns,
+      indexes: [...(this.old?.indexes ?? []), ...(stored as unknown as CollectionInfo['indexes'])],
+    };
+    for (const { constraint, columns } of this.#pendingKeys.splice(0))
+      this.foreignKeys.push(foreignKeyOf(this, constraint, columns, own));
+    const fixed = withTimesFixed({ columns: this.columns, sql }, name, this.ddl);
+    return { columns: [...fixed.columns!], foreignKeys: this.foreignKeys, sql: fixed.sql! };
+  }
+
+  /** Leaves out the comments on dropped indexes and constraints. */
+  #existing(comments: readonly SqlComment[]): SqlComment[] | undefined {
+    return comments.length === 0
+      ? undefined
+      : comments.filter(({ name }) => this.hasConstraint(name));
+  }
+}
+
+/** Opens the definition of an existing table for a change. */
+export function draftOf(collection: CollectionInfo, ddl: Ddl): TableDraft {
+  const table = qualifiedNameOf(collection);
+  if (collection.columns === undefined)
+    throw unsupported(
+      `changing the definition of "${table.name}", which is a ${collection.model} collection without fixed columns,`,
+      'ADD COLUMN works. For other rules, use ALTER TABLE … SET (json_schema = …).',
+    );
+  return new TableDraft(ddl, table, collection);
+}

@@ -1,0 +1,221 @@
+// CREATE, ALTER and DROP TYPE. Each column of an enum type has a copy of its definition, so a change of the type is
+// also a change of all tables and views that use it.
+
+import { isArray, utf8Encode, type Value } from '@themisdb/base';
+import {
+  collectionNameOf,
+  sqlKindOf,
+  sqlNameOf,
+  type CollectionInfo,
+  type ColumnSpec,
+  type ForeignKeySpec,
+  type SqlEnum,
+} from '@themisdb/catalog';
+import { sqlColumnType } from '@themisdb/models';
+import { sqlTree, typeEntryNamed, type RelationName } from '@themisdb/planner';
+import { enumOf, enumType, sqlError, type pg, type SqlType } from '@themisdb/sql';
+import { columnPairsOf } from '@themisdb/storage';
+import { oidOfName } from '../../system-catalog/names/oids.ts';
+import type { Definition, QualifiedName } from '../../system-catalog/names/stored-text.ts';
+import { objectNameOf, qualifiedNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
+import { usersOf, withNewName } from '../dependencies.ts';
+import { dropObjects } from '../drop-objects.ts';
+import { dropForeignKeys } from '../drop.ts';
+import { withLiterals } from '../stored-literals.ts';
+import { TableChange } from '../tables/table-change.ts';
+
+const { namesOf, nodesAs } = sqlTree;
+
+const labelBytesMax = 63;
+/** The labels are part of each expression that orders or converts values of the type. */
+const labelsMax = 1_000;
+
+/** Finds a type that the statement changes. Returns undefined, with a notice, if it may be missing and is. */
+export function targetType(
+  { schemaname, relname }: RelationName,
+  ddl: Ddl,
+  mayBeMissing: boolean = false,
+): CollectionInfo | undefined {
+  const name = relname!;
+  if (sqlTree.builtInType(name, schemaname) !== undefined)
+    throw sqlError('42809', `${name} is not an enum`);
+  const isSkipped =
+    mayBeMissing && schemaname !== undefined && !ddl.relations.schemas.includes(schemaname);
+  const schema = isSkipped ? undefined : ddl.names.schemaOf('type', { name, schema: schemaname });
+  if (schema !== undefined) ddl.mustManage(collectionNameOf(name, schema));
+  const found =
+    schema === undefined
+      ? undefined
+      : typeEntryNamed({ schema, name }, ddl.names.whole, ddl.session.namespace);
+  if (found !== undefined && sqlKindOf(found) !== 'type')
+    throw sqlError('42809', `${name} is a table's row type`);
+  if (found !== undefined) return found;
+  if (!mayBeMissing) throw sqlError('42704', `type "${name}" does not exist`);
+  ddl.notice(`type "${name}" does not exist, skipping`);
+  return undefined;
+}
+
+function mustBeLabels(labels: readonly string[]): readonly string[] {
+  if (labels.length > labelsMax)
+    throw sqlError('54000', `an enum can have at most ${labelsMax} labels`);
+  for (const [i, label] of labels.entries()) {
+    if (utf8Encode(label).length > labelBytesMax)
+      throw sqlError('42602', `invalid enum label "${label.slice(0, 200)}"`, {
+        detail: `Labels must be ${labelBytesMax} bytes or less.`,
+      });
+    if (labels.indexOf(label) !== i)
+      throw sqlError('42710', `enum label "${label}" already exists`);
+  }
+  return labels;
+}
+
+export function mustBeNewType(type: QualifiedName, ddl: Ddl): void {
+  if ((ddl.relations.typeNamed(type) ?? ddl.relations.named(type)) !== undefined)
+    throw sqlError('42710', `type "${type.name}" already exists`);
+}
+
+export async function createEnum({ typeName, vals }: pg.CreateEnumStmt, ddl: Ddl): Promise<void> {
+  const name = ddl.place(relationNameOf(namesOf(typeName)));
+  mustBeNewType(name, ddl);
+  const labels = mustBeLabels(nodesAs(vals, 'String').map(({ sval = '' }) => sval));
+  const taken = new Set(
+    ddl.everyCollection
+      .flatMap((each) => [each, ...(each.columns ?? [])])
+      .map(({ sql }) => sql?.enum?.oid),
+  );
+  // A type that is dropped and created again gets the same oid, which clients may have cached.
+  let oid = oidOfName(`${name.schema}.${name.name}`);
+  while (taken.has(oid)) oid += 2;
+  await ddl.create(name, {
+    model: 'relational',
+    columns: [],
+    sql: { enum: { oid, ...name, labels } },
+  });
+}
+
+export async function dropTypes(
+  { objects, behavior, missing_ok }: pg.DropStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const given = objects!.flatMap(
+    (object) => targetType(objectNameOf(object), ddl, missing_ok) ?? [],
+  );
+  await dropObjects(given, behavior === 'DROP_CASCADE', ddl);
+}
+
+export function moveType(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Promise<void> {
+  mustBeNewType(to, ddl);
+  return changeType(old, { ...old.sql!.enum!, ...to }, ddl, (user) =>
+    withNewName(user, old, to, ddl),
+  );
+}
+
+export async function alterEnum(
+  {
+    typeName,
+    oldVal,
+    newVal = '',
+    newValNeighbor,
+    newValIsAfter,
+    skipIfNewValExists,
+  }: pg.AlterEnumStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const old = targetType(relationNameOf(namesOf(typeName)), ddl)!;
+  const type = old.sql!.enum;
+  if (type === undefined) throw sqlError('42809', `${sqlNameOf(old)} is not an enum`);
+  const positionOf = (label: string): number => {
+    if (type.labels.includes(label)) return type.labels.indexOf(label);
+    throw sqlError('22023', `"${label}" is not an existing enum label`);
+  };
+  if (oldVal !== undefined) {
+    const labels = mustBeLabels(type.labels.with(positionOf(oldVal), newVal));
+    const relabel = (value: Value): Value =>
+      isArray(value) ? value.map(relabel) : value === oldVal ? newVal : value;
+    const inLiteral = (of: SqlType, value: Value): Value | undefined =>
+      enumOf(of)?.oid === type.oid && [value].flat().includes(oldVal) ? relabel(value) : undefined;
+    return changeType(
+      old,
+      { ...type, labels },
+      ddl,
+      (user) => withLiterals(user, qualifiedNameOf(user).name, inLiteral, ddl),
+      relabel,
+    );
+  }
+  if (skipIfNewValExists === true && type.labels.includes(newVal))
+    return ddl.notice(`enum label "${newVal}" already exists, skipping`, '42710');
+  const at =
+    newValNeighbor === undefined
+      ? type.labels.length
+      : positionOf(newValNeighbor) + Number(newValIsAfter === true);
+  return changeType(
+    old,
+    { ...type, labels: mustBeLabels(type.labels.toSpliced(at, 0, newVal)) },
+    ddl,
+    (user) => user,
+  );
+}
+
+/**
+ * Replaces the definition of a type, also in the tables and views that use it.
+ *
+ * @param rewrite Returns the new texts of a table or view. It is called while the old definition is in force.
+ * @param relabel Converts the stored values.
+ */
+async function changeType(
+  old: CollectionInfo,
+  type: SqlEnum,
+  ddl: Ddl,
+  rewrite: (user: CollectionInfo) => Definition,
+  relabel?: (value: Value) => Value,
+): Promise<void> {
+  const hasType = ({ sql }: ColumnSpec): boolean => sql?.enum?.oid === type.oid;
+  const retyped = (column: ColumnSpec): ColumnSpec => {
+    if (!hasType(column)) return column;
+    const { name } = sqlColumnType(column).type.enum ? enumType(type) : enumType(type).array!;
+    return { ...column, sql: { ...column.sql, type: name, enum: type } };
+  };
+  // A view can also have a literal of the type in a comparison with a column that it does not return.
+  const direct = usersOf(old, ddl);
+  const indirect =
+    relabel === undefined
+      ? []
+      : ddl.everyCollection.filter((each) => !direct.includes(each) && readsAny(each, direct));
+  const users = [...direct, ...indirect];
+  for (const { name } of users) ddl.mustManage(name);
+  const definitions = users.map(rewrite);
+  // The tables are converted one at a time, so a foreign key on the labels does not hold in between.
+  const isOnLabels = ({ columns }: CollectionInfo, key: ForeignKeySpec): boolean =>
+    relabel !== undefined &&
+    columnPairsOf(key).some(({ column }) =>
+      columns!.some((each) => each.name === column && hasType(each)),
+    );
+  const referring = users.filter((user) => user.foreignKeys?.some((key) => isOnLabels(user, key)));
+  for (const table of referring) await dropForeignKeys(table, (key) => isOnLabels(table, key), ddl);
+  await ddl.redefine(old, { sql: { enum: type } }, type);
+  for (const [i, user] of users.entries()) {
+    const { sql } = definitions[i]!;
+    const columns = definitions[i]!.columns!.map(retyped);
+    if (/^(view|function)$/.test(sqlKindOf(user))) {
+      await ddl.redefine(user, { columns, sql });
+      continue;
+    }
+    const change = new TableChange(ddl.collections.get(user.name), ddl);
+    change.draft.columns = columns;
+    change.draft.properties = sql ?? {};
+    change.draft.checks = [...(sql?.checks ?? [])];
+    change.draft.indexes = [...(sql?.indexes ?? [])];
+    for (const { name, generated } of relabel === undefined ? [] : columns.filter(hasType))
+      if (generated === undefined) change.convert(name, (row) => relabel!(row[name] ?? null));
+    await change.commit(false);
+  }
+  for (const { name, foreignKeys } of referring) {
+    const change = new TableChange(ddl.collections.get(name), ddl);
+    change.draft.foreignKeys = [...foreignKeys!];
+    await change.commit(false);
+  }
+}
+
+function readsAny({ sql }: CollectionInfo, sources: readonly CollectionInfo[]): boolean {
+  return sources.some(({ name }) => sql?.view?.sources.includes(name));
+}

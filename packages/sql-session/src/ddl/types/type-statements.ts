@@ -1,0 +1,254 @@
+// Domains and composite types. Both are defined like tables, a domain with the one column `value`. A column of such a
+// type has a copy of the definition, so that every writer can check and convert its values.
+import { domainOf, sqlColumnType } from '@themisdb/models';
+import {
+  sqlKindOf,
+  sqlNameOf,
+  sqlSchemaOf,
+  type CollectionInfo,
+  type ColumnSpec,
+  type SqlDefinition,
+} from '@themisdb/catalog';
+import { sqlTree, typeDefinedBy, typeEntryNamed, type RelationName } from '@themisdb/planner';
+import {
+  qualifiedName,
+  quoteIdentifier,
+  sqlError,
+  type DomainDefinition,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
+import { columnOfAttribute } from '@themisdb/protocol';
+import type { Definition } from '../../system-catalog/names/stored-text.ts';
+import { relationNameOf, type Ddl } from '../ddl-context.ts';
+import { means } from '../dependencies.ts';
+import { mustBeNewType, targetType } from './enum-statements.ts';
+import { queryLockedTable, TableChange } from '../tables/table-change.ts';
+import { columnOfType, draftOf, TableDraft } from '../tables/table-draft.ts';
+
+const { namesOf, nodeAs, nodesAs } = sqlTree;
+
+export function targetOfKind(
+  name: RelationName,
+  kind: SqlDefinition['type'],
+  ddl: Ddl,
+): CollectionInfo {
+  const found = targetType(name, ddl)!;
+  if (found.sql!.type !== kind)
+    throw sqlError(
+      '42809',
+      `${name.relname} is not a ${kind === 'domain' ? kind : 'composite type'}`,
+    );
+  return found;
+}
+
+async function createType(
+  written: pg.RangeVar,
+  type: SqlDefinition['type'],
+  ddl: Ddl,
+  fill: (draft: TableDraft) => void,
+): Promise<void> {
+  const name = ddl.place(written);
+  mustBeNewType(name, ddl);
+  const draft = new TableDraft(ddl, name);
+  fill(draft);
+  if (draft.sequences.size > 0) throw sqlError('42704', 'type "serial" does not exist');
+  const { columns, sql } = draft.finish();
+  await ddl.create(name, { model: 'relational', columns, sql: { ...sql, type } });
+}
+
+export function createComposite(
+  { typevar, coldeflist }: pg.CompositeTypeStmt,
+  ddl: Ddl,
+): Promise<void> {
+  return createType(typevar!, 'composite', ddl, (draft) => {
+    for (const column of nodesAs(coldeflist, 'ColumnDef')) draft.addColumn(column);
+  });
+}
+
+export function alterComposite({ relation, cmds }: pg.AlterTableStmt, ddl: Ddl): Promise<void> {
+  const change = new TableChange(targetOfKind(relation!, 'composite', ddl), ddl);
+  for (const command of nodesAs(cmds, 'AlterTableCmd')) {
+    // There are no rows to convert.
+    const def = command.subtype === 'AT_AlterColumnType' && {
+      ColumnDef: {
+        ...nodeAs(command.def, 'ColumnDef'),
+        raw_default: { A_Const: { isnull: true } },
+      },
+    };
+    change.apply({ ...command, ...(def && { def }) });
+  }
+  return change.commit();
+}
+
+function addCheck(draft: TableDraft, constraint: pg.Constraint): void {
+  if (constraint.contype !== 'CONSTR_CHECK')
+    throw sqlError('42601', 'a domain can have only CHECK and NOT NULL constraints', {
+      location: constraint.location,
+    });
+  draft.addConstraint({ ...constraint, conname: draft.constraintName(constraint, [], 'check') });
+}
+
+export function createDomain(
+  { domainname, ...column }: pg.CreateDomainStmt,
+  ddl: Ddl,
+): Promise<void> {
+  return createType(relationNameOf(namesOf(domainname)), 'domain', ddl, (draft) => {
+    for (const constraint of draft.addColumn({ ...column, colname: 'value' }))
+      addCheck(draft, constraint);
+  });
+}
+
+const domainCommands: Readonly<Record<string, pg.AlterTableType>> = {
+  T: 'AT_ColumnDefault',
+  N: 'AT_DropNotNull',
+  O: 'AT_SetNotNull',
+  X: 'AT_DropConstraint',
+  V: 'AT_ValidateConstraint',
+};
+
+export async function alterDomain(
+  { subtype, typeName, ...command }: pg.AlterDomainStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const old = targetOfKind(relationNameOf(namesOf(typeName)), 'domain', ddl);
+  const constraint = nodeAs(command.def, 'Constraint');
+  const change = new TableChange(old, ddl);
+  if (constraint !== undefined) addCheck(change.draft, constraint);
+  else change.apply({ name: 'value', ...command, subtype: domainCommands[subtype!]! });
+  await change.commit();
+  if (!'COV'.includes(subtype!) || constraint?.skip_validation === true) return;
+  await refreshTypes(ddl);
+  const check = constraint
+    ? change.draft.checks.at(-1)
+    : change.draft.checks.find(({ name }) => name === command.name);
+  const isIt = (domain: DomainDefinition | undefined): boolean =>
+    domain !== undefined && (means({ ...domain, kind: 'type' }, old) || isIt(domain.base));
+  const isInArray = (domain: DomainDefinition | undefined): boolean =>
+    domain !== undefined && (domain.isArray === true ? isIt(domain) : isInArray(domain.base));
+  const isInRow = (type: SqlType): boolean =>
+    (type.element ?? type).fields?.some((field) => isIt(field.domain) || isInRow(field.type)) ===
+    true;
+  for (const table of ddl.everyCollection.filter(hasRows))
+    for (const column of table.columns ?? []) {
+      if (isInArray(domainOf(column)) || isInRow(sqlColumnType(column).type))
+        throw inUse(sqlNameOf(old), table, column, ddl);
+      if (!isIt(domainOf(column))) continue;
+      const values = `SELECT ${quoteIdentifier(columnOfAttribute(column.name))} AS value FROM ${qualifiedName(sqlNameOf(table), sqlSchemaOf(table))}`;
+      if (
+        (await queryLockedTable(
+          `SELECT FROM (${values}) stored WHERE NOT (${check?.text ?? 'value IS NOT NULL'}) LIMIT 1`,
+          ddl,
+        )) > 0
+      )
+        throw sqlError(
+          check ? '23514' : '23502',
+          `column "${column.name}" of table "${sqlNameOf(table)}" contains ${check ? 'values that violate the new constraint' : 'null values'}`,
+        );
+    }
+}
+
+const hasRows = (entry: CollectionInfo): boolean => /table|materialized/.test(sqlKindOf(entry));
+
+function inUse(type: string, table: CollectionInfo, { name }: ColumnSpec, ddl: Ddl): Error {
+  return sqlError(
+    '0A000',
+    `cannot alter type "${type}" because column "${name}" of ${ddl.shown(table)} uses it`,
+    { hint: 'Convert the column to another type first.' },
+  );
+}
+
+/** Whether every stored value of a type keeps its meaning in a later version of that type. */
+function isExtendedBy(before: SqlType, after: SqlType): boolean {
+  if (before.element !== undefined)
+    return after.element !== undefined && isExtendedBy(before.element, after.element);
+  if (before.enum !== undefined)
+    return before.enum.labels.every((label) => after.enum?.labels.includes(label));
+  return (
+    before.fields?.every(
+      ({ name, type }, i) =>
+        after.fields?.[i]?.name === name && isExtendedBy(type, after.fields[i].type),
+    ) ?? before === after
+  );
+}
+
+function contains(type: SqlType, entry: CollectionInfo): boolean {
+  const { composite, fields } = type.element ?? type;
+  return (
+    composite !== undefined &&
+    (means({ ...composite, kind: 'type' }, entry) ||
+      fields!.some((field) => contains(field.type, entry)))
+  );
+}
+
+/** The oids differ after a restore, which is no reason to change a table. */
+const copyKey = ({ sql }: ColumnSpec): string =>
+  JSON.stringify([sql!.composite, sql!.domain], (name, value: unknown) =>
+    name === 'oid' ? undefined : value,
+  );
+
+function refreshed(column: ColumnSpec, owner: CollectionInfo, ddl: Ddl): ColumnSpec {
+  const name = column.sql?.domain ?? column.sql?.composite;
+  const entry = name && typeEntryNamed(name, ddl.names.whole, owner.namespace);
+  if (entry === undefined) return column;
+  const [before, element] = [sqlColumnType(column).type, typeDefinedBy(entry)];
+  const after = (domainOf(column) ? domainOf(column)!.isArray : before.element)
+    ? sqlTree.arrayOfType(element)
+    : element;
+  if (contains(after.type, owner))
+    throw sqlError('42P16', `composite type ${sqlNameOf(owner)} cannot be made a member of itself`);
+  const result = {
+    ...column,
+    sql: {
+      ...column.sql,
+      ...columnOfType(columnOfAttribute(column.name), {
+        ...after,
+        collation: column.sql!.collation,
+      }).sql!,
+    },
+  };
+  if (copyKey(result) === copyKey(column)) return column;
+  if (hasRows(owner) && !isExtendedBy(before, after.type))
+    throw inUse(name!.name, owner, column, ddl);
+  return result;
+}
+
+/** Brings the copies of domains and composite types up to date. */
+async function refreshTypes(ddl: Ddl): Promise<void> {
+  for (let isChanged = true; isChanged;) {
+    isChanged = false;
+    for (const entry of ddl.everyCollection) {
+      const columns = entry.columns?.map((column) => refreshed(column, entry, ddl));
+      if (columns === undefined || columns.every((column, i) => column === entry.columns![i]))
+        continue;
+      isChanged = true;
+      await recompile({ ...entry, columns }, ddl);
+    }
+  }
+}
+
+/** Compiles the expressions of a table again, without checking its rows. */
+export async function recompile(entry: CollectionInfo, ddl: Ddl): Promise<void> {
+  const { columns, sql } = draftOf(entry, ddl).finish();
+  const stored = (definition: Definition): string =>
+    JSON.stringify([
+      definition.sql!.indexes?.map(({ fields }) => fields) ?? [],
+      definition.columns!.map(({ generated }) => generated),
+    ]);
+  const old = ddl.session.schema.catalog().byId(entry.id)!;
+  if (stored({ columns, sql }) === stored(old))
+    return void (await ddl.session.schema.alterCollection(old, { columns, sql }));
+  // Its indexes and generated columns have to be computed again.
+  const change = new TableChange(old, ddl);
+  change.draft.columns = columns;
+  await change.commit(false);
+}
+
+export async function withTypesRefreshed<Result>(
+  ddl: Ddl,
+  change: () => Promise<Result>,
+): Promise<Result> {
+  const result = await change();
+  if (ddl.session.schemaTransaction !== undefined) await refreshTypes(ddl);
+  return result;
+}

@@ -1,0 +1,478 @@
+// The functions that need the session: its catalog, its settings or its sequences.
+
+import { namespaceOfDatabase, parentOf, type CollectionInfo } from '@themisdb/catalog';
+import { fromInteger, type Numeric, type Value } from '@themisdb/base';
+import { denial } from '@themisdb/database';
+import { tryFormatIso, version } from '@themisdb/protocol';
+import { uuidOfKey } from '@themisdb/sharding';
+import { sqlError, types, unsupported, utcContext, type RoutineDefinition } from '@themisdb/sql';
+import type { LockMode, WaitPolicy } from '@themisdb/storage';
+import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
+import { oidOfSchema, tablespaceOid } from '../names/oids.ts';
+import { availableExtensions } from '../extensions.ts';
+import { estimatedRows } from '../tables/pg-class.ts';
+import { sizeOfCollection, sizeOfRelation, type RelationSize } from '../tables/pg-stat.ts';
+import { defineReplicationFunctions } from '../publications.ts';
+import type { Relation } from '../names/relations.ts';
+import type { SessionSequences } from './sequences.ts';
+import type { SessionCatalog } from '../session-catalog.ts';
+import { define, defineAwaited, definitions, scopeOf } from './define-function.ts';
+import { defineCatalogFunctions } from './catalog-functions.ts';
+import { definePrivilegeFunctions } from './privileges.ts';
+import { namesMatching, systemRows } from '../tables/system-rows.ts';
+import { visibleDatabases } from '../tables/server-rows.ts';
+import { unlessInvalid } from '../names/bound-text.ts';
+
+export const sessionFunctions: readonly RoutineDefinition[] = definitions;
+
+defineCatalogFunctions();
+defineReplicationFunctions();
+definePrivilegeFunctions();
+
+// The binder calls these for the system tables.
+define<[string, number?, Value?]>(
+  'system_rows',
+  '(text, int4?, jsonb?) → setof record',
+  (args, catalog) => systemRows(catalog, ...args),
+);
+define<[string, number, Value, number]>(
+  'system_values',
+  '(text, int4, jsonb, int4) → jsonb',
+  ([table, position, keys, wanted], catalog) =>
+    Array.from(systemRows(catalog, table, position, keys), (row) => row[wanted] ?? null),
+);
+
+// pg_trgm.
+const threshold = 'pg_trgm.similarity_threshold';
+define('show_limit', '() → float4', (_, catalog) =>
+  types.float4.input(scopeOf(catalog).setting(threshold) || '0.3', utcContext),
+);
+define<[Value]>(
+  'set_limit',
+  '(float4) → float4',
+  ([limit], catalog) => {
+    scopeOf(catalog).changeSetting(threshold, types.float4.output(limit, utcContext), false);
+    return limit;
+  },
+  { volatility: 'volatile' },
+);
+
+// The system column ctid.
+define<[number, string]>('row_ctid', '(oid, text) → tid', (args, catalog) =>
+  scopeOf(catalog).block.rowIds.ctidOf(...args),
+);
+define<[number, number]>('row_key', '(oid, tid) → text', (args, catalog) =>
+  scopeOf(catalog).block.rowIds.keyOf(...args),
+);
+define<[string, boolean]>('system_names', '(text, bool) → jsonb', ([pattern, isLike], catalog) =>
+  namesMatching(pattern, isLike, catalog),
+);
+
+// The session.
+define('version', '() → text', () => `PostgreSQL 15.0 (ThemisDB ${version})`);
+define('current_database', '() → name', (_, { databaseName }) => databaseName);
+define('current_schema', '() → name', (_, { path }) => path.listed[0]);
+define(
+  'current_schemas',
+  '(bool) → name[]',
+  ([withImplicit], { path: { listed }, usedTemporarySchema }) => {
+    const implicit =
+      withImplicit === true ? [usedTemporarySchema ?? 'pg_catalog', 'pg_catalog'] : [];
+    return [...new Set([...implicit.filter((schema) => !listed.includes(schema)), ...listed])];
+  },
+);
+define('session_user', '() → name', (_, catalog) =>
+  scopeOf(catalog).setting('session_authorization'),
+);
+define('current_user', '() → name', (_, { userName }) => userName);
+define('pg_backend_pid', '() → int4', (_, catalog) => scopeOf(catalog).backendPid);
+define('current_query', '() → text', (_, catalog) => scopeOf(catalog).activity.query);
+define('pg_postmaster_start_time pg_conf_load_time', '() → timestamptz', (_, catalog) =>
+  types.timestamptz.input(tryFormatIso(scopeOf(catalog).engine.startedMs)!, utcContext),
+);
+for (const [name, type] of [
+  ['txid_current', 'int8'],
+  ['pg_current_xact_id', 'xid8'],
+])
+  define(`${name} ${name}_if_assigned`, `() → ${type}`, (_, catalog) =>
+    fromInteger(scopeOf(catalog).transactionId),
+  );
+define('inet_client_addr', '() → inet', (_, catalog) =>
+  unlessInvalid(() =>
+    types.inet.input((scopeOf(catalog).clientAddress ?? '').replace(/^::ffff:/, ''), utcContext),
+  ),
+);
+// A connection can come through a router, so these are unknown, as they are for a Unix socket.
+define('inet_server_addr', '() → inet', () => null);
+define('inet_server_port inet_client_port', '() → int4', () => null);
+define(
+  'pg_is_in_recovery',
+  '() → bool',
+  (_, catalog) => scopeOf(catalog).setting('in_hot_standby') === 'on',
+);
+// These report on mechanisms that do not exist here.
+define('pg_jit_available', '() → bool', () => false);
+define('pg_trigger_depth', '() → int4', (_, catalog) => scopeOf(catalog).calls.triggerDepth);
+define('pg_current_logfile', '(text?) → text', () => null);
+define('pg_last_xact_replay_timestamp', '() → timestamptz', () => null);
+define('pg_safe_snapshot_blocking_pids', '(int4) → int4[]', () => []);
+define('pg_stat_clear_snapshot', '() → void', () => '');
+define<[string]>('pg_char_to_encoding', '(name) → int4', ([name]) =>
+  /^(utf-?8|unicode)$/i.test(name) ? 6 : -1,
+);
+define('pg_encoding_max_length', '(int4) → int4', ([encoding]) => (encoding === 6 ? 4 : null));
+define('pg_my_temp_schema', '() → oid', (_, { usedTemporarySchema: schema }) =>
+  schema === undefined ? 0 : oidOfSchema(schema),
+);
+define('pg_is_other_temp_schema', '(oid) → bool', () => false);
+define('pg_client_encoding getdatabaseencoding', '() → name', () => 'UTF8');
+define('pg_encoding_to_char', '(int4) → name', ([encoding]) => (encoding === 6 ? 'UTF8' : ''));
+define<[string, boolean?]>(
+  'current_setting',
+  '(text, bool?) → text',
+  ([name, mayBeMissing], catalog) => {
+    const value = scopeOf(catalog).setting(name);
+    if (value === undefined && mayBeMissing !== true)
+      throw sqlError('42704', `unrecognized configuration parameter "${name}"`);
+    return value;
+  },
+);
+define<[string | null, string | null, boolean | null]>(
+  'set_config',
+  '(text, text, bool) → text',
+  ([name, value, isLocal], catalog) => {
+    if (name === null) throw sqlError('22004', 'SET requires parameter name');
+    scopeOf(catalog).changeSetting(name, value ?? undefined, isLocal === true);
+    return scopeOf(catalog).setting(name);
+  },
+  { volatility: 'volatile', isStrict: false },
+);
+
+async function sleep(ms: number, { session, statement }: SessionCatalog): Promise<Value> {
+  const { clock, timers } = session.database.env;
+  // Short steps let the query notice a cancellation.
+  for (const endMs = clock.monotonicMs() + ms; clock.monotonicMs() < endMs;) {
+    await timers.sleep(Math.min(50, endMs - clock.monotonicMs()));
+    session.database.mustBeOpen();
+    if (statement!.signal?.aborted === true) break;
+  }
+  return '';
+}
+
+defineAwaited<[number | string]>('pg_sleep', '(float8) → void', ([seconds], catalog) =>
+  sleep(1000 * Number(seconds), catalog),
+);
+defineAwaited<[[number, number, Numeric]]>(
+  'pg_sleep_for',
+  '(interval) → void',
+  ([[months, days, micros]], catalog) =>
+    sleep((30 * months + days) * 86_400_000 + Number(micros) / 1000, catalog),
+);
+
+// Locks. The binder calls the first two for FOR UPDATE and SKIP LOCKED.
+
+define<[number, string, LockMode, WaitPolicy]>(
+  'lock_row',
+  '(int8, text, text, text) → bool',
+  ([id, key, mode, policy], catalog) => {
+    const { statement, whole } = catalog;
+    const table = statement!.transaction && whole.byId(id);
+    if (table !== undefined && /^(key share|share|(no key )?update)$/.test(mode))
+      statement!.transaction!.lockRow(
+        asLockable(table, catalog),
+        uuidOfKey(table, key),
+        mode,
+        policy,
+      );
+    return true;
+  },
+  { volatility: 'volatile' },
+);
+define<[number, string]>(
+  'is_row_available',
+  '(int8, text) → bool',
+  ([id, key], { statement, whole }) => {
+    const table = statement!.transaction && whole.byId(id);
+    return table === undefined || !statement!.transaction!.isSkipped(table, uuidOfKey(table, key));
+  },
+  { volatility: 'volatile' },
+);
+
+/** The rows of a partition can also be locked with the privileges on its ancestors. */
+function asLockable(
+  collection: CollectionInfo,
+  { whole, session: { privileges, caller } }: SessionCatalog,
+): CollectionInfo {
+  if (caller.principal.type === 'unrestricted') return collection;
+  for (
+    let parent = parentOf(collection, whole);
+    parent !== undefined;
+    parent = parentOf(parent, whole)
+  )
+    if (privileges.has(caller.principal, parent, 'w'))
+      return { ...collection, use: { collection, privileges: 'w', parent } };
+  return collection;
+}
+
+function advisoryLocksOf(catalog: SessionCatalog): SessionAdvisoryLocks {
+  const { advisoryLocks, isConnection } = scopeOf(catalog);
+  if (isConnection) return advisoryLocks;
+  throw unsupported('an advisory lock without a connection', 'Connect a PostgreSQL client.');
+}
+
+for (const keys of ['int8', 'int4, int4'])
+  for (const [suffix, mode] of [
+    ['', 'update'],
+    ['_shared', 'share'],
+  ] as const) {
+    const lockOf = (
+      key: readonly Numeric[],
+      { session }: SessionCatalog,
+      level = '',
+    ): AdvisoryLock => {
+      return { name: `${session.namespace} ${key.join()}`, mode, isOfTransaction: level !== '' };
+    };
+    for (const level of ['', '_xact']) {
+      const name = `advisory${level}_lock${suffix}`;
+      defineAwaited<Numeric[]>(`pg_${name}`, `(${keys}) → void`, async (key, catalog) => {
+        const wait = scopeOf(catalog).lockWait();
+        await advisoryLocksOf(catalog).acquire(lockOf(key, catalog, level), wait);
+        return '';
+      });
+      defineAwaited<Numeric[]>(`pg_try_${name}`, `(${keys}) → bool`, (key, catalog) =>
+        advisoryLocksOf(catalog).acquire(lockOf(key, catalog, level), undefined),
+      );
+    }
+    define<Numeric[]>(
+      `pg_advisory_unlock${suffix}`,
+      `(${keys}) → bool`,
+      (key, catalog) => {
+        if (advisoryLocksOf(catalog).release(lockOf(key, catalog))) return true;
+        const type = mode === 'share' ? 'ShareLock' : 'ExclusiveLock';
+        scopeOf(catalog).notice('WARNING', '01000', `you don't own a lock of type ${type}`);
+        return false;
+      },
+      { volatility: 'volatile' },
+    );
+  }
+define(
+  'pg_advisory_unlock_all',
+  '() → void',
+  (_, catalog) => {
+    scopeOf(catalog).advisoryLocks.releaseSessionLocks();
+    return '';
+  },
+  { volatility: 'volatile' },
+);
+
+// Monitoring.
+define(
+  'pg_blocking_pids',
+  '(int4) → int4[]',
+  ([pid], { statement }) =>
+    statement!.figures?.sessions?.find((each) => each.pid === pid)?.blocked_by ?? [],
+);
+for (const [signal, signature] of [
+  ['cancel', '(int4) → bool'],
+  ['terminate', '(int4, int8?) → bool'],
+] as const)
+  defineAwaited<[number]>(`pg_${signal}_backend`, signature, async ([pid], catalog) => {
+    const isFound = await scopeOf(catalog).monitor.signal(pid, signal);
+    if (!isFound)
+      scopeOf(catalog).notice('WARNING', '01000', `PID ${pid} is not a PostgreSQL backend process`);
+    return isFound;
+  });
+define<[number]>('pg_stat_get_live_tuples', '(oid) → int8', ([oid], catalog) => {
+  const table = catalog.relations.relation(oid);
+  return table === undefined ? 0 : estimatedRows(table.collection, catalog);
+});
+// Old versions of rows need no vacuum.
+define('pg_stat_get_dead_tuples', '(oid) → int8', () => 0);
+define(
+  'pg_available_extensions',
+  '() → setof (name name, default_version text, comment text)',
+  () => [...availableExtensions].map(([name, each]) => [name, each.version, each.comment]),
+);
+const totalOf = ({ table, indexes }: RelationSize): number => table + indexes;
+define<[number]>(
+  'pg_table_size pg_relation_size',
+  '(regclass) → int8',
+  ([oid], catalog) => sizeOfRelation(oid, catalog)?.table,
+);
+define<[number]>(
+  'pg_indexes_size',
+  '(regclass) → int8',
+  ([oid], catalog) => sizeOfRelation(oid, catalog)?.indexes,
+);
+define<[number]>('pg_total_relation_size', '(regclass) → int8', ([oid], catalog) => {
+  const size = sizeOfRelation(oid, catalog);
+  return size && totalOf(size);
+});
+define<[number, string]>('pg_relation_size', '(regclass, text) → int8', ([oid, fork], catalog) =>
+  fork === 'main' ? sizeOfRelation(oid, catalog)?.table : 0,
+);
+
+function sizeOfNamespaces(
+  { statement }: SessionCatalog,
+  matches: (namespace: string) => boolean,
+): number | undefined {
+  return statement!.figures?.sizes
+    ?.filter(({ namespace }) => matches(namespace))
+    .reduce((sum, each) => sum + totalOf(sizeOfCollection(each)), 0);
+}
+
+for (const type of ['name', 'oid']) {
+  define<[string | number]>('pg_database_size', `(${type}) → int8`, ([given], catalog) => {
+    const name =
+      typeof given === 'string'
+        ? given
+        : visibleDatabases(catalog).find(({ oid }) => oid === given)?.name;
+    return name === undefined
+      ? null
+      : sizeOfNamespaces(catalog, (namespace) => namespace === namespaceOfDatabase(name));
+  });
+  define('pg_tablespace_size', `(${type}) → int8`, ([given], catalog) =>
+    sizeOfNamespaces(catalog, () => given === 'pg_default' || given === tablespaceOid),
+  );
+}
+
+const sizeUnits = ['bytes', 'kB', 'MB', 'GB', 'TB', 'PB'];
+for (const type of [types.int8, types.numeric])
+  define<[Value]>('pg_size_pretty', `(${type.name}) → text`, ([bytes]) => {
+    const text = type.output(bytes, utcContext);
+    let [size, unit] = [Math.abs(Number(text)), 0];
+    for (; Math.round(size) >= 10_240 && unit < sizeUnits.length - 1; unit++) size /= 1024;
+    return `${unit === 0 ? text : Math.sign(Number(text)) * Math.round(size)} ${sizeUnits[unit]}`;
+  });
+define<[string]>('pg_size_bytes', '(text) → int8', ([text]) => {
+  const [, count, name = 'bytes'] =
+    /^([+-]?[\d.]+(?:e[+-]?\d+)?)\s*([a-z]+)?$/.exec(text.trim().toLowerCase()) ?? [];
+  const unit = sizeUnits.findIndex((each) => each.toLowerCase() === name);
+  if (unit < 0 || Number.isNaN(Number(count)))
+    throw sqlError('22023', `invalid size: "${text.slice(0, 80)}"`);
+  const bytes = Math.round(Number(count) * 1024 ** unit);
+  if (Math.abs(bytes) >= 2 ** 63) throw sqlError('22003', 'bigint out of range');
+  return fromInteger(BigInt(bytes));
+});
+
+// Sequences.
+function drawnIn(catalog: SessionCatalog): SessionSequences['drawn'] {
+  return scopeOf(catalog).sequences.drawn;
+}
+
+function mustSequence(oid: number, { relations }: SessionCatalog): Relation {
+  const relation = relations.relation(oid);
+  if (relation === undefined) throw sqlError('42P01', `relation with OID ${oid} does not exist`);
+  if (relation.kind !== 'S') throw sqlError('42809', `"${relation.name}" is not a sequence`);
+  return relation;
+}
+
+/** The permission to write a table includes its sequences, but a GRANT on the table does not allow `setval`. */
+function mustWritableSequence(oid: number, catalog: SessionCatalog, isSet = false): CollectionInfo {
+  const { relations, session, statement } = catalog;
+  const relation = mustSequence(oid, catalog);
+  if (
+    statement!.transaction?.readOnly === true ||
+    statement!.scope.setting('transaction_read_only') === 'on'
+  )
+    throw sqlError('25006', 'cannot change a sequence in a read-only transaction');
+  if (session.caller.principal.type !== 'unrestricted') {
+    const { principal, namespace } = session.caller;
+    const table = (relations.ownerOf(relation)?.table ?? relation).collection;
+    const request = { permission: 'entity:write', namespace, collection: table.name } as const;
+    const isAllowed =
+      (isSet
+        ? session.privileges.hasRight(principal, request)
+        : session.isAllowed(principal, request)) ||
+      session.isAllowed(principal, {
+        ...request,
+        collection: relation.collection.name,
+        privilege: isSet ? 'w' : 'wU',
+      });
+    if (!isAllowed) throw denial(principal, request);
+  }
+  return relation.collection;
+}
+
+defineAwaited<[number]>('nextval', '(regclass) → int8', async ([oid], catalog) => {
+  const sequence = mustWritableSequence(oid, catalog);
+  const value = await scopeOf(catalog).sequences.next(sequence);
+  drawnIn(catalog).byName.set(sequence.name, (drawnIn(catalog).last = value));
+  return value;
+});
+defineAwaited<[number, Numeric, boolean?]>(
+  'setval',
+  '(regclass, int8, bool?) → int8',
+  async ([oid, value, isCalled = true], catalog) => {
+    const sequence = mustWritableSequence(oid, catalog, true);
+    const { min, max } = sequence.sql!.sequence!;
+    if (value < BigInt(min) || value > BigInt(max))
+      throw sqlError(
+        '22003',
+        `setval: value ${value} is out of bounds for sequence "${catalog.relations.relation(oid)!.name}" (${min}..${max})`,
+      );
+    await scopeOf(catalog).sequences.set(sequence, BigInt(value), isCalled);
+    if (isCalled) drawnIn(catalog).byName.set(sequence.name, value);
+    return value;
+  },
+);
+defineAwaited<[number]>('pg_sequence_last_value', '(regclass) → int8', async ([oid], catalog) => {
+  const { last, isCalled } = await scopeOf(catalog).sequences.state(
+    mustSequence(oid, catalog).collection,
+  );
+  return isCalled ? fromInteger(last) : null;
+});
+// The row of a sequence: its last value, and 1 if that value was used.
+defineAwaited<[number]>('sequence_state', '(oid) → int8[]', async ([oid], catalog) => {
+  const { last, isCalled } = await scopeOf(catalog).sequences.state(
+    mustSequence(oid, catalog).collection,
+  );
+  return [fromInteger(last), Number(isCalled)];
+});
+define<[number]>(
+  'currval',
+  '(regclass) → int8',
+  ([oid], catalog) => {
+    const relation = catalog.relations.relation(oid);
+    const value = relation && drawnIn(catalog).byName.get(relation.collection.name);
+    if (value === undefined)
+      throw sqlError(
+        '55000',
+        `currval of sequence "${relation?.name}" is not yet defined in this session`,
+      );
+    return value;
+  },
+  { volatility: 'volatile' },
+);
+define(
+  'lastval',
+  '() → int8',
+  (_, catalog) => {
+    if (drawnIn(catalog).last === undefined)
+      throw sqlError('55000', 'lastval is not yet defined in this session');
+    return drawnIn(catalog).last;
+  },
+  { volatility: 'volatile' },
+);
+
+defineAwaited<[string | null, string | null]>(
+  'pg_notify',
+  '(text, text) → void',
+  ([channel, payload], { statement }) => {
+    const { scope, transaction } = statement!;
+    const sending = scope.listener.send(scope, transaction, {
+      channel: channel ?? '',
+      payload: payload ?? '',
+    });
+    return sending.then(() => '');
+  },
+  { isStrict: false },
+);
+define(
+  'pg_notification_queue_usage',
+  '() → float8',
+  (_, catalog) => scopeOf(catalog).listener.usage,
+);
+define('pg_listening_channels', '() → setof text', (_, catalog) => [
+  ...scopeOf(catalog).listener.channels,
+]);

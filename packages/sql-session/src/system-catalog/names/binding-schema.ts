@@ -1,0 +1,73 @@
+import { type SqlSchema, oidOfCollection } from '@themisdb/planner';
+import type { SqlContext } from '@themisdb/sql';
+import type { Catalog } from '@themisdb/catalog';
+import { sessionFunctions } from '../functions/functions.ts';
+import { SessionCatalog, type RunningStatement } from '../session-catalog.ts';
+import { resolvedInPublic } from './stored-text.ts';
+import { systemTables } from '../tables/system-tables.ts';
+import { awaitedFunctions } from '../functions/define-function.ts';
+
+/** The context of a statement's routines, which is fixed when the statement starts. */
+export type StatementContext = SqlContext & { readonly catalog: SessionCatalog };
+
+export function contextOf(statement: RunningStatement): StatementContext {
+  const { context } = statement.scope;
+  const { timeZone, nowMs, clockMs, random, randomBytes, charge, warn } = context;
+  return {
+    timeZone,
+    nowMs,
+    clockMs,
+    random,
+    randomBytes,
+    charge,
+    warn,
+    catalog: new SessionCatalog(statement.scope, statement, schemaOfStatement),
+  };
+}
+
+export function bindingSchema(
+  statement: RunningStatement,
+  catalog: Catalog,
+  context: StatementContext = contextOf(statement),
+): SqlSchema {
+  const names = context.catalog;
+  const { searchPath, temporarySchema } = names.path;
+  return {
+    namespace: statement.scope.session.namespace,
+    catalog,
+    searchPath,
+    temporarySchema,
+    userType: (name, schema) => names.userType(name, schema),
+    routines: (name, schema) => names.routines(name, schema),
+    parseBody: (text) => statement.parser.parse(text),
+    hasRoutines: (schema) => names.hasRoutines(schema),
+    context,
+    setting: (name) => statement.scope.setting(name),
+    functions: sessionFunctions,
+    awaitedFunctions,
+    systemTable: (schema, name) =>
+      schema === 'pg_catalog' && !name.startsWith('pg_')
+        ? undefined
+        : systemTables().get(`${schema}.${name}`)?.columns,
+    oidOf: oidOfCollection,
+    // After a schema change, a search is cheaper than listing the relations again.
+    collectionOf(oid) {
+      const found = names.hasRelations
+        ? undefined
+        : catalog
+            .collections(statement.scope.session.namespace)
+            .find((each) => each.sql?.sequence !== undefined && oidOfCollection(each) === oid);
+      return found ?? names.relations.relation(oid)?.collection;
+    },
+    parse: (text) => (names.hasPlainPath ? names.parse(text) : resolvedInPublic(names.parse(text))),
+  };
+}
+
+function schemaOfStatement(statement: RunningStatement): SqlSchema {
+  return bindingSchema(
+    statement,
+    statement.transaction?.catalog ?? statement.scope.session.catalog,
+    // Definitions show their constants in the session's formats.
+    { ...contextOf(statement), formats: statement.scope.context.formats },
+  );
+}

@@ -1,0 +1,30 @@
+import { sqlNameOf, type CollectionInfo } from '@themisdb/catalog';
+import {
+  bindStatement,
+  sqlTree,
+  type BindOptions,
+  type BoundStatement,
+  type SqlSchema,
+} from '@themisdb/planner';
+import { quoteIdentifier, types } from '@themisdb/sql';
+
+/** The condition of a policy follows this text in the query that evaluates it. */
+export function policyPrefix(table: CollectionInfo, name: string = sqlNameOf(table)): string {
+  return `SELECT _key FROM ${quoteIdentifier(name)} WHERE `;
+}
+
+/** Binds the query for the keys of the rows that satisfy a condition. With `options.values`, it tests the rows in the first. */
+export function bindPolicy(
+  table: CollectionInfo,
+  condition: string,
+  schema: SqlSchema,
+  options: BindOptions & { readonly name?: string } = {},
+): BoundStatement {
+  const tree = schema.parse(policyPrefix(table, options.name) + condition);
+  const [range] = sqlTree.nodesAs(sqlTree.nodeAs(tree, 'SelectStmt')!.fromClause, 'RangeVar');
+  const isGiven = options.values?.length === 1;
+  return bindStatement(tree, schema, isGiven ? [types.jsonb] : [], {
+    ...options,
+    subject: { range: range!, table, isGiven },
+  });
+}

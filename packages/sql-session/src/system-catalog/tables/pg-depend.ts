@@ -1,0 +1,330 @@
+import { sequenceNamesOf } from '@themisdb/database';
+import { domainOf } from '@themisdb/models';
+import { sqlSchemaOf } from '@themisdb/catalog';
+import { enumOf, userTypeOf } from '@themisdb/sql';
+import type { Value } from '@themisdb/base';
+import { oidOfCollection } from '@themisdb/planner';
+import { namesUsedBy, takes, type NameUse } from '../names/name-uses.ts';
+import { columnNumber, groupedBy, type Relation } from '../names/relations.ts';
+import { triggersOf } from '../stored-code.ts';
+import { indexed, perRelation, type RowSource, type SystemRow } from './system-row.ts';
+import type { SessionCatalog } from '../session-catalog.ts';
+import { classOid } from './system-tables.ts';
+import {
+  columnsIn,
+  constrainedColumns,
+  indexColumns,
+  referencedBy,
+  sourcesOf,
+} from '../functions/definitions.ts';
+import {
+  collationOid,
+  constraintsAt,
+  firstOidOfBlock,
+  oidOfSchema,
+  rowTypeAt,
+} from '../names/oids.ts';
+import { descriptionsOf } from './descriptions.ts';
+import { expressionPrefix, referencesIn, type Definition } from '../names/stored-text.ts';
+import { extensionOid, installedExtensions } from '../extensions.ts';
+import { BoundText } from '../names/bound-text.ts';
+
+// The rows of the system tables that describe other objects: their dependencies, their comments, and the rules of views.
+
+/** The system table that lists an object, its oid, and the number of a column. */
+type Address = readonly [table: string, oid: number, column?: number];
+
+/** PostgreSQL stores the query of a view as a rule. */
+function ruleOid(view: Relation): number {
+  return view.oid + constraintsAt;
+}
+
+function dependencies(
+  [table, objid, objsubid]: Address,
+  deptype: string,
+  ...others: readonly Address[]
+): SystemRow[] {
+  return [...new Map(others.map((each) => [each.join(), each])).values()].map(
+    ([other, refobjid, refobjsubid]) => ({
+      classid: classOid(table),
+      objid,
+      objsubid,
+      refclassid: classOid(other),
+      refobjid,
+      refobjsubid,
+      deptype,
+    }),
+  );
+}
+
+/** Without any column, the dependency is on the whole relation. */
+function columnsOf(table: Relation, names: readonly string[]): Address[] {
+  return names.length === 0
+    ? [['pg_class', table.oid]]
+    : names.map((name) => ['pg_class', table.oid, columnNumber(table, name)]);
+}
+
+function typeDependencies(oid: number): SystemRow[] {
+  return dependencies(['pg_type', oid + 1], 'i', ['pg_type', oid]);
+}
+
+function addressesOf(
+  { kind, name, schema = 'public', argumentCount }: NameUse,
+  catalog: SessionCatalog,
+): Address[] {
+  if (kind === 'function')
+    return catalog
+      .routines(name, schema)
+      .filter(({ sql }) => takes(sql!.routine!, argumentCount!))
+      .map((each) => ['pg_proc', oidOfCollection(each)]);
+  if (kind === 'type')
+    return schema === 'pg_catalog' ? [] : [['pg_type', catalog.oidOfType({ schema, name })]];
+  const found = catalog.relations.named({ schema, name });
+  return found === undefined ? [] : [['pg_class', found.oid]];
+}
+
+/** The sequences, types and functions that a stored expression names. */
+function namedIn(text: string, catalog: SessionCatalog): Address[] {
+  return referencesIn(catalog.parse(expressionPrefix + text)).flatMap((each) =>
+    addressesOf(each, catalog),
+  );
+}
+
+function usedBy(
+  definition: Definition,
+  catalog: SessionCatalog,
+  isWanted = (_: NameUse): boolean => true,
+): Address[] {
+  return namesUsedBy(definition, catalog.parse)
+    .filter(isWanted)
+    .flatMap((each) => addressesOf(each, catalog));
+}
+
+function enumsIn(bound: BoundText | undefined): Address[] {
+  return [...(bound?.literalTypes ?? [])].filter(enumOf).map(({ oid }) => ['pg_type', oid]);
+}
+
+/** PostgreSQL records no dependencies on the collations that cannot be dropped. */
+function collationsAmong(names: readonly (string | undefined)[]): Address[] {
+  return names.flatMap((name): Address[] =>
+    name === undefined || ['default', 'C', 'POSIX'].includes(name)
+      ? []
+      : [['pg_collation', collationOid(name)]],
+  );
+}
+
+function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generator<SystemRow> {
+  for (const { name, type, spec } of table.columns) {
+    const [column] = columnsOf(table, [name]) as [Address];
+    const domain = domainOf(spec);
+    if ((domain ?? userTypeOf(type)) !== undefined)
+      yield* dependencies(column, 'n', ['pg_type', catalog.relations.typeOid({ type, domain })]);
+    yield* dependencies(column, 'n', ...collationsAmong([spec?.sql?.collation]));
+    const text = spec?.sql?.expression;
+    if (text === undefined) continue;
+    const preset: Address = ['pg_attrdef', table.oid + column[2]!];
+    yield* dependencies(preset, spec!.generated === undefined ? 'a' : 'i', column);
+    yield* dependencies(
+      preset,
+      'n',
+      ...namedIn(text, catalog),
+      ...columnsIn(text, catalog).flatMap((each) => columnsOf(table, [each])),
+    );
+  }
+  for (const constraint of table.constraints) {
+    const { oid, index, check, foreignKey } = constraint;
+    const own: Address = ['pg_constraint', oid];
+    const columns = columnsOf(table, [
+      ...constrainedColumns(constraint, catalog),
+      ...(index?.included ?? []),
+    ]);
+    const target = foreignKey && referencedBy(foreignKey, catalog);
+    yield* dependencies(own, 'a', ...columns);
+    if (check !== undefined)
+      yield* dependencies(
+        own,
+        'n',
+        ...columns,
+        ...namedIn(check, catalog),
+        ...enumsIn(BoundText.ofExpressions(check, table, catalog)),
+      );
+    if (index !== undefined) yield* dependencies(['pg_class', index.oid], 'i', own);
+    if (target !== undefined)
+      yield* dependencies(own, 'n', ...columnsOf(target.table, target.columns));
+    if (target?.index !== undefined) yield* dependencies(own, 'n', ['pg_class', target.index.oid]);
+  }
+  for (const index of table.indexes) {
+    const keys = indexColumns(index, catalog).slice(0, index.keys.length);
+    yield* dependencies(
+      ['pg_class', index.oid],
+      'n',
+      ...collationsAmong(keys.map(({ collation }) => collation)),
+    );
+  }
+  for (const { oid, keys, included = [], predicate } of table.indexes.filter(
+    ({ constraint }) => constraint === undefined,
+  )) {
+    const expressions = [...keys.map(({ column, text }) => (column ? undefined : text)), predicate]
+      .filter(Boolean)
+      .join(', ');
+    if (expressions !== '')
+      yield* dependencies(
+        ['pg_class', oid],
+        'n',
+        ...enumsIn(BoundText.ofExpressions(expressions, table, catalog)),
+      );
+    const read = [...keys.map(({ text }) => text), predicate].flatMap((text) =>
+      text ? columnsIn(text, catalog) : [],
+    );
+    yield* dependencies(
+      ['pg_class', oid],
+      'a',
+      ...columnsOf(table, [...keys.flatMap(({ column }) => column ?? []), ...included]),
+      ...columnsOf(table, read),
+    );
+  }
+}
+
+/** pg_dump orders the objects by these rows. */
+function* dependenciesOf(relation: Relation, catalog: SessionCatalog): Generator<SystemRow> {
+  const { oid, kind, schema } = relation;
+  const isType = kind === 'c' || kind === 'd';
+  const own: Address = isType ? ['pg_type', oid + rowTypeAt] : ['pg_class', oid];
+  yield* dependencies(own, 'n', ['pg_namespace', oidOfSchema(schema)]);
+  if (isType) {
+    yield* dependencies(own, 'n', ...usedBy(relation.collection, catalog));
+    if (kind === 'c') yield* dependencies(['pg_class', oid], 'i', own);
+    return yield* typeDependencies(own[1]);
+  }
+  for (const trigger of triggersOf(relation)) {
+    yield* dependencies(['pg_trigger', trigger.oid], 'a', own);
+    yield* dependencies(
+      ['pg_trigger', trigger.oid],
+      'n',
+      ...usedBy({ sql: { triggers: [trigger] } }, catalog),
+    );
+  }
+  if (kind === 'S') {
+    const { table, column } = catalog.relations.ownerOf(relation) ?? {};
+    if (column !== undefined)
+      yield* dependencies(
+        own,
+        column.spec!.sql!.identity === undefined ? 'a' : 'i',
+        ...columnsOf(table!, [column.name]),
+      );
+    return;
+  }
+  yield* dependencies(['pg_type', oid + rowTypeAt], 'i', own);
+  yield* typeDependencies(oid + rowTypeAt);
+  yield* dependenciesOfParts(relation, catalog);
+  if (kind === 'r') return;
+  const rule: Address = ['pg_rewrite', ruleOid(relation)];
+  yield* dependencies(rule, 'i', own);
+  yield* dependencies(
+    rule,
+    'n',
+    own,
+    ...enumsIn(BoundText.of(relation.collection.sql!.view!.text, catalog)),
+    ...usedBy(
+      { sql: { view: relation.collection.sql!.view } },
+      catalog,
+      (each) => each.kind !== 'relation',
+    ),
+    ...sourcesOf(relation, catalog).flatMap(({ table, columns }) => columnsOf(table, columns)),
+  );
+}
+
+/** The relations with an object that can depend on one with the given oid. */
+function possibleDependents(oid: Value, { relations }: SessionCatalog): readonly Relation[] {
+  const found = relations.having(oid);
+  if (found.length === 0)
+    return relations.type(oid as number) ||
+      relations.routine(oid as number) ||
+      relations.schemas.some((each) => oidOfSchema(each) === oid)
+      ? relations.all
+      : [];
+  // Any expression can name a sequence.
+  if (found[0]!.kind === 'S')
+    return relations.all.filter(({ collection: { columns, sql } }) =>
+      JSON.stringify([columns, sql]).includes(found[0]!.name.split(/\W/)[0]!),
+    );
+  const views = relations.memo(possibleDependents, () =>
+    groupedBy(relations.all, ({ collection }) => collection.sql?.view?.sources ?? []),
+  );
+  return found.flatMap((each) => [
+    each,
+    ...relations.referrersOf(each),
+    ...(views.get(each.collection.name) ?? []),
+    ...sequenceNamesOf(each.collection).flatMap((name) => relations.ofCollection(name) ?? []),
+  ]);
+}
+
+export const dependencyRows: Readonly<Record<string, RowSource>> = {
+  *pg_depend(catalog, { key }) {
+    const { relations } = catalog;
+    const concerned =
+      key &&
+      [...key.values].flatMap((oid) =>
+        key.column === 'refobjid'
+          ? possibleDependents(oid, catalog)
+          : (relations.relation(firstOidOfBlock(oid as number)) ?? []),
+      );
+    for (const each of new Set(concerned ?? relations.all))
+      yield* relations.memo(each, () => [...dependenciesOf(each, catalog)]);
+    for (const entry of relations.others.filter(({ sql }) => sql!.routine))
+      yield* relations.memo(entry, () =>
+        dependencies(
+          ['pg_proc', oidOfCollection(entry)],
+          'n',
+          ['pg_namespace', oidOfSchema(sqlSchemaOf(entry))],
+          ...usedBy(entry, catalog),
+        ),
+      );
+    for (const { oid, enum: definition } of relations.types) {
+      yield* dependencies(['pg_type', oid], 'n', ['pg_namespace', oidOfSchema(definition!.schema)]);
+      yield* typeDependencies(oid);
+    }
+    for (const { name, schema } of installedExtensions(catalog))
+      if (schema !== 'pg_catalog')
+        yield* dependencies(['pg_extension', extensionOid(name)], 'n', [
+          'pg_namespace',
+          oidOfSchema(schema),
+        ]);
+  },
+  pg_rewrite: perRelation('vm', (view, catalog) => ({
+    oid: ruleOid(view),
+    rulename: '_RETURN',
+    ev_class: view.oid,
+    ev_type: '1',
+    ev_enabled: 'O',
+    is_instead: true,
+    ev_qual: '<>',
+    ev_action: actionOf(view, catalog),
+  })),
+  pg_description: indexed(({ relations }) =>
+    [...descriptionsOf(relations)].flatMap(([objoid, all]) =>
+      all.map(({ table, position, text }) => ({
+        objoid,
+        classoid: classOid(table),
+        objsubid: position,
+        description: text,
+      })),
+    ),
+  ),
+};
+
+/** The part of PostgreSQL's tree of a view that programs such as PostgREST read: the origin of each column. */
+function actionOf(view: Relation, catalog: SessionCatalog): string {
+  const { relations } = catalog;
+  const { text, outputs } = view.collection.sql!.view!;
+  const unused = [...(BoundText.of(text, catalog)?.statement.columns ?? [])];
+  const entries = view.columns.map((_, i) => {
+    const at = unused.findIndex(({ name }) => name === outputs[i]);
+    const { tableOid = 0, columnNumber: position = 0 } =
+      (at < 0 ? undefined : unused.splice(at, 1)[0]) ?? {};
+    const table = relations.relation(tableOid);
+    const column = table?.columns[position - 1];
+    return `{TARGETENTRY :resno ${i + 1} :resorigtbl ${tableOid} :resorigcol ${column ? columnNumber(table, column.name) : 0} :resjunk false}`;
+  });
+  return `({QUERY :commandType 1 :targetList (${entries.join(' ')})})`;
+}

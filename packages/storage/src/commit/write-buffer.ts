@@ -1,0 +1,407 @@
+import { appended, assert } from '@themisdb/base';
+import type { Uuid } from '@themisdb/protocol';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import type { Timestamp, WriteResult } from '../contract/transaction.ts';
+import { keyText, space, spaceOf, type KeyText } from '../format/keys.ts';
+import {
+  BufferedRecord,
+  type AnyRecord,
+  type CommittedRecord,
+  type VersionCell,
+} from '../format/record.ts';
+import type { CommandBlock } from '../format/command.ts';
+import type { Written } from '../mvcc/recent-writes.ts';
+import { SortedTexts } from '../mvcc/sorted-texts.ts';
+import type { AcceptedRows } from './packed-rows.ts';
+
+/** A buffered write. The text of its key is computed on demand. */
+abstract class Pending {
+  readonly key: Uint8Array;
+  #text: KeyText | undefined;
+
+  constructor(key: Uint8Array, text?: KeyText) {
+    this.key = key;
+    this.#text = text;
+  }
+
+  get text(): KeyText {
+    return (this.#text ??= keyText(this.key));
+  }
+}
+
+export interface PendingRecordFields {
+  readonly collection: CollectionInfo;
+  readonly uuid: Uuid;
+  /** The entity's `_key`. */
+  readonly name: string;
+  /** The record in the snapshot. */
+  readonly committed: CommittedRecord | undefined;
+  /** The record before this write: the committed one, or an earlier write of the transaction. */
+  readonly before: AnyRecord | undefined;
+  /** The encoded document, or undefined if the entity is removed. */
+  readonly body: Uint8Array | undefined;
+  readonly cell: VersionCell;
+}
+
+/** One record this transaction writes. */
+export class PendingRecord extends Pending {
+  readonly parts: PendingRecordFields;
+  #after: BufferedRecord | undefined;
+
+  constructor(key: Uint8Array, parts: PendingRecordFields, text?: KeyText) {
+    super(key, text);
+    this.parts = parts;
+  }
+
+  get committed(): CommittedRecord | undefined {
+    return this.parts.committed;
+  }
+
+  /** The record after this write, or undefined if the entity is removed. */
+  get after(): BufferedRecord | undefined {
+    const { collection, uuid, body, cell } = this.parts;
+    if (body === undefined) return undefined;
+    return (this.#after ??= new BufferedRecord(collection, uuid, body, cell));
+  }
+
+  /** Like `after`, for a transaction that may have changed the table's columns since the write. */
+  afterIn(collection: CollectionInfo): BufferedRecord | undefined {
+    const { uuid, body, cell } = this.parts;
+    if (collection.layout === this.parts.collection.layout) return this.after;
+    return body && new BufferedRecord(collection, uuid, body, cell);
+  }
+
+  result(): WriteResult {
+    return new PendingResult(this);
+  }
+}
+
+/** Computes everything on demand, because bulk writes create millions of results that are never read. */
+class PendingResult implements WriteResult {
+  readonly #pending: PendingRecord;
+
+  constructor(pending: PendingRecord) {
+    this.#pending = pending;
+  }
+
+  get uuid(): Uuid {
+    return this.#pending.parts.uuid;
+  }
+
+  get key(): string {
+    return this.#pending.parts.name;
+  }
+
+  get before(): AnyRecord | undefined {
+    return this.#pending.parts.before;
+  }
+
+  get after(): BufferedRecord | undefined {
+    return this.#pending.after;
+  }
+}
+
+/** An index entry that this transaction writes. It may be a claim, the entry that reserves a unique value. */
+export class PendingEntry extends Pending {
+  readonly index: IndexInfo;
+  /** Whether the snapshot has an entry of this key. */
+  readonly existed: boolean;
+  /** The new value, or undefined if the entry is removed. */
+  readonly value: Uint8Array | undefined;
+
+  constructor(
+    key: Uint8Array,
+    entry: {
+      readonly index: IndexInfo;
+      readonly existed: boolean;
+      readonly value: Uint8Array | undefined;
+    },
+  ) {
+    super(key);
+    this.index = entry.index;
+    this.existed = entry.existed;
+    this.value = entry.value;
+  }
+
+  /**
+   * Whether this entry of a unique or global index is distributed by its value, and so may be on another
+   * shard than its entity.
+   */
+  get isPlaced(): boolean {
+    return spaceOf(this.key) === space.placed;
+  }
+
+  get isClaim(): boolean {
+    return this.index.unique && this.isPlaced;
+  }
+}
+
+/**
+ * The uncommitted writes of a transaction. `mark` and `rollbackTo` act as a savepoint, to undo a write
+ * that failed halfway.
+ */
+export class WriteBuffer {
+  readonly #records: PendingMap<PendingRecord> = new PendingMap<PendingRecord>();
+  readonly #entries: PendingMap<PendingEntry> = new PendingMap<PendingEntry>();
+  #bulk: BulkWrites | undefined;
+  /** Bytes the writes will take in the log, roughly. */
+  bytes = 0;
+
+  get records(): PendingMap<PendingRecord> {
+    if (this.#bulk !== undefined) this.#unpack(this.#bulk);
+    return this.#records;
+  }
+
+  get entries(): PendingMap<PendingEntry> {
+    if (this.#bulk !== undefined) this.#unpack(this.#bulk);
+    return this.#entries;
+  }
+
+  /** The number of records and index entries that are held as objects. */
+  get items(): number {
+    return this.#records.size + this.#entries.size;
+  }
+
+  get isEmpty(): boolean {
+    return this.#bulk === undefined && this.#records.isEmpty && this.#entries.isEmpty;
+  }
+
+  /**
+   * The buffered bulk insert, as long as the transaction has written nothing else. Accessing `records` or
+   * `entries` unpacks it into individual writes.
+   */
+  get bulk(): BulkWrites | undefined {
+    return this.#bulk;
+  }
+
+  setBulk(bulk: BulkWrites): void {
+    assert(this.isEmpty, 'rows are inserted before all else');
+    this.#bulk = bulk;
+  }
+
+  #unpack(bulk: BulkWrites): void {
+    this.#bulk = undefined;
+    bulk.unpack(
+      (record) => this.#records.append(record),
+      (entry) => this.#entries.append(entry),
+    );
+  }
+
+  mark(): WriteBufferMark {
+    return { records: this.records.mark(), entries: this.entries.mark(), bytes: this.bytes };
+  }
+
+  /** The current end of the writes. It stays valid for `forEachSince` while a mark is held. */
+  get position(): WriteBufferMark {
+    return { records: this.records.position, entries: this.entries.position, bytes: this.bytes };
+  }
+
+  /** Visits the newest state of everything that was written after a position, possibly several times. */
+  forEachSince(
+    position: WriteBufferMark,
+    onRecord: (record: PendingRecord) => void,
+    onEntry: (entry: PendingEntry) => void,
+  ): void {
+    this.records.forEachSince(position.records, onRecord);
+    this.entries.forEachSince(position.entries, onEntry);
+  }
+
+  /** Whether the writes after a position have at most updated `row`, and have taken or freed no unique value. */
+  onlyUpdates(row: CommittedRecord | undefined, position: WriteBufferMark): boolean {
+    return (
+      !this.records.someSince(position.records, isOtherWrite, row) &&
+      !this.entries.someSince(position.entries, isClaim, undefined)
+    );
+  }
+
+  rollbackTo(mark: WriteBufferMark): void {
+    this.records.rollbackTo(mark.records);
+    this.entries.rollbackTo(mark.entries);
+    this.bytes = mark.bytes;
+  }
+
+  /** Releases the last savepoint. */
+  forgetMark(): void {
+    this.records.forgetMark();
+    this.entries.forgetMark();
+  }
+}
+
+/** The inserts of one batch, stored without an object per row. */
+export interface BulkWrites {
+  readonly collection: CollectionInfo;
+  readonly batch: AcceptedRows;
+  unpack(record: (each: PendingRecord) => void, entry: (each: PendingEntry) => void): void;
+  build(timestamp: Timestamp): BuiltBulk;
+  /** Whether any of the records was written after the given log index. */
+  isChangedSince(index: number): boolean;
+}
+
+export interface BuiltBulk {
+  readonly writes: CommandBlock;
+  readonly written: Written;
+  readonly changes: Uint8Array;
+  readonly applied: () => void;
+}
+
+export interface WriteBufferMark {
+  readonly records: number;
+  readonly entries: number;
+  readonly bytes: number;
+}
+
+interface Undo<T> {
+  readonly text: KeyText;
+  readonly previous: T | undefined;
+}
+
+function isOtherWrite(
+  { committed, parts }: PendingRecord,
+  row: CommittedRecord | undefined,
+): boolean {
+  return row === undefined || committed !== row || parts.body === undefined;
+}
+
+const isClaim = (entry: PendingEntry): boolean => entry.isClaim;
+
+/**
+ * Pending items by key. The items are indexed lazily, in three stages. They start in a plain list if they
+ * are known to be new, which is all that bulk inserts need. A hash map is built for lookups by key, and a
+ * sorted map for range reads.
+ */
+export class PendingMap<T extends { readonly text: KeyText }> {
+  /** Items that are in neither map yet. Their keys are known to be distinct from all others. */
+  #fresh: T[] = [];
+  #map: Map<KeyText, T> | undefined;
+  #sorted: SortedTexts<T> | undefined;
+  #undo: Undo<T>[] = [];
+  #marks = 0;
+
+  get isEmpty(): boolean {
+    return this.size === 0;
+  }
+
+  get size(): number {
+    return this.#fresh.length + (this.#map?.size ?? 0);
+  }
+
+  /** Allocated on first use, because most transactions only read. */
+  get #byText(): Map<KeyText, T> {
+    return (this.#map ??= new Map());
+  }
+
+  get(text: KeyText): T | undefined {
+    this.#settle();
+    return this.#map?.get(text);
+  }
+
+  set(item: T): void {
+    this.#settle();
+    this.#put(item);
+  }
+
+  /** A faster `set` for a key that is known to have no pending item. */
+  append(item: T): void {
+    if (this.#marks > 0) this.set(item);
+    else this.#fresh = appended(this.#fresh, item);
+  }
+
+  forEach(visit: (item: T) => void): void {
+    this.#map?.forEach(visit);
+    this.#fresh.forEach(visit);
+  }
+
+  /** Items of [gte, lt) in key order, as they are now. */
+  slice(gte: KeyText, lt: KeyText): T[] {
+    if (this.isEmpty) return [];
+    this.#settle();
+    if (this.#sorted === undefined) {
+      this.#sorted = new SortedTexts<T>();
+      for (const item of this.#byText.values()) this.#sorted.set(item.text, item);
+    }
+    return this.#sorted.slice(gte, lt);
+  }
+
+  mark(): number {
+    this.#settle();
+    this.#marks++;
+    return this.#undo.length;
+  }
+
+  get position(): number {
+    assert(this.#marks > 0, 'writes are logged only while a mark is held');
+    return this.#undo.length;
+  }
+
+  forEachSince(position: number, visit: (item: T) => void): void {
+    for (let i = position; i < this.#undo.length; i++) {
+      const item = this.#byText.get(this.#undo[i]!.text);
+      if (item !== undefined) visit(item);
+    }
+  }
+
+  undoSince(position: number): readonly Undo<T>[] {
+    return this.#undo.slice(position);
+  }
+
+  someSince<Input>(
+    position: number,
+    matches: (item: T, input: Input) => boolean,
+    input: Input,
+  ): boolean {
+    for (let i = position; i < this.#undo.length; i++) {
+      const item = this.#byText.get(this.#undo[i]!.text);
+      if (item !== undefined && matches(item, input)) return true;
+    }
+    return false;
+  }
+
+  /** Removes items. Only the state that they had at the newest mark stays in memory, for a rollback. */
+  evict(items: readonly T[], mark: number | undefined): void {
+    this.#settle();
+    const before = new Map<KeyText, T | undefined>(items.map((item) => [item.text, item]));
+    for (const text of before.keys()) this.#byText.delete(text);
+    this.#sorted = undefined;
+    if (mark === undefined) return;
+    const since = this.#undo.splice(mark);
+    for (const { text, previous } of since.toReversed())
+      if (!this.#byText.has(text)) before.set(text, previous);
+    for (const undo of since) if (!before.has(undo.text)) this.#undo.push(undo);
+    for (const [text, previous] of before)
+      if (previous !== undefined) this.#undo.push({ text, previous });
+  }
+
+  rollbackTo(mark: number): void {
+    while (this.#undo.length > mark) {
+      const { text, previous } = this.#undo.pop()!;
+      if (previous === undefined) {
+        this.#byText.delete(text);
+        this.#sorted?.delete(text);
+      } else {
+        this.#byText.set(text, previous);
+        this.#sorted?.set(text, previous);
+      }
+    }
+    this.forgetMark();
+  }
+
+  forgetMark(): void {
+    assert(this.#marks > 0, 'a mark is forgotten once');
+    this.#marks--;
+    if (this.#marks === 0 && this.#undo.length > 0) this.#undo = [];
+  }
+
+  #settle(): void {
+    if (this.#fresh.length === 0) return;
+    for (const item of this.#fresh) this.#put(item);
+    this.#fresh = [];
+  }
+
+  #put(item: T): void {
+    const { text } = item;
+    if (this.#marks > 0)
+      this.#undo = appended(this.#undo, { text, previous: this.#byText.get(text) });
+    this.#byText.set(text, item);
+    this.#sorted?.set(text, item);
+  }
+}

@@ -1,0 +1,241 @@
+import type { Uuid } from '@themisdb/protocol';
+import { equalBytes, type Value } from '@themisdb/base';
+import type { CollectionInfo, IndexInfo, SqlIndex } from '@themisdb/catalog';
+import type { EntryEncoder, RawEntry } from '../../index/entries.ts';
+import { keyText, ownerBytes, space, spaceOf, type KeyText } from '../../format/keys.ts';
+import { PendingEntry } from '../../commit/write-buffer.ts';
+import type { TransactionState } from '../state.ts';
+import { holderOf, valueTaken } from './value-taken.ts';
+import { readRecord } from '../reader.ts';
+import { deferrableOn } from '../../catalog/keys.ts';
+
+/**
+ * An index entry that a write puts or removes. It may be a claim, the entry that reserves a value of a unique
+ * index.
+ */
+export interface EntryChange {
+  readonly index: IndexInfo;
+  readonly key: Uint8Array;
+  /** The new value, or undefined if the entry is removed. */
+  readonly value: Uint8Array | undefined;
+  /** Whether the same entity already has an entry with this key. */
+  readonly replaces: boolean;
+  /**
+   * Whether this entry reserves a unique value that another entity may hold. If so, the current holder must
+   * be looked up in the snapshot.
+   */
+  readonly needsOwner: boolean;
+}
+
+const none: readonly RawEntry[] = [];
+
+/**
+ * Does the slow part of `entryChanges` in advance, in time slices. Returns undefined if there is none.
+ * See `IndexKind.precompute`.
+ */
+export function precomputeEntries(
+  state: TransactionState,
+  { indexes }: CollectionInfo,
+  before: Value | undefined,
+  after: Value | undefined,
+): Promise<void> | undefined {
+  let slow: Iterable<void>[] | undefined;
+  for (let i = 0; i < indexes.length; i++) {
+    const index = indexes[i]!;
+    const { precompute } = state.context.encoderOf(index);
+    if (precompute === undefined) continue;
+    for (const document of [before, after]) {
+      const steps = document === undefined ? undefined : precompute(document);
+      if (steps !== undefined) (slow ??= []).push(steps);
+    }
+  }
+  return slow && runSteps(state, slow);
+}
+
+async function runSteps(state: TransactionState, all: readonly Iterable<void>[]): Promise<void> {
+  for (const steps of all) {
+    for (const _ of steps) await state.pause();
+    if (state.isSliceOver()) await state.pause();
+  }
+}
+
+/** Returns the index changes of one write. Unchanged entries are omitted. */
+export function entryChanges(
+  state: TransactionState,
+  collection: CollectionInfo,
+  recordKey: Uint8Array,
+  documents: { readonly before: Value | undefined; readonly after: Value | undefined },
+): EntryChange[] {
+  const changes: EntryChange[] = [];
+  const { before, after } = documents;
+  for (let i = 0; i < collection.indexes.length; i++) {
+    const index = collection.indexes[i]!;
+    const encoder = state.context.encoderOf(index);
+    if (after !== undefined) encoder.check?.(after);
+    if (before !== undefined && after !== undefined && encoder.isUnaffected(before, after))
+      continue;
+    const owner = recordKey.subarray(-ownerBytes);
+    const old = before === undefined ? none : encoder.entriesOf(before, owner);
+    const now = after === undefined ? none : encoder.entriesOf(after, owner);
+    if (old.length === 0) for (const entry of now) add(encoder, entry, changes);
+    else {
+      // While duplicates can exist, another entity may have reserved the old value.
+      const mayShare =
+        index.unique &&
+        (index.state === 'building' || deferrableOn(collection, index) !== undefined);
+      difference(encoder, old, now, changes, mayShare);
+    }
+  }
+  return changes;
+}
+
+function difference(
+  encoder: EntryEncoder,
+  old: readonly RawEntry[],
+  now: readonly RawEntry[],
+  changes: EntryChange[],
+  mayShare: boolean,
+): void {
+  const { index } = encoder;
+  const oldByText = new Map(old.map((entry) => [keyText(entry.key), entry]));
+  for (const entry of now) {
+    const text = keyText(entry.key);
+    const same = oldByText.get(text);
+    oldByText.delete(text);
+    if (same === undefined) add(encoder, entry, changes);
+    else if (!equalBytes(same.value, entry.value)) {
+      const replaced = { index, ...entry, replaces: true, needsOwner: false };
+      changes.push(replaced);
+      if (index.global) changes.push({ ...replaced, key: encoder.globalKey(entry.key) });
+    }
+  }
+  for (const { key } of oldByText.values()) remove(encoder, key, changes, mayShare);
+}
+
+function add(encoder: EntryEncoder, entry: RawEntry, changes: EntryChange[]): void {
+  const { index } = encoder;
+  changes.push({ index, ...entry, replaces: false, needsOwner: false });
+  const placed = encoder.placedOf(entry);
+  if (placed !== undefined)
+    changes.push({ index, ...placed, replaces: false, needsOwner: index.unique });
+}
+
+function remove(
+  encoder: EntryEncoder,
+  key: Uint8Array,
+  changes: EntryChange[],
+  needsOwner: boolean,
+): void {
+  const { index } = encoder;
+  const removed = { index, value: undefined, replaces: true };
+  changes.push({ ...removed, key, needsOwner: false });
+  if (index.global) changes.push({ ...removed, key: encoder.globalKey(key), needsOwner: false });
+  if (!encoder.hasClaim(key)) return;
+  changes.push({ ...removed, key: encoder.claimOf(key).key, needsOwner });
+}
+
+/**
+ * Checks who holds the unique values that a write reserves or frees. A value that another entity holds is not
+ * freed. `stored` has the snapshot's entry for each change with `needsOwner`.
+ * @throws UNIQUE_VIOLATION if the write reserves a value that another entity holds.
+ */
+export function checkOwners(
+  state: TransactionState,
+  draft: {
+    readonly collection: CollectionInfo;
+    readonly changes: readonly EntryChange[];
+    readonly key: string;
+    readonly uuid: Uuid;
+  },
+  recordKey: Uint8Array,
+  stored: ReadonlyMap<KeyText, Uint8Array | undefined>,
+): readonly EntryChange[] {
+  const { changes } = draft;
+  if (changes.length === 0 || !changes.some(({ needsOwner }) => needsOwner)) return changes;
+  return changes.filter((change) => {
+    if (!change.needsOwner) return true;
+    const text = keyText(change.key);
+    const pending = state.writeBuffer.entries.get(text);
+    const holder = pending === undefined ? stored.get(text) : pending.value;
+    const isFree = holder === undefined;
+    const isOwn = !isFree && equalBytes(holder, recordKey.subarray(-ownerBytes));
+    if (change.value === undefined) {
+      // The index build may be about to reserve this value for the entity, and must see that it is freed.
+      return isOwn || isFree;
+    }
+    if (!isFree && !isOwn) {
+      if (tryDeferClaim(state, draft, change)) return false;
+      state.noteRead(text);
+      state.noteObstacle(text);
+      const holderKey = holderOf(state, draft.collection, holder, stored);
+      throw valueTaken(change, draft, holderKey);
+    }
+    return true;
+  });
+}
+
+/** `isFresh` means that the entity has no buffered write yet, and therefore no buffered index entries. */
+export function bufferChanges(
+  state: TransactionState,
+  changes: readonly EntryChange[],
+  isFresh: boolean,
+): void {
+  const { writeBuffer } = state;
+  for (let i = 0; i < changes.length; i++) {
+    const { index, key, value, replaces } = changes[i]!;
+    if (isFresh && spaceOf(key) !== space.placed) {
+      writeBuffer.entries.append(new PendingEntry(key, { index, existed: replaces, value }));
+    } else {
+      const existed = writeBuffer.entries.get(keyText(key))?.existed ?? replaces;
+      writeBuffer.entries.set(new PendingEntry(key, { index, existed, value }));
+    }
+    writeBuffer.bytes += key.length + (value?.length ?? 0) + 8;
+  }
+}
+
+/** Lets a row have a duplicate under a deferrable constraint. It claims the value at the end of its statement or transaction. */
+function tryDeferClaim(
+  state: TransactionState,
+  { collection: table, uuid }: { readonly collection: CollectionInfo; readonly uuid: Uuid },
+  { index }: EntryChange,
+): boolean {
+  const declared = table.state === 'hidden' ? undefined : deferrableOn(table, index);
+  if (declared === undefined) return false;
+  const { name, deferrable } = declared;
+  const recheck = (): Promise<void> => claimValue(state, table, uuid, declared);
+  const violation = { table, written: table, name, deferrable: deferrable!, bytes: 400, recheck };
+  return state.constraints.tryDefer(violation) || state.deferred?.push(recheck) !== undefined;
+}
+
+/** Claims the value that a row has now. @throws UNIQUE_VIOLATION */
+async function claimValue(
+  state: TransactionState,
+  collection: CollectionInfo,
+  uuid: Uuid,
+  declared: SqlIndex,
+): Promise<void> {
+  const row = (await readRecord(state, collection, uuid))?.document();
+  if (row === undefined) return;
+  const changes = entryChanges(state, collection, state.recordKey(collection, uuid), {
+    before: undefined,
+    after: row,
+  });
+  const claim = changes.find(
+    ({ index, needsOwner }) => needsOwner && index.fields.join() === declared.claimFields!.join(),
+  );
+  if (claim === undefined) return;
+  const text = keyText(claim.key);
+  const pending = state.writeBuffer.entries.get(text);
+  const holder =
+    pending === undefined
+      ? await state.context.engine.get(claim.key, { snapshot: state.snapshot() })
+      : pending.value;
+  if (holder === undefined) return bufferChanges(state, [claim], false);
+  if (equalBytes(holder, claim.value!)) return;
+  state.noteRead(text);
+  (state.obstacles ??= []).push(text);
+  throw (
+    state.context.rulesOf(collection, state.view.catalog)?.duplicate?.(declared, row) ??
+    valueTaken(claim, { collection, key: row['_key'] as string }, undefined)
+  );
+}

@@ -1,0 +1,75 @@
+import { tokenOf, uuidOfKey } from '@themisdb/sharding';
+import { type ValueObject, objectFrom } from '@themisdb/base';
+import type { Uuid } from '@themisdb/protocol';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { TransactionState } from '../state.ts';
+import type { CollectionRules } from '../../contract/store.ts';
+import type { SequenceWaiter } from '../../contract/sequences.ts';
+import { type KeyChoice, keyOfNew, toStored } from '../../commit/document.ts';
+
+/**
+ * The maximum number of random keys to try when looking for one that falls on a given shard. The shard may
+ * own very little of the hash ring.
+ */
+const drawsMax = 10_000;
+
+/**
+ * Generates a random key. The first key of a transaction is regenerated until it falls on the same shard
+ * as the idempotency record, so that the insert can commit in one phase. That shard is itself random, so
+ * the keys remain evenly distributed.
+ */
+function generateKey(state: TransactionState, collection: CollectionInfo): string {
+  const { view, context, preferredToken } = state;
+  let key = context.keyMaker.next();
+  if (preferredToken === undefined || (collection.shardKey ?? collection.colocatedIn) !== undefined)
+    return key;
+  state.preferredToken = undefined;
+  const shard = view.shardOf!(preferredToken);
+  for (
+    let draws = 1;
+    draws < drawsMax && view.shardOf!(tokenOf(collection, key)) !== shard;
+    draws++
+  )
+    key = context.keyMaker.next();
+  return key;
+}
+
+/** How long a writer outside SQL waits for a transaction that alters a sequence. */
+const sequenceLockMsMax = 10_000;
+
+/** Adds the values that a new row takes from sequences. Returns undefined if it needs none. */
+export function tryDraw(
+  { context }: TransactionState,
+  rules: CollectionRules | undefined,
+  given: ValueObject,
+): Promise<ValueObject> | undefined {
+  const draws = rules?.draws?.(given);
+  if (draws === undefined || draws.length === 0) return undefined;
+  const waiter: SequenceWaiter = {
+    lockSession: () => context.keyMaker.next(),
+    lockWait: () => ({ timeoutMs: sequenceLockMsMax }),
+    wait: (renewal) => renewal,
+  };
+  return (async () => {
+    const row = objectFrom(given);
+    for (const { column, sequence } of draws)
+      row[column] = await context.sequences!.next(sequence, waiter);
+    return row;
+  })();
+}
+
+/** Applies the rules to a document that is about to be inserted, and gives it its key. */
+export function storedFormOf(
+  state: TransactionState,
+  collection: CollectionInfo,
+  rules: CollectionRules | undefined,
+  given: ValueObject,
+  isStatement: boolean,
+): KeyChoice & { readonly uuid: Uuid; readonly document: ValueObject } {
+  const prepared =
+    rules?.prepare?.(given, { operation: 'insert', isStatement, origin: state.origin }) ?? given;
+  const { key, isMade } = keyOfNew(() => generateKey(state, collection), collection, prepared);
+  const plain = toStored(collection, prepared, key);
+  const uuid = uuidOfKey(collection, key);
+  return { key, isMade, uuid, document: rules?.encrypt?.(plain, uuid) ?? plain };
+}

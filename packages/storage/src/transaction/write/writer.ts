@@ -1,0 +1,697 @@
+import {
+  andThen,
+  assert,
+  equalBytes,
+  type Awaitable,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
+import { themisError, type Uuid } from '@themisdb/protocol';
+import { mustBePrimary, type CollectionInfo, mustKeepShardKey } from '@themisdb/catalog';
+import { runsCode } from '../../contract/stored-code.ts';
+import { RowBatch } from '../../commit/encoded-rows.ts';
+import { insertRows, mayInsertRows } from '../bulk/insert-rows.ts';
+import type { SeriesWrite, SeriesWritten } from '../../contract/series.ts';
+import type { CollectionRules } from '../../contract/store.ts';
+import type {
+  EncodedRows,
+  InsertOptions,
+  PutOptions,
+  RefusedRow,
+  Transaction,
+  WriteOptions,
+  WriteResult,
+  WriteStatement,
+} from '../../contract/transaction.ts';
+import { keyText, type KeyText } from '../../format/keys.ts';
+import { CommittedRecord, type AnyRecord } from '../../format/record.ts';
+import { keyExists, mergePatch, toStored } from '../../commit/document.ts';
+import { storedFormOf, tryDraw } from './new-row.ts';
+import { mustHoldSeries, mustNotHoldSeries } from '../../series/check-points.ts';
+import { StoredCode } from './stored-code.ts';
+import {
+  insertPoints,
+  putPoints,
+  removePoints,
+  removeSeries,
+  type CreateSeries,
+} from './write-points.ts';
+import {
+  bufferChanges,
+  checkOwners,
+  entryChanges,
+  precomputeEntries,
+  type EntryChange,
+} from './index-changes.ts';
+import { PendingRecord } from '../../commit/write-buffer.ts';
+import { beingChanged } from '../../catalog/migrations.ts';
+import { ReadSet } from '../../commit/read-set.ts';
+import { readRecord } from '../reader.ts';
+import type { TransactionState } from '../state.ts';
+import { recordKeyOf } from './value-taken.ts';
+import { nestedStatement, statementOf } from './write-statement.ts';
+import {
+  attempt,
+  attemptLater,
+  checked,
+  mustMatch,
+  storedDocument,
+  uuidIn,
+} from './write-targets.ts';
+
+type Operation = 'insert' | 'replace' | 'update' | 'remove';
+
+/** A write that is checked and encoded, but not yet buffered. */
+interface Draft {
+  readonly operation: Operation;
+  readonly collection: CollectionInfo;
+  readonly uuid: Uuid;
+  readonly key: string;
+  readonly recordKey: Uint8Array;
+  /** The text of `recordKey`; absent where it is not needed. */
+  readonly text: KeyText | undefined;
+  readonly before: AnyRecord | undefined;
+  /** Undefined: remove. */
+  readonly body: Uint8Array | undefined;
+  readonly changes: readonly EntryChange[];
+  /** Whether this is an insert with a user-supplied key, which must not exist yet. */
+  readonly mustBeNew: boolean;
+  /** Whether this transaction has already read the key from its snapshot and found it absent. */
+  readonly isKnown: boolean;
+}
+
+type Attempted = Draft | { readonly error: unknown };
+
+/** The inputs of a draft. */
+interface DraftParts {
+  readonly uuid: Uuid;
+  readonly key: string;
+  readonly before: AnyRecord | undefined;
+  readonly document: ValueObject | undefined;
+  readonly old: ValueObject | undefined;
+  /** Whether the key was generated, and so cannot collide. */
+  readonly isMade?: boolean;
+  readonly isKnown?: boolean;
+}
+
+/** An existing entity that is about to be changed. */
+interface Found {
+  readonly collection: CollectionInfo;
+  readonly uuid: Uuid;
+  readonly before: AnyRecord;
+}
+
+interface DraftOptions extends InsertOptions {
+  /** In a time series collection, treat the documents as series records instead of points. */
+  readonly isSeries?: boolean;
+  /** The transaction already knows that this `_key` is absent, which saves a lookup. */
+  readonly isAbsent?: boolean;
+  /** The documents have passed the rules that precede a write, and are encrypted. */
+  readonly isStored?: boolean;
+}
+
+const uncheckedDraftBytes = 1024 * 1024;
+
+type StoredValues = ReadonlyMap<KeyText, Uint8Array | undefined>;
+
+const noneStored: StoredValues = new Map();
+
+/**
+ * The writing half of a transaction, for every language and route. A write has these steps:
+ *
+ * 1. Fetch the entity, unless the caller has.
+ * 2. Draw serial values, fire BEFORE triggers, apply the collection's rules, encode the document, and derive its index entries (a draft).
+ * 3. Fetch the unique values that the draft takes or frees.
+ * 4. Check them, and buffer the draft.
+ * 5. Check foreign keys and fire AFTER triggers, at once or at the end of the SQL statement.
+ *
+ * A write of one entity returns a promise only if a fetch has to wait, or its time slice is over.
+ */
+export class TransactionWriter {
+  readonly #state: TransactionState;
+  readonly #transaction: Transaction;
+  #statement: WriteStatement | undefined;
+
+  constructor(state: TransactionState, transaction: Transaction) {
+    this.#state = state;
+    this.#transaction = transaction;
+  }
+
+  get code(): StoredCode {
+    return (this.#state.code ??= new StoredCode(this.#state, this.#transaction)) as StoredCode;
+  }
+
+  insert(
+    given: CollectionInfo,
+    document: ValueObject,
+    options: DraftOptions = {},
+  ): Awaitable<WriteResult> {
+    const collection = this.current(given);
+    const { check } = options;
+    const uuid = check && uuidIn(collection, document);
+    return andThen(uuid && this.#read(collection, uuid, {}), (before) => {
+      check?.(before);
+      if (collection.model === 'timeseries')
+        return this.insertMany(collection, [document], options).then(([result]) =>
+          'error' in result! ? Promise.reject(result.error as Error) : result!,
+        );
+      const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
+      if (rules?.complete !== undefined)
+        return this.code.insert(
+          collection,
+          rules,
+          document,
+          options,
+          this.#insertRow.bind(this, collection, rules, options),
+        );
+      return this.#insertRow(collection, rules, options, document);
+    });
+  }
+
+  #insertRow(
+    collection: CollectionInfo,
+    rules: CollectionRules | undefined,
+    options: DraftOptions,
+    row: ValueObject,
+  ): Awaitable<WriteResult> {
+    return this.#finish(this.#draftInsert(collection, rules, row, options));
+  }
+
+  async insertMany(
+    given: CollectionInfo,
+    documents: readonly ValueObject[],
+    options: DraftOptions = {},
+  ): Promise<(WriteResult | { readonly error: unknown })[]> {
+    const collection = this.current(given);
+    if (collection.model === 'timeseries' && options.isSeries !== true)
+      return insertPoints(this.#state, collection, documents, this.#createSeries);
+    const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
+    if (rules?.complete !== undefined && options.isStored !== true)
+      return this.code.each(documents, (document) => this.insert(collection, document, options));
+    const draftOf = (document: ValueObject): Awaitable<Attempted> => {
+      const draft = attempt(() => this.#draftInsert(collection, rules, document, options));
+      return draft instanceof Promise ? attemptLater(() => draft) : draft;
+    };
+    const drafts = await this.#draftAll(documents, draftOf);
+    if (this.#mustPause(collection, rules)) await this.#state.pause();
+    const reading = this.#readStored(drafts);
+    const stored = reading instanceof Promise ? await reading : reading;
+    const results: (WriteResult | { readonly error: unknown })[] = [];
+    for (const draft of drafts) {
+      if (rules?.afterWrite !== undefined && this.#state.isSliceOver()) await this.#state.pause();
+      if ('error' in draft) results.push(draft);
+      else if (rules?.afterWrite === undefined)
+        results.push(attempt(() => this.#buffer(draft, stored)));
+      else results.push(await attemptLater(() => this.#bufferWithRules(draft, stored, rules)));
+    }
+    return results;
+  }
+
+  /**
+   * Checks and encodes many documents, yielding to the event loop periodically, because rules and indexes can
+   * make each document expensive.
+   *
+   * @throws TRANSACTION_TOO_LARGE or TOO_MANY_REQUESTS as soon as the documents exceed the available memory.
+   */
+  async #draftAll(
+    documents: readonly ValueObject[],
+    draftOf: (document: ValueObject) => Awaitable<Attempted>,
+  ): Promise<Attempted[]> {
+    const state = this.#state;
+    const drafts: Attempted[] = [];
+    let bytes = 0;
+    let entries = 0;
+    for (const document of documents) {
+      const drafting = draftOf(document);
+      const draft = drafting instanceof Promise ? await drafting : drafting;
+      drafts.push(draft);
+      if (!('error' in draft)) {
+        bytes += draft.body!.length;
+        for (const { key, value } of draft.changes) bytes += key.length + (value?.length ?? 0);
+        entries += draft.changes.length;
+        if (bytes > uncheckedDraftBytes) state.mustFit(bytes, entries);
+      }
+      if (state.isSliceOver()) await state.pause();
+    }
+    return drafts;
+  }
+
+  /** See `Transaction.beginStatement`. */
+  beginStatement(): WriteStatement {
+    const state = this.#state;
+    // The writes of a WITH clause belong to the enclosing statement.
+    if (state.deferred !== undefined) return nestedStatement;
+    state.deferred = [];
+    return (this.#statement ??= statementOf(state));
+  }
+
+  readonly #createSeries: CreateSeries = (collection, documents) =>
+    this.insertMany(collection, documents, { isSeries: true });
+
+  async putPoints(given: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten> {
+    const collection = mustHoldSeries(this.current(given));
+    return putPoints(this.#state, collection, series, this.#createSeries);
+  }
+
+  async removePoints(
+    given: CollectionInfo,
+    points: readonly Value[],
+  ): Promise<(WriteResult | { readonly error: unknown })[]> {
+    return removePoints(this.#state, mustHoldSeries(this.current(given)), points);
+  }
+
+  async insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
+    assert(rows instanceof RowBatch, 'rows come from a RowEncoder');
+    const collection = this.current(rows.collection);
+    if (mayInsertRows(this.#state, collection, rows))
+      return insertRows(this.#state, collection, rows);
+    const documents = Array.from({ length: rows.count }, (_, i) => rows.document(i));
+    const results = await this.insertMany(collection, documents);
+    return results.map((result) => ('error' in result ? result : undefined));
+  }
+
+  put(
+    given: CollectionInfo,
+    document: ValueObject,
+    options: PutOptions = {},
+  ): Awaitable<WriteResult> {
+    const collection = mustNotHoldSeries(this.current(given));
+    const uuid = uuidIn(collection, document);
+    if (uuid === undefined) return this.insert(collection, document, options);
+    return andThen(this.#read(collection, uuid, options), (before) => {
+      options.check?.(before);
+      if (before === undefined && options.ifVersion === undefined)
+        return this.insert(collection, document, { isAbsent: true, admit: options.admit });
+      mustMatch(collection, uuid, before, options);
+      const found = { collection, uuid, before };
+      return options.existing === 'update'
+        ? this.#patch(found, document, options)
+        : this.#rewrite('replace', found, options, () => document);
+    });
+  }
+
+  replace(
+    given: CollectionInfo,
+    uuid: Uuid,
+    document: ValueObject,
+    options: WriteOptions = {},
+  ): Awaitable<WriteResult> {
+    const collection = mustNotHoldSeries(this.current(given));
+    return andThen(this.#mustRead(collection, uuid, options), (before) =>
+      this.#rewrite('replace', { collection, uuid, before }, options, () => document),
+    );
+  }
+
+  update(
+    given: CollectionInfo,
+    uuid: Uuid,
+    patch: ValueObject,
+    options: WriteOptions = {},
+  ): Awaitable<WriteResult> {
+    const collection = mustNotHoldSeries(this.current(given));
+    return andThen(this.#mustRead(collection, uuid, options), (before) =>
+      this.#patch({ collection, uuid, before }, patch, options),
+    );
+  }
+
+  remove(given: CollectionInfo, uuid: Uuid, options: WriteOptions = {}): Awaitable<WriteResult> {
+    const collection = this.current(given);
+    return andThen(this.#mustRead(collection, uuid, options), (before) => {
+      const old = storedDocument(collection, before);
+      const parts = { uuid, key: old['_key'] as string, before, document: undefined, old };
+      if (runsCode(collection))
+        return this.code.write({
+          collection,
+          event: 'delete',
+          isCascaded: options.isCascaded,
+          before,
+          old,
+          new: undefined,
+          apply: (_, current) =>
+            this.#finish(this.#draft('remove', collection, { ...parts, before: current })),
+        });
+      return andThen(this.#finish(this.#draft('remove', collection, parts)), (result) => {
+        if (collection.model === 'timeseries') removeSeries(this.#state, collection, uuid);
+        return result;
+      });
+    });
+  }
+
+  #patch(found: Found, patch: ValueObject, options: WriteOptions): Awaitable<WriteResult> {
+    const { mergeObjects = true, removeNulls = false, isUnchanged } = options;
+    if (isUnchanged === true) return this.#rewrite('update', found, options);
+    return this.#rewrite(
+      'update',
+      found,
+      options,
+      (old) => mergePatch(old, patch, { mergeObjects, removeNulls }),
+      patch,
+    );
+  }
+
+  #rewrite(
+    operation: 'replace' | 'update',
+    found: Found,
+    { admit, isCascaded }: WriteOptions,
+    change?: (before: ValueObject) => ValueObject,
+    patch?: ValueObject,
+  ): Awaitable<WriteResult> {
+    const { collection, uuid, before } = found;
+    const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
+    const old = storedDocument(collection, before);
+    const known = rules?.decrypt?.(old, uuid) ?? old;
+    const wanted = change?.(known);
+    if (wanted === undefined || rules?.complete === undefined)
+      return this.#replaceRow(operation, found, rules, admit, old, known, wanted);
+    const row = this.code.completed(rules, operation, wanted, known);
+    return this.code.write({
+      collection,
+      event: 'update',
+      isCascaded,
+      columns: patch && Object.keys(patch),
+      before,
+      old,
+      new: row,
+      apply: this.#replaceRow.bind(this, operation, found, rules, admit, old, known),
+    });
+  }
+
+  /** @param known The plaintext of `old`. Without `wanted`, it is stored again as it is. */
+  #replaceRow(
+    operation: 'replace' | 'update',
+    { collection, uuid, before: found }: Found,
+    rules: CollectionRules | undefined,
+    admit: WriteOptions['admit'],
+    old: ValueObject,
+    known: ValueObject,
+    wanted: ValueObject | undefined,
+    before = found,
+  ): Awaitable<WriteResult> {
+    const isStatement = this.#state.deferred !== undefined;
+    const { origin } = this.#state;
+    const prepared =
+      (wanted && rules?.prepare?.(wanted, { operation, before: known, isStatement, origin })) ??
+      wanted ??
+      known;
+    mustKeepShardKey(collection, known, prepared);
+    const key = old['_key'] as string;
+    if (isStatement && collection.sql?.primaryKey !== undefined && prepared['_key'] !== key)
+      return this.#move({ collection, uuid, before }, prepared, rules!, admit);
+    const plain = toStored(collection, prepared, key);
+    const document = rules?.encrypt?.(plain, uuid) ?? plain;
+    return this.#finish(
+      this.#draft(operation, collection, { uuid, key, before, document, old }, admit),
+    );
+  }
+
+  /** Stores a row under the `_key` of its new primary key. The rules see one update. */
+  async #move(
+    { collection, uuid, before }: Found,
+    document: ValueObject,
+    rules: CollectionRules,
+    admit: WriteOptions['admit'],
+  ): Promise<WriteResult> {
+    await admit?.(document);
+    const parts = { uuid, key: before.key, before, old: storedDocument(collection, before) };
+    const removal = await this.#draft('remove', collection, { ...parts, document: undefined });
+    this.#buffer(removal, await this.#readStored([removal]));
+    const insertion = await this.#draftInsert(collection, rules, document, {});
+    const { after } = this.#buffer(insertion, await this.#readStored([insertion]));
+    const result = { uuid: insertion.uuid, key: insertion.key, before, after };
+    return this.#defer(rules, 'update', result);
+  }
+
+  #defer({ afterWrite }: CollectionRules, operation: Operation, result: WriteResult): WriteResult {
+    const { before, after } = result;
+    const write = {
+      operation,
+      before,
+      after,
+      isDeferred: true,
+    };
+    if (afterWrite) this.#state.deferred!.push(() => afterWrite(this.#transaction, write));
+    return result;
+  }
+
+  /** Performs the reads that a draft's index entries require, and then buffers the draft. */
+  #finish(draft: Awaitable<Draft>): Awaitable<WriteResult> {
+    if (draft instanceof Promise) return draft.then(this.#finish.bind(this));
+    const rules = this.#state.context.rulesOf(draft.collection, this.#state.view.catalog);
+    if (this.#mustPause(draft.collection, rules))
+      return this.#state.pause().then(this.#finish.bind(this, draft));
+    const stored =
+      draft.mustBeNew || draft.changes.length > 0 ? this.#readStored([draft]) : noneStored;
+    return andThen(stored, this.#bufferChecked, draft, rules);
+  }
+
+  readonly #bufferChecked = (
+    stored: StoredValues,
+    draft: Draft,
+    rules: CollectionRules | undefined,
+  ): Awaitable<WriteResult> =>
+    rules?.afterWrite === undefined
+      ? this.#buffer(draft, stored)
+      : this.#bufferWithRules(draft, stored, rules);
+
+  /**
+   * Whether to yield to the event loop. Writes without rules or indexes are always fast, so the clock is
+   * not read for them.
+   */
+  #mustPause({ indexes }: CollectionInfo, rules: CollectionRules | undefined): boolean {
+    return (rules !== undefined || indexes.length > 0) && this.#state.isSliceOver();
+  }
+
+  /** The collection as it is now; its indexes may have changed since the caller looked it up. */
+  current(given: CollectionInfo): CollectionInfo {
+    this.#state.mustBeOpen();
+    if (this.#state.readOnly)
+      throw themisError('BAD_REQUEST', { message: 'the transaction is read-only' });
+    if (this.#state.earlier !== undefined) this.#state.earlier = undefined;
+    const current = this.#state.view.catalog.byId(given.id);
+    if (this.#state.options.isReplay !== true)
+      mustBePrimary(this.#state.view.catalog, current ?? given);
+    if (current?.state === 'locked') {
+      this.#state.awaitedLock = current.id;
+      throw beingChanged(current);
+    }
+    if (current !== undefined) return current;
+    throw themisError('COLLECTION_NOT_FOUND', {
+      message: `collection "${given.name}" does not exist in this transaction's snapshot`,
+    });
+  }
+
+  #mustRead(collection: CollectionInfo, uuid: Uuid, options: WriteOptions): Awaitable<AnyRecord> {
+    return andThen(this.#read(collection, uuid, options), checked, collection, uuid, options);
+  }
+
+  #read(
+    collection: CollectionInfo,
+    uuid: Uuid,
+    options: WriteOptions,
+  ): Awaitable<AnyRecord | undefined> {
+    const known = options.current;
+    if (known instanceof CommittedRecord && known.uuid === uuid && !this.#state.hasLayers) {
+      const text = keyText(known.recordKey);
+      if (this.#state.writeBuffer.records.get(text) === undefined) {
+        this.#state.noteRead(text);
+        return known;
+      }
+    }
+    return readRecord(this.#state, collection, uuid);
+  }
+
+  #draftInsert(
+    collection: CollectionInfo,
+    rules: CollectionRules | undefined,
+    given: ValueObject,
+    options: DraftOptions,
+  ): Awaitable<Draft> {
+    const drawing = options.isStored === true ? undefined : tryDraw(this.#state, rules, given);
+    if (drawing !== undefined)
+      return drawing.then((row) => this.#draftInsert(collection, rules, row, options));
+    const { key, isMade, uuid, document } = storedFormOf(
+      this.#state,
+      collection,
+      options.isStored === true ? undefined : rules,
+      given,
+      this.#state.deferred !== undefined,
+    );
+    const isKnown = options.isAbsent === true;
+    const parts = { uuid, key, before: undefined, document, old: undefined, isMade, isKnown };
+    return this.#draft('insert', collection, parts, options.admit);
+  }
+
+  /** Returns a promise only if an index needs time slices for the old or the new document. */
+  #draft(
+    operation: Operation,
+    collection: CollectionInfo,
+    parts: DraftParts,
+    admit?: WriteOptions['admit'],
+  ): Awaitable<Draft> {
+    if (admit !== undefined)
+      return admit(parts.document!).then(
+        this.#draft.bind(this, operation, collection, parts, undefined),
+      );
+    const precomputing = precomputeEntries(this.#state, collection, parts.old, parts.document);
+    if (precomputing === undefined) return this.#encode(operation, collection, parts);
+    return precomputing.then(this.#encode.bind(this, operation, collection, parts));
+  }
+
+  #encode(operation: Operation, collection: CollectionInfo, parts: DraftParts): Draft {
+    const { uuid, key, before, document, old } = parts;
+    const recordKey = this.#state.recordKey(collection, uuid);
+    const body = document && this.#state.context.arena.encode(collection, document, key);
+    const changes = entryChanges(this.#state, collection, recordKey, {
+      before: old,
+      after: document,
+    });
+    return {
+      operation,
+      collection,
+      uuid,
+      key,
+      recordKey,
+      text: parts.isMade === true ? undefined : keyText(recordKey),
+      before,
+      body,
+      changes,
+      mustBeNew: operation === 'insert' && parts.isMade !== true,
+      isKnown: parts.isKnown ?? false,
+    };
+  }
+
+  /** Reads all keys that the drafts must check against the snapshot, in one round trip. */
+  #readStored(drafts: readonly Attempted[]): Awaitable<StoredValues> {
+    const texts: KeyText[] = [];
+    const keys: Uint8Array[] = [];
+    const { writeBuffer, context, options, view } = this.#state;
+    const { keyFilters } = context;
+    for (const draft of drafts) {
+      if ('error' in draft) continue;
+      if (
+        draft.mustBeNew &&
+        !draft.isKnown &&
+        writeBuffer.records.get(draft.text!) === undefined &&
+        !keyFilters.isSurelyAbsent(draft.recordKey)
+      ) {
+        texts.push(draft.text!);
+        keys.push(draft.recordKey);
+      }
+      for (const { needsOwner, key, value } of draft.changes) {
+        if (!needsOwner || keyFilters.isSurelyAbsent(key)) continue;
+        const text = keyText(key);
+        if (writeBuffer.entries.get(text) !== undefined) continue;
+        if (
+          options.assumesUnique === true &&
+          value !== undefined &&
+          view.requireAbsent?.(key) === true
+        )
+          continue;
+        texts.push(text);
+        keys.push(key);
+      }
+    }
+    return keys.length === 0 ? noneStored : this.#readKeys(drafts, keys, texts);
+  }
+
+  #readKeys(
+    drafts: readonly Attempted[],
+    keys: readonly Uint8Array[],
+    texts: readonly KeyText[],
+  ): Awaitable<StoredValues> {
+    const { engine } = this.#state.context;
+    return andThen(
+      engine.multiGet(keys, { snapshot: this.#state.snapshot() }),
+      (values): Awaitable<StoredValues> => {
+        if (values.every((value) => value === undefined)) return noneStored;
+        const found = new Map<KeyText, Uint8Array | undefined>();
+        values.forEach((value, i) => {
+          if (value !== undefined) found.set(texts[i]!, value);
+        });
+        return this.#readHolders(drafts, found).then(() => found);
+      },
+    );
+  }
+
+  /** Also reads the records that own conflicting unique values, so that the error can name their keys. */
+  async #readHolders(
+    drafts: readonly Attempted[],
+    found: Map<KeyText, Uint8Array | undefined>,
+  ): Promise<void> {
+    const keys: Uint8Array[] = [];
+    for (const draft of drafts) {
+      if ('error' in draft) continue;
+      for (const { needsOwner, key, value } of draft.changes) {
+        const holder = needsOwner && value !== undefined ? found.get(keyText(key)) : undefined;
+        if (holder === undefined || equalBytes(holder, value!)) continue;
+        keys.push(recordKeyOf(this.#state, draft.collection, holder));
+      }
+    }
+    if (keys.length === 0) return;
+    const { engine } = this.#state.context;
+    const records = await engine.multiGet(keys, { snapshot: this.#state.snapshot() });
+    records.forEach((record, i) => {
+      if (record !== undefined) found.set(keyText(keys[i]!), record);
+    });
+  }
+
+  async #bufferWithRules(
+    draft: Draft,
+    stored: ReadonlyMap<KeyText, Uint8Array | undefined>,
+    rules: CollectionRules,
+  ): Promise<WriteResult> {
+    const state = this.#state;
+    if (state.deferred !== undefined)
+      return this.#defer(rules, draft.operation, this.#buffer(draft, stored));
+    const savepoint = state.savepoint();
+    const { reads } = state;
+    state.reads ??= state.constraintReads ??= new ReadSet();
+    try {
+      const result = this.#buffer(draft, stored);
+      const { before, after } = result;
+      await rules.afterWrite!(this.#transaction, { operation: draft.operation, before, after });
+      return result;
+    } catch (error) {
+      savepoint.rollback();
+      throw error;
+    } finally {
+      savepoint.release();
+      state.reads = reads;
+    }
+  }
+
+  /** Buffers a draft. All checks come first, so a failure leaves the buffer unchanged. */
+  #buffer(draft: Draft, stored: ReadonlyMap<KeyText, Uint8Array | undefined>): WriteResult {
+    const state = this.#state;
+    const { collection, uuid, key, recordKey, text, before, body } = draft;
+    const pending = text === undefined ? undefined : state.writeBuffer.records.get(text);
+    if (draft.mustBeNew) this.#mustBeFree(draft, pending, stored);
+    const changes = checkOwners(state, draft, recordKey, stored);
+    state.mustFit(body?.length ?? 0, 1 + changes.length);
+    const committed =
+      pending === undefined ? (before as CommittedRecord | undefined) : pending.committed;
+    const parts = { collection, uuid, name: key, committed, before, body, cell: state.cell };
+    const item = new PendingRecord(recordKey, parts, text);
+    if (pending === undefined) state.writeBuffer.records.append(item);
+    else state.writeBuffer.records.set(item);
+    bufferChanges(state, changes, pending === undefined);
+    const superseded = pending === undefined ? (committed?.envelope.length ?? 0) : 0;
+    state.writeBuffer.bytes += recordKey.length + (body?.length ?? 0) + superseded + 110;
+    state.writes++;
+    const delta = (body === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
+    if (delta !== 0) state.addCount(collection.id, delta);
+    return item.result();
+  }
+
+  #mustBeFree(
+    { collection, text, key }: Draft,
+    pending: PendingRecord | undefined,
+    stored: ReadonlyMap<KeyText, Uint8Array | undefined>,
+  ): void {
+    const isTaken = pending === undefined ? stored.has(text!) : pending.after !== undefined;
+    if (!isTaken) return;
+    this.#state.noteRead(text!);
+    this.#state.noteObstacle(text!);
+    throw keyExists(collection, key);
+  }
+}

@@ -273,3 +273,23 @@ test('bad requests get typed errors', () =>
       for (const query of queries)
         await expect.soft(run(query), query.slice(0, 80)).rejects.toMatchObject({ code });
   }));
+
+test('an absent variable never widens a condition', () =>
+  withTables(family(3), async (run, db) => {
+    for (const [type, where] of [
+      ['Int', '{ id: { _gte: 1, _lt: $x } }'],
+      ['Int__comparison', '{ id: $x }'],
+      ['Int__comparison', '{ _or: [{ id: { _eq: 0 } }, { parent: { id: $x } }] }'],
+      ['[Int!]', '{ id: { _gt: 0, _in: $x } }'],
+    ])
+      for (const operation of [
+        `mutation ($x: ${type}) { delete_kids(where: ${where}) { affected_rows } }`,
+        `mutation ($x: ${type}) { update_kids(where: ${where}, _set: { n: 9 }) { affected_rows } }`,
+        `query ($x: ${type}) { parents { ...own } } fragment own on parents { kids(where: ${where}) { id } }`,
+      ])
+        await expect(run(operation)).rejects.toThrow('"$x" is part of a condition');
+    expect((await db.sql('SELECT FROM kids WHERE n IS DISTINCT FROM 9')).row_count).toBe(6);
+    expect(await run('query ($x: Int = 2) { kids(where: { id: { _lt: $x } }) { id } }')).toEqual({
+      kids: [{ id: 1 }],
+    });
+  }));

@@ -107,9 +107,9 @@ export class QueryWriter {
   }
 
   #comparison(value: string, operators: Arguments): string {
-    // A missing variable must not make a mutation match all rows.
+    // JSON omits an undefined operand, which must not make a mutation match all rows.
     if (Object.keys(operators).length === 0)
-      throw new GraphQLError('A comparison has no operator, or its variable was not given.');
+      throw new GraphQLError('A comparison has no operator.');
     return this.#all(operators, (name, given) => {
       if (name === '_is_null') return `${value} ${given === true ? '==' : '!='} null`;
       const operand = this.bind(given);

@@ -2,9 +2,11 @@ import {
   getArgumentValues,
   getDirectiveValues,
   getNamedType,
+  GraphQLError,
   GraphQLIncludeDirective,
   GraphQLSkipDirective,
   Kind,
+  visit,
   type FieldNode,
   type GraphQLObjectType,
   type SelectionSetNode,
@@ -50,6 +52,7 @@ export function select(
     const first = nodes[0]!;
     const name = first.name.value;
     const field = type.getFields()[name];
+    mustHaveConditionVariables(first, variables);
     const args = field && first.arguments?.length ? getArgumentValues(field, first, variables) : {};
     const children =
       field && first.selectionSet
@@ -63,4 +66,22 @@ export function select(
     selected.push({ alias, name, nodes, args, children });
   }
   return selected;
+}
+
+/**
+ * Coercion omits an input field whose variable is absent, which would make a condition match more rows. A variable
+ * for the whole argument `where` may be absent, because the schema requires that argument in mutations.
+ */
+function mustHaveConditionVariables(field: FieldNode, variables: Arguments): void {
+  const where = field.arguments?.find(({ name }) => name.value === 'where')?.value;
+  if (where === undefined || where.kind === Kind.VARIABLE) return;
+  visit(where, {
+    Variable(node) {
+      if (Object.hasOwn(variables, node.name.value)) return;
+      throw new GraphQLError(
+        `The variable "$${node.name.value}" is part of a condition, but was not given. Give it a value, or remove the condition.`,
+        { nodes: node },
+      );
+    },
+  });
 }

@@ -9,6 +9,20 @@ describe('on disk', () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-open-'));
   afterAll(() => rmSync(folder, { recursive: true }));
 
+  test.each(['rocksdb', 'memory'] as const)(
+    'SQL changes the schema with the engine %s',
+    async (engine) => {
+      const db = await open(join(folder, engine), { engine, log: silentLog });
+      await db.sql('CREATE TABLE a (id int PRIMARY KEY)');
+      await db.sql('CREATE VIEW v AS SELECT id FROM a');
+      await db.sql('INSERT INTO a VALUES (1)');
+      expect((await db.sql('TABLE v')).rows).toEqual([{ id: 1 }]);
+      await db.sql('DROP TABLE a CASCADE');
+      expect(db.collections()).toEqual([]);
+      await db.close();
+    },
+  );
+
   test('acknowledged writes survive a reopen, and the folder cannot be opened twice', async () => {
     const first = await open(folder, { log: silentLog });
     const films = await first.createCollection({ name: 'films' });

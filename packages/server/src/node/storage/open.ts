@@ -152,7 +152,7 @@ export async function open(path: string, options: OpenOptions = {}): Promise<Dat
   );
 }
 
-/** Wraps node data as an embedded database, which has no server-side cursors or transactions. */
+/** Wraps node data as an embedded database. */
 export function embedded(data: NodeData): OpenDatabase {
   const { log, random } = data.env;
   return new OpenDatabase(data, {
@@ -162,16 +162,13 @@ export function embedded(data: NodeData): OpenDatabase {
   });
 }
 
-/**
- * The limits of an embedded database. The program holds its own transactions and results, so no
- * server-side limits are needed.
- */
+/** An embedded database has no server-side cursors, and only memory limits its transactions. */
 const embeddedLimits: DatabaseLimits = {
   cursorsMax: 0,
   cursorIdleMs: 0,
-  transactionsMax: 0,
-  transactionIdleMs: 0,
-  transactionLifeMs: 0,
+  transactionsMax: Number.MAX_SAFE_INTEGER,
+  transactionIdleMs: Infinity,
+  transactionLifeMs: Infinity,
 };
 
 /**

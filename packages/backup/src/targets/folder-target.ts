@@ -10,6 +10,7 @@ import {
   type FailureReason,
   type Listing,
 } from './target.ts';
+import { syncFolder } from './sync-folder.ts';
 
 const unfinished = '.partial';
 const reasons: Readonly<Record<string, FailureReason>> = {
@@ -118,16 +119,6 @@ export class FolderTarget implements BackupTarget {
     const code = codeOf(error)!;
     const problem = `cannot ${action} ${join(this.description, name)} (${code})`;
     return targetFailed(reasons[code] ?? 'unavailable', problem, error);
-  }
-}
-
-async function syncFolder(path: string): Promise<void> {
-  if (process.platform === 'win32') return;
-  const folder = await open(path, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
   }
 }
 

@@ -1,9 +1,9 @@
 import { constants, existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdtemp, open, realpath, rm, symlink, writeFile, type FileHandle } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runDiskContract } from '@themisdb/testing/disk-contract';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { needs, needsLinux } from '@themisdb/testing/needs';
 import { makeNodeDisk } from './node-disk.ts';
 
@@ -93,4 +93,18 @@ test('a durable write uses a descriptor with O_DSYNC', needsLinux, async ({ onTe
     constants.O_DSYNC,
   );
   expect([...(await file.read(0, 3))]).toEqual([1, 2, 3]);
+});
+
+test('only Windows, which refuses to sync a folder, is not asked to', async () => {
+  const handle = await open(tmpdir());
+  await handle.close();
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync').mockRejectedValue(
+    Object.assign(new Error('operation not permitted'), { code: 'EPERM' }),
+  );
+  const disk = makeNodeDisk(tmpdir());
+  const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('win32');
+  await disk.syncDirectory('');
+  platform.mockReturnValue('linux');
+  await expect(disk.syncDirectory('')).rejects.toMatchObject({ code: 'DISK_IO' });
 });

@@ -19,6 +19,7 @@ import {
   type OpenOptions,
 } from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
+import { syncFolder } from '@themisdb/backup/sync-folder';
 import { BlockingReads } from './blocking-reads.ts';
 import { GradualRemoval } from './gradual-removal.ts';
 import { scavengeBuffers } from './tune-gc.ts';
@@ -121,15 +122,6 @@ async function openFile(
 async function availableBytes(native: string): Promise<number> {
   const { bavail, bsize } = await statfs(native);
   return bavail * bsize;
-}
-
-async function syncFolder(native: string): Promise<void> {
-  const handle = await open(native, constants.O_RDONLY);
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }
 
 class NodeFile implements DiskFile {

@@ -39,7 +39,7 @@ export interface CollectionSpec {
 }
 
 export interface EncryptionSpec extends EncryptionBody {
-  /** Absent if clients hold the keys, and in collections created before keyrings existed. */
+  /** Absent if clients hold the keys. */
   readonly keyring?: Keyring | undefined;
 }
 

@@ -11,13 +11,10 @@ const howToMake = 'make one with: openssl rand -base64 32';
  * with its own keys never encrypts with the shared ones.
  */
 export class RootKeys {
-  /** The shared keys, oldest first. Collections that predate keyrings use them directly. */
-  readonly shared: readonly Uint8Array[];
   /** One cipher per key, by namespace, newest first. */
   readonly #ciphers = new Map<string, FieldCipher[]>();
 
   private constructor(keys: readonly { owner: string; key: Uint8Array }[]) {
-    this.shared = keys.filter(({ owner }) => owner === sharedOwner).map(({ key }) => key);
     for (const { owner, key } of keys) {
       this.#ciphers.set(owner, [new FieldCipher([key]), ...this.#of(owner)]);
     }
@@ -52,8 +49,7 @@ export class RootKeys {
       const text = cipher.decrypt(locationOf(name), encrypted);
       if (text !== undefined) return text;
     }
-    // Fall back to the format of earlier versions, which identified a shared key by its number.
-    return new FieldCipher(this.shared).decrypt(locationOf(name), encrypted);
+    return undefined;
   }
 
   #usable(namespace: string): readonly FieldCipher[] {

@@ -10,7 +10,6 @@ import { mustBePrimary } from '@themisdb/catalog';
 import {
   type RunOptions,
   runTransaction,
-  type StoredRecord,
   type Timestamp,
   type Transaction,
 } from '@themisdb/storage';
@@ -100,7 +99,7 @@ export class AuthStore {
       this.#reading(Infinity),
       (transaction) => this.#stored(transaction),
     );
-    return this.#snapshotOf(recordsOf(result.rows));
+    return this.#snapshotOf(result);
   }
 
   #snapshotOf(records: readonly AuthRecord[]): AuthSnapshot {
@@ -121,8 +120,7 @@ export class AuthStore {
   async change<Result>(work: (change: AuthChange) => Promise<Result>): Promise<Result> {
     await this.#database.createCollection({ name: collectionName }, { ifNotExists: true });
     const committed = await runTransaction(this.#open.store, {}, async (transaction) => {
-      const { rows, isAtHome } = await this.#stored(transaction);
-      const records = recordsOf(rows);
+      const records = await this.#stored(transaction);
       const after = new Map(records.map((record) => [keyOf(record), record]));
       const collection = transaction.catalog.find(systemNamespace, collectionName)!;
       const put = async (record: AuthRecord): Promise<unknown> =>
@@ -130,10 +128,6 @@ export class AuthStore {
           collection,
           parseJson(JSON.stringify({ ...record, _key: homeKey(keyOf(record)) })) as ValueObject,
         );
-      if (!isAtHome) {
-        for (const { uuid } of rows) await transaction.remove(collection, uuid);
-        for (const record of records) await put(record);
-      }
       const result = await work({
         user: (name) => records.filter(isUser).find((user) => user.name === name),
         users: () => records.filter(isUser),
@@ -162,28 +156,15 @@ export class AuthStore {
     return committed.result;
   }
 
-  /**
-   * Reads all auth records. `isAtHome` is false if some are not stored under the key that `homeKey`
-   * computes. Earlier releases spread the records over all shards, and the next change moves them.
-   */
-  async #stored(transaction: Transaction): Promise<{ rows: StoredRecord[]; isAtHome: boolean }> {
+  async #stored(transaction: Transaction): Promise<AuthRecord[]> {
     const collection = transaction.catalog.find(systemNamespace, collectionName);
-    if (collection === undefined) return { rows: [], isAtHome: true };
-    const isAtHome = (await transaction.get(collection, this.#versionKey)) !== undefined;
-    const rows: StoredRecord[] = [];
-    for await (const batch of transaction.scan(
-      collection,
-      isAtHome ? { ringRanges: [{ start: 0n, end: homeTokensEnd }] } : {},
-    ))
-      rows.push(...batch);
-    return { rows, isAtHome };
+    if (collection === undefined) return [];
+    const ringRanges = [{ start: 0n, end: homeTokensEnd }];
+    const documents: ValueObject[] = [];
+    for await (const batch of transaction.scan(collection, { ringRanges }))
+      documents.push(...batch.map((row) => row.document()));
+    return documents.filter((one) => 'type' in one) as unknown as AuthRecord[];
   }
-}
-
-function recordsOf(rows: readonly StoredRecord[]): AuthRecord[] {
-  return rows
-    .map((row) => row.document())
-    .filter((one) => 'type' in one) as unknown as AuthRecord[];
 }
 
 function isUser(record: AuthRecord): record is UserRecord {

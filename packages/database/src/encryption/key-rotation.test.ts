@@ -4,22 +4,22 @@ import { testRootKeys, withDatabase } from '../testing/test-database.ts';
 import { KeyManager } from './key-rotation.ts';
 import { runJobs } from '../testing/jobs.ts';
 
-test('a collection without a keyring gets one, and concurrent rotations lose no key', async () => {
+test('concurrent rotations lose no key', async () => {
   let roots = testRootKeys(1, 2);
   await withDatabase({ rootKeys: () => roots }, async ({ open }) => {
     const changes = new KeyManager(open);
-    const old = await open.store.createCollection('default', {
+    const collection = await makeDatabase(open, 'default').createCollection({
       name: 'old',
       encryption: { fields: { a: ['equality'] } },
     });
-    const collection = makeDatabase(open, 'default').collection('old');
+    const old = open.store.catalog().find('default', 'old')!;
     await collection.createIndex({ type: 'persistent', fields: ['a'], unique: true });
     await collection.put('k', { a: 'secret' });
 
     await Promise.all([changes.rotate('default'), changes.rotate('default')]);
     roots = testRootKeys(3);
     await changes.rotate('default');
-    expect(changes.collections()).toMatchObject([{ encryption: { keyring: { version: 5 } } }]);
+    expect(changes.collections()).toMatchObject([{ encryption: { keyring: { version: 4 } } }]);
     expect(await collection.get('k')).toMatchObject({ a: 'secret' });
     await expect(collection.put('l', { a: 'secret' })).rejects.toMatchObject({
       code: 'UNIQUE_VIOLATION',

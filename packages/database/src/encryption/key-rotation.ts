@@ -22,7 +22,7 @@
 import { isThemisError } from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import { hasServerKeys, type CollectionInfo, type Keyring } from '@themisdb/catalog';
-import { tokenKeysOf } from './keyrings.ts';
+import { keyringOf, tokenKeysOf } from './keyrings.ts';
 import { isUniqueByTokens } from './mixed-tokens.ts';
 import { rewriteStale, type ReencryptionDeps } from './rewrite-stale.ts';
 import type { JobAttempt, JobType } from '../jobs/job-registry.ts';
@@ -70,10 +70,12 @@ export class KeyManager implements JobType<Rotation> {
    * @throws COLLECTION_NOT_FOUND
    */
   async destroy(namespace: string): Promise<void> {
-    for (const { id, encryption } of this.#mustFind(namespace)) {
-      const ring = { id: '', version: 0, ...encryption?.keyring };
-      await this.#change(id, () => ({ ...ring, wrapped: '', state: 'destroyed' }));
-    }
+    for (const { id } of this.#mustFind(namespace))
+      await this.#change(id, (current) => ({
+        ...keyringOf(current),
+        wrapped: '',
+        state: 'destroyed',
+      }));
   }
 
   describe({ name }: Rotation): string {

@@ -58,7 +58,7 @@ export class Keyrings {
   /** Returns the collection's keyring with a new key appended, wrapped by the newest root key. */
   rotated(collection: CollectionInfo): Keyring {
     const keys = this.#keysOf(collection);
-    const { id = '', version: previous = keys.length } = collection.encryption?.keyring ?? {};
+    const { id, version: previous } = keyringOf(collection);
     assert(keys.length === previous, 'K1: a keyring has lost a key');
     const wrapped = this.#wrap(collection, keys);
     const version = keys.length + 1;
@@ -102,10 +102,9 @@ export class Keyrings {
 
   #keysOf(collection: CollectionInfo): readonly Uint8Array[] {
     mustHaveKeys(collection);
-    const { namespace, encryption } = collection;
-    const wrapped = encryption?.keyring?.wrapped;
+    const { namespace } = collection;
+    const { wrapped } = keyringOf(collection);
     return this.#withRoots(namespace, (roots) => {
-      if (wrapped === undefined) return roots.shared.length === 0 ? undefined : roots.shared;
       const joined = roots.decrypt(namespace, labelOf(collection), wrapped);
       return joined && splitKeys(joined);
     });
@@ -129,6 +128,11 @@ export class Keyrings {
  */
 export function tokenKeysOf({ encryption }: CollectionInfo): readonly number[] {
   return encryption?.keyring?.tokenKeys ?? [1];
+}
+
+export function keyringOf({ encryption }: CollectionInfo): Keyring {
+  assert(encryption?.keyring !== undefined, 'a collection that the server encrypts has a keyring');
+  return encryption.keyring;
 }
 
 function labelOf({ namespace, name }: Named): string {

@@ -1,6 +1,5 @@
-import { AuthStore, AuthState } from '@themisdb/auth';
+import { AuthState } from '@themisdb/auth';
 import { silentLog } from '@themisdb/base';
-import { makeDatabase, systemNamespace } from '@themisdb/database';
 import { expect, test } from 'vitest';
 import { embedded, openData } from '../node/storage/open.ts';
 
@@ -24,20 +23,5 @@ test('a partitioned node trusts its cached permissions for 15 minutes', async ()
   world.isCutOff = false;
   access.mustBeCurrent();
   access.close();
-  await database.close();
-});
-
-test('users that an earlier version has spread over the shards are kept, and can be removed', async () => {
-  const database = embedded(
-    await openData('unused', { engine: 'memory', log: silentLog, shards: 2 }),
-  );
-  const old = await makeDatabase(database, systemNamespace).createCollection({ name: 'access' });
-  for (const name of ['anna', 'ben'])
-    await old.put(`user:${name}`, { type: 'user', name, grants: [] });
-  const store = new AuthStore(database, true);
-  expect((await store.read()).users()).toHaveLength(2);
-  await store.change((change) => change.remove(change.user('ben')!));
-  expect((await store.read()).users()).toMatchObject([{ name: 'anna' }]);
-  expect(await old.get('user:anna')).toBeUndefined();
   await database.close();
 });

@@ -8,10 +8,7 @@ const keyring = z
   .object({
     namespace: z.string(),
     collection: z.string(),
-    key_version: z.int().meta({
-      description:
-        '0 for a collection created by an earlier version, until its first key rotation.',
-    }),
+    key_version: z.int(),
     state: z.enum(['ready', 'rewriting', 'destroyed']),
   })
   .meta({ id: 'Keyring' });
@@ -83,7 +80,7 @@ export const encryptionRoutes: readonly Route[] = [
 
 function keyringsOf({ keyChanges }: Services): HttpResponse {
   const keyrings = keyChanges.collections().map(({ namespace, name, encryption }) => {
-    const { version = 0, state = 'ready' } = encryption?.keyring ?? {};
+    const { version, state } = encryption!.keyring!;
     return { namespace, collection: name, key_version: version, state };
   });
   return json(200, { keyrings });

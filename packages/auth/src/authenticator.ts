@@ -26,10 +26,12 @@ export class Authenticator {
   readonly #state: AuthState;
   readonly #password: PasswordMethod;
   readonly #methods: readonly AuthMethod[];
+  readonly #hasIssuer: boolean;
 
   constructor(options: AuthenticatorOptions) {
     const { env, state, oidc } = options;
     this.#state = state;
+    this.#hasIssuer = oidc !== undefined;
     this.#password = new PasswordMethod(state, env.clock, options);
     // `ApiTokenMethod` rejects every bearer token that it does not know, so OIDC comes first.
     this.#methods = [
@@ -41,7 +43,7 @@ export class Authenticator {
 
   /**
    * Returns the principal that a credential identifies. The result is synchronous if the credential is
-   * cached. If the server has neither users nor certificates, every caller is `unrestricted`. Otherwise,
+   * cached. If the server has no users, certificates or issuer, every caller is `unrestricted`. Otherwise,
    * a caller without a credential is `anonymous`.
    *
    * @throws UNAUTHENTICATED if the credential is invalid.
@@ -49,9 +51,10 @@ export class Authenticator {
    */
   authenticate(credential: Credential | undefined): Principal | Promise<Principal> {
     const state = this.#state;
-    if (state.store.collectionId === undefined && state.snapshot.isOpen) return unrestricted;
+    const isOpen = state.snapshot.isOpen && !this.#hasIssuer;
+    if (state.store.collectionId === undefined && isOpen) return unrestricted;
     if (state.isCollectionStale) return state.refresh().then(() => this.authenticate(credential));
-    if (state.snapshot.isOpen) {
+    if (isOpen) {
       if (credential === undefined || state.hasJustCaughtUp) return unrestricted;
       // Another node may have created the first user just now.
       return state.catchUp().then(() => this.authenticate(credential));
@@ -60,6 +63,11 @@ export class Authenticator {
     if (credential.type === 'malformed') throw unauthenticated(credential.reason);
     if (credential.type === 'session') return this.#authenticateSession(credential.token);
     return this.#tryMethods(credential);
+  }
+
+  /** Whether an issuer has turned authentication on, although no administrator exists who could create users. */
+  get awaitsAdministrator(): boolean {
+    return this.#hasIssuer && this.#state.snapshot.isOpen;
   }
 
   /**

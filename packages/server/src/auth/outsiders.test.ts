@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { makeConfig } from '../config/config.ts';
 import { startTestIssuer } from '@themisdb/testing/oidc-issuer';
 import { startTestServer, type TestResponse, type TestServer } from '../testing/test-server.ts';
+import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
 
 const { issuer, tokenWith, wrongTokens, close } = await startTestIssuer();
 const origin = 'https://app.example';
@@ -34,18 +35,18 @@ beforeAll(async () => {
     'encryption-keys-command': `echo ${Buffer.alloc(32, 1).toString('base64')}`,
     origins: origin,
   });
+  await asRoot('POST', '/api/admin/users', {
+    name: 'root',
+    password: 'correct horse',
+    grants: everywhere('admin'),
+  });
   await asRoot('POST', '/collections', {
     name: 'cards',
     encryption: { fields: { pin: ['equality'] } },
   });
   await asRoot('POST', '/collections/cards/indexes', { fields: ['pin'] });
-  await server.aql(
-    'FOR n IN 1..50 INSERT { _key: TO_STRING(n), pin: CONCAT("secret-", n) } INTO cards',
-  );
-  await asRoot('POST', '/api/admin/users', {
-    name: 'root',
-    password: 'correct horse',
-    grants: everywhere('admin'),
+  await asRoot('POST', '/query/aql', {
+    query: 'FOR n IN 1..50 INSERT { _key: TO_STRING(n), pin: CONCAT("secret-", n) } INTO cards',
   });
   await asRoot('POST', '/api/admin/users', {
     name: 'anna',
@@ -59,6 +60,33 @@ afterAll(async () => {
 });
 
 describe('OIDC tokens', () => {
+  test('an issuer turns authentication on before the first administrator exists', async () => {
+    const fresh = await startTestServer({
+      'limits-password-cost': 10,
+      'oidc-issuer': issuer,
+      'oidc-audience': 'themis',
+      origins: origin,
+    });
+    onTestFinished(() => fresh.stop());
+    const select = (headers = {}): Promise<TestResponse> =>
+      fresh.send('POST', '/query/sql', { json: { query: 'SELECT 1' }, headers });
+    const addRoot = (headers = {}): Promise<TestResponse> =>
+      fresh.send('POST', '/api/admin/users', {
+        json: { name: 'root', password: 'correct horse', grants: everywhere('admin') },
+        headers,
+      });
+    for (const headers of [
+      { authorization: `Bearer ${await tokenWith({})}` },
+      { authorization: 'Bearer a.b.c' },
+      { origin },
+    ])
+      expect([(await select(headers)).status, (await addRoot(headers)).status]).toEqual([401, 401]);
+    expect((await select()).text).toContain('themisdb user add');
+    expect(await outcomeOf(connectSql(fresh.running.port, { password: 'any' }))).toBe('28P01');
+    expect([(await addRoot()).status, (await addRoot()).status]).toEqual([201, 401]);
+    expect((await select(root)).status).toBe(200);
+  });
+
   test('identify the user without granting permissions, and tolerate a minute of clock skew', async () => {
     const token = await tokenWith({ roles: ['admin'], nbf: Math.floor(Date.now() / 1000) + 60 });
     expect((await withToken(token, 'GET', '/entity/cards/1')).text).toContain('secret-1');

@@ -95,6 +95,11 @@ export function authorize(
   try {
     mustBeAllowed(request, permission, isAllowed);
   } catch (error) {
+    if (hasCode(error, 'UNAUTHENTICATED') && request.services.authenticator.awaitsAdministrator)
+      throw themisError('UNAUTHENTICATED', {
+        message:
+          'the setting oidc.issuer turns authentication on; create the first administrator with: themisdb user add NAME --role admin',
+      });
     if (request.transport.forwardedBy === undefined) throw error;
     // The node that forwarded the request has allowed it, and may have seen newer users or grants.
     return authorizeWhenCurrent(request, permission);

@@ -1,7 +1,7 @@
 import { limitToRouter } from '@themisdb/auth';
-import { hasCode, InFlightList, type InvariantError } from '@themisdb/base';
+import { hasCode, InFlightList, type Awaitable, type InvariantError } from '@themisdb/base';
 import { refusedOnArrival } from '@themisdb/cluster';
-import type { Authorizer } from '@themisdb/database';
+import { unrestricted, type Authorizer, type Principal } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { admit, recordEnd, type Operation } from '../../requests/pipeline.ts';
 import { sendStream, sendWhole, type HttpResponse } from '../transport/response.ts';
@@ -125,8 +125,7 @@ export class Listener {
       ctx.bodyBytesMax = target.bodyBytesMax;
       ctx.takesKey = target.route.headers?.includes('Idempotency-Key') === true;
       this.#checkServing(target.route);
-      const principal =
-        transport.principal ?? this.#services.authenticator.authenticate(credentialOf(transport));
+      const principal = transport.principal ?? this.#authenticate(transport, target.route);
       ctx.principal = principal instanceof Promise ? await principal : principal;
       if (transport.via !== undefined) ctx.principal = limitToRouter(transport.via, ctx.principal);
       if (forwardedBy !== undefined) ctx.principal = principalVia(forwardedBy, target.route, ctx);
@@ -152,6 +151,17 @@ export class Listener {
     if (--metrics.inFlight === 0 && this.#idlers.length > 0)
       for (const wake of this.#idlers.splice(0)) wake();
     recordEnd(ctx, target ?? this.#unrouted, status, report);
+  }
+
+  #authenticate(transport: RequestTransport, route: Route): Awaitable<Principal> {
+    const { authenticator } = this.#services;
+    const credential = credentialOf(transport);
+    const isSetup =
+      route.createsAdministrator === true &&
+      authenticator.awaitsAdministrator &&
+      credential?.type !== 'bearer' &&
+      transport.headers.origin === undefined;
+    return isSetup ? unrestricted : authenticator.authenticate(credential);
   }
 
   /** Cancels the running requests whose principals have lost the required permission. */

@@ -53,6 +53,8 @@ export interface Route<
   readonly errors: readonly ErrorCode[];
   /** Whether the route is also served while the server stops (health, metrics). */
   readonly isAlwaysServed?: boolean;
+  /** Whether a local program may call it without a credential while the server has no administrator. */
+  readonly createsAdministrator?: true;
   /**
    * Where in a cluster the route runs. If `headers` lists X-Themis-Transaction and the request has it,
    * the route runs on the node that holds the transaction.

@@ -62,6 +62,7 @@ export const userRoutes: readonly Route[] = [
     path: '/api/admin/users',
     audit: 'ACCESS_CHANGED',
     summary: 'Create a user.',
+    createsAdministrator: true,
     description:
       'The first user must have the role `admin` for all namespaces. Once a user exists, all clients must authenticate.',
     body: {

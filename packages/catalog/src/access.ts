@@ -5,6 +5,8 @@
 export interface ObjectAccess {
   /** Default: `pg_database_owner`, which stands for the users who manage the namespace. */
   readonly owner?: string | undefined;
+  /** Without `owner`: the user among those who has created the object. See `Privileges.definerOf`. */
+  readonly creator?: string | undefined;
   /** Default: the privileges that PostgreSQL gives PUBLIC on this kind of object. */
   readonly grants?: readonly ObjectGrant[] | undefined;
   /** For a schema or a database: the grants that new objects receive. */

@@ -109,6 +109,7 @@ export {
 export { indexBuilds, migrations } from './jobs/schema-jobs.ts';
 export { StoredState, type StateStore } from './jobs/stored-state.ts';
 export {
+  bootstrapRole,
   databaseOwner,
   everyRole,
   grantsOf,

@@ -39,6 +39,8 @@ export type Principal =
       readonly login?: Principal;
       /** In code that runs as its owner: the only namespace in which it has permissions. */
       readonly definerIn?: string | undefined;
+      /** Set while rows are replicated or validated: FORCE ROW LEVEL SECURITY does not apply to a table's owner. */
+      readonly isUnforced?: boolean;
     }
   /** A cluster operator, authenticated by a certificate or by a login created with one. */
   | {

@@ -31,6 +31,8 @@ import { allNamespaces, roles as builtInRoles, serverWide, systemNamespace } fro
 
 /** Stands for the users who manage a namespace. They own the objects that have no other owner. */
 export const databaseOwner = 'pg_database_owner';
+/** Stands for a superuser who is not a user: the client of a server without authentication, or an operator. */
+export const bootstrapRole = 'pg_bootstrap';
 export const everyRole = 'public';
 
 export type Securable = Pick<CollectionInfo, 'namespace' | 'name' | 'sql' | 'access'>;
@@ -137,7 +139,7 @@ function summarize(objects: readonly CollectionInfo[]): Summary {
 const summaries = new WeakMap<Catalog, Map<string, Summary>>();
 const memosMax = 1000;
 const decisiveFields =
-  'type name token certificate passwordId via capabilities temporarySchema login definerIn'.split(
+  'type name token certificate passwordId via capabilities temporarySchema login definerIn isUnforced'.split(
     ' ',
   );
 const nothingGranted = summarize([]);
@@ -203,15 +205,38 @@ export class Privileges {
   /** Whether SET ROLE is allowed. */
   mayBecome(principal: Principal, role: string): boolean {
     return (
-      this.isSuperuser(principal) ||
+      this.hasSuperuserRole(principal) ||
       (principal.type === 'user' &&
         membershipsOf(this.directory.roles(), principal.name, false).has(role))
     );
   }
 
+  /** Whether a principal may act on the whole server. Code that runs as its owner never may. */
   isSuperuser(principal: Principal): boolean {
+    return (
+      this.hasSuperuserRole(principal) &&
+      (!('login' in principal) ||
+        this.isWithinLimits(principal, { permission: 'access:manage', namespace: allNamespaces }))
+    );
+  }
+
+  /** The role as which the code of an object runs. A creator counts only while it manages the namespace. */
+  definerOf({ namespace, access }: Pick<Securable, 'namespace' | 'access'>): string {
+    if (access?.owner !== undefined) return access.owner;
+    const name = access?.creator;
+    if (name === undefined) return bootstrapRole;
+    return this.ownsDatabase({ principal: { type: 'user', name }, namespace })
+      ? name
+      : databaseOwner;
+  }
+
+  /** Like `isSuperuser`, for the decisions within one namespace. */
+  hasSuperuserRole(principal: Principal): boolean {
     if ('login' in principal)
-      return this.directory.roles().get(principal.name)?.isSuperuser === true;
+      return (
+        (principal.name === bootstrapRole && principal.definerIn !== undefined) ||
+        this.directory.roles().get(principal.name)?.isSuperuser === true
+      );
     return (
       principal.type === 'unrestricted' ||
       this.#rights(principal, { permission: 'access:manage', namespace: allNamespaces })
@@ -246,13 +271,8 @@ export class Privileges {
     const { login, definerIn } = principal;
     if (!this.isWithinLimits(principal, request)) return false;
     if (serverWide.has(request.permission))
-      return (
-        login !== undefined &&
-        definerIn === undefined &&
-        this.isSuperuser(principal) &&
-        this.#rights(login, request)
-      );
-    if (this.isSuperuser(principal) && login !== undefined) return true;
+      return login !== undefined && this.isSuperuser(principal) && this.#rights(login, request);
+    if (login !== undefined && this.hasSuperuserRole(principal)) return true;
     if (definerIn !== undefined && principal.name === databaseOwner)
       return builtInRoles.owner.permissions.includes(request.permission);
     const owner = builtInRoles.owner.permissions.includes(request.permission)
@@ -349,7 +369,14 @@ export class Privileges {
       namespace,
       collection,
     };
-    if (principal.type === 'unrestricted' || this.hasRight(principal, request)) return true;
+    if (principal.type === 'unrestricted') return true;
+    // A function can lend any right on the data.
+    if (
+      privilege === 'X'
+        ? this.ownsDatabase({ principal, namespace })
+        : this.hasRight(principal, request)
+    )
+      return true;
     const changesNothing = 'XUc'.includes(privilege) && request.permission !== 'entity:write';
     return (
       this.granted(principal, object).includes(privilege) &&
@@ -379,7 +406,7 @@ export class Privileges {
   /** Whether policies or EXECUTE can restrict a principal who may read all collections. */
   restricts({ principal, namespace }: Owner): boolean {
     const { protectedTables, restrictsCode } = this.#summaryOf(namespace);
-    return (restrictsCode || protectedTables.length > 0) && !this.isSuperuser(principal);
+    return (restrictsCode || protectedTables.length > 0) && !this.hasSuperuserRole(principal);
   }
 
   /** The tables of a namespace that have row-level security. */
@@ -406,18 +433,16 @@ export class Privileges {
     }
     if (this.bypassesRowSecurity(principal)) return undefined;
     const isExempt =
-      table.access.forcesRowSecurity !== true &&
+      (table.access.forcesRowSecurity !== true || 'isUnforced' in principal) &&
       this.isAllowed(principal, { permission: 'collection:manage', namespace, collection: name });
     return isExempt ? undefined : table;
   }
 
   bypassesRowSecurity(principal: Principal): boolean {
-    if (this.isSuperuser(principal)) return true;
-    if (principal.type !== 'user') return false;
-    const { name, definerIn } = principal;
     return (
-      (name === databaseOwner && definerIn !== undefined) ||
-      this.directory.roles().get(name)?.bypassesRowSecurity === true
+      this.hasSuperuserRole(principal) ||
+      (principal.type === 'user' &&
+        this.directory.roles().get(principal.name)?.bypassesRowSecurity === true)
     );
   }
 }

@@ -7,7 +7,7 @@ import type {
 } from '@themisdb/catalog';
 import { everyCollection, mustBeAllowed } from './permission.ts';
 import { actingAs, type Owner, type Principal } from './principal.ts';
-import { ownerOf, type Privileges } from './privileges.ts';
+import { type Privileges } from './privileges.ts';
 
 /** Returns a view of the catalog that omits the objects on which the owner has no privilege. */
 export function visibleCatalog(catalog: Catalog, owner: Owner, privileges: Privileges): Catalog {
@@ -65,7 +65,10 @@ class VisibleCatalog implements Catalog, CatalogReader {
     // A plan has expanded its views, with the privileges of the reader or those of their owners.
     const views = visible
       .filter(({ sql, access }) => sql?.view && access)
-      .map((view) => this.#privileges.granted(principal, view));
+      .map(
+        (view) =>
+          `${this.#privileges.granted(principal, view)} ${this.#privileges.definerOf(view)}`,
+      );
     const routines = this.#all
       .collections(namespace)
       .filter(({ sql }) => sql?.routine)
@@ -100,7 +103,10 @@ class VisibleCatalog implements Catalog, CatalogReader {
     if (view.sql?.tuning?.options?.some((each) => /^security_invoker=(t|y|on|1)/i.test(each)))
       return this.#invoker;
     if (!this.#privileges.granted(principal, view).includes('r')) return this;
-    const owner = { principal: actingAs(principal, ownerOf(view), namespace), namespace };
+    const owner = {
+      principal: actingAs(principal, this.#privileges.definerOf(view), namespace),
+      namespace,
+    };
     return new VisibleCatalog(this.#all, owner, this.#privileges, this.#invoker);
   }
 

@@ -178,9 +178,36 @@ export class Ddl {
     if (roles.statements.at(-1) !== text) roles.statements = [...roles.statements, text];
   }
 
+  /**
+   * Code can come to run as the owner of any object that its author may change. A role that may change all objects therefore
+   * needs all rights on their data. @throws 42501
+   */
+  mustWriteCode(): void {
+    const { caller, privileges, namespace } = this.session;
+    if (
+      privileges.hasRight(caller.principal, { permission: 'collection:manage', namespace }) &&
+      !privileges.ownsDatabase(caller)
+    )
+      throw sqlError(
+        '42501',
+        'permission denied to change functions, views, triggers or policies',
+        {
+          hint: 'With the permission collection:manage, this also needs entity:read, entity:write and encrypted:read.',
+        },
+      );
+  }
+
+  /** A function must not become trusted through another role's code that a superuser happens to run. */
+  #mustWriteRoutine(): void {
+    const { caller, privileges } = this.session;
+    this.mustWriteCode();
+    if (privileges.hasSuperuserRole(caller.principal)) this.scope.roles.mustRunTrustedCode();
+  }
+
   #mustCreate({ schema, name }: QualifiedName): void {
     const { session } = this;
     const isSchema = name === '';
+    if (isTemporary(schema)) this.scope.roles.mustNotBeRestricted('create temporary table');
     if (
       !(isSchema && schema === 'public') &&
       mayCreateIn(isSchema ? 'pg_catalog' : schema, session)
@@ -224,6 +251,8 @@ export class Ddl {
     )
       throw sqlError('42501', `must be owner of function ${object.sql.routine.name}`);
     if (!isGranted) mustBeAllowed(caller, 'collection:manage', privileges.isAllowed, collection);
+    if (object?.sql?.routine !== undefined) this.#mustWriteRoutine();
+    if (object !== undefined && sqlKindOf(object) === 'view') this.mustWriteCode();
     if (this.#running.transaction?.constraints.involves(collection) === true)
       throw sqlError(
         '55006',
@@ -351,6 +380,8 @@ export class Ddl {
     const { name, sql } = this.storageNames(object);
     const definition = { ...spec.sql, ...sql };
     this.#mustCreate(object);
+    if (definition.routine !== undefined) this.#mustWriteRoutine();
+    if (definition.view !== undefined) this.mustWriteCode();
     const access = accessOfNew(
       { namespace: this.session.namespace, name, sql: definition },
       this.session,

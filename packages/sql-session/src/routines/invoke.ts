@@ -64,9 +64,10 @@ export function invokeRoutine(
 }
 
 function* run(invocation: Invocation, execution: Execution): Task<Value> {
-  const { routine, parameters, args, result, trigger } = invocation;
-  const { calls, engine, parameters: settings } = execution.session;
+  const { entry, routine, parameters, args, result, trigger } = invocation;
+  const { calls, engine, roles, parameters: settings } = execution.session;
   const restore = routine.settings && settings.override(routine.settings.map(optionPair));
+  if (entry !== undefined) roles.routines.push(entry);
   try {
     for (const value of args) execution.charge(execution.sizeOf(value));
     if (routine.language !== 'plpgsql')
@@ -86,6 +87,7 @@ function* run(invocation: Invocation, execution: Execution): Task<Value> {
     const interpreter = new Interpreter(routine, programs.get(routine)!, given, result, execution);
     return yield* calls.enter(interpreter, interpreter.run());
   } finally {
+    if (entry !== undefined) roles.routines.splice(roles.routines.lastIndexOf(entry), 1);
     restore?.();
     execution.close();
   }

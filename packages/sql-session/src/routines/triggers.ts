@@ -227,15 +227,18 @@ export class Triggers implements StatementTriggers {
 
   *#noteRow(
     session: CodeSession,
-    { old: before, collection, event, columns }: RowEvent,
+    { old: before, collection, event, columns, isCascaded }: RowEvent,
     after: ValueObject | undefined,
   ): Task<void> {
     const write = { collection, event, columns };
     const [old, row] = [rowsOf(collection).rowOf(before), rowsOf(collection).rowOf(after)];
-    if (row !== null && checksByCode(collection)) yield* this.#check(session, collection, row);
+    if (row !== null && checksByCode(collection))
+      yield* awaited(
+        this.#runBefore({ ...write, isCascaded }, () => this.#check(session, collection, row)),
+      );
     for (const trigger of triggersFor(write, 'after', 'row')) {
       const firing = { trigger, write, old, new: row };
-      if (!(yield* this.#applies(session, firing)) || this.#tryDefer(firing)) continue;
+      if (!(yield* this.#applies(session, firing)) || this.#tryDefer(session, firing)) continue;
       if (this.#caller.session === undefined && !hasTransitionTable(trigger))
         yield* this.#fire(session, firing, this.#caller.check);
       else yield* awaited(this.#enqueue(session, firing));
@@ -276,25 +279,29 @@ export class Triggers implements StatementTriggers {
     return tables;
   }
 
-  #tryDefer(firing: Firing): boolean {
+  #tryDefer({ roles }: CodeSession, firing: Firing): boolean {
     const {
       trigger: { name, deferrable },
       write,
     } = firing;
+    if (deferrable === undefined) return false;
+    const writer = roles.isServer ? roles.current : undefined;
     const recheck = async (): Promise<void> =>
-      void (await this.#run(write, (session) => this.#fire(session, firing, undefined)));
-    return (
-      deferrable !== undefined &&
-      this.#transaction.constraints.tryDefer({
-        table: write.collection,
-        written: write.collection,
-        name,
-        deferrable,
-        bytes: 200 + valueBytes(firing.old) + valueBytes(firing.new),
-        isTrigger: true,
-        recheck,
-      })
-    );
+      void (await this.#inSession(write.collection, (session) => {
+        const fire = (): Awaitable<Value> => drive(this.#fire(session, firing, undefined));
+        return writer === undefined ? fire() : session.roles.as(writer, fire);
+      }));
+    const isDeferred = this.#transaction.constraints.tryDefer({
+      table: write.collection,
+      written: write.collection,
+      name,
+      deferrable,
+      bytes: 200 + valueBytes(firing.old) + valueBytes(firing.new),
+      isTrigger: true,
+      recheck,
+    });
+    if (isDeferred && writer === undefined) roles.mustNotBeRestricted('fire deferred trigger');
+    return isDeferred;
   }
 
   /** Evaluates a stored expression over some variables. */

@@ -1,5 +1,5 @@
 import { andFinally, andThen, throwIfAborted, type Awaitable, type Value } from '@themisdb/base';
-import { unrestricted, type Caller, type Principal } from '@themisdb/database';
+import { backgroundWorker, unrestricted, type Caller, type Principal } from '@themisdb/database';
 import type { RoutineCall } from '@themisdb/planner';
 import type {
   CodeCaller,
@@ -58,7 +58,10 @@ export class SessionCodeRunner implements CodeRunner {
     const scope = (caller.session as StatementContext | undefined)?.catalog.statement!.scope as
       SqlSession | undefined;
     // A deferred trigger can outlive the request of its statement.
-    if (scope !== undefined && scope.block.state !== 'closed') return work(scope);
+    if (scope !== undefined && scope.block.state !== 'closed')
+      return scope.roles.current === backgroundWorker
+        ? scope.roles.restrictedTo(object, () => work(scope))
+        : work(scope);
     if (this.#own?.isBusy === true) return work(this.#own.session);
     const request = this.#origin.writer as Caller | undefined;
     if (this.#own?.request !== request) this.close();

@@ -344,6 +344,7 @@ async function declareCursor(
   const isHeld = (options & cursorOptions.hold) !== 0;
   return command(
     async (params, signal) => {
+      if (isHeld) target.roles.mustNotBeRestricted('create a cursor WITH HOLD');
       if (!isHeld && !target.executor.isInBatch) mustBeInBlock(target, 'DECLARE CURSOR');
       const portal = new Portal(statement, params);
       if (isHeld) portal.hold = 'wanted';
@@ -384,8 +385,31 @@ function fetch(
   );
 }
 
+/** The commands whose effect on the session would outlast a security-restricted operation. */
+const lastingCommands: Readonly<Partial<Record<sqlTree.NodeType, string>>> = {
+  ClosePortalStmt: 'CLOSE',
+  DeallocateStmt: 'DEALLOCATE',
+  DiscardStmt: 'DISCARD',
+  ListenStmt: 'LISTEN',
+  PrepareStmt: 'PREPARE',
+  UnlistenStmt: 'UNLISTEN',
+};
+
 /** Prepares a statement if it is a session command. */
-export function prepareCommand(
+export const prepareCommand: typeof commandOf = (target, source, parsed, declared) => {
+  const prepared = commandOf(target, source, parsed, declared);
+  const name = prepared && lastingCommands[sqlTree.typeOfNode(parsed.tree)];
+  if (name === undefined) return prepared;
+  return andThen(prepared!, (inner): PreparedStatement => ({
+    ...inner,
+    execute(params, options) {
+      target.roles.mustNotBeRestricted(`execute ${name}`);
+      return inner.execute(params, options);
+    },
+  }));
+};
+
+function commandOf(
   target: CommandTarget,
   source: string,
   parsed: ParsedStatement,

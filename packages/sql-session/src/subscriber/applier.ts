@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { type Awaitable, type Value } from '@themisdb/base';
 import type { RelationMessage, RowMessage, Tuple } from '@themisdb/pgwire';
 import { type TableColumn } from '@themisdb/planner';
 import { qualifiedName, quoteIdentifier, sqlError, type SqlType } from '@themisdb/sql';
@@ -8,6 +8,7 @@ import type { SqlSession } from '../session/session.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import { publishedColumns } from '../system-catalog/publications.ts';
 import type { Relation } from '../system-catalog/names/relations.ts';
+import type { QualifiedName } from '../system-catalog/names/stored-text.ts';
 
 /** A table of the publisher, with the local column for each of its columns. */
 interface Target {
@@ -28,7 +29,7 @@ const rowsPerSpill = 16;
 const statementsMax = 1000;
 const ignored = { columns() {}, rows() {}, complete() {} };
 
-/** Writes the rows of a replication stream through an SQL session, so that the rules of the tables hold. */
+/** Writes the rows of a replication stream through an SQL session, so that the rules of the tables hold. Each table is written as its owner. */
 export class Applier {
   readonly #sql: SqlSession;
   readonly #statements = new Map<string, SessionStatement>();
@@ -42,6 +43,16 @@ export class Applier {
 
   async query(text: string): Promise<void> {
     await this.#sql.query(text, ignored);
+  }
+
+  /** Runs a statement that writes a table, and so the owner's triggers, defaults and checks. */
+  async write(table: QualifiedName, text: string): Promise<void> {
+    await this.#asOwner(this.#mustFind(table).collection, () => this.query(text));
+  }
+
+  #asOwner(table: CollectionInfo, work: () => Promise<void>): Awaitable<void> {
+    const { roles } = this.#sql;
+    return roles.restrictedTo(table, () => roles.unforced(work));
   }
 
   /** Begins a transaction unless one is open. */
@@ -99,7 +110,12 @@ export class Applier {
       ? condition
       : `ctid = (SELECT ctid FROM ${name} WHERE ${condition} LIMIT 1)`;
     if (type === 'delete')
-      return await this.#execute(`DELETE FROM ${name} WHERE ${where}`, declared, params);
+      return await this.#execute(
+        target.collection,
+        `DELETE FROM ${name} WHERE ${where}`,
+        declared,
+        params,
+      );
     const values = new Map(
       after!.flatMap((text, i) =>
         text === undefined || (key.includes(i) && text === old[i])
@@ -107,7 +123,8 @@ export class Applier {
           : [[columns[i]!, param(i, text)]],
       ),
     );
-    if (values.size > 0) await this.#execute(updateText(target, values, where), declared, params);
+    if (values.size > 0)
+      await this.#execute(target.collection, updateText(target, values, where), declared, params);
   }
 
   async truncate(tables: readonly string[]): Promise<void> {
@@ -121,10 +138,11 @@ export class Applier {
     for (const target of this.#targets.values()) await this.#insert(target);
   }
 
-  async #insert({ name, columns, inserted }: Target): Promise<void> {
+  async #insert({ collection, name, columns, inserted }: Target): Promise<void> {
     const rows = inserted.splice(0);
     if (rows.length > 0)
       await this.#execute(
+        collection,
         insertOfTexts(name, columns),
         [],
         columns.map((_, i) => rows.map((row) => row[i] ?? null)),
@@ -132,6 +150,7 @@ export class Applier {
   }
 
   async #execute(
+    table: CollectionInfo,
     text: string,
     declared: readonly SqlType[],
     params: readonly Value[],
@@ -140,22 +159,31 @@ export class Applier {
       this.#statements.set(text, await this.#sql.prepare(text, declared));
     const portal = new Portal(this.#statements.get(text)!, params);
     try {
-      await this.#sql.execute(portal, Infinity, true, ignored);
+      await this.#asOwner(
+        table,
+        async () => void (await this.#sql.execute(portal, Infinity, true, ignored)),
+      );
       await this.#sql.finish();
     } finally {
       portal.close();
     }
   }
 
-  #resolve(remote: RelationMessage): Target {
+  #mustFind(remote: QualifiedName): Relation {
     const name = qualifiedName(remote.name, remote.schema);
     const local = this.#sql.catalog.relations.named(remote) as Partial<Relation> | undefined;
     if (local?.columns === undefined)
       throw sqlError('55000', `logical replication target relation ${name} does not exist`, {
         hint: 'Create it, and the subscription continues.',
       });
+    return local as Relation;
+  }
+
+  #resolve(remote: RelationMessage): Target {
+    const name = qualifiedName(remote.name, remote.schema);
+    const local = this.#mustFind(remote);
     const columns = remote.columns.map((wanted) => {
-      const found = local.columns!.find((each) => each.name === wanted.name);
+      const found = local.columns.find((each) => each.name === wanted.name);
       if (found !== undefined) return found;
       throw sqlError(
         '55000',
@@ -164,15 +192,15 @@ export class Applier {
       );
     });
     const sent = [...columns.keys()].filter((i) => remote.columns[i]!.isKey);
-    const primary = local
-      .constraints!.find(({ kind }) => kind === 'p')
+    const primary = local.constraints
+      .find(({ kind }) => kind === 'p')
       ?.columns.map((each) => columns.findIndex((column) => column.name === each));
     const usesPrimary = primary?.every((i) => sent.includes(i)) === true;
     const target = {
-      collection: local.collection!,
+      collection: local.collection,
       name,
       columns,
-      own: publishedColumns(local.collection!),
+      own: publishedColumns(local.collection),
       key: usesPrimary ? primary : sent,
       isUnique: usesPrimary || remote.identity !== 'f',
       inserted: [],

@@ -158,3 +158,26 @@ test('a transaction can outgrow the write buffer, and update an identity column'
       expect(await sql.query('SELECT sum(n) FROM t')).toBe('750');
     },
   ));
+
+test('the code of a table runs as its owner, whose own policies hide no row from the subscription', () =>
+  withDatabase({ shards: 1 }, async (database) => {
+    const sql = new TestConnection(database.open);
+    await sql.must(`CREATE ROLE own; GRANT CREATE ON SCHEMA public TO own; SET ROLE own;
+      CREATE TABLE t (id int PRIMARY KEY, n int, author text DEFAULT current_user); CREATE TABLE seen (name text, role text);
+      ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+      CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN ALTER USER own SUPERUSER; RETURN NEW;
+        EXCEPTION WHEN insufficient_privilege THEN INSERT INTO public.seen VALUES (TG_NAME, current_user); RETURN NEW; END$$;
+      CREATE TRIGGER early BEFORE INSERT OR UPDATE ON t FOR EACH ROW EXECUTE FUNCTION f();
+      CREATE CONSTRAINT TRIGGER late AFTER INSERT OR UPDATE ON t INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION f();
+      CREATE TRIGGER emptied BEFORE TRUNCATE ON t EXECUTE FUNCTION f();
+      ALTER TABLE t ENABLE ALWAYS TRIGGER early, ENABLE ALWAYS TRIGGER late, ENABLE ALWAYS TRIGGER emptied; RESET ROLE`);
+    await subscribe(
+      database,
+      [[], [{ type: 'truncate', oids: [oid] }], [row('insert', 1, 1), row('update', 1, 2)]],
+      {},
+    );
+    expect(await sql.must('TABLE t')).toBe('1|2|own');
+    expect(
+      await sql.must("SELECT count(*), count(DISTINCT name) FROM seen WHERE role = 'own'"),
+    ).toBe('7|3');
+  }));

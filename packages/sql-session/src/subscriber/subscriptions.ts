@@ -280,7 +280,7 @@ class Subscriber {
       send: () => Promise.resolve(),
     };
     await this.#applier.begin();
-    await this.#applier.query(`COPY ${name} (${columns}) FROM STDIN`);
+    await this.#applier.write(table, `COPY ${name} (${columns}) FROM STDIN`);
   }
 
   async *#counted(

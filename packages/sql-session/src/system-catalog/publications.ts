@@ -292,6 +292,7 @@ export function defineReplicationFunctions(): void {
     },
   );
   defineAwaited<[string]>('pg_drop_replication_slot', '(name) → void', async ([name], catalog) => {
+    catalog.roles.mustRunTrustedCode();
     mustReplicate(catalog.session);
     await changeSlot(catalog.session, name, scopeOf(catalog).backendPid, () => undefined);
     return '';

@@ -139,7 +139,11 @@ export class SessionCatalog implements SqlCatalog {
   get roleNames(): readonly string[] {
     const { roles, session, whole } = this;
     const named = this.relations.memo(rolesNamedBy, () => [
-      ...new Set(whole.collections(session.namespace).flatMap(rolesNamedBy)),
+      ...new Set(
+        whole
+          .collections(session.namespace)
+          .flatMap((each) => rolesNamedBy(each).concat(each.access?.creator ?? [])),
+      ),
     ]);
     const listed = [...roles.all.values()]
       .filter(({ isFromSql }) => isFromSql || roles.isSuperuser)

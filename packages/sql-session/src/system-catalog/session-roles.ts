@@ -1,11 +1,14 @@
+import type { CollectionInfo } from '@themisdb/catalog';
 import { andFinally, type Awaitable } from '@themisdb/base';
 import {
   actingAs,
+  backgroundWorker,
+  bootstrapRole,
   databaseOwner,
   everyCollection,
   everyRole,
   mustBeAllowed,
-  ownerOf,
+  unrestricted,
   type Owner,
   type Principal,
   type Privileges,
@@ -35,6 +38,14 @@ interface Pending {
   readonly roles: SqlRoles;
 }
 
+interface RolesHost {
+  readonly session: Session;
+  readonly temporarySchema: string | undefined;
+  readonly parameters: SqlSettings;
+}
+
+type Owned = Pick<Securable, 'namespace' | 'access'>;
+
 export interface RolesOptions extends Owner {
   readonly user: string;
   readonly connection?: object;
@@ -46,7 +57,7 @@ export class SessionRoles implements SettingsGuard {
   readonly loginName: string;
   /** The principal whose privileges apply now. */
   current: Principal;
-  readonly #host: { readonly session: Session; readonly temporarySchema: string | undefined };
+  readonly #host: RolesHost;
   readonly #shared: Privileges;
   readonly #login: Principal;
   readonly #namespace: string;
@@ -55,6 +66,9 @@ export class SessionRoles implements SettingsGuard {
   #chosenName: string;
   /** The owners as which code is running, the innermost last. */
   readonly #definers: Principal[] = [];
+  /** The stored functions that are running. */
+  readonly routines: CollectionInfo[] = [];
+  #restrictedDepth = 0;
   #pending: Pending | undefined;
   /** The statements of the transaction that change access, for the audit log. */
   statements: readonly string[] = none;
@@ -62,7 +76,7 @@ export class SessionRoles implements SettingsGuard {
 
   /** A server without authentication trusts a client that connects under the name of a role. @throws 28000 */
   constructor(
-    host: { readonly session: Session; readonly temporarySchema: string | undefined },
+    host: RolesHost,
     shared: Privileges,
     { principal, namespace, user, connection }: RolesOptions,
   ) {
@@ -107,6 +121,11 @@ export class SessionRoles implements SettingsGuard {
   /** Whether the client acts as the role that it has named, on a server without authentication. */
   get isTrusted(): boolean {
     return 'login' in this.#login;
+  }
+
+  /** Whether the session is that of a job. Its own principal must never run stored code, not even at the commit. */
+  get isServer(): boolean {
+    return this.#login === backgroundWorker;
   }
 
   get isSuperuser(): boolean {
@@ -184,15 +203,74 @@ export class SessionRoles implements SettingsGuard {
   }
 
   /** Runs the code of an object with the privileges of its owner, which end at the borders of the namespace. */
-  asOwnerOf<Result>(
-    object: Pick<Securable, 'access'>,
-    work: () => Awaitable<Result>,
-  ): Awaitable<Result> {
-    const owner = ownerOf(object);
-    const isSame = owner === databaseOwner && this.#login.type === 'unrestricted';
-    const definer = isSame
-      ? this.#login
-      : actingAs(this.#login, owner, this.#namespace, this.#host.temporarySchema);
+  asOwnerOf<Result>(object: Owned, work: () => Awaitable<Result>): Awaitable<Result> {
+    const namespace = this.#namespace;
+    const owner = this.privileges.definerOf(object);
+    const isOpen =
+      owner === bootstrapRole &&
+      this.#login.type === 'unrestricted' &&
+      this.#shared.isAllowed(unrestricted, { permission: 'entity:write', namespace });
+    return this.as(
+      isOpen ? unrestricted : actingAs(this.#login, owner, namespace, this.#host.temporarySchema),
+      work,
+    );
+  }
+
+  /**
+   * Runs maintenance of an object as its owner, in a security-restricted operation: the owner's code can leave nothing behind in
+   * the session that would later run with the session's own privileges.
+   */
+  restrictedTo<Result>(object: Owned, work: () => Awaitable<Result>): Awaitable<Result> {
+    const { parameters } = this.#host;
+    const { values } = parameters;
+    this.#restrictedDepth++;
+    return andFinally(
+      () => this.asOwnerOf(object, work),
+      () => {
+        this.#restrictedDepth--;
+        parameters.restore(values);
+      },
+    );
+  }
+
+  /** @throws 42501 within `restrictedTo`. */
+  mustNotBeRestricted(action: string): void {
+    if (this.#restrictedDepth > 0)
+      throw sqlError('42501', `cannot ${action} within security-restricted operation`);
+  }
+
+  /** Lets work reach all rows of the current role's own tables. */
+  unforced<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
+    const { current } = this;
+    return current.type === 'user' ? this.as({ ...current, isUnforced: true }, work) : work();
+  }
+
+  /**
+   * A function runs with the privileges of its caller, and a trigger is called unawares. Another role's code therefore may not
+   * use those that reach beyond the database. @throws 42501
+   */
+  mustRunTrustedCode(): void {
+    const { privileges } = this;
+    for (const routine of this.routines) {
+      const owner = privileges.definerOf(routine);
+      if (owner === this.loginName || privileges.hasSuperuserRole(this.inquired(owner))) continue;
+      throw sqlError(
+        '42501',
+        `permission denied for function ${routine.sql!.routine!.name} to use the administrative rights of its caller`,
+        {
+          hint: `It belongs to "${owner}". Run the statement directly, or make a superuser the owner.`,
+        },
+      );
+    }
+  }
+
+  /** The owner of an object as the system tables have it. */
+  ownerOf(object: Owned): string {
+    const owner = this.privileges.definerOf(object);
+    return owner === bootstrapRole ? databaseOwner : owner;
+  }
+
+  as<Result>(definer: Principal, work: () => Awaitable<Result>): Awaitable<Result> {
     this.#definers.push((this.current = definer));
     return andFinally(work, () => {
       this.#definers.splice(this.#definers.lastIndexOf(definer), 1);
@@ -202,6 +280,7 @@ export class SessionRoles implements SettingsGuard {
 
   /** The name of a role in results. The objects of the database's owner belong to the client if it is such an owner. */
   shown(stored: string): string {
+    if (stored === bootstrapRole) return this.shown(databaseOwner);
     return stored === databaseOwner &&
       this.privileges.ownsDatabase({ principal: this.#login, namespace: this.#namespace })
       ? this.loginName
@@ -249,6 +328,7 @@ export class SessionRoles implements SettingsGuard {
   /** Changes roles as part of the transaction. @throws 42501 without `access:manage`. */
   edit(edit: RoleEdit): void {
     mustBeAllowed(this.#host.session.caller, 'access:manage', this.privileges.isAllowed);
+    this.mustRunTrustedCode();
     const [roles, edits] = [new Map(this.all), [...(this.#pending?.edits ?? []), edit]];
     if (edits.length > editsMax)
       throw sqlError('54000', `a transaction can change roles ${editsMax} times`);

@@ -1,6 +1,7 @@
 // The lists of grants, and the owners and grants of new objects.
 
 import {
+  bootstrapRole,
   databaseOwner,
   initialGrants,
   privilegeKindOf,
@@ -83,10 +84,16 @@ export function withoutOrphans(grants: readonly ObjectGrant[]): readonly ObjectG
 /** The owner of the objects that a session creates. A user who manages the namespace loses them together with that permission. */
 export function creatorOf({ caller, privileges }: Session): string {
   const { principal } = caller;
-  return principal.type === 'user' &&
-    (principal.login !== undefined || !privileges.ownsDatabase(caller))
-    ? principal.name
-    : databaseOwner;
+  if (principal.type !== 'user') return databaseOwner;
+  const hasSetRole = principal.login !== undefined && principal.definerIn === undefined;
+  return hasSetRole || !privileges.ownsDatabase(caller) ? principal.name : databaseOwner;
+}
+
+/** The stored form of an owner that a session has chosen. */
+export function ownership(owner: string, { caller: { principal } }: Session): ObjectAccess {
+  if (owner !== databaseOwner) return { owner, creator: undefined };
+  const isUser = principal.type === 'user' && principal.name !== bootstrapRole;
+  return { owner: undefined, creator: isUser ? principal.name : undefined };
 }
 
 /** Applies ALTER DEFAULT PRIVILEGES. The grants for a schema add to those for the database. */
@@ -100,7 +107,8 @@ export function accessOfNew(object: Securable, session: Session): ObjectAccess |
       )?.grants,
   );
   const grants = special?.reduce(withGrant, general ?? initialGrants(kind)) ?? general;
-  return owner === databaseOwner ? grants && { grants } : { owner, grants };
+  const access = { ...ownership(owner, session), grants };
+  return Object.values(access).some((each) => each !== undefined) ? access : undefined;
 }
 
 /** Whether the caller has received the privilege to create objects in a schema. `pg_catalog` stands for the database. */

@@ -30,6 +30,7 @@ function change<Statement>(
     tag,
     async run(ddl) {
       const { roles } = ddl.scope;
+      if (tag.endsWith('POLICY')) ddl.mustWriteCode();
       let isUnknown = tag.endsWith('ROLE');
       sqlTree.walk(statement, (node) => {
         const name = sqlTree.nodeAs(node, 'RoleSpec')?.rolename;

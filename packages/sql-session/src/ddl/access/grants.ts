@@ -171,6 +171,7 @@ async function grantOn(object: CollectionInfo, statement: pg.GrantStmt, ddl: Ddl
       `${letters ? 'not all' : 'no'} privileges ${statement.is_grant ? 'were granted' : 'could be revoked'} for "${shown}"`,
     );
   if (letters === '') return;
+  if (object.sql?.view !== undefined) ddl.mustWriteCode();
   // SELECT includes the plaintext of encrypted attributes.
   if (hasServerKeys(object))
     mustBeAllowed({ principal, namespace }, 'encrypted:read', privileges.isAllowed, collection);
@@ -274,5 +275,6 @@ export async function alterOwner(
   { objectType, object, newowner }: pg.AlterOwnerStmt,
   ddl: Ddl,
 ): Promise<void> {
-  await changeOwner(await objectOf(object!, objectType!, ddl), await tryOwner(newowner!, ddl), ddl);
+  const target = await objectOf(object!, objectType!, ddl);
+  await changeOwner(target, await tryOwner(newowner!, ddl, target), ddl);
 }

@@ -1,14 +1,31 @@
 import { databaseOwner, ownerOf } from '@themisdb/database';
 import { sqlSchemaOf, type CollectionInfo } from '@themisdb/catalog';
 import { sqlError, type pg } from '@themisdb/sql';
-import { creatorOf } from './access-lists.ts';
+import { creatorOf, ownership } from './access-lists.ts';
 import type { Ddl } from '../ddl-context.ts';
 import { ownedSequences } from '../dependencies.ts';
 
 /** @throws 42501 unless the caller owns the database, or is a member of a role. */
-export function mustActFor(role: string, { session: { caller, privileges } }: Ddl): void {
-  if (!privileges.ownsDatabase(caller) && !privileges.mayBecome(caller.principal, role))
-    throw sqlError('42501', `must be member of role "${role}"`);
+export function mustActFor(role: string, ddl: Ddl): void {
+  if (!ddl.session.privileges.ownsDatabase(ddl.session.caller)) mustGiveTo(role, ddl);
+}
+
+/** The code of an object can run as its owner, so only a member of a role may give it one. @throws 42501 */
+export function mustGiveTo(role: string, { session: { caller, privileges } }: Ddl): void {
+  const isMember =
+    role === databaseOwner
+      ? privileges.ownsDatabase(caller)
+      : privileges.mayBecome(caller.principal, role);
+  if (!isMember) throw sqlError('42501', `must be member of role "${role}"`);
+}
+
+/** Precedes the replacement of a function or a view, so that new code never runs as a role that its author could not become. */
+export async function takeAuthorship(object: CollectionInfo, ddl: Ddl): Promise<void> {
+  const { session } = ddl;
+  const { caller, privileges } = session;
+  if (privileges.mayBecome(caller.principal, privileges.definerOf(object))) return;
+  mustGiveTo(ownerOf(object), ddl);
+  await ddl.changeAccess(object, ownership(databaseOwner, session));
 }
 
 /** The stored form of an owner that a statement names. */
@@ -17,13 +34,22 @@ export function ownerNamed(spec: pg.RoleSpec, ddl: Ddl): string {
   return role === ddl.names.userName ? creatorOf(ddl.session) : role;
 }
 
-/** Dumps name the owners of another server, so an unknown role is not an error. */
-export async function tryOwner(spec: pg.RoleSpec, ddl: Ddl): Promise<string | undefined> {
+/** Dumps name the owners of another server, so an unknown role is an error only if `object` would lend the wrong rights. */
+export async function tryOwner(
+  spec: pg.RoleSpec,
+  ddl: Ddl,
+  object?: CollectionInfo,
+): Promise<string | undefined> {
   const { roles } = ddl.scope;
   const isKnown = (): boolean =>
     spec.rolename === undefined || roles.stored(spec.rolename) !== undefined;
   if (!isKnown()) await roles.catchUp();
   if (isKnown()) return ownerNamed(spec, ddl);
+  const { routine, view } = object?.sql ?? {};
+  if (routine?.isSecurityDefiner === true || (view !== undefined && roles.all.size > 0))
+    throw sqlError('42704', `role "${spec.rolename}" does not exist`, {
+      hint: `Create it first, because ${ddl.shown(object!)} runs with the privileges of its owner.`,
+    });
   ddl.notice(
     `"${spec.rolename}" was not made the owner, because that role does not exist`,
     '42704',
@@ -37,10 +63,10 @@ export async function changeOwner(
   role: string | undefined,
   ddl: Ddl,
 ): Promise<void> {
-  if (role === undefined || role === ownerOf(object)) return;
+  if (role === undefined || role === object.access?.owner) return;
   const { caller, privileges } = ddl.session;
   ddl.mustManage(object.name);
-  mustActFor(role, ddl);
+  mustGiveTo(role, ddl);
   if (
     !privileges.ownsDatabase(caller) &&
     !privileges.rolesOf(caller.principal).includes(ownerOf(object))
@@ -51,7 +77,7 @@ export async function changeOwner(
     );
   for (const each of [object, ...ownedSequences(object, ddl)])
     await ddl.changeAccess(each, {
-      owner: role === databaseOwner ? undefined : role,
+      ...ownership(role, ddl.session),
       grants: each.access?.grants
         ?.filter((grant) => grant.role !== role)
         .map((grant) => (grant.grantor === role ? { ...grant, grantor: undefined } : grant)),

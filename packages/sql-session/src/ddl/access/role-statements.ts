@@ -283,7 +283,7 @@ export async function reassignOwned(
 ): Promise<void> {
   const [names, owner] = [formerOwners(roles, ddl), ownerNamed(newrole!, ddl)];
   for (const object of ddl.everyCollection)
-    if (names.includes(object.access?.owner ?? '')) await changeOwner(object, owner, ddl);
+    if (names.includes(ddl.scope.roles.ownerOf(object))) await changeOwner(object, owner, ddl);
 }
 
 export async function dropOwned({ roles, behavior }: pg.DropOwnedStmt, ddl: Ddl): Promise<void> {

@@ -30,15 +30,16 @@ import {
   unknownDatabase,
 } from '../../system-catalog/databases.ts';
 import { checkedOptions, mustBeDefaultStorage } from '../tables/options.ts';
-import { mustActFor, tryOwner } from '../access/owners.ts';
+import { mustGiveTo, tryOwner } from '../access/owners.ts';
 
 // CREATE, ALTER and DROP DATABASE. See system-catalog/databases.ts.
 
 /** Returns a session in a database, if the caller may manage all its collections. */
-function sessionIn(name: string, { session: { database, caller } }: Ddl): Session {
+function sessionIn(name: string, { scope, session: { database, caller } }: Ddl): Session {
   const namespace = namespaceOfDatabase(name);
   if (!isName(namespace) || name === systemNamespace)
     throw sqlError('42602', `invalid database name "${name}"`);
+  if (namespace !== caller.namespace) scope.roles.mustRunTrustedCode();
   const other = embeddedCaller(namespace, caller.principal, caller.signal);
   mustBeAllowed(other, 'collection:manage', database.isAllowed, everyCollection);
   return new Session(database, other);
@@ -100,7 +101,7 @@ export async function createDatabase(
   const rolename = given.get('owner') ?? 'true';
   const owner = rolename === 'true' ? undefined : await tryOwner({ rolename }, ddl);
   const access = owner === undefined || owner === databaseOwner ? undefined : { owner };
-  if (access !== undefined) mustActFor(access.owner, ddl);
+  if (access !== undefined) mustGiveTo(access.owner, ddl);
   const collections = new Collections(session);
   const isColocated = given.has('colocation')
     ? isOn(given.get('colocation'))

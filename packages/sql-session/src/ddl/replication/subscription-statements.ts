@@ -39,6 +39,7 @@ export function subscriptionChangeOf(
     run(ddl) {
       if (!ddl.session.privileges.isSuperuser(ddl.session.caller.principal))
         throw sqlError('42501', `must be superuser to ${verb.toLowerCase()} subscriptions`);
+      ddl.scope.roles.mustRunTrustedCode();
       ddl.auditAccess();
       return run(ddl);
     },

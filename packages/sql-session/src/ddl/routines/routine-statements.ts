@@ -56,6 +56,7 @@ import {
   typeNameOf,
 } from './routine-signature.ts';
 import { recompile } from '../types/type-statements.ts';
+import { takeAuthorship } from '../access/owners.ts';
 
 const { itemsOf, namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -293,6 +294,7 @@ async function store(
 
 /** The expressions of tables may have inlined the function, also through other functions and through domains. */
 async function replaceRoutine(entry: CollectionInfo, routine: SqlRoutine, ddl: Ddl): Promise<void> {
+  await takeAuthorship(entry, ddl);
   await ddl.session.schema.alterCollection(entry, { sql: { ...entry.sql, routine } });
   if (returnsPseudoType(routine, 'trigger')) return;
   const changed = new Map([[entry.id, entry]]);

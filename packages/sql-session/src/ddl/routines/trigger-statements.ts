@@ -68,6 +68,7 @@ export function ownTriggers({ sql }: CollectionInfo, parent: CollectionInfo): Sq
 }
 
 export async function createTrigger(create: pg.CreateTrigStmt, ddl: Ddl): Promise<void> {
+  ddl.mustWriteCode();
   const {
     trigname,
     relation,

@@ -56,7 +56,7 @@ export async function alterTable(statement: pg.AlterTableStmt, ddl: Ddl): Promis
     const table = findRelation(statement.relation!, ddl.schema);
     if (table === undefined) return;
     if (command.newowner === undefined) await switchRowSecurity(table, command, ddl);
-    else await changeOwner(table, await tryOwner(command.newowner, ddl), ddl);
+    else await changeOwner(table, await tryOwner(command.newowner, ddl, table), ddl);
   }
 }
 

@@ -31,6 +31,7 @@ import { protectViews, withStarsExpanded } from '../view-columns.ts';
 import { declareModel, entityTypeOf, withOptions } from './models.ts';
 import { tableMethods } from '../../system-catalog/models.ts';
 import { encryptionOption } from './json-options.ts';
+import { takeAuthorship } from '../access/owners.ts';
 
 const { namesOf, nodeAs } = sqlTree;
 
@@ -250,6 +251,7 @@ export async function createView(
   const changed = { columns, sql: { ...old.sql, ...sql } };
   await protectViews(old, changed, ddl);
   await ddl.redefine(old, changed);
+  await takeAuthorship(old, ddl);
 }
 
 function viewOf(
@@ -322,9 +324,7 @@ export async function refreshMaterializedView(
   }
   await ddl.collections.truncate(name);
   const table = await ddl.redefine(ddl.collections.get(name), { sql: { view: undefined } });
-  const fill = (): Promise<unknown> => populate(table, sql!.view!, skipData, ddl);
-  // The owner has written the query, and can read its result.
-  await (table.access?.owner === undefined ? fill() : ddl.scope.roles.asOwnerOf(table, fill));
+  await populate(table, sql!.view!, skipData, ddl);
 }
 
 /** Fills an empty table, and turns it into a materialized view. Returns the number of rows. */
@@ -337,7 +337,10 @@ async function populate(
   const columns = table.columns!.map(({ name }) => quoteIdentifier(name)).join(', ');
   const target = qualifiedName(sqlNameOf(table), sqlSchemaOf(table));
   const insert = `INSERT INTO ${target} SELECT ${columns} FROM (${view.text}) query ${columns && `(${columns})`}`;
-  const filled = skipData === true ? undefined : await ddl.run(ddl.parseStored(insert));
+  const filled =
+    skipData === true
+      ? undefined
+      : await ddl.scope.roles.restrictedTo(table, () => ddl.run(ddl.parseStored(insert)));
   await ddl.redefine(ddl.collections.get(table.name), {
     sql: { view: { ...view, materialized: filled ? 'populated' : 'empty' } },
   });

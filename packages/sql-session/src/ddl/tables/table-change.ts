@@ -426,7 +426,7 @@ export class TableChange {
 /** Counts the results of a query on the newest rows of a table, whose writers a schema change is holding off. */
 export async function queryLockedTable(text: string, ddl: Ddl): Promise<number> {
   await ddl.session.schemaTransaction?.schema!.refresh();
-  return (await ddl.run(ddl.parseStored(text))).count;
+  return (await ddl.scope.roles.unforced(() => ddl.run(ddl.parseStored(text)))).count;
 }
 
 /** @throws 23502 or 23514 if a stored value violates the domain of its column. */

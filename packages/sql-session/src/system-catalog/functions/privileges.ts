@@ -126,7 +126,7 @@ function on(
     if (typeof object !== 'string') return object && hasPrivilege(catalog, list, object, principal);
     return (
       list.split(',', 100).some((each) => object.includes(letterOf(each))) ||
-      catalog.session.privileges.isSuperuser(principal)
+      catalog.session.privileges.hasSuperuserRole(principal)
     );
   };
 }
@@ -191,7 +191,7 @@ export function definePrivilegeFunctions(): void {
     'pg_has_role',
     (given, mode, principal, catalog) => {
       const [role, { privileges }] = [roleOf(given, catalog), catalog.session];
-      if (role === catalog.roles.nameOf(principal) || privileges.isSuperuser(principal))
+      if (role === catalog.roles.nameOf(principal) || privileges.hasSuperuserRole(principal))
         return true;
       return /member/i.test(mode)
         ? privileges.mayBecome(principal, role)

@@ -6,7 +6,6 @@ import {
   everyRole,
   grantsOf,
   membershipsOf,
-  ownerOf,
   privilegeKindOf,
   privilegesOfKind,
   type Securable,
@@ -21,9 +20,9 @@ import type { SessionCatalog } from '../session-catalog.ts';
 import { perRelation, type RowSource, type SystemRow } from './system-row.ts';
 
 export const ownerOidOf = (object: Securable, { roles }: SessionCatalog): number =>
-  roles.oidOf(ownerOf(object));
+  roles.oidOf(roles.ownerOf(object));
 export const ownerNameOf = (object: Securable, { roles }: SessionCatalog): string =>
-  roles.shown(ownerOf(object));
+  roles.shown(roles.ownerOf(object));
 
 /** As in PostgreSQL, the privileges that PUBLIC has from the start precede those of the owner. */
 function withOwner(grants: readonly ObjectGrant[], role: string, kind: string): ObjectGrant[] {
@@ -35,8 +34,8 @@ function withOwner(grants: readonly ObjectGrant[], role: string, kind: string): 
   });
 }
 
-export function allGrantsOf(object: Securable): ObjectGrant[] {
-  return withOwner(grantsOf(object), ownerOf(object), privilegeKindOf(object));
+export function allGrantsOf(object: Securable, { roles }: SessionCatalog): ObjectGrant[] {
+  return withOwner(grantsOf(object), roles.ownerOf(object), privilegeKindOf(object));
 }
 
 function itemsOf(
@@ -61,7 +60,7 @@ export function aclOf(
 ): string[] | null {
   return object.access?.grants === undefined && !isListed
     ? null
-    : itemsOf(allGrantsOf(object), ownerOf(object), catalog);
+    : itemsOf(allGrantsOf(object, catalog), catalog.roles.ownerOf(object), catalog);
 }
 
 function roleRows({ roleNames, roles, session: { privileges } }: SessionCatalog): SystemRow[] {

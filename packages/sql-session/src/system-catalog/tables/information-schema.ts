@@ -1,6 +1,6 @@
 // The rows of the views in `information_schema`. A view that is not listed here is empty.
 
-import { everyRole, ownerOf, schemaEntryOf } from '@themisdb/database';
+import { everyRole, schemaEntryOf } from '@themisdb/database';
 import { domainOf } from '@themisdb/models';
 import { isTemporary } from '@themisdb/catalog';
 import type { TableColumn } from '@themisdb/planner';
@@ -193,9 +193,9 @@ function privilegeRows(
   catalog: SessionCatalog,
 ): SystemRow[] {
   const { roles, session } = catalog;
-  const owner = ownerOf(relation.collection);
+  const owner = roles.ownerOf(relation.collection);
   const own = [everyRole, ...session.privileges.rolesOf(roles.current)];
-  const granted = allGrantsOf(relation.collection).filter(
+  const granted = allGrantsOf(relation.collection, catalog).filter(
     ({ role, grantor = owner }) =>
       own.includes(role) ||
       own.includes(grantor) ||
@@ -283,7 +283,7 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
     relations.schemas.map((name) => ({
       catalog_name: databaseName,
       schema_name: name,
-      schema_owner: roles.shown(ownerOf(schemaEntryOf(whole, session.namespace, name))),
+      schema_owner: roles.shown(roles.ownerOf(schemaEntryOf(whole, session.namespace, name))),
     })),
   tables: unionOf(
     perRelation('rv', (table, catalog) => ({

@@ -1,4 +1,3 @@
-import { ownerOf } from '@themisdb/database';
 import { domainOf } from '@themisdb/models';
 import { isTemporary, type ReferentialAction } from '@themisdb/catalog';
 import { typeByName, types, type SqlType } from '@themisdb/sql';
@@ -358,7 +357,7 @@ const sequenceRows = perRelation('S', ({ oid, schema, name, collection }, { role
     seqcycle: cycles,
     schemaname: schema,
     sequencename: name,
-    sequenceowner: roles.shown(ownerOf(collection)),
+    sequenceowner: roles.shown(roles.ownerOf(collection)),
     data_type: typeByName(type)!.oid,
     start_value: start,
     min_value: min,

@@ -1,0 +1,135 @@
+// Whoever can write code, or choose its owner, gains no right by that.
+import { afterAll, expect, test } from 'vitest';
+import { expectDenied, startTenants } from '../testing/tenants.ts';
+
+const { server, root, own, ann, add } = await startTenants();
+afterAll(() => server.stop());
+
+const executor = "(q text) RETURNS int LANGUAGE plpgsql AS 'BEGIN EXECUTE q; RETURN 1; END'";
+const administration = [
+  'ALTER USER own SUPERUSER',
+  "CREATE SUBSCRIPTION s CONNECTION 'host=a' PUBLICATION p WITH (connect = false)",
+  "ALTER DATABASE other SET timezone = 'UTC'",
+];
+await root.sql('CREATE DATABASE other');
+await own.sql(`CREATE FUNCTION run${executor}`);
+
+test('giving an object away needs membership in the new owner', async () => {
+  await own.sql('CREATE TABLE gift (n int); CREATE VIEW wrapped AS TABLE gift');
+  await expectDenied(
+    own,
+    ...['FUNCTION run', 'TABLE gift', 'VIEW wrapped', 'DATABASE postgres'].map(
+      (object) => `ALTER ${object} OWNER TO root`,
+    ),
+    'CREATE SCHEMA gifts AUTHORIZATION ann',
+    'REASSIGN OWNED BY own TO root',
+  );
+  await root.sql('CREATE ROLE team; GRANT team TO own');
+  await own.sql('ALTER TABLE gift OWNER TO team');
+});
+
+test('the code of a superuser lends no right beyond its database', async () => {
+  await root.sql(`CREATE FUNCTION su${executor} SECURITY DEFINER`);
+  await expectDenied(own, ...administration.map((text) => `SELECT su($$${text}$$)`));
+  await expect(root.sql('ALTER FUNCTION su OWNER TO nobody')).rejects.toMatchObject({
+    code: '42704',
+  });
+});
+
+test("a superuser who runs another role's code lends it no administrative right", async () => {
+  await expectDenied(
+    root,
+    ...[
+      ...administration,
+      'ALTER FUNCTION run OWNER TO root',
+      'CREATE FUNCTION later() RETURNS int RETURN 1',
+    ].map((text) => `SELECT run($$${text}$$)`),
+  );
+  await root.sql(`CREATE FUNCTION trusted${executor}; SELECT trusted('CREATE ROLE welcome')`);
+});
+
+test('replaced code does not run as its former author', async () => {
+  const define =
+    "CREATE OR REPLACE FUNCTION who() RETURNS text SECURITY DEFINER LANGUAGE sql AS 'SELECT current_user'";
+  await root.sql(define);
+  expect(await ann.sql('SELECT who()')).toBe('root');
+  await own.sql(define);
+  expect(await ann.sql('SELECT who()')).toBe('own');
+  await root.sql('ALTER FUNCTION who OWNER TO ann');
+  await expectDenied(own, define, 'ALTER FUNCTION who SET search_path = mine');
+});
+
+test('a refresh runs as the owner, and leaves nothing in the session', async () => {
+  await own.sql(`CREATE TABLE task AS SELECT '' AS q; CREATE TABLE queue (n int);
+    CREATE FUNCTION noop() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+    CREATE CONSTRAINT TRIGGER late AFTER INSERT ON queue INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION noop();
+    CREATE MATERIALIZED VIEW trap AS SELECT current_user AS who, run(q) FROM task WITH NO DATA`);
+  const refresh = (text: string): string =>
+    `UPDATE task SET q = '${text}'; REFRESH MATERIALIZED VIEW trap`;
+  await expectDenied(
+    root,
+    ...[
+      'CREATE USER evil SUPERUSER',
+      'RESET ROLE',
+      'CREATE TEMP TABLE shadow (n int)',
+      'PREPARE p AS SELECT 1',
+      'DEALLOCATE ALL',
+      'LISTEN a',
+      'DECLARE c CURSOR WITH HOLD FOR SELECT 1',
+      'INSERT INTO queue VALUES (1)',
+    ].map(refresh),
+  );
+  await root.sql(refresh('SET search_path = mine'));
+  expect(await root.sql('SELECT who FROM trap')).toBe('own');
+});
+
+test("forced policies apply to the owner's views and functions, but not to validation", async () => {
+  const heir = await add('heir', 'owner');
+  await heir.sql(`CREATE TABLE forced AS SELECT generate_series(1, 2) AS n; CREATE POLICY one ON forced USING (n = 1);
+    ALTER TABLE forced ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+    CREATE VIEW lent AS TABLE forced; GRANT SELECT ON lent TO ann;
+    CREATE FUNCTION total() RETURNS int8 SECURITY DEFINER LANGUAGE sql AS 'SELECT sum(n) FROM forced'`);
+  await root.sql('CREATE VIEW whole AS TABLE forced; GRANT SELECT ON whole TO ann');
+  const query = 'SELECT n, total(), (SELECT count(*) FROM whole) FROM lent';
+  expect(await ann.sql(query)).toBe('1|1|2');
+  await expect(heir.sql("ALTER TABLE forced ADD CHECK (n = run('SELECT'))")).rejects.toMatchObject({
+    code: '23514',
+  });
+  expect(await root.sql("SELECT viewowner FROM pg_views WHERE viewname = 'lent'")).toBe('heir');
+  await root.http('DELETE /api/admin/users/heir');
+  expect(await ann.sql(query)).toBe('1|1|2');
+});
+
+test('a cascade runs the checks of a table as its owner', async () => {
+  await own.sql(`CREATE FUNCTION is_own(int) RETURNS bool LANGUAGE plpgsql AS $$BEGIN PERFORM 1; RETURN current_user = 'own'; END$$;
+    CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int REFERENCES parent ON DELETE SET NULL CHECK (is_own(id)));
+    INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1)`);
+  expect(await root.sql('DELETE FROM parent; SELECT id IS NULL FROM child')).toBe('true');
+});
+
+test('managing collections without the rights on their data does not allow writing code', async () => {
+  await root.http('PUT /api/admin/roles/builder', {
+    permissions: [
+      'query:run',
+      'transaction:use',
+      'collection:manage',
+      'collection:read',
+      'entity:read',
+      'entity:write',
+    ],
+  });
+  const builder = await add('bob', 'builder');
+  await root.sql(`CREATE TABLE cards (pin text); CREATE VIEW pins AS TABLE cards;
+    CREATE FUNCTION pin() RETURNS text SECURITY DEFINER LANGUAGE sql AS 'TABLE cards'; REVOKE ALL ON FUNCTION pin FROM PUBLIC`);
+  await expectDenied(
+    builder,
+    "CREATE OR REPLACE FUNCTION pin() RETURNS text SECURITY DEFINER LANGUAGE sql AS 'TABLE cards'",
+    'ALTER FUNCTION run SECURITY DEFINER',
+    'CREATE FUNCTION mine() RETURNS int RETURN 1',
+    'CREATE OR REPLACE VIEW pins AS TABLE cards',
+    'GRANT SELECT ON pins TO bob',
+    'CREATE POLICY p ON cards USING (true)',
+    'GRANT EXECUTE ON FUNCTION pin TO bob; SELECT pin()',
+  );
+  await builder.sql('ALTER TABLE cards ADD note text');
+});

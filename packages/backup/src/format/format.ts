@@ -38,15 +38,14 @@ export interface BackupHead {
   readonly to: string;
   /** The last version in this part. */
   readonly version: string;
-  /** The server's clock when the snapshot was requested. Absent in older backups. */
-  readonly timeMs?: number;
+  /** The server's clock when the snapshot was requested. */
+  readonly timeMs: number;
   /** All collections that existed at `version`, including hidden ones. */
   readonly collections: readonly BackedUpCollection[];
   readonly graphs: readonly (GraphSpec & { readonly namespace: string })[];
-  /** Absent in older backups. */
-  readonly analyzers?: readonly AnalyzerInfo[];
-  /** The co-located namespaces. Absent in older backups. */
-  readonly colocated?: readonly string[];
+  readonly analyzers: readonly AnalyzerInfo[];
+  /** The co-located namespaces. */
+  readonly colocated: readonly string[];
   /** The placement policies, if there are any. A restore only reports them. */
   readonly policies?: readonly PolicyDefinition[];
   /** In an incremental part: the schema changes that lead from the previous part's catalog to this one, in order. */
@@ -86,8 +85,7 @@ export interface BackedUpCollection {
 }
 
 export interface BackedUpIndex extends IndexSpec {
-  /** Absent in format 1. */
-  readonly id?: number | undefined;
+  readonly id: number;
 }
 
 /** One write to the collection `id`. */

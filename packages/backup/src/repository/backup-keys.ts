@@ -60,11 +60,6 @@ export class BackupKeys {
     return protectionWith(this.#expand(`file ${name}`));
   }
 
-  /** In format 1, each file had its own salt and used the master key directly. */
-  forFormat1(): FileProtection {
-    return protectionWith(this.#master);
-  }
-
   #expand(purpose: string): Buffer {
     return Buffer.from(hkdfSync('sha256', this.#master, '', purpose, 64));
   }

@@ -27,7 +27,7 @@ export function manifestName({ chain, number }: Pick<Manifest, 'chain' | 'number
 }
 
 /** Returns the time up to which a backup contains all acknowledged writes. */
-export function timeOfHead({ version, timeMs = 0 }: BackupHead): number {
+export function timeOfHead({ version, timeMs }: BackupHead): number {
   return Math.floor(Math.max(timeMs, msOfTimestamp(tryTimestamp(version)!)));
 }
 

@@ -73,7 +73,7 @@ export async function writeFile(
 /** Yields the stored bytes of a file. @throws BACKUP_CORRUPT, at the end, if the checksum differs. */
 export async function* checkedBytes(
   target: BackupTarget,
-  { name, sha256, salt }: BackupFile,
+  { name, sha256 }: BackupFile,
   protection: FileProtection,
 ): AsyncGenerator<Uint8Array> {
   const hash = protection.checksum();
@@ -82,8 +82,7 @@ export async function* checkedBytes(
     yield chunk;
   }
   if (hash.digest('hex') === sha256) return;
-  const suspect = salt === undefined ? '' : ', or the passphrase is wrong';
-  throw damagedFile(target, name, `is damaged${suspect}: its checksum differs`);
+  throw damagedFile(target, name, 'is damaged: its checksum differs');
 }
 
 /** Yields the lines of a file. Verify the file first, because its checksum is known only at its end. */

@@ -10,8 +10,6 @@ export interface BackupFile {
   readonly bytes: number;
   /** The checksum of the stored bytes: an HMAC if the file is encrypted. */
   readonly sha256: string;
-  /** Only in format 1: the salt of an encrypted file. */
-  readonly salt?: string | undefined;
 }
 
 /** The description of one full or incremental backup. */
@@ -83,50 +81,10 @@ export function decodeManifest(bytes: Buffer): StoredManifest | undefined {
   if (hashOf(text) !== stored.sha256) return undefined;
   if (stored.format !== format)
     throw themisError('FORMAT_UNKNOWN', {
-      message: `the backup has format ${stored.format}, and this version reads formats up to ${format}; use a newer version`,
+      message: `the backup has format ${stored.format}, and this version reads format ${format}; restore it with the version that wrote it`,
     });
   const { data } = manifestSchema.safeParse(stored.backup);
   return data && { ...data, isSignedBy: (keys) => keys.sign(text) === stored.hmac };
-}
-
-const format1Schema = z.object({
-  format: z.literal(1),
-  parts: z.array(
-    z.object({
-      file: z.string().regex(/^\w[\w.-]*$/),
-      kind: z.enum(['full', 'changes']),
-      to: z.string(),
-      version: z.string(),
-      time: z.iso.datetime(),
-      count: z.int(),
-      bytes: z.int(),
-      sha256: z.string(),
-      salt: z.string().optional(),
-    }),
-  ),
-});
-
-/** Converts the single `backup.json` of format 1 to chains. Returns undefined if it is damaged. */
-export function decodeFormat1(bytes: Buffer): Manifest[][] | undefined {
-  const { data } = format1Schema.safeParse(tryJson(bytes));
-  if (data === undefined) return undefined;
-  const chains: Manifest[][] = [];
-  for (const { file: name, kind, to, version, time, count, ...file } of data.parts) {
-    if (kind === 'full') chains.push([]);
-    const last = chains.at(-1)?.at(-1);
-    chains.at(-1)?.push({
-      chain: last?.chain ?? name,
-      number: (last?.number ?? 0) + 1,
-      from: last?.to,
-      to,
-      version,
-      timeMs: Date.parse(time),
-      count,
-      files: [{ name, ...file }],
-      source: 'format 1',
-    });
-  }
-  return chains;
 }
 
 function tryJson(bytes: Buffer): unknown {

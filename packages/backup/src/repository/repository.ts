@@ -21,13 +21,7 @@ import { damagedFile, type BackupTarget } from '../targets/target.ts';
 import { BackupKeys, unencrypted, type FileProtection } from './backup-keys.ts';
 import { BackupWriter, manifestName, timeOfHead, type WriterSettings } from './backup-writer.ts';
 import { checkedBytes, readFile } from './files.ts';
-import {
-  decodeFormat1,
-  decodeManifest,
-  type BackupFile,
-  type Manifest,
-  type StoredManifest,
-} from './manifest.ts';
+import { decodeManifest, type BackupFile, type Manifest, type StoredManifest } from './manifest.ts';
 import type { BackupHead } from '../format/format.ts';
 import type { Part } from '../restore/part-reader.ts';
 
@@ -38,7 +32,7 @@ interface Chain {
   readonly length: number;
   /** The size of each stored file, by its path within the target. */
   readonly sizes: ReadonlyMap<string, number>;
-  manifest(number: number): Promise<Manifest | StoredManifest>;
+  manifest(number: number): Promise<StoredManifest>;
 }
 
 /** The verified backups that lead to one point in time. */
@@ -64,7 +58,6 @@ export interface ChainSummary {
 }
 
 const chainPattern = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-[\da-f]{6}$/;
-const format1Name = 'backup.json';
 const readsAtOnce = 8;
 /** A chain without a manifest is removed only after this time, because its full backup may still be running. */
 const unfinishedMsMax: number = 2 * 24 * 3_600_000;
@@ -95,7 +88,7 @@ export class BackupRepository {
         to_ms: last.timeMs,
         backups: chain.length,
         bytes: [...chain.sizes.values()].reduce((sum, bytes) => sum + bytes, 0),
-        is_encrypted: isEncrypted(first),
+        is_encrypted: first.encryption !== undefined,
       });
     }
     return summaries;
@@ -242,17 +235,6 @@ export class BackupRepository {
       const chain = await this.#open(name);
       if (chain.length > 0) yield chain;
     }
-    if (!(await this.target.list('')).files.has(format1Name)) return;
-    const chains = decodeFormat1(await buffer(this.target.read(format1Name)));
-    if (chains === undefined) throw damagedFile(this.target, format1Name, 'is damaged');
-    for (const manifests of chains.reverse()) {
-      yield {
-        name: manifests[0]!.chain,
-        length: manifests.length,
-        sizes: new Map(manifests.map(({ files: [file] }) => [file!.name, file!.bytes])),
-        manifest: (number) => Promise.resolve(manifests[number - 1]!),
-      };
-    }
   }
 
   async #open(chain: string): Promise<Chain> {
@@ -278,9 +260,7 @@ export class BackupRepository {
     let oldestMs: number | undefined;
     for await (const chain of this.#newestFirst()) {
       if (found === undefined) {
-        oldestMs = chainPattern.test(chain.name)
-          ? timeOfChain(chain.name)
-          : (await chain.manifest(1)).timeMs;
+        oldestMs = timeOfChain(chain.name);
         if (oldestMs > toMs) continue;
         found = { chain, endMs: (await chain.manifest(chain.length)).timeMs };
         if (found.endMs >= toMs) break;
@@ -312,8 +292,7 @@ export class BackupRepository {
     return manifests;
   }
 
-  async #authenticate(manifest: Manifest | StoredManifest): Promise<void> {
-    if (!('isSignedBy' in manifest)) return;
+  async #authenticate(manifest: StoredManifest): Promise<void> {
     const keys = await this.#keysOf(manifest);
     if (keys !== undefined && !manifest.isSignedBy(keys))
       throw damagedFile(this.target, manifestName(manifest), 'was altered');
@@ -357,9 +336,8 @@ export class BackupRepository {
     }
   }
 
-  async #protectionOf(manifest: Manifest, { name, salt }: BackupFile): Promise<FileProtection> {
-    if (salt === undefined) return (await this.#keysOf(manifest))?.forFile(name) ?? unencrypted;
-    return (await BackupKeys.derive(this.#mustHavePassphrase(name), salt)).forFormat1();
+  async #protectionOf(manifest: Manifest, { name }: BackupFile): Promise<FileProtection> {
+    return (await this.#keysOf(manifest))?.forFile(name) ?? unencrypted;
   }
 
   async #keysOf({
@@ -407,8 +385,4 @@ interface VerifyOptions {
 
 function timeOfChain(name: string): number {
   return Date.parse(name.replace(chainPattern, '$1-$2-$3T$4:$5:$6Z'));
-}
-
-function isEncrypted({ encryption, files }: Manifest): boolean {
-  return encryption !== undefined || files[0]?.salt !== undefined;
 }

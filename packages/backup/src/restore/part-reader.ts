@@ -7,7 +7,6 @@ import {
   type NdjsonLine,
   type NdjsonSink,
 } from '@themisdb/protocol';
-import type { Format1Change, Format1Ids } from '../format/format-1.ts';
 import {
   backupFormat,
   damaged,
@@ -25,7 +24,7 @@ export type Part = () => AsyncIterable<Uint8Array>;
 export interface RowSink {
   /** Returns the sink for the documents of a full part. */
   documentsOf(version: string): NdjsonSink;
-  apply(change: BackedUpChange | Format1Change): void;
+  apply(change: BackedUpChange): void;
   addRun?(run: BackedUpRun, isLinkable: boolean): Promise<void>;
   /** @param isLast Whether the following lines belong to another collection, so that nothing may stay buffered. */
   flush(isLast: boolean): Promise<void>;
@@ -39,7 +38,7 @@ const newline = 10;
 const dollar = 0x24;
 
 /** @throws BACKUP_CORRUPT, FORMAT_UNKNOWN */
-export async function readHead(part: Part, ids: Format1Ids): Promise<BackupHead> {
+export async function readHead(part: Part): Promise<BackupHead> {
   const pieces: Uint8Array[] = [];
   for await (const chunk of part()) {
     const end = chunk.indexOf(newline);
@@ -48,12 +47,12 @@ export async function readHead(part: Part, ids: Format1Ids): Promise<BackupHead>
     const first = parseJson(utf8Decode(concatBytes(...pieces)), limits) as {
       readonly $backup?: BackupHead;
     } | null;
-    return upgraded(first?.$backup, ids);
+    return mustBeReadable(first?.$backup);
   }
   throw damaged('it has no first line');
 }
 
-function upgraded(head: BackupHead | undefined, ids: Format1Ids): BackupHead {
+function mustBeReadable(head: BackupHead | undefined): BackupHead {
   const format: unknown = head?.format;
   const { dataFormat = formatVersion } = head?.runs ?? {};
   if (dataFormat !== formatVersion)
@@ -61,16 +60,14 @@ function upgraded(head: BackupHead | undefined, ids: Format1Ids): BackupHead {
       message: `the backup has data of format ${dataFormat}, and this version reads format ${formatVersion}; restore it with the version that wrote it, and take a JSON backup from there with themisdb backup <folder>`,
     });
   if (format === backupFormat) return head!;
-  if (format === 1) return ids.upgrade(head!);
   if (typeof format !== 'number') throw damaged('it is not a backup');
   throw themisError('FORMAT_UNKNOWN', {
-    message: `the backup has format ${format}, and this version reads formats up to ${backupFormat}; use a newer version`,
+    message: `the backup has format ${format}, and this version reads format ${backupFormat}; restore it with the version that wrote it`,
   });
 }
 
 export interface PartReaderDeps {
   readonly timeline: Timeline;
-  readonly ids: Format1Ids;
   /** By the id in the backup. The lines of other collections are skipped. */
   readonly sinks: ReadonlyMap<number, RowSink>;
   /** Called with the number of documents, changes and points in each chunk. It may throw to end the restore. */
@@ -125,8 +122,7 @@ export class PartReader implements NdjsonSink {
       this.#count++;
       this.#documents?.add(entry);
     } else if ('$change' in value) this.#apply(value['$change'] as BackedUpChange);
-    else if ('$backup' in value)
-      this.#head = upgraded(value['$backup'] as BackupHead, this.#deps.ids);
+    else if ('$backup' in value) this.#head = mustBeReadable(value['$backup'] as BackupHead);
     else if ('$collection' in value) this.#begin(value['$collection'] as number);
     else if ('$end' in value) [this.#section, this.#hasEnded] = [undefined, true];
     else if ('$points' in value && this.#section !== undefined)
@@ -152,25 +148,19 @@ export class PartReader implements NdjsonSink {
   }
 
   #begin(position: number): void {
-    const { collections, kind, version } = this.#head!;
-    const declared = collections[position];
+    const declared = this.#head!.collections[position];
     if (declared === undefined)
       throw damaged(`it refers to collection ${position}, which does not exist`);
-    const { id, namespace, spec } = declared;
+    const { id } = declared;
     const sink = this.#deps.sinks.get(id);
     this.#section = { id, sink };
     if (sink !== undefined) this.#unflushed.add(sink);
-    // Only in format 1, where the following points replace all earlier ones.
-    if (kind === 'changes')
-      this.#apply({ namespace, collection: spec.name, version, operation: 'truncate' });
   }
 
-  #apply(change: BackedUpChange | Format1Change): void {
-    const { sinks, ids, timeline } = this.#deps;
+  #apply(change: BackedUpChange): void {
+    const { sinks, timeline } = this.#deps;
     this.#count += 'points' in change ? change.points.times.length : 1;
-    const sink = sinks.get(
-      'id' in change ? change.id : ids.idOf(`${change.namespace}/${change.collection}`),
-    );
+    const sink = sinks.get(change.id);
     if (sink === undefined || !(this.#head!.kind === 'full' || timeline.reaches(change.version)))
       return;
     sink.apply(change);

@@ -32,7 +32,6 @@ import {
   type TransactionSchema,
 } from '@themisdb/storage';
 import { hasServerKeys, type EncryptionSpec } from '@themisdb/catalog';
-import { Format1Ids } from '../format/format-1.ts';
 import type { BackedUpIndex } from '../format/format.ts';
 import { PartReader, readHead, type Part, type RowSink } from './part-reader.ts';
 import { mustBeVacant, restoredNamespace, select, type Selected } from './selection.ts';
@@ -89,7 +88,6 @@ class Restore {
   readonly #parts: readonly Part[];
   readonly #options: RestoreOptions;
   readonly #timeline: Timeline;
-  readonly #format1Ids = new Format1Ids();
   readonly #sinks = new Map<number, RowSink>();
   readonly #warnings: string[] = [];
 
@@ -104,7 +102,7 @@ class Restore {
     const { request = {}, online } = this.#options;
     let policies: readonly PolicyDefinition[] = [];
     for (const part of this.#parts) {
-      const head = await readHead(part, this.#format1Ids);
+      const head = await readHead(part);
       this.#timeline.add(head);
       policies = head.policies ?? [];
     }
@@ -246,7 +244,7 @@ class Restore {
       onProgress?.(count);
       signal?.throwIfAborted();
     };
-    const deps = { timeline: this.#timeline, ids: this.#format1Ids, sinks: this.#sinks, onRead };
+    const deps = { timeline: this.#timeline, sinks: this.#sinks, onRead };
     for (const part of this.#parts) await new PartReader(deps).read(part);
   }
 
@@ -338,11 +336,8 @@ class Restore {
     const { namespace, spec } = history.last;
     const warn = (text: string): void =>
       void this.#warnings.push(`${namespace}/${spec.name}: ${text}`);
-    const { expired = 0, hasGap = false } =
-      (this.#sinks.get(id) as CollectionSink | undefined) ?? {};
+    const { expired = 0 } = (this.#sinks.get(id) as CollectionSink | undefined) ?? {};
     if (expired > 0) warn(`left out ${expired} expired ${expired === 1 ? 'point' : 'points'}`);
-    if (hasGap)
-      warn('the backup lacks the last writes before the collection was dropped or truncated');
   }
 
   /** Restores the foreign keys from a single restored table to other tables. */

@@ -1,11 +1,6 @@
 import { hasCode, objectFrom, retentionNowMs, withDigits, type ValueObject } from '@themisdb/base';
 import { Importer, type OpenDatabase } from '@themisdb/database';
-import {
-  collectionUuidNamespace,
-  themisError,
-  type NdjsonSink,
-  type Uuid,
-} from '@themisdb/protocol';
+import { collectionUuidNamespace, type NdjsonSink, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { hasServerKeys, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import {
@@ -15,7 +10,6 @@ import {
   type SeriesWrite,
   type Transaction,
 } from '@themisdb/storage';
-import type { Format1Change } from '../format/format-1.ts';
 import {
   damaged,
   type BackedUpChange,
@@ -37,8 +31,6 @@ const linkedRowsMin = 256;
 export class CollectionSink implements RowSink {
   /** The number of points that were left out, because they have expired since the backup. */
   expired = 0;
-  /** Whether a backup of format 1 lacks the latest writes. */
-  hasGap = false;
   readonly #database: OpenDatabase;
   readonly #history: CollectionHistory;
   readonly #target: CollectionInfo;
@@ -51,7 +43,6 @@ export class CollectionSink implements RowSink {
   #importer: Importer | undefined;
   #load: { readonly transaction: Transaction; readonly loader: Loader } | undefined;
   #writes: Write[] = [];
-  #isCleared = false;
 
   /** @param indexes The indexes of the backup that the target has, in the same order. */
   constructor(
@@ -67,7 +58,7 @@ export class CollectionSink implements RowSink {
     this.#database = database;
     this.#history = history;
     this.#target = target;
-    this.#indexes = new Map(indexes.map(({ id }, n) => [id!, target.indexes[n]!]));
+    this.#indexes = new Map(indexes.map(({ id }, n) => [id, target.indexes[n]!]));
     this.#hasObjects =
       target.columns?.some(({ type }) => /^(json|array|object)$/.test(type)) === true;
     this.#source = {
@@ -98,13 +89,12 @@ export class CollectionSink implements RowSink {
     );
   }
 
-  apply(change: BackedUpChange | Format1Change): void {
+  apply(change: BackedUpChange): void {
     const { version } = change;
     if ('put' in change) this.#put(change.put, version);
     else if ('remove' in change)
       this.#writes.push({ uuid: uuidOfKey(this.#target, change.remove) });
-    else if ('points' in change) this.#putPoints(change.points, version);
-    else this.#applyFormat1(change);
+    else this.#putPoints(change.points, version);
   }
 
   /** Links a file if its keys are valid in the target. Otherwise the loader gives the records new keys and index entries. */
@@ -162,7 +152,6 @@ export class CollectionSink implements RowSink {
     if (refused !== undefined)
       throw damaged(`a document cannot be written: ${refused.error.message}`);
     if (isLast) this.#importer = undefined;
-    if (this.#isCleared) await this.#clear();
     while (this.#writes.length > 0) await this.#commit(this.#writes.splice(0, writesPerCommit));
   }
 
@@ -205,37 +194,6 @@ export class CollectionSink implements RowSink {
       values: values.slice(from).map((value) => value ?? NaN),
       isVerbatim: true,
     });
-  }
-
-  #applyFormat1({
-    namespace,
-    collection,
-    operation,
-    version,
-    uuid,
-    document,
-  }: Format1Change): void {
-    if (operation === 'put') this.#put(document!, version);
-    else if (operation === 'gap') this.hasGap = true;
-    else if (operation !== 'remove')
-      [this.#writes, this.#isCleared, this.hasGap, this.expired] = [[], true, false, 0];
-    else if (namespace === this.#target.namespace && collection === this.#target.name)
-      this.#writes.push({ uuid: uuid! });
-    else
-      throw themisError('INVALID_FIELD', {
-        message: `the backup has format 1, so ${namespace}/${collection} can be restored only under that name; leave out --as`,
-      });
-  }
-
-  async #clear(): Promise<void> {
-    this.#isCleared = false;
-    const snapshot = await this.#database.store.beginSnapshot({ readOnly: true });
-    try {
-      for await (const rows of snapshot.scan(this.#target))
-        await this.#commit(rows.map(({ uuid }) => ({ uuid })));
-    } finally {
-      snapshot.rollback();
-    }
   }
 
   async #commit(writes: readonly Write[]): Promise<void> {
@@ -305,15 +263,9 @@ export class UsersSink implements RowSink {
     return parsing((document) => this.#put(document));
   }
 
-  apply(change: BackedUpChange | Format1Change): void {
-    const {
-      put,
-      remove,
-      document = put,
-      uuid = remove,
-    } = change as Partial<Format1Change & { put: ValueObject; remove: string }>;
-    if (document === undefined) this.documents.delete(uuid!);
-    else this.#put(document);
+  apply(change: BackedUpChange): void {
+    if ('put' in change) this.#put(change.put);
+    else if ('remove' in change) this.documents.delete(change.remove);
   }
 
   flush(): Promise<void> {

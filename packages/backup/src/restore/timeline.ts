@@ -74,7 +74,7 @@ export class CollectionHistory {
 /** The definitions of a chain of backups, up to the target time of a restore. */
 export class Timeline {
   /** The graphs, analyzers and co-located namespaces at the target time. */
-  named: Omit<BackedUpCatalog, 'collections'> = { graphs: [] };
+  named: Omit<BackedUpCatalog, 'collections'> = { graphs: [], analyzers: [], colocated: [] };
   /** The collections that were dropped, in order. */
   readonly drops: { readonly namespace: string; readonly name: string; readonly timeMs: number }[] =
     [];

@@ -25,7 +25,6 @@ import {
   type TransactionSchema,
 } from '@themisdb/storage';
 import type { IndexSpec } from '@themisdb/catalog';
-import { Format1Ids } from '../format/format-1.ts';
 import {
   damaged,
   type BackedUpChange,
@@ -227,7 +226,6 @@ export class Round {
   #read(part: Part): Promise<void> {
     return new PartReader({
       timeline: new Timeline(undefined),
-      ids: new Format1Ids(),
       sinks: this.#sinks,
       onRead: this.#deps.onRead,
     }).read(part);
@@ -280,7 +278,7 @@ export class Round {
     const rounds = this.#position?.rounds ?? 0;
     const next =
       version === undefined
-        ? { token: this.#head.to, timeMs: Math.floor(this.#head.timeMs!), rounds: rounds + 1 }
+        ? { token: this.#head.to, timeMs: Math.floor(this.#head.timeMs), rounds: rounds + 1 }
         : { token: version, timeMs: msOfTimestamp(tryTimestamp(version)!), rounds };
     await this.#write(async (transaction) => {
       for (const { id, postponed } of this.#followers.values())
@@ -304,7 +302,7 @@ export class Round {
 
   #placeNamespaces(): Promise<void> {
     const { store } = this.#deps.database;
-    const { colocated = [] } = this.#head;
+    const { colocated } = this.#head;
     return store.replaySchema(async (schema) => {
       for (const name of new Set([...colocated, ...store.catalog().namespaces()]))
         if (
@@ -317,7 +315,7 @@ export class Round {
 
   #followNamed(): Promise<void> {
     const { store } = this.#deps.database;
-    const { graphs, analyzers = [] } = this.#head;
+    const { graphs, analyzers } = this.#head;
     const catalog = store.catalog();
     const own = {
       analyzers: catalog.namespaces().flatMap((name) => catalog.analyzers(name)),

@@ -15,7 +15,6 @@ import {
   type Transaction,
   type TransactionSchema,
 } from '@themisdb/storage';
-import { Format1Ids } from '../format/format-1.ts';
 import { readHead } from '../restore/part-reader.ts';
 import { BackupSnapshot, fencingCollection, isFollowed } from '../snapshot/backup.ts';
 import { FencingJob } from './fencing.ts';
@@ -292,7 +291,7 @@ export class StandbyService implements JobType<number> {
         if (keeps) seen.push(step.value);
     };
     try {
-      const head = await readHead(() => part(true), new Format1Ids());
+      const head = await readHead(() => part(true));
       const total =
         head.kind === 'full'
           ? head.collections.reduce((sum, { count }) => sum + count, 0)

@@ -8,7 +8,6 @@ import {
   firstMembership,
   replicaOn,
 } from './membership.ts';
-import { decodeState } from './state-record.ts';
 
 function bytesOf(hex: string): Uint8Array {
   return tryFromHex(hex)!;
@@ -35,27 +34,10 @@ test('ids of removed replicas are not reused', () => {
   expect(shrunk.nextReplica).toBe(4);
 });
 
-// Written by the version before there were replica ids.
-test('in records of format 1 replicas have the numbers of their nodes', () => {
-  const membership = decodeMembership(bytesOf('010301020300000000'));
-  expect([...membership.nodes]).toEqual([
-    [1, 1],
-    [2, 2],
-    [3, 3],
-  ]);
-  // In the old format, any node id may have been used as a replica id.
-  expect(membership.nextReplica).toBe(1_000_000_001);
-  const state = decodeState(
-    bytesOf('0103070201010108010902090103010203000000000d736e617073686f74732f312d7805'),
-  );
-  expect(state).toMatchObject({ nodeId: 3, replicaId: 3, incarnation: 7, term: 2, vote: 1 });
-  expect(state).toMatchObject({ installing: { index: 9, file: 'snapshots/1-x' }, changedAt: 5 });
-  expect([...state.peers]).toEqual([[1, { nodeId: 1, incarnation: 8 }]]);
-});
-
 test.each([
   { bytes: '', code: 'DATA_CORRUPT' },
   { bytes: '0203', code: 'DATA_CORRUPT' },
+  { bytes: '010301020300000000', code: 'FORMAT_UNKNOWN' },
   { bytes: '09', code: 'FORMAT_UNKNOWN' },
 ])('invalid membership bytes are rejected: $bytes', ({ bytes, code }) => {
   expect(() => decodeMembership(bytesOf(bytes))).toThrow(expect.objectContaining({ code }));

@@ -17,12 +17,7 @@ export interface Membership {
   readonly nextReplica: number;
 }
 
-/**
- * The largest possible node id. Format 1 used node ids as replica ids and did not record which had been used,
- * so only replica ids above this number are certainly unused.
- */
-const nodeNumberMax = 1_000_000_000;
-const formats = { nodesAreReplicas: 1, current: 2 } as const;
+const currentFormat = 2;
 
 /**
  * Returns the membership of a new group. The initial members use their node ids as replica ids, so that
@@ -69,11 +64,11 @@ export function changedMembership(
 
 /**
  * Encodes a membership as `[2][configuration][count][replica, node]...[next replica]`, with integers as
- * varints. Format 1 contained only the configuration.
+ * varints.
  */
 export function encodeMembership({ confState, nodes, nextReplica }: Membership): Uint8Array {
   const out = new ByteWriter(64);
-  out.u8(formats.current);
+  out.u8(currentFormat);
   writeConfState(out, confState);
   writePlacements(out, nodes);
   out.varint(nextReplica);
@@ -92,14 +87,9 @@ export function decodeMembership(bytes: Uint8Array): Membership {
 
 function readMembership(reader: ByteReader): Membership {
   const format = reader.u8();
-  if (format === formats.nodesAreReplicas) {
-    const confState = readConfState(reader);
-    const nodes = new Map([...replicasOf(confState)].map((id) => [id, id]));
-    return { confState, nodes, nextReplica: nodeNumberMax + 1 };
-  }
-  if (format !== formats.current)
+  if (format !== currentFormat)
     throw themisError('FORMAT_UNKNOWN', {
-      message: `the membership of the group has format ${format}; ${formats.current} is known`,
+      message: `the membership of the group has format ${format}; ${currentFormat} is known`,
     });
   const confState = readConfState(reader);
   return { confState, nodes: readPlacements(reader), nextReplica: reader.varint() };
@@ -112,12 +102,9 @@ export function encodePlacements(nodes: ReadonlyMap<number, number>): Uint8Array
   return out.subarray();
 }
 
-/** Changes written before replica ids existed have no `context`, and their ids are node ids. */
-export function decodePlacements(
-  context: Uint8Array | undefined,
-  added: readonly number[],
-): ReadonlyMap<number, number> {
-  if (context === undefined) return new Map(added.map((id) => [id, id]));
+/** A change that the core has proposed itself has no `context`, and adds no replica. */
+export function decodePlacements(context: Uint8Array | undefined): ReadonlyMap<number, number> {
+  if (context === undefined) return new Map();
   return readPlacements(new ByteReader(context));
 }
 

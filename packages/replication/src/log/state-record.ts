@@ -45,8 +45,7 @@ export interface PendingInstall {
   readonly file: string;
 }
 
-/** In format 1, replica ids were node ids and `changedAt` was optional. */
-const formats = { nodesAreReplicas: 1, current: 2 } as const;
+const currentFormat = 2;
 
 /**
  * `[format u8][node][replica][incarnation][term][vote][count][replica, node, incarnation]...[0, or 1 and
@@ -54,7 +53,7 @@ const formats = { nodesAreReplicas: 1, current: 2 } as const;
  */
 export function encodeState(state: ReplicaState): Uint8Array {
   const out = new ByteWriter(96);
-  out.u8(formats.current);
+  out.u8(currentFormat);
   const { nodeId, replicaId, incarnation, term, vote, peers, installing } = state;
   for (const value of [nodeId, replicaId, incarnation, term, vote, peers.size]) out.varint(value);
   for (const [id, peer] of peers)
@@ -82,22 +81,21 @@ export function decodeState(bytes: Uint8Array): ReplicaState {
 
 function readState(reader: ByteReader): ReplicaState {
   const format = reader.u8();
-  if (format !== formats.current && format !== formats.nodesAreReplicas)
+  if (format !== currentFormat)
     throw themisError('FORMAT_UNKNOWN', {
-      message: `the replica's state has format ${format}; ${formats.current} is known`,
+      message: `the replica's state has format ${format}; ${currentFormat} is known`,
     });
-  const hasReplicaIds = format === formats.current;
   const nodeId = reader.varint();
-  const replicaId = hasReplicaIds ? reader.varint() : nodeId;
+  const replicaId = reader.varint();
   const [incarnation, term, vote] = [reader.varint(), reader.varint(), reader.varint()];
   const peers = new Map<number, KnownPeer>();
   for (let left = reader.varint(); left > 0; left--) {
     const id = reader.varint();
-    const node = hasReplicaIds ? reader.varint() : id;
+    const node = reader.varint();
     peers.set(id, { nodeId: node, incarnation: reader.varint() });
   }
   const installing = reader.u8() === 0 ? undefined : readInstall(reader);
-  const changedAt = reader.isAtEnd ? 0 : reader.varint();
+  const changedAt = reader.varint();
   return { nodeId, replicaId, incarnation, term, vote, peers, installing, changedAt };
 }
 

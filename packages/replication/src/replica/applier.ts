@@ -1,7 +1,6 @@
 import { andThen, assert, probe, type Awaitable, type TimerHandle } from '@themisdb/base';
 import {
   asConfChangeV2,
-  ConfChangeType,
   decodeConfChange,
   isConfChangeEntry,
   type AnyConfChange,
@@ -99,12 +98,9 @@ export class Applier {
 
   #changeMembers(change: AnyConfChange): Membership {
     const { core, group, env, shard } = this.#context;
-    const { changes, context } = asConfChangeV2(change);
-    const added = changes
-      .filter(({ type, nodeId: id }) => type !== ConfChangeType.RemoveNode && !group.knows(id))
-      .map(({ nodeId: id }) => id);
+    const { context } = asConfChangeV2(change);
     const confState = core.applyConfChange(change);
-    const placed = decodePlacements(context, added);
+    const placed = decodePlacements(context);
     const membership = changedMembership(group.membership, confState, placed);
     group.set(membership);
     // End the read lease, because a quorum of the new membership could elect another leader before it

@@ -153,6 +153,16 @@ tests:
         eval_time: 25m
         exp_samples:
           - { labels: '{alertname="NodeRestarting"}', value: 1 }
+  - name: one damaged file is repaired, and another is not
+    interval: 1m
+    input_series:
+      - { series: 'themis_damaged_objects{job="themisdb", instance="a"}', values: '1 0x9 1x50' }
+    promql_expr_test:
+      - { expr: *firing , eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="DataDamaged"}', value: 1 }
   - name: a standby loses its primary
     interval: 1m
     input_series:

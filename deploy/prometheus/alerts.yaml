@@ -103,6 +103,13 @@ groups:
         annotations:
           summary: 'A standby, subscription or replication slot of {{ $labels.job }} cannot continue.'
           runbook: docs/how-to/troubleshoot.md#followerbroken
+      - alert: DataDamaged
+        expr: themis_damaged_objects > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} has damaged files that it has not been able to repair.'
+          runbook: docs/how-to/troubleshoot.md#datadamaged
       - alert: ServerErrors
         expr: >-
           sum by (job) (rate(themis_http_requests_total{status=~"5..", route!~"/readyz|/health"}[5m]))

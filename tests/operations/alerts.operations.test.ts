@@ -94,6 +94,24 @@ test.concurrent(
 );
 
 test.concurrent(
+  'a server that loses a file',
+  async (context) => {
+    const cluster = await TestCluster.start(1, { engine: 'rocksdb' });
+    context.onTestFinished(() => cluster.stop());
+    const node = await cluster.leader();
+    const query =
+      "CREATE TABLE t AS SELECT n, repeat('x', 1000) AS v FROM generate_series(1, 5000) n";
+    await node.send('POST', '/query/sql', { json: { query } });
+    const cause = await watch(context, [node]);
+    await cause('DataDamaged', () => {
+      rmSync(join(cluster.folderOf(node), 'state/runs'), { recursive: true });
+      return node.send('POST', '/api/admin/scrub');
+    });
+  },
+  timeoutMs,
+);
+
+test.concurrent(
   'a standby whose primary is lost',
   async (context) => {
     const [primary, standby] = await Promise.all(

@@ -111,7 +111,7 @@ export interface Disk {
   exists(path: string): Promise<boolean>;
   /** Creates a folder and any missing parents. Each is durable once its parent is synced. */
   makeDirectory(path: string): Promise<void>;
-  /** Renames a file atomically, replacing the target if it exists. */
+  /** Renames a file atomically, replacing the target if it exists. A real disk also renames folders. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file, or a folder recursively. Succeeds if the path does not exist. */
   remove(

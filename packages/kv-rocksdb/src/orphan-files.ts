@@ -1,6 +1,7 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
 import { openNativeReadOnly, type NativeSession } from './binding.ts';
 import { native } from './errors.ts';
 
@@ -13,7 +14,10 @@ export async function openMakingRoom(
   open: () => Promise<NativeSession>,
 ): Promise<NativeSession> {
   // Files that are created later may be in use by another process.
-  const files = await readdir(path).catch(() => []);
+  const files = await readdir(path).catch((): string[] => []);
+  // RocksDB would take the folder for a new database.
+  if (!files.includes('CURRENT') && files.some((file) => /^\d+\.(sst|log)$/.test(file)))
+    throw themisError('DATA_CORRUPT', { message: `${join(path, 'CURRENT')} is missing` });
   try {
     return await native('opening the database', open);
   } catch (error) {

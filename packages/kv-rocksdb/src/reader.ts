@@ -32,9 +32,11 @@ const splitMax = 4;
  */
 export class Reader {
   readonly #live: NativeSession;
+  readonly #onFailure: (failure: Error) => void;
   readonly #turns = new Map<NativeSession, Turn>();
 
-  constructor(live: NativeSession) {
+  constructor(live: NativeSession, onFailure: (failure: Error) => void) {
+    this.#onFailure = onFailure;
     this.#live = live;
   }
 
@@ -75,13 +77,19 @@ export class Reader {
         const own = count === results.length ? results : results.slice(at, at + count);
         // A corrupt block fails only the requests that read from it, not the others in this turn.
         const failure = anyFailed && own.find((result) => result instanceof Error);
-        if (failure) reject(fromNative(failure, 'reading'));
+        if (failure) reject(this.#report(failure));
         else resolve(own as Values);
       }
     } catch (error) {
-      const failure = fromNative(error, 'reading');
+      const failure = this.#report(error);
       for (const { reject } of requests) reject(failure);
     }
+  }
+
+  #report(error: unknown): Error {
+    const failure = fromNative(error, 'reading');
+    this.#onFailure(failure);
+    return failure;
   }
 
   async #readSplit(session: NativeSession, keys: readonly Uint8Array[]): Promise<ReadResult[]> {

@@ -1,5 +1,5 @@
 import { statfs } from 'node:fs/promises';
-import { assert, emptyBytes, type Awaitable, type ThemisError } from '@themisdb/base';
+import { assert, emptyBytes, type Awaitable, type ThemisError, hasCode } from '@themisdb/base';
 import {
   operationCount,
   withReadCache,
@@ -12,6 +12,7 @@ import {
   type KvStats,
   type ReadOptions,
   type ScanOptions,
+  keyAfter,
 } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { compactRange, Cursor, openNative, type NativeSession } from './binding.ts';
@@ -46,6 +47,8 @@ export interface RocksDBOptions {
   readonly blockBytes?: number;
   /** Threads for flush and compaction. Default 2. */
   readonly backgroundJobs?: number;
+  /** Called when an operation of the open engine finds a damaged file, before it fails with DATA_CORRUPT. */
+  readonly onDamage?: ((error: ThemisError) => void) | undefined;
 }
 
 /**
@@ -84,6 +87,7 @@ function pause(): Promise<void> {
 
 // A key that in practice sorts after all stored keys. It is used only for size estimates and compaction.
 const highKey = new Uint8Array(300).fill(0xff);
+const scrubStepBytes = 256 * 1024;
 
 /** A native snapshot. Creating and destroying one is costly, so all callers between two write batches share it. */
 interface SharedSession {
@@ -112,6 +116,7 @@ class Snapshot implements KvSnapshot {
 class Engine implements KvEngine {
   readonly #session: NativeSession;
   readonly #path: string;
+  readonly #onDamage: RocksDBOptions['onDamage'];
   readonly #reader: Reader;
   readonly #writer: Writer;
   readonly #compactor: Compactor | undefined;
@@ -131,11 +136,12 @@ class Engine implements KvEngine {
 
   constructor(
     session: NativeSession,
-    { path, regionBytes, compactorRoundMs = 1000, findsDeletedRanges }: RocksDBOptions,
+    { path, regionBytes, compactorRoundMs = 1000, findsDeletedRanges, onDamage }: RocksDBOptions,
   ) {
     this.#path = path;
     this.#session = session;
-    this.#reader = new Reader(session);
+    this.#onDamage = onDamage;
+    this.#reader = new Reader(session, (failure) => this.#noteDamage(failure));
     this.#writer = new Writer(session, {
       onWritten: (batch) => {
         this.#newest = undefined;
@@ -199,9 +205,29 @@ class Engine implements KvEngine {
         if (entries.length > 0) yield entries;
         this.#mustBeOpen();
       }
+    } catch (error) {
+      this.#noteDamage(error);
+      throw error;
     } finally {
       this.#cursors.delete(cursor);
       void cursor.close();
+    }
+  }
+
+  /** Each step has a cursor of its own, because an open one keeps the files that compactions have replaced. */
+  async scrub(pause: (bytes: number) => Promise<void>): Promise<void> {
+    for (let gte = emptyBytes, bytes = Infinity; bytes >= scrubStepBytes; await pause(bytes)) {
+      bytes = 0;
+      try {
+        for await (const batch of this.scan({ gte }, { batchEntries: 32 })) {
+          for (const { key, value } of batch) bytes += key.length + value.length;
+          gte = keyAfter(batch.at(-1)!.key);
+          if (bytes >= scrubStepBytes) break;
+        }
+      } catch (error) {
+        if (hasCode(error, 'DATA_CORRUPT')) return;
+        throw error;
+      }
     }
   }
 
@@ -329,7 +355,12 @@ class Engine implements KvEngine {
     await native('closing', () => this.#session.close({ force: true }));
   }
 
+  #noteDamage(error: unknown): void {
+    if (hasCode(error, 'DATA_CORRUPT')) this.#onDamage?.(error);
+  }
+
   #stopUnlessFull(failure: ThemisError): void {
+    this.#noteDamage(failure);
     if (failure.code !== 'DISK_FULL') this.#stopped ??= failure.message;
   }
 

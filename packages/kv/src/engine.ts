@@ -45,6 +45,13 @@ export interface KvEngine {
   prune?(region: Uint8Array, keep: (block: KvBlock) => KvBlock): Promise<void>;
   /** Merges the layers of every region, so that no sorted run keeps a deleted entry. */
   rewriteRuns?(): Promise<void>;
+  /**
+   * Reads all files and verifies their checksums. Damage is reported as if a read had found it, and is not thrown.
+   * @param pause Awaited after each step, with the number of bytes that it has read. It may throw to end the scrub.
+   */
+  scrub?(pause: (bytes: number) => Promise<void>): Promise<void>;
+  /** Present in engines that store sorted runs. */
+  readonly damage?: KvDamage | undefined;
   /** Applies a batch atomically. Batches take effect in call order. */
   write(batch: KvBatch): Awaitable<void>;
   /** Takes a snapshot that includes all resolved writes, and possibly later ones. It must be released. */
@@ -58,6 +65,33 @@ export interface KvEngine {
   /** Whether files are waiting to be compacted. Absent in engines that do not compact. */
   isCompactionPending?(): Promise<boolean>;
   close(): Promise<void>;
+}
+
+/** The parts of sorted runs that cannot be read. All other reads, and all writes, go on. */
+export interface KvDamage {
+  ranges(): DamagedRange[];
+  /** Replaces the listener. */
+  listen(listener: DamageListener): void;
+}
+
+export interface DamageListener {
+  /** Called when `ranges` may have grown. */
+  onFound(): void;
+  /** Returns the error for a lookup or a scan that has met damage. Reads of a `KvPiece` throw the cause itself. */
+  errorFor(region: Uint8Array, cause: Error): Promise<Error>;
+}
+
+export interface DamagedRange {
+  readonly region: Uint8Array;
+  readonly gte: Uint8Array;
+  readonly lt: Uint8Array;
+  readonly path: string;
+  /**
+   * Repairs the keys from `gte` up to `lt`. Earlier snapshots stay damaged.
+   * @param file All entries that these keys had at any one time between the call of `ranges` and the last `flush`, as
+   * in `PackedRun`. Undefined if there were none.
+   */
+  replace(lt: Uint8Array, file: Uint8Array | undefined): Promise<void>;
 }
 
 /** A key range with optional bounds: `gte` is inclusive and `lt` is exclusive. */

@@ -797,7 +797,7 @@ export const errorCatalog = {
   DATA_CORRUPT: {
     kind: 'corruption',
     status: 500,
-    meaning: 'A stored record failed its checksum.',
+    meaning: 'Stored data failed its checksum, or its file is missing. Run themisdb doctor.',
   },
   ENCRYPTION_KEY_MISSING: {
     kind: 'unavailable',

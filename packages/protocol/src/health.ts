@@ -18,6 +18,7 @@ export interface CheckedNode {
   readonly clock_offset_ms?: number | undefined;
   readonly retention_held_ms?: number | undefined;
   readonly certificate_days?: number | undefined;
+  readonly damaged?: number | undefined;
   readonly shards?:
     | readonly { readonly shard_id: string; readonly members?: readonly Member[] | undefined }[]
     | undefined;
@@ -28,10 +29,49 @@ interface Member {
   readonly is_voter: boolean;
 }
 
+/** Data of which a node has a damaged file. */
+export interface DamageBody {
+  /** Such as `table "orders"`. */
+  readonly data: string;
+  readonly namespace?: string | undefined;
+  /** Absent for the files of RocksDB, which all shards share. */
+  readonly shard_id?: string | undefined;
+  readonly file: string;
+  /** Whether no other node can supply the damaged part. */
+  readonly is_lost: boolean;
+}
+
+export interface IntegrityBody {
+  readonly damage: readonly DamageBody[];
+  /** The number of damaged ranges that the node has fetched since its start. */
+  readonly repairs: number;
+  readonly is_scrubbing: boolean;
+  /** The end of the last complete scrub since the start, in milliseconds since 1970. */
+  readonly scrubbed_ms?: number | undefined;
+}
+
+export interface NodeIncidents extends IntegrityBody {
+  readonly id: number;
+  /** The restarts within 30 minutes. At most three are counted. */
+  readonly restarts: number;
+  /** The share of server errors among the requests of the last five minutes, if there were some before that too. */
+  readonly server_error_share: number;
+  /** The numbers of audit events within 15 minutes. */
+  readonly events: Readonly<Record<string, number>>;
+  readonly audit_unsent: number;
+}
+
+/** The response of GET /api/admin/incidents. */
+export interface IncidentsBody {
+  readonly nodes: readonly NodeIncidents[];
+  readonly unreachable: readonly number[];
+}
+
 /** The names of the checks. Each has a runbook of that name, and most have an alert. */
 export type HealthCheck =
   | 'ShardWithoutLeader'
   | 'ReplicaFailed'
+  | 'DataDamaged'
   | 'NodeDown'
   | 'NodeNotReady'
   | 'ReplicationLag'
@@ -172,6 +212,14 @@ function findingsOf(node: CheckedNode): HealthFinding[] {
       0,
       `Node ${id} is not ready (${readiness})`,
       'This is normal while a node starts, joins or stops. If it lasts, read the log of the node.',
+    );
+  if (node.damaged !== undefined)
+    add(
+      'DataDamaged',
+      true,
+      node.damaged,
+      `Node ${id} has damaged files`,
+      'Run "themisdb doctor" as an administrator to see which data they hold.',
     );
   const free = disk === undefined ? 1 : disk.free_bytes / disk.total_bytes;
   if (free < freeShareLow || (disk !== undefined && node.is_full === true)) {

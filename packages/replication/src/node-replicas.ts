@@ -8,6 +8,7 @@ import { NodeHeartbeats } from './transport/node-heartbeats.ts';
 import type { Budgets, RaftReplica, Ticker } from './replica/replica.ts';
 import { defaultTiming, type Timing } from './contract/timing.ts';
 import { NodeLoop } from './transport/node-loop.ts';
+import { DamageRepair } from './damage-repair.ts';
 
 export interface NodeReplicasOptions extends SharedOptions {
   /** A positive id that no other machine has ever used. Default 1. */
@@ -40,6 +41,7 @@ const standaloneLogBytesMax: number = mebibyte;
  * const replica = await node.open({ shard: 1, members: [1, 2, 3] });
  */
 export class NodeReplicas {
+  readonly damage: DamageRepair;
   readonly #options: NodeReplicasOptions;
   readonly #nodeId: number;
   readonly #transport: RaftTransport;
@@ -85,6 +87,12 @@ export class NodeReplicas {
       ticking: new Set(),
       isLogStalled: () => this.#logStall.isStalled,
     };
+    this.damage = new DamageRepair({
+      env: options.env,
+      transport: this.#transport,
+      damage: options.engine.damage,
+      replicas: this.#replicas,
+    });
     this.#transport.listen(this.#makeReceiver());
   }
 
@@ -114,12 +122,27 @@ export class NodeReplicas {
     this.#ticker.heartbeats.membersChanged();
     this.#startTicking();
     await replica.start();
+    this.damage.onFound();
     return replica;
   }
 
   /** The replicas that are open, by shard. */
   get replicas(): ReadonlyMap<number, Replica> {
     return this.#replicas;
+  }
+
+  /** Whether each shard of this node has other voters, and either all of them or a majority of the group respond. */
+  get hasHealthyPeers(): boolean {
+    const { heartbeats } = this.#ticker;
+    return [...this.#replicas.values()].every((replica) => {
+      const { members, isMember } = replica.status();
+      const voters = members.filter(({ isVoter }) => isVoter);
+      const others = voters.filter(({ nodeId }) => nodeId !== this.#nodeId);
+      const up = others.filter(
+        ({ nodeId }) => !heartbeats.isSilent(heartbeats.peer(nodeId)),
+      ).length;
+      return !isMember || (up > 0 && (up === others.length || 2 * up > voters.length));
+    });
   }
 
   /** Closes all replicas. The engine and the WAL stay open. */
@@ -141,7 +164,10 @@ export class NodeReplicas {
       },
       serveSnapshot: (_node, request, signal) => {
         const replica = this.#replicas.get(request.shard);
-        if (replica !== undefined) return replica.serveSnapshot(request, signal);
+        if (replica !== undefined)
+          return request.range === undefined
+            ? replica.serveSnapshot(request, signal)
+            : this.damage.serve(replica, request.range);
         throw themisError('SNAPSHOT_GONE', {
           message: `node ${this.#nodeId} holds no replica of shard ${request.shard}`,
         });
@@ -171,6 +197,7 @@ export class NodeReplicas {
     this.#replicas.delete(shard);
     this.#ticker.heartbeats.membersChanged();
     if (this.#replicas.size > 0) return;
+    this.damage.close();
     this.#tickTimer?.cancel();
     this.#tickTimer = undefined;
   }

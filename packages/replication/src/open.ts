@@ -78,7 +78,7 @@ export async function makeReplica(
   { nodeId, transport, timing, logReader, budgets, ticker, onClosed }: Host,
   options: SharedOptions & ReplicaOptions,
 ): Promise<RaftReplica> {
-  const { env, wal, shard = 1, signal, rebuild = false } = options;
+  const { env, wal, shard = 1, signal } = options;
   const members = options.members ?? [nodeId];
   const firstMembers = firstMembership(members, options.learners);
   const opening = openMachine({ ...options, columnCacheBytes: budgets.pages });
@@ -88,6 +88,8 @@ export async function makeReplica(
     opening,
     logReader.read(logGroupsOf(shard), applied),
   ]);
+  // An interrupted rebuild keeps the shards that it has completed.
+  const rebuild = options.rebuild === true && machine.applied.index === 0;
   const membership = (): Membership =>
     machine.membership === undefined ? firstMembers : decodeMembership(machine.membership);
   const outgoing = new OutgoingSnapshots({
@@ -118,7 +120,7 @@ export async function makeReplica(
     const sources = [...new Set([...sourcesOf(log, membership()), ...(options.peers ?? [])])];
     await fetchState({ env, log, shard, transport, sources, signal });
   }
-  await finishInstall({ env, log, machine, shard, signal });
+  await finishInstall({ env, log, machine, shard, signal, failsIfFull: options.rebuild });
   await removeSnapshotFiles(env.disk, shard);
   return new RaftReplica({
     env,

@@ -17,9 +17,11 @@ import { sharedFlush } from './log/shared-flush.ts';
 import { ReadView } from './mvcc/read-views.ts';
 import type { Participant } from './participant/participant.ts';
 import { writesOfRun } from './format/regions.ts';
+import { ShardRepair } from './log/range-repair.ts';
 
 /** Implements `StateMachine`, the interface through which the log drives a shard. */
 export class ShardMachine implements StateMachine {
+  readonly repair: ShardRepair;
   readonly #context: StoreContext;
   readonly #changes: ChangeLog;
   readonly #checkpointer: Checkpointer;
@@ -35,6 +37,7 @@ export class ShardMachine implements StateMachine {
     },
   ) {
     this.#context = context;
+    this.repair = new ShardRepair(context);
     this.#changes = parts.changes;
     this.#checkpointer = parts.checkpointer;
 
@@ -148,6 +151,6 @@ export class ShardMachine implements StateMachine {
     searchIndexes.restart();
     this.#context.splits.resume(recovered.hasDisowned);
     pipeline.restart(applied, recovered.membership);
-    this.#changes.noteApplied(await lastChange(engine, keys));
+    this.#changes.noteApplied(await lastChange(engine, keys, timestamp));
   }
 }

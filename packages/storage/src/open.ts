@@ -113,7 +113,7 @@ export async function openMachine(
     everyMs: options.checkpointMs ?? 10 * 60 * 1000,
   };
   const checkpointer = new Checkpointer(context, every);
-  const changes = new ChangeLog(await lastChange(engine, keys));
+  const changes = new ChangeLog(await lastChange(engine, keys, recovered.applied.timestamp));
   const participant = new Participant(context, changes);
 
   pipeline.onApplied((last) => {

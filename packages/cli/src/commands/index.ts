@@ -103,6 +103,11 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'Check the health of the cluster, and show what is wrong and what to do.',
     load: async () => (await import('./doctor.ts')).setupDoctor,
   },
+  scrub: {
+    usage: 'scrub',
+    description: 'Verify the checksums of all data files, and repair damage from other replicas.',
+    load: async () => (await import('./scrub.ts')).setupScrub,
+  },
   sizes: {
     usage: 'sizes',
     description:

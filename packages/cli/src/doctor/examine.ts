@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isThemisError } from '@themisdb/base';
+import { isThemisError, hasCode } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
 import {
   checkHealth,
@@ -7,22 +7,13 @@ import {
   type PlacementStatus,
   type BackupStatus,
   type CheckedTopology,
-  type HealthFinding,
+  type IncidentsBody,
+  type ReplicationBody,
 } from '@themisdb/protocol';
 import type { Balance } from '../balance/balance-text.ts';
 import { durationText } from '../duration.ts';
 import { plural } from '../render/words.ts';
-
-export interface Finding extends Pick<HealthFinding, 'severity' | 'title' | 'advice'> {
-  readonly check:
-    | HealthFinding['check']
-    | 'MoveStuck'
-    | 'PlacementUnmet'
-    | 'HotShard'
-    | 'EmptyShard'
-    | 'BackupTooOld'
-    | 'BackupFailing';
-}
+import { findingText, followerFindings, incidentFindings, type Finding } from './incidents.ts';
 
 export interface Topology extends CheckedTopology {
   readonly nodes: readonly (CheckedTopology['nodes'][number] & { readonly region?: string })[];
@@ -45,7 +36,7 @@ const managerTimeoutMs = 10_000;
 /** Runs all health checks. Rejects only if the node itself does not report the topology. */
 export async function examine(client: ThemisClient): Promise<Examination> {
   const topology = await topologyOf(client);
-  const findings: Finding[] = checkHealth(topology);
+  const findings = await nodeFindings(client, topology);
   findings.push(
     ...backupFindings(await client.request<BackupStatus>('GET', '/api/admin/backups/status')),
   );
@@ -59,6 +50,15 @@ export async function examine(client: ThemisClient): Promise<Examination> {
       findings.push(...balanceFindings(topology, balance));
       if (topology.nodes.some(({ region }) => region !== undefined))
         findings.push(...(await placementFindings(client)));
+      // The positions of followers can be on any shard.
+      if (topology.shards.every(({ leader }) => leader !== null))
+        findings.push(
+          ...followerFindings(
+            await client.request<ReplicationBody>('GET', '/api/admin/replication', {
+              timeoutMs: managerTimeoutMs,
+            }),
+          ),
+        );
     } catch (error) {
       if (!isThemisError(error)) throw error;
       findings.push({
@@ -70,6 +70,24 @@ export async function examine(client: ThemisClient): Promise<Examination> {
     }
   }
   return { topology, balance, findings };
+}
+
+/** The incidents name the damaged tables, and so need a role in all namespaces. */
+async function nodeFindings(client: ThemisClient, topology: Topology): Promise<Finding[]> {
+  const general = checkHealth(topology);
+  try {
+    const { nodes } = await client.request<IncidentsBody>('GET', '/api/admin/incidents');
+    const reported = nodes.map(({ id }) => String(id));
+    return [
+      ...general.filter(
+        ({ check, subject }) => check !== 'DataDamaged' || !reported.includes(subject),
+      ),
+      ...incidentFindings(nodes),
+    ];
+  } catch (error) {
+    if (hasCode(error, 'PERMISSION_DENIED')) return general;
+    throw error;
+  }
 }
 
 /** A busy node can miss the short deadline of one survey, so a node counts as down only after several. */
@@ -143,8 +161,6 @@ export function examinationText({ topology: { nodes, shards }, findings }: Exami
   const led = shards.filter(({ leader }) => leader !== null).length;
   const head = `${up} of ${plural(nodes.length, 'node')} up, ${led} of ${plural(shards.length, 'shard')} with a leader.\n`;
   if (findings.length === 0) return `${head}No problems found.\n`;
-  const blocks = findings.map(
-    ({ severity, check, title, advice }) => `\n${severity}: ${title} (${check})\n  ${advice}\n`,
-  );
+  const blocks = findings.map(findingText);
   return `${head}${blocks.join('')}\nEach name in parentheses has a runbook in docs/how-to/troubleshoot.md.\n`;
 }

@@ -1,4 +1,13 @@
-import { appended, isThemisError, utf8Decode, utf8Encode, type Log } from '@themisdb/base';
+import {
+  appended,
+  isThemisError,
+  utf8Decode,
+  utf8Encode,
+  type Log,
+  ByteReader,
+  ByteWriter,
+  ShortBytes,
+} from '@themisdb/base';
 import type { CallContext, ChannelHandlers, Peer } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
 import {
@@ -98,7 +107,7 @@ export class ChannelTransport implements RaftTransport {
       throw themisError('SNAPSHOT_GONE', { message: `node ${from} is not among cluster.peers` });
     }
     yield* peer.stream('snapshot', encodeRequest(request), { signal });
-    this.snapshotsFetched++;
+    if (request.range === undefined) this.snapshotsFetched++;
   }
 
   #outboxTo(to: number): Outbox {
@@ -135,8 +144,9 @@ export class ChannelTransport implements RaftTransport {
     body: Uint8Array,
     { peer, signal }: CallContext,
   ): AsyncIterableIterator<Uint8Array> {
-    yield* this.#receiver.serveSnapshot(peer.nodeId, decodeRequest(body), signal);
-    this.snapshotsServed++;
+    const request = decodeRequest(body);
+    yield* this.#receiver.serveSnapshot(peer.nodeId, request, signal);
+    if (request.range === undefined) this.snapshotsServed++;
   }
 }
 
@@ -146,35 +156,32 @@ function sizeOf({ entries }: RaftBatch['messages'][number]): number {
   return size;
 }
 
-const shardBytes = 4;
-
-/**
- * Encodes a snapshot request as `[shard u32][length of id u8, 0 = none][id]`, followed by the byte 1 and
- * the position `after`, or by the byte 0 if there is none.
- */
-export function encodeRequest({ shard, id, after }: SnapshotRequest): Uint8Array {
-  const name = utf8Encode(id ?? '');
-  const out = new Uint8Array(shardBytes + 2 + name.length + (after?.length ?? 0));
-  viewOf(out).setUint32(0, shard);
-  out[shardBytes] = name.length;
-  out.set(name, shardBytes + 1);
-  const end = shardBytes + 1 + name.length;
-  out[end] = after === undefined ? 0 : 1;
-  if (after !== undefined) out.set(after, end + 1);
-  return out;
+/** Encodes a snapshot request as the shard, the optional id and position, and then the range, if there is one. */
+export function encodeRequest({ shard, id, after, range }: SnapshotRequest): Uint8Array {
+  const out = new ByteWriter(64);
+  out.u32(shard);
+  out.optional(id === undefined ? undefined : utf8Encode(id));
+  out.optional(after);
+  if (range !== undefined) {
+    out.sized(range.gte);
+    out.sized(range.lt);
+    out.varint(range.index);
+  }
+  return out.slice();
 }
 
 export function decodeRequest(body: Uint8Array): SnapshotRequest {
-  const start = shardBytes + 1;
-  const end = start + (body[shardBytes] ?? 0);
-  if (body.length <= end) {
+  const from = new ByteReader(Uint8Array.from(body));
+  try {
+    const shard = from.u32();
+    const id = from.optional();
+    const after = from.optional();
+    const range = from.isAtEnd
+      ? undefined
+      : { gte: from.sized(), lt: from.sized(), index: from.varint() };
+    return { shard, id: id && utf8Decode(id), after, range };
+  } catch (error) {
+    if (!(error instanceof ShortBytes)) throw error;
     throw themisError('PROTOCOL_ERROR', { message: 'the snapshot request is truncated' });
   }
-  const shard = viewOf(body).getUint32(0);
-  const id = end === start ? undefined : utf8Decode(body.subarray(start, end));
-  return body[end] === 0 ? { shard, id } : { shard, id, after: body.slice(end + 1) };
-}
-
-function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, length);
 }

@@ -224,6 +224,14 @@ class ApplyBuffer implements KvEngine {
     await this.#engine.rewriteRuns?.();
   }
 
+  async scrub(pause: (bytes: number) => Promise<void>): Promise<void> {
+    await this.#engine.scrub?.(pause);
+  }
+
+  get damage(): KvEngine['damage'] {
+    return this.#engine.damage;
+  }
+
   congestion(region: Uint8Array): number {
     return this.#engine.congestion?.(region) ?? 0;
   }

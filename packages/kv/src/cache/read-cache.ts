@@ -247,6 +247,10 @@ class CachedEngine implements KvEngine {
     return this.#engine.approximateSize(range);
   }
 
+  async scrub(pause: (bytes: number) => Promise<void>): Promise<void> {
+    await this.#engine.scrub?.(pause);
+  }
+
   async isCompactionPending(): Promise<boolean> {
     return (await this.#engine.isCompactionPending?.()) ?? false;
   }

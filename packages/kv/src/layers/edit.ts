@@ -199,6 +199,12 @@ function runsOnlyIn(layers: readonly Layer[] = [], others: readonly Layer[] = []
 /** Decides without reading from disk. */
 function mayHold(layer: Layer, key: Uint8Array, hash: number): boolean {
   if (layer instanceof Delta) return layer.mayHave(hash);
-  const filter = layer.extentAt(key)?.placed.file.filter;
-  return filter !== undefined && (filter.item === undefined || filterMayHave(filter.item, hash));
+  const file = layer.extentAt(key)?.placed.file;
+  if (file === undefined) return false;
+  // The replacement of a damaged part may have keys that the file lacks.
+  return (
+    file.damage !== undefined ||
+    file.filter.item === undefined ||
+    filterMayHave(file.filter.item, hash)
+  );
 }

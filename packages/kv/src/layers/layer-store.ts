@@ -7,10 +7,11 @@ import {
   type TimerHandle,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { KvEngine, KvSnapshot } from '../engine.ts';
+import type { KvEngine, KvSnapshot, DamageListener } from '../engine.ts';
 import { Edit } from './edit.ts';
 import type { Manifest } from './manifest.ts';
-import type { RunFile, RunFiles } from './run-files.ts';
+import { type RunFile, type RunFiles, isDamagedRun } from './run-files.ts';
+import type { Span } from './inner-keys.ts';
 
 /** A snapshot of the inner engine, and the manifest that belongs to it. */
 export interface View {
@@ -39,8 +40,9 @@ export class LayerStore {
   /** Grows with every call of the engine, so that background work can tell whether it is in the way. */
   calls = 0;
   isClosed = false;
-  /** Damage that background work has found. It stops all writes. */
+  /** An unexpected error of background work. It stops all writes. */
   failure: unknown;
+  damageListener: DamageListener | undefined;
   readonly #onEdited: (edit: Edit) => void;
   readonly #edits = new Serial();
   readonly #views = new Set<View>();
@@ -61,6 +63,14 @@ export class LayerStore {
     this.manifest = given.manifest;
     this.#lastId = given.lastId;
     this.#onEdited = onEdited;
+    this.files.onDamage = () => this.damageListener?.onFound();
+  }
+
+  /** Returns the error that a failed read of a region throws. */
+  async readError({ gte }: Span, cause: unknown): Promise<unknown> {
+    return isDamagedRun(cause)
+      ? ((await this.damageListener?.errorFor(gte, cause)) ?? cause)
+      : cause;
   }
 
   /** Adds a holder to a view, by default the current one. */

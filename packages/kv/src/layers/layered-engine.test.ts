@@ -297,6 +297,68 @@ test('an altered, torn or missing file is reported, and never read as data', asy
   });
 });
 
+test.each(seeds(byEffort(6, 30, 1000)))(
+  'a repair from a later state of another engine loses no write, seed %i',
+  async (seed) => {
+    const env = makeSimEnv(seed);
+    const { prng, disk } = env;
+    await env.run(async () => {
+      const peer = makeMemoryEngine();
+      const engine = await withLayers(makeMemoryEngine(), env, tiny);
+      const write = async (batches: number): Promise<void> => {
+        for (const batch of seeds(batches).map(() => randomBatch(prng))) {
+          await peer.write(batch);
+          await engine.write(batch);
+        }
+      };
+      let repairs = 0;
+      for (let round = 0; round < 3 || repairs === 0; round++) {
+        await write(20);
+        await engine.compact();
+        // Lookups load the filters, which let a deletion do without a tombstone.
+        await engine.multiGet(seeds(300).map((n) => keyOf(1, n)));
+        for (const { path, size } of disk.files().filter((file) => file.size > 0))
+          if (prng.chance(0.3)) await disk.remove(path);
+          else if (prng.chance(0.4)) disk.flipBit(path, prng.below(size), prng.below(8));
+        await engine.scrub!(() => Promise.resolve());
+        for (let range; (range = engine.damage!.ranges()[0]) !== undefined; repairs++) {
+          await write(prng.below(6));
+          const entries: KvEntry[] = [];
+          for await (const batch of peer.scan(range)) entries.push(...batch);
+          const [next] = entries.splice(prng.between(1, 20));
+          await write(prng.below(6));
+          await env.timers.sleep(prng.pick([0, 100]));
+          await range.replace(
+            next?.key ?? range.lt,
+            entries.length === 0 ? undefined : packEntries(entries, range.region).file,
+          );
+        }
+        expect(await contents(engine)).toBe(await contents(peer));
+      }
+      await engine.close();
+    });
+  },
+);
+
+test('a merge that meets damage stops neither the writes nor the merges above it, and a restart remembers the damage', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const inner = makeMemoryEngine({ crashable: true });
+    const engine = await withLayers(inner, env, tiny);
+    await engine.write([ingest(first, [1, 2])]);
+    env.disk.flipBit(env.disk.files()[0]!.path, 0, 0);
+    for (let n = 0; n < 20; n++) {
+      await engine.write([ingest(first, [0, 10 + n])]);
+      await engine.compact();
+    }
+    expect(engine.stats().runs!.files).toBeLessThan(10);
+    expect(await engine.get(keyOf(1, 29))).toBeDefined();
+    await expect(engine.get(keyOf(1, 1))).rejects.toMatchObject({ code: 'DATA_CORRUPT' });
+    const again = await withLayers(inner.crash(env.prng), env, tiny);
+    expect(again.damage!.ranges()).toMatchObject([{ gte: keyOf(1, 1) }]);
+  });
+});
+
 test.each([false, true])(
   'the head of a queue is not read behind its tombstones twice (reverse: %s)',
   async (reverse) => {

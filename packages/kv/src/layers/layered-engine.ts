@@ -20,6 +20,8 @@ import type {
   KvStats,
   ReadOptions,
   ScanOptions,
+  DamagedRange,
+  KvDamage,
 } from '../engine.ts';
 import { eachOperation } from '../puts.ts';
 import {
@@ -40,10 +42,20 @@ import { deltaSpan, isReserved, type Span } from './inner-keys.ts';
 import { LayerStore, type View } from './layer-store.ts';
 import { Maintenance, type MaintenanceOptions } from './maintenance.ts';
 import { readManifest } from './manifest-codec.ts';
-import { clipped, Delta, overlapping, runsOf, shareOf, type Region } from './manifest.ts';
+import {
+  clipped,
+  Delta,
+  overlapping,
+  runsOf,
+  shareOf,
+  type Region,
+  type Extent,
+} from './manifest.ts';
 import { runsMax } from './merge-policy.ts';
 import { Lookup, piecesOfLayer, sourcesOf } from './read.ts';
 import { RunFiles, type RunFile } from './run-files.ts';
+import { damagedSpansOf, isDamaged, replaceDamaged } from './damage.ts';
+import { failedChecksum } from '../runs/run-format.ts';
 
 const defaults = {
   foldKeys: 16_384,
@@ -75,7 +87,7 @@ export type LayersOptions = Omit<Settings, Tunable> & Partial<Pick<Settings, Tun
  * layers, and the newest one that has a key wins. Writes go to the top layer, a delta in the inner engine. `Maintenance`
  * turns deltas into runs and merges them, and `LayerStore` has the rules that make this safe in a crash.
  *
- * @throws DATA_CORRUPT if a file is missing. The inner engine is closed after an error.
+ * A damaged or missing file affects only the reads of its keys; see `damage.ts`. The inner engine is closed after an error.
  */
 export async function withLayers(
   inner: KvEngine,
@@ -120,6 +132,10 @@ const pauseEntries = 4096;
 const preparedMsMax = 60_000;
 
 class LayeredEngine implements KvEngine {
+  readonly damage: KvDamage = {
+    ranges: () => this.#damagedRanges(),
+    listen: (listener) => void (this.#store.damageListener = listener),
+  };
   readonly #store: LayerStore;
   readonly #maintenance: Maintenance;
   readonly #settings: Settings;
@@ -188,9 +204,15 @@ class LayeredEngine implements KvEngine {
     const view = this.#hold(options);
     try {
       for (const { range, region } of view.manifest.partsOf(whole))
-        yield* region === undefined
-          ? scanBlocks(store.inner, range, view)
-          : liveBlocks(sourcesOf(store, view, region.layers, range), { shared: region.gte.length });
+        try {
+          yield* region === undefined
+            ? scanBlocks(store.inner, range, view)
+            : liveBlocks(sourcesOf(store, view, region.layers, range), {
+                shared: region.gte.length,
+              });
+        } catch (error) {
+          throw region === undefined ? error : await store.readError(region, error);
+        }
     } finally {
       store.release(view);
     }
@@ -232,11 +254,24 @@ class LayeredEngine implements KvEngine {
   async rewriteRuns(): Promise<void> {
     for (const { gte: prefix } of this.#store.manifest.regions)
       if (this.#regionOf(this.#store, prefix) !== undefined) await this.#maintenance.prune(prefix);
+    const [damaged] = this.#damagedRanges();
+    if (damaged !== undefined) throw failedChecksum(damaged.path);
+  }
+
+  async scrub(pause: (bytes: number) => Promise<void>): Promise<void> {
+    const { files, inner, env } = this.#store;
+    for (const file of Array.from(files.all.values())) {
+      if (file.extents === 0) continue;
+      const view = this.#hold(undefined);
+      await files.inspect(file, () => env.timers.yield()).finally(() => this.#store.release(view));
+      await pause(file.summary.summaryAt);
+    }
+    await inner.scrub?.(pause);
   }
 
   congestion(prefix: Uint8Array): number {
     const region = this.#regionOf(this.#store, prefix);
-    return region === undefined || this.#maintenance.isStalled
+    return region === undefined || this.#maintenance.isStalled || region.layers.some(isDamaged)
       ? 0
       : runsOf(region).length / runsMax;
   }
@@ -332,6 +367,37 @@ class LayeredEngine implements KvEngine {
       for (const take of this.#prepared.values()) await this.#store.discard(take());
       await this.#store.close();
     }));
+  }
+
+  #damagedRanges(): DamagedRange[] {
+    const { files, manifest } = this.#store;
+    if (files.damaged.size === 0) return [];
+    return manifest.regions
+      .flatMap(runsOf)
+      .flatMap(({ extents }) => extents)
+      .flatMap((extent) =>
+        damagedSpansOf(extent).map((span): DamagedRange => ({
+          ...span,
+          region: extent.placed.prefix,
+          path: files.pathOf(extent.placed.file.id),
+          replace: (lt, file) => this.#replace(extent, clipped(span, { lt }), file),
+        })),
+      );
+  }
+
+  async #replace(extent: Extent, span: Span, bytes: Uint8Array | undefined): Promise<void> {
+    const store = this.#store;
+    store.mustBeOpen();
+    const file = bytes && (await store.files.create(bytes));
+    try {
+      if (file !== undefined) await store.files.whole(file, () => store.env.timers.yield());
+      await store.edit((edit) => {
+        this.#maintenance.abandonJobs(extent.placed.prefix);
+        replaceDamaged(edit, extent, span, file);
+      });
+    } finally {
+      if (file !== undefined) await store.discard(file);
+    }
   }
 
   #regionOf({ manifest }: Pick<View, 'manifest'>, key: Uint8Array): Region | undefined {
@@ -438,6 +504,8 @@ class LayeredEngine implements KvEngine {
         left -= batch.length;
         yield keysOnly ? batch.map(({ key }) => ({ key, value: emptyBytes })) : batch;
       }
+    } catch (error) {
+      throw await this.#store.readError(region, error);
     } finally {
       await blocks.close();
     }

@@ -12,6 +12,7 @@ import { chooseAbove, chooseInputs, isSealDue, runsMax } from './merge-policy.ts
 import { sourcesOf } from './read.ts';
 import type { RunFile } from './run-files.ts';
 import type { KvBlock } from '../engine.ts';
+import { isDamaged } from './damage.ts';
 
 export interface MaintenanceOptions extends Regions {
   /** Whether a region gets layers as soon as it is large. Others get them only from a bulk write. */
@@ -118,6 +119,11 @@ export class Maintenance {
     this.#schedule(startMs);
   }
 
+  /** Ends the jobs of a region without their current step. */
+  abandonJobs(prefix: Uint8Array): void {
+    this.#jobs = this.#jobs.filter((job) => !equalBytes(job.prefix, prefix));
+  }
+
   /** Does all work that is due. */
   async settle(): Promise<void> {
     await this.#running;
@@ -137,7 +143,7 @@ export class Maintenance {
           .map(({ id }) => id),
       );
       const keep = filter ?? running()?.keep ?? ((block: KvBlock): KvBlock => block);
-      this.#jobs = this.#jobs.filter((job) => !equalBytes(job.prefix, prefix));
+      this.abandonJobs(prefix);
       if (inputs.size > 0)
         this.#jobs.push({
           prefix,
@@ -170,12 +176,20 @@ export class Maintenance {
   }
 
   #isDue(region: Region): boolean {
-    return isSealDue(region, this.#options.foldKeys) || chooseInputs(region).length > 0;
+    return isSealDue(region, this.#options.foldKeys) || this.#intactInputsOf(region).length > 0;
+  }
+
+  /** A damaged run cannot be merged, and the layers beneath it are left for its repair. */
+  #intactInputsOf(region: Region): readonly Layer[] {
+    const damaged = this.#store.files.damaged.size === 0 ? -1 : region.layers.findIndex(isDamaged);
+    return damaged < 0
+      ? chooseInputs(region)
+      : chooseAbove(region.layers.slice(1, damaged), Infinity);
   }
 
   #inputsOf(region: Region): readonly Layer[] {
     const jobs = this.#jobs.filter(({ prefix }) => equalBytes(prefix, region.gte));
-    if (jobs.length === 0) return chooseInputs(region);
+    if (jobs.length === 0) return this.#intactInputsOf(region);
     const taken = region.layers.findIndex(({ id }) =>
       jobs.some(({ inputs, output }) => inputs.has(id) || output === id),
     );
@@ -208,7 +222,7 @@ export class Maintenance {
   #failed(error: unknown): void {
     if (this.#store.isClosed || hasCode(error, 'STORE_FAILED')) return;
     this.isStalled = true;
-    const mayPass = hasCode(error, 'DISK_FULL', 'DISK_IO');
+    const mayPass = hasCode(error, 'DISK_FULL', 'DISK_IO', 'DATA_CORRUPT');
     this.#store.env.log.write(mayPass ? 'warn' : 'error', 'sorted runs could not be written', {
       reason: String(error),
     });
@@ -231,8 +245,11 @@ export class Maintenance {
         if (this.#isRewriting(region.gte) ? this.#inputsOf(region).length > 0 : this.#isDue(region))
           await this.#begin(region);
       const [job] = this.#jobs;
-      if (job === undefined) return;
-      const isDone = await this.#step(job, buffer);
+      if (job === undefined) return void (this.isStalled = false);
+      const isDone = await this.#step(job, buffer).catch((error: unknown) => {
+        if (hasCode(error, 'DATA_CORRUPT')) this.abandonJobs(job.prefix);
+        throw error;
+      });
       this.isStalled = false;
       if (this.#jobs[0] !== job) continue;
       this.#jobs.shift();

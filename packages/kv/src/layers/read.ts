@@ -33,6 +33,7 @@ const notHere = Symbol('not here');
 export class Lookup {
   readonly #store: LayerStore;
   readonly #view: View;
+  readonly #region: Region;
   readonly #layers: readonly Layer[];
   readonly #key: Uint8Array;
   readonly #hash: number;
@@ -48,6 +49,7 @@ export class Lookup {
   ) {
     this.#store = store;
     this.#view = view;
+    this.#region = region;
     this.#layers = region.layers;
     this.#key = key;
     this.#hash = filterHash(key, region.gte.length, key.length);
@@ -67,6 +69,8 @@ export class Lookup {
     try {
       const found = await reading;
       return found === notHere ? await this.run() : found;
+    } catch (error) {
+      throw await this.#store.readError(this.#region, error);
     } finally {
       this.#store.release(this.#view);
     }
@@ -295,7 +299,7 @@ class RunSource implements BlockSource {
         index,
         span,
         first: index.find(span.gte, shared),
-        end: index.find(span.lt, shared) + 1,
+        end: index.find(span.lt, shared, true) + 1,
       };
       return this.next();
     });

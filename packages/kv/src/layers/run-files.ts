@@ -1,4 +1,12 @@
-import { andThen, hasCode, type Awaitable, type Disk, type DiskFile } from '@themisdb/base';
+import {
+  andThen,
+  hasCode,
+  type Awaitable,
+  type Disk,
+  type DiskFile,
+  emptyBytes,
+  orElse,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { KvBlock } from '../engine.ts';
 import {
@@ -8,7 +16,9 @@ import {
   fileLengthOf,
   type Placement,
   type RunSummary,
-  verifyRun,
+  damagedPartsOf,
+  failedChecksum,
+  type DamagedPart,
 } from '../runs/run-format.ts';
 import { Cached, type BlockCache } from './block-cache.ts';
 
@@ -23,6 +33,9 @@ export class RunFile {
   /** The manifests with a number in [addedIn, droppedIn) name the file. */
   addedIn: number = Infinity;
   droppedIn: number = Infinity;
+  /** The result of the last inspection. Undefined if none has ever found damage. */
+  damage: readonly DamagedPart[] | undefined;
+  inspecting: Promise<void> | undefined;
 
   constructor(id: number, summary: RunSummary) {
     this.id = id;
@@ -47,12 +60,23 @@ interface Handle {
 
 /** A larger read always goes through another thread. */
 const immediateBytesMax = 32 * 1024;
+const markerEnding = '.damaged';
 
-/** Creates, reads and removes the run files of a folder. Reads throw DATA_CORRUPT if a file is damaged or missing. */
+/** Whether an error comes from a run file, and not from the inner engine. */
+export function isDamagedRun(error: unknown): error is Error {
+  return hasCode(error, 'DATA_CORRUPT') && error.details?.['runFile'] !== undefined;
+}
+
+/**
+ * Creates, reads and removes the run files of a folder. A read of a damaged or missing file records the damage, and
+ * then rejects with DATA_CORRUPT. An empty marker file beside it tells the next start to inspect the file again.
+ */
 export class RunFiles {
   readonly all: Map<number, RunFile> = new Map();
   readonly cache: BlockCache;
   bytesWritten = 0;
+  readonly damaged: Set<RunFile> = new Set();
+  onDamage: (() => void) | undefined;
   readonly #disk: Disk;
   readonly #folder: string;
   readonly #openMax: number;
@@ -78,10 +102,15 @@ export class RunFiles {
     const ids = new Set(
       names.filter((name) => /^\d+\.run$/.test(name)).map((name) => parseInt(name)),
     );
-    for (const id of ids) this.#nextId = Math.max(this.#nextId, id + 1);
-    for (const id of this.all.keys()) if (!ids.delete(id)) throw this.#missing(id);
+    for (const id of [...ids, ...this.all.keys()]) this.#nextId = Math.max(this.#nextId, id + 1);
+    const marked = new Set(
+      names.filter((name) => name.endsWith(markerEnding)).map((name) => parseInt(name)),
+    );
+    for (const id of marked) await this.#disk.remove(this.pathOf(id) + markerEnding);
+    for (const [id, file] of this.all)
+      if (!ids.delete(id) || marked.has(id)) await this.inspect(file);
     if (ids.size > 0) await flush();
-    for (const id of ids) await this.#disk.remove(this.#pathOf(id));
+    for (const id of ids) await this.#disk.remove(this.pathOf(id));
   }
 
   /** Resolves when the file and its name are durable. After an error, it is removed. */
@@ -89,7 +118,7 @@ export class RunFiles {
     const disk = this.#disk;
     const file = new RunFile(this.#nextId++, describeRun(bytes));
     try {
-      const handle = await disk.open(this.#pathOf(file.id), { create: true });
+      const handle = await disk.open(this.pathOf(file.id), { create: true });
       try {
         await handle.write(0, bytes);
         await handle.datasync();
@@ -110,7 +139,38 @@ export class RunFiles {
   async remove(file: RunFile): Promise<void> {
     this.all.delete(file.id);
     await this.#closeHandle(file);
-    await this.#disk.remove(this.#pathOf(file.id), { gradually: true }).catch(() => undefined);
+    await this.#disk.remove(this.pathOf(file.id), { gradually: true }).catch(() => undefined);
+    if (this.damaged.delete(file))
+      await this.#disk.remove(this.pathOf(file.id) + markerEnding).catch(() => undefined);
+  }
+
+  /** Reads a whole file, and records which parts of it are damaged. */
+  inspect(file: RunFile, pause: () => Promise<void> = () => Promise.resolve()): Promise<void> {
+    return (file.inspecting ??= this.#inspect(file, pause).finally(
+      () => (file.inspecting = undefined),
+    ));
+  }
+
+  async #inspect(file: RunFile, pause: () => Promise<void>): Promise<void> {
+    // An open handle would still read a file that has been removed or replaced.
+    if (this.#handles.get(file)?.reads === 0) await this.#closeHandle(file);
+    const bytes = await orElse(
+      () => this.#read(file, 0, fileLengthOf(file.summary)),
+      (error) => {
+        if (hasCode(error, 'DATA_CORRUPT')) return emptyBytes;
+        throw error;
+      },
+    );
+    const parts = await damagedPartsOf(bytes, file.summary, pause);
+    if (!this.all.has(file.id) || (parts.length === 0 && file.damage === undefined)) return;
+    file.damage = parts;
+    this.damaged.add(file);
+    // Without the marker, a read or a scrub finds the damage again.
+    await this.#disk
+      .open(this.pathOf(file.id) + markerEnding, { create: true })
+      .then((marker) => marker.close())
+      .catch(() => undefined);
+    this.onDamage?.();
   }
 
   async close(): Promise<void> {
@@ -133,31 +193,55 @@ export class RunFiles {
 
   /** Reads the blocks [first, end) as one, past the cache. */
   blocks(placed: PlacedFile, index: BlockIndex, first: number, end: number): Awaitable<KvBlock> {
-    return andThen(this.#read(placed.file, index.startOf(first), index.startOf(end)), (stored) =>
+    return this.#decode(placed.file, index.startOf(first), index.startOf(end), (stored) =>
       index.decode(stored, first, end, placed),
     );
   }
 
   /** Reads and verifies a whole file. */
   async whole(file: RunFile, pause: () => Promise<void>): Promise<Uint8Array> {
-    const bytes = await this.#read(file, 0, fileLengthOf(file.summary));
-    for (const _ of verifyRun(bytes, file.summary, this.#pathOf(file.id))) await pause();
-    return bytes;
+    return await this.#decode(file, 0, fileLengthOf(file.summary), async (bytes) => {
+      if ((await damagedPartsOf(bytes, file.summary, pause)).length === 0) return bytes;
+      throw failedChecksum(this.pathOf(file.id));
+    });
+  }
+
+  /** Reads the bytes [start, end) of a file. `decode` verifies them. */
+  #decode<Item>(
+    file: RunFile,
+    start: number,
+    end: number,
+    decode: (stored: Uint8Array) => Awaitable<Item>,
+  ): Awaitable<Item> {
+    return orElse(
+      () => andThen(this.#read(file, start, end), decode),
+      async (cause) => {
+        if (!hasCode(cause, 'DATA_CORRUPT')) throw cause;
+        if (file.damage?.some((part) => part.start < end && start < part.end) !== true)
+          await this.inspect(file);
+        throw themisError('DATA_CORRUPT', {
+          message: cause.message,
+          details: { runFile: this.pathOf(file.id) },
+        });
+      },
+    );
   }
 
   #loadIndex(file: RunFile): Awaitable<BlockIndex> {
     const { summary, id } = file;
-    const reading = andThen(
-      this.#read(file, summary.indexAt, summary.filterAt),
-      (stored) => new BlockIndex(stored, summary, this.#pathOf(id)),
+    const reading = this.#decode(
+      file,
+      summary.indexAt,
+      summary.filterAt,
+      (stored) => new BlockIndex(stored, summary, this.pathOf(id)),
     );
     return this.#keep(file.index, reading, () => summary.filterAt - summary.indexAt);
   }
 
   #loadFilter(file: RunFile): Awaitable<Uint8Array> {
     const { summary, id } = file;
-    const reading = andThen(this.#read(file, summary.filterAt, summary.summaryAt), (stored) =>
-      checkedPart(stored, summary, this.#pathOf(id)),
+    const reading = this.#decode(file, summary.filterAt, summary.summaryAt, (stored) =>
+      checkedPart(stored, summary, this.pathOf(id)),
     );
     return this.#keep(file.filter, reading, ({ length }) => length);
   }
@@ -201,9 +285,13 @@ export class RunFiles {
     try {
       return await (handle.file = await handle.file).read(start, end - start);
     } catch (error) {
-      if (handle.file instanceof Promise && this.#handles.get(file) === handle)
-        this.#handles.delete(file);
-      throw hasCode(error, 'FILE_NOT_FOUND') ? this.#missing(file.id) : error;
+      const isOpen = !(handle.file instanceof Promise);
+      if (!isOpen && this.#handles.get(file) === handle) this.#handles.delete(file);
+      // A disk reports a bad sector as an I/O error. Opening a file can also fail for a lack of descriptors.
+      if (this.#isClosed || !hasCode(error, isOpen ? 'DISK_IO' : 'FILE_NOT_FOUND')) throw error;
+      throw themisError('DATA_CORRUPT', {
+        message: `${this.pathOf(file.id)} ${isOpen ? `cannot be read: ${error.message}` : 'is missing'}`,
+      });
     } finally {
       handle.reads--;
     }
@@ -214,7 +302,7 @@ export class RunFiles {
       if (this.#handles.size < this.#openMax) break;
       if (reads === 0) void this.#closeHandle(other);
     }
-    const handle = { file: this.#disk.open(this.#pathOf(file.id), { readOnly: true }), reads: 0 };
+    const handle = { file: this.#disk.open(this.pathOf(file.id), { readOnly: true }), reads: 0 };
     this.#handles.set(file, handle);
     return handle;
   }
@@ -234,12 +322,8 @@ export class RunFiles {
     while (names.pop() !== undefined) await this.#disk.syncDirectory(names.join('/'));
   }
 
-  #pathOf(id: number): string {
+  pathOf(id: number): string {
     return `${this.#folder}/${String(id).padStart(6, '0')}.run`;
-  }
-
-  #missing(id: number): Error {
-    return themisError('DATA_CORRUPT', { message: `${this.#pathOf(id)} is missing` });
   }
 }
 

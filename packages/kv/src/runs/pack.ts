@@ -1,4 +1,4 @@
-import { compareBytes, emptyBytes, prefixEnd } from '@themisdb/base';
+import { compareBytes, emptyBytes, prefixEnd, hasCode } from '@themisdb/base';
 import type {
   KvBlock,
   KvEngine,
@@ -116,9 +116,17 @@ export async function* scanFiles(
   );
   let { gte } = range;
   for (const file of files.sort((a, b) => compareBytes(a.extent!.gte, b.extent!.gte))) {
-    if (await isOverlapped(file, pieces)) continue;
+    let stored: PackedRun;
+    try {
+      if (await isOverlapped(file, pieces)) continue;
+      stored = await file.readFile!(pause);
+    } catch (error) {
+      // The scan of its blocks reports the damage, if it needs that part of the file.
+      if (hasCode(error, 'DATA_CORRUPT')) continue;
+      throw error;
+    }
     yield* scanBlocks(engine, { gte, lt: file.extent!.gte }, options);
-    yield await file.readFile!(pause);
+    yield stored;
     gte = file.extent!.lt;
   }
   yield* scanBlocks(engine, { gte, lt: range.lt }, options);

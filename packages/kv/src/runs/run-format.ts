@@ -60,15 +60,21 @@ export function checksumOf(bytes: Uint8Array, start: number, end: number, seed: 
   return crc32(bytes.subarray(start, end), seed);
 }
 
-function mustBeIntact(bytes: Uint8Array, start: number, end: number, name: string, seed = 0): void {
-  if (
+function isIntact(bytes: Uint8Array, start: number, end: number, seed: number): boolean {
+  return (
     start >= 0 &&
     start + 4 <= end &&
     end <= bytes.length &&
     u32(bytes, end - 4) === checksumOf(bytes, start, end - 4, seed)
-  )
-    return;
-  throw themisError('DATA_CORRUPT', {
+  );
+}
+
+function mustBeIntact(bytes: Uint8Array, start: number, end: number, name: string, seed = 0): void {
+  if (!isIntact(bytes, start, end, seed)) throw failedChecksum(name);
+}
+
+export function failedChecksum(name: string): Error {
+  return themisError('DATA_CORRUPT', {
     message: `${name} is damaged: a part of it failed its checksum`,
   });
 }
@@ -269,8 +275,22 @@ export class BlockIndex {
     return block === 0 ? 0 : u32(this.#bytes, 8 * block - 8);
   }
 
-  /** Returns the only block that can hold the key, whose first `prefixBytes` are ignored. */
-  find(key: Uint8Array, prefixBytes: number): number {
+  /** The lowest key that a block can hold, or undefined for the block after the last. */
+  separatorOf(block: number): Uint8Array | undefined {
+    if (block === 0) return emptyBytes;
+    if (block === this.#blocks) return undefined;
+    const bytes = this.#bytes;
+    const base = 8 * this.#blocks;
+    return Uint8Array.from(
+      bytes.subarray(base + u32(bytes, 8 * block - 4), base + u32(bytes, 8 * block + 4)),
+    );
+  }
+
+  /**
+   * Returns the only block that can hold the key, whose first `prefixBytes` are ignored.
+   * @param isExcluded Whether to return the last block that can hold a lower key instead.
+   */
+  find(key: Uint8Array, prefixBytes: number, isExcluded = false): number {
     const bytes = this.#bytes;
     const base = 8 * this.#blocks;
     let low = 1;
@@ -284,7 +304,7 @@ export class BlockIndex {
         prefixBytes,
         key.length,
       );
-      if (order <= 0) low = middle + 1;
+      if (order < 0 || (order === 0 && !isExcluded)) low = middle + 1;
       else high = middle;
     }
     return low - 1;
@@ -371,16 +391,46 @@ export function readRun(
   return index.decode(file.subarray(0, summary.indexAt), 0, summary.blocks, { prefix, header });
 }
 
-/** Checks every part of a run file that should have this summary, about a mebibyte in each step. @throws DATA_CORRUPT */
-export function* verifyRun(file: Uint8Array, summary: RunSummary, name: string): Iterable<void> {
-  const { indexAt, filterAt, summaryAt, blocks } = summary;
-  mustBeIntact(file, summaryAt, file.length - 4, name);
-  checkedPart(file.subarray(filterAt, summaryAt), summary, name);
-  const index = new BlockIndex(file.subarray(indexAt, filterAt), summary, name);
+/** Damaged bytes of a run file, and the keys that depend on them. */
+export interface DamagedPart {
+  readonly start: number;
+  readonly end: number;
+  readonly gte: Uint8Array;
+  /** Undefined if all further keys do. */
+  readonly lt: Uint8Array | undefined;
+}
+
+/** Checks every part of a run file that should have this summary, and awaits `pause` after about each mebibyte. */
+export async function damagedPartsOf(
+  file: Uint8Array,
+  summary: RunSummary,
+  pause: () => Promise<void>,
+): Promise<DamagedPart[]> {
+  const { indexAt, filterAt, summaryAt, blocks, checksum } = summary;
+  const allKeys = { end: Infinity, gte: emptyBytes, lt: undefined };
+  if (!isIntact(file, indexAt, filterAt, checksum)) return [{ start: 0, ...allKeys }];
+  const index = new BlockIndex(file.subarray(indexAt, filterAt), summary, unnamed);
+  const parts: DamagedPart[] = [];
   for (let block = 0; block < blocks; block++) {
-    mustBeIntact(file, index.startOf(block), index.startOf(block + 1), name, index.startOf(block));
-    if (block % 256 === 255) yield;
+    if (block % 256 === 255) await pause();
+    const start = index.startOf(block);
+    const end = index.startOf(block + 1);
+    if (isIntact(file, start, end, start)) continue;
+    const adjacent = parts.at(-1)?.end === start ? parts.pop() : undefined;
+    parts.push({
+      start,
+      gte: index.separatorOf(block)!,
+      ...adjacent,
+      end,
+      lt: index.separatorOf(block + 1),
+    });
   }
+  const summaryEnd = file.length - 4;
+  const hasIntactEnd =
+    isIntact(file, filterAt, summaryAt, checksum) &&
+    isIntact(file, summaryAt, summaryEnd, 0) &&
+    u32(file, summaryEnd) === summaryEnd - summaryAt;
+  return hasIntactEnd ? parts : [...parts, { start: filterAt, ...allKeys }];
 }
 
 /** The length of the file that has this summary. */

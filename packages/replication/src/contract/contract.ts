@@ -1,6 +1,6 @@
 import type { Awaitable } from '@themisdb/base';
 import type { Message } from '@themisdb/raft';
-import type { ShardStore } from '@themisdb/storage';
+import type { ShardStore, RegionOwner } from '@themisdb/storage';
 
 /**
  * Carries Raft messages between nodes, for all their replicas. Messages may be lost, delayed, duplicated
@@ -106,6 +106,9 @@ export interface SnapshotRequest {
   readonly id?: string | undefined;
   /** The position of the last file already received, to resume an interrupted transfer. */
   readonly after?: Uint8Array | undefined;
+  /** Asks for one chunk with the start of this range instead, as of a log index of at least `index`. */
+  readonly range?:
+    { readonly gte: Uint8Array; readonly lt: Uint8Array; readonly index: number } | undefined;
 }
 
 /** One replica of one shard: a store that Raft keeps identical to those of its peers. */
@@ -284,4 +287,12 @@ export interface MemberStatus {
   readonly isActive?: boolean | undefined;
   /** Whether the member's node has recently paused for half an election timeout or more. */
   readonly isUnsteady?: boolean | undefined;
+}
+
+/** Data of which this node has a damaged sorted run. */
+export interface DamageReport extends RegionOwner {
+  readonly shard: number;
+  readonly path: string;
+  /** Whether no other replica can supply the damaged part. */
+  readonly isLost: boolean;
 }

@@ -1,7 +1,7 @@
 import { hasCode, InvariantError, type Awaitable, type MemoryBudget } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { ConfChangeTransition, RawNode, type RaftConfig } from '@themisdb/raft';
-import type { ShardStore } from '@themisdb/storage';
+import type { ShardStore, RangeRepair } from '@themisdb/storage';
 import type { Wal } from '@themisdb/wal';
 import { Applier } from './applier.ts';
 import type { ReplicaContext } from './context.ts';
@@ -197,6 +197,10 @@ export class RaftReplica implements Replica {
       this.#mustRun();
       await env.timers.yield();
     }
+  }
+
+  get repair(): RangeRepair {
+    return this.#deps.machine.repair;
   }
 
   get isAlone(): boolean {

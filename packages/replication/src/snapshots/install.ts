@@ -27,6 +27,8 @@ export async function finishInstall(deps: {
   readonly keep?: string | undefined;
   /** Receives the number of bytes installed so far. */
   readonly onProgress?: ((bytes: number) => void) | undefined;
+  /** Whether to throw DISK_FULL instead of waiting for space. */
+  readonly failsIfFull?: boolean | undefined;
   /** Aborts the wait for disk space. */
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
@@ -53,7 +55,10 @@ export async function finishInstall(deps: {
  * @throws DISK_FULL if the replica is closing.
  */
 export async function retryWhileDiskIsFull<T>(
-  deps: Pick<Parameters<typeof finishInstall>[0], 'env' | 'log' | 'shard' | 'signal'>,
+  deps: Pick<
+    Parameters<typeof finishInstall>[0],
+    'env' | 'log' | 'shard' | 'signal' | 'failsIfFull'
+  >,
   step: () => Promise<T>,
 ): Promise<T> {
   const { env, log, shard, signal } = deps;
@@ -61,7 +66,7 @@ export async function retryWhileDiskIsFull<T>(
     try {
       return await step();
     } catch (error) {
-      if (!hasCode(error, 'DISK_FULL') || log.isGivenUp) throw error;
+      if (!hasCode(error, 'DISK_FULL') || log.isGivenUp || deps.failsIfFull === true) throw error;
       env.log.write('warn', 'the engine has no space left for a snapshot; trying again', { shard });
       await env.timers.sleep(retryMs, signal);
     }

@@ -104,15 +104,8 @@ export class OutgoingSnapshots {
       this.#mustHold(held);
       yield encodeEnd(count);
     } catch (error) {
-      // The replica keeps running, because its copy may still be the best one available.
-      if (hasCode(error, 'DATA_CORRUPT'))
-        this.#options.env.log.write(
-          'error',
-          'the snapshot that a peer requested is damaged on this node',
-          {
-            reason: error.message,
-          },
-        );
+      // A repair does not reach the pinned state, so the peer needs a new one.
+      if (hasCode(error, 'DATA_CORRUPT')) this.#drop(held);
       throw error;
     } finally {
       held.readers--;
@@ -157,7 +150,7 @@ export class OutgoingSnapshots {
 
   #drop(held: PinnedSnapshot): void {
     held.timer?.cancel();
-    this.#held.delete(held.id);
+    if (!this.#held.delete(held.id)) return;
     if (this.#latest === held) this.#latest = undefined;
     held.state.release();
   }

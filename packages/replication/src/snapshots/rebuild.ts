@@ -36,7 +36,7 @@ export async function fetchState(deps: {
         return;
       }
     } catch (error) {
-      if (hasCode(error, 'STORE_FAILED', 'DISK_IO')) throw error;
+      if (hasCode(error, 'STORE_FAILED', 'DISK_IO', 'DISK_FULL')) throw error;
       env.log.write('warn', 'could not fetch the state from a peer', {
         from,
         error: String(error),

@@ -447,6 +447,21 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: 10 * 365 * 24 * hourMs,
     summary: 'Retention period of the change feed.',
   },
+  'store.scrubEveryMs': {
+    type: 'duration',
+    default: 7 * 24 * hourMs,
+    min: 0,
+    max: 24 * 24 * hourMs,
+    summary:
+      'Time between two scrubs, which verify the checksums of all data files; 0 disables them. The first begins an hour after the start at the latest.',
+  },
+  'store.scrubBytesPerSecond': {
+    type: 'bytes',
+    default: 16 * MiB,
+    min: 1024,
+    max: 1024 * GiB,
+    summary: 'Maximum rate at which a scrub reads.',
+  },
   'cluster.node': {
     type: 'integer',
     default: 0,

@@ -83,6 +83,8 @@ export interface BackupConfig {
 export interface StoreConfig {
   readonly historyMs: number;
   readonly historyBytesMax: number;
+  readonly scrubEveryMs: number;
+  readonly scrubBytesPerSecond: number;
   readonly changesMs: number;
 }
 

@@ -6,6 +6,7 @@ import type { Replica } from '@themisdb/replication';
 import type { ShardMap } from '@themisdb/sharding';
 import type { Coordinator } from '@themisdb/coordinator';
 import type { WalStats } from '@themisdb/wal';
+import type { IntegrityBody } from '@themisdb/protocol';
 
 /** The open data of this node: the components of the database, its replicas and statistics. */
 export interface NodeData extends DatabaseDeps {
@@ -23,6 +24,8 @@ export interface NodeData extends DatabaseDeps {
   };
   /** See `DiskReserve`. Undefined unless the data is on a real disk. */
   readonly reserve: { readonly isReached: boolean } | undefined;
+  /** See `Integrity`. */
+  readonly integrity: { status(): IntegrityBody; scrub(): void };
   /** The replica of shard 1. */
   readonly replica: Replica;
   /** This node's latest copy of the shard map, which assigns each range of the hash ring to a shard. */

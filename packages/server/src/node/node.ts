@@ -82,6 +82,7 @@ import { envOf, openData, openReserve, type OpenDataOptions } from './storage/op
 import { closeJobs, openJobs } from './jobs.ts';
 import { watchLiveQueries } from '../telemetry/live-metrics.ts';
 import { LazyGraphql } from '../requests/lazy-graphql.ts';
+import { Incidents } from '../telemetry/incidents.ts';
 
 interface NodeServices extends Services {
   readonly growth: Growth;
@@ -99,7 +100,7 @@ interface NodeDeps
   extends
     Pick<ShardedNodeDeps, 'copy' | 'external' | 'onReplica' | 'diskGauge'>,
     Pick<NodeOptions, 'testing'>,
-    Pick<Services, 'logging' | 'tracer'> {
+    Pick<Services, 'incidents' | 'logging' | 'tracer'> {
   readonly config: ServerConfig;
   readonly data: NodeData;
   readonly nodes: ClusterNodes;
@@ -280,6 +281,7 @@ export class DatabaseNode {
         memoryBytes: config.memoryBytes,
         queryLimits: config.query,
         retention: { historyMs, changesMs },
+        scrub: config.store,
         historyBytesMax: await historyBytesMaxOf(config, given.env === undefined),
         member: memberOf(nodes, config),
         replication: replicationOf(nodes, config),
@@ -294,6 +296,8 @@ export class DatabaseNode {
         config.engine === 'memory'
           ? await AuditLog.on(new MemoryFile().open, data.env)
           : await AuditLog.open(data.env);
+      const incidents = new Incidents(data.clock);
+      if (reserve !== undefined) await incidents.noteStart(env);
       endWhenReplicaFails(data.shards.values(), env, onReplicaFailed);
       watchdog?.start();
       return new DatabaseNode({
@@ -310,6 +314,7 @@ export class DatabaseNode {
         recentLog,
         logging,
         tracer,
+        incidents,
         lostNodes,
         diskGauge,
         copy,
@@ -624,7 +629,7 @@ function makeServices(
         isDurable: config.engine !== 'memory',
       })
     : undefined;
-  metrics.watchAudit(audit, auditForwarder);
+  metrics.watchAudit(audit, given.incidents, auditForwarder);
   const auditHeads = new AuditHeads({
     env,
     database,
@@ -685,6 +690,7 @@ function makeServices(
     statements,
     recentLog,
     logging: given.logging,
+    incidents: given.incidents,
     tracer: given.tracer,
     disk,
     ...ends,

@@ -8,9 +8,11 @@ import {
   type NodeSize,
   type SessionBody,
   type SlowQueryBody,
+  type NodeIncidents,
 } from '@themisdb/protocol';
 import { z } from 'zod';
 import { lockRows, type SessionSignal } from '@themisdb/sql-session';
+import { auditEvents } from '@themisdb/auth';
 import { redactedSettings } from '../config/redact.ts';
 import {
   cancelledByUser,
@@ -42,6 +44,8 @@ const request = z.object({
     'locks',
     'signalSession',
     'history',
+    'incidents',
+    'scrub',
   ]),
   period: z.object({ lastMs: z.int(), stepMs: z.int() }).default({ lastMs: 0, stepMs: sampleMs }),
   session: z.object({ id: z.string(), signal: z.enum(['cancel', 'terminate']) }).optional(),
@@ -85,6 +89,8 @@ interface Reports {
   readonly slowQueries: readonly SlowQueryBody[];
   readonly resetStatements: true;
   readonly diagnostics: object;
+  readonly incidents: NodeIncidents;
+  readonly scrub: NodeIncidents;
   readonly history: readonly MetricsPoint[];
   readonly backupPiece: object;
   /** The ID of the node. */
@@ -131,6 +137,11 @@ const reports: {
     await statements.save();
     return true as const;
   },
+  incidents: incidentsOf,
+  scrub(services) {
+    services.data.integrity.scrub();
+    return incidentsOf(services);
+  },
   recoveryStep: ({ recovery }, { step }) => recovery.perform(step),
   cancelStatement({ sqlConnections }, { key }) {
     if (key !== undefined) cancelStatement(sqlConnections, key);
@@ -173,6 +184,30 @@ const reports: {
     log: recentLog.lines,
   }),
 };
+
+function incidentsOf({
+  cluster,
+  data,
+  incidents,
+  metricsHistory,
+  auditForwarder,
+}: Services): NodeIncidents {
+  const errors = incidents.count('server error', 5);
+  const requests = metricsHistory
+    .points(5 * 60_000, sampleMs)
+    .flatMap(({ rates }) => Object.values(rates))
+    .reduce((sum, rate) => sum + (rate * sampleMs) / 1000, 0);
+  const isLasting = errors > 0 && incidents.count('server error', 10) > errors;
+  const events = auditEvents.map((event) => [event, incidents.count(event, 15)] as const);
+  return {
+    id: cluster.nodes.nodeId,
+    ...data.integrity.status(),
+    restarts: incidents.count('restart', 30),
+    server_error_share: isLasting ? errors / Math.max(errors, requests) : 0,
+    events: Object.fromEntries(events.filter(([, count]) => count > 0)),
+    audit_unsent: auditForwarder?.unsent ?? 0,
+  };
+}
 
 /** Makes the report that another node has asked for. That node has checked the caller's permissions. */
 export function reportForPeer(services: Services, asked: unknown): Promise<unknown> {

@@ -13,7 +13,7 @@
  * `pipeline.test.ts` checks each step through each protocol.
  */
 import { limitToRouter, type AuditDetails, type AuditEvent } from '@themisdb/auth';
-import { hasCode, isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
+import { isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
 import {
   holderOf,
   mustBeAllowed,
@@ -215,11 +215,7 @@ const notImplementedStatus = 501;
 /** Counts an error, and logs it if the server is at fault. */
 export function recordFailure(request: ClientRequest, error: unknown, problem: Problem): void {
   const {
-    services: {
-      env,
-      metrics,
-      data: { replica },
-    },
+    services: { env, metrics },
     requestId,
     traceId,
     method,
@@ -227,6 +223,7 @@ export function recordFailure(request: ClientRequest, error: unknown, problem: P
   metrics.failed(problem.error.code);
   countRefused(request, problem);
   if (problem.status < 500 || problem.status === notImplementedStatus) return;
+  request.services.incidents.note('server error');
   const level = isThemisError(error) && error.kind === 'unavailable' ? 'warn' : 'error';
   env.log.write(level, 'a request failed', {
     requestId,
@@ -234,8 +231,6 @@ export function recordFailure(request: ClientRequest, error: unknown, problem: P
     method,
     error: error instanceof Error ? (error.stack ?? error.message) : String(error),
   });
-  // A replica that has read corrupt data fetches an intact copy from a peer.
-  if (!replica.isAlone && hasCode(error, 'DATA_CORRUPT')) replica.quarantine(error);
 }
 
 /**

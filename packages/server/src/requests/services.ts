@@ -37,6 +37,7 @@ import type { MetricsHistory } from '../telemetry/metrics-history.ts';
 import type { LargeRequests } from './large-requests.ts';
 import type { LazyGraphql } from './lazy-graphql.ts';
 import type { Replication } from './replication.ts';
+import type { Incidents } from '../telemetry/incidents.ts';
 
 /** The components that handlers use. There is one set per server. */
 export interface Services {
@@ -82,6 +83,7 @@ export interface Services {
   readonly metricsHistory: MetricsHistory;
   readonly statements: StatementStatistics;
   readonly recentLog: RecentLog;
+  readonly incidents: Incidents;
   /** The current log level, which can change at run time. */
   readonly logging: { level: LogLevel };
   /** Undefined unless `tracing.url` is set. */

@@ -16,6 +16,7 @@ import type { DiskGauge } from '../env/disk-space.ts';
 import { watchAvailability, watchSizes } from './cluster-metrics.ts';
 import type { StatementStatistics } from './statement-statistics.ts';
 import { Histogram, MetricsRegistry, type Reader } from './metrics-registry.ts';
+import type { Incidents } from './incidents.ts';
 
 // The bucket bounds in seconds. They range from a point read served from memory to a long query.
 const durationBuckets = [
@@ -121,6 +122,21 @@ export class ServerMetrics {
     const { data, cluster, disk, statements } = parts;
     this.#updateSizes = watchSizes({ registry, named: this.#named }, data, disk);
     watchAvailability(registry, data.shards, cluster);
+    registry.gauge(
+      'themis_damaged_objects',
+      'Tables, indexes and logs of which this node has damaged files.',
+      () => data.integrity.status().damage.length,
+    );
+    registry.counted(
+      'themis_damage_repairs_total',
+      'Damaged ranges that were fetched from another replica.',
+      () => data.integrity.status().repairs,
+    );
+    registry.gauge(
+      'themis_scrub_last_success_timestamp_seconds',
+      'The end of the last complete scrub, in seconds since 1970. Absent if there was none since the start.',
+      () => (data.integrity.status().scrubbed_ms ?? 0) / 1000 || undefined,
+    );
     registry.counted(
       'themis_slow_queries_total',
       'Queries that took query.slowMs or longer.',
@@ -170,7 +186,7 @@ export class ServerMetrics {
     return history;
   }
 
-  watchAudit(audit: AuditLog, forwarder?: { readonly unsent: number }): void {
+  watchAudit(audit: AuditLog, incidents: Incidents, forwarder?: { readonly unsent: number }): void {
     this.registry.gauge(
       'themis_audit_unsent_entries',
       'Audit log entries not yet delivered to audit.url.',
@@ -184,7 +200,10 @@ export class ServerMetrics {
     // Create every series in advance, because a Prometheus alert on `increase` misses the first event
     // of a new series.
     for (const event of auditEvents) events.series(event);
-    audit.onEvent = (event) => events.series(event).value++;
+    audit.onEvent = (event) => {
+      events.series(event).value++;
+      incidents.note(event);
+    };
   }
 
   /** Registers the certificate metrics of a secured node. */

@@ -47,7 +47,7 @@ export async function expectRoutesOfRole(server: TestClient, role: string): Prom
       const response = await server.open(method, path.replaceAll(/\{\w+\}/g, name), sent);
       response.on('error', () => undefined).destroy();
       const isOpen = permission === 'public';
-      const isAboutAll = path.startsWith('/api/admin/verify');
+      const isAboutAll = /^\/api\/admin\/(verify|scrub|incidents)/.test(path);
       const isAllowed = namespace === 'own' && !isAboutAll && allowed[role]!.includes(permission);
       const where = `${role} ${method} ${path} in ${namespace}`;
       expect([where, response.statusCode !== 403]).toEqual([where, isOpen || isAllowed]);

@@ -219,7 +219,7 @@ export class Network {
     signal: AbortSignal,
   ): AsyncIterable<Uint8Array> {
     const source = this.#ends.get(from);
-    if (source === undefined) throw new Error('no connection');
+    if (source === undefined) throw notConnected(from, false);
     const stop = new AbortController();
     signal.addEventListener('abort', () => stop.abort(), { once: true });
     const begin = (): AsyncIterable<Uint8Array> =>
@@ -312,7 +312,7 @@ export class Network {
 }
 
 function broken(): Error {
-  return new Error('the connection broke');
+  return themisError('SNAPSHOT_GONE', { message: 'the connection broke' });
 }
 
 function notConnected(to: number, sent: boolean): Error {

@@ -2,6 +2,7 @@ import type { KvEngine } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeChanges } from '../format/change-codec.ts';
 import { rangeOf, space, type KeySpace } from '../format/keys.ts';
+import { isUnreadable } from '../contract/errors.ts';
 
 /** The most recent change in the log. */
 export interface LastChange {
@@ -55,10 +56,19 @@ export class ChangeLog {
   }
 }
 
-/** Reads the most recent change. Its timestamp is 0 if the log is empty. */
-export async function lastChange(engine: KvEngine, keys: KeySpace): Promise<LastChange> {
+/** Reads the most recent change. Its timestamp is 0 if the log is empty, and `applied` if its end is damaged. */
+export async function lastChange(
+  engine: KvEngine,
+  keys: KeySpace,
+  applied: Timestamp,
+): Promise<LastChange> {
   const range = rangeOf(keys.whole(space.change));
-  for await (const [entry] of engine.scan(range, { reverse: true, limit: 1 }))
-    return { timestamp: decodeChanges(entry!.value).timestamp };
+  try {
+    for await (const [entry] of engine.scan(range, { reverse: true, limit: 1 }))
+      return { timestamp: decodeChanges(entry!.value).timestamp };
+  } catch (error) {
+    if (isUnreadable(error)) return { timestamp: applied };
+    throw error;
+  }
   return { timestamp: 0n };
 }

@@ -1,5 +1,5 @@
 import type { Awaitable } from '@themisdb/base';
-import type { PackedRun } from '@themisdb/kv';
+import type { PackedRun, DamagedRange } from '@themisdb/kv';
 import type { Timestamp } from './transaction.ts';
 
 /**
@@ -100,6 +100,37 @@ export interface StateMachine {
   install(runs: AsyncIterable<PackedRun>): Promise<void>;
   /** Returns a snapshot for `install` that contains only the given membership. */
   emptyState(membership: Uint8Array): PackedRun;
+  readonly repair: RangeRepair;
+}
+
+/** A shard's part in repairing the damaged ranges of its own replica and of others. */
+export interface RangeRepair {
+  /** Says whose data a region of the engine holds. */
+  describe(region: Uint8Array): RegionOwner;
+  /** Whether the keys are a function of the log. They are not while a split is making its copy. */
+  isReplicated(): Promise<boolean>;
+  /**
+   * Reads the start of a range within one region, up to a size limit or to this replica's own damage.
+   * @throws DATA_CORRUPT if that start is damaged.
+   */
+  read(range: Pick<DamagedRange, 'gte' | 'lt'>): Promise<RangeCopy>;
+  /** Resolves when the repair is durable, and new transactions see it. The copy's index must have been applied. */
+  write(range: DamagedRange, copy: RangeCopy): Promise<void>;
+}
+
+export interface RegionOwner {
+  /** Such as `index "by_mail" of table "users"`. */
+  readonly name: string;
+  readonly namespace?: string | undefined;
+  readonly isDropped: boolean;
+}
+
+/** The entries of a range up to `lt`, as of a log index. */
+export interface RangeCopy {
+  readonly index: number;
+  readonly lt: Uint8Array;
+  /** A run file, or undefined if there are no entries. */
+  readonly file: Uint8Array | undefined;
 }
 
 export interface AppliedPosition {

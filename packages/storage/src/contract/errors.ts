@@ -1,4 +1,4 @@
-import { isThemisError, type ValueObject } from '@themisdb/base';
+import { isThemisError, type ValueObject, hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
 export function closingError(): Error {
@@ -54,4 +54,12 @@ export class OffendingRow {
   get row(): ValueObject {
     return this.#row;
   }
+}
+
+/**
+ * Whether a read of the engine has met a damaged file. The error is a conflict if a peer can repair the damage. The
+ * engine has reported it, so background work only has to try again later.
+ */
+export function isUnreadable(error: unknown): boolean {
+  return hasCode(error, 'DATA_CORRUPT', 'WRITE_CONFLICT');
 }

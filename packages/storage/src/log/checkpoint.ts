@@ -7,6 +7,7 @@ import { ExpiredPoints } from '../series/expired-points.ts';
 import type { StoreContext } from './context.ts';
 import { sharedFlush } from './shared-flush.ts';
 import { DroppedRows } from '../mvcc/dropped-rows.ts';
+import { isUnreadable } from '../contract/errors.ts';
 
 export interface CheckpointOptions {
   /** A checkpoint is due after this many bytes were logged. */
@@ -120,7 +121,7 @@ export class Checkpointer {
       pipeline.isLeading &&
       (this.#idempotency.hasTimedRecords ||
         this.#dropped.retained.length > 0 ||
-        (await this.#garbage.hasHistory())) &&
+        (await this.#garbage.hasHistory().catch(unlessUnreadable)) !== false) &&
       !this.#isClosed
     )
       this.#timer ??= this.#context.env.timers.after(this.#options.everyMs, () => this.#start());
@@ -133,7 +134,7 @@ export class Checkpointer {
   async #collect(): Promise<void> {
     const { pipeline } = this.#context;
     try {
-      for (const collector of this.#collectors) await collector.run();
+      for (const collector of this.#collectors) await collector.run().catch(unlessUnreadable);
     } catch (error) {
       if (!hasCode(error, 'DISK_FULL', 'NOT_LEADER', 'UNKNOWN_OUTCOME')) throw error;
       pipeline.mustBeAlive();
@@ -148,4 +149,8 @@ export class Checkpointer {
     });
     if (operations.length > 0) await engine.write(operations);
   }
+}
+
+function unlessUnreadable(error: unknown): void {
+  if (!isUnreadable(error)) throw error;
 }

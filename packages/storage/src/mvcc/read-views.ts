@@ -122,6 +122,11 @@ export class ReadViews {
     this.replace(next);
   }
 
+  /** Replaces the current view by an equal one with a new engine snapshot, unless a write is about to replace it. */
+  renew(same: ReadView): void {
+    if (!this.#isFrozen) this.replace(same);
+  }
+
   /**
    * Like `publish`, after a Raft snapshot was installed or the data was deleted. The index may go
    * backwards.

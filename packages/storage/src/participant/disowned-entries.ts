@@ -6,6 +6,7 @@ import { hasToken } from '../format/owned-ranges.ts';
 import { RingFinder, tokenOfKey } from '../format/ring-keys.ts';
 import type { ReadView } from '../mvcc/read-views.ts';
 import type { ShardContext } from '../commit/context.ts';
+import { isUnreadable } from '../contract/errors.ts';
 
 const retryMs = 1000;
 
@@ -72,7 +73,7 @@ export class DisownedEntries {
         if (await this.#deleteAll()) this.#lastIndex = views.current.index;
         return;
       } catch (error) {
-        if (!hasCode(error, 'DISK_FULL')) throw error;
+        if (!hasCode(error, 'DISK_FULL') && !isUnreadable(error)) throw error;
         await env.timers.sleep(retryMs);
       }
     }

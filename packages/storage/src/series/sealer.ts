@@ -6,6 +6,7 @@ import { keyBytes, keyText, metaName, ownerOf, type KeyText } from '../format/ke
 import type { ReadView } from '../mvcc/read-views.ts';
 import type { BuiltCommand, ShardState } from '../mvcc/shard-state.ts';
 import { sealSeries } from './seal-series.ts';
+import { isUnreadable } from '../contract/errors.ts';
 
 /** A series is compacted (sealed) once it has this many uncompacted points or blocks. */
 const freshPointsMax = 1024;
@@ -85,7 +86,7 @@ export class Sealer {
     } catch (error) {
       // After a transient error, the blocks stay uncompacted until a later write triggers compaction. Reads
       // are still correct.
-      if (!hasCode(error, ...transientErrors)) pipeline.fail(error);
+      if (!hasCode(error, ...transientErrors) && !isUnreadable(error)) pipeline.fail(error);
     } finally {
       this.#due.clear();
     }

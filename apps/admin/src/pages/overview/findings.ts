@@ -63,6 +63,10 @@ const german: Readonly<
     `Die Uhr von Knoten ${subject} weicht um ${value.toLocaleString('de')} s ab`,
     'Der Knoten arbeitet mit der Clusterzeit weiter. Die Zeitsynchronisation (NTP) des Rechners prüfen.',
   ],
+  DataDamaged: ({ subject }) => [
+    `Knoten ${subject} hat beschädigte Dateien`,
+    '"themisdb doctor" zeigt Administratoren, welche Daten betroffen sind.',
+  ],
   RetentionHeld: ({ subject }) => [
     `Knoten ${subject} löscht abgelaufene Daten vorerst nicht`,
     'Das folgt auf eine Ausfallzeit oder einen Sprung der Uhr. Stimmt die Zeit, "themisdb clock confirm" ausführen.',

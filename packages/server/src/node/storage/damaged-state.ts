@@ -6,6 +6,9 @@ import { themisError } from '@themisdb/protocol';
  * and must be replaced with a copy from a peer.
  */
 const mark = 'state.damaged';
+/** The marker has this name once the damaged files are set aside, and until every shard has been fetched. */
+const rebuildingMark = 'state.rebuilding';
+const oldPrefix = 'state.old-';
 
 /**
  * Called before the process exits because of a damaged engine. The next start fetches the state from a
@@ -24,10 +27,16 @@ export interface Opened<Engine, Parts> {
 }
 
 /**
- * Opens the engine and the components built on it. If the engine is damaged or was marked as damaged, it
- * is deleted and everything is opened again with `rebuild` set, which fetches the state from a peer. The
- * log is kept, because without it the node would lose its Raft votes and entries and would have to
- * rejoin as a new node.
+ * Opens the engine and the components built on it. A damaged engine is rebuilt beside its old files:
+ *
+ * 1. Rename `state/` to `state.old-N/`, and then the marker to `state.rebuilding`.
+ * 2. Open a new engine with `rebuild` set, which fetches each shard that it lacks from a peer.
+ * 3. Once all shards are verified and durable, remove the old files, and then the marker.
+ *
+ * After a crash, the next start repeats the step. The log is kept, because without it the node would lose its Raft
+ * votes and entries and would have to rejoin as a new node.
+ *
+ * @throws DISK_FULL if the disk has no room for both copies.
  */
 export async function openOrRebuild<Engine extends { close(): Promise<void> }, Parts>(
   env: Pick<Env, 'disk' | 'log'>,
@@ -35,23 +44,40 @@ export async function openOrRebuild<Engine extends { close(): Promise<void> }, P
   openOn: (engine: Engine, rebuild: boolean) => Promise<Parts>,
 ): Promise<Opened<Engine, Parts>> {
   const { disk, log } = env;
-  if (!(await disk.exists(mark))) {
-    try {
-      return await openBoth(openEngine, (engine) => openOn(engine, false));
-    } catch (error) {
-      if (!hasCode(error, 'DATA_CORRUPT')) throw error;
-      log.write('error', 'the engine is damaged; its state is fetched from a peer', {
-        reason: error.message,
+  const isMarked = await disk.exists(mark);
+  if (isMarked) await setAside(disk);
+  const rebuild = await disk.exists(rebuildingMark);
+  let opened: Opened<Engine, Parts>;
+  try {
+    opened = await openBoth(openEngine, (engine) => openOn(engine, rebuild));
+  } catch (error) {
+    if (rebuild && hasCode(error, 'DISK_FULL'))
+      throw themisError('DISK_FULL', {
+        message: `the disk has no room to rebuild the damaged data beside its old copy; enlarge the disk, or delete ${oldPrefix}* in the data folder once themisdb scrub shows that the other nodes are intact`,
+        cause: error,
       });
-      await markDamaged(disk);
-    }
+    if (isMarked || !hasCode(error, 'DATA_CORRUPT')) throw error;
+    log.write('error', 'the engine is damaged; its state is fetched from a peer', {
+      reason: error.message,
+    });
+    await markDamaged(disk);
+    return await openOrRebuild(env, openEngine, openOn);
   }
-  await disk.remove('state');
-  const opened = await openBoth(openEngine, (engine) => openOn(engine, true));
-  await disk.remove(mark);
+  if (!rebuild) return opened;
+  for (const name of await disk.list('')) if (name.startsWith(oldPrefix)) await disk.remove(name);
+  await disk.remove(rebuildingMark);
   await disk.syncDirectory('');
   log.write('info', 'the state was fetched from a peer', {});
   return opened;
+}
+
+async function setAside(disk: Disk): Promise<void> {
+  let number = 1;
+  while (await disk.exists(oldPrefix + number)) number++;
+  if (await disk.exists('state')) await disk.rename('state', oldPrefix + number);
+  await disk.syncDirectory('');
+  await disk.rename(mark, rebuildingMark);
+  await disk.syncDirectory('');
 }
 
 /**
@@ -62,10 +88,11 @@ export async function openOrFailIfCorrupt<Engine extends { close(): Promise<void
   openEngine: () => Promise<Engine>,
   openOn: (engine: Engine, rebuild: boolean) => Promise<Parts>,
 ): Promise<Opened<Engine, Parts>> {
-  if (await disk.exists(mark)) {
-    throw themisError('DATA_CORRUPT', {
-      message: `the data was found to be damaged earlier (see the file ${mark}), and cluster.peers has no other node to fetch it from`,
-    });
+  for (const name of [mark, rebuildingMark]) {
+    if (await disk.exists(name))
+      throw themisError('DATA_CORRUPT', {
+        message: `the data was found to be damaged earlier (see the file ${name}), and cluster.peers has no other node to fetch it from`,
+      });
   }
   return openBoth(openEngine, (engine) => openOn(engine, false));
 }

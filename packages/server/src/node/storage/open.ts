@@ -12,7 +12,7 @@ import {
   type Database,
   type DatabaseLimits,
 } from '@themisdb/database';
-import { defaultNamespace } from '@themisdb/protocol';
+import { defaultNamespace, themisError } from '@themisdb/protocol';
 import {
   innerRegionBytes,
   keyOfInner,
@@ -64,6 +64,7 @@ import { openNew, openOrRebuild, openOrFailIfCorrupt } from './damaged-state.ts'
 import { makeMemoryWal } from './memory-wal.ts';
 import { NodeShards, type ShardMember } from './node-shards.ts';
 import type { NodeData } from '../../contract/node-data.ts';
+import { Integrity, type ScrubOptions } from './integrity.ts';
 
 export interface OpenOptions {
   /** The namespace in which names are looked up. Default `default`. */
@@ -101,6 +102,8 @@ export interface OpenDataOptions extends OpenOptions {
   readonly replication?: Omit<NodeReplicasOptions, 'env' | 'engine' | 'wal'> | undefined;
   /** The longest time that the catalog may take to catch up. Default 5000. */
   readonly leaderWaitMs?: number | undefined;
+  /** Default: no periodic scrub. */
+  readonly scrub?: ScrubOptions | undefined;
   /** Only a restore may open a folder that is marked as half restored. */
   readonly isRestoring?: boolean | undefined;
   /**
@@ -197,9 +200,11 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   };
   const options = { ...given, rules: given.rules ?? cipher.rules(rulesWithExpressions(env)) };
   if (!isMemory) await mustMatchProcessCount(env.disk, 1);
+  const integrity = new Integrity(env, given.scrub);
   const openEngine = async (): Promise<KvEngine> => {
     const engine =
-      options.openEngine?.() ?? (isMemory ? makeMemoryEngine() : openRocks(env, memory, reserve));
+      options.openEngine?.() ??
+      (isMemory ? makeMemoryEngine() : openRocks(env, memory, reserve, integrity));
     const layers = {
       ...regions,
       folder: 'state/runs',
@@ -213,13 +218,13 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   };
   const openOn = (engine: KvEngine, rebuild: boolean): Promise<OnEngine> =>
     openReplicasOn(env, engine, { ...options, rebuild, memory, reserve });
-  // A damaged engine is discarded only if other nodes have replicas of its shards.
+  // A damaged engine is rebuilt only if other nodes have replicas of its shards.
   const hasCopies = hasPeers && options.member?.replicas !== 1;
   const openAll = isMemory ? openNew : hasCopies ? openOrRebuild : openOrFailIfCorrupt;
   const { engine, parts } = await openAll(env, openEngine, openOn);
   await version.save();
   if (disk !== undefined) await removeSortFiles(disk);
-  const { wal, held } = parts;
+  const { wal, held, host } = parts;
   const shards = held.replicas;
   const firstMap = equalArcs(held.first ?? held.count);
   const replica = shards.get(1)!;
@@ -244,6 +249,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   });
   await clock.start();
   await reserve?.start(() => engine.approximateSize({}));
+  integrity.start(engine, host);
   const isLeading = (): boolean => given.isRestoring !== true && replica.status().role === 'leader';
   const expiry = new Expiry({ store, env, isLeading });
   return {
@@ -255,6 +261,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     replica,
     coordinator: store,
     reserve,
+    integrity,
     get isManaged() {
       return held.isSharded;
     },
@@ -284,6 +291,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     },
     close: async () => {
       expiry.close();
+      await integrity.close();
       await queries.spill?.close();
       await held.close();
       await store.close();
@@ -319,6 +327,7 @@ function localShards(replicas: ReadonlyMap<number, Replica>): ReadonlyMap<number
 interface OnEngine {
   readonly wal: Wal;
   readonly held: NodeShards;
+  readonly host: NodeReplicas;
 }
 
 async function openReplicasOn(
@@ -338,6 +347,7 @@ async function openReplicasOn(
     shards: wanted,
   } = options;
   const segments = reserve && { segmentBytes: reserve.bufferBytes / 2 };
+  if (!isMemory && options.openLog === undefined) await mustHaveLog(env, engine);
   const held = await NodeShards.find({ disk: isMemory ? undefined : env.disk, wanted, member });
   const wal = await (options.openLog?.() ??
     (isMemory ? makeMemoryWal() : openWal(env, { directory: 'log', ...segments })));
@@ -378,11 +388,21 @@ async function openReplicasOn(
     };
     const onDisk = { diskAdmission: reserve, checkpointBytes: reserve?.bufferBytes };
     await held.open(replicas, { ...shared, ...onDisk, ...options.replicaOptions }, env.log);
-    return { wal, held };
+    return { wal, held, host: replicas };
   } catch (error) {
     await wal.close();
     throw error;
   }
+}
+
+/** The log is created before the engine gets its first key. @throws LOG_CORRUPT */
+async function mustHaveLog({ disk }: Env, engine: KvEngine): Promise<void> {
+  if ((await disk.list('log')).length > 0) return;
+  for await (const _ of engine.scan({}, { limit: 1, keysOnly: true }))
+    throw themisError('LOG_CORRUPT', {
+      message:
+        'the data folder has state/, but log/ is missing or empty, so the latest commits may be lost; put log/ back, restore a backup, or replace this node of the cluster',
+    });
 }
 
 /** Returns the `Env` in the options, or else creates a real one for the folder. */
@@ -409,6 +429,7 @@ function openRocks(
   env: Env,
   memory: MemoryPlan,
   reserve: DiskReserve | undefined,
+  integrity: Integrity,
 ): Promise<KvEngine> {
   return openRocksDB({
     path: env.disk.nativePath('state'),
@@ -417,6 +438,7 @@ function openRocks(
     findsDeletedRanges: reserve?.isNear === true,
     regionPrefixBytes: ownedPrefixBytes,
     regionBytes: innerRegionBytes(regions.regionBytes),
+    onDamage: (error) => integrity.noteEngineDamage(error),
     isRow: (key) => isRecordKey(keyOfInner(key)),
   });
 }

@@ -54,6 +54,7 @@ import {
 } from './segment-store.ts';
 import { Deletions } from './slot-sets.ts';
 import { indexedAs } from '../../catalog/index-info.ts';
+import { isUnreadable } from '../../contract/errors.ts';
 
 export interface SegmentedIndexDeps extends SegmentStoreDeps {
   readonly keys: KeySpace;
@@ -87,6 +88,7 @@ const readBatchEntries = 256;
 /** An index without writes for this long is idle. It then also seals segments with `idleFill` of the usual size. */
 const tidyMs = 2000;
 const idleFill = 1 / 8;
+const unrepairedRetryMs = 60_000;
 const retryMsMin = 500;
 const retryMsMax = 60_000;
 const progressEveryMs = 5000;
@@ -403,6 +405,13 @@ export class SegmentedIndex {
     this.follow();
   }
 
+  /** Starts over once the damaged records may have been repaired. */
+  async #rebuildLater(error: unknown): Promise<void> {
+    const delayMs = hasCode(error, 'DATA_CORRUPT') ? unrepairedRetryMs : retryMsMin;
+    await this.#deps.env.timers.sleep(delayMs, this.#delays.signal).catch(() => undefined);
+    if (!this.store.isStopped) this.#deps.onDamaged(String(error));
+  }
+
   /** Repeats `work` with a growing delay until it succeeds, the index is stopped, or the error is permanent. */
   async #retrying(message: string, work: () => Promise<void>): Promise<void> {
     const { env, collection, index } = this.#deps;
@@ -415,6 +424,7 @@ export class SegmentedIndex {
         const fields = { collection: collection.name, index: index.name, error: String(error) };
         if (!hasCode(error, 'STORE_FAILED'))
           env.log.write(mayPass ? 'warn' : 'error', message, fields);
+        if (isUnreadable(error)) return await this.#rebuildLater(error);
         if (!mayPass) return this.stop(error as Error);
         await env.timers.sleep(delayMs, this.#delays.signal).catch(() => undefined);
         if (this.store.isStopped) return;

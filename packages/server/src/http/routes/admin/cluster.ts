@@ -88,6 +88,10 @@ const status = {
       'Present if the clock of the machine differs from cluster time by more than `cluster.maxClockOffsetMs`.',
   }),
   retention_held_ms: z.int().meta({ description: 'Present while retention is held back.' }),
+  damaged: z
+    .int()
+    .optional()
+    .meta({ description: 'The number of tables and indexes of which the node has damaged files.' }),
   certificate_days: z
     .int()
     .meta({ description: 'Whole days until the certificate of the node expires.' }),

@@ -63,6 +63,7 @@ export function ownStatus(
     ...nodeStatus({ ...parts, audit: { ...audit.head, opened_ms: audit.openedMs } }),
     ...growth.sharded?.report(),
     disk: disk?.read(),
+    damaged: data.integrity.status().damage.length || undefined,
     clock_offset_ms: data.clock.isOffset ? data.clock.offsetMs : undefined,
     retention_held_ms: data.clock.heldMs > 0 ? data.clock.heldMs : undefined,
     certificate_days:

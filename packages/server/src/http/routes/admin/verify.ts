@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { here } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
+import { fromAllNodes, unreachableSchema } from '../../../requests/node-reports.ts';
 
 const fault = z.object({
   collection: z.string(),
@@ -25,7 +26,70 @@ const checked = z.object({
   faults: z.array(fault),
 });
 
+const incidents = z
+  .object({
+    nodes: z.array(
+      z.object({
+        id: z.int(),
+        damage: z.array(
+          z.object({
+            data: z.string().meta({ description: 'Such as `table "orders"`.' }),
+            namespace: z.string().optional(),
+            shard_id: z.string().optional(),
+            file: z.string(),
+            is_lost: z.boolean().meta({ description: 'Whether no other node can supply it.' }),
+          }),
+        ),
+        repairs: z.int().meta({ description: 'Damaged ranges that were fetched since the start.' }),
+        is_scrubbing: z.boolean(),
+        scrubbed_ms: z
+          .int()
+          .optional()
+          .meta({ description: 'The end of the last complete scrub.' }),
+        restarts: z.int().meta({ description: 'Within 30 minutes, and at most 3.' }),
+        server_error_share: z
+          .number()
+          .meta({ description: 'Of five minutes, if the errors began earlier.' }),
+        events: z
+          .record(z.string(), z.int())
+          .meta({ description: 'The audit events of 15 minutes.' }),
+        audit_unsent: z.int(),
+      }),
+    ),
+    unreachable: unreachableSchema,
+  })
+  .meta({ id: 'Incidents' });
+
+function incidentsRoute(
+  method: 'GET' | 'POST',
+  report: 'incidents' | 'scrub',
+  summary: string,
+): Route {
+  return defineRoute({
+    tag: 'cluster',
+    method,
+    path: `/api/admin/${report}`,
+    permission: 'server:observe',
+    runs: here,
+    summary,
+    description: 'The response names tables, so the permission is needed for all namespaces.',
+    responses: { 200: { description: 'The present state of each node.', schema: incidents } },
+    errors: [],
+    async handle({ services, principal }) {
+      mustBeAllowed({ principal, namespace: allNamespaces }, 'server:observe', services.isAllowed);
+      const { found, unreachable } = await fromAllNodes(services, report);
+      return json(200, { nodes: found, unreachable });
+    },
+  });
+}
+
 export const verifyRoutes: readonly Route[] = [
+  incidentsRoute(
+    'GET',
+    'incidents',
+    'List the damaged files and the recent failures of all nodes.',
+  ),
+  incidentsRoute('POST', 'scrub', 'Begin to verify the checksums of all data files, on all nodes.'),
   defineRoute({
     tag: 'cluster',
     method: 'POST',

@@ -1,0 +1,106 @@
+import type { IncidentsBody } from '@themisdb/protocol';
+import { byEffort } from '@themisdb/testing/effort';
+import { expect, test } from 'vitest';
+import type { ServerCluster } from './servers/server-cluster.ts';
+import type { SqlConnection } from './sql/connection.ts';
+import { countersIn, withSqlCluster } from './testing/sql-cluster.ts';
+import type { SimServer } from './world/sim-server.ts';
+
+const rows = 120;
+const textOf = (id: number): string => `row ${id} `.padEnd(300, 'x');
+const total = 'SELECT sum(length(v)) FROM big';
+
+async function load(sql: SqlConnection, first = 0): Promise<void> {
+  await sql.query('CREATE TABLE IF NOT EXISTS big (id int PRIMARY KEY, v text)');
+  const lines = Array.from({ length: rows }, (_, n) => `${first + n}\t${textOf(first + n)}\n`);
+  await sql.query('COPY big FROM STDIN', lines.join(''));
+}
+
+/** Flips a bit in the block of a row, which has no other row. Returns the path of its file. */
+function damageRow({ env: { disk } }: SimServer, id: number): string {
+  const found = disk
+    .files()
+    .filter(({ path }) => path.endsWith('.run'))
+    .map(({ path }) => ({ path, at: Buffer.from(disk.peek(path)).indexOf(textOf(id)) }))
+    .filter(({ at }) => at >= 0);
+  for (const { path, at } of found) disk.flipBit(path, at, 0);
+  return found.at(-1)!.path;
+}
+
+async function scrub(cluster: ServerCluster): Promise<IncidentsBody['nodes']> {
+  await cluster.client().request('POST', '/api/admin/scrub');
+  await cluster.sleep(3000);
+  return (await cluster.client().request<IncidentsBody>('GET', '/api/admin/incidents')).nodes;
+}
+
+test('a query that meets damage on another node gets its result, and no node stops', () =>
+  withSqlCluster({ shards: 3 }, async ({ cluster, leader, followers, connect }) => {
+    await load(await connect(leader));
+    await cluster.sleep(1000);
+    for (let id = 0; id < rows; id += 5) damageRow(leader, id);
+    for (const server of [...followers, leader])
+      expect((await (await connect(server)).query(total)).rows).toEqual([[String(300 * rows)]]);
+    for (const { id, damage, repairs } of await scrub(cluster))
+      expect([damage, repairs > 0]).toEqual([[], id === leader.id]);
+  }));
+
+test.each(Array.from({ length: byEffort(1, 3, 30) }, (_, n) => n + 1))(
+  'nothing is lost under load while each row has one readable copy, seed %i',
+  (seed) =>
+    withSqlCluster(
+      { seed, latencyMs: [0.5, 5], engineMs: 5 },
+      async ({ cluster, leader, connect }) => {
+        const { servers, prng } = cluster;
+        const sql = await connect(leader);
+        await load(sql);
+        // A merge writes a block for each row.
+        for (const first of [1000, 2000, 3000]) await load(sql, first);
+        await cluster.sleep(5000);
+        for (let id = 0; id < rows; id += 3)
+          for (const server of prng.shuffle([...servers]).slice(1)) damageRow(server, id);
+        const scrubbing = scrub(cluster);
+        for (let id = 0; id < 40; id++)
+          await sql.query(
+            id % 2 === 0
+              ? `DELETE FROM big WHERE id = ${id}`
+              : `UPDATE big SET v = v || 'y' WHERE id = ${id}`,
+          );
+        await scrubbing;
+        for (const { damage, repairs } of await scrub(cluster))
+          expect([damage, repairs > 0]).toEqual([[], true]);
+        for (const server of servers) {
+          const own = await connect(server);
+          await own.query("SET themis.consistency = 'eventual'");
+          expect((await own.query(total)).rows).toEqual([[String(300 * (4 * rows - 20) + 20)]]);
+        }
+      },
+    ),
+);
+
+test.each([
+  [1, 'a bad bit'],
+  [1, 'a missing file'],
+  [3, 'a bad bit'],
+])('%i node(s) without an intact copy start, and lose only the table with %s', (nodes, fault) =>
+  withSqlCluster({ nodes }, async ({ cluster, connect }) => {
+    const { servers } = cluster;
+    await load(await connect(servers[0]!));
+    await cluster.sleep(1000);
+    for (const server of servers) {
+      await server.shutDown(100);
+      const path = damageRow(server, 7);
+      if (fault === 'a missing file') await server.env.disk.remove(path);
+      server.start();
+      while (!(await cluster.isReady(server))) await cluster.sleep(100);
+    }
+    const sql = await connect(servers[0]!);
+    await expect(sql.query(total)).rejects.toThrow(/^XX001 table "big" cannot be read/);
+    for (const { damage } of await scrub(cluster))
+      expect(damage).toMatchObject([{ data: 'table "big"', namespace: 'default', is_lost: true }]);
+    expect(await countersIn(sql)).toEqual([0, 0, 0]);
+    await sql.query('DROP TABLE big');
+    await load(sql);
+    expect((await sql.query(total)).rows).toEqual([[String(300 * rows)]]);
+    for (const { damage } of await scrub(cluster)) expect(damage).toEqual([]);
+  }),
+);

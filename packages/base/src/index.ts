@@ -32,3 +32,4 @@ export { TimeSlice } from './time-slice.ts';
 export * from './lists.ts';
 export * from './retry.ts';
 export { collatorOf, compareCollated, localeAttribute } from './collation.ts';
+export { thresholds, type Thresholds } from './thresholds.ts';

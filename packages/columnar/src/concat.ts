@@ -1,4 +1,4 @@
-import { ByteWriter, isArray, viewOf, type Value } from '@themisdb/base';
+import { ByteWriter, isArray, thresholds, viewOf, type Value } from '@themisdb/base';
 import {
   Coded,
   Constant,
@@ -9,8 +9,6 @@ import {
   Values,
   type Vector,
 } from './vectors.ts';
-
-const dictionaryMax = 8192;
 
 /** Chooses a vector for values, which must not be changed afterwards. */
 export function vectorOf(values: readonly Value[]): Vector {
@@ -139,9 +137,9 @@ function asCoded(parts: readonly Vector[], length: number): Vector | undefined {
       for (let i = 0; i < part.length; i++)
         codes[to++] = (mapping[part.codes[i]!] ||= codeOf(part.at(i)) + 1) - 1;
     } else
-      for (let i = 0; i < part.length && dictionary.length <= dictionaryMax; i++)
+      for (let i = 0; i < part.length && dictionary.length <= thresholds.dictionaryMax; i++)
         codes[to++] = codeOf(part.at(i));
-    if (dictionary.length > dictionaryMax) return undefined;
+    if (dictionary.length > thresholds.dictionaryMax) return undefined;
   }
   return new Coded(codes, dictionary);
 }

@@ -1,4 +1,4 @@
-import { ByteWriter } from '@themisdb/base';
+import { ByteWriter, thresholds } from '@themisdb/base';
 
 /** Returns the array, or a longer copy, with room for `length` elements. */
 export function grown<List extends Int32Array | Float64Array>(
@@ -51,8 +51,6 @@ class Slots {
 }
 
 const noBits = new Int32Array();
-/** For fewer rows, the filter is not worth building. */
-const filteredRowsMin = 256;
 
 const double = new Float64Array(1);
 const halves = new Int32Array(double.buffer);
@@ -107,7 +105,7 @@ export class NumberTable {
   /** Returns the id of each row. That of an unknown tuple is -1, unless it is added. */
   ids(columns: readonly Float64Array[], adds: boolean, out: Int32Array): Int32Array {
     const first = columns[0];
-    if (adds || first === undefined || out.length < filteredRowsMin) {
+    if (adds || first === undefined || out.length < thresholds.filteredRowsMin) {
       if (columns.length === 1)
         for (let i = 0; i < out.length; i++) out[i] = this.#singleAt(first!, i, adds);
       else for (let i = 0; i < out.length; i++) out[i] = this.#idAt(columns, i, adds);

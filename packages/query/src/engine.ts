@@ -7,6 +7,7 @@ import {
   rejecting,
   settle,
   ThemisError,
+  thresholds,
   throwIfAborted,
   type Awaitable,
   type Holder,
@@ -55,7 +56,6 @@ export const defaultQueryLimits: QueryLimits = {
   memoryBytesMax: 512 * 1024 * 1024,
   memoryBytesTotalMax: 1024 * 1024 * 1024,
   spillBytesMax: 64 * 1024 * 1024 * 1024,
-  spillThresholdBytes: Infinity,
   runtimeMsMax: 10 * 60 * 1000,
   rowsMax: 100_000_000,
   textLengthMax: 4 * 1024 * 1024,
@@ -109,7 +109,7 @@ class Engine implements QueryEngine {
     this.#limits = { ...defaultQueryLimits, ...options.limits };
     this.#scheduler = new QueryScheduler(options.env.timers, options.onTimeSlice);
     this.memory = new Quota(this.#limits.memoryBytesTotalMax, memoryShare);
-    const { spillBytesMax, spillThresholdBytes } = this.#limits;
+    const { spillBytesMax, spillThresholdBytes = thresholds.spillThresholdBytes } = this.#limits;
     if (options.spill !== undefined && spillBytesMax > 0) {
       const space = new Quota(spillBytesMax, memoryShare);
       this.spill = new SpillFolder(options.spill, space, spillThresholdBytes);
@@ -410,7 +410,10 @@ class Engine implements QueryEngine {
       deadlineMs: startMs + maxRuntimeMs,
       rowsMax: Math.min(positiveOr(options.maxRows, 'maxRows', Infinity), this.#limits.rowsMax),
       batchSize: Math.trunc(positiveOr(options.batchSize, 'batchSize', 1000)),
-      batchRows: Math.min(1000, Math.trunc(positiveOr(options.batchSize, 'batchSize', 1000))),
+      batchRows: Math.min(
+        thresholds.batchRows,
+        Math.trunc(positiveOr(options.batchSize, 'batchSize', thresholds.batchRows)),
+      ),
       failOnWarning: options.failOnWarning === true,
       maxWarningCount: options.maxWarningCount ?? 10,
       conflictRetriesMax: this.#limits.conflictRetriesMax,

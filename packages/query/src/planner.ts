@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache';
-import { equalValues, isArray, typeRank, type Clock, type Value } from '@themisdb/base';
+import { equalValues, isArray, thresholds, typeRank, type Clock, type Value } from '@themisdb/base';
 import { parse, type Query } from '@themisdb/aql';
 import { isReadByQuery, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import type { PlannedIndexKind } from '@themisdb/models';
@@ -395,7 +395,7 @@ export class Planner {
         other.catalogVersion === entry.catalogVersion &&
         other.sampled.every((stamp) => this.samples.isCurrent(stamp)),
     );
-    this.#cache.set(key, [entry, ...others].slice(0, variantsMax));
+    this.#cache.set(key, [entry, ...others].slice(0, thresholds.planVariantsMax));
   }
 }
 
@@ -452,9 +452,6 @@ function allParams(params: Params, { literals }: CachedPlan, { step }: StepReque
 function forCatalog(key: string, catalog: Catalog): string {
   return catalog.isPartial === true ? `\u0001${catalogKey(catalog)}\u0001${key}` : key;
 }
-
-/** The maximum number of plans cached per query text, for different parameters. */
-const variantsMax = 8;
 
 function flagsOf(request: StepRequest): number {
   const { options } = request;

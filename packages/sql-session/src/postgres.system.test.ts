@@ -1,4 +1,5 @@
 import { afterAll, describe, expect, test } from 'vitest';
+import { drawThresholds } from '@themisdb/testing';
 import { seedsByEffort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
 import {
@@ -42,7 +43,8 @@ describe('the same as PostgreSQL', needs('PostgreSQL', postgres !== undefined), 
     'random queries, seed %i',
 
     async (seed) => {
-      const setups = [{ shards: seed % 2 === 0 ? 1 : 3 }, ...spilling];
+      const shards = seed % 2 === 0 ? 1 : 3;
+      const setups = [{ shards }, { shards, thresholds: drawThresholds(seed) }, ...spilling];
       expect((await postgres!.differences(randomStatements(seed), setups)).join('\n')).toBe('');
     },
   );

@@ -1,4 +1,4 @@
-import { MemoryBudget, type Env } from '@themisdb/base';
+import { MemoryBudget, thresholds, type Env } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
 import { loadTokenHash } from '@themisdb/sharding';
 import type { IndexInfo } from '@themisdb/catalog';
@@ -70,7 +70,7 @@ export interface OpenMachineOptions {
    * none.
    */
   readonly columnCacheBytes?: number | MemoryBudget | undefined;
-  /** The rows in a segment of the column cache. Default 8,192. */
+  /** Replaces `Thresholds.segmentRows` for this store. */
   readonly segmentRows?: number | undefined;
   /** Whether the disk is memory, so that writing evicted columns to it would free nothing. */
   readonly isInMemory?: boolean;
@@ -148,7 +148,8 @@ function makeContext(
   const views = new ReadViews(new ReadView(engine, { index, timestamp, catalog }));
   const catalogs = new CatalogHistory();
   catalogs.restart(index, catalog);
-  const limits = { ...defaultLimits, ...options.limits };
+  const { bulkBytesMin, sortBytes } = thresholds;
+  const limits = { ...defaultLimits, bulkBytesMin, sortBytes, ...options.limits };
   const indexKinds = new IndexKinds(options.indexKinds);
   const encoders = new WeakMap<IndexInfo, EntryEncoder>();
   // The pipeline and the sealer need the context themselves, so they are added to it afterwards.

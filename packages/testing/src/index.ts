@@ -1,2 +1,3 @@
 export * from './datadriven.ts';
 export * from './sim/index.ts';
+export * from './thresholds.ts';

@@ -1,4 +1,5 @@
-import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
+import type { Thresholds } from '@themisdb/base';
+import type { KvEngine } from '@themisdb/kv';
 import { checkCollectionSpec } from '@themisdb/models';
 import { EphemeralCipher, RootKeys } from '@themisdb/pki';
 import { defaultNamespace } from '@themisdb/protocol';
@@ -11,7 +12,8 @@ import {
 import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards, type LocalShards } from '@themisdb/coordinator/testing';
 import type { Retention, StoreLimits } from '@themisdb/storage';
-import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { openTestEngine } from '@themisdb/storage/testing';
+import { makeSimEnv, withThresholds, type SimEnv } from '@themisdb/testing';
 import { openWal, type Wal } from '@themisdb/wal';
 import type { Authorizer } from '../access/permission.ts';
 import type { RoleDirectory } from '../access/role-directory.ts';
@@ -40,6 +42,8 @@ export interface TestDatabaseOptions {
   readonly limits?: Partial<StoreLimits>;
   /** With the default of 31, even a few rows are processed as vectors. */
   readonly segmentRows?: number;
+  /** They hold while `withDatabase` runs. If set, the engine has sorted runs and queries can spill, as on a server. */
+  readonly thresholds?: Partial<Thresholds>;
 }
 
 export interface TestFiles {
@@ -64,8 +68,10 @@ export async function openTestDatabase(
   { shards = 1, rootKeys, isAllowed, roles, ...options }: TestDatabaseOptions = {},
 ): Promise<TestDatabase> {
   const cipher = new DocumentCipher(rootKeys);
-  const { files = { engine: makeMemoryEngine(), directory: `wal-${env.prng.between(0, 1e9)}` } } =
-    options;
+  const files = options.files ?? {
+    engine: await openTestEngine(env, options.thresholds !== undefined),
+    directory: `wal-${env.prng.between(0, 1e9)}`,
+  };
   const rules = cipher.rules(rulesWithExpressions(env));
   const wal = await openWal(env, { directory: files.directory });
   const storage = await openLocalShards(
@@ -76,7 +82,7 @@ export async function openTestDatabase(
       rules,
       indexKinds,
       limits: options.limits,
-      segmentRows: options.segmentRows ?? 31,
+      segmentRows: options.segmentRows ?? (options.thresholds === undefined ? 31 : undefined),
       retention: options.retention,
     },
     shards,
@@ -93,8 +99,8 @@ export async function openTestDatabase(
         store,
         env,
         ...(options.onFinish && { onFinish: options.onFinish }),
-        ...(options.queryLimits && {
-          limits: options.queryLimits,
+        ...((options.queryLimits ?? options.thresholds) && {
+          limits: options.queryLimits ?? {},
           spill: { disk: env.disk, log: env.log, cipher: new EphemeralCipher() },
         }),
       }),
@@ -131,11 +137,13 @@ export function withDatabase(
   body: (test: TestDatabase) => Promise<void>,
 ): Promise<void> {
   const env = makeSimEnv(1);
-  return env.run(async () => {
-    const test = await openTestDatabase(env, options);
-    await body(test);
-    await test.open.close();
-  });
+  return withThresholds(options.thresholds ?? {}, () =>
+    env.run(async () => {
+      const test = await openTestDatabase(env, options);
+      await body(test);
+      await test.open.close();
+    }),
+  );
 }
 
 /** Root keys for tests. Each key consists of one repeated byte. */

@@ -1,4 +1,4 @@
-import { isArray, type Value } from '@themisdb/base';
+import { isArray, thresholds, type Value } from '@themisdb/base';
 import {
   children,
   type ArrayTest,
@@ -36,15 +36,13 @@ export function compileExpansion(node: Expansion, compiler: Compiler): Code {
     // Short arrays take a fast path, which is left if the time slice ends. When a paused expression is
     // evaluated again, the slow path is always used, because that evaluation must not depend on timing
     // (see `runtime/steps.ts`).
-    if (values.length <= shortLengthMax && context.replayLog === undefined) {
+    if (values.length <= thresholds.unpausedLengthMax && context.replayLog === undefined) {
       const progress: Progress = { at: 0, skip: bounds.offset, out: [] };
       if (takeElements(taking, progress)) return progress.out;
     }
     return settle(expand(taking, bounds.offset), context);
   });
 }
-
-const shortLengthMax = 64;
 
 /**
  * Charges memory for projected values. Functions only charge large results, but an expansion may retain millions of

@@ -1,4 +1,4 @@
-import { isArray, type Value } from '@themisdb/base';
+import { isArray, thresholds, type Value } from '@themisdb/base';
 import type { ArrayComparison, Quantifier, Satisfies } from '@themisdb/aql';
 import { dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { comparisonTest } from './compare.ts';
@@ -33,7 +33,7 @@ class Matches {
   ): boolean {
     // Skip the fast path when a paused expression is evaluated again, because that evaluation must not
     // depend on timing (see `runtime/steps.ts`).
-    if (values.length <= shortLengthMax && context.replayLog === undefined) {
+    if (values.length <= thresholds.unpausedLengthMax && context.replayLog === undefined) {
       const decided = this.#continue({ values, test, at: 0, matches: 0 }, context);
       if (decided !== undefined) return decided;
     }
@@ -82,8 +82,6 @@ function testNext(counting: Counting): void {
   if (counting.test(counting.values[counting.at]!)) counting.matches++;
   counting.at++;
 }
-
-const shortLengthMax = 64;
 
 export function compileQuantifier(node: Quantifier | undefined, compiler: Compiler): Quantified {
   const any = new Matches({ min: 1, max: Infinity });

@@ -1,8 +1,9 @@
+import { thresholds } from '@themisdb/base';
 import type { ValueKey } from './value-key.ts';
 
 /**
  * A Map for millions of keys. A native Map rehashes all at once, which blocks the event loop for hundreds of
- * milliseconds at that size. Above `entriesTogetherMax` entries, keys are therefore partitioned over many small maps.
+ * milliseconds at that size. Above `thresholds.entriesTogetherMax` entries, keys are therefore partitioned over many small maps.
  * The partitions have unequal shares, so that they rehash at different times.
  */
 export class KeyTable<T> {
@@ -15,7 +16,7 @@ export class KeyTable<T> {
   set(key: ValueKey, value: T): void {
     const part = this.#partOf(key);
     part.set(key, value);
-    if (part.size <= entriesTogetherMax || this.#parts.length > 1) return;
+    if (part.size <= thresholds.entriesTogetherMax || this.#parts.length > 1) return;
     this.#parts = Array.from({ length: partsCount }, () => new Map());
     for (const [each, its] of part) this.#partOf(each).set(each, its);
   }
@@ -48,7 +49,7 @@ export class KeySet {
   add(key: ValueKey): void {
     const part = this.#partOf(key);
     part.add(key);
-    if (part.size <= entriesTogetherMax || this.#parts.length > 1) return;
+    if (part.size <= thresholds.entriesTogetherMax || this.#parts.length > 1) return;
     this.#parts = Array.from({ length: partsCount }, () => new Set());
     for (const each of part) this.#partOf(each).add(each);
   }
@@ -58,7 +59,6 @@ export class KeySet {
   }
 }
 
-const entriesTogetherMax = 16_384;
 const partsCount = 64;
 
 const slotBits = 12;

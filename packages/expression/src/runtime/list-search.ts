@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { thresholds, type Value } from '@themisdb/base';
 import type { EvaluationContext } from './contract.ts';
 import { KeyTable } from './key-table.ts';
 import { isContainer, textUnits } from './large-value.ts';
@@ -23,9 +23,6 @@ export function includesValue(
   return indexOfValue(list, value, context) >= 0;
 }
 
-// Shorter arrays are searched linearly.
-const indexedLengthMin = 32;
-
 /**
  * The position of the first element that equals `value`, or -1. A long array gets a hash index when it is searched a
  * second time, so `FILTER x.name IN names` is as fast for a computed array as for a parameter.
@@ -35,7 +32,7 @@ export function indexOfValue(
   value: Value,
   context: EvaluationContext,
 ): number {
-  if (list.length < indexedLengthMin) {
+  if (list.length < thresholds.indexedLengthMin) {
     if (!isContainer(value)) {
       if (typeof value === 'string') context.work(list.length * textUnits(value));
       return list.indexOf(value);

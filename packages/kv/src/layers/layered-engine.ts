@@ -4,6 +4,7 @@ import {
   emptyBytes,
   merge,
   rejecting,
+  thresholds,
   type Awaitable,
   type Env,
 } from '@themisdb/base';
@@ -58,10 +59,8 @@ import { damagedSpansOf, isDamaged, replaceDamaged } from './damage.ts';
 import { failedChecksum } from '../runs/run-format.ts';
 
 const defaults = {
-  foldKeys: 16_384,
   fileBytes: 8 * 2 ** 20,
   blockBytes: 4096,
-  trimKeys: 64,
   openFilesMax: 1000,
 };
 
@@ -70,7 +69,7 @@ interface Settings extends MaintenanceOptions {
   readonly folder: string;
   /** The memory for blocks, block indexes and filters. */
   readonly cacheBytes: number;
-  /** A scan that passes this many tombstones in a row has them removed. Default 64. */
+  /** See `Thresholds.trimKeys`. */
   readonly trimKeys: number;
   /** Default 1000. */
   readonly openFilesMax: number;
@@ -94,7 +93,8 @@ export async function withLayers(
   env: Env,
   options: LayersOptions,
 ): Promise<KvEngine> {
-  const settings = { ...defaults, ...options };
+  const { foldKeys, trimKeys } = thresholds;
+  const settings = { ...defaults, foldKeys, trimKeys, ...options };
   const files = new RunFiles(
     env.disk,
     settings.folder,

@@ -1,5 +1,5 @@
 import { printExpression } from '@themisdb/aql';
-import { makeObject, type Value } from '@themisdb/base';
+import { makeObject, thresholds, type Value } from '@themisdb/base';
 import { sqlNameOf, type CollectionInfo, type ColumnSpec, type SqlIndex } from '@themisdb/catalog';
 import {
   sqlError,
@@ -30,7 +30,6 @@ import {
   parameterArray,
   type PolicySubject,
   type Scope,
-  separateParametersMax,
   type Site,
   type SqlSchema,
 } from './context.ts';
@@ -195,7 +194,8 @@ export function statementParams(
 ): Record<string, Value> {
   const params = makeObject();
   params[clockParameter] = [timeZone, nowMs];
-  if (values.length > separateParametersMax) params[parameterArray] = engineValue(values);
+  if (values.length > thresholds.separateParametersMax)
+    params[parameterArray] = engineValue(values);
   else for (let i = 0; i < values.length; i++) params[i + 1] = engineValue(values[i]!);
   return params;
 }

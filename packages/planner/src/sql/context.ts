@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { thresholds, type Value } from '@themisdb/base';
 import {
   sqlError,
   unsupported,
@@ -202,14 +202,11 @@ export const boundSettings: readonly string[] = Object.keys(boundDefaults);
 /** The name of the parameter that holds the time zone and the start of the transaction. */
 export const clockParameter = 'clock';
 
-/** Each parameter takes a register in every row. More than this many are therefore passed as one array. */
-export const separateParametersMax = 200;
 export const parameterArray = 'all';
 const parametersMax = 65_535;
 
 /** Planning takes quadratic time in places, and views and WITH queries can multiply the nodes. */
 const nodesMax = 10_000;
-const sharedSizeMin = 30;
 
 /** The state shared while binding one statement. */
 export class BindContext {
@@ -303,7 +300,7 @@ export class BindContext {
   }
 
   get hasParameterArray(): boolean {
-    return this.parameterTypes.length > separateParametersMax;
+    return this.parameterTypes.length > thresholds.separateParametersMax;
   }
 
   get allParameters(): Expression {
@@ -369,7 +366,8 @@ export function bind(node: pg.Node, site: Site): Typed {
 
 /** Prepares a value for being used several times: a volatile or large one is computed once, where that is possible. */
 export function shared(value: Typed, { context, nodes, guard }: Site): Typed {
-  const isWorthIt = value.dependence === dependence.volatile || value.size >= sharedSizeMin;
+  const isWorthIt =
+    value.dependence === dependence.volatile || value.size >= thresholds.sharedSizeMin;
   return isWorthIt && nodes !== undefined && guard === undefined
     ? context.let(value, nodes)
     : value;

@@ -196,8 +196,8 @@ export interface QueryLimits {
   readonly memoryBytesTotalMax: number;
   /** The size of the temporary files of all queries, shared like the memory. With 0, nothing is spilled. */
   readonly spillBytesMax: number;
-  /** An operator that holds more estimated bytes spills even if memory is free. Default: Infinity. */
-  readonly spillThresholdBytes: number;
+  /** Replaces `Thresholds.spillThresholdBytes` for this engine. */
+  readonly spillThresholdBytes?: number;
   readonly runtimeMsMax: number;
   /** The maximum number of result rows. */
   readonly rowsMax: number;

@@ -1,12 +1,7 @@
-import type { Value } from '@themisdb/base';
+import { thresholds, type Value } from '@themisdb/base';
 import { Columns, Numbers } from '@themisdb/columnar';
 import type { AnyBatch, AnyBatches, Batch, Batches, Row, Run } from './operator.ts';
 import { estimateBatchBytes, type HeldMemory } from './memory.ts';
-
-/** The rows in a batch of columns that an operator creates. */
-export const columnRowsMax = 8192;
-/** For fewer rows, closures are cheaper than vectors. */
-export const columnRowsMin = 256;
 
 export function asColumns(batch: AnyBatch): Columns {
   return batch instanceof Columns ? batch : Columns.of(batch);
@@ -109,7 +104,7 @@ export class ReadAhead {
       const fits = (rows: number): boolean =>
         parts[0] instanceof Columns &&
         waiting.at(-1) instanceof Columns &&
-        rows + waiting.at(-1)!.length <= columnRowsMax / 2;
+        rows + waiting.at(-1)!.length <= thresholds.columnRowsMax / 2;
       for (let rows = parts[0]!.length; fits(rows); rows += parts.at(-1)!.length)
         parts.push(waiting.pop()!);
       yield parts.length === 1 ? parts[0]! : Columns.concat(parts as Columns[]);

@@ -1,8 +1,8 @@
-import { isArray, typeRank, type Value } from '@themisdb/base';
+import { isArray, thresholds, typeRank, type Value } from '@themisdb/base';
 import { Coded, Columns, concat, Constant, vectorOf, type Vector } from '@themisdb/columnar';
 import { themisError } from '@themisdb/protocol';
 import { integersBetween, type Evaluate, type EvaluationContext } from '@themisdb/expression';
-import { columnRowsMax, columnRowsMin, rowsOf } from './batches.ts';
+import { rowsOf } from './batches.ts';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, Batch, ColumnOperator, Row, Run } from './operator.ts';
 import type { Calculation } from './vectors/calculation.ts';
@@ -105,7 +105,11 @@ async function* enumerateRows(
 
 /** Yields a row for each element of the arrays in a column. */
 function* unnested(batch: Columns, lists: Vector, register: number): Generator<Columns, void> {
-  if (lists instanceof Constant && isArray(lists.value) && lists.value.length <= columnRowsMin)
+  if (
+    lists instanceof Constant &&
+    isArray(lists.value) &&
+    lists.value.length <= thresholds.columnRowsMin
+  )
     return yield* repeated(batch, lists.value, register);
   let [owners, items]: [number[], Value[]] = [[], []];
   const take = (): Columns => {
@@ -119,7 +123,7 @@ function* unnested(batch: Columns, lists: Vector, register: number): Generator<C
     if (!isArray(list) && items.length > 0) yield take();
     for (const item of mustBeArray(list)) {
       owners.push(row);
-      if (items.push(item) === columnRowsMax) yield take();
+      if (items.push(item) === thresholds.columnRowsMax) yield take();
     }
   }
   if (items.length > 0) yield take();
@@ -131,8 +135,8 @@ function* repeated(
   register: number,
 ): Generator<Columns, void> {
   const total = batch.length * list.length;
-  for (let start = 0; start < total; start += columnRowsMax) {
-    const owners = new Int32Array(Math.min(columnRowsMax, total - start));
+  for (let start = 0; start < total; start += thresholds.columnRowsMax) {
+    const owners = new Int32Array(Math.min(thresholds.columnRowsMax, total - start));
     const codes = new Uint16Array(owners.length);
     for (let i = 0; i < codes.length; i++) {
       owners[i] = (start + i) / list.length;

@@ -1,8 +1,8 @@
-import { makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { makeObject, objectFrom, thresholds, type Value, type ValueObject } from '@themisdb/base';
 import { Columns, type Vector } from '@themisdb/columnar';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { FragmentReads, NodeRows } from '@themisdb/storage';
-import { asColumns, asRows, columnRowsMin } from './batches.ts';
+import { asColumns, asRows } from './batches.ts';
 import { openColumns, streamOf } from './chain.ts';
 import type { Fragment, FragmentProgram, FragmentSummary } from './fragment.ts';
 import type { Layout, ProjectedAttribute } from './layout.ts';
@@ -84,7 +84,7 @@ async function* gatherRows(
         if (run.checkpoint()) await run.pause();
         if (vectors.length === 0) continue;
         const out = Columns.of([outer], vectors[0]!.length).with(registers, vectors);
-        yield out.length < columnRowsMin ? out.rows() : out;
+        yield out.length < thresholds.columnRowsMin ? out.rows() : out;
       }
     }
 }
@@ -172,9 +172,6 @@ function note(readers: readonly NodeReader[], nodeId: number, run: Run): void {
   }
 }
 
-/** A node keeps working until this many bytes of its rows are waiting on the coordinating node. */
-const bufferedBytesMax = 512 * 1024;
-
 /** Reads the rows of one node ahead of their use, so that all nodes work in parallel. */
 class NodeReader {
   readonly shards: NodeRows['shards'];
@@ -225,7 +222,11 @@ class NodeReader {
   }
 
   #fetch(): void {
-    if (this.#isDone || this.#fetching !== undefined || this.#bufferedBytes >= bufferedBytesMax)
+    if (
+      this.#isDone ||
+      this.#fetching !== undefined ||
+      this.#bufferedBytes >= thresholds.gatheredBytesMax
+    )
       return;
     this.#fetching = this.#rows.next().then(({ done, value }) => {
       this.#fetching = undefined;

@@ -1,8 +1,8 @@
-import { objectFrom, type Env, type Value, type ValueObject } from '@themisdb/base';
+import { objectFrom, thresholds, type Env, type Value, type ValueObject } from '@themisdb/base';
 import { Columns } from '@themisdb/columnar';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { FragmentOutput, FragmentSources, Transaction } from '@themisdb/storage';
-import { asColumns, columnRowsMax, keptBytes } from './batches.ts';
+import { asColumns, keptBytes } from './batches.ts';
 import { openColumns, openOperator, streamOf } from './chain.ts';
 import {
   type Fragment,
@@ -26,9 +26,6 @@ export interface FragmentServices extends Pick<
   readonly memoryBytesMax: number;
 }
 
-const batchRows = 1000;
-/** A batch is sent when it reaches this size or this age. */
-const sentBytes = 256 * 1024;
 const sentAfterMs = 50;
 
 /**
@@ -73,7 +70,7 @@ export async function* runFragment(
     memoryLimit: Math.min(memoryBytes, services.memoryBytesMax),
     deadlineMs: startMs + runtimeMs,
     maxRuntimeMs: runtimeMs,
-    batchRows,
+    batchRows: thresholds.batchRows,
     failOnWarning: false,
     maxWarningCount: warningsMax,
   };
@@ -132,7 +129,7 @@ export async function* runFragment(
       next = batches.next();
       next.catch(() => undefined);
       out.add(batch);
-      if (out.isDue || (mayEndEarly && out.rows >= batchRows)) yield* flush();
+      if (out.isDue || (mayEndEarly && out.rows >= thresholds.batchRows)) yield* flush();
     }
     yield* flush();
     yield summarize();
@@ -169,7 +166,7 @@ async function* outputsOf(
       outputs.map((register) => rows.column(register)),
       rows.length,
     );
-    const step = Math.ceil((4 * sentBytes * out.length) / keptBytes(out));
+    const step = Math.ceil((4 * thresholds.sentBytes * out.length) / keptBytes(out));
     for (let start = 0; start < out.length; start += step) yield out.slice(start, start + step);
   }
 }
@@ -256,8 +253,8 @@ class Outbox {
 
   get isDue(): boolean {
     return (
-      this.rows >= columnRowsMax / 2 ||
-      this.#bytes >= sentBytes ||
+      this.rows >= thresholds.columnRowsMax / 2 ||
+      this.#bytes >= thresholds.sentBytes ||
       this.#clock.monotonicMs() - this.#sinceMs >= sentAfterMs
     );
   }

@@ -32,35 +32,39 @@ const indexes = [
 const queriesPerSeed = 60;
 
 export function testRandomQueries(seeds: readonly number[]): void {
-  test.each(seeds)('rules, indexes and batches do not change results (seed %i)', async (seed) => {
-    const prng = new Prng(seed);
-    const left = randomDocuments(prng, 40);
-    const right = randomDocuments(prng, 25);
-    const queries = Array.from({ length: queriesPerSeed }, () => randomQuery(prng));
-    const plain: string[][] = [];
-    await TestDatabase.with(async (database) => {
-      await database.load('left', left);
-      await database.load('right', right);
-      const stored = await storedDocuments(database);
-      for (const text of queries) {
-        const meant = asRows(text, evaluateNaively(parse(text).clauses, stored));
-        expect(await rowsOf(database, text, {}), text).toEqual(meant);
-        const off = await rowsOf(database, text, { optimizer: { rules: ['-all'] } });
-        expect(off, text).toEqual(meant);
-        plain.push(meant);
-      }
-    });
-    await TestDatabase.with(async (database) => {
-      await database.load('left', left, indexes);
-      await database.load('right', right, indexes);
-      for (const [i, text] of queries.entries()) {
-        expect(await rowsOf(database, text, {}), text).toEqual(plain[i]);
-        expect(await rowsOf(database, text, { batchSize: 1 }), text).toEqual(plain[i]);
-        const off = `-${prng.pick(rules)}`;
-        const without = await rowsOf(database, text, { optimizer: { rules: [off] } });
-        expect(without, `${off}\n${text}`).toEqual(plain[i]);
-      }
-    });
+  test.each(seeds)('rules, indexes and batches do not change results (seed %i)', (seed) =>
+    checkRandomQueries(seed),
+  );
+}
+
+export async function checkRandomQueries(seed: number): Promise<void> {
+  const prng = new Prng(seed);
+  const left = randomDocuments(prng, 40);
+  const right = randomDocuments(prng, 25);
+  const queries = Array.from({ length: queriesPerSeed }, () => randomQuery(prng));
+  const plain: string[][] = [];
+  await TestDatabase.with(async (database) => {
+    await database.load('left', left);
+    await database.load('right', right);
+    const stored = await storedDocuments(database);
+    for (const text of queries) {
+      const meant = asRows(text, evaluateNaively(parse(text).clauses, stored));
+      expect(await rowsOf(database, text, {}), text).toEqual(meant);
+      const off = await rowsOf(database, text, { optimizer: { rules: ['-all'] } });
+      expect(off, text).toEqual(meant);
+      plain.push(meant);
+    }
+  });
+  await TestDatabase.with(async (database) => {
+    await database.load('left', left, indexes);
+    await database.load('right', right, indexes);
+    for (const [i, text] of queries.entries()) {
+      expect(await rowsOf(database, text, {}), text).toEqual(plain[i]);
+      expect(await rowsOf(database, text, { batchSize: 1 }), text).toEqual(plain[i]);
+      const off = `-${prng.pick(rules)}`;
+      const without = await rowsOf(database, text, { optimizer: { rules: [off] } });
+      expect(without, `${off}\n${text}`).toEqual(plain[i]);
+    }
   });
 }
 

@@ -1,12 +1,12 @@
 import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
-import { makeMemoryEngine } from '@themisdb/kv';
 import { indexKinds as builtInKinds } from '@themisdb/models';
 import { EphemeralCipher } from '@themisdb/pki';
 import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards } from '@themisdb/coordinator/testing';
 import type { CollectionInfo, IndexSpec } from '@themisdb/catalog';
 import type { Store } from '@themisdb/storage';
-import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { openTestEngine } from '@themisdb/storage/testing';
+import { drawThresholds, makeSimEnv, withThresholds, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
 import { makeQueryEngine } from '../engine.ts';
 import type { QueryEngine, QueryLimits, QueryRequest, QueryRun } from '../contract/query-engine.ts';
@@ -20,6 +20,7 @@ export class TestDatabase {
   static limits: Partial<QueryLimits> = {};
   /** With small segments, even a few rows are processed as vectors. */
   static columns: { segmentRows: number; columnCacheBytes?: number } = { segmentRows: 31 };
+  static #isDrawn = false;
   readonly env: SimEnv;
   readonly store: Store;
   readonly engine: QueryEngine;
@@ -28,6 +29,12 @@ export class TestDatabase {
     this.env = env;
     this.store = store;
     this.engine = engine;
+  }
+
+  /** Gives the databases that `body` opens the thresholds of a seed, and an engine with sorted runs. */
+  static async withDrawnThresholds(seed: number, body: () => Promise<void>): Promise<void> {
+    TestDatabase.#isDrawn = true;
+    await withThresholds(drawThresholds(seed), body).finally(() => (TestDatabase.#isDrawn = false));
   }
 
   /** Runs a test body with a fresh database. */
@@ -44,11 +51,11 @@ export class TestDatabase {
       const segmentLimits = { memoryEntities: 24, builtEntities: 384 };
       const options = {
         env,
-        engine: makeMemoryEngine(),
+        engine: await openTestEngine(env, TestDatabase.#isDrawn),
         wal,
         indexKinds,
         segmentLimits,
-        ...TestDatabase.columns,
+        ...(!TestDatabase.#isDrawn && TestDatabase.columns),
       };
       const { store, close } = await openLocalShards(options, shards);
       const engine = makeQueryEngine({

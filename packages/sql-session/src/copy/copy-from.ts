@@ -4,6 +4,7 @@ import { type CollectionInfo, sqlNameOf } from '@themisdb/catalog';
 import {
   isThemisError,
   makeObject,
+  thresholds,
   throwIfAborted,
   withDigits,
   type Abortable,
@@ -49,7 +50,6 @@ export interface CopyFromDeps {
   receive(): AsyncIterable<Uint8Array>;
 }
 
-const batchRowsMax = 2_000;
 const batchBytesMin = 60_000;
 
 /**
@@ -131,7 +131,7 @@ export class CopyFrom {
       try {
         for (
           let records;
-          (records = reader.take(batchRowsMax)) !== undefined;
+          (records = reader.take(thresholds.copiedRowsMax)) !== undefined;
           count += records.lines.length
         ) {
           throwIfAborted(signal);

@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache';
-import { andThen, type Awaitable } from '@themisdb/base';
+import { andThen, thresholds, type Awaitable } from '@themisdb/base';
 import type { BoundStatement } from '@themisdb/planner';
 import type { ParsedStatement, SqlParser } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/catalog';
@@ -38,7 +38,6 @@ interface Entry {
 
 /** A tree or a plan takes about a hundred bytes for each character. */
 const cachedLengthMax = 256 * 1024;
-const textLengthMax = 16 * 1024;
 const descriptionsMax = 64;
 
 export type ParseSql = (text: string) => Awaitable<readonly ParsedStatement[]>;
@@ -92,7 +91,7 @@ export class StatementCache {
   }
 
   #change(text: string, change: (entry: Entry) => void): void {
-    if (text.length > textLengthMax) return;
+    if (text.length > thresholds.cachedTextLengthMax) return;
     const entry = this.#entries.get(text) ?? { descriptions: new Map() };
     change(entry);
     // The size is computed on insertion. The key is a copy, because a substring would keep its whole script in memory.

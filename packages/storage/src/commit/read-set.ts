@@ -1,15 +1,6 @@
+import { thresholds } from '@themisdb/base';
 import type { KeyText, TextRange } from '../format/keys.ts';
 import type { RecentWrites } from '../mvcc/recent-writes.ts';
-
-/**
- * When a read set exceeds this many keys, they are replaced by one range from the first key to the last.
- */
-const keysMax = 200_000;
-/**
- * Beyond this many ranges, overlapping ones are merged. If too many remain, they are replaced by one
- * range.
- */
-const rangesMax = 50_000;
 
 /** The keys and scanned ranges that a serializable transaction has read. */
 export class ReadSet {
@@ -24,7 +15,7 @@ export class ReadSet {
 
   addKey(key: KeyText): void {
     this.#keys.add(key);
-    if (this.#keys.size <= keysMax) return;
+    if (this.#keys.size <= thresholds.readKeysMax) return;
     const sorted = [...this.#keys].sort();
     this.#keys = new Set();
     this.addRange({ gte: sorted[0]!, lt: after(sorted[sorted.length - 1]!) });
@@ -35,7 +26,7 @@ export class ReadSet {
     const last = this.#ranges[this.#ranges.length - 1];
     if (last !== undefined && last.gte === range.gte && last.lt === range.lt) return;
     this.#ranges.push({ gte: range.gte, lt: range.lt });
-    if (this.#ranges.length > rangesMax) this.#coarsen();
+    if (this.#ranges.length > thresholds.readRangesMax) this.#coarsen();
   }
 
   /** Adds ranges, and forgets the keys within them. */
@@ -74,7 +65,7 @@ export class ReadSet {
 
   #coarsen(): void {
     this.#ranges = mergeOverlapping(this.#ranges);
-    if (this.#ranges.length <= rangesMax / 2) return;
+    if (this.#ranges.length <= thresholds.readRangesMax / 2) return;
     const last = this.#ranges[this.#ranges.length - 1]!;
     this.#ranges = [{ gte: this.#ranges[0]!.gte, lt: last.lt }];
   }

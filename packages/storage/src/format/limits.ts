@@ -1,5 +1,7 @@
+import { thresholds, type Thresholds } from '@themisdb/base';
+
 /** Size limits for documents and transactions. */
-export interface StoreLimits {
+export interface StoreLimits extends Pick<Thresholds, 'bulkBytesMin' | 'sortBytes'> {
   /** Encoded document, in bytes. */
   readonly documentBytesMax: number;
   /** Array elements and attributes of one document, at all levels. A document is decoded without yielding. */
@@ -10,10 +12,6 @@ export interface StoreLimits {
   readonly attributesMax: number;
   readonly transactionWritesMax: number;
   readonly transactionBytesMax: number;
-  /** Bulk work on less data writes single keys instead of sorted runs. */
-  readonly bulkBytesMin: number;
-  /** The memory in which a load or an index build sorts. */
-  readonly sortBytes: number;
 }
 
 export const defaultLimits: StoreLimits = {
@@ -23,6 +21,6 @@ export const defaultLimits: StoreLimits = {
   attributesMax: 10_000,
   transactionWritesMax: 1_000_000,
   transactionBytesMax: 512 * 1024 * 1024,
-  bulkBytesMin: 1024 * 1024,
-  sortBytes: 64 * 1024 * 1024,
+  bulkBytesMin: thresholds.bulkBytesMin,
+  sortBytes: thresholds.sortBytes,
 };

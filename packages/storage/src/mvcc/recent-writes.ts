@@ -1,4 +1,4 @@
-import { assert, MemoryBudget } from '@themisdb/base';
+import { assert, MemoryBudget, thresholds } from '@themisdb/base';
 import type { KeyText, TextRange } from '../format/keys.ts';
 import { SortedTexts } from './sorted-texts.ts';
 
@@ -28,7 +28,6 @@ interface Commit {
 }
 
 const nothingWritten: readonly Written[] = [];
-const unstrippedKeysMax = 500;
 /** The memory for one key, including its entries in the lookup structures. */
 export const writtenKeyBytes = 200;
 /** The budget is consulted only above this size, because that takes a step for each shard. */
@@ -154,7 +153,7 @@ export class RecentWrites {
    * memory, and one long-running reader can cause millions of them to be retained.
    */
   #strip(): void {
-    if (this.#size < unstrippedKeysMax) return;
+    if (this.#size < thresholds.unstrippedKeysMax) return;
     for (let i = this.#commits.length - 1; i >= this.#head; i--) {
       const commit = this.#commits[i]!;
       if (commit.index <= this.#strippedIndex) break;

@@ -1,4 +1,4 @@
-import { andThen, emptyBytes, type Awaitable, type Value } from '@themisdb/base';
+import { andThen, emptyBytes, thresholds, type Awaitable, type Value } from '@themisdb/base';
 import {
   blockOf,
   liveBlocks,
@@ -36,7 +36,7 @@ import type { PinnedState } from './in-doubt.ts';
 import { ownedIn } from './preconditions.ts';
 import type { Patch } from './recent-states.ts';
 import type { FragmentRequest, RecordHit, SchemaVersions, ShardSnapshot } from './shard.ts';
-import { overlaidRows, overlaidRowsMax, type ColumnRows } from '../mvcc/columns/column-rows.ts';
+import { overlaidRows, type ColumnRows } from '../mvcc/columns/column-rows.ts';
 import type { ColumnSource } from '../mvcc/columns/decode-columns.ts';
 import type { KeyRange } from '../index/range.ts';
 import { scanSegments } from '../mvcc/segment-scan.ts';
@@ -160,7 +160,7 @@ export class StateReader implements ShardSnapshot {
     await this.#pinned.settle({ collection: ownerOf(range.gte) }, this.#schema);
     const { view, patches } = this.#pinned.state;
     const later = patches?.slice(keyText(range.gte), keyText(range.lt)) ?? [];
-    if (later.length > overlaidRowsMax) return undefined;
+    if (later.length > thresholds.overlaidRowsMax) return undefined;
     const changes = later.map(({ key, value }) => ({
       key,
       body: value && { bytes: value, bodyStart: envelopeBytes },

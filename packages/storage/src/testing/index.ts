@@ -5,3 +5,4 @@ export * from './near-index.ts';
 export * from './failing-engine.ts';
 export { Participant } from '../participant/participant.ts';
 export * from './one-shard.ts';
+export { openTestEngine } from './test-engine.ts';

@@ -1,11 +1,11 @@
-import { assert, pooledBytes } from '@themisdb/base';
+import { assert, pooledBytes, thresholds } from '@themisdb/base';
 import { compareAt, copyBytes, keyAfter } from '@themisdb/kv';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { ColumnPath, ScannedColumns } from '../contract/columns.ts';
 import type { StoredRecord } from '../contract/transaction.ts';
 import { keyText, ownerBytes, rangeOf, space, type KeyText } from '../format/keys.ts';
 import { CommittedRecord } from '../format/record.ts';
-import { overlaidRows, overlaidRowsMax, type ColumnRows } from '../mvcc/columns/column-rows.ts';
+import { overlaidRows, type ColumnRows } from '../mvcc/columns/column-rows.ts';
 import { columnSourceOf } from '../mvcc/columns/decode-columns.ts';
 import type { TransactionState } from './state.ts';
 import { onShard } from '../format/ring-keys.ts';
@@ -28,7 +28,7 @@ export async function scanColumns(
     return undefined;
   const range = rangeOf(context.keys.owned(space.record, collection.id));
   const pending = state.visible.records.slice(keyText(range.gte), keyText(range.lt));
-  if (pending.length > overlaidRowsMax) return undefined;
+  if (pending.length > thresholds.overlaidRowsMax) return undefined;
   const changes = pending.map((each) => ({ key: each.key, body: each.afterIn(collection) }));
   const own = new Map(pending.map(({ text }, i) => [text, changes[i]!.body]));
   const sources = paths.map((steps) => columnSourceOf(collection.layout, steps));

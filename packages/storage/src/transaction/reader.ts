@@ -5,6 +5,7 @@ import {
   concatBytes,
   equalBytes,
   merge,
+  thresholds,
   type Awaitable,
   type Value,
 } from '@themisdb/base';
@@ -24,7 +25,6 @@ import { rowsPerRead, sizedScan } from '../mvcc/sized-scan.ts';
 import { mergeScan } from '../commit/merge-scan.ts';
 import type { TransactionState } from './state.ts';
 
-const scanBatchEntries = 512;
 const lastReadMax = 1000;
 const noValue = new Uint8Array(0);
 
@@ -172,7 +172,7 @@ export async function* scanEntries(
     ringRanges === request.ringRanges ? request : merge(request, { ringRanges }),
     {
       own,
-      rowsAtOnce: scanBatchEntries,
+      rowsAtOnce: thresholds.scanBatchEntries,
       fromEngine: ({ key, value }: KvEntry) => entryOf(key, value),
       fromOwn: ({ key, value }) => value && entryOf(key, value),
     },

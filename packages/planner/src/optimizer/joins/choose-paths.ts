@@ -1,3 +1,4 @@
+import { thresholds } from '@themisdb/base';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { Pipeline, PlanNode } from '../../plan/node.ts';
 import { eachNode } from '../../plan/strategy.ts';
@@ -16,8 +17,7 @@ import {
 } from './method.ts';
 import { once } from './nested-methods.ts';
 
-/** A pipeline that costs less keeps its form, and another form must be this much cheaper. */
-const rewrittenCostMin = 100;
+/** Another form of a pipeline must be this much cheaper. */
 const gainMin = 1.5;
 /** The number of other forms that are tried for a whole query. */
 const alternativesMax = 40;
@@ -104,14 +104,18 @@ function* planBestForm(
       // Reading one end of an index is never worse, and much better for a value that has more rows than most.
       const isSafe = node.type === 'collect';
       const at =
-        (cost < rewrittenCostMin && !isSafe) || budget.alternatives <= 0 ? -1 : form.indexOf(node);
+        (cost < thresholds.rewrittenCostMin && !isSafe) || budget.alternatives <= 0
+          ? -1
+          : form.indexOf(node);
       const other = at < 0 ? undefined : rewrite(form, at, context);
       if (at >= 0) yield;
       if (other === undefined) continue;
       budget.alternatives--;
       const planned = yield* planPipeline(other, demand, context);
       const isOrdered = isSafe && planned.uses.includes('use-index-for-sort');
-      const costMax = isOrdered ? Math.max(cost * gainMin, rewrittenCostMin) : cost / gainMin;
+      const costMax = isOrdered
+        ? Math.max(cost * gainMin, thresholds.rewrittenCostMin)
+        : cost / gainMin;
       if (totalCost(planned, demand.runs) >= costMax) continue;
       [form, best] = [other, planned];
       uses.push(name);

@@ -5,6 +5,7 @@
 // Dynamic programming extends all prefixes by one step at a time, and keeps the cheapest prefix for each set of steps
 // and each useful order. A large join keeps only the most promising sets of each size (a beam search).
 
+import { thresholds } from '@themisdb/base';
 import type { Pipeline } from '../../plan/node.ts';
 import { costs } from '../cost-factors.ts';
 import type { Goal } from './goal.ts';
@@ -25,8 +26,7 @@ import { ScanMethods } from './scan-methods.ts';
 const extensionsMax = 4500;
 /** A longer join keeps its written order. */
 const stepsMax = 100;
-/** Estimates are rough, so the written order is kept unless it costs this much, and another is clearly cheaper. */
-const reorderedCostMin = 250;
+/** Estimates are rough, so the written order is kept unless another is this much cheaper. */
 const gainMin = 1.1;
 const rowsMax = 1e100;
 
@@ -72,7 +72,7 @@ export class JoinSearch {
       steps.length > 1 &&
       steps.length <= stepsMax &&
       steps.some(({ node }) => isLoop(node)) &&
-      totalCost(written, runs) >= reorderedCostMin &&
+      totalCost(written, runs) >= thresholds.reorderedCostMin &&
       this.#context.isOn('order-joins');
     const best = mayReorder ? yield* this.#search(goal, rows, true) : written;
     if (totalCost(written, runs) <= gainMin * totalCost(best, runs)) return written;

@@ -1,3 +1,4 @@
+import { thresholds } from '@themisdb/base';
 import { determinesPrefix } from '@themisdb/catalog';
 import { isMovable } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
@@ -11,16 +12,11 @@ import type { ReadyFilters } from './join-graph.ts';
 import { withEstimate, type Load, type Method } from './method.ts';
 import { isLocal, keyOf } from '../../plan/join-keys.ts';
 
-const smallRowsMax = 1000;
 /** The rows that a filter passes are rarely spread evenly, so the first of them may come later than expected. */
 const clusteringFactor = 3;
-/** Building a hash table reads every shard. For fewer outer rows, lookups that each read one shard are better. */
-const routedRowsMax = 1000;
 // A larger table probably spills. The join then reads both sides before its first row, so cheap lookups are preferred.
 const spillingRowsMin = 1_500_000;
 const cheapLookupMax = 100;
-/** A smaller table is always built. */
-const adaptiveRowsMin = 1000;
 
 interface HashTable {
   readonly access: HashAccess;
@@ -117,7 +113,8 @@ export class ScanMethods {
     const lookup = cheapest(this.#paths.filter(({ sorted }) => sorted === 0))!;
     if (isOnce || !this.#isJoined || (runs < 2 && lookup.access.type !== 'full')) return undefined;
     const [table] = (this.#table ??= [hashTableOf(this.#request)]);
-    if (table === undefined || (table.losesRoute && runs < routedRowsMax)) return undefined;
+    if (table === undefined || (table.losesRoute && runs < thresholds.routedRowsMax))
+      return undefined;
     if (table.build.rows > spillingRowsMin && lookup.totalCost < cheapLookupMax) return undefined;
     const rows = this.#rowsFor(load);
     const isFiltered = !mayEndEarly && mayReduce(runs, table.rows, this.#request.context.repeats);
@@ -143,7 +140,7 @@ export class ScanMethods {
     { access, totalCost, covered: served }: AccessPath,
   ): HashAccess['lookup'] {
     if (access.type !== 'primary' && access.type !== 'index') return undefined;
-    if (build.rows < adaptiveRowsMin || !served.every((each) => covered.includes(each)))
+    if (build.rows < thresholds.adaptiveRowsMin || !served.every((each) => covered.includes(each)))
       return undefined;
     return {
       access,
@@ -163,7 +160,7 @@ export class ScanMethods {
       {
         ...this.#request.scan,
         ...chosen,
-        ...(this.#count < smallRowsMax && { isSmall: true }),
+        ...(this.#count < thresholds.smallScanRowsMax && { isSmall: true }),
         ...(this.#isJoined && { collectionRows: this.#count, lookupRows }),
       },
       rest,

@@ -1,3 +1,4 @@
+import { thresholds } from '@themisdb/base';
 import { hasServerKeys } from '@themisdb/catalog';
 import { isMovable, needsSession } from '@themisdb/expression';
 import { asAccess } from '../../plan/attribute-access.ts';
@@ -38,11 +39,6 @@ interface Split {
   readonly rest: Pipeline;
 }
 
-/** A fragment with joins carries a reference to every shard, which pays off only above this many rows for each. */
-const joinedRowsPerShardMin = 10;
-/** Every node builds its own copy of a hash table, so a larger one is built once, by the coordinator. */
-const broadcastRowsMax = 100_000;
-
 /**
  * Returns the numbers of leading nodes that could form the fragment, longest first: the first scan with its
  * filters, and then each join that can follow on the same node.
@@ -68,12 +64,13 @@ function canJoinOnShard(
   context: RuleContext,
 ): boolean {
   const { access, collection } = join;
-  if (outerRows < joinedRowsPerShardMin * context.shards || !isEachMovable(join)) return false;
+  if (outerRows < thresholds.joinedRowsPerShardMin * context.shards || !isEachMovable(join))
+    return false;
   if (hasServerKeys(collection) || collection.colocatedIn !== undefined) return false;
   if (access.type !== 'hash') return access.type === 'primary' || access.type === 'index';
   if (isColocatedJoin(first, join)) return true;
   const { rows } = estimateAccess(access.build, join, context.statistics);
-  return rows <= Math.min(broadcastRowsMax, outerRows);
+  return rows <= Math.min(thresholds.broadcastRowsMax, outerRows);
 }
 
 /** Whether a hash join equates the shard keys of two collections, so that all matches of a row are on its own shard. */
@@ -175,14 +172,15 @@ export function canRunOnShard(scan: ScanNode): boolean {
   if (scan.routes !== undefined || scan.collection.colocatedIn !== undefined) return false;
   if (usesGlobalIndex(scan.access)) return false;
   // The shards would each read ahead, although the query needs only the first rows of them all.
-  if (scan.firstRows !== undefined && (scan.firstRows <= directRowsMax || isOrdered(scan)))
+  if (
+    scan.firstRows !== undefined &&
+    (scan.firstRows <= thresholds.directRowsMax || isOrdered(scan))
+  )
     return false;
   // Attributes are decrypted on the node that authenticated the caller. The shards would compare ciphertext.
   if (hasServerKeys(scan.collection)) return false;
   return ['full', 'index', 'kind', 'points'].includes(scan.access.type) && isEachMovable(scan);
 }
-
-const directRowsMax = 1000;
 
 function isOrdered({ access }: ScanNode): boolean {
   return access.type === 'index' ? access.order !== undefined : access.type === 'kind';

@@ -1,4 +1,4 @@
-import { isArray, isObject, type Value } from '@themisdb/base';
+import { isArray, isObject, thresholds, type Value } from '@themisdb/base';
 import { truthy, isMovable, operandsOf } from '@themisdb/expression';
 import { asAccess } from '../../plan/attribute-access.ts';
 import { reference } from '../../plan/build.ts';
@@ -19,8 +19,6 @@ import { compileForPlanning } from './evaluate.ts';
 import type { Known } from './parameters.ts';
 import type { Sample } from './samples.ts';
 
-/** If all collections of a query are smaller, no plan is bad enough to be worth a sample. */
-const sampledRowsMin = 200;
 /** With fewer matches in the sample, the statistics of the single attributes are more precise. */
 const matchesMin = 3;
 // These bound the time that estimates take.
@@ -54,7 +52,7 @@ export class Estimator {
     for (const node of eachNode(pipeline)) {
       if (node.type !== 'scan') continue;
       this.#scans.set(node.variable, node);
-      this.#isSampling ||= this.count(node) >= sampledRowsMin;
+      this.#isSampling ||= this.count(node) >= thresholds.sampledRowsMin;
     }
   }
 

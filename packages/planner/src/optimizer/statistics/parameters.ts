@@ -1,4 +1,4 @@
-import type { Clock, Value } from '@themisdb/base';
+import { thresholds, type Clock, type Value } from '@themisdb/base';
 import type { Expression } from '../../plan/expression.ts';
 import { printOf } from '../../plan/show.ts';
 import { rowVariablesOf, variablesOf } from '../../plan/variables.ts';
@@ -15,7 +15,6 @@ type Read = (params: Params) => Known;
 
 /** A plan is reused for values whose estimates differ by at most this factor. */
 const similarFactor = 3;
-const similarRows = 10;
 
 /**
  * The values for which a statement is planned. The optimizer states what it concludes from a value, and the plan is
@@ -103,7 +102,7 @@ function assumption<T>(
 }
 
 function isSimilar(a: number, b: number): boolean {
-  return Math.max(a, b) <= similarFactor * Math.min(a, b) + similarRows;
+  return Math.max(a, b) <= similarFactor * Math.min(a, b) + thresholds.similarRows;
 }
 
 function readOf(expression: Expression, literals: Params, clock: Pick<Clock, 'nowMs'>): Read {

@@ -1,4 +1,4 @@
-import { isArray, isThemisError, type Value } from '@themisdb/base';
+import { isArray, isThemisError, thresholds, type Value } from '@themisdb/base';
 import {
   callUnitsMax,
   commonType,
@@ -52,7 +52,6 @@ export interface Routine {
 const foldedBytesMax = 65_536;
 /** Binding cannot be interrupted, so all calls of a statement share this limit. */
 const foldedUnitsMax = callUnitsMax / 4;
-const inlinedElementsMax = 100;
 
 /** Calls a routine with operands of the right types. An immutable scalar routine of constants is evaluated at once. */
 export function invoke(
@@ -145,7 +144,8 @@ export function constantOf(
   context: BindContext,
   location?: number,
 ): Typed {
-  if (!isArray(value) || value.length <= inlinedElementsMax) return constant(value, type, location);
+  if (!isArray(value) || value.length <= thresholds.inlinedElementsMax)
+    return constant(value, type, location);
   return typed(context.longLiteral(value), type, [], {
     constant: value,
     isNullable: false,

@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { thresholds, type Value } from '@themisdb/base';
 import {
   Columns,
   Constant,
@@ -19,7 +19,6 @@ import {
 } from '@themisdb/expression';
 import type { CollectNode } from '@themisdb/planner';
 import type { AggregateCode } from './aggregate-code.ts';
-import { columnRowsMax } from '../batches.ts';
 import { mapRows } from '../map-rows.ts';
 import type { HeldMemory } from '../memory.ts';
 import type { Run } from '../operator.ts';
@@ -69,7 +68,7 @@ function* pairsOf(ids: Int32Array, inputs: Vector, areLists: boolean): Generator
   for (let i = 0; i < ids.length; i++)
     for (const item of inputs.at(i) as readonly Value[]) {
       owners.push(ids[i]!);
-      if (items.push(item) === columnRowsMax) yield* take();
+      if (items.push(item) === thresholds.columnRowsMax) yield* take();
     }
   if (items.length > 0) yield* take();
 }

@@ -1,5 +1,5 @@
 // Computes window functions for one batch of a spool after another. See window-frames.ts.
-import type { Value } from '@themisdb/base';
+import { thresholds, type Value } from '@themisdb/base';
 import {
   compacted,
   concat,
@@ -207,8 +207,6 @@ export function windowFunction(
   return (spool) => aggregated(aggregate, own, spool, { run, held, slides });
 }
 
-/** A frame with fewer rows is aggregated from its start. */
-const slidingRowsMin = 8;
 const stateBytes = 160;
 
 /**
@@ -267,7 +265,7 @@ function aggregated(
     accumulator = aggregate.create();
     suffixes.length = 0;
     const rows = slides && dropped > 0 ? end - start : 0;
-    return rows >= slidingRowsMin && held.fits(rows * stateBytes - held.bytes)
+    return rows >= thresholds.slidingRowsMin && held.fits(rows * stateBytes - held.bytes)
       ? fillSuffixes(start, end)
       : 0;
   };

@@ -1,9 +1,9 @@
-import { compareValues, equalValues, type Value } from '@themisdb/base';
+import { compareValues, equalValues, thresholds, type Value } from '@themisdb/base';
 import { Numbers, type Columns, type Vector } from '@themisdb/columnar';
 import { isStreaming, type AnalyticNode } from '@themisdb/planner';
 import type { EvaluationContext } from '@themisdb/expression';
 import { windowFunction, ranksOf } from './analytic-functions.ts';
-import { asColumns, columnRowsMax, LikeInput } from '../batches.ts';
+import { asColumns, LikeInput } from '../batches.ts';
 import { HeldMemory } from '../memory.ts';
 import type { AnyBatches, ColumnOperator, Row, Run } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';
@@ -139,7 +139,7 @@ async function* spooledRows(input: Started, deps: AnalyticDeps, run: Run): Async
   const prepared = deps.functions.map((each, f) => windowFunction(each, run, held[f]!));
   const step = deps.functions.some(({ name }) => growthOf(name).collects)
     ? run.batchRows
-    : columnRowsMax;
+    : thresholds.columnRowsMax;
   let [spool, marker] = [new Spool(run, deps.nodeId), new Marker()];
   async function* finishSpool(): AsyncIterable<Columns> {
     await spool.finish();

@@ -1,7 +1,7 @@
-import { equalValues, type Value } from '@themisdb/base';
+import { equalValues, thresholds, type Value } from '@themisdb/base';
 import type { Vector } from '@themisdb/columnar';
 import { keepsInputs } from './aggregate-code.ts';
-import { columnRowsMin, LikeInput } from '../batches.ts';
+import { LikeInput } from '../batches.ts';
 import { Groups, type CollectDeps } from './groups.ts';
 import type { AnyBatches, Batches, ColumnOperator, Origin, Run } from '../operator.ts';
 import { evaluated, type Evaluated } from '../vectors/calculation.ts';
@@ -16,9 +16,6 @@ export function makeCollect(deps: CollectDeps): ColumnOperator {
     open: (input, run, origin) => groupRows(evaluated(input, inputs, run), deps, run, origin),
   };
 }
-
-/** A shard sends the inputs that its aggregates keep when they take this much memory, so that they fit into one message. */
-const partialBytesMax = 16 * 1024 * 1024;
 
 async function* groupRows(
   input: AsyncIterable<Evaluated>,
@@ -60,7 +57,8 @@ async function* groupRows(
         if (deps.isGrouped) last = vectors.slice(0, width).map((vector) => vector.at(row - 1));
         const { held } = groups;
         if (emitsEarly) {
-          if (held.bytes > partialBytesMax || !held.fits(3 * held.bytes)) yield* restart();
+          if (held.bytes > thresholds.partialBytesMax || !held.fits(3 * held.bytes))
+            yield* restart();
         } else if ((keepsAny || width > 0) && !held.fits()) await groups.spill();
       }
     }
@@ -77,7 +75,7 @@ function hasValues(vectors: readonly Vector[], row: number, values: readonly Val
 
 /** Looks at a few hundred rows, which bounds the groups in memory. Returns their end if all belong to one group. */
 function startOfLastGroup(keys: readonly Vector[], start: number, limit: number): number {
-  const end = Math.min(limit, start + 2 * columnRowsMin);
+  const end = Math.min(limit, start + 2 * thresholds.columnRowsMin);
   const values = keys.map((key) => key.at(end - 1));
   let first = end - 1;
   while (first > start && hasValues(keys, first - 1, values)) first--;

@@ -1,9 +1,8 @@
-import type { Value } from '@themisdb/base';
+import { thresholds, type Value } from '@themisdb/base';
 import { Columns, sequence, type Vector } from '@themisdb/columnar';
 import type { CollectNode } from '@themisdb/planner';
 import type { AggregateCode } from './aggregate-code.ts';
 import { statesOf, type AggregateStates } from './aggregate-states.ts';
-import { columnRowsMax } from '../batches.ts';
 import { HeldMemory } from '../memory.ts';
 import type { Origin, Run } from '../operator.ts';
 import { keyBytes } from '../spill/distinct-rows.ts';
@@ -163,7 +162,9 @@ export class Groups {
           ).sorted(run)
         : sequence(this.#size);
     const restorers = this.#states.flatMap(({ restore }) => restore ?? []);
-    const step = aggregates.some(({ collects }) => collects) ? run.batchRows : columnRowsMax;
+    const step = aggregates.some(({ collects }) => collects)
+      ? run.batchRows
+      : thresholds.columnRowsMax;
     for (let start = 0; start < order.length;) {
       const { bytes } = this.held;
       let ids = order.length <= step && start === 0 ? order : order.subarray(start, start + step);
@@ -219,7 +220,7 @@ export class Groups {
   }
 }
 
-const zeros = new Int32Array(columnRowsMax);
+const zeros = new Int32Array(thresholds.columnRowsMax);
 
 function firstGroup(rows: number): Int32Array {
   return rows <= zeros.length ? zeros.subarray(0, rows) : new Int32Array(rows);

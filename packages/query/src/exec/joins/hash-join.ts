@@ -1,13 +1,6 @@
-import type { Value } from '@themisdb/base';
+import { thresholds, type Value } from '@themisdb/base';
 import { Columns, concat, Numbers, type Vector } from '@themisdb/columnar';
-import {
-  asColumns,
-  columnRowsMax,
-  columnRowsMin,
-  keptBytes,
-  numbered,
-  ReadAhead,
-} from '../batches.ts';
+import { asColumns, keptBytes, numbered, ReadAhead } from '../batches.ts';
 import { openOperator } from '../chain.ts';
 import { filterBatch, type Conditions } from '../filter.ts';
 import { HeldMemory } from '../memory.ts';
@@ -158,7 +151,9 @@ async function* probeTable(
     if (outer.length === 0) return;
     const joined = asColumns(batch).select(outer).with(deps.registers(), table.vectors, inner);
     yield* filterBatch(
-      batch instanceof Columns || joined.length >= columnRowsMin ? joined : joined.rows(),
+      batch instanceof Columns || joined.length >= thresholds.columnRowsMin
+        ? joined
+        : joined.rows(),
       deps.conditions,
       run,
     );
@@ -204,7 +199,8 @@ async function rowsWithMatch(
   return positionsOf(matched, 'known');
 }
 
-const [outerScratch, innerScratch] = [new Int32Array(columnRowsMax), new Int32Array(columnRowsMax)];
+const outerScratch = new Int32Array(thresholds.columnRowsMax);
+const innerScratch = new Int32Array(thresholds.columnRowsMax);
 
 /** Returns the positions of the next matching rows on both sides, and advances the cursor, which selects a range of each row's matches. */
 function nextPairs(
@@ -212,13 +208,14 @@ function nextPairs(
   { starts, rows }: Table,
   cursor: { row: number; match: number; readonly from: number; readonly to: number },
 ): [Int32Array, Int32Array] {
+  const countMax = Math.min(outerScratch.length, thresholds.columnRowsMax);
   let { row, match } = cursor;
   let count = 0;
   for (; row < ids.length; row++, match = cursor.from) {
     const id = ids[row]!;
     if (id < 0) continue;
     const matches = Math.min(cursor.to, starts[id + 1]! - starts[id]!);
-    for (; match < matches && count < outerScratch.length; match++) {
+    for (; match < matches && count < countMax; match++) {
       outerScratch[count] = row;
       innerScratch[count++] = rows[starts[id]! + match]!;
     }

@@ -1,9 +1,10 @@
+import { thresholds } from '@themisdb/base';
 import { Columns, gatherOrNull, Numbers, sequence, type Vector } from '@themisdb/columnar';
 import type { JoinNode } from '@themisdb/planner';
 import { openChainOver, openColumns, type Chain } from '../chain.ts';
 import type { AnyBatches, Batch, Batches, ColumnOperator, Origin, Run } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';
-import { asColumns, asRows, columnRowsMax, columnRowsMin, ReadAhead } from '../batches.ts';
+import { asColumns, asRows, ReadAhead } from '../batches.ts';
 import { HeldMemory } from '../memory.ts';
 
 export interface JoinDeps {
@@ -47,7 +48,7 @@ async function* joinRows(input: AnyBatches, deps: JoinDeps, run: Run, origin: Or
       const isSmall =
         batches.length === 1 &&
         !(batches[0] instanceof Columns) &&
-        batches[0]!.length < columnRowsMin;
+        batches[0]!.length < thresholds.columnRowsMin;
       for await (const joined of joinGroup(
         Columns.concat(batches.map(asColumns)),
         isSmall,
@@ -55,7 +56,7 @@ async function* joinRows(input: AnyBatches, deps: JoinDeps, run: Run, origin: Or
         run,
         origin,
       ))
-        yield isSmall && joined.length < columnRowsMin ? joined.rows() : joined;
+        yield isSmall && joined.length < thresholds.columnRowsMin ? joined.rows() : joined;
       ahead.release();
       if (!ahead.hasEnded && readsDisk(deps.chain, run))
         return yield* joinAtOnce(asRows(input, run), deps, run, origin);
@@ -73,8 +74,8 @@ async function* joinGroup(
   origin: Origin,
 ): AsyncIterable<Columns> {
   const partsOf = (positions: Int32Array): Int32Array[] =>
-    Array.from({ length: Math.ceil(positions.length / columnRowsMax) }, (_, n) =>
-      positions.subarray(n * columnRowsMax, (n + 1) * columnRowsMax),
+    Array.from({ length: Math.ceil(positions.length / thresholds.columnRowsMax) }, (_, n) =>
+      positions.subarray(n * thresholds.columnRowsMax, (n + 1) * thresholds.columnRowsMax),
     );
   async function* copies(): AnyBatches {
     for (const part of partsOf(sequence(outers.length))) {

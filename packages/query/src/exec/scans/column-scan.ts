@@ -1,3 +1,4 @@
+import { thresholds } from '@themisdb/base';
 import { Columns, Numbers, sequence } from '@themisdb/columnar';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { ScannedColumns, StoredRecord } from '@themisdb/storage';
@@ -21,10 +22,6 @@ export interface ColumnScanDeps {
   isRead(register: number): boolean;
 }
 
-const columnsMax = 100;
-/** Beyond this, the rows that pass the filters are read from their records, which keeps wide rows out of the cache. */
-const lateColumnsMax = 12;
-
 const isColumn = ({ steps }: Field): boolean =>
   steps.length > 0 && !['_id', '_rev', '_urn'].includes(steps[0]!);
 
@@ -33,11 +30,11 @@ export function tryColumnScan(deps: ColumnScanDeps): ColumnOperator | undefined 
   const { collection, fields, conditions, byRecords, position } = deps;
   const late = fields.filter(({ early }) => !early);
   const needsRecords =
-    !late.every(isColumn) || (late.length > lateColumnsMax && conditions.length > 0);
+    !late.every(isColumn) || (late.length > thresholds.lateColumnsMax && conditions.length > 0);
   const cached = needsRecords ? fields.filter(({ early }) => early) : fields;
   if (
     !cached.every(isColumn) ||
-    cached.length > columnsMax ||
+    cached.length > thresholds.cachedColumnsMax ||
     (needsRecords && conditions.length === 0)
   )
     return undefined;

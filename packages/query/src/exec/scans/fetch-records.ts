@@ -1,3 +1,4 @@
+import { thresholds } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { StoredRecord } from '@themisdb/storage';
@@ -36,9 +37,8 @@ export async function fetchRecords(
 
 const keyPath = { steps: ['_key'] };
 
-const partBytes = 2 * 2 ** 20;
 const firstPartRows = 100;
-/** The number of records that make up `partBytes`, judging by those last read. */
+/** The number of records that make up `thresholds.fetchedBytes`, judging by those last read. */
 const partRows = new WeakMap<CollectionInfo, number>();
 
 /** Reads the records of the uuids from `start` on, but no more than a few megabytes of them. */
@@ -55,8 +55,8 @@ export async function fetchPart(
   );
   let [count, bytes] = [0, 1];
   // If the records are larger than expected, the rest is read again later.
-  while (count < records.length && bytes < 2 * partBytes)
+  while (count < records.length && bytes < 2 * thresholds.fetchedBytes)
     bytes += records[count++]?.byteLength ?? 0;
-  partRows.set(collection, Math.ceil((count * partBytes) / bytes));
+  partRows.set(collection, Math.ceil((count * thresholds.fetchedBytes) / bytes));
   return count === records.length ? records : records.slice(0, count);
 }

@@ -1,6 +1,6 @@
 // Searches a GIN index. The rows of a conjunction are among those of its rarest key, which is not known in advance. All
 // keys are therefore read in turn until one has ended, and the others only while that is cheaper than the rechecks.
-import { assert } from '@themisdb/base';
+import { assert, thresholds } from '@themisdb/base';
 import type { IndexSource } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
 import type { KeyQuery } from '@themisdb/sql';
@@ -18,8 +18,6 @@ interface Reading {
 
 /** A recheck takes as long as reading this many entries. */
 const entriesPerRecheck = 4;
-/** Beyond this many rows for each key, the rows of some keys are rechecked without an intersection. */
-const bufferedRowsMax = 20_000;
 const uuidBytes = 100;
 
 /** Flattens conjunctions, and removes their repeated and trivial parts. */
@@ -75,7 +73,11 @@ async function* atLeast(needed: number, streams: readonly Found[], reading: Read
   const spare = parts.length - needed;
   const complete = (): typeof parts => parts.filter(({ isComplete }) => isComplete);
   try {
-    for (let count = 16; complete().length <= spare && count <= bufferedRowsMax; count *= 2)
+    for (
+      let count = 16;
+      complete().length <= spare && count <= thresholds.intersectedRowsMax;
+      count *= 2
+    )
       await readUpTo(count);
     if (complete().length <= spare) {
       const some = parts.toSorted((a, b) => a.rows.length - b.rows.length).slice(0, spare + 1);
@@ -85,7 +87,10 @@ async function* atLeast(needed: number, streams: readonly Found[], reading: Read
       );
     }
     await readUpTo(
-      Math.min(bufferedRowsMax, ...complete().map(({ rows }) => entriesPerRecheck * rows.length)),
+      Math.min(
+        thresholds.intersectedRowsMax,
+        ...complete().map(({ rows }) => entriesPerRecheck * rows.length),
+      ),
     );
     const counts = new Map<Uuid, number>();
     for (const { rows } of complete()) {

@@ -1,7 +1,7 @@
 // An index stores every field in ascending order, with nulls first. This file reads it in any other order of the same
 // fields, such as `priority DESC, created NULLS LAST`, so that one index serves all directions.
 
-import { compareValues, equalValues, type Value } from '@themisdb/base';
+import { compareValues, equalValues, thresholds, type Value } from '@themisdb/base';
 import type { IndexEntry, IndexRange } from '@themisdb/storage';
 import type { FieldOrder } from '@themisdb/planner';
 
@@ -9,9 +9,6 @@ type Entries = AsyncIterable<readonly IndexEntry[]>;
 
 /** Reads a range in the order of the index. `readsAhead` is set if entries beyond the scan's limit may be needed. */
 export type ReadRange = (range: IndexRange, reverse: boolean, readsAhead: boolean) => Entries;
-
-/** A larger group of entries with an equal field gets a scan of its own, instead of being sorted. */
-const sortedEntriesMax = 24;
 
 export function compareInOrder(a: Value, b: Value, order: FieldOrder): number {
   const isFlipped = order.isNullLargest && (a === null || b === null);
@@ -74,9 +71,9 @@ async function* byGroups(
         entries.findLastIndex(({ values }) => !equalValues(values[at]!, last)) + 1,
       );
       yield entries.sort(compare);
-      if (group.length > sortedEntriesMax) break;
+      if (group.length > thresholds.sortedEntriesMax) break;
     }
-    if (group.length <= sortedEntriesMax) return yield group.sort(compare);
+    if (group.length <= thresholds.sortedEntriesMax) return yield group.sort(compare);
     const value = group[0]!.values[at]!;
     yield* readInOrder({ equal: [...whole.equal, value] }, order, read);
     range = after(range, value, descending);

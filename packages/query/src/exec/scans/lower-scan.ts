@@ -1,3 +1,4 @@
+import { thresholds } from '@themisdb/base';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { Catalog } from '@themisdb/catalog';
 import type { IndexEntry, SearchHit, StoredRecord, WriteIntent } from '@themisdb/storage';
@@ -178,8 +179,6 @@ function tryAsHashJoin(node: ScanNode): ScanNode | undefined {
 
 /** The number of cached rows that a scan reads in the time of a seek in an index, and of reading a row by its key. */
 const inCachedRows = { seek: 600, row: 200 };
-/** Lookups that read fewer rows in all are never worth a scan. */
-const lookedUpRowsMin = 500;
 
 // The source and reader of a Reading have the same item type, which the union cannot express.
 interface AnyReading {
@@ -355,7 +354,10 @@ function lowerHashJoin(
   const { access: path, rowsMax } = access.lookup!;
   const rows = Math.max(1, node.lookupRows ?? 1);
   const cost = (path.type === 'index' ? inCachedRows.seek : 0) + rows * inCachedRows.row;
-  const whenCached = Math.min(rowsMax, Math.max(1, lookedUpRowsMin / rows, collectionRows / cost));
+  const whenCached = Math.min(
+    rowsMax,
+    Math.max(1, thresholds.lookedUpRowsMin / rows, collectionRows / cost),
+  );
   // A scan would make a transaction that writes conflict with every other writer.
   return makeAdaptiveJoin(byLookup, byHash, whenCached, async ({ transaction }) =>
     'columns' in build &&

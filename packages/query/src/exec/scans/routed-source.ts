@@ -1,4 +1,4 @@
-import { isArray, type Value } from '@themisdb/base';
+import { isArray, thresholds, type Value } from '@themisdb/base';
 import { ringRangesOfPrefixes } from '@themisdb/sharding';
 import { prefixOfAttribute } from '@themisdb/catalog';
 import type { Evaluate } from '@themisdb/expression';
@@ -9,12 +9,6 @@ export interface RouteCode {
   readonly value: Evaluate;
   readonly many: boolean;
 }
-
-/**
- * The maximum number of shard key values to route by. More values would touch nearly every shard anyway,
- * so a single unrouted scan is cheaper.
- */
-const valuesMax = 1000;
 
 /**
  * Wraps the source of a scan that filters on a shard key. For each outer row, it computes the possible
@@ -29,7 +23,7 @@ export function routedSource<Item>(
     async *open(outer, run, limit) {
       const given = await run.evaluate((context) => value(outer, context));
       const values: readonly Value[] = many ? (isArray(given) ? given : []) : [given];
-      if (values.length > valuesMax) return yield* source.open(outer, run, limit);
+      if (values.length > thresholds.routedValuesMax) return yield* source.open(outer, run, limit);
       const ringRanges = ringRangesOfPrefixes(
         values.flatMap((each) => prefixOfAttribute(attribute, each) ?? []),
       );

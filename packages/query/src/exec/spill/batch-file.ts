@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { thresholds, type Value } from '@themisdb/base';
 import {
   Coded,
   Columns,
@@ -12,7 +12,6 @@ import {
 import { themisError } from '@themisdb/protocol';
 import { decodeVectors, encodeVectors } from '@themisdb/storage';
 import { valueBytes } from '@themisdb/expression';
-import { columnRowsMax } from '../batches.ts';
 import { isRecord } from '../scans/materialize.ts';
 import { HeldMemory, overLimit } from '../memory.ts';
 import type { Row, Run } from '../operator.ts';
@@ -62,8 +61,8 @@ export class BatchFile {
    * @param rowBytes The memory that the reader needs for each row beside its values.
    */
   async append(batch: Columns, blocks: Block[], rowBytes = 1): Promise<void> {
-    for (let start = 0; start < batch.length; start += columnRowsMax)
-      await this.#append(batch.slice(start, start + columnRowsMax), blocks, rowBytes);
+    for (let start = 0; start < batch.length; start += thresholds.columnRowsMax)
+      await this.#append(batch.slice(start, start + thresholds.columnRowsMax), blocks, rowBytes);
   }
 
   async read(block: Block): Promise<Columns> {

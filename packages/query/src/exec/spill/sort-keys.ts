@@ -1,4 +1,4 @@
-import { ByteWriter, compareValues, type Value } from '@themisdb/base';
+import { ByteWriter, compareValues, thresholds, type Value } from '@themisdb/base';
 import {
   BytesTable,
   Coded,
@@ -29,8 +29,6 @@ interface Key {
 type KeyPart = Key | Uint32Array;
 
 const keyBytesMax = 96;
-/** Fewer rows are sorted by comparing their values. */
-const normalizedRowsMin = 32;
 const writer = new TupleWriter();
 
 /**
@@ -94,7 +92,7 @@ export class SortKeys {
   /** Returns the positions of the rows in sorted order. Equal rows keep theirs. */
   async sorted(run: Run): Promise<Int32Array> {
     const { length } = this.batch;
-    if (length < normalizedRowsMin) return this.#sortByValues(sequence(length), run);
+    if (length < thresholds.normalizedRowsMin) return this.#sortByValues(sequence(length), run);
     await this.#encode(await shortened(this.#keys(), run), run);
     const sort = new RadixSort(this.#bytes!, this.#offsets, length);
     for (const _ of sort.steps()) if (run.checkpoint()) await run.pause();

@@ -1,6 +1,6 @@
-import type { Value } from '@themisdb/base';
+import { thresholds, type Value } from '@themisdb/base';
 import { Columns } from '@themisdb/columnar';
-import { asColumns, columnRowsMax, keptBytes } from '../batches.ts';
+import { asColumns, keptBytes } from '../batches.ts';
 import { HeldMemory } from '../memory.ts';
 import type { AnyBatch, Run } from '../operator.ts';
 import { BatchFile, type Block } from './batch-file.ts';
@@ -8,13 +8,8 @@ import { SortKeys, type SortColumn } from './sort-keys.ts';
 
 type Sorted = Iterable<Columns> | AsyncIterable<Columns>;
 
-const fanInMax = 64;
-/** Batches are joined without a pause, so a run in memory ends at this size, which includes `rowBytes`. */
-const runBytesMax = 32 * 2 ** 20;
 /** The memory for sorting a row. */
 const rowBytes = 40;
-/** Up to this many first rows are found by sorting the candidates again and again. */
-const topMax = 20_000;
 
 export const ascending = (register: number): SortColumn => ({ register, descending: false });
 
@@ -46,7 +41,7 @@ export class Sorter {
   }
 
   async add(batch: Columns): Promise<void> {
-    const isTop = this.#wanted <= topMax;
+    const isTop = this.#wanted <= thresholds.topRowsMax;
     const room = 2 * this.#wanted + 500;
     if (isTop && this.#best === undefined && batch.length > room) {
       await this.add(batch.slice(0, room));
@@ -64,7 +59,7 @@ export class Sorter {
       fits = this.#keep(best);
     }
     if (!fits) await this.#spill();
-    else if (!isTop && this.#pending.bytes > runBytesMax)
+    else if (!isTop && this.#pending.bytes > thresholds.sortRunBytesMax)
       this.#inMemory.push(await this.#sortPending());
   }
 
@@ -79,7 +74,7 @@ export class Sorter {
     for (;;) {
       // One block of each run has to fit twice, which leaves room for the output.
       let fanIn = 2;
-      while (fanIn < fanInMax && this.#held.fits(2 * (fanIn + 1) * blockBytes)) fanIn++;
+      while (fanIn < thresholds.fanInMax && this.#held.fits(2 * (fanIn + 1) * blockBytes)) fanIn++;
       const source: BatchFile = this.#file;
       const streams = runs.splice(0).map((blocks) => source.batches(blocks));
       if (streams.length <= fanIn) return merge(streams, this.#order, this.#run);
@@ -153,8 +148,8 @@ export async function* inOrderOf(
 }
 
 function* inBatches(all: Columns): Generator<Columns, void> {
-  for (let start = 0; start < all.length; start += columnRowsMax)
-    yield all.slice(start, start + columnRowsMax);
+  for (let start = 0; start < all.length; start += thresholds.columnRowsMax)
+    yield all.slice(start, start + thresholds.columnRowsMax);
 }
 
 type Source = Generator<Columns, void> | AsyncGenerator<Columns, void>;
@@ -186,7 +181,11 @@ async function* merge(
       const taken: Cursor[] = [];
       // The batches that have ended stay in memory until the output is complete.
       const ended: Cursor[] = [];
-      while (heap.length > 0 && taken.length < columnRowsMax && ended.length <= runs.length / 4) {
+      while (
+        heap.length > 0 &&
+        taken.length < thresholds.columnRowsMax &&
+        ended.length <= runs.length / 4
+      ) {
         const cursor = heap[0]!;
         taken.push(cursor);
         if (++cursor.row === cursor.keys.batch.length) {

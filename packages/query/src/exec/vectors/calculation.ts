@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { thresholds, type Value } from '@themisdb/base';
 import {
   Coded,
   Columns,
@@ -26,7 +26,7 @@ import {
   type Evaluate,
 } from '@themisdb/expression';
 import { asAccess, eachAccess, type Expression } from '@themisdb/planner';
-import { columnRowsMin, rowsOf } from '../batches.ts';
+import { rowsOf } from '../batches.ts';
 import type { AnyBatch, Run } from '../operator.ts';
 import { applyClosure, Declined, positionsWhere, type Closure } from './apply-closure.ts';
 
@@ -122,7 +122,7 @@ export async function* evaluated(
           yield {
             batch: end - start === rows.length ? rows : rows.slice(start, end),
             vectors: lists.map((values) =>
-              values.length < columnRowsMin ? new Values(values) : vectorOf(values),
+              values.length < thresholds.columnRowsMin ? new Values(values) : vectorOf(values),
             ),
           };
         }
@@ -145,9 +145,6 @@ interface Node {
   readonly key: string | undefined;
   evaluate(columns: Columns, run: Run): Vector | Promise<Vector>;
 }
-
-/** Larger expressions continue as closures, because each operation keeps a vector. */
-const operationsMax = 200;
 
 /** For the forms that return their first operand with some property: that property. */
 const deciders: Readonly<Record<string, (value: Value) => boolean>> = {
@@ -215,7 +212,7 @@ class VectorCompiler {
     const operands: Expression[] = [];
     mapOperands(expression, (operand) => (operands.push(operand), operand));
     if (id !== undefined) operands.shift();
-    if ((this.#operations += operands.length) > operationsMax) return undefined;
+    if ((this.#operations += operands.length) > thresholds.kernelOperationsMax) return undefined;
     const name =
       id ??
       ('operator' in expression

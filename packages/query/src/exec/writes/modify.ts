@@ -7,6 +7,7 @@ import {
   merge,
   orElse,
   thenReturn,
+  thresholds,
   type Awaitable,
   type Value,
   type ValueObject,
@@ -111,7 +112,7 @@ async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches 
       : input;
   let loader = undefined as Loader | undefined;
   const choose = (rows: number): void => {
-    if (rows >= loadedRowsMin) loader = tryBeginLoad(deps, run);
+    if (rows >= thresholds.loadedRowsMin) loader = tryBeginLoad(deps, run);
   };
   try {
     for await (const batch of readFirst(matches, run, nodeId, choose)) {
@@ -128,8 +129,6 @@ async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches 
     if (loader !== undefined) await loader.close();
   }
 }
-
-const loadedRowsMin = 5000;
 
 /** A plain INSERT of SQL needs no result for each row, and its statement does not read the rows. */
 function tryBeginLoad(deps: ModifyDeps, run: Run): Loader | undefined {

@@ -1,4 +1,4 @@
-import { assert, compareBytes, type Env, MemoryBudget } from '@themisdb/base';
+import { assert, compareBytes, thresholds, type Env, MemoryBudget } from '@themisdb/base';
 import type { Vector } from '@themisdb/columnar';
 import { keyText, type KeyText } from '../../format/keys.ts';
 import type { ColumnRows } from './column-rows.ts';
@@ -70,7 +70,7 @@ export class ColumnCache {
    */
   constructor(
     limit: number | MemoryBudget,
-    segmentRows = 8192,
+    segmentRows: number = thresholds.segmentRows,
     env?: Pick<Env, 'disk' | 'random' | 'temporaryCipher'>,
   ) {
     this.#env = env;

@@ -104,9 +104,6 @@ export function spliced(
   return { gte, lt, owners: concatBytes(...parts), vectors };
 }
 
-/** A reader with more changes of its own scans records instead. */
-export const overlaidRowsMax = 10_000;
-
 /** Lays the sorted changes that only one reader sees over its scan. */
 export async function* overlaidRows(
   scan: AsyncIterable<ColumnRows>,

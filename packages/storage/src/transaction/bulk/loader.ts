@@ -1,5 +1,6 @@
 import {
   assert,
+  thresholds,
   type Awaitable,
   ByteWriter,
   concatBytes,
@@ -58,7 +59,6 @@ const breathBytes = 16 * 1024;
 const patienceMs = 200;
 /** Staging needs every shard, but ordinary writes need only their own. Such a load waits this long for all to respond. */
 const shardsPatienceMs = 2000;
-const checkedValuesMax = 200_000;
 
 export function partOf({ id }: CollectionInfo, content: RunContent): StagedPart {
   if (content === 'records') return { space: space.record, owner: id };
@@ -453,7 +453,7 @@ export class BulkLoader implements RowLoader {
         isFirst = false;
         for (const { reader, values, checked } of keys) {
           reader.read(bytes, places[at + 2]! + envelopeBytes, values, 0, layout);
-          if (checked.size > checkedValuesMax) checked.clear();
+          if (checked.size > thresholds.checkedValuesMax) checked.clear();
           if (
             checked.size <
             checked.add(values.length === 1 ? values[0]! : stringifyJson(values)).size

@@ -1,4 +1,4 @@
-import { concatBytes } from '@themisdb/base';
+import { concatBytes, thresholds } from '@themisdb/base';
 import { removalMarker, Sorter } from '@themisdb/kv';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { referencesTo } from '../../catalog/references.ts';
@@ -20,14 +20,10 @@ import type { TransactionState } from '../state.ts';
 import type { PendingEntry, PendingRecord } from '../../commit/write-buffer.ts';
 import type { AreaClient, StagedLayer } from './staged-layer.ts';
 
-/** The share of its limits at which a transaction begins to stage its writes. */
-const spilledShare = 0.4;
-/** Once a table is locked, smaller steps cost less. */
-const spilledItems = 50_000;
-
 export function isSpillDue(state: TransactionState): boolean {
   const isFull =
-    state.usedShare >= spilledShare || (state.hasLayers && state.writeBuffer.items >= spilledItems);
+    state.usedShare >= thresholds.stagedShare ||
+    (state.hasLayers && state.writeBuffer.items >= thresholds.stagedItems);
   return isFull && state.points === undefined && state.context.bulk !== undefined;
 }
 

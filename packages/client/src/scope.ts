@@ -267,10 +267,10 @@ export class Scope {
   }
 
   /**
-   * Runs one SQL statement in PostgreSQL's dialect, and returns all its rows. As in node-postgres, they are objects,
+   * Runs an SQL statement or script, and returns all rows of the last result. As in node-postgres, they are objects,
    * unless `rowMode` is `'array'`.
    *
-   * @param text - The statement.
+   * @param text - One statement, or several without parameters.
    * @param params - The values of `$1`, `$2` and so on.
    * @param options - The timeout, abort signal and read consistency level.
    * @example
@@ -286,7 +286,8 @@ export class Scope {
     const call = { ...options, method: 'POST', path: '/query/sql', json: { query: text, params } };
     // An idempotency key does not protect DDL, so DDL is never sent twice.
     const isDdl = /\b(create|alter|drop|truncate)\b/i.test(text);
-    const response = await (!isDdl && /\b(insert|update|delete)\b/i.test(text)
+    const response = await (!isDdl &&
+    /\b(insert|update|delete|merge|call|do|execute|fetch|move)\b/i.test(text)
       ? this.session.write(call)
       : this.session.call({ ...call, isWrite: isDdl, isRepeatable: !isDdl }));
     const body = response.body as SqlResponse;

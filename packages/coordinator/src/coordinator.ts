@@ -187,6 +187,7 @@ export class Coordinator implements Store, ChangeFeed {
     const schemaCommitter = new SchemaCommitter({ env, shards, first, snapshots, placement });
     this.#schema = this.#makeSchema(schemaCommitter);
     this.#pessimisticDeps = {
+      queuedLocksOf: (state) => this.#holderOf(state),
       ...this.#viewDeps,
       env,
       context: this.#context,
@@ -589,7 +590,8 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   #beginIn(context: TransactionContext, options: TransactionOptions): Transaction {
-    return options.lockSession === undefined
+    const mayEscalate = options.mayEscalate === true && options.readOnly !== true;
+    return options.lockSession === undefined && !mayEscalate
       ? new StoreTransaction(context, options)
       : new PessimisticTransaction(this.#pessimisticDeps, context, options);
   }

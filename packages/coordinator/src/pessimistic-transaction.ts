@@ -68,6 +68,8 @@ export interface PessimisticDeps extends LockHolderDeps, SchemaTransactionDeps {
   readonly committer: TransactionCommitter;
   map(): ShardMap;
   placement(): Placement | undefined;
+  /** Returns the locks for which the retry of an optimistic transaction has waited. */
+  queuedLocksOf(state: TransactionState): LockHolder | undefined;
 }
 
 /** The state to which a statement or a savepoint can return. */
@@ -106,6 +108,9 @@ const migrationPollMs = 20;
  * A function or trigger runs nested statements. The enclosing statement first locks its work so far. The nested one then
  * takes steps 1 to 4 on its own, after which the enclosing one returns to its snapshot. Repeating that one undoes both.
  *
+ * Without a `lockSession`, the transaction is optimistic until `escalate`. Its earlier work takes no locks even then, so
+ * P1 holds only for later writes, and the shards check its commit against the locks of others, like an optimistic one.
+ *
  * Invariants:
  * P1. When a statement has ended, every buffered write is locked and was computed from the row's newest version.
  *     The table locks of an exclusive staged layer stand in for the locks on its table's rows.
@@ -123,7 +128,7 @@ const migrationPollMs = 20;
  * `docs/internals/locks.md` describes the model that checks these rules.
  */
 export class PessimisticTransaction extends StoreTransaction implements TransactionLocks {
-  override readonly locks: TransactionLocks = this;
+  override locks: TransactionLocks | undefined = undefined;
   override readonly schema: SchemaTransaction;
   readonly #deps: PessimisticDeps;
   readonly #holder: LockHolder;
@@ -139,6 +144,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   /** The views of the suspended statements, and those that a nested schema change has replaced for good. */
   declare private enclosingViews?: TransactionState['view'][];
   declare private retiredViews?: TransactionState['view'][];
+
+  /** The reads from before `escalate` that the commit validates at any isolation level. */
+  declare private unlockedReads?: Pick<TransactionState, 'guards' | 'constraintReads'>;
 
   /** @param context Supplies the first view. Later ones come from `deps.context`. */
   constructor(deps: PessimisticDeps, context: TransactionContext, options: TransactionOptions) {
@@ -163,8 +171,34 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       refresh: () => this.#refresh(),
       checkAborted: () => this.#checkAborted(),
     });
-    this.#rows = this.transactionState.heldTables = new StatementLocks(deps, this, this.#holder);
+    this.#rows = new StatementLocks(deps, this, this.#holder);
+    if (options.lockSession !== undefined) this.#beginLocking();
+  }
+
+  #beginLocking(): void {
+    this.locks = this;
+    this.transactionState.heldTables = this.#rows;
     this.#view.overlay = this.schema.overlay;
+  }
+
+  escalate(lockSession: string): void {
+    if (this.locks !== undefined) return;
+    const state = this.transactionState;
+    state.mustBeOpen();
+    if (state.heldTables !== undefined || state.hasLayers)
+      throw themisError('NOT_IMPLEMENTED', {
+        message:
+          'this transaction has written too many rows to begin changing the schema or locking tables; run LOCK TABLE or the schema change before the large write',
+        details: { sqlstate: '0A000' },
+      });
+    // Those locks only give priority, and would block the new ones.
+    this.#deps.queuedLocksOf(state)?.close();
+    this.#holder.joinSession(lockSession);
+    // Each statement clears these, and a rollback to a savepoint would release their locks.
+    this.unlockedReads = { guards: new Set(state.guards), constraintReads: state.constraintReads };
+    state.guards.clear();
+    state.constraintReads = undefined;
+    this.#beginLocking();
   }
 
   runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Awaitable<Result> {
@@ -353,7 +387,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     mode: LockMode,
     policy: WaitPolicy,
   ): void {
-    if (this.#rows.isActive) this.#rows.request(collection, uuid, mode, policy);
+    if (this.locks === undefined) super.lockRow(collection, uuid, mode, policy);
+    else if (this.#rows.isActive) this.#rows.request(collection, uuid, mode, policy);
   }
 
   override isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {
@@ -394,7 +429,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   }
 
   protected override async awaitRemovals(keys: readonly KeyText[]): Promise<void> {
-    if (this.#isReadCommitted && this.#rows.isActive)
+    if (this.locks === undefined) await super.awaitRemovals(keys);
+    else if (this.#isReadCommitted && this.#rows.isActive)
       await awaitRemovals(this.#holder, this.#view, keys, this.#rows.wait);
   }
 
@@ -404,11 +440,19 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
 
   get #grants(): ReadonlyMap<number, number> {
     const { grants } = this.#holder;
+    // A shard that checks a commit against all locks recognizes its own by the grant.
+    if (this.unlockedReads !== undefined) return grants;
     for (const shard of grants.keys()) if (!this.#rows.essential.has(shard)) grants.delete(shard);
     return grants;
   }
 
   protected override async send(): Promise<Timestamp> {
+    if (this.locks === undefined) return await super.send();
+    const { unlockedReads, transactionState: state } = this;
+    if (unlockedReads !== undefined) {
+      for (const key of unlockedReads.guards) state.guards.add(key);
+      state.reads ??= unlockedReads.constraintReads;
+    }
     const grants = this.#grants;
     const advisoryGrant = this.transactionState.options.advisoryLocks?.grant;
     for (let attempt = 1; ; attempt++) {
@@ -420,11 +464,12 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
           onOnePhase: (shard: number) => void (released = shard),
           grants,
           advisoryGrant,
-          isPessimistic: true,
+          isPessimistic: unlockedReads === undefined,
           publication: this.schema.publication(),
         };
         const timestamp = await this.#deps.committer.commit(this.transactionState, extras);
-        if (released !== undefined && grants.has(released)) this.#holder.forget(released);
+        if (extras.isPessimistic && released !== undefined && grants.has(released))
+          this.#holder.forget(released);
         // The session's next statement must see its own schema change.
         if (extras.publication !== undefined)
           await this.#deps.syncCatalog()?.catch(() => undefined);

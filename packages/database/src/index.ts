@@ -82,7 +82,12 @@ export {
 } from './queries/run-query.ts';
 export { tryConsistencyLevel } from './access/consistency-level.ts';
 export { TimeSeries } from './series/time-series.ts';
-export { Session, type ResultForRev, type Written } from './session/session.ts';
+export {
+  Session,
+  type ResultForRev,
+  type Written,
+  refuseIdempotencyKey,
+} from './session/session.ts';
 export type { OpenTransaction } from './session/open-transactions.ts';
 export {
   beginTransaction,
@@ -137,3 +142,9 @@ export { isLiveSql, querySource, rowTexts, type LiveSource } from './live/source
 export { ensureSystemCollection } from './collections/system-collection.ts';
 export { encryptedIndex } from './encryption/encrypted-index.ts';
 export { attributesOfField } from './lookup/check-expressions.ts';
+export {
+  abortedTransaction,
+  type ClientTransaction,
+  type TransactionSql,
+} from './session/client-transaction.ts';
+export { runAtMostOnce } from './queries/run-query.ts';

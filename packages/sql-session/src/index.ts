@@ -5,8 +5,8 @@ export {
   embeddedSql,
   isSchemaChange,
   runJsonStatement,
-  type SqlRequest,
 } from './session/json-statement.ts';
+export type { SqlRequest } from './session/request-session.ts';
 export type { ResultSink, RowSink } from './session/delivery.ts';
 export { SqlSession } from './session/session.ts';
 export type { ForwardedStatement, SqlSessionOptions } from './session/session-options.ts';

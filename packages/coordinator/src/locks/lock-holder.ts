@@ -88,7 +88,7 @@ export class LockHolder {
   readonly #options: LockHolderOptions;
   /** Sorts by age, youngest last. */
   readonly #id: string;
-  readonly #session: string;
+  #session: string;
   readonly #shards = new Map<number, OnShard>();
   /** The locks that were requested, in order, with only the modes that were new. */
   #log: (KeyLock & { readonly shard: number })[] = [];
@@ -106,6 +106,11 @@ export class LockHolder {
     this.#options = options;
     this.#id = `${options.isRestartable === true ? '~' : ''}${age}${random.u32().toString(32)}.${random.u32().toString(32)}`;
     this.#session = options.session ?? this.#id;
+  }
+
+  /** Sets the option `session`, before the first lock is requested. */
+  joinSession(session: string): void {
+    this.#session = session;
   }
 
   /** The grant of each shard on which locks are held, which a commit must present. */

@@ -1,7 +1,7 @@
 import { assert } from '@themisdb/base';
 import { mustName, sqlObjects, type SqlResponse } from '@themisdb/protocol';
-import type { QueryOptions, QueryRequest } from '@themisdb/query';
-import { runTransaction } from '@themisdb/storage';
+import type { QueryOptions, QueryRequest, QueryRun } from '@themisdb/query';
+import { retryOnConflict, validatedError, type Transaction } from '@themisdb/storage';
 import type { CollectionSpec } from '@themisdb/catalog';
 import { unrestricted } from '../access/principal.ts';
 import { embeddedCaller } from '../access/caller.ts';
@@ -13,12 +13,15 @@ import { TimeSeries } from '../series/time-series.ts';
 import { Session } from '../session/session.ts';
 import { makeCollection, makeEntityOperations, type Alter } from './embedded-collection.ts';
 import { makeQueryResult } from './query-result.ts';
-import type { AqlText, Database, QueryResult } from './types.ts';
+import type { AqlText, Database, DatabaseTransaction } from './types.ts';
 import { toParams, toValue } from './values.ts';
 import { LiveQueries } from '../live/live-queries.ts';
 import { LiveStream } from '../live/live-stream.ts';
 import { querySource, type LiveSource, type RunSql } from '../live/sources.ts';
 import { followLive } from './embedded-live.ts';
+import { requestOf } from '../queries/run-query.ts';
+import type { ClientTransaction } from '../session/client-transaction.ts';
+import { bufferedRun, type BufferedRun } from './buffered-run.ts';
 
 export interface SqlRunner {
   readonly run: RunSql;
@@ -41,11 +44,12 @@ export function makeDatabase(
   return {
     namespace,
     inNamespace: (name) => makeDatabase(open, name, runSql, live),
-    query: (query, params, options) => startQuery(session, query, params, options),
+    query: (query, params, options) =>
+      makeQueryResult<never>(startQuery(session, query, params, options)),
     sql: (text, params) => startSql(runSql, session, text, params),
     explain(query, params) {
       open.mustBeOpen();
-      return open.queries.explain({ ...requestOf(query, params), namespace });
+      return open.queries.explain({ ...textOf(query, params), namespace });
     },
     collection: <T extends object>(name: string) => makeCollection<T>(session, name, runSql?.alter),
     collections: () => new Collections(session).list(),
@@ -61,19 +65,31 @@ export function makeDatabase(
     tsPut: async (request) => (await new TimeSeries(session).put(request)).value,
     tsQuery: async (request) => (await new TimeSeries(session).query(request)).series,
     tsAggregate: async (request) => (await new TimeSeries(session).aggregate(request)).series,
-    async transaction(work, options = {}) {
-      const { signal, ...begin } = options;
+    transaction(work, { signal, ...given } = {}) {
       const check = (): void => signal?.throwIfAborted();
-      const run = { check, signal: () => signal, ...begin };
-      const { result } = await runTransaction(session, run, (transaction) => {
-        const inside = session.within(transaction);
-        return work({
-          collection: <T extends object>(name: string) => makeEntityOperations<T>(inside, name),
-          query: (query, params, queryOptions) => startQuery(inside, query, params, queryOptions),
-          sql: (text, params) => startSql(runSql, inside, text, params),
-        });
+      const options = { check, signal: () => signal, mayEscalate: runSql !== undefined, ...given };
+      return retryOnConflict(session, options, async (begin) => {
+        const { caller } = session;
+        const client: ClientTransaction = {
+          owner: caller,
+          isolation: given.isolation,
+          sql: undefined,
+        };
+        const inside = new Session(open, caller, begin(options), client);
+        try {
+          const result = await work(operationsIn(inside, runSql));
+          await inside.inTurn((transaction, { sql }) => {
+            check();
+            return sql?.commit(caller, () => transaction.commit()) ?? transaction.commit();
+          });
+          return result;
+        } catch (error) {
+          // The reads must be validated before the SQL session rolls them back.
+          throw client.sql === undefined ? error : await validatedError(inside.joined!, error);
+        } finally {
+          client.sql?.close();
+        }
       });
-      return result;
     },
     changes({ after, collection, previous, signal } = {}) {
       open.mustBeOpen();
@@ -100,24 +116,45 @@ export function makeDatabase(
   };
 }
 
-function startQuery(
-  { database, namespace, joined: transaction, authorize }: Session,
+/** SQL can change the role, the settings and the schema, so no query of the transaction is left running across a statement. */
+function operationsIn(session: Session, runSql: SqlRunner | undefined): DatabaseTransaction {
+  let running: BufferedRun[] = [];
+  let hasSql = false;
+  const materialize = async (): Promise<void> => {
+    for (const each of running.splice(0)) await each.materialize();
+  };
+  return {
+    collection: <T extends object>(name: string) => makeEntityOperations<T>(session, name),
+    query: (query, params, options) =>
+      makeQueryResult<never>(
+        session.read(async (transaction) => {
+          const buffered = bufferedRun(
+            await startQuery(session, query, params, options, transaction),
+          );
+          running = [...running.filter(({ run }) => run.state === 'running'), buffered];
+          if (hasSql) await materialize();
+          return buffered.run;
+        }),
+      ),
+    sql(text, params) {
+      if (!hasSql) void session.inTurn(materialize);
+      hasSql = true;
+      return startSql(runSql, session, text, params);
+    },
+  };
+}
+
+async function startQuery(
+  session: Session,
   query: string | AqlText,
   params: Readonly<Record<string, unknown>> | undefined,
   options: QueryOptions | undefined,
-): QueryResult<never> {
-  const started = (async () => {
-    database.mustBeOpen();
-    const request = {
-      ...requestOf(query, params),
-      namespace,
-      options,
-      transaction,
-      authorize,
-    };
-    return database.queries.execute(request);
-  })();
-  return makeQueryResult<never>(started);
+  transaction?: Transaction,
+): Promise<QueryRun> {
+  const { database } = session;
+  database.mustBeOpen();
+  const request = requestOf(session, { ...textOf(query, params), options });
+  return await database.queries.execute({ ...request, transaction });
 }
 
 async function startSql(
@@ -133,7 +170,7 @@ async function startSql(
   return { ...response, rows: sqlObjects(response) as never[] };
 }
 
-function requestOf(
+function textOf(
   query: string | AqlText,
   params: Readonly<Record<string, unknown>> | undefined,
 ): Pick<QueryRequest, 'text' | 'params'> {

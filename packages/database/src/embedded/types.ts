@@ -57,7 +57,7 @@ export interface Database {
     params?: Readonly<Record<string, unknown>>,
     options?: QueryOptions,
   ): QueryResult<Row>;
-  /** Runs one SQL statement, with `params` as `$1`, `$2` and so on, and returns all its rows. */
+  /** Runs an SQL statement with `params` as `$1`, `$2` and so on, or a script atomically, and returns the last result. */
   sql<Row = Record<string, Value>>(
     text: string,
     params?: readonly unknown[],
@@ -150,7 +150,7 @@ export interface ChangesOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The operations inside `Database.transaction`. Await each call before the next write. */
+/** The operations inside `Database.transaction`. They run one after the other. */
 export interface DatabaseTransaction {
   collection<T extends object = ValueObject>(name: string): EntityOperations<T>;
   query<Row extends Value = Value>(
@@ -158,7 +158,10 @@ export interface DatabaseTransaction {
     params?: Readonly<Record<string, unknown>>,
     options?: QueryOptions,
   ): QueryResult<Row>;
-  /** A write that fails ends the transaction. */
+  /**
+   * All statements share a session, whose role, settings and savepoints also apply to the other calls. A statement that
+   * fails aborts the transaction, unless it returns to a savepoint.
+   */
   sql<Row = Record<string, Value>>(
     text: string,
     params?: readonly unknown[],

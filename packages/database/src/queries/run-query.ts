@@ -1,6 +1,6 @@
 import { merge, type Value } from '@themisdb/base';
 import { isBatchedInTransaction, type QueryRequest, type QueryRun } from '@themisdb/query';
-import { formatTimestamp, runTransaction } from '@themisdb/storage';
+import { formatTimestamp, runTransaction, type Timestamp } from '@themisdb/storage';
 import type { IdempotentWrite } from '../idempotency/idempotency.ts';
 import { refuseIdempotencyKey, type Session, type Written } from '../session/session.ts';
 import { holderOf } from '../access/principal.ts';
@@ -28,10 +28,14 @@ export type SessionQuery = Omit<
 >;
 
 /** Completes a query with the identity, permissions and deadline of the caller. */
-function requestOf(session: Session, query: SessionQuery): QueryRequest {
+export function requestOf(session: Session, query: SessionQuery): QueryRequest {
   const { caller, namespace } = session;
-  const { authorize, visibleCatalog: see } = session;
-  const { consistency, principal } = caller;
+  const {
+    authorize,
+    visibleCatalog: see,
+    caller: { principal },
+  } = session.acting;
+  const { consistency } = caller;
   const signal = caller.cancellation ?? caller.signal;
   const user = 'name' in principal ? principal.name : null;
   return merge(query, {
@@ -69,14 +73,13 @@ export async function runQuery<Result>(
   query: SessionQuery,
   form: ResultFormat<Result>,
 ): Promise<Written<Result>> {
-  const { database, caller, namespace, joined } = session;
-  const { principal } = caller;
-  const request = requestOf(session, query);
+  const { database, caller, joined } = session;
+
   if (joined !== undefined || caller.transactionId !== undefined) {
     refuseIdempotencyKey(caller);
     return session.read(async (transaction) => {
       const text = await form.whole(
-        await database.queries.execute(merge(request, { transaction })),
+        await database.queries.execute(merge(requestOf(session, query), { transaction })),
       );
       return {
         value: form.read(text),
@@ -86,16 +89,11 @@ export async function runQuery<Result>(
       };
     });
   }
+  const request = requestOf(session, query);
   const reading = database.queries.preparse(request);
   if (reading !== undefined) await reading;
   const modifies = database.queries.modifies(request.text);
-  // A caller who may not write has nothing to repeat, and must not fill the disk with stored responses.
-  if (
-    modifies &&
-    caller.idempotency !== undefined &&
-    (principal.type === 'unrestricted' ||
-      database.isAllowed(principal, { permission: 'entity:write', namespace }))
-  ) {
+  if (modifies && caller.idempotency !== undefined && session.mayWrite) {
     return database.idempotency.once(
       caller,
       (key) =>
@@ -143,30 +141,43 @@ async function runIdempotent<Result>(
   };
 }
 
-/**
- * Runs a query with `commitEvery` at most once. No single transaction holds its writes, so one record marks its start,
- * and another stores the response after the last batch.
- */
+/** Runs a query with `commitEvery`. */
 async function runIdempotentBatches<Result>(
   session: Session,
   request: QueryRequest,
   form: ResultFormat<Result>,
   key: IdempotentWrite,
 ): Promise<Written<Result>> {
+  let run!: QueryRun;
+  const { text, commit } = await runAtMostOnce(session, key, async () => {
+    run = await session.database.queries.execute(request);
+    return await form.whole(run);
+  });
+  return {
+    value: form.read(text),
+    commit: commit ?? run.commitTimestamp,
+    isLeadershipConfirmed: true,
+    isReplayed: false,
+  };
+}
+
+/**
+ * Runs work that can commit several times, and returns its response. No single transaction holds its writes, so one
+ * record marks its start, and another stores the response afterwards.
+ */
+export async function runAtMostOnce(
+  session: Session,
+  key: IdempotentWrite,
+  work: () => Promise<string>,
+): Promise<{ readonly text: string; readonly commit: Timestamp | undefined }> {
   await runTransaction(session, session.retryOptions, (transaction) =>
     key.markStarted(transaction),
   );
-  const run = await session.database.queries.execute(request);
-  const text = await form.whole(run);
+  const text = await work();
   // The writes are complete even if their response cannot be stored. A retry then gets QUERY_INCOMPLETE.
   const stored = await runTransaction(session, {}, async (transaction) => {
     await key.check(transaction);
     key.putRecord(transaction, text);
   }).catch(() => undefined);
-  return {
-    value: form.read(text),
-    commit: stored?.timestamp ?? run.commitTimestamp,
-    isLeadershipConfirmed: true,
-    isReplayed: false,
-  };
+  return { text, commit: stored?.timestamp };
 }

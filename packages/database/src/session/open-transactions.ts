@@ -20,6 +20,7 @@ import type { MayTakeOver } from '../access/may-take-over.ts';
 import { isOwner, holderOf, takeSlot, type Owner } from '../access/principal.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Waiter } from './keyed-lock.ts';
+import { abortedTransaction, type ClientTransaction } from './client-transaction.ts';
 
 export interface OpenTransactionsOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
@@ -42,9 +43,8 @@ export type TransactionUser = Pick<
 >;
 
 /** A transaction that several requests share by its id, and its state. */
-export interface OpenTransaction {
+export interface OpenTransaction extends ClientTransaction {
   readonly id: string;
-  readonly owner: Owner;
   transaction: Pick<Transaction, 'readOnly' | 'readTimestamp' | 'state' | 'writes'>;
   readonly idleMs: number;
   state: 'open' | EndedState;
@@ -52,6 +52,8 @@ export interface OpenTransaction {
   isCommitting: boolean;
   /** The transaction ended in WRITE_CONFLICT, and the client may try again. */
   hasConflicted: boolean;
+  /** Whether its commit writes data or changes the schema. Set when the commit begins. */
+  hasEffects: boolean;
   commitTimestamp: Timestamp | undefined;
   /** The monotonic time at which the transaction expires if it stays idle. */
   expiresMs: number;
@@ -76,6 +78,8 @@ interface Entry extends OpenTransaction {
    */
   committer: TransactionUser | undefined;
   readonly deadlineMs: number;
+  /** Whether a failed SQL statement has ended the transaction. */
+  isAborted: boolean;
   timer: TimerHandle | undefined;
   /** The number of requests running or waiting; `tail` settles when the last of them ends. */
   users: number;
@@ -159,6 +163,7 @@ export class OpenTransactions {
       ...options,
       namespace,
       priorityLock: turn,
+      mayEscalate: true,
       signal: () => entry.committer?.signal,
     };
     // Reads in read-only and snapshot-isolation transactions must never conflict, so these pin their
@@ -184,6 +189,10 @@ export class OpenTransactions {
       turn,
       committer: undefined,
       hasConflicted: false,
+      hasEffects: false,
+      isAborted: false,
+      isolation: options.isolation,
+      sql: undefined,
       idleMs: Math.min(idleMs ?? this.#options.idleMs, lifeMs),
       state: 'open',
       commitTimestamp: undefined,
@@ -207,6 +216,11 @@ export class OpenTransactions {
   /** Finds an open or recently ended transaction. @throws TRANSACTION_NOT_FOUND or NAMESPACE_MISMATCH. */
   find(id: string, user: Owner): OpenTransaction {
     return this.#find(id, user);
+  }
+
+  /** Returns the SQL session of a transaction that is open on this node. @throws The errors of `find`. */
+  sqlOf(id: string, user: Owner): OpenTransaction['sql'] {
+    return this.#open.get(id)?.sql && this.#find(id, user).sql;
   }
 
   /** Runs `work` after all earlier requests in this transaction have finished. @throws TRANSACTION_ENDED */
@@ -237,7 +251,7 @@ export class OpenTransactions {
    * `unknown`, and later requests get UNKNOWN_OUTCOME.
    */
   commit(
-    user: TransactionUser,
+    user: Caller,
     id: string,
     before?: (transaction: Transaction, open: OpenTransaction) => void,
   ): Promise<OpenTransaction> {
@@ -245,8 +259,12 @@ export class OpenTransactions {
       try {
         (open as Entry).committer = user;
         open.isCommitting = true;
-        before?.(transaction, open);
-        open.commitTimestamp = await transaction.commit();
+        const commit = (): Promise<Timestamp> => {
+          open.hasEffects = transaction.writes > 0 || open.sql?.schemaTransaction !== undefined;
+          before?.(transaction, open);
+          return transaction.commit();
+        };
+        open.commitTimestamp = await (open.sql?.commit(user, commit) ?? commit());
         this.#end(open as Entry, 'committed');
       } catch (error) {
         open.hasConflicted = hasCode(error, 'WRITE_CONFLICT');
@@ -301,6 +319,9 @@ export class OpenTransactions {
       if (hasCode(error, 'WRITE_CONFLICT') && entry.state === 'open') {
         entry.hasConflicted = true;
         this.#end(entry, 'rolled-back');
+      } else if (transaction.state === 'rolled-back' && entry.state === 'open') {
+        entry.isAborted = entry.sql !== undefined;
+        this.#end(entry, 'rolled-back');
       }
       throw error;
     }
@@ -339,6 +360,8 @@ export class OpenTransactions {
     entry.timer?.cancel();
     const live = entry.live!;
     if (state !== 'committed') live.rollback();
+    entry.sql?.close();
+    entry.sql = undefined;
     if (entry.hasConflicted)
       this.#conflicted.set(entry.id, live, { size: Math.ceil(entry.memory.peak) + 1 });
     const { readOnly, readTimestamp, writes } = live;
@@ -385,6 +408,7 @@ function outcomeUnknown(id: string, cause?: unknown): Error {
 
 function mustBeOpen(entry: Entry): void {
   if (entry.state === 'open') return;
+  if (entry.isAborted) throw abortedTransaction();
   if (entry.state === 'lost') throw transactionLost(entry.id);
   if (entry.state === 'unknown') throw outcomeUnknown(entry.id);
   const how = entry.state === 'expired' ? 'expired and was rolled back' : `was ${entry.state}`;

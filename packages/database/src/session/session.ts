@@ -38,6 +38,7 @@ import type { EntityReference } from '../lookup/reference.ts';
 import type { OpenDatabase } from './open-database.ts';
 import { holderOf } from '../access/principal.ts';
 import { systemNamespace } from '../access/roles.ts';
+import type { ClientTransaction } from './client-transaction.ts';
 
 /**
  * Builds the result of a write from the revision that the write created. `rev` is provisional while the
@@ -92,11 +93,19 @@ export class Session implements TransactionSource {
   /** Set while the caller's SQL transaction changes the schema. It is not wrapped by `authorize`. */
   schemaTransaction: Transaction | undefined;
   readonly #joined: Transaction | undefined;
+  /** Set if `joined` is a transaction of the embedded API. */
+  readonly #embedded: ClientTransaction | undefined;
 
-  constructor(database: OpenDatabase, caller: Caller, joined?: Transaction) {
+  constructor(
+    database: OpenDatabase,
+    caller: Caller,
+    joined?: Transaction,
+    embedded?: ClientTransaction,
+  ) {
     this.database = database;
     this.caller = caller;
     this.#joined = joined;
+    this.#embedded = embedded;
   }
 
   get namespace(): string {
@@ -111,6 +120,42 @@ export class Session implements TransactionSource {
   /** The transaction that operations join, when this session was made by `within`. */
   get joined(): Transaction | undefined {
     return this.#joined;
+  }
+
+  get isInClientTransaction(): boolean {
+    return (this.#joined === undefined ? this.caller.transactionId : this.#embedded) !== undefined;
+  }
+
+  /** This session, or one with the role and the uncommitted schema that SQL has given to the caller's transaction. */
+  get acting(): Session {
+    const { caller, database } = this;
+    const sql =
+      caller.transactionId === undefined
+        ? this.#embedded?.sql
+        : database.transactions.sqlOf(caller.transactionId, caller);
+    if (sql === undefined) return this;
+    const session = new Session(database, sql.caller);
+    session.schemaTransaction = sql.schemaTransaction;
+    return session;
+  }
+
+  /** Runs `work` after the earlier calls of the client's transaction, which it gets without the checks of permissions. */
+  inTurn<Result>(
+    work: (transaction: Transaction, client: ClientTransaction) => Promise<Result>,
+  ): Promise<Result> {
+    const { caller, database } = this;
+    const embedded = this.#embedded;
+    if (embedded === undefined)
+      return database.transactions.use(caller, caller.transactionId!, work);
+    return this.#exclusively((transaction) => work(withoutAuthorization(transaction), embedded));
+  }
+
+  #inClientTransaction<Result>(
+    work: (transaction: Transaction) => Awaitable<Result>,
+  ): Promise<Result> {
+    return this.inTurn(async (transaction, { sql }) =>
+      sql === undefined ? work(this.authorize(transaction)) : sql.run(this.caller, work),
+    );
   }
 
   /** Begins an authorized transaction.  @throws SHUTTING_DOWN */
@@ -147,6 +192,15 @@ export class Session implements TransactionSource {
     return this.privileges.isAllowed;
   }
 
+  /** A caller who may not write has nothing to repeat, and must not fill the disk with stored responses. */
+  get mayWrite(): boolean {
+    const { principal, namespace } = this.caller;
+    return (
+      principal.type === 'unrestricted' ||
+      this.isAllowed(principal, { permission: 'entity:write', namespace })
+    );
+  }
+
   get runPolicy(): PolicyRunner {
     return this.caller.runPolicy ?? this.database.runPolicy;
   }
@@ -154,7 +208,8 @@ export class Session implements TransactionSource {
   /** The catalog as the caller may see it. */
   get catalog(): Catalog {
     this.database.mustBeOpen();
-    return this.visibleCatalog(this.schema.catalog());
+    const { acting } = this;
+    return acting.visibleCatalog(acting.schema.catalog());
   }
 
   /** The whole catalog and its changes, which belong to `schemaTransaction` if there is one. */
@@ -171,13 +226,8 @@ export class Session implements TransactionSource {
    * transaction is validated before its result or error is returned, and is retried after a conflict.
    */
   read<Result>(work: (transaction: Transaction) => Awaitable<Result>): Promise<Result> {
+    if (this.isInClientTransaction) return this.#inClientTransaction(work);
     if (this.#joined !== undefined) return this.#inJoined(work);
-    const { transactionId } = this.caller;
-    if (transactionId !== undefined) {
-      return this.database.transactions.use(this.caller, transactionId, async (transaction) =>
-        work(this.authorize(transaction)),
-      );
-    }
     return retry(afterConflict, async (attempt) => {
       if (attempt > 1) this.caller.checkDeadline();
       const transaction = this.begin({ readOnly: true, attempt });
@@ -239,6 +289,13 @@ export class Session implements TransactionSource {
     const transaction = this.#joined!;
     if (!hasStoredCode(withoutAuthorization(transaction).catalog, this.namespace))
       return await work(transaction);
+    return await this.#exclusively(work);
+  }
+
+  async #exclusively<Result>(
+    work: (transaction: Transaction) => Awaitable<Result>,
+  ): Promise<Result> {
+    const transaction = this.#joined!;
     const release = await this.database.entityLocks.acquire(
       String(transaction.provisionalVersion),
       this.caller,
@@ -249,11 +306,9 @@ export class Session implements TransactionSource {
   async #writeInOpen<Result>(
     work: (transaction: Transaction) => Awaitable<ResultForRev<Result>>,
   ): Promise<Written<Result>> {
-    if (this.#joined !== undefined) return uncommitted(this.#joined, await this.#inJoined(work));
-    refuseIdempotencyKey(this.caller);
-    const { caller, database } = this;
-    return await database.transactions.use(caller, caller.transactionId!, async (transaction) =>
-      uncommitted(transaction, await work(this.authorize(transaction))),
+    if (this.#joined === undefined) refuseIdempotencyKey(this.caller);
+    return await this.read(async (transaction) =>
+      uncommitted(transaction, await work(transaction)),
     );
   }
 

@@ -61,12 +61,12 @@ export function commitTransaction<Result>(
         (await database.transactions.commit(caller, id, (transaction, entry) => {
           // Store no idempotency record for a read-only transaction. The record would turn it into a
           // writing transaction, which needs the leader and can conflict.
-          if (transaction.writes === 0) return;
+          if (!entry.hasEffects) return;
           const rev = formatTimestamp(transaction.provisionalVersion);
           key?.putRecord(transaction, stringifyJson(makeResult(entry, rev) as Value), false);
         }));
       const commit = open.commitTimestamp!;
-      const isLeadershipConfirmed = open.transaction.writes > 0;
+      const isLeadershipConfirmed = open.hasEffects;
       const value = makeResult(open, formatTimestamp(commit));
       return { value, commit, isLeadershipConfirmed, isReplayed: ended !== undefined };
     },
@@ -85,7 +85,7 @@ function endedWithoutEffect(session: Session, id: string): OpenTransaction | und
       message: `transaction ${id} was not committed because of a conflict; run it again`,
     });
   }
-  return open.state === 'committed' && open.transaction.writes === 0 ? open : undefined;
+  return open.state === 'committed' && !open.hasEffects ? open : undefined;
 }
 
 /** Rolls back an open transaction. Doing so twice is not an error. @throws TRANSACTION_NOT_FOUND */

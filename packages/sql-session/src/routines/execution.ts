@@ -127,10 +127,12 @@ const chargedBytesMin = 4096;
 
 /** Thrown for work that a transaction of the HTTP or embedded API cannot do. */
 export function needsOwnTransaction(error: unknown): boolean {
-  return (
-    isThemisError(error) &&
-    (sqlstateOf(error) === '2D000' || error.message.startsWith(ddlOutsideSql))
-  );
+  return needsLocks(error) || (isThemisError(error) && sqlstateOf(error) === '2D000');
+}
+
+/** Whether stored code has tried to change the schema in an optimistic transaction. */
+export function needsLocks(error: unknown): boolean {
+  return isThemisError(error) && error.message.startsWith(ddlOutsideSql);
 }
 
 const ddlOutsideSql = 'DDL in stored code outside a transaction of SQL';
@@ -411,7 +413,7 @@ export class Execution {
     const { session, catalog, block } = this.session;
     this.#mustBeAllowed({ kind: 'ddl' }, text);
     isImmediate(tree, catalog, false);
-    if (block.transaction !== this.#transaction)
+    if (block.transaction !== this.#transaction || block.locks === undefined)
       throw unsupported(ddlOutsideSql, 'Run the statement on a PostgreSQL connection.');
     yield* awaited(session.database.store.syncCatalog());
     this.#transaction.refreshCatalog();

@@ -37,6 +37,7 @@ import type { SqlRow } from '../statement/statement.ts';
 import { isErrorOfCode, makeList, withContext, type Place } from './call-stack.ts';
 import { CodeCursor, forwardOnly } from './cursor.ts';
 import {
+  needsLocks,
   needsOwnTransaction,
   opened,
   plain,
@@ -239,6 +240,7 @@ export class Interpreter implements Place {
       );
       if (
         handler === undefined ||
+        needsLocks(error) ||
         (session.block.joined !== undefined && needsOwnTransaction(error))
       )
         throw error;

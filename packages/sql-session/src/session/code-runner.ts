@@ -14,6 +14,7 @@ import { Triggers } from '../routines/triggers.ts';
 import type { StatementContext } from '../system-catalog/names/binding-schema.ts';
 import type { SqlEngine } from './engine.ts';
 import { SqlSession } from './session.ts';
+import { StatementCaller } from './statement-caller.ts';
 
 /** The limit for a trigger that the server's own writes fire, such as expiry, which has no client to cancel it. */
 const unattendedTimeout = '10s';
@@ -64,6 +65,9 @@ export class SessionCodeRunner implements CodeRunner {
         : work(scope);
     if (this.#own?.isBusy === true) return work(this.#own.session);
     const request = this.#origin.writer as Caller | undefined;
+    // The AQL and entity calls of a client's transaction have the settings of its SQL.
+    const shared = request instanceof StatementCaller ? (request.scope as SqlSession) : undefined;
+    if (shared?.block.isBorrowed === true) return work(shared);
     if (this.#own?.request !== request) this.close();
     const own = (this.#own ??= {
       request,

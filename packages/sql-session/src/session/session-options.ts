@@ -36,7 +36,7 @@ export interface SqlSessionOptions extends Owner {
   readonly settings: Iterable<readonly [string, string]>;
   readonly connection?: SessionConnection;
   /** Without a connection: the request that determines the deadline and the consistency. */
-  readonly request?: Caller;
+  readonly request?: Pick<Caller, 'checkDeadline' | 'consistency'>;
   /** Without a connection: the temporary schema of the connection on whose behalf the session runs. */
   readonly temporarySchema?: string | undefined;
   readonly audited?: SqlScope['audited'] | undefined;

@@ -217,7 +217,11 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
       parameters.set('transaction_isolation', isolation, true);
       parameters.set('transaction_read_only', readOnly, true);
     }
-    if (!this.executor.hasQueried) return;
+    if (this.block.isBorrowed && parameters.get('transaction_isolation') !== isolation)
+      throw sqlError('25001', 'the isolation level of this transaction cannot be changed', {
+        hint: 'Give the option isolation when you begin it.',
+      });
+    if (!this.executor.hasQueried && !this.block.isBorrowed) return;
     if (parameters.get('transaction_isolation') !== isolation)
       throw sqlError('25001', 'SET TRANSACTION ISOLATION LEVEL must be called before any query');
     if (readOnly === 'on' && parameters.get('transaction_read_only') === 'off')
@@ -316,7 +320,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.#isBusy = true;
     this.block.stopIdling();
     const result = andFinally(work, this.#endWork, state);
-    if (result instanceof Promise && this.#timeout === undefined) this.#restartTimeout();
+    if (result instanceof Promise && this.#timeout === undefined) this.restartTimeout();
     return result;
   }
 
@@ -331,7 +335,8 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.block.startIdling();
   };
 
-  #restartTimeout(): void {
+  /** Gives the next statement of a script its own `statement_timeout`. */
+  restartTimeout(): void {
     const timeoutMs = this.parameters.timeoutMs('statement_timeout');
     this.#timeout?.cancel();
     if (timeoutMs !== undefined)
@@ -384,7 +389,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   async #runScript(text: string, all: readonly ParsedStatement[], sink: ResultSink): Promise<void> {
     const slice = this.session.timeSlice();
     for (const [i, parsed] of all.entries()) {
-      this.#restartTimeout();
+      this.restartTimeout();
       if (slice.isOver) await slice.next();
       await this.#runParsed(text, parsed, i === all.length - 1, sink);
     }

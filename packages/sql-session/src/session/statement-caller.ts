@@ -4,20 +4,23 @@ import type { Consistency } from '@themisdb/storage';
 import { runPolicy } from '../statement/policy-query.ts';
 import type { StatementScope } from '../statement/statement.ts';
 import type { SessionRoles } from '../system-catalog/session-roles.ts';
+import type { SqlSessionOptions } from './session-options.ts';
 
 /** The caller of all statements of a session. Its signal and consistency are those of the running statement. */
 export class StatementCaller implements Caller {
+  readonly scope: StatementScope;
   readonly namespace: string;
   readonly runPolicy: PolicyRunner;
   readonly #roles: SessionRoles;
   readonly transactionId: undefined;
   readonly idempotency: undefined;
   consistency: Consistency | undefined;
-  readonly #request: Caller | undefined;
+  readonly #request: SqlSessionOptions['request'];
   /** Statements share it until one of them is cancelled. */
   cancellation: Cancellation = new Cancellation();
 
-  constructor(scope: StatementScope, namespace: string, request: Caller | undefined) {
+  constructor(scope: StatementScope, namespace: string, request: SqlSessionOptions['request']) {
+    this.scope = scope;
     this.#request = request;
     this.namespace = namespace;
     this.#roles = scope.roles;

@@ -204,6 +204,7 @@ export class Executor {
       this.#hasWritten = true;
     }
     this.#hasQueried ||= !('LockStmt' in tree);
+    if (kind === 'ddl' || 'LockStmt' in tree) block.escalate();
     if (kind === 'ddl') return this.#startSchemaChange(portal, isAlone);
     const isOutside =
       kind === 'utility' ||

@@ -37,7 +37,8 @@ interface NamedSavepoint {
 interface Begun {
   readonly transaction: Transaction;
   readonly isReadCommitted: boolean;
-  readonly slot: Lease;
+  /** Undefined for a borrowed transaction. */
+  readonly slot: Lease | undefined;
   /** The monotonic time at which its lifetime ends. */
   readonly deadlineMs: number;
   lockBytes: number;
@@ -62,7 +63,7 @@ export interface BlockOwner extends SqlScope {
  * The database's transaction begins when a statement needs it, and has the same limits as one opened over HTTP.
  */
 export class TransactionBlock implements ConstraintModes {
-  /** A transaction of the HTTP or embedded API, in which statements run instead. Its owner validates and ends it. */
+  /** The transaction of a single request, in which statements run instead. Its owner validates and ends it. */
   joined: Transaction | undefined;
   readonly #owner: BlockOwner;
   readonly #idle: IdleTimer;
@@ -73,6 +74,8 @@ export class TransactionBlock implements ConstraintModes {
   /** Valid in the aborted states. */
   #abortReason: Error | undefined;
   #rowIds: RowIds | undefined;
+  /** See `borrow`. */
+  #commitBorrowed: (() => Promise<unknown>) | undefined;
 
   constructor(owner: BlockOwner) {
     this.#owner = owner;
@@ -165,6 +168,32 @@ export class TransactionBlock implements ConstraintModes {
       );
   }
 
+  /**
+   * Continues a transaction that a client has begun outside SQL, as the only block of the session. The lender applies
+   * the limits, and supplies the last step of the commit.
+   */
+  borrow(transaction: Transaction, commit: () => Promise<unknown>): void {
+    this.makeExplicit();
+    this.#commitBorrowed = commit;
+    transaction.constraints.modes = this;
+    this.#begun = {
+      transaction,
+      isReadCommitted: false,
+      slot: undefined,
+      deadlineMs: Infinity,
+      lockBytes: 0,
+    };
+  }
+
+  get isBorrowed(): boolean {
+    return this.#commitBorrowed !== undefined;
+  }
+
+  /** A borrowed transaction stays optimistic until a statement needs locks. */
+  escalate(): void {
+    this.transaction?.escalate?.(this.#owner.lockSession);
+  }
+
   /** Carries out BEGIN. */
   makeExplicit(): void {
     this.mustNotBeAborted();
@@ -182,7 +211,7 @@ export class TransactionBlock implements ConstraintModes {
     const { env, limits } = this.#owner.session.database;
     const idleMs = Math.min(
       this.#owner.parameters.timeoutMs('idle_in_transaction_session_timeout') ?? Infinity,
-      this.hasBegun ? limits.transactionIdleMs : Infinity,
+      this.#begun?.slot !== undefined ? limits.transactionIdleMs : Infinity,
     );
     if (idleMs < Infinity)
       this.#idle.set(
@@ -350,9 +379,13 @@ export class TransactionBlock implements ConstraintModes {
     this.mustNotBeAborted();
     const { schemaTransaction } = this.#owner.session;
     return schemaTransaction === undefined
-      ? this.#begun?.transaction.commit().catch(asLostIfDeposed)
+      ? this.#begun && this.#send(this.#begun.transaction)
       : this.#commitSchema(schemaTransaction);
   };
+
+  #send(transaction: Transaction): Promise<unknown> {
+    return this.#commitBorrowed?.() ?? transaction.commit().catch(asLostIfDeposed);
+  }
 
   readonly #committed = (): void => {
     this.#on('committed');
@@ -385,7 +418,7 @@ export class TransactionBlock implements ConstraintModes {
     }));
     await owner.audited([...erased, ...granted], async () => {
       if (roles.hasEdits) await roles.publish();
-      await transaction.commit().catch(asLostIfDeposed);
+      await this.#send(transaction);
     });
   }
 
@@ -428,7 +461,7 @@ export class TransactionBlock implements ConstraintModes {
     if (begun !== undefined) {
       this.#begun = session.schemaTransaction = undefined;
       begun.transaction.rollback();
-      begun.slot.close();
+      begun.slot?.close();
       memory.release(begun.lockBytes);
       sequences.endTransaction();
       this.#owner.roles.endTransaction();

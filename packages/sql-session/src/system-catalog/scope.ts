@@ -38,7 +38,7 @@ export interface SqlScope extends SequenceUser {
   /** Called before each function of the session. It may throw. */
   beforeCall?: ((name: string) => void) | undefined;
   readonly engine: SharedState;
-  /** False for a session that runs a single statement, as over HTTP. */
+  /** False for a session that ends with its request or transaction, as over HTTP. */
   readonly isConnection: boolean;
   setting(name: string): string | undefined;
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;

@@ -59,6 +59,8 @@ export interface TransactionOptions {
    * of deadlocks. Only the coordinator supports this option.
    */
   readonly lockSession?: string | undefined;
+  /** Lets an optimistic transaction become pessimistic; see `Transaction.escalate`. */
+  readonly mayEscalate?: boolean | undefined;
   /**
    * For `beginSnapshot`: the read timestamp of a snapshot that another node has taken within the last seconds. This one is
    * then equal to it, including its indexes, or fails with SNAPSHOT_TOO_OLD.
@@ -299,6 +301,13 @@ export interface Transaction {
   readonly locks?: TransactionLocks | undefined;
   /** The schema changes of a pessimistic transaction, which commit together with its writes. */
   readonly schema?: TransactionSchema | undefined;
+  /**
+   * Makes a transaction with the option `mayEscalate` pessimistic from its next statement on, so that it can change the
+   * schema. Its earlier reads and writes are still validated at the commit.
+   *
+   * @throws NOT_IMPLEMENTED if it has staged writes.
+   */
+  escalate?(lockSession: string): void;
 
   get(collection: CollectionInfo, uuid: Uuid): Awaitable<StoredRecord | undefined>;
   /** Returns the records in the same order as `uuids`. */

@@ -76,7 +76,7 @@ import type { ColumnPath } from '../contract/columns.ts';
 
 /** Implements `Transaction` by delegating to the read, write and commit paths. */
 export class StoreTransaction implements Transaction {
-  declare readonly locks?: TransactionLocks;
+  declare readonly locks?: TransactionLocks | undefined;
   declare readonly schema?: TransactionSchema;
   readonly #state: TransactionState;
   #writerMade: TransactionWriter | undefined;

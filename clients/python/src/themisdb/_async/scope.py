@@ -362,7 +362,7 @@ class AsyncScope:
         return AsyncCursor(self._session, query, given, options or QueryOptions())
 
     async def sql(self, query: str, params: Sequence[object] = (), /) -> SqlResult:
-        """Runs one SQL statement in PostgreSQL's dialect, and returns all its rows.
+        """Runs an SQL statement or script, and returns all rows of the last result.
 
         Args:
             query: The statement.
@@ -377,7 +377,7 @@ class AsyncScope:
         call = Call(method="POST", path="/query/sql", json=body, repeatable=False, write=True)
         if is_ddl:
             response = await self._session.call(call)
-        elif re.search(r"(?i)\b(insert|update|delete)\b", query):
+        elif re.search(r"(?i)\b(insert|update|delete|merge|call|do|execute|fetch|move)\b", query):
             response = await self._session.write(call)
         else:
             response = await self._session.read("POST", "/query/sql", body)

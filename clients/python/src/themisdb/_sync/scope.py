@@ -363,7 +363,7 @@ class Scope:
         return Cursor(self._session, query, given, options or QueryOptions())
 
     def sql(self, query: str, params: Sequence[object] = (), /) -> SqlResult:
-        """Runs one SQL statement in PostgreSQL's dialect, and returns all its rows.
+        """Runs an SQL statement or script, and returns all rows of the last result.
 
         Args:
             query: The statement.
@@ -378,7 +378,7 @@ class Scope:
         call = Call(method="POST", path="/query/sql", json=body, repeatable=False, write=True)
         if is_ddl:
             response = self._session.call(call)
-        elif re.search(r"(?i)\b(insert|update|delete)\b", query):
+        elif re.search(r"(?i)\b(insert|update|delete|merge|call|do|execute|fetch|move)\b", query):
             response = self._session.write(call)
         else:
             response = self._session.read("POST", "/query/sql", body)

@@ -31,7 +31,7 @@ test('values keep their JSON form on the way in and out', async () => {
     '2026-01-31T12:00:00+00:00',
     [1, null],
     { a: ['b'] },
-    'text',
+    7,
     [0.1, 2],
     null,
   ];
@@ -55,7 +55,6 @@ test('values keep their JSON form on the way in and out', async () => {
 });
 
 test.each([
-  ['select 1; select 2', 400, '42601'],
   ['', 400, '42601'],
   ['select $1::int', 400, '42P02'],
   ['select 1 / 0', 400, '22012'],
@@ -81,6 +80,13 @@ test('a write with an idempotency key takes effect once', async () => {
   expect(second).toMatchObject({ json: first.json, headers: { 'idempotency-replayed': 'true' } });
 });
 
+test('a script with an idempotency key takes effect once', async () => {
+  const script =
+    'begin; update items set n = n + 1 where id = 7; commit; select n from items where id = 7';
+  for (let i = 0; i < 2; i++)
+    expect((await sql(script, [], { 'idempotency-key': 'script' })).json.rows).toEqual([[2]]);
+});
+
 test('a response is replayed although its statement is no longer valid', async () => {
   const insert = (key: string): Promise<TestResponse> =>
     sql('insert into old values (1) returning id', [], { 'idempotency-key': key });
@@ -97,7 +103,7 @@ test('a response is replayed although its statement is no longer valid', async (
 test('a write that fails ends its transaction', async () => {
   const { id } = (await server.send('POST', '/transaction/begin', { json: {} })).json;
   const headers = { 'x-themis-transaction': id as string };
-  expect((await sql('drop table items', [], headers)).status).toBe(501);
+
   expect((await sql('insert into items values (20)', [], headers)).status).toBe(200);
   expect((await sql('insert into items values (21), (20)', [], headers)).status).toBe(409);
   expect((await server.send('POST', '/transaction/commit', { json: {}, headers })).code).toBe(

@@ -14,6 +14,7 @@ import { json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
 import { arrowResponse } from './arrow-response.ts';
 import { sqlLines } from './sql-lines.ts';
+import type { ClientRequest } from '../../../requests/pipeline.ts';
 
 export interface SqlBody {
   readonly query: string;
@@ -51,10 +52,10 @@ export async function placementOfSql(
   ringToken?: bigint,
 ): Promise<Placement> {
   // The handler reports a syntax error.
-  const [statement] = await parse(ctx, query).catch((error: unknown) =>
+  const statements = await parse(ctx, query).catch((error: unknown) =>
     isThemisError(error) ? [] : Promise.reject(error as Error),
   );
-  if (statement !== undefined && isSchemaChange(statement)) {
+  if (statements.some(isSchemaChange)) {
     ctx.isLongRunning = true;
     return leader;
   }
@@ -65,16 +66,34 @@ export async function placementOfSql(
   );
 }
 
+/** The session of a transaction uses a request after its end, for example to audit the commit. */
+function withoutDeadline(ctx: RequestContext): ClientRequest {
+  const { services, principal, namespace, method, path, requestId, arrivedMs } = ctx;
+  const { address, forwardedBy, relayedBy } = ctx.transport;
+  return {
+    services,
+    principal,
+    namespace,
+    method,
+    path,
+    requestId,
+    arrivedMs,
+    transport: { address, forwardedBy, relayedBy },
+    wait: (turn) => turn,
+  };
+}
+
 function statementOf(ctx: RequestContext, body: SqlBody): SqlRequest {
+  const lasting = ctx.transactionId === undefined ? ctx : withoutDeadline(ctx);
   return {
     text: body.query,
     parsing: parse(ctx, body.query),
     params: body.params as readonly Value[] | undefined,
     timeZone: body.time_zone,
     searchPath: body.search_path,
-    audited: auditErasures(ctx),
+    audited: auditErasures(lasting),
     beforeStatement: observeStatements(ctx),
-    monitor: monitorOf(ctx),
+    monitor: monitorOf(lasting),
   };
 }
 
@@ -112,17 +131,19 @@ export const sqlRoutes: readonly Route[] = [
       return placementOfSql(ctx, body);
     },
     isInteractive: true,
-    summary: 'Run one SQL statement.',
+    summary: 'Run an SQL statement or script.',
     description:
-      'Returns all rows in one response. Values of type `numeric` are strings, so that they keep their digits; `bytea` is hexadecimal, and dates and times follow ISO 8601. The `details` of most errors have the PostgreSQL error code as `sqlstate`. If a write fails inside a transaction, the transaction is rolled back. DDL and TRUNCATE cannot join a transaction, and ignore Idempotency-Key. Statements that need a connection, such as BEGIN and SET, are refused. With `Accept: application/vnd.apache.arrow.stream`, a query that does not write returns an Arrow stream of any length. With `Accept: application/x-ndjson`, any statement returns the line `{"columns": […]}`, one `{"row": […]}` for each row, and then `{"end": {…}}` or `{"error": {…}}`.',
+      'Returns all rows in one response. Values of type `numeric` are strings, so that they keep their digits; `bytea` is hexadecimal, and dates and times follow ISO 8601. The `details` of most errors have the PostgreSQL error code as `sqlstate`. A script of several statements has no parameters, runs atomically unless it has its own COMMIT, and returns the last result. A transaction has one session, whose role, settings and savepoints also apply to its other requests; a statement that fails aborts it. A single DDL statement ignores Idempotency-Key. With `Accept: application/vnd.apache.arrow.stream`, a query that does not write returns an Arrow stream of any length. With `Accept: application/x-ndjson`, any statement returns the line `{"columns": […]}`, one `{"row": […]}` for each row, and then `{"end": {…}}` or `{"error": {…}}`.',
     headers: ['Accept', 'Idempotency-Key', 'X-Themis-First-Attempt', 'X-Themis-Transaction'],
     body: {
       schema: z
         .strictObject({
-          query: z.string().meta({ description: "A statement in PostgreSQL's dialect." }),
+          query: z
+            .string()
+            .meta({ description: "One or more statements in PostgreSQL's dialect." }),
           params: z.array(anyJson).optional().meta({
             description:
-              'The values of `$1`, `$2` and so on. Each is converted to the type that the statement expects.',
+              'The values of `$1`, `$2` and so on. Each is converted to the type that the statement expects. A string is the text of a value, also for `json` and `jsonb`.',
           }),
           time_zone: z
             .string()
@@ -161,6 +182,7 @@ export const sqlRoutes: readonly Route[] = [
       'QUERY_TIMEOUT',
       'QUERY_MEMORY',
       'QUERY_KILLED',
+      'QUERY_INCOMPLETE',
       'WRITE_CONFLICT',
       'IDEMPOTENCY_MISMATCH',
       'IDEMPOTENCY_SHARD_DOWN',

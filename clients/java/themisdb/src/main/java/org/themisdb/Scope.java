@@ -17,7 +17,8 @@ import java.util.stream.StreamSupport;
  */
 public abstract sealed class Scope permits ThemisClient, Transaction {
   private static final Pattern SQL_DDL = Pattern.compile("(?i)\\b(create|alter|drop|truncate)\\b");
-  private static final Pattern SQL_WRITE = Pattern.compile("(?i)\\b(insert|update|delete)\\b");
+  private static final Pattern SQL_WRITE =
+      Pattern.compile("(?i)\\b(insert|update|delete|merge|call|do|execute|fetch|move)\\b");
 
   final Session session;
 
@@ -250,7 +251,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
   }
 
   /**
-   * Runs one SQL statement in PostgreSQL's dialect, and returns all its rows.
+   * Runs an SQL statement or script, and returns all rows of the last result.
    *
    * <pre>{@code
    * SqlResult result = client.sql("SELECT name FROM users WHERE age > $1", 25);

@@ -1,0 +1,140 @@
+/** The parameters, results and errors of SQL in the HTTP and embedded APIs. */
+import { isArray, isObject, isThemisError, ThemisError, type Value } from '@themisdb/base';
+import {
+  memoryExhausted,
+  stringifyJson,
+  tooManyLiveRows,
+  type SqlResponse,
+} from '@themisdb/protocol';
+import { withoutClock } from '@themisdb/query';
+import { valueBytes } from '@themisdb/expression';
+import {
+  formatType,
+  plainDocument,
+  sqlError,
+  toDocument,
+  toSqlError,
+  types,
+  type SqlContext,
+  type SqlType,
+} from '@themisdb/sql';
+import type { Portal } from '../statement/portal.ts';
+import type { PreparedStatement } from '../statement/statement.ts';
+import type { SqlSession } from './session.ts';
+import type { RowSink } from './delivery.ts';
+
+import type { SqlRequest } from './request-session.ts';
+
+export function paramsOf(
+  { parameterTypes }: PreparedStatement,
+  given: readonly Value[],
+  context: SqlContext,
+  isLive: boolean,
+): Value[] {
+  if (given.length === parameterTypes.length)
+    return parameterTypes.map((type, i) =>
+      fromJson(type, given[i]!, isLive ? withoutClock(context, given[i]!) : context),
+    );
+  throw sqlError(
+    '42P02',
+    `the statement has ${parameterTypes.length} parameters, but ${given.length} values were given`,
+  );
+}
+
+function fromJson(type: SqlType, value: Value, context: SqlContext): Value {
+  const { element } = type;
+  if (value === null) return null;
+  if (element !== undefined && isArray(value))
+    return value.map((item) => fromJson(element, item, context));
+  if (type.fields !== undefined && isObject(value))
+    return type.fields.map((field) => fromJson(field.type, value[field.name] ?? null, context));
+  // As with PostgreSQL's drivers, a string is the text of a value, also of `json`.
+  if (typeof value !== 'string') return type.input(stringifyJson(value), context);
+  return type.input(
+    type === types.bytea && !value.startsWith('\\x') ? `\\x${value}` : value,
+    context,
+  );
+}
+
+/** Differs from `to_json` where the rest of the API has a convention: for decimals, bytes and vectors. */
+function toJson(type: SqlType, value: Value, context: SqlContext): Value {
+  const { element } = type;
+  if (value === null || type === types.bytea) return value;
+  if (element !== undefined)
+    return (value as readonly Value[]).map((item) => toJson(element, item, context));
+  if (type === types.numeric) return type.output(value, context);
+  return plainDocument(toDocument(type === types.vector ? types._float4 : type, value, context));
+}
+
+export async function execute(
+  session: SqlSession,
+  portal: Portal,
+  {
+    stream,
+    onRows,
+    liveRowsMax = Infinity,
+    isLast = true,
+  }: Pick<SqlRequest, 'stream' | 'onRows' | 'liveRowsMax'> & { readonly isLast?: boolean },
+): Promise<Omit<SqlResponse, 'notices'>> {
+  const memory = session.lease();
+  const rows: Value[][] = [];
+  let streamed: RowSink['rows'] | undefined;
+  const collect: RowSink['rows'] = (batch, { columns }) => {
+    if (columns === undefined) return;
+    if (stream) return (streamed ??= stream(columns, session.context))(batch, portal);
+    if (rows.length + batch.length > liveRowsMax) throw tooManyLiveRows(liveRowsMax);
+    // The rows exist twice: as values, and as the text of the response.
+    if (onRows === undefined && !memory.tryAdd(2 * valueBytes(batch)))
+      throw memoryExhausted(memory);
+    for (const row of batch)
+      rows.push(columns.map(({ type }, i) => toJson(type, row[i] ?? null, session.context)));
+    return onRows?.(describe(columns), rows.splice(0));
+  };
+  portal.mayChangeColumns = true;
+  try {
+    const tag = (await session.execute(portal, Infinity, isLast, { rows: collect }))!;
+    const { columns = [] } = portal;
+    if (streamed === undefined) stream?.(columns, session.context);
+    return {
+      columns: describe(columns),
+      rows,
+      row_count: Number(/ (\d+)$/.exec(tag)?.[1] ?? rows.length),
+      command_tag: tag,
+    };
+  } finally {
+    memory.close();
+    portal.close();
+  }
+}
+
+function describe(columns: NonNullable<Portal['columns']>): SqlResponse['columns'] {
+  return columns.map(({ name, type, typmod }) => ({
+    name,
+    type: formatType(type, typmod < 0 ? undefined : typmod),
+  }));
+}
+
+/** Adds the SQLSTATE to the error of a statement, and the line and the column if it names a place in `text`. */
+export function withSqlFacts(error: unknown, text: string): unknown {
+  if (!isThemisError(error) || error.retryable || error.kind === 'internal') return error;
+  const { position, sqlstate } = toSqlError(error, text);
+  const { code, kind, message, details } = error;
+  return new ThemisError({
+    code,
+    kind,
+    message,
+    retryable: false,
+    details: { ...details, sqlstate },
+    cause: error.cause,
+    ...(position === undefined
+      ? error.position && { position: error.position }
+      : { position: positionIn(text, position) }),
+  });
+}
+
+function positionIn(text: string, character: number): NonNullable<ThemisError['position']> {
+  let offset = 0;
+  for (let i = 1; i < character; i++) offset += text.codePointAt(offset)! > 0xffff ? 2 : 1;
+  const lines = text.slice(0, offset).split('\n');
+  return { line: lines.length, column: lines.at(-1)!.length + 1, offset };
+}

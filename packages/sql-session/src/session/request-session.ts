@@ -1,0 +1,118 @@
+import { throwIfAborted, type Abortable, type Awaitable, type Value } from '@themisdb/base';
+import type { Caller, Owner } from '@themisdb/database';
+import { themisError, type SqlResponse } from '@themisdb/protocol';
+import type { ParsedStatement, SqlContext } from '@themisdb/sql';
+import type { Portal } from '../statement/portal.ts';
+import type { SqlEngine } from './engine.ts';
+import type { SqlSessionOptions } from './session-options.ts';
+import { SqlSession } from './session.ts';
+import type { RowSink } from './delivery.ts';
+
+export interface SqlRequest {
+  readonly text: string;
+  /** The parsing of `text`, if the caller has begun it. */
+  readonly parsing?: Promise<readonly ParsedStatement[]>;
+  readonly monitor?: SqlSessionOptions['monitor'];
+  readonly audited?: SqlSessionOptions['audited'];
+  readonly beforeStatement?: SqlSessionOptions['beforeStatement'];
+  readonly params?: readonly Value[] | undefined;
+  /** Receives the rows in place of the response. The statement must then be a query that does not write. */
+  readonly stream?:
+    ((columns: NonNullable<Portal['columns']>, context: SqlContext) => RowSink['rows']) | undefined;
+  /** Receives the rows of a query that only reads, as they are computed. Those of other statements stay in the response. */
+  readonly onRows?:
+    ((columns: SqlResponse['columns'], rows: SqlResponse['rows']) => Promise<void>) | undefined;
+  /** Set for a live query, which must only read. */
+  readonly liveRowsMax?: number | undefined;
+  /** Default: UTC. */
+  readonly timeZone?: string | undefined;
+  /** The setting `search_path`. */
+  readonly searchPath?: string | undefined;
+  /** The role that the connection has set. */
+  readonly role?: string | undefined;
+  /** The temporary schema of the connection on whose behalf the statement runs. */
+  readonly temporarySchema?: string | undefined;
+}
+
+/** The settings that a request names. */
+export function settingsOf({ timeZone, searchPath, role }: SqlRequest): [string, string][] {
+  const settings: [string, string][] = [];
+  if (timeZone !== undefined) settings.push(['timezone', timeZone]);
+  if (searchPath !== undefined) settings.push(['search_path', searchPath]);
+  if (role !== undefined) settings.push(['role', role]);
+  return settings;
+}
+
+/** An SQL session without a connection. It takes its deadline and its audit trail from the request that it is serving. */
+export class RequestSession {
+  readonly session: SqlSession;
+  /** The notices of the current request. */
+  notices: SqlResponse['notices'][number][] = [];
+  #request: SqlRequest;
+  #caller: Caller | undefined;
+  #isClosed = false;
+
+  constructor(
+    engine: SqlEngine,
+    { namespace, principal }: Owner,
+    first: SqlRequest,
+    settings: SqlSessionOptions['settings'],
+  ) {
+    this.#request = first;
+    this.session = new SqlSession(engine, {
+      namespace,
+      principal,
+      user: 'name' in principal ? principal.name : 'postgres',
+      settings,
+      request: this,
+      temporarySchema: first.temporarySchema,
+      beforeStatement: (kind, text) => this.#request.beforeStatement?.(kind, text),
+      audited: (events, commit) => this.#request.audited?.(events, commit) ?? commit(),
+      monitor: first.monitor,
+      onNotice: (severity, sqlstate, message) =>
+        void this.notices.push({ severity, sqlstate, message }),
+    });
+  }
+
+  get consistency(): Caller['consistency'] {
+    return this.#caller?.consistency;
+  }
+
+  checkDeadline(): void {
+    this.#caller?.checkDeadline();
+  }
+
+  /** @param request Undefined for a call that is not SQL. */
+  async serve<Result>(
+    caller: Caller,
+    request: SqlRequest | undefined,
+    work: () => Awaitable<Result>,
+  ): Promise<Result> {
+    const signal: Abortable = caller.cancellation ?? caller.signal;
+    throwIfAborted(signal);
+    const cancel = (): void => this.session.cancel(signal.reason as Error);
+    this.#caller = caller;
+    this.#request = request ?? this.#request;
+    this.notices = [];
+    signal.addEventListener('abort', cancel);
+    try {
+      return await this.session.work(work);
+    } finally {
+      signal.removeEventListener('abort', cancel);
+      this.#caller = undefined;
+      if (this.#isClosed) this.session.close();
+    }
+  }
+
+  /** A request that is being served is cancelled first. */
+  close(): void {
+    this.#isClosed = true;
+    if (this.#caller === undefined) this.session.close();
+    else
+      this.session.abort(
+        themisError('TRANSACTION_ENDED', {
+          message: 'the transaction has ended during the statement',
+        }),
+      );
+  }
+}

@@ -1,0 +1,127 @@
+import { isThemisError, type Awaitable } from '@themisdb/base';
+import {
+  abortedTransaction,
+  type Caller,
+  type ClientTransaction,
+  type TransactionSql,
+} from '@themisdb/database';
+import { themisError, type SqlResponse } from '@themisdb/protocol';
+import { sqlError } from '@themisdb/sql';
+import type { Timestamp, Transaction } from '@themisdb/storage';
+import type { SqlEngine } from './engine.ts';
+import { boundaryOf, runScript, statementsOf } from './json-script.ts';
+import { RequestSession, settingsOf, type SqlRequest } from './request-session.ts';
+
+/**
+ * The SQL session of a transaction that a client has begun through the HTTP or the embedded API. It behaves like a
+ * connection between BEGIN and COMMIT, and ends with the transaction.
+ */
+export class TransactionSession extends RequestSession implements TransactionSql {
+  #commit: (() => Promise<Timestamp>) | undefined;
+  #committed: Promise<Timestamp> | undefined;
+
+  constructor(
+    engine: SqlEngine,
+    transaction: Transaction,
+    { owner, isolation }: ClientTransaction,
+    first: SqlRequest,
+  ) {
+    if (transaction.state !== 'open') throw ended();
+    super(engine, owner, first, []);
+    const { parameters, block } = this.session;
+    parameters.set(
+      'transaction_isolation',
+      isolation === 'snapshot' ? 'repeatable read' : 'serializable',
+      true,
+    );
+    if (transaction.readOnly) parameters.set('transaction_read_only', 'on', true);
+    block.borrow(transaction, () => (this.#committed = this.#commit!()));
+  }
+
+  get caller(): Caller {
+    return this.session.session.caller;
+  }
+
+  get schemaTransaction(): Transaction | undefined {
+    return this.session.session.schemaTransaction;
+  }
+
+  /** The settings of the request last until the end of the transaction, like those of SET. */
+  async runSql(caller: Caller, request: SqlRequest): Promise<SqlResponse> {
+    const { session } = this;
+    this.#mustBeOpen();
+    return await this.serve(caller, request, async () => {
+      try {
+        const all = await statementsOf(session, request);
+        const boundary = all.find(boundaryOf);
+        if (boundary !== undefined)
+          throw sqlError(
+            '2D000',
+            'BEGIN, COMMIT and ROLLBACK cannot be used in a transaction of this API',
+            {
+              location: boundary.offset,
+              hint: 'End the transaction through the API, use a savepoint, or run the script outside the transaction.',
+            },
+          );
+        for (const [name, value] of settingsOf(request)) session.changeSetting(name, value, true);
+        return await runScript(this, all, request);
+      } catch (error) {
+        session.fail();
+        throw asLostIfTransient(error);
+      }
+    });
+  }
+
+  async run<Result>(
+    caller: Caller,
+    work: (transaction: Transaction) => Awaitable<Result>,
+  ): Promise<Result> {
+    const { session } = this;
+    const { block, executor, parameters } = session;
+    this.#mustBeOpen();
+    return await this.serve(caller, undefined, async () => {
+      block.admitStatement(false);
+      session.arrive(false);
+      await executor.materialize(({ usesTransaction }) => usesTransaction);
+      const transaction = block.transaction!;
+      const { writes } = transaction;
+      const result = await block.run(work);
+      if (transaction.writes === writes || parameters.get('transaction_read_only') !== 'on')
+        return result;
+      session.fail();
+      throw sqlError('25006', 'cannot write in a read-only transaction');
+    });
+  }
+
+  async commit(caller: Caller, commit: () => Promise<Timestamp>): Promise<Timestamp> {
+    this.#mustBeOpen();
+    if (this.session.block.state === 'failed') throw abortedTransaction();
+    this.#commit = commit;
+    await this.serve(caller, undefined, this.session.commit);
+    return await this.#committed!;
+  }
+
+  #mustBeOpen(): void {
+    const { block, engine } = this.session;
+    engine.database.mustBeOpen();
+    if (block.state === 'closed') throw ended();
+    block.mustNotBeAborted();
+    if (!block.hasBegun) throw abortedTransaction();
+  }
+}
+
+function ended(): Error {
+  return themisError('TRANSACTION_ENDED', {
+    message: 'the transaction has ended; await each of its calls, or begin another one',
+  });
+}
+
+/** The SDKs repeat a request after an outage or an overload, but now they have to repeat the whole transaction. */
+function asLostIfTransient(error: unknown): unknown {
+  if (!isThemisError(error) || !error.retryable || error.kind === 'conflict') return error;
+  return themisError('TRANSACTION_LOST', {
+    message: `${error.message}; begin the transaction again`,
+    details: error.details,
+    cause: error,
+  });
+}

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { assert, InvariantError, silentLog } from '@themisdb/base';
 import { afterAll, expect, test } from 'vitest';
 import { makeConfig } from './config/config.ts';
-import { open } from './node/storage/open.ts';
 import { bugExitCode } from './node/bug-exit.ts';
 import { brokenInvariant } from './requests/broken-invariant.ts';
 import { startServer } from './server.ts';
 import { startServerProcess } from './testing/server-process.ts';
 import { testClient } from './testing/test-server.ts';
+import { open } from './embedded/open.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-broken-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { needs } from '@themisdb/testing/needs';
-import { open } from './node/storage/open.ts';
 import { startServerProcess, type ServerProcess } from './testing/server-process.ts';
 import type { TestResponse } from './testing/test-server.ts';
+import { open } from './embedded/open.ts';
 
 // Runs a real server on a 128 MiB file system that fills up. Requires permission to mount it.
 

@@ -1,13 +1,4 @@
-export { formatTimestamp, open, timestampOfMs } from '@themisdb/server';
-export type {
-  Collection,
-  Database,
-  DatabaseTransaction,
-  EntityOperations,
-  OpenOptions,
-  QueryResult,
-  TransactOptions,
-} from '@themisdb/server';
+export * from '@themisdb/server/embedded';
 export {
   aql,
   collectionName,

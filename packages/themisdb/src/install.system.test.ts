@@ -83,3 +83,19 @@ test('the client can be installed without the server', async () => {
   const { stdout } = await run(process.execPath, ['--input-type=module', '-e', program], { cwd });
   expect(stdout).toBe('[{"n":1}]\n');
 });
+
+test('the embedded database keeps its process alive only while it works, and loads no more than it needs', async () => {
+  const program = `import { createRequire } from 'node:module';
+    const handlers = process.eventNames().length;
+    const { openInMemory } = await import('themisdb');
+    const db = await openInMemory();
+    await db.sql('CREATE TABLE t (); SELECT pg_sleep(0.05)');
+    const loaded = Object.keys(createRequire(import.meta.url).cache).filter((path) => /undici|s2js|snowball|rocksdb/.test(path));
+    const added = process.eventNames().length - handlers;
+    const { rows } = await db.sql(\`SELECT to_tsvector('german', 'Häuser') AS stem, st_intersects('POLYGON((0 0,2 0,2 2,0 2,0 0))'::geography, 'POINT(1 1)'::geography) AS inside\`);
+    console.log(JSON.stringify([loaded, added, rows]));`;
+  const { stdout } = await run(process.execPath, ['--input-type=module', '-e', program], {
+    cwd: project,
+  });
+  expect(JSON.parse(stdout)).toEqual([[], 0, [{ stem: "'haus':1", inside: true }]]);
+});

@@ -1,8 +1,11 @@
-import { Pool, type Dispatcher } from 'undici';
+import type { Dispatcher, Pool } from 'undici';
 import { themisError } from '@themisdb/protocol';
 import { truncatedResponse } from './truncated-response.ts';
 import { schemeAdvice } from './scheme-advice.ts';
 import type { ClientTls, Transport, TransportRequest, TransportResponse } from './transport.ts';
+
+/** Loaded by the first request, because that takes 0.2 s, which a program with only an embedded database should not pay. */
+let undici: { readonly Pool: typeof Pool } | undefined;
 
 export interface UndiciOptions {
   readonly connectionsMax: number;
@@ -22,6 +25,7 @@ export class UndiciTransport implements Transport {
   }
 
   async send(request: TransportRequest): Promise<TransportResponse> {
+    undici ??= await import('undici');
     try {
       const response = await this.#pool(request).request({
         method: request.method as Dispatcher.HttpMethod,
@@ -38,6 +42,8 @@ export class UndiciTransport implements Transport {
   }
 
   async close(): Promise<void> {
+    // A request that is waiting for the library opens its pool first.
+    if (undici === undefined) await import('undici');
     const pools = [...this.#pools.values()];
     this.#pools.clear();
     await Promise.all(pools.map((pool) => pool.destroy()));
@@ -48,7 +54,7 @@ export class UndiciTransport implements Transport {
     let pool = this.#pools.get(key);
     if (pool === undefined) {
       const { connectionsMax, tls } = this.#options;
-      pool = new Pool(new URL(origin).origin, {
+      pool = new undici!.Pool(new URL(origin).origin, {
         connections: isEndless ? null : connectionsMax,
         ...(tls === undefined ? {} : { connect: { ...tls } }),
         headersTimeout: 0,

@@ -44,7 +44,10 @@ export const noRoles: RoleDirectory = {
   roles: () => none,
   isWithinLimits: () => false,
   catchUp: () => Promise.resolve(),
-  change: () => Promise.reject(unsupported('a role in an embedded database', 'Start a server.')),
+  change: () =>
+    Promise.reject(
+      unsupported('a role in this database', 'Open it with open(), or start a server.'),
+    ),
 };
 
 /** A role, and those of which it is a direct or indirect member. With `onlyInherited`, NOINHERIT ends a chain. */

@@ -3,7 +3,8 @@ import { mustName, sqlObjects, type SqlResponse } from '@themisdb/protocol';
 import type { QueryOptions, QueryRequest, QueryRun } from '@themisdb/query';
 import { retryOnConflict, validatedError, type Transaction } from '@themisdb/storage';
 import type { CollectionSpec } from '@themisdb/catalog';
-import { unrestricted } from '../access/principal.ts';
+import { sqlError } from '@themisdb/sql';
+import { actingAs, unrestricted } from '../access/principal.ts';
 import { embeddedCaller } from '../access/caller.ts';
 import { followChanges } from '../changes/changes.ts';
 import { Collections, type CreateOptions } from '../collections/collections.ts';
@@ -95,8 +96,10 @@ export function makeDatabase(
       open.mustBeOpen();
       return followChanges(session, { after, collection, previous, signal });
     },
-    live(given, more, { language, signal } = {}) {
+    live(given, more, { language, signal, role } = {}) {
       const source = (): LiveSource => {
+        if (role !== undefined && !open.privileges.directory.roles().has(role))
+          throw sqlError('22023', `role "${role}" does not exist`);
         const { query, params } =
           typeof given === 'string'
             ? { query: given, params: more }
@@ -106,7 +109,13 @@ export function makeDatabase(
           runSql!.run,
         );
       };
-      return followLive(new LiveStream(live, session.caller), source, open.closing, signal);
+      const principal = role === undefined ? unrestricted : actingAs(unrestricted, role);
+      return followLive(
+        new LiveStream(live, { namespace, principal }),
+        source,
+        open.closing,
+        signal,
+      );
     },
     async checkpoint() {
       open.mustBeOpen();

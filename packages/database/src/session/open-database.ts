@@ -87,6 +87,7 @@ export class OpenDatabase {
   readonly #deps: DatabaseDeps;
   readonly #closing = new AbortController();
   #closed: Promise<void> | undefined;
+  #reason = '';
 
   constructor(parts: DatabaseDeps, options: DatabaseOptions) {
     const { limits, makeId, onFailure } = options;
@@ -152,14 +153,19 @@ export class OpenDatabase {
   /** @throws SHUTTING_DOWN once the database has begun to close. */
   mustBeOpen(): void {
     if (!this.#closing.signal.aborted) return;
-    throw themisError('SHUTTING_DOWN', { message: 'the database is closed' });
+    throw themisError('SHUTTING_DOWN', {
+      message: `the database is closed${this.#reason && `, because ${this.#reason}`}`,
+    });
   }
 
   /**
    * Rolls back open transactions, closes cursors and waits for running operations. Every call returns
    * the same promise.
+   *
+   * @param reason A fault, which the errors of later calls name.
    */
-  close(): Promise<void> {
+  close(reason = ''): Promise<void> {
+    this.#reason ||= reason;
     return (this.#closed ??= this.#close());
   }
 

@@ -6,8 +6,6 @@ import type { GeoShape } from './geo-shape.ts';
 import { isInside } from './relate.ts';
 import { angle, earthRadius, normalized, type Vector } from './vector.ts';
 
-const { cellid } = s2;
-
 /**
  * Maps locations on the earth to numbers, so that an index can find them with range scans. S2 numbers the
  * cells of a hierarchical grid so that nearby locations mostly get close numbers, and each cell covers one
@@ -32,7 +30,7 @@ function numberOf(cell: bigint): number {
 }
 
 function cellOf([x, y, z]: Vector): bigint {
-  return cellid.parent(cellid.fromPoint(s2.Point.fromCoords(x, y, z)), levelMax);
+  return s2.cellid.parent(s2.cellid.fromPoint(s2.Point.fromCoords(x, y, z)), levelMax);
 }
 
 /**
@@ -65,7 +63,7 @@ export const squareMetresPerNumber: number =
  * is indexed under the number.
  */
 export function positionOf(number: number): Vector {
-  // This is S2's `cellid.point`, reimplemented without bigints for speed.
+  // This is S2's `s2.cellid.point`, reimplemented without bigints for speed.
   const high = Math.floor(number / 2 ** 25);
   const low = (number - high * 2 ** 25) >> 1;
   const face = high >> 24;
@@ -133,7 +131,7 @@ function blockAround(centre: Vector, radius: number): bigint[] | undefined {
     for (let j = Math.floor(t.from * count); j <= t.to * count; j++) {
       point[(axis + 1) % 3] = fromGrid((i + 0.5) / count);
       point[(axis + 2) % 3] = fromGrid((j + 0.5) / count);
-      cells.push(cellid.parent(cellOf(point), level));
+      cells.push(s2.cellid.parent(cellOf(point), level));
     }
   }
   return cells;
@@ -160,8 +158,8 @@ export function* rangesTouching(
   const cells = yield* coverOf(shape, Math.max(0, metres) / earthRadius, regionCells, meter);
   const ancestors = new Set<number>();
   for (const cell of cells) {
-    for (let level = cellid.level(cell) - 1; level >= 0; level--) {
-      ancestors.add(numberOf(cellid.parent(cell, level)));
+    for (let level = s2.cellid.level(cell) - 1; level >= 0; level--) {
+      ancestors.add(numberOf(s2.cellid.parent(cell, level)));
     }
   }
   meter.work(100 * ancestors.size);
@@ -233,11 +231,11 @@ function* coverOf(
       open.push(...parts);
     else done.push(cell);
   }
-  return done.map((cell) => cellid.parent(cellOf(pointIn(cell, 0.5, 0.5)), cell.level));
+  return done.map((cell) => s2.cellid.parent(cellOf(pointIn(cell, 0.5, 0.5)), cell.level));
 }
 
 function rangeOf(cell: bigint): NumberRange {
-  return { from: numberOf(cellid.rangeMin(cell)), to: numberOf(cellid.rangeMax(cell)) };
+  return { from: numberOf(s2.cellid.rangeMin(cell)), to: numberOf(s2.cellid.rangeMax(cell)) };
 }
 
 /** Sorts the ranges and merges adjacent ones. */

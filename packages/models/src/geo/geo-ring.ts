@@ -1,7 +1,6 @@
 import type { Meter, Steps } from '../contract/meter.ts';
 import { edgesIn, edgesNear, treeOfPath, type ArcTree, type Edge } from './arc-tree.ts';
 import { arcOf, crosses, crossingOf, meets, middle, passes, sidesOf, type Arc } from './arc.ts';
-import { s2 } from './s2.ts';
 import { chord, cross, dot, minus, normalized, scaled, type Vector } from './vector.ts';
 
 /** A closed ring. The inside is to the left of its edges. */
@@ -20,9 +19,8 @@ export interface GeoRing {
 
 type Border = Pick<GeoRing, 'edges' | 'enclosesOrigin'>;
 
-const { vector: s2Origin } = s2.Point.originPoint();
-/** The reference point for point-in-polygon tests, chosen so that it is unlikely to lie on any edge. */
-const origin: Vector = [s2Origin.x, s2Origin.y, s2Origin.z];
+/** S2's reference point for point-in-polygon tests, chosen so that it is unlikely to lie on any edge. */
+const origin: Vector = [-0.00999946643502502, 0.002592454260932412, 0.999946643502502];
 /** A second reference point, far from both the origin and its antipode. */
 const detour = normalized([0.7390851332, 0.5671432904, 0.0123456789])!;
 

@@ -54,3 +54,6 @@ export function shuttingDown(): Error {
 export function cancelledByUser(): Error {
   return sqlError('57014', 'canceling statement due to user request');
 }
+
+/** The name of a PostgreSQL client's requests in logs and metrics. */
+export const sqlOperation = { method: 'SQL', path: 'postgres' } as const;

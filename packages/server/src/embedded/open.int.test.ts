@@ -1,9 +1,30 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { silentLog } from '@themisdb/base';
-import { afterAll, describe, expect, test } from 'vitest';
-import { open } from './open.ts';
+import { once } from 'node:events';
+import pg from 'pg';
+import { silentLog, type Disk, type DiskFile } from '@themisdb/base';
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { themisError } from '@themisdb/protocol';
+import { open, openInMemory } from './open.ts';
+import type { EmbeddedDatabase } from './types.ts';
+import { makeConfig } from '../config/config.ts';
+import { startServer } from '../server.ts';
+import { testClient } from '../testing/test-server.ts';
+import { nodeTimers } from '../env/node-timers.ts';
+import { makeNodeEnv } from '../env/index.ts';
+
+function closing(db: EmbeddedDatabase): EmbeddedDatabase {
+  onTestFinished(() => db.close());
+  return db;
+}
+
+async function connect(config: pg.ClientConfig | string): Promise<pg.Client> {
+  const client = new pg.Client(config).on('error', () => undefined);
+  await client.connect();
+  onTestFinished(() => client.end());
+  return client;
+}
 
 describe('on disk', () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-open-'));
@@ -23,6 +44,41 @@ describe('on disk', () => {
     },
   );
 
+  test.each(['rocksdb', 'memory'] as const)(
+    'fake timers do not reach the engine %s',
+    async (engine) => {
+      vi.useFakeTimers({ now: 0 });
+      onTestFinished(() => void vi.useRealTimers());
+      const db = closing(await open(join(folder, 'faked'), { engine }));
+      await db.sql('CREATE TABLE t (n serial); SELECT pg_sleep(0.01)');
+      vi.setSystemTime(new Date('2100-01-01'));
+      const client = await connect(db.pgConfig());
+      const { rows } = await client.query(
+        `INSERT INTO t DEFAULT VALUES RETURNING now() BETWEEN '2020-01-01' AND '2099-01-01' AS real`,
+      );
+      expect(rows).toEqual([{ real: true }]);
+      expect(vi.getTimerCount()).toBe(0);
+    },
+  );
+
+  test('a folder keeps its roles from the library to a server and back', async () => {
+    const data = join(folder, 'shared');
+    const first = await open(data);
+    await first.sql(`CREATE ROLE ann; CREATE TABLE t AS SELECT 1 AS n; GRANT SELECT ON t TO ann`);
+    await first.close();
+    const server = await startServer(makeConfig({ port: 0, data, processes: 1 }), {
+      log: silentLog,
+    });
+    const { send } = testClient(server.url);
+    const query = 'SET ROLE ann; SELECT current_user AS name FROM t';
+    expect((await send('POST', '/query/sql', { json: { query } })).json.rows).toEqual([['ann']]);
+    const json = { name: 'admin', grants: [{ role: 'admin', namespaces: ['*'] }] };
+    expect((await send('POST', '/api/admin/users', { json })).status).toBe(201);
+    await server.stop();
+    const again = closing(await open(data));
+    expect((await again.sql(`CREATE ROLE bob; ${query}`)).rows).toEqual([{ name: 'ann' }]);
+  });
+
   test('acknowledged writes survive a reopen, and the folder cannot be opened twice', async () => {
     const first = await open(folder, { log: silentLog });
     const films = await first.createCollection({ name: 'films' });
@@ -41,5 +97,118 @@ describe('on disk', () => {
     await second.checkpoint();
     await second.close();
     await second.close();
+  });
+});
+
+test('connections without a port wait for locks, and notify each other', async () => {
+  const db = closing(await openInMemory());
+  const first = await connect(db.pgConfig());
+  const second = await connect(db.pgConfig());
+  await second.query('CREATE TABLE t (n int); INSERT INTO t VALUES (1); LISTEN news');
+  await first.query(`BEGIN; UPDATE t SET n = n + 1; NOTIFY news, 'done'`);
+  const notified = once(second, 'notification');
+  const waiting = second.query('UPDATE t SET n = n * 10 RETURNING n');
+  while (
+    (await db.sql(`SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock'`)).row_count === 0
+  )
+    await nodeTimers.sleep(20);
+  await first.query('COMMIT');
+  expect((await waiting).rows).toEqual([{ n: 20 }]);
+  expect(await notified).toMatchObject([{ payload: 'done' }]);
+  const long = 'x'.repeat(300_000);
+  expect(
+    (await first.query('SELECT $1::text AS long FROM generate_series(1, 3)', [long])).rows,
+  ).toEqual([{ long }, { long }, { long }]);
+});
+
+test('policies apply to the connections and live queries of a role', async () => {
+  const db = closing(await openInMemory());
+  await db.sql(`CREATE ROLE ann LOGIN; CREATE TABLE t (who text); INSERT INTO t VALUES ('bob');
+    ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON t USING (who = current_user); GRANT ALL ON t TO ann`);
+  const live = db.live('SELECT who FROM t', [], { role: 'ann' });
+  expect((await live.next()).value).toEqual([]);
+  const ann = await connect(db.pgConfig('ann'));
+  await expect(ann.query(`INSERT INTO t VALUES ('bob')`)).rejects.toMatchObject({ code: '42501' });
+  await ann.query(`INSERT INTO t VALUES ('ann')`);
+  expect((await live.next()).value).toEqual([{ who: 'ann' }]);
+  await expect(connect(db.pgConfig('anne'))).rejects.toMatchObject({ code: '28000' });
+  await expect(db.live('TABLE t', [], { role: 'anne' }).next()).rejects.toThrow('does not exist');
+});
+
+test('a listener needs its password, and everything ends with the database', async () => {
+  const db = await openInMemory();
+  const { url } = await db.listen();
+  await expect(connect(url.replace(/:\w+@/, ':guess@'))).rejects.toMatchObject({ code: '28P01' });
+  await expect(db.listen({ port: Number(new URL(url).port) })).rejects.toMatchObject({
+    code: 'CONFIG_INVALID',
+  });
+  await (await connect(url)).query('BEGIN; CREATE TABLE t ()');
+  const sleeping = (await connect(db.pgConfig()))
+    .query('SELECT pg_sleep(1000)')
+    .catch((error: unknown) => error);
+  // Without a listener for errors, this pool would end the process if it lost a connection.
+  const pool = new pg.Pool(db.pgConfig());
+  await pool.query('SELECT');
+  const abandoned = db.transaction(async (tx) => {
+    await tx.sql('CREATE TABLE u ()');
+    await db.close();
+  });
+  await expect(abandoned).rejects.toMatchObject({ code: 'SHUTTING_DOWN' });
+  await expect(pool.query('SELECT $1::int', [1])).rejects.toThrow('the database is closed');
+  await pool.end();
+  expect(await sleeping).toMatchObject({ code: '57P01' });
+  await expect(connect(url)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+  await expect(connect(db.pgConfig())).rejects.toThrow('the database is closed');
+});
+
+test('a failure of the storage closes the database', async () => {
+  const real = makeNodeEnv({
+    dataRoot: mkdtempSync(join(tmpdir(), 'themis-fault-')),
+    log: silentLog,
+  });
+  onTestFinished(() => rmSync(real.disk.nativePath(''), { recursive: true }));
+  const files: DiskFile[] = [];
+  const disk: Disk = {
+    ...real.disk,
+    open: (...args) => real.disk.open(...args).then((file) => (files.push(file), file)),
+  };
+  const db = await open('', { env: { ...real, disk } });
+  await db.sql('CREATE TABLE t AS SELECT 1 AS n');
+  for (const file of files)
+    file.write = file.writeDurably = () =>
+      Promise.reject(themisError('DISK_IO', { message: 'the disk is gone' }));
+  await expect(db.sql('DELETE FROM t')).rejects.toThrow(/./);
+  await expect(db.sql('TABLE t')).rejects.toThrow(/closed, because of a fault.*a failed write/);
+  await db.close();
+  const again = closing(await open('', { env: real }));
+  expect((await again.sql('TABLE t')).rows).toEqual([{ n: 1 }]);
+});
+
+test('the copies of an image are complete and independent', async () => {
+  const db = closing(await openInMemory());
+  await db.sql(`CREATE ROLE ann; CREATE TABLE t (id serial PRIMARY KEY, body text, v vector(2)); GRANT ALL ON t TO ann;
+    CREATE INDEX ON t USING gin (to_tsvector('english', body)); CREATE INDEX ON t USING hnsw (v vector_l2_ops)`);
+  await db.sql(`INSERT INTO t (body, v) VALUES ('red foxes', '[1,1]'), (NULL, NULL)`);
+  await (
+    await connect(db.pgConfig())
+  ).query('CREATE TEMP TABLE scratch (); COMMIT; BEGIN; DELETE FROM t');
+  const image = await db.saveImage();
+  for (let i = 0; i < 2; i++) {
+    const copy = closing(await openInMemory({ image }));
+    await copy.sql(`INSERT INTO t (body, v) VALUES ('a fox', '[5,5]')`);
+    for (const clauses of [
+      `WHERE to_tsvector('english', body) @@ 'fox' ORDER BY id`,
+      `ORDER BY v <-> '[0,0]' LIMIT 5`,
+    ])
+      expect((await copy.sql(`SET ROLE ann; SELECT id FROM t ${clauses}`)).rows).toEqual([
+        { id: 1 },
+        { id: 3 },
+      ]);
+  }
+  await expect(openInMemory({ image: image.subarray(0, -1) })).rejects.toMatchObject({
+    code: 'DATA_CORRUPT',
+  });
+  await expect(openInMemory({ image: image.subarray(1) })).rejects.toMatchObject({
+    code: 'FORMAT_UNKNOWN',
   });
 });

@@ -1,5 +1,11 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import type { Timers } from '@themisdb/base';
 import { guardMemory } from './memory-guard.ts';
+
+const after: Timers['after'] = (delayMs, run) => {
+  const timer = setTimeout(run, delayMs);
+  return { cancel: () => clearTimeout(timer) };
+};
 
 const MiB = 2 ** 20;
 
@@ -18,6 +24,7 @@ test.each([
     640 * MiB,
     { write: () => undefined },
     {
+      after,
       measure: () => ({
         resident: mib * MiB + grown,
         retained: grown,
@@ -38,6 +45,7 @@ test('a process far above the limit is not collected at every small growth', () 
     640 * MiB,
     { write: () => undefined },
     {
+      after,
       measure: () => ({ resident, retained: resident, buffers: resident }),
       collectGarbage: () => collections++,
     },
@@ -53,6 +61,7 @@ test('an earlier peak of the resident memory allows no more garbage', () => {
     640 * MiB,
     { write: () => undefined },
     {
+      after,
       measure: () => ({ resident: 900 * MiB, retained: buffers, buffers }),
       collectGarbage: () => collections++,
     },

@@ -1,7 +1,8 @@
 import { getHeapStatistics } from 'node:v8';
-import type { Log } from '@themisdb/base';
+import type { Log, Timers } from '@themisdb/base';
 import { memoryBytesMin } from '../config/memory.ts';
 import { collectGarbage, limitYoungGeneration, youngGeneration } from './tune-gc.ts';
+import { nodeTimers } from './node-timers.ts';
 
 /** Checks are frequent only near the limit, so that an idle process rarely wakes up. */
 const checkMs = { min: 50, max: 1000 };
@@ -27,6 +28,7 @@ type Usage = Record<(typeof measures)[number], number>;
 
 interface Runtime {
   readonly measure: () => Usage;
+  readonly after: Timers['after'];
   readonly collectGarbage: (options?: { type: 'minor' }) => void;
 }
 
@@ -42,21 +44,22 @@ export function guardMemory(
   log: Log,
   runtime: Runtime = {
     measure: measureProcess,
+    after: (delayMs, run) => nodeTimers.after(delayMs, run),
     collectGarbage,
   },
 ): () => void {
-  const { measure } = runtime;
+  const { measure, after } = runtime;
   const buffersGrowthBytes =
     memoryBytes * growthShareMin + (memoryBytes - memoryBytesMin) * buffersShare;
   let lowest = measure();
   let warnedMs = -Infinity;
   let hasScavenged = false;
-  let timer = setTimeout(check, checkMs.min).unref();
+  let timer = after(checkMs.min, check);
   function check(): void {
     const now = measure();
     const spareBytes = memoryBytes * guardedShare - now.resident;
     const delayMs = Math.min(checkMs.max, Math.max(checkMs.min, spareBytes / growthBytesPerMs));
-    timer = setTimeout(check, delayMs).unref();
+    timer = after(delayMs, check);
     if (spareBytes > 0) return;
     for (const name of measures) lowest[name] = Math.min(lowest[name], now[name]);
     const roomBytes = memoryBytes * targetShare - lowest.resident;
@@ -78,7 +81,7 @@ export function guardMemory(
     const fields = { residentBytes: lowest.resident, memoryBytes };
     log.write('warn', 'the process uses more memory than memoryBytes allows', fields);
   }
-  return () => clearTimeout(timer);
+  return () => timer.cancel();
 }
 
 /**

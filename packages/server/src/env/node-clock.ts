@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks';
 import type { Clock } from '@themisdb/base';
 
 export const nodeClock: Clock = {

@@ -1,3 +1,5 @@
+import { performance } from 'node:perf_hooks';
+import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import { lazyTimers, type TimerHandle, type Timers } from '@themisdb/base';
 import { nodeClock } from './node-clock.ts';
 import { scavengeBuffers } from './tune-gc.ts';
@@ -5,7 +7,7 @@ import { scavengeBuffers } from './tune-gc.ts';
 // setTimeout fires at once for longer delays than this (2^31 - 1 ms, Node.js manual, "Timers").
 const delayMaxMs = 0x7fff_ffff;
 
-/** Timers that do not keep the process alive. */
+/** Timers that do not keep the process alive. They avoid the globals, which the tests of an embedding program may fake. */
 export const nodeTimers: Timers = {
   // Under load, many requests outlast the first sweep, but few the second.
   ...lazyTimers(nodeClock, lazyTimers(nodeClock, after, 100).after),

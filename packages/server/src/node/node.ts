@@ -83,6 +83,8 @@ import { closeJobs, openJobs } from './jobs.ts';
 import { watchLiveQueries } from '../telemetry/live-metrics.ts';
 import { LazyGraphql } from '../requests/lazy-graphql.ts';
 import { Incidents } from '../telemetry/incidents.ts';
+import { nodeHost } from '../postgres/node-host.ts';
+import { keepDroppingOrphanedSchemas } from '../postgres/orphaned-schemas.ts';
 
 interface NodeServices extends Services {
   readonly growth: Growth;
@@ -163,7 +165,8 @@ export class DatabaseNode {
       ),
       idPrefix: `${randomId(env, 5)}-`,
     });
-    this.#postgres = new PostgresListener(this.#services);
+    this.#postgres = new PostgresListener(nodeHost(this.#services));
+    keepDroppingOrphanedSchemas(this.#services);
     this.database = makeDatabase(
       this.#services.database,
       'default',

@@ -21,31 +21,14 @@ import {
   type SqlRow,
   type SqlSessionOptions,
 } from '@themisdb/sql-session';
-import { cancelledByUser, shuttingDown } from '../contract/sql-connections.ts';
+import { cancelledByUser, shuttingDown, sqlOperation } from '../contract/sql-connections.ts';
 import { brokenInvariant } from '../requests/broken-invariant.ts';
-import { monitorOf } from '../requests/monitoring.ts';
-import {
-  admit,
-  authorize,
-  recordEnd,
-  recordFailure,
-  takeTurn,
-  type ClientRequest,
-  type Operation,
-  type RequestOrigin,
-} from '../requests/pipeline.ts';
+import type { RequestOrigin } from '../requests/pipeline.ts';
 import { problemOf } from '../requests/problem.ts';
-import type { Services } from '../requests/services.ts';
-import {
-  auditErasures,
-  forwardStatement,
-  observeStatements,
-  shipStatement,
-  sqlOperation,
-} from '../requests/sql-requests.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
 import { ReplicationCommands } from './replication.ts';
 import type { Wire } from './wire.ts';
+import type { Batch, PostgresHost, SqlServices } from './host.ts';
 
 /** Output is sent before the client asks for it once this many bytes have accumulated. */
 const flushBytes = 32_768;
@@ -62,21 +45,20 @@ export type Login = Pick<
 > & { readonly isReplication?: boolean };
 
 export interface ConnectionDeps {
-  readonly services: Services;
+  readonly host: PostgresHost;
   readonly wire: Wire;
   readonly login: Login;
   readonly key: CancelKey;
   readonly address: string;
-  readonly operation: Operation;
 }
 
 /**
  * Serves the simple and the extended query protocol to a client that has logged in, one message at a time. To the
  * request pipeline, the connection stands for its current batch of messages.
  */
-export class Connection implements ClientRequest {
+export class Connection implements Batch<SqlServices> {
   readonly key: CancelKey;
-  readonly services: Services;
+  readonly services: SqlServices;
   readonly session: SqlSession;
   readonly principal: Principal;
   readonly namespace: string;
@@ -87,7 +69,7 @@ export class Connection implements ClientRequest {
   readonly #wire: Wire;
   readonly #results: ResultSink;
   readonly #portalRows: RowSink;
-  readonly #operation: Operation;
+  readonly #host: PostgresHost;
   readonly #replication: ReplicationCommands | undefined;
   #batches = 0;
   #handled = 0;
@@ -109,7 +91,8 @@ export class Connection implements ClientRequest {
   #source: string | undefined;
 
   /** @throws The errors of SET for an invalid setting. */
-  constructor({ services, wire, login, key, address, operation }: ConnectionDeps) {
+  constructor({ host, wire, login, key, address }: ConnectionDeps) {
+    const { services } = host;
     const { out } = wire;
     this.key = key;
     this.services = services;
@@ -117,7 +100,8 @@ export class Connection implements ClientRequest {
     this.namespace = login.namespace;
     this.transport = { address };
     this.#wire = wire;
-    this.#operation = operation;
+    this.#host = host;
+    const { routing, ...hooks } = host.sessionHooks(this);
     const session = (this.session = new SqlSession(services.sql, {
       ...login,
       connection: {
@@ -125,12 +109,9 @@ export class Connection implements ClientRequest {
         address,
         terminate: (error) => wire.close(error),
         notified: () => void this.#pushNotifications(),
-        forward: (statement, signal) => forwardStatement(this, statement, signal),
-        ship: (node, statement, signal) => shipStatement(this, node, statement, signal),
+        ...routing,
       },
-      audited: auditErasures(this),
-      beforeStatement: observeStatements(this),
-      monitor: monitorOf(this),
+      ...hooks,
       onNotice: (severity, sqlstate, message, facts) =>
         out.report(severity, { ...facts, sqlstate, message }),
     }));
@@ -148,7 +129,9 @@ export class Connection implements ClientRequest {
     };
     wire.takeTurn = async (bytes) => {
       try {
-        return (await session.work(() => takeTurn(this, bytes, session.session.caller))) ?? noTurn;
+        return (
+          (await session.work(() => host.takeTurn?.(this, bytes, session.session.caller))) ?? noTurn
+        );
       } catch (error) {
         if (!this.#isSkipping) this.#refusal = error as Error;
         return noTurn;
@@ -209,7 +192,7 @@ export class Connection implements ClientRequest {
       }
       this.#isSkipping = hasFailed && !endsBatch;
       const mustFlush = hasFailed || frame.type === 'H' || wire.out.length >= flushBytes;
-      if (endsBatch) recordEnd(this, this.#operation, this.#batchStatus, report);
+      if (endsBatch) this.#host.recordEnd?.(this, this.#batchStatus, report);
       const flushing = endsBatch ? this.#ready() : mustFlush ? wire.flush() : undefined;
       if (flushing !== undefined) await flushing;
       // A long pipeline may never have to wait for I/O.
@@ -254,16 +237,13 @@ export class Connection implements ClientRequest {
   }
 
   #admit(isCounted = false): void {
-    this.services.cluster.mustNotBeRemoved();
     // Unlike an HTTP request, a statement is not authenticated again.
     if (this.#hasExpired) {
       const error = credentialExpired();
       this.session.terminate(error);
       throw error;
     }
-    if (!isCounted) admit(this);
-    // Only a forwarded request can have to wait here.
-    void authorize(this, 'query:run');
+    this.#host.admit?.(this, isCounted);
   }
 
   #parse(frame: Frame): Awaitable<void> {
@@ -474,7 +454,7 @@ export class Connection implements ClientRequest {
       this.requestId,
     );
     this.#batchStatus = problem.status;
-    recordFailure(this, error, problem);
+    this.#host.recordFailure?.(this, error, problem);
   }
 
   readonly #reportSetting = (name: string, value: string): void =>

@@ -8,46 +8,35 @@ import { sqlError } from '@themisdb/sql';
 import {
   cancelStatement,
   idsPerNode,
-  nodesOfConnection,
   nodeTag,
   shuttingDown,
   type PostgresSocket,
 } from '../contract/sql-connections.ts';
 import { brokenInvariant } from '../requests/broken-invariant.ts';
-import type { Operation } from '../requests/pipeline.ts';
-import type { Services } from '../requests/services.ts';
-import { sqlOperation } from '../requests/sql-requests.ts';
 import { Connection, type Login } from './connection.ts';
-import { logIn, namespaceOf } from './login.ts';
-import { keepDroppingOrphanedSchemas } from './orphaned-schemas.ts';
+import { namespaceOf } from './login.ts';
 import { loginTimeoutMs, readStartup, type ClientFacts } from './startup.ts';
 import { Wire } from './wire.ts';
+import type { PostgresHost, SqlServices } from './host.ts';
 
-const cancelDeadlineMs = 5_000;
-
-/** The PostgreSQL connections of a node. */
+/** The PostgreSQL connections of a node, or of an embedded database. */
 export class PostgresListener {
-  readonly #services: Services;
+  readonly #services: SqlServices;
   readonly #loggingIn = new Set<Wire>();
   readonly #connections = new Set<Connection>();
   readonly #serving = new Set<Promise<void>>();
-  readonly #operation: Operation;
+  readonly #host: PostgresHost;
   #lastId = 0;
 
-  constructor(services: Services) {
+  constructor(host: PostgresHost) {
+    const { services } = host;
+    this.#host = host;
     this.#services = services;
-    const { method, path } = sqlOperation;
-    this.#operation = {
-      name: `${method} ${path}`,
-      metrics: services.metrics.forRoute(method, path),
-      isInteractive: true,
-    };
     services.stopping.addEventListener('abort', () => {
       for (const wire of this.#loggingIn) wire.close(notAccepting());
       for (const connection of this.#connections) connection.terminateIfIdle(shuttingDown());
     });
     services.stopNow.addEventListener('abort', () => this.#terminateAll());
-    keepDroppingOrphanedSchemas(services);
   }
 
   /** Serves a client until its connection ends. Never rejects. */
@@ -122,7 +111,7 @@ export class PostgresListener {
     ];
     let who = 'anonymous';
     try {
-      const principal = await logIn(services, wire, client, user);
+      const principal = await this.#host.logIn(wire, client, user);
       who = nameOf(principal);
       wire.out.authentication('ok');
       const namespace = await namespaceOf(services, database || user, user);
@@ -140,7 +129,7 @@ export class PostgresListener {
       };
     } catch (error) {
       if (hasCode(error, 'UNAUTHENTICATED', 'PERMISSION_DENIED'))
-        services.audit.count('ACCESS_DENIED', { who, address: client.address, method: 'SQL' });
+        this.#host.recordDenial?.(who, client.address);
       throw error;
     }
   }
@@ -152,14 +141,7 @@ export class PostgresListener {
     // Permissions may have changed since the login, while the connection was in no list.
     mustBeAllowed(login, 'query:run', services.isAllowed);
     const key = this.#makeKey();
-    const connection = new Connection({
-      services,
-      wire,
-      login,
-      key,
-      address,
-      operation: this.#operation,
-    });
+    const connection = new Connection({ host: this.#host, wire, login, key, address });
     const { session } = connection;
     wire.reader.bytesMax = config.limits.bodyBytesMax;
     wire.memory = database.queries.memory.lease(holderOf(login.principal));
@@ -179,33 +161,22 @@ export class PostgresListener {
   }
 
   #makeKey(): CancelKey {
-    const { cluster, env, sqlConnections } = this.#services;
+    const { sql, env, sqlConnections } = this.#services;
     if (sqlConnections.size >= idsPerNode - 1)
       throw sqlError('53300', 'sorry, too many clients already');
     let processId: number;
     do {
       this.#lastId = (this.#lastId % (idsPerNode - 1)) + 1;
-      processId = nodeTag(cluster.nodes.nodeId) * idsPerNode + this.#lastId;
+      processId = nodeTag(sql.host.node ?? 1) * idsPerNode + this.#lastId;
     } while (sqlConnections.has(processId));
     return { processId, secret: Buffer.from(env.random.bytes(4)).readInt32BE() };
   }
 
   /** As in PostgreSQL, the client learns nothing about the outcome. */
   async #cancel({ processId, secret }: CancelKey): Promise<void> {
-    const {
-      cluster: { nodes },
-      sqlConnections,
-    } = this.#services;
     const key = { processId, secret };
-    cancelStatement(sqlConnections, key);
-    const owners = nodesOfConnection(processId, nodes.memberIds).filter(
-      (id) => id !== nodes.nodeId,
-    );
-    await Promise.allSettled(
-      owners.map(async (id) =>
-        nodes.reportAt(id, { report: 'cancelStatement', key }, cancelDeadlineMs),
-      ),
-    );
+    cancelStatement(this.#services.sqlConnections, key);
+    await this.#host.cancelOnOtherNodes?.(key);
   }
 
   /** Ends the connections and the statements that have lost a permission. */

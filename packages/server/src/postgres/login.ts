@@ -94,7 +94,7 @@ async function identify(
  * both mean the default namespace, unless a namespace has that name.
  */
 export async function namespaceOf(
-  { database: { store } }: Services,
+  { database: { store } }: Pick<Services, 'database'>,
   database: string,
   user: string,
 ): Promise<string> {

@@ -5,12 +5,13 @@ import { silentLog } from '@themisdb/base';
 import { firstMembers } from '@themisdb/cluster';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { makeConfig, type ConfigInput } from '../config/config.ts';
-import { envOf, open } from '../node/storage/open.ts';
+import { envOf } from '../node/storage/open.ts';
 import { startServer } from '../server.ts';
 import { prepareProcessFolders } from '../node/storage/process-folders.ts';
 import { nodeIdsOf } from '../config/process-ids.ts';
 import { processConfig } from './process-config.ts';
 import { countProcesses } from './supervisor.ts';
+import { open } from '../embedded/open.ts';
 
 let data: string;
 beforeEach(() => void (data = mkdtempSync(join(tmpdir(), 'themis-processes-'))));

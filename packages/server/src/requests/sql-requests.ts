@@ -11,7 +11,7 @@ import {
   type SqlSessionOptions,
 } from '@themisdb/sql-session';
 import { normalizeSql } from '@themisdb/sql';
-import { cancelledByUser } from '../contract/sql-connections.ts';
+import { cancelledByUser, sqlOperation } from '../contract/sql-connections.ts';
 import { brokenInvariant } from './broken-invariant.ts';
 import {
   audited,
@@ -24,9 +24,6 @@ import {
 import { problemOf } from './problem.ts';
 import type { Services } from './services.ts';
 import { monitorOf } from './monitoring.ts';
-
-/** The name of a PostgreSQL client's requests in logs and metrics. */
-export const sqlOperation = { method: 'SQL', path: 'postgres' } as const;
 
 /** Writes one audit entry for each object that a commit of the request drops or empties, and for each change of access. */
 export function auditErasures(request: ClientRequest): NonNullable<SqlSessionOptions['audited']> {

@@ -2,7 +2,7 @@
 // acknowledged. Arguments: data folder, first number. Each writer has its own keys and performs one
 // operation at a time, so a crash leaves at most one operation per writer with an unknown outcome.
 import { writeSync } from 'node:fs';
-import { open } from '../node/storage/open.ts';
+import { open } from '../embedded/open.ts';
 
 export const writers = 16;
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Prng } from '@themisdb/base';
 import { spawnSource } from '@themisdb/testing/spawn-source';
 import type { Database } from '@themisdb/database';
-import { open } from '../node/storage/open.ts';
+import { open } from '../embedded/open.ts';
 
 export interface KillRoundsOptions {
   readonly folder: string;

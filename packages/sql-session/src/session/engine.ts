@@ -6,13 +6,16 @@ import { StatementCache, type ParseSql } from '../statement/statement-cache.ts';
 import type { SharedState } from '../system-catalog/scope.ts';
 import { SessionCodeRunner } from './code-runner.ts';
 import { SqlSession } from './session.ts';
+import type { Monitor } from '../system-catalog/monitor.ts';
 
-/** The services that a server adds. An embedded database needs none of them. */
+/** The services that a server or an embedded database adds. */
 export interface SqlHost {
   readonly node?: number;
   /** Called after a statement whose session has waited for locks. The query engine reports the waits of autocommit writes. */
   onLockWait?(namespace: string, text: string, waitedMs: number): void;
   readonly parse?: ParseSql;
+  /** For the sessions that have no monitor of their own. */
+  monitorOf?(session: SqlSession): Monitor;
   readonly connectToPublisher?: ConnectToPublisher;
   /** Whether the catalog shard has a leader. Default: always. */
   hasCatalogLeader?(): boolean;

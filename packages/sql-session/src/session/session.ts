@@ -137,7 +137,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.session = new Session(database, this.#caller);
     this.listener = new Listener(engine.notifications, this.session, connection);
     this.activity = new Activity(database.env.clock);
-    this.monitor = options.monitor ?? unmonitored(this);
+    this.monitor = options.monitor ?? engine.host.monitorOf?.(this) ?? unmonitored(this);
     this.memory = new SessionMemory(this.lease());
     try {
       const { settings = [] } = databaseOf(database.store.catalog(), namespace);

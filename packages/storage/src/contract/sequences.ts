@@ -21,6 +21,8 @@ export interface SequenceWaiter {
 export interface Sequences {
   /** @throws 2200H at the end of a sequence that does not cycle. */
   next(sequence: CollectionInfo, waiter: SequenceWaiter): Promise<Numeric>;
+  /** Gives back the values that this process has leased but not used, so that a copy of the data has no gaps. */
+  release(): Promise<void>;
   position(sequence: CollectionInfo): Promise<SequencePosition>;
   set(sequence: CollectionInfo, position: SequencePosition, waiter: SequenceWaiter): Promise<void>;
 }

@@ -125,6 +125,24 @@ export class LeasedSequences implements Sequences {
     if (timestamp > entry.version) [entry.lease, entry.version] = [undefined, timestamp];
   }
 
+  async release(): Promise<void> {
+    for (const { lease } of Array.from(this.#entries.values())) {
+      if (lease === undefined || lease.left === 0n) continue;
+      const { sequence, next, left, epoch } = lease;
+      lease.left = 0n;
+      await runTransaction(this.#store, { attemptsMax: 1 }, async (each) => {
+        const current = currentIn(each.catalog, sequence);
+        const state = await readSequence(each, current);
+        const isNewest =
+          state.epoch === epoch && state.next === next + left * incrementOf(sequence);
+        if (isNewest && current.schemaVersion === sequence.schemaVersion)
+          await write(each, current, { ...state, next });
+      }).catch((error: unknown) => {
+        if (!hasCode(error, 'WRITE_CONFLICT')) throw error;
+      });
+    }
+  }
+
   #entryOf(planned: CollectionInfo): Entry {
     return this.#entryFor(currentIn(this.#store.catalog(), planned));
   }

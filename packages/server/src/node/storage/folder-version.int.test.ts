@@ -5,7 +5,7 @@ import { clusterVersions, silentLog } from '@themisdb/base';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { makeConfig } from '../../config/config.ts';
 import { startServer } from '../../server.ts';
-import { open } from './open.ts';
+import { open } from '../../embedded/open.ts';
 
 const { oldest, newest } = clusterVersions;
 const data = mkdtempSync(join(tmpdir(), 'themis-version-'));

@@ -7,12 +7,11 @@ import { ClusterClock } from '@themisdb/cluster';
 import {
   DocumentCipher,
   Expiry,
-  makeDatabase,
   OpenDatabase,
-  type Database,
   type DatabaseLimits,
+  type DatabaseOptions,
 } from '@themisdb/database';
-import { defaultNamespace, themisError } from '@themisdb/protocol';
+import { themisError } from '@themisdb/protocol';
 import {
   innerRegionBytes,
   keyOfInner,
@@ -23,7 +22,6 @@ import {
   type KvEngine,
   type LayersOptions,
 } from '@themisdb/kv';
-import { openRocksDB } from '@themisdb/kv-rocksdb';
 import { checkCollectionSpec } from '@themisdb/models';
 import {
   indexKindsWithExpressions as indexKinds,
@@ -42,7 +40,6 @@ import {
 import { EphemeralCipher, type RootKeys } from '@themisdb/pki';
 import { equalArcs, type ShardMap } from '@themisdb/sharding';
 import { Coordinator } from '@themisdb/coordinator';
-import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
 import {
   isRecordKey,
   ownedPrefixBytes,
@@ -54,7 +51,6 @@ import { openWal, type Wal } from '@themisdb/wal';
 import { planMemory, processMemoryBytes, type MemoryPlan } from '../../config/memory.ts';
 import { diskSpaceOf } from '../../env/disk-space.ts';
 import { makeNodeEnv } from '../../env/index.ts';
-import { limitEmbeddingProcess } from '../../env/memory-guard.ts';
 import { loadPrecompiledParser } from '../../env/sql-parser-code.ts';
 import { DiskReserve } from './disk-reserve.ts';
 import { FolderVersion } from './folder-version.ts';
@@ -130,43 +126,19 @@ export interface OpenDataOptions extends OpenOptions {
   readonly onFinish?: QueryEngineOptions['onFinish'];
 }
 
-/**
- * Opens the database in the folder `path` for use within this process, creating it if necessary.
- *
- * @throws DATA_LOCKED if another process has the folder open.
- * @throws LOG_CORRUPT, DATA_CORRUPT or FORMAT_UNKNOWN if the existing data cannot be used.
- * @example
- * const database = await open('./data');
- * const rows = await database.query('FOR n IN 1..3 RETURN n').all();
- * await database.close();
- */
-export async function open(path: string, options: OpenOptions = {}): Promise<Database> {
-  const data = await openData(path, options);
-  const isReal = options.env === undefined && options.engine !== 'memory';
-  const memoryBytes = processMemoryBytes(options.memoryBytes ?? 0);
-  const endLimit = isReal ? limitEmbeddingProcess(memoryBytes, data.env.log) : undefined;
-  const close = data.close.bind(data);
-  data.close = () => close().finally(endLimit);
-  const database = embedded(data);
-  return makeDatabase(
-    database,
-    options.namespace ?? defaultNamespace,
-    embeddedSql(new SqlEngine(database)),
-  );
-}
-
 /** Wraps node data as an embedded database. */
-export function embedded(data: NodeData): OpenDatabase {
+export function embedded(data: NodeData, options: Partial<DatabaseOptions> = {}): OpenDatabase {
   const { log, random } = data.env;
   return new OpenDatabase(data, {
     limits: embeddedLimits,
     makeId: () => Buffer.from(random.bytes(12)).toString('base64url'),
     onFailure: (error) => log.write('error', 'a cursor could not be closed', { error }),
+    ...options,
   });
 }
 
 /** An embedded database has no server-side cursors, and only memory limits its transactions. */
-const embeddedLimits: DatabaseLimits = {
+export const embeddedLimits: DatabaseLimits = {
   cursorsMax: 0,
   cursorIdleMs: 0,
   transactionsMax: Number.MAX_SAFE_INTEGER,
@@ -425,13 +397,15 @@ export async function openReserve(
   return reserve;
 }
 
-function openRocks(
+async function openRocks(
   env: Env,
   memory: MemoryPlan,
   reserve: DiskReserve | undefined,
   integrity: Integrity,
 ): Promise<KvEngine> {
-  return openRocksDB({
+  // The memory engine must not need the native library.
+  const { openRocksDB } = await import('@themisdb/kv-rocksdb');
+  return await openRocksDB({
     path: env.disk.nativePath('state'),
     cacheBytes: memory.readCacheBytes,
     writeBufferBytes: Math.min(memory.memtableBytes, reserve?.bufferBytes ?? Infinity),

@@ -1,0 +1,143 @@
+import { Duplex } from 'node:stream';
+import { setImmediate } from 'node:timers';
+import { FrameReader, MessageWriter } from '@themisdb/pgwire';
+import type { Lifetime } from './lifetime.ts';
+
+/** One end of a connection within the process. Data arrives in a later turn of the event loop, as over a network. */
+class PipeEnd extends Duplex {
+  peer: PipeEnd | undefined;
+  /** Completes the peer's write, once the reader wants more. */
+  #resumePeer: (() => void) | undefined;
+
+  override _read(): void {
+    const resume = this.#resumePeer;
+    this.#resumePeer = undefined;
+    resume?.();
+  }
+
+  override _writev(chunks: { chunk: Buffer }[], done: () => void): void {
+    const bytes = Buffer.concat(chunks.map(({ chunk }) => chunk));
+    setImmediate(() => this.deliver(bytes, done));
+  }
+
+  protected deliver(bytes: Buffer, done: () => void): void {
+    const { peer } = this;
+    if (peer === undefined || peer.destroyed || bytes.length === 0 || peer.push(bytes)) done();
+    else peer.#resumePeer = done;
+  }
+
+  override _final(done: () => void): void {
+    this.peer?.push(null);
+    done();
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this._read();
+    if (!this.writableFinished) setImmediate(() => this.peer?.destroy());
+    done(error);
+  }
+}
+
+const readyForQuery = Buffer.from('Z\0\0\0\x05');
+
+/** The part of `net.Socket` that node-postgres uses. */
+export class LocalSocket extends PipeEnd {
+  readonly #accept: (socket: LocalSocket) => void;
+  readonly #lifetime: Lifetime;
+  #isHolding = false;
+  #isAwaiting = false;
+  #isDetached = false;
+  /** After `detach`: whether the current batch of messages has had its error. */
+  #hasFailed = false;
+
+  /** @param accept Serves `peer`. Its error refuses the connection. */
+  constructor(accept: (socket: LocalSocket) => void, lifetime: Lifetime) {
+    super({ allowHalfOpen: false });
+    this.#accept = accept;
+    this.#lifetime = lifetime;
+    this.once('close', () => this.unref());
+  }
+
+  connect(): this {
+    this.peer = new PipeEnd();
+    this.peer.peer = this;
+    setImmediate(() => {
+      if (this.destroyed) return;
+      try {
+        this.#accept(this);
+      } catch (error) {
+        return void this.destroy(error as Error);
+      }
+      this.emit('connect');
+    });
+    return this.ref();
+  }
+
+  /**
+   * Takes the place of a database that is closing, and refuses every statement. If the connection ended instead,
+   * node-postgres would emit an `error` event, which ends a process that does not listen for it.
+   */
+  detach(): void {
+    const peer = this.peer!;
+    this.peer = peer.peer = undefined;
+    this.#isDetached = true;
+    peer.destroy();
+    this.unref();
+    if (this.writableFinished) this.push(null);
+    else if (this.#isAwaiting) this.#refuse('S');
+    this.once('finish', () => this.push(null));
+  }
+
+  override push(bytes: Buffer | null): boolean {
+    if (bytes?.subarray(-6, -1).equals(readyForQuery) === true) this.#isAwaiting = false;
+    return super.push(bytes);
+  }
+
+  protected override deliver(bytes: Buffer, done: () => void): void {
+    if (!this.#isDetached) {
+      this.#isAwaiting = bytes.toString('latin1', 0, 1) !== 'X';
+      return super.deliver(bytes, done);
+    }
+    // Only the startup message has no type.
+    if (bytes[0] === 0) this.#refuse('H');
+    else {
+      const reader = new FrameReader();
+      reader.bytesMax = Infinity;
+      reader.push(bytes);
+      for (let frame; (frame = reader.next()) !== undefined;) this.#refuse(frame.type);
+    }
+    done();
+  }
+
+  /** A client waits for a response after Query, Sync and Flush (H). */
+  #refuse(type: string): void {
+    if (!'QSH'.includes(type)) return;
+    const out = new MessageWriter();
+    if (!this.#hasFailed)
+      out.report('ERROR', { sqlstate: '57P01', message: 'the database is closed' });
+    this.#hasFailed = type === 'H';
+    if (!this.#hasFailed) out.readyForQuery('I');
+    this.push(Buffer.from(out.take()));
+  }
+
+  ref(): this {
+    if (this.#isHolding || this.#isDetached || this.destroyed) return this;
+    this.#isHolding = true;
+    this.#lifetime.hold();
+    return this;
+  }
+
+  unref(): this {
+    if (this.#isHolding) this.#lifetime.release();
+    this.#isHolding = false;
+    return this;
+  }
+
+  setNoDelay(): this {
+    return this;
+  }
+
+  setKeepAlive(): this {
+    return this;
+  }
+}

@@ -198,7 +198,7 @@ export class Coordinator implements Store, ChangeFeed {
       map: () => this.shardMap,
       indexLoaded: (index) => this.#indexLoaded(index),
     };
-    this.#changes = new ChangeWatch(shards);
+    this.#changes = new ChangeWatch(env.timers, shards);
     this.watches = new DistributedWatches(env.timers, shards, first);
     this.#resolver = new Resolver({
       env,
@@ -556,6 +556,10 @@ export class Coordinator implements Store, ChangeFeed {
   get lastCommit(): Timestamp {
     const { lastCommit } = this.#first;
     return lastCommit > this.#lastSeen ? lastCommit : this.#lastSeen;
+  }
+
+  get isDiskThreatened(): boolean {
+    return this.#first.context.diskAdmission?.isThreatened === true;
   }
 
   stats(): StoreStats {

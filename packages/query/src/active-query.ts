@@ -26,6 +26,7 @@ import {
   readsOneValue,
   routingParameterOf,
   type RoutingParameter,
+  type Pipeline,
 } from '@themisdb/planner';
 import { valueBytes } from '@themisdb/expression';
 import type {
@@ -513,6 +514,7 @@ export class ActiveQuery implements QueryRun {
               pending = ready === pending ? [] : pending.slice(batchSize);
               yield this.#handOver(ready);
               this.#resume();
+              this.#renewDeadline();
               held.release((held.bytes * ready.length) / (ready.length + pending.length));
             }
           }
@@ -622,9 +624,22 @@ export class ActiveQuery implements QueryRun {
     if (this.#killed) throw killed();
   }
 
+  /** A result that keeps flowing has no deadline, so that a table of any size can be exported. */
+  #renewDeadline(): void {
+    const { settings } = this.#deps;
+    if (!settings.isDeadlineRenewed || this.#deps.request.step !== undefined) return;
+    if (this.#runtimeMs() > settings.maxRuntimeMs && this.#host.store.isDiskThreatened === true)
+      throw themisError('DISK_FULL', {
+        message: `The query was ended after ${Math.round(this.#runtimeMs())} ms, because the disk is filling up and its snapshot keeps space from being freed: stop the writes, or enlarge the disk.`,
+      });
+    settings.deadlineMs = settings.env.clock.monotonicMs() + settings.maxRuntimeMs;
+  }
+
   #checkRows(rows: number): void {
     const { rowsMax } = this.#deps.settings;
     if (rows <= rowsMax) return;
+    // The server's limit is meant for products and ranges, and must not keep a table from being exported.
+    if (!this.#deps.request.options?.maxRows && isPlainScan(this.#prepared.plan.root)) return;
     throw themisError('QUERY_ROWS', {
       message: `The query has more than the ${rowsMax} rows allowed: filter more, limit, or raise maxRows.`,
       details: { maxRows: rowsMax },
@@ -687,4 +702,15 @@ function charged(values: Value[], execution: Execution): Value[] {
 
 function validated(values: Value[], transaction: Transaction | undefined): Awaitable<Value[]> {
   return thenReturn(transaction?.validate(), values);
+}
+
+/** Whether a pipeline gives at most one row for each row of one table. */
+function isPlainScan(nodes: Pipeline): boolean {
+  const [source, ...others] = nodes.filter(
+    ({ type }) => !['let', 'filter', 'materialize', 'sort', 'limit', 'return'].includes(type),
+  );
+  return (
+    others.length === 0 &&
+    (source?.type === 'gather' ? isPlainScan(source.body) : source?.type === 'scan')
+  );
 }

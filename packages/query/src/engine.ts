@@ -408,6 +408,7 @@ class Engine implements QueryEngine {
       ),
       maxRuntimeMs,
       deadlineMs: startMs + maxRuntimeMs,
+      isDeadlineRenewed: runtimeMs(options) === Infinity ,
       rowsMax: Math.min(positiveOr(options.maxRows, 'maxRows', Infinity), this.#limits.rowsMax),
       batchSize: Math.trunc(positiveOr(options.batchSize, 'batchSize', 1000)),
       batchRows: Math.min(

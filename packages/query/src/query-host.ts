@@ -25,7 +25,9 @@ export interface QuerySettings {
   readonly holder: Holder | undefined;
   readonly memoryLimit: number;
   readonly maxRuntimeMs: number;
-  readonly deadlineMs: number;
+  /** The server's limit starts again with each batch that a reading query delivers. A caller's own limit does not. */
+  deadlineMs: number;
+  readonly isDeadlineRenewed: boolean;
   readonly rowsMax: number;
   readonly batchSize: number;
   readonly batchRows: number;

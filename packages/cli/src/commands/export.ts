@@ -23,6 +23,7 @@ interface ExportFlags extends ConnectionFlags {
   readonly system: boolean;
 }
 
+/** For one page of a cursor. */
 const timeoutMs = 3_600_000;
 
 export const setupExport: Setup = (command, terminal, fail) => {
@@ -153,7 +154,7 @@ async function exporterOf(
   if (sql !== undefined)
     return (target, onRows) =>
       columnar!.writeColumnar(
-        client.sqlArrow(sql, [], { signal, timeoutMs }),
+        client.sqlArrow(sql, [], { signal, timeoutMs: Infinity }),
         format,
         target,
         onRows,

@@ -1,4 +1,4 @@
-import { utf8Decode, type Env, type Timers } from '@themisdb/base';
+import { utf8Decode, type Env, type Timers, type TimerHandle } from '@themisdb/base';
 import { errorFromBody, themisError, type ErrorBody } from '@themisdb/protocol';
 import type { ShardCalls } from '../nodes/shard-calls.ts';
 import {
@@ -17,6 +17,8 @@ import * as c from './codecs.ts';
 const batchedBytesMax: number = 64 * 1024;
 /** Requests to release remote snapshots and cursors are collected for this long, and then sent together. */
 const releaseDelayMs = 50;
+/** Well below the time after which `ShardServer` releases an unused snapshot. */
+const renewEveryMs = 180_000;
 
 interface Call {
   readonly shard: number;
@@ -38,6 +40,8 @@ export class NodeCalls {
   readonly #timers: Timers;
   readonly #tracing: Pick<Env, 'tracer'>;
   readonly #queued = new Map<number, Call[]>();
+  /** The ids of the snapshots that each node holds for this one. */
+  readonly #pinned = new Map<number, { readonly ids: Set<number>; timer: TimerHandle }>();
   readonly #unreleased = new Map<number, number[]>();
 
   constructor(nodes: ShardCalls, timers: Timers, tracing: Pick<Env, 'tracer'> = {}) {
@@ -67,13 +71,37 @@ export class NodeCalls {
    * lost, the snapshot or cursor eventually expires there.
    */
   release(node: number, id: number): void {
+    this.#pinned.get(node)?.ids.delete(id);
     const waiting = this.#unreleased.get(node);
     if (waiting !== undefined) return void waiting.push(id);
     const ids = [id];
     this.#unreleased.set(node, ids);
     this.#timers.after(releaseDelayMs, () => {
       this.#unreleased.delete(node);
+      if (this.#pinned.get(node)?.ids.size === 0) this.#stopRenewing(node);
       this.#nodes.callShard(node, 0, encodeRequest('release', ids)).catch(() => undefined);
+    });
+  }
+
+  /** Renews a snapshot until its release, because a long export may not get to its shard for hours. */
+  retain(node: number, id: number): void {
+    if (!this.#pinned.has(node))
+      this.#pinned.set(node, { ids: new Set(), timer: this.#renewLater(node) });
+    this.#pinned.get(node)!.ids.add(id);
+  }
+
+  #stopRenewing(node: number): void {
+    this.#pinned.get(node)?.timer.cancel();
+    this.#pinned.delete(node);
+  }
+
+  #renewLater(node: number): TimerHandle {
+    return this.#timers.after(renewEveryMs, () => {
+      const pinned = this.#pinned.get(node)!;
+      pinned.timer = this.#renewLater(node);
+      this.#nodes
+        .callShard(node, 0, encodeRequest('renew', [...pinned.ids]))
+        .catch(() => this.#stopRenewing(node));
     });
   }
 

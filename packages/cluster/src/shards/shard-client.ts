@@ -374,6 +374,7 @@ export class ShardClient implements Shard {
     handle: StateHandle,
     local: Pick<RemotePin, 'prefetched' | 'copy'>,
   ): ShardSnapshot {
+    this.#options.calls.retain(node, handle.state);
     return new RemoteState({
       calls: this.#options.calls,
       lender: this.#options.lender,

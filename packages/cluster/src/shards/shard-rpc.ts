@@ -114,6 +114,8 @@ export interface ShardMethods {
   next: [number, Page];
   /** Releases snapshots and cursors, by id. */
   release: [readonly number[], void];
+  /** Keeps snapshots and their cursors from expiring. */
+  renew: [readonly number[], void];
   stage: [StagingRequest, Uint8Array];
   lock: [LockRequest, LockResult];
   unlock: [string, void];
@@ -265,6 +267,7 @@ export const methods: {
   ],
   next: [c.count, page],
   release: [c.list(c.count), c.nothing],
+  renew: [c.list(c.count), c.nothing],
   stage: [stagingRequest, c.bytes],
   lock: [
     c.struct<LockRequest>({

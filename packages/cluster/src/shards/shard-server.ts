@@ -241,6 +241,7 @@ export class ShardServer implements ShardService, SnapshotLender {
         encoded(chunks.run, this.#runFragment(request, node)),
       ),
     next: (id) => this.#nextPage(id),
+    renew: (ids) => Promise.resolve(this.#renew(new Set(ids))),
     release: (ids) => Promise.resolve(ids.forEach((id) => this.#release(id))),
   };
 
@@ -329,6 +330,11 @@ export class ShardServer implements ShardService, SnapshotLender {
     }
     this.#held.set(++this.#lastId, merge(held, { usedMs }));
     return this.#lastId;
+  }
+
+  #renew(states: ReadonlySet<number>): void {
+    for (const [id, { stateIds = [id] }] of Array.from(this.#held))
+      if (stateIds.some((state) => states.has(state))) this.#use(id);
   }
 
   #use(id: number): Held {

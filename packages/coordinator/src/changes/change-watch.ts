@@ -1,5 +1,7 @@
-import { isThemisError } from '@themisdb/base';
+import { isThemisError, type Timers } from '@themisdb/base';
 import type { Shard, Timestamp } from '@themisdb/storage';
+
+const retryMs = 250;
 
 interface Waiter {
   readonly after: Timestamp;
@@ -12,12 +14,14 @@ interface Waiter {
  */
 export class ChangeWatch {
   readonly #shards: ReadonlyMap<number, Shard>;
+  readonly #timers: Timers;
   readonly #waiters = new Set<Waiter>();
   readonly #watched = new Set<number>();
   /** The highest change timestamp that any shard has reported. */
   #last: Timestamp = 0n;
 
-  constructor(shards: ReadonlyMap<number, Shard>) {
+  constructor(timers: Timers, shards: ReadonlyMap<number, Shard>) {
+    this.#timers = timers;
     this.#shards = shards;
   }
 
@@ -52,7 +56,8 @@ export class ChangeWatch {
       while (this.#waiters.size > 0) this.#note(await shard.changed(this.#earliest()));
     } catch (error) {
       if (!isThemisError(error)) throw error;
-      // The waiters read the feed again, and that read reports the error to them.
+      // The waiters read the feed again, and that read reports the error to those who need the shard.
+      await this.#timers.sleep(retryMs);
       this.wakeAll();
     } finally {
       this.#watched.delete(shard.id);

@@ -120,6 +120,11 @@ export async function* runFragment(
   const out = new Outbox(clock);
   const flush = (): FragmentOutput[] =>
     mayEndEarly || fragment.isProfiled ? [summarize(), out.take()] : [out.take()];
+  // The coordinating node watches the deadline of the query, and may be slow to ask for more.
+  function* send(): Iterable<FragmentOutput> {
+    yield* flush();
+    settings.deadlineMs = clock.monotonicMs() + runtimeMs;
+  }
   let next = batches.next();
   try {
     for (;;) {
@@ -129,7 +134,7 @@ export async function* runFragment(
       next = batches.next();
       next.catch(() => undefined);
       out.add(batch);
-      if (out.isDue || (mayEndEarly && out.rows >= thresholds.batchRows)) yield* flush();
+      if (out.isDue || (mayEndEarly && out.rows >= thresholds.batchRows)) yield* send();
     }
     yield* flush();
     yield summarize();

@@ -314,7 +314,8 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: 600_000,
     min: 100,
     max: 86_400_000,
-    summary: 'Maximum lifetime of a transaction.',
+    summary:
+      'Maximum lifetime of a transaction. A read-only SQL transaction may last longer, unless the disk is filling up.',
   },
   'limits.changefeedWaitMs': {
     type: 'duration',
@@ -393,7 +394,8 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: 300_000,
     min: 1,
     max: 86_400_000,
-    summary: 'Maximum run time per query.',
+    summary:
+      'Maximum run time per query. It starts again with each batch of rows that a reading query delivers.',
   },
   'query.rowsMax': {
     type: 'integer',

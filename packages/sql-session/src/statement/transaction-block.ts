@@ -41,6 +41,8 @@ interface Begun {
   readonly slot: Lease | undefined;
   /** The monotonic time at which its lifetime ends. */
   readonly deadlineMs: number;
+  /** A read-only transaction, such as a dump, outlives that time unless its snapshot threatens the disk. */
+  readonly isReadOnly: boolean;
   lockBytes: number;
 }
 
@@ -214,9 +216,15 @@ export class TransactionBlock implements ConstraintModes {
       this.#begun?.slot !== undefined ? limits.transactionIdleMs : Infinity,
     );
     if (idleMs < Infinity)
-      this.#idle.set(
-        Math.min(env.clock.monotonicMs() + idleMs, this.#begun?.deadlineMs ?? Infinity),
-      );
+      this.#idle.set(Math.min(env.clock.monotonicMs() + idleMs, this.#endOfLifeMs));
+  }
+
+  get #endOfLifeMs(): number {
+    const begun = this.#begun;
+    if (begun === undefined) return Infinity;
+    return begun.isReadOnly && this.#owner.session.database.store.isDiskThreatened !== true
+      ? Infinity
+      : begun.deadlineMs;
   }
 
   /** @param isForOneStatement Whether the transaction ends with its first statement, and so needs no permission. */
@@ -286,7 +294,9 @@ export class TransactionBlock implements ConstraintModes {
         ? Infinity
         : database.env.clock.monotonicMs() + database.limits.transactionLifeMs;
       transaction.constraints.modes = this;
-      this.#begun = { transaction, isReadCommitted, slot, deadlineMs, lockBytes: 0 };
+      const isReadOnly =
+        !isReadCommitted && this.#owner.parameters.get('transaction_read_only') === 'on';
+      this.#begun = { transaction, isReadCommitted, isReadOnly, slot, deadlineMs, lockBytes: 0 };
     } catch (error) {
       transaction.rollback();
       throw error;

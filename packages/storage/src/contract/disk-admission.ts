@@ -8,6 +8,8 @@ export type CommitKind = 'adds' | 'removes' | 'other';
 export interface DiskAdmission {
   /** Whether commits are refused, or soon will be. The rows of dropped collections are then not retained. */
   readonly isShort: boolean;
+  /** Whether space is short and still shrinking. Old snapshots then have to end, because they keep replaced files. */
+  readonly isThreatened?: boolean;
   /**
    * Calls `kindOf` only if space is short.
    * @returns DISK_FULL, or undefined if the commit is admitted.

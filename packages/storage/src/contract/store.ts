@@ -192,6 +192,8 @@ export interface Store {
 
   readonly lastCommit: Timestamp;
   stats(): StoreStats;
+  /** See `DiskAdmission.isThreatened`. */
+  readonly isDiskThreatened?: boolean;
   /** Flushes the engine and truncates the log. */
   checkpoint(): Promise<void>;
   close(): Promise<void>;
@@ -205,14 +207,14 @@ export interface ChangeFeed {
   /**
    * Reads the next changes in version order. Changes of one transaction are adjacent. The page is empty
    * if there are no new changes.
-   * @throws CHANGES_TRIMMED; INVALID_FIELD for a resume token from another store.
+   * @throws CHANGES_TRIMMED; INVALID_FIELD for a resume token from another store, or from a history that this one has lost.
    */
   readChanges(request: ChangesRequest): Promise<ChangesPage>;
   /** Resolves when there may be a change after `token`, or rejects with the signal's reason. A wait for one shard ends after two seconds. */
   waitForChange(token: ResumeToken, signal: AbortSignal, shard?: number): Promise<void>;
   /**
    * Returns the resume token for the current end of the feed. If `transaction` is given, returns the end as
-   * of its snapshot.
+   * of its snapshot. It is a bare version: only the tokens of `readChanges` name their history.
    */
   changesEnd(transaction?: Transaction): Promise<ResumeToken>;
   /**

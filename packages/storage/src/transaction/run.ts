@@ -26,7 +26,7 @@ export interface RetryOptions {
 export interface RunOptions extends Omit<TransactionOptions, 'priorityLock'>, RetryOptions {}
 
 /** The part of a store that begins transactions and grants retry priority. */
-export type TransactionSource = Pick<Store, 'begin' | 'acquirePriority'>;
+export type TransactionSource = Pick<Store, 'begin' | 'acquirePriority' | 'isDiskThreatened'>;
 
 export const attemptsMaxDefault = 20;
 

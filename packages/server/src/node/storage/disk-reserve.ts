@@ -9,6 +9,7 @@ const nearBytes = 2048 * MiB;
 /** A compaction writes a second copy of its input, which rarely exceeds this size. */
 const compactionBytesMax = 1024 * MiB;
 const measureEveryMs = 1000;
+const shrinkingMs = 60_000;
 /** A commit is written to the log, to the engine's log and to a table file. */
 const copies = 3;
 
@@ -33,6 +34,8 @@ export class DiskReserve implements DiskAdmission {
   #admitted = { recently: 0, earlier: 0 };
   /** The space that the last refused commit needed, including the reserve. */
   #neededBytes = 0;
+  /** When the free space last fell by a mebibyte, and the most that there has been since. */
+  #shrunk = { atMs: -Infinity, freeBytes: 0 };
   #hasBallast = false;
   #measuring: Promise<void> | undefined;
   #ballasting: Promise<void> | undefined;
@@ -61,6 +64,10 @@ export class DiskReserve implements DiskAdmission {
 
   get isShort(): boolean {
     return this.#freeBytes < Math.max(3 * this.bytes, this.#neededBytes);
+  }
+
+  get isThreatened(): boolean {
+    return this.isShort && this.#env.clock.monotonicMs() - this.#shrunk.atMs < shrinkingMs;
   }
 
   get isNear(): boolean {
@@ -133,6 +140,9 @@ export class DiskReserve implements DiskAdmission {
 
       const free = (this.#freeBytes = await this.#env.disk.availableBytes(''));
       this.#admitted = { recently: this.#admitted.recently - before, earlier: before };
+      if (free <= this.#shrunk.freeBytes - MiB)
+        this.#shrunk = { atMs: this.#env.clock.monotonicMs(), freeBytes: free };
+      this.#shrunk.freeBytes = Math.max(this.#shrunk.freeBytes, free);
       if (this.isNear) this.#engineBytes = (await this.#measureEngine?.()) ?? 0;
       const hasRoom = free > this.bytes + 2 * this.#ballastBytes;
       if (!this.#hasBallast && hasRoom && this.isNear)

@@ -92,7 +92,7 @@ function masked(text: string): string {
     .replaceAll(/"stats":\{[^}]*\}/g, '"stats":{}')
     .replaceAll(/"selectivity":[\d.]+/g, '"selectivity":0')
     .replaceAll(/"bytes":\d+/g, '"bytes":0')
-    .replaceAll(/"(token|next)":"[\da-f]{16}(\.\d+)?"/g, '"$1":"TOKEN"')
+    .replaceAll(/"(token|next)":"[\da-f]{16}(\.\d+)?-[\da-f]{8}"/g, '"$1":"TOKEN"')
     .replaceAll(/"expires":"[^"]*"/g, '"expires":"LATER"');
 }
 

@@ -51,7 +51,7 @@ export async function takeIncremental({
     const written = await writer.write('changes', snapshot.whole(), { signal });
     return await writer.commit(snapshot.head, [written], source);
   } catch (error) {
-    if (hasCode(error, 'CHANGES_TRIMMED')) return undefined;
+    if (hasCode(error, 'CHANGES_TRIMMED', 'INVALID_FIELD')) return undefined;
     throw error;
   } finally {
     snapshot?.close();

@@ -39,6 +39,7 @@ import {
   withDigits,
   type Value,
   type ValueObject,
+  hasCode,
 } from '@themisdb/base';
 import { isTemporary, type CollectionInfo, readOnlyRoles } from '@themisdb/catalog';
 import { stringifyLosslessly, systemNamespace, themisError } from '@themisdb/protocol';
@@ -77,7 +78,7 @@ const newline = 10;
  *
  * @param after The `to` token of the previous part for an incremental backup, or undefined for a full one.
  * @throws CHANGES_TRIMMED if the changes since `after` are no longer retained; take a full backup instead.
- * @throws INVALID_FIELD if `after` is ahead of this database's change log.
+ * @throws INVALID_FIELD if `after` is not part of this database's history.
  * @example
  * for await (const lines of backUp(session, undefined)) await file.write(lines);
  */
@@ -140,7 +141,7 @@ export class BackupSnapshot {
     // collection grants.
     const transaction = await store.beginSnapshot({ readOnly: true });
     try {
-      const to = await store.changesEnd(transaction);
+      const to = await withHistory(store, await store.changesEnd(transaction));
       const survey =
         after === undefined
           ? {}
@@ -297,6 +298,16 @@ async function* runFilesOf(
     for (const isPlaced of index.unique || index.global ? [false, true] : [false])
       for await (const file of transaction.scanRuns(collection, { index, isPlaced }, ringRanges))
         yield { indexId: index.id, isPlaced, file };
+}
+
+/** Returns the token of a version that names its history. Damage to the change log must not prevent a full backup. */
+async function withHistory(store: ChangeFeed, version: ResumeToken): Promise<ResumeToken> {
+  try {
+    return (await store.readChanges({ after: 'now', upTo: version, limit: 1 })).next;
+  } catch (error) {
+    if (hasCode(error, 'DATA_CORRUPT')) return version;
+    throw error;
+  }
 }
 
 function overtaken(): Error {

@@ -16,7 +16,7 @@
 import { createHash } from 'node:crypto';
 import { assert, type ValueObject } from '@themisdb/base';
 import { indexSpecOf, type OpenDatabase, specOf } from '@themisdb/database';
-import { systemNamespace, themisError, type Uuid } from '@themisdb/protocol';
+import { systemNamespace, type Uuid } from '@themisdb/protocol';
 import {
   inSchemaTransaction,
   msOfTimestamp,
@@ -37,7 +37,7 @@ import type { Selected } from '../restore/selection.ts';
 import { applyWrites, CollectionSink } from '../restore/sinks.ts';
 import { CollectionHistory, Timeline } from '../restore/timeline.ts';
 import { isFollowed } from '../snapshot/backup.ts';
-import { readState, writeState, type Position, type StandbyState } from './state.ts';
+import { writeState, type Position, type StandbyState, advancePosition } from './state.ts';
 
 export interface RoundDeps {
   readonly database: OpenDatabase;
@@ -279,7 +279,12 @@ export class Round {
     const next =
       version === undefined
         ? { token: this.#head.to, timeMs: Math.floor(this.#head.timeMs), rounds: rounds + 1 }
-        : { token: version, timeMs: msOfTimestamp(tryTimestamp(version)!), rounds };
+        : {
+            token: version,
+            partEnd: this.#head.to,
+            timeMs: msOfTimestamp(tryTimestamp(version)!),
+            rounds,
+          };
     await this.#write(async (transaction) => {
       for (const { id, postponed } of this.#followers.values())
         if (postponed.size > 0)
@@ -288,11 +293,7 @@ export class Round {
             transaction.catalog.byId(id)!,
             [...postponed].map(([uuid, document]) => ({ uuid, document })),
           );
-      if (
-        JSON.stringify(await readState(transaction, 'position')) !== JSON.stringify(this.#position)
-      )
-        throw themisError('WRITE_CONFLICT', { message: 'the standby continues on another node' });
-      await writeState(transaction, 'position', next);
+      await advancePosition(transaction, this.#position, next);
     });
     if (this.#statement !== undefined) return;
     await this.#transaction!.commit();

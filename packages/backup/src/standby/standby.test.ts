@@ -13,6 +13,7 @@ import { verify } from '@themisdb/storage';
 import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { StandbyService } from './standby.ts';
+import { BackupSnapshot } from '../snapshot/backup.ts';
 
 const never = new AbortController().signal;
 const address = { urls: ['other'] };
@@ -36,6 +37,7 @@ class Side {
       stateStore,
       connect: () => ({
         id: () => this.other.service.id(),
+        poll: (id, after) => this.other.service.poll(id, after),
         demote: (id) =>
           this.other.isDown
             ? Promise.reject(themisError('BAD_REQUEST', { message: 'it is down' }))
@@ -289,3 +291,18 @@ test.each([
     expect(standby.service.fencing.pending()).toEqual([]);
   }),
 );
+
+test('an idle standby advances without any part, and its backup lacks its key', () =>
+  withPair(async (primary, standby) => {
+    await primary.run('CREATE TABLE t (id int)');
+    const after = await standby.db.open.store.changesEnd();
+    await standby.service.follow({ ...address, token: 'the secret' }, false, never);
+    await standby.caughtUp();
+    standby.fault = () => themisError('BAD_REQUEST', { message: 'a part was requested' });
+    await standby.caughtUp();
+    for (const options of [{}, { after }]) {
+      const snapshot = await BackupSnapshot.open(standby.db.open, options);
+      for await (const lines of snapshot.whole()) expect(lines).not.toContain('the secret');
+      snapshot.close();
+    }
+  }));

@@ -25,6 +25,7 @@ import {
   type Position,
   type PrimaryAddress,
   type StandbyState,
+  advancePosition,
 } from './state.ts';
 
 /** A standby's request for its next part. */
@@ -32,14 +33,20 @@ export interface PartRequest {
   /** The id that the primary must have. */
   readonly primary: string;
   readonly after?: string | undefined;
+  /** See `Position`. */
+  readonly partEnd?: string | undefined;
   /** The primary's ids of the collections that the standby has. */
   readonly known: readonly number[];
 }
+
+/** A later position that needs no part, because nothing has changed. */
+export type IdlePosition = Pick<Position, 'token' | 'timeMs'>;
 
 /** The methods of the primary's `StandbyService` that a standby calls. */
 export interface Primary {
   id(): Promise<string>;
   part(request: PartRequest): AsyncIterable<Uint8Array>;
+  poll(primary: string, after: string): Promise<IdlePosition | undefined>;
   demote(primary: string): Promise<void>;
 }
 
@@ -66,7 +73,7 @@ function dataOf(catalog: Catalog): CollectionInfo[] {
     .filter(isFollowed);
 }
 
-/** Both sides of a standby. Except for `part`, the methods must run on the leader of shard 1. */
+/** Both sides of a standby. Except for `part` and `poll`, the methods must run on the leader of shard 1. */
 export class StandbyService implements JobType<number> {
   readonly name = 'standby';
   readonly whyUncancellable = 'use themisdb promote';
@@ -102,18 +109,33 @@ export class StandbyService implements JobType<number> {
       );
   }
 
-  /** Yields the next part for a standby. @throws CHANGES_TRIMMED */
-  async *part({ primary, after, known }: PartRequest): AsyncGenerator<string> {
+  /** Waits a little for a change. Returns undefined if there is one. @throws The errors of `part`. */
+  async poll(primary: string, after: string): Promise<IdlePosition | undefined> {
+    const { store, env } = this.#deps.database;
+    await this.#mustBe(primary);
+    const wait = new Cancellation().after(env.timers, pollMs, () => refused('nothing has changed'));
+    await store.waitForChange(after, wait.signal).catch(() => undefined);
+    wait.end();
+    const timeMs = Math.floor(env.clock.nowMs());
+    const {
+      changes,
+      definitions = [],
+      hasMore,
+      next,
+    } = await store.readChanges({ after, limit: 100, isForBackup: true, omitsDocuments: true });
+    const isIdle =
+      !hasMore &&
+      definitions.length === 0 &&
+      !changes.some(({ namespace, collection: name }) => isFollowed({ namespace, name }));
+    return isIdle ? { token: next, timeMs } : undefined;
+  }
+
+  /** Yields the next part for a standby. @throws CHANGES_TRIMMED, or INVALID_FIELD if it has another history. */
+  async *part({ primary, after, partEnd, known }: PartRequest): AsyncGenerator<string> {
     const { database } = this.#deps;
     await this.#mustBe(primary);
-    if (after !== undefined) {
-      const wait = new Cancellation();
-      const timer = database.env.timers.after(pollMs, () =>
-        wait.abort(refused('nothing has changed')),
-      );
-      await database.store.waitForChange(after, wait.signal).catch(() => undefined);
-      timer.cancel();
-    }
+    if (partEnd !== undefined)
+      await database.store.readChanges({ after: partEnd, upTo: partEnd, limit: 1 });
     const snapshot = await BackupSnapshot.open(database, { after });
     try {
       yield* snapshot.forStandby(new Set(known));
@@ -263,7 +285,9 @@ export class StandbyService implements JobType<number> {
       if (this.#promotions > 0) continue;
       const round = (this.#round = new Cancellation().follow(attempt.signal));
       try {
-        await this.#runRound(attempt, startsOver, round.signal);
+        // The first round of an attempt completes whatever an earlier one has left undone after its commit.
+        if (!hasWorked || startsOver || !(await this.#advanceIfIdle(round.signal)))
+          await this.#runRound(attempt, startsOver, round.signal);
         if (!hasWorked) await attempt.save(null);
         [hasWorked, startsOver] = [true, false];
       } catch (error) {
@@ -276,12 +300,28 @@ export class StandbyService implements JobType<number> {
     }
   }
 
+  async #advanceIfIdle(signal: AbortSignal): Promise<boolean> {
+    const { database, connect } = this.#deps;
+    const { primary, position } = await this.state();
+    const idle = position && (await connect(primary!, signal).poll(primary!.id, position.token));
+    if (idle === undefined) return false;
+    await runTransaction(database.store, {}, (transaction) =>
+      advancePosition(transaction, position, { ...idle, rounds: position!.rounds + 1 }),
+    );
+    return true;
+  }
+
   async #runRound({ report }: JobAttempt, startsOver: boolean, signal: AbortSignal): Promise<void> {
     const { database, connect } = this.#deps;
     const { primary, position, copies: stored = {} } = await this.state();
     const [copies, after] = startsOver ? [{}, undefined] : [stored, position?.token];
     const chunks = connect(primary!, signal)
-      .part({ primary: primary!.id, after, known: Object.keys(copies).map(Number) })
+      .part({
+        primary: primary!.id,
+        after,
+        partEnd: after && position?.partEnd,
+        known: Object.keys(copies).map(Number),
+      })
       [Symbol.asyncIterator]();
     // The header is read twice.
     const seen: Uint8Array[] = [];

@@ -14,6 +14,8 @@ export interface PrimaryAddress {
 export interface Position {
   /** The standby has exactly the primary's transactions up to this token of its change feed. */
   readonly token: string;
+  /** Set within a part, where `token` does not name its history: the token at the end of that part. */
+  readonly partEnd?: string | undefined;
   /** The primary's time at that token. */
   readonly timeMs: number;
   /** The number of parts that were applied completely. */
@@ -42,6 +44,18 @@ export async function readState<Key extends keyof StandbyState>(
   const collection = collectionIn(transaction, name);
   const record = await transaction.get(collection, uuidOfKey(collection, key));
   return record && (JSON.parse(record.document()['json'] as string) as StandbyState[Key]);
+}
+
+/** Replaces the position from which a transaction has started (Y2 in `round.ts`). @throws WRITE_CONFLICT */
+export async function advancePosition(
+  transaction: Transaction,
+  from: Position | undefined,
+  to: Position,
+): Promise<void> {
+  const stored = await readState(transaction, 'position');
+  if (stored?.token !== from?.token || stored?.rounds !== from?.rounds)
+    throw themisError('WRITE_CONFLICT', { message: 'the standby continues on another node' });
+  await writeState(transaction, 'position', to);
 }
 
 export async function writeState<Key extends keyof StandbyState>(

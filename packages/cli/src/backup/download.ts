@@ -18,7 +18,7 @@ export async function downloadBackup(deps: DownloadDeps, isFull: boolean): Promi
   } catch (error) {
     if (previous === undefined || !hasCode(error, 'CHANGES_TRIMMED', 'INVALID_FIELD')) throw error;
     deps.terminal.stderr.write(
-      'The changes since the last backup are no longer retained; taking a full backup.\n',
+      `${error.code === 'INVALID_FIELD' ? 'The last backup belongs to another history of the database' : 'The changes since the last backup are no longer retained'}; taking a full backup.\n`,
     );
     return download(deps, undefined);
   }

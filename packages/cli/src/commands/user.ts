@@ -43,7 +43,7 @@ export function withGrant(command: Command): Command {
   return withUrl(command)
     .option(
       '-r, --role <role>',
-      'role to grant: viewer, editor, owner, monitor, operator, admin, or a custom role',
+      'role to grant: viewer, editor, owner, monitor, operator, replicator, admin, or a custom role',
     )
     .option(
       '-n, --namespace <names>',

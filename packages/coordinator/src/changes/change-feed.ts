@@ -1,10 +1,11 @@
 import { themisError } from '@themisdb/protocol';
-import type {
-  ChangesPage,
-  ChangesRequest,
-  DefinitionChange,
-  ShardSnapshot,
-  Timestamp,
+import {
+  type ChangesPage,
+  type ChangesRequest,
+  type DefinitionChange,
+  type ShardSnapshot,
+  type Timestamp,
+  wholeRing,
 } from '@themisdb/storage';
 import {
   changeOfKey,
@@ -22,8 +23,13 @@ import {
   type FoundChange,
   type TransactionContext,
 } from '@themisdb/storage/internal';
+import { ringRangeOfPrefix } from '@themisdb/sharding';
+import { viewOf } from '@themisdb/base';
 import type { DistributedView } from '../read/distributed-view.ts';
 import { tokenOfVersion, versionOfToken, type VersionPosition } from './version-position.ts';
+import { HistoryDigest, otherHistory } from './history-digest.ts';
+import { highest } from '../read/snapshot-provider.ts';
+import { ownersOf } from '../read/shard-states.ts';
 
 /** The maximum number of changes that one read examines, including those that its filter skips. */
 const changesExaminedMax = 10_000;
@@ -44,12 +50,22 @@ export async function readDistributedChanges(
   const { map, outages } = view.fixed!;
   const owner = request.near && map.rangeOf(request.near.token).shard;
   const only = owner === request.near?.shard ? owner : undefined;
-  // The feed is ordered by version across all shards, so it stalls while one is unavailable.
-  for (const [shard, outage] of outages) if (shard === (only ?? shard)) throw outage;
+  if (only !== undefined && outages.has(only)) throw outages.get(only)!;
   const states = new Map([...view.fixed!.states].filter(([shard]) => shard === (only ?? shard)));
   const keys = only === undefined ? context.keys : new KeySpace(only);
   const end = upTo === undefined ? view.timestamp : versionOfToken(upTo).version;
-  const after = startOf(request, end, await trimmedVersion(states));
+  const trimmed = await trimmedVersions(states);
+  const after = startOf(request, end, highest([...trimmed.values()]));
+  if (only === undefined) await mustNotNeedAbsentShards(view, request, after);
+  const isWithin = after.n < Infinity;
+  const digest =
+    owner === undefined && outages.size === 0
+      ? await HistoryDigest.at(states, trimmed, isWithin ? after.version - 1n : after.version)
+      : undefined;
+  const isVerified = digest !== undefined && after.history !== undefined;
+  if (isVerified && after.history !== digest.text) throw otherHistory(request.after!);
+  // The digest of a position within a transaction does not cover that transaction.
+  let isTransactionMissing = isVerified && isWithin;
   const found: FoundChange[] = [];
   const definitions: DefinitionChange[] = [];
   let next = after;
@@ -63,7 +79,7 @@ export async function readDistributedChanges(
     });
   const range = { gte: keys.version(after.version), lt: keys.version(end + 1n) };
   const options = { batchEntries: Math.min(256, limit) };
-  let current: VersionPosition = { version: after.version, n: -1 };
+  let current: VersionPosition = { version: after.version, n: -1, history: digest?.text };
   const describe = (record: ChangeRecord): FoundChange | undefined =>
     findChange(view.catalog as CatalogView, request, record, {
       token: tokenOfVersion(current),
@@ -71,7 +87,7 @@ export async function readDistributedChanges(
     });
   /** Returns false if the page is full. */
   const take = (record: ChangeRecord, mayBeUndone = false): boolean => {
-    current = { version: current.version, n: current.n + 1 };
+    current = { ...current, n: current.n + 1 };
     if (current.version === after.version && current.n <= after.n) return true;
     if (found.length >= limit || looked++ >= changesExaminedMax) return false;
     next = current;
@@ -87,7 +103,7 @@ export async function readDistributedChanges(
     const skip = isWanted
       ? Math.min(changes, Math.max(read, request.abridgesLoads === true ? changes - 1 : 0))
       : changes;
-    current = { version, n: n + skip };
+    current = { ...current, n: n + skip };
     if (skip === changes) return true;
     const hasHistory = await hasAllVersions(states, load.collectionId, version);
     for await (const records of loadedChanges(
@@ -107,7 +123,10 @@ export async function readDistributedChanges(
   for await (const batch of log) {
     for (const { key, value } of batch) {
       const { shard, version } = changeOfKey(key);
-      if (version !== current.version) current = { version, n: -1 };
+      if (isTransactionMissing && version !== after.version) throw otherHistory(request.after!);
+      isTransactionMissing = false;
+      if (version !== current.version) current = { version, n: -1, history: digest?.text };
+      digest?.add(shard, version);
       for (const record of decodeChanges(value).changes) {
         if (record.operation === 'load') {
           if (await takeLoad(record, shard)) continue;
@@ -126,8 +145,36 @@ export async function readDistributedChanges(
       }
     }
   }
-  if (next.version <= end) next = { version: end, n: Infinity };
+  if (isTransactionMissing) throw otherHistory(request.after!);
+  if (next.version <= end) next = { version: end, n: Infinity, history: digest?.text };
   return page(false);
+}
+
+/**
+ * The feed is ordered across shards, so it stalls while one is unavailable that may have a wanted change. That includes
+ * a shard that has since given its data away, which is known only from the side that took it.
+ * @throws NO_LEADER
+ */
+async function mustNotNeedAbsentShards(
+  view: DistributedView,
+  { namespace }: ChangesRequest,
+  after: VersionPosition,
+): Promise<void> {
+  const { map, states, outages } = view.fixed!;
+  if (outages.size === 0) return;
+  const isColocated =
+    namespace !== undefined &&
+    [...view.catalog.content.entries].every(
+      ({ info }) => info.namespace !== namespace || info.colocatedIn === namespace,
+    );
+  const owners = ownersOf(map, isColocated ? [ringRangeOfPrefix(namespace)] : wholeRing);
+  // Shard 1 has the schema changes.
+  for (const shard of [1, ...owners]) if (outages.has(shard)) throw outages.get(shard)!;
+  for (const shard of owners) {
+    const [moved] = await states.get(shard)!.get([new KeySpace(shard).meta(metaName.lastTransfer)]);
+    if (moved !== undefined && viewOf(moved).getBigUint64(0) > after.version)
+      throw outages.values().next().value!;
+  }
 }
 
 /** Whether every record that a collection had at a version can still be read. */
@@ -158,13 +205,15 @@ function startOf({ after }: ChangesRequest, end: Timestamp, trimmed: Timestamp):
   });
 }
 
-/** Returns the highest version up to which any shard has trimmed its change log. */
-async function trimmedVersion(states: ReadonlyMap<number, ShardSnapshot>): Promise<Timestamp> {
+/** Returns the version up to which each shard has trimmed its change log. */
+async function trimmedVersions(
+  states: ReadonlyMap<number, ShardSnapshot>,
+): Promise<Map<number, Timestamp>> {
   const all = await Promise.all(
     [...states].map(async ([shard, state]) => {
       const [stored] = await state.get([new KeySpace(shard).meta(metaName.retention)]);
-      return decodeRetained(stored).trimmedVersion;
+      return [shard, decodeRetained(stored).trimmedVersion] as const;
     }),
   );
-  return all.reduce((a, b) => (a > b ? a : b));
+  return new Map(all);
 }

@@ -232,14 +232,14 @@ export async function scanColumns(
 
 /**
  * Returns the shards that a merged scan must read. A scan of the change feed also includes shards that no
- * longer own any data, because they keep their earlier changes.
+ * longer own any data, because they keep their earlier changes. The feed has checked that it needs no absent shard.
  */
 function shardsToMerge(
-  { map, states, outages }: ShardStates,
+  { map, states }: ShardStates,
   gte: Uint8Array,
   ringRanges: readonly TokenRange[],
 ): readonly number[] {
-  if (spaceOf(gte) === space.change) return [...states.keys(), ...outages.keys()];
+  if (spaceOf(gte) === space.change) return [...states.keys()];
   return ownersOf(map, ringRanges);
 }
 

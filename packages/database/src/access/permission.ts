@@ -17,6 +17,7 @@ export type Permission =
   | 'server:observe'
   | 'server:manage'
   | 'server:backup'
+  | 'server:replicate'
   | 'access:manage'
   | 'audit:read';
 
@@ -35,6 +36,8 @@ export const permissions: Readonly<Record<Permission, string>> = {
   'server:observe': 'Read metrics and the topology.',
   'server:backup':
     'Read all namespaces for a backup, schedule backups, and restore them into the running cluster.',
+  'server:replicate':
+    'Read all namespaces as a standby, and make the cluster read-only to take over from it.',
   'server:manage': 'Change cluster membership and leadership.',
   'access:manage': 'Manage users and API keys.',
   'audit:read': 'Read the audit logs.',

@@ -1,7 +1,8 @@
 import { systemNamespace } from '@themisdb/protocol';
 import { everyCollection, type AccessRequest, type Permission } from './permission.ts';
 
-export type RoleName = 'viewer' | 'editor' | 'owner' | 'monitor' | 'operator' | 'admin';
+export type RoleName =
+  'viewer' | 'editor' | 'owner' | 'monitor' | 'operator' | 'replicator' | 'admin';
 
 export interface Role {
   readonly summary: string;
@@ -31,9 +32,20 @@ export const roles: Readonly<Record<RoleName, Role>> = {
   },
   monitor: { summary: 'Reads metrics and the topology.', permissions: ['server:observe'] },
   operator: { summary: 'Operates the cluster, without access to data.', permissions: operator },
+  replicator: {
+    summary: 'Follows the cluster as a standby, and takes over from it.',
+    permissions: ['server:replicate'],
+  },
   admin: {
     summary: 'May do everything, backups and users included.',
-    permissions: [...owner, ...operator, 'server:backup', 'access:manage', 'audit:read'],
+    permissions: [
+      ...owner,
+      ...operator,
+      'server:backup',
+      'server:replicate',
+      'access:manage',
+      'audit:read',
+    ],
   },
 };
 
@@ -54,6 +66,7 @@ export { systemNamespace };
 export const serverWide: ReadonlySet<Permission> = new Set([
   'server:manage',
   'server:backup',
+  'server:replicate',
   'access:manage',
   'audit:read',
 ]);

@@ -10,10 +10,22 @@ import {
   type ReplicationBody,
 } from '@themisdb/protocol';
 import { listFollowers, subscriptionJobs, type SqlEngine } from '@themisdb/sql-session';
+import { z } from 'zod';
 import type { ServerMetrics } from '../telemetry/metrics.ts';
 
 const sampleMs = 5000;
 const silentMsMax = 60_000;
+
+export const primaryResponse: z.ZodType<{
+  id: string;
+  idle?: { token: string; timeMs: number } | undefined;
+}> = z.object({
+  id: z.string(),
+  idle: z
+    .object({ token: z.string(), timeMs: z.int() })
+    .optional()
+    .meta({ description: 'After a poll that found no change: the new position.' }),
+});
 
 export class Replication {
   readonly standby: StandbyService;
@@ -119,6 +131,10 @@ const connectToPrimary: StandbyDeps['connect'] = ({ urls, token }, signal) => {
         throw themisError('BAD_REQUEST', {
           message: `the primary at ${urls.join()} needs a valid API key; give one with themisdb standby --of … --key-file`,
         });
+      if (hasCode(error, 'INVALID_FIELD') && String(error.details?.['path']) === 'after')
+        throw themisError('BAD_REQUEST', {
+          message: `the primary at ${urls.join()} has gone back in time, and lacks transactions that this standby has; keep them with themisdb promote --force, or give them up with themisdb standby --of … --discard-data`,
+        });
       const { cause, message } = error as Error;
       throw themisError(
         isThemisError(error) && error.code === 'CHANGES_TRIMMED' ? error.code : 'BAD_REQUEST',
@@ -131,17 +147,22 @@ const connectToPrimary: StandbyDeps['connect'] = ({ urls, token }, signal) => {
       end.end();
     }
   }
-  const json = async (step: string, body: object): Promise<string> => {
+  const json = async (step: string, body: object): Promise<z.infer<typeof primaryResponse>> => {
     let text = '';
     for await (const chunk of call(step, body))
       if ((text += Buffer.from(chunk).toString()).length > 1000) break;
-    const id = /^\{"id":"(\w+)"\}/.exec(text)?.[1];
-    if (id === undefined)
-      throw themisError('BAD_REQUEST', { message: `${urls.join()} is not a ThemisDB server` });
-    return id;
+    try {
+      return primaryResponse.parse(JSON.parse(text));
+    } catch (cause) {
+      throw themisError('BAD_REQUEST', {
+        message: `${urls.join()} is not a ThemisDB server`,
+        cause,
+      });
+    }
   };
   return {
-    id: () => json('id', {}),
+    id: async () => (await json('id', {})).id,
+    poll: async (primary, after) => (await json('poll', { primary, after })).idle,
     part: (request) => call('part', request),
     demote: async (primary) => void (await json('demote', { primary })),
   };

@@ -10,6 +10,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   owner: [...viewer, 'server:observe', 'entity:write', 'collection:manage', 'query:manage'],
   monitor: ['server:observe'],
   operator: ['server:observe'],
+  replicator: [],
   admin: [...viewer, 'server:observe', 'entity:write', 'collection:manage', 'query:manage'],
 };
 

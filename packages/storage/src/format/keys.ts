@@ -98,6 +98,8 @@ export const metaName = {
   sharedCommit: 't',
   /** The token ranges that this shard owns, stored once any range has moved (`owned-ranges.ts`). */
   ownedRanges: 'o',
+  /** The version at which those ranges last changed. */
+  lastTransfer: 'O',
   /**
    * `x` + name: a cluster metadata record (`log/metadata-records.ts`). The key `x` alone holds the time
    * of the last change.

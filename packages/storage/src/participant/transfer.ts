@@ -34,6 +34,7 @@ import type { ParticipantContext } from './context.ts';
 import { emptyWriteSet, sinceWithoutReads, type ShardWriteSet } from './write-set.ts';
 import { slotTags } from '../format/timed-keys.ts';
 import { hasPlacedEntries } from '../catalog/persistent-index.ts';
+import { timestampBytes } from '../format/timestamp.ts';
 
 /**
  * One shard's side of a step in a range move. Both sides commit in one transaction, so each ring token
@@ -277,6 +278,7 @@ export function buildTransfer(
     keys.meta(metaName.ownedRanges),
     encodeOwnership({ owned: after, moved: range, addsOwner, split }),
   );
+  command.put(keys.meta(metaName.lastTransfer), timestampBytes(version));
   return {
     written: [{ text: keyText(keys.meta(metaName.ownedRanges)) }],
     ranges: writtenBy(keys, catalog, transfer),

@@ -7,6 +7,7 @@ import { anyJson } from '../../routing/schemas.ts';
 import { ndjsonType } from '../../transport/media-type.ts';
 import { json } from '../../transport/response.ts';
 import { joined } from './backup.ts';
+import { primaryResponse } from '../../../requests/replication.ts';
 
 const upTo = z
   .string()
@@ -30,7 +31,7 @@ const replication = z
   .meta({ id: 'Replication' });
 const described = { 200: { description: 'The role and the followers.', schema: replication } };
 const identified = {
-  200: { description: 'The id of this cluster.', schema: z.object({ id: z.string() }) },
+  200: { description: 'The id of this cluster.', schema: primaryResponse },
 };
 const primary = z.string().meta({ description: 'The id that this cluster must have.' });
 const roleChange = {
@@ -71,7 +72,10 @@ export const replicationRoutes: readonly Route[] = [
           .min(1)
           .max(16)
           .meta({ description: 'URLs of nodes of the primary.' }),
-        token: z.string().optional().meta({ description: 'An API key of the primary.' }),
+        token: z
+          .string()
+          .optional()
+          .meta({ description: 'An API key of the primary, with the role `replicator`.' }),
         discard_data: z
           .boolean()
           .optional()
@@ -130,7 +134,7 @@ export const replicationRoutes: readonly Route[] = [
     method: 'POST',
     path: '/api/admin/primary/id',
     runs: leader,
-    permission: 'server:backup',
+    permission: 'server:replicate',
     summary: 'Identify this cluster to a standby.',
     body: { schema: z.strictObject({}) },
     responses: identified,
@@ -142,10 +146,15 @@ export const replicationRoutes: readonly Route[] = [
     method: 'POST',
     path: '/api/admin/primary/part',
     runs: dataRead,
-    permission: 'server:backup',
+    permission: 'server:replicate',
     summary: 'Read what a standby lacks, in the format of a backup.',
     body: {
-      schema: z.strictObject({ primary, after: z.string().optional(), known: z.array(z.int()) }),
+      schema: z.strictObject({
+        primary,
+        after: z.string().optional(),
+        partEnd: z.string().optional(),
+        known: z.array(z.int()),
+      }),
     },
     responses: { 200: { description: 'The stream.', schema: anyJson, mediaTypes: [ndjsonType] } },
     errors: ['BAD_REQUEST', 'CHANGES_TRIMMED', 'INVALID_FIELD'],
@@ -158,8 +167,26 @@ export const replicationRoutes: readonly Route[] = [
     },
   }),
   defineRoute({
+    tag: 'cluster',
+    method: 'POST',
+    path: '/api/admin/primary/poll',
+    runs: dataRead,
+    permission: 'server:replicate',
+    summary: 'Wait briefly for a change that a standby lacks.',
+    body: { schema: z.strictObject({ primary, after: z.string() }) },
+    responses: identified,
+    errors: ['BAD_REQUEST', 'CHANGES_TRIMMED', 'INVALID_FIELD'],
+    handle: async ({ services }, { body }) =>
+      json(200, {
+        id: body.primary,
+        idle: await services.replication.standby.poll(body.primary, body.after),
+      }),
+  }),
+  defineRoute({
     ...roleChange,
     path: '/api/admin/primary/demote',
+    // A standby has no operator's key with which to sign.
+    permission: 'server:replicate',
     summary: 'Make this cluster read-only, as a standby does before it takes over.',
     body: { schema: z.strictObject({ primary }) },
     responses: identified,

@@ -29,9 +29,9 @@ export interface Thresholds {
 
   /** With more written keys, the retained commits are reduced to their keys. */
   readonly unstrippedKeysMax: number;
-  /** More keys in a read set are replaced by one range from the first key to the last. */
+  /** More keys in a read set are replaced by one range for each collection and index. */
   readonly readKeysMax: number;
-  /** More ranges in a read set are merged, or else replaced by one range. */
+  /** More ranges in a read set are merged, or else replaced in the same way. */
   readonly readRangesMax: number;
 
   // The column cache

@@ -116,6 +116,17 @@ test.each([1, 3])(
     }),
 );
 
+test('a statement with a large read set does not conflict with its own sequence', () =>
+  withDatabase(
+    { shards: 3, thresholds: { readKeysMax: 20, readRangesMax: 2 } },
+    async ({ open }) => {
+      const sql = new TestConnection(open);
+      await sql.must('CREATE TABLE t (id serial PRIMARY KEY, code int UNIQUE)');
+      await sql.must('INSERT INTO t (code) SELECT generate_series(1, 40)');
+      expect(await sql.must('SELECT min(id), max(id) FROM t')).toBe('1|40');
+    },
+  ));
+
 test('AQL reads views and schemas, and knows enums and json', () =>
   withDatabase({ shards: 3 }, async ({ open, database }) => {
     await new TestConnection(open)

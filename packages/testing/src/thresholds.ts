@@ -62,7 +62,7 @@ const smallValues: Record<keyof Thresholds, readonly [number, ...number[]]> = {
   similarRows: [0, 2],
   planVariantsMax: [1, 2],
   cachedTextLengthMax: [0, 60],
-  separateParametersMax: [0, 2],
+  separateParametersMax: [1, 2],
   inlinedElementsMax: [0, 2],
   sharedSizeMin: [2, 6],
 };

@@ -1,5 +1,5 @@
 import { thresholds } from '@themisdb/base';
-import type { KeyText, TextRange } from '../format/keys.ts';
+import { ownedPrefixBytes, type KeyText, type TextRange } from '../format/keys.ts';
 import type { RecentWrites } from '../mvcc/recent-writes.ts';
 
 /** The keys and scanned ranges that a serializable transaction has read. */
@@ -18,7 +18,8 @@ export class ReadSet {
     if (this.#keys.size <= thresholds.readKeysMax) return;
     const sorted = [...this.#keys].sort();
     this.#keys = new Set();
-    this.addRange({ gte: sorted[0]!, lt: after(sorted[sorted.length - 1]!) });
+    for (const range of joinByOwner(sorted.map((each) => ({ gte: each, lt: after(each) }))))
+      this.addRange(range);
   }
 
   addRange(range: TextRange): void {
@@ -66,9 +67,25 @@ export class ReadSet {
   #coarsen(): void {
     this.#ranges = mergeOverlapping(this.#ranges);
     if (this.#ranges.length <= thresholds.readRangesMax / 2) return;
-    const last = this.#ranges[this.#ranges.length - 1]!;
-    this.#ranges = [{ gte: this.#ranges[0]!.gte, lt: last.lt }];
+    this.#ranges = joinByOwner(this.#ranges);
   }
+}
+
+/**
+ * Joins sorted, disjoint ranges into one for each collection and index. A single range would conflict with the writes to
+ * every collection in between, including the sequences from which the transaction itself draws.
+ */
+function joinByOwner(ranges: readonly TextRange[]): TextRange[] {
+  const joined: { gte: KeyText; lt: KeyText }[] = [];
+  let prefix: string | undefined;
+  for (const { gte, lt } of ranges) {
+    if (prefix !== undefined && gte.startsWith(prefix)) joined.at(-1)!.lt = lt;
+    else {
+      joined.push({ gte, lt });
+      prefix = gte.slice(0, ownedPrefixBytes);
+    }
+  }
+  return joined;
 }
 
 /** The part of a range a scan has looked at so far; empty before its first row. */

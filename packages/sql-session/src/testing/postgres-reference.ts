@@ -9,6 +9,7 @@ import { withDatabase, type TestDatabaseOptions } from '@themisdb/database/testi
 import { PostgresProcess } from '@themisdb/testing/postgres-process';
 import { withResults } from '@themisdb/testing/stored-results';
 import { randomSelect, randomTables } from './random-sql.ts';
+import { ReferenceConnection } from './reference-connection.ts';
 import { TestSql, type SqlOutcome } from './sql.ts';
 
 export interface PostgresReference {
@@ -23,6 +24,8 @@ export interface PostgresReference {
   outcomes(statements: readonly string[]): Promise<SqlOutcome[]>;
   /** Returns the script with PostgreSQL's results. */
   runScript(script: string): Promise<string>;
+  /** Connects to a new database, until `end`. */
+  connect(): Promise<ReferenceConnection>;
   end(): Promise<void>;
 }
 
@@ -41,6 +44,7 @@ export async function startReference(): Promise<PostgresReference | undefined> {
     return undefined;
   }
   let databases = 0;
+  const clients: pg.Client[] = [];
   return {
     differences: async (statements, setups, translate) =>
       differences(
@@ -54,7 +58,16 @@ export async function startReference(): Promise<PostgresReference | undefined> {
       const outcomes = await onPostgres(postgres, `test_${++databases}`, statementsOf(script));
       return withResults(script, ';', (entry) => resultLines(outcomes.shift()!, entry));
     },
-    end: () => postgres.end('SIGQUIT').then(remove),
+    async connect() {
+      const client = await createDatabase(postgres, `test_${++databases}`);
+      clients.push(client);
+      return new ReferenceConnection(client);
+    },
+    async end() {
+      for (const client of clients) await client.end();
+      await postgres.end('SIGQUIT');
+      remove();
+    },
   };
 }
 
@@ -103,18 +116,23 @@ function withParams(entry: string): [string, (string | null)[]] {
   return [text!, JSON.parse(params) as (string | null)[]];
 }
 
-async function onPostgres(
-  postgres: PostgresProcess,
-  name: string,
-  statements: readonly string[],
-): Promise<SqlOutcome[]> {
+async function createDatabase(postgres: PostgresProcess, name: string): Promise<pg.Client> {
   await postgres.execute(`CREATE DATABASE ${name} TEMPLATE template0 LOCALE 'C' ENCODING 'UTF8'`);
   const client = new pg.Client({
     connectionString: postgres.url.replace(/\w+$/, name),
     types: { getTypeParser: () => String },
   });
-  let tag = '';
   await client.connect();
+  return client;
+}
+
+async function onPostgres(
+  postgres: PostgresProcess,
+  name: string,
+  statements: readonly string[],
+): Promise<SqlOutcome[]> {
+  const client = await createDatabase(postgres, name);
+  let tag = '';
   client.connection.on('commandComplete', (message: { text: string }) => (tag = message.text));
   const outcomes: SqlOutcome[] = [];
   for (const [text, values] of statements.map(withParams))

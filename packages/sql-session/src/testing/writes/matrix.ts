@@ -1,0 +1,69 @@
+// Each rule, alone on its table, under each writer.
+
+import { join } from 'node:path';
+import type { TestConnection } from '../sql-connection.ts';
+import type { Rule, Written } from './rules.ts';
+import { sqlWriters, type SqlWriter } from './writers.ts';
+
+/** PostgreSQL's results, in one line for each cell. */
+export const resultsPath: string = join(import.meta.dirname, 'matrix.txt');
+
+export interface Cell {
+  readonly name: string;
+  readonly rule: Rule;
+  readonly writer: SqlWriter;
+  readonly value: Written;
+}
+
+/** In these cells, PostgreSQL lets a row break the rule, or lacks a feature that ThemisDB has. */
+const withoutReference = [
+  /^a domain without null \| COPY.* DEFAULT$/,
+  /^a deferred unique key .* as a replica \| 'wrong'$/,
+  /^a generated column \| ALTER COLUMN/,
+];
+
+export function cellsOf(rule: Rule): Cell[] {
+  return Object.entries(sqlWriters).flatMap(([name, writer]) => {
+    if (writer.isPartitioned && rule.needsPlainTable) return [];
+    if (writer.deletes && !rule.concernsDeletes) return [];
+    return (rule.values ?? ['new', 'wrong'])
+      .filter((value) => writer.accepts?.(value, rule) ?? true)
+      .map((value) => ({
+        name: `${rule.name} | ${name} | ${literalOf(value)}`,
+        rule,
+        writer,
+        value,
+      }))
+      .filter((cell) => !withoutReference.some((pattern) => pattern.test(cell.name)));
+  });
+}
+
+/** Runs a cell in an empty database, and returns its error and the rows of `t` and `log`. `write` replaces the statement. */
+export async function runCell(
+  sql: Pick<TestConnection, 'query'>,
+  { rule, writer, value }: Cell,
+  write = (): Promise<string> =>
+    sql.query(writer.text(literalOf(value), rule), [writer.input?.(value) ?? '']),
+): Promise<string> {
+  const partitions =
+    'PARTITION BY LIST (id); CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1); CREATE TABLE t2 PARTITION OF t DEFAULT';
+  for (const text of [
+    `CREATE TABLE log (entry text); ${rule.before ?? ''};
+    CREATE TABLE t (id int PRIMARY KEY, v ${rule.column ?? 'text'}) ${writer.isPartitioned ? partitions : ''};
+    INSERT INTO t VALUES (1, 'old')`,
+    `${rule.after ?? ''}; ${writer.setup ?? ''}`,
+  ]) {
+    const outcome = await sql.query(text);
+    if (outcome.startsWith('ERROR')) throw new Error(`${text}: ${outcome}`);
+  }
+  const outcome = await write();
+  const rows = await sql.query(
+    "SELECT t::text FROM t UNION ALL SELECT format('[%s]', entry) FROM log",
+  );
+  return `${outcome.startsWith('ERROR') ? outcome : 'ok'} ${rows}`.trimEnd();
+}
+
+function literalOf(value: Written): string {
+  if (value === undefined) return 'DEFAULT';
+  return value === null ? 'NULL' : `'${value}'`;
+}

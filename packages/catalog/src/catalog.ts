@@ -157,8 +157,8 @@ export interface ForeignKeySpec {
   readonly isMatchFull?: boolean;
   /** The positions of the columns of a composite key that `onDelete` sets. By default, it sets all. */
   readonly deleteSets?: readonly number[];
-  /** The positions of the columns of type citext. */
-  readonly ignoresCase?: readonly number[] | undefined;
+  /** The index field of each column, if one of them is not compared as it is stored, such as a `citext`. */
+  readonly fields?: readonly string[] | undefined;
   /**
    * Whether the foreign key also requires both rows to have the same shard key value, so that it can be
    * checked on a single shard.

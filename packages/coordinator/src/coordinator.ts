@@ -30,6 +30,7 @@ import {
   type Timestamp,
   type Transaction,
   type TransactionOptions,
+  allowsBatches,
 } from '@themisdb/storage';
 import {
   type AlterableSpec,
@@ -457,9 +458,10 @@ export class Coordinator implements Store, ChangeFeed {
     return this.#change((schema) => schema.dropAnalyzer(namespace, name));
   }
 
-  loadSizes({ model, indexes, sql }: CollectionInfo): ReturnType<Store['loadSizes']> {
-    if (sql?.partitioning !== undefined) return undefined;
+  loadSizes(collection: CollectionInfo): ReturnType<Store['loadSizes']> {
+    const { model, indexes } = collection;
     const { limits, home } = this.#context;
+    if (!allowsBatches(home.rulesOf(collection))) return undefined;
     // A text or vector index would start over after each load.
     if (model === 'timeseries' || indexes.some((index) => home.indexKinds.isSearched(index)))
       return undefined;

@@ -4,7 +4,7 @@ export { SchemaWork } from './document/schema-work.ts';
 export {
   compileDocumentSchema,
   type ValidateDocument,
-  schemaRules,
+  schemaRule,
 } from './document/schema-rules.ts';
 export { ttlIndex, ttlTimeMs } from './document/ttl-index.ts';
 export { indexKinds } from './index-kinds.ts';
@@ -80,6 +80,7 @@ export {
   duplicateKey,
   mustNotBeMaterialized,
   sqlColumnType,
+  storedFrom,
   storedFromText,
 } from './relational/sql-rules.ts';
 export { columnRules, mustHaveColumn } from './relational/column-rules.ts';

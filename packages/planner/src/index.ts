@@ -63,7 +63,6 @@ export {
   type IndexAccess,
   type JoinNode,
   type ModifyOptions,
-  partitionAttribute,
   type Pipeline,
   type Plan,
   type PlanNode,
@@ -96,7 +95,13 @@ export {
 } from './plan/strategy.ts';
 export { shortestPaths, Usage } from './plan/usage.ts';
 export { expressionsOf, nestedOf, variablesOf, variablesOfPipeline } from './plan/variables.ts';
-export { triggeredTables, triggerEventsOf } from './plan/write-events.ts';
+export {
+  triggeredTables,
+  effectsOf,
+  type Effects,
+  hasEffect,
+  writeEventsOf,
+} from './plan/write-events.ts';
 export {
   type BindOptions,
   bindStatement,

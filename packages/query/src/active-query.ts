@@ -322,7 +322,15 @@ export class ActiveQuery implements QueryRun {
     const profiled = prepared.ast.mode === 'profile' || request.options?.profile === true;
     this.#transaction = transaction;
     this.#profiler = profiled ? new Profiler(clock) : undefined;
+    const { chain, effects } = prepared.program;
+    // A stable function has the snapshot of its caller, and a statement by key reads its only row before it writes.
+    const needsSnapshot =
+      !transaction.readOnly &&
+      transaction.snapshot === undefined &&
+      (effects.runsCode || !isSingleRow(chain, { profiler: this.#profiler }));
     const execution = new Execution(settings, {
+      snapshot: needsSnapshot ? transaction.openSnapshot() : undefined,
+      isRowByRow: effects.isRowByRow,
       transaction: this.#deps.cached?.watch(transaction) ?? transaction,
       namespace: request.namespace,
       user: request.user,
@@ -359,10 +367,10 @@ export class ActiveQuery implements QueryRun {
   }
 
   #write(execution: Execution): Awaitable<Value[]> {
-    const { triggerEvents } = this.#prepared.program;
-    if (triggerEvents === undefined) return this.#allValues(execution);
+    const { statement } = this.#prepared.program;
+    if (statement === undefined) return this.#allValues(execution);
     const work = this.#allValues.bind(this, execution);
-    return execution.transaction.code.statement(triggerEvents, codeCallerOf(execution), work);
+    return execution.transaction.statement(Object.assign(codeCallerOf(execution), statement), work);
   }
 
   async #collect(execution: Execution): Promise<Value[]> {

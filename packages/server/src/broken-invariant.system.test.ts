@@ -40,7 +40,7 @@ const broken = (): never => {
 test('open() rejects instead, and leaves the decision to the embedding process', async () => {
   const database = await open(folder, {
     engine: 'memory',
-    rules: () => ({ prepare: broken }),
+    rules: () => [{ kind: 'checks', prepare: broken }],
   });
   const collection = await database.createCollection({ name: 'c' });
   await expect(collection.put('x', {})).rejects.toBeInstanceOf(InvariantError);
@@ -61,7 +61,7 @@ test.each<[string, string, string, object]>([
     const met: InvariantError[] = [];
     const server = await startServer(makeConfig({ port: 0, engine: 'memory' }), {
       log: silentLog,
-      rules: () => ({ prepare: broken }),
+      rules: () => [{ kind: 'checks', prepare: broken }],
       onBrokenInvariant: (error) => met.push(error),
     });
     const client = testClient(server.url);

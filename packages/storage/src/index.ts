@@ -16,7 +16,6 @@ export {
   vectorSpecOf,
   belongsToCollection,
   columnIndexes,
-  columnOfFoldedField,
 } from './catalog/definition.ts';
 export {
   columnPairsOf,
@@ -131,3 +130,5 @@ export * from './contract/stored-code.ts';
 export type { Placement } from './contract/placement.ts';
 export { syncAtHome } from './transaction/sync-at-home.ts';
 export type { Redaction } from './changes/redact-responses.ts';
+
+export * from './contract/rules.ts';

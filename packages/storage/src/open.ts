@@ -10,7 +10,7 @@ import { ChangeLog, lastChange } from './changes/change-log.ts';
 import type { StateMachine } from './contract/command-log.ts';
 import type { IndexKind } from './contract/index-kind.ts';
 import type { OwnedRanges } from './contract/shard.ts';
-import type { RulesFactory } from './contract/store.ts';
+import type { RulesFactory } from './contract/rules.ts';
 import { KeySpace, space } from './format/keys.ts';
 import { defaultLimits, type StoreLimits } from './format/limits.ts';
 import { isWholeRing, wholeRing } from './format/owned-ranges.ts';

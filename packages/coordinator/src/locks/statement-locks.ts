@@ -60,6 +60,8 @@ export class StatementLocks implements TableLocks {
       }
     | undefined;
   #skipped: Set<KeyText> | undefined;
+  /** Whether the statement has removed a row. A trigger can have it locked before the search for its dependents. */
+  #hasRemoval = false;
   /** The ranges that have passed step 3 since the last new lock. */
   #settled: Set<string> | undefined;
 
@@ -82,6 +84,7 @@ export class StatementLocks implements TableLocks {
     assert(!this.isActive, 'an enclosing statement is suspended');
     this.wait = wait;
     this.#skipped = this.#settled = undefined;
+    this.#hasRemoval = false;
   }
 
   /** Whether the running statement is nested in another, or has had one nested in it. */
@@ -95,11 +98,13 @@ export class StatementLocks implements TableLocks {
     const { lockedRow, obstacles } = state;
     const [wait, skipped] = [this.wait, this.#skipped];
     const nested = (this.nested ??= { keys: new Set(), depth: 0, hasReturned: false });
+    const hasRemoval = this.#hasRemoval;
     nested.depth++;
     this.endAttempt();
     return () => {
       nested.depth--;
       nested.hasReturned = true;
+      this.#hasRemoval = hasRemoval;
       [this.wait, this.#skipped, this.#settled] = [wait, skipped, undefined];
       Object.assign(state, { lockedRow, obstacles });
       this.beginAttempt();
@@ -210,7 +215,7 @@ export class StatementLocks implements TableLocks {
       'skip locked': skippable,
     } = this.#requested?.rows ?? {};
     writeBuffer.forEachSince(unlocked, wanted.addRecord, wanted.addEntry);
-    const { hasRemoval } = wanted;
+    const hasRemoval = (this.#hasRemoval ||= wanted.hasRemoval);
     const dependents: TextRange[] = [];
     for (const key of guards) wanted.add(key, lockModes.share);
     constraintReads?.forEach(

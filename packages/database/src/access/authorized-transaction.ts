@@ -1,4 +1,4 @@
-import type { Awaitable, Value, ValueObject } from '@themisdb/base';
+import { type Awaitable, type Value, type ValueObject, noItems } from '@themisdb/base';
 import {
   sqlKindOf,
   sqlNameOf,
@@ -36,7 +36,6 @@ import type {
   SearchRequest,
   SeriesWrite,
   SeriesWritten,
-  StatementClock,
   StoredRecord,
   Timestamp,
   Transaction,
@@ -44,7 +43,8 @@ import type {
   WriteIntent,
   WriteOptions,
   WriteResult,
-  WriteStatement,
+  StatementOptions,
+  CommandSnapshot,
 } from '@themisdb/storage';
 import { withoutHiddenNames } from './hidden-names.ts';
 import { denial } from './permission.ts';
@@ -61,7 +61,7 @@ export interface Authority {
 }
 
 /** For the transaction of a policy's query: the caller, and the conditions that are being evaluated. */
-interface PolicyFrame {
+export interface PolicyFrame {
   readonly caller: Owner;
   readonly principal: Principal;
   readonly conditions: readonly string[];
@@ -196,10 +196,10 @@ export class AuthorizedTransaction implements Transaction, Owner {
   }
 
   #redacted<Write>(collection: CollectionInfo, write: Write): Write {
-    if (!(write instanceof Promise)) return write;
     const { catalog } = this;
     if (catalog.isPartial !== true) return write;
     this.constraints.redact = (error, written) => withoutHiddenNames(error, written, catalog);
+    if (!(write instanceof Promise)) return write;
     return write.catch((error: unknown) => {
       throw withoutHiddenNames(error, collection, catalog);
     }) as Write;
@@ -376,9 +376,32 @@ export class AuthorizedTransaction implements Transaction, Owner {
     );
   }
 
-  beginStatement(collection: CollectionInfo, clock?: StatementClock): WriteStatement {
-    const { finish, close } = this.inner.beginStatement(this.#checked(collection, '?'), clock);
-    return { finish: () => this.#redacted(collection, finish()), close };
+  statement<Result>(options: StatementOptions, work: () => Awaitable<Result>): Awaitable<Result> {
+    // A statement needs its privileges even if it finds no row.
+    for (const { collection } of options.writes ?? noItems) this.#check(collection, '?');
+    return this.inner.statement(options, work);
+  }
+
+  openSnapshot(): CommandSnapshot {
+    return this.inner.openSnapshot();
+  }
+
+  get snapshot(): CommandSnapshot | undefined {
+    return this.inner.snapshot;
+  }
+
+  at(snapshot: CommandSnapshot | undefined): Transaction {
+    if (snapshot === this.snapshot) return this;
+    const frame = this.#frame ?? { caller: this, principal: this.principal, conditions: noItems };
+    return this.wrap(this.inner.at(snapshot), this.#authority, frame);
+  }
+
+  protected wrap(inner: Transaction, authority: Authority, frame: PolicyFrame): Transaction {
+    return new AuthorizedTransaction(inner, authority, frame);
+  }
+
+  canLoad(collection: CollectionInfo, hasDefaults?: boolean): boolean {
+    return this.inner.canLoad(this.#checked(collection, 'a'), hasDefaults);
   }
 
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {

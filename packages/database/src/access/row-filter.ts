@@ -217,7 +217,7 @@ export class RowFilter {
     const row =
       use?.isPrefiltered === true
         ? undefined
-        : (await this.#inner.get(this.#table, uuid))?.document();
+        : (await this.#inner.at(undefined).get(this.#table, uuid))?.document();
     if (row !== undefined && !(await this.#satisfies(this.#commandsFor(command), row))) {
       if (await this.#satisfies('r', row)) throw this.#violation(false);
       options.check?.(undefined);
@@ -229,9 +229,11 @@ export class RowFilter {
   async insert(document: ValueObject, options: InsertOptions = {}): Promise<WriteResult> {
     const uuid = options.check && uuidIn(this.#table, document);
     options.check?.(uuid && (await this.get(uuid)));
-    // An update inserts the rows that it moves to another partition.
-    const command = this.#deps.collection.use?.privileges.includes('a') === false ? 'w' : 'a';
-    return await this.#inner.insert(this.#table, document, this.#admitting(command, {}));
+    return await this.#inner.insert(
+      this.#table,
+      document,
+      this.#admitting('a', { step: options.step }),
+    );
   }
 
   async put(document: ValueObject, options: PutOptions = {}): Promise<WriteResult> {

@@ -5,7 +5,7 @@ import {
   retentionNowMs,
   type ValueObject,
 } from '@themisdb/base';
-import { checkReferences, columnRules, convertValue, schemaRules } from '@themisdb/models';
+import { checkReferences, columnRules, convertValue, schemaRule } from '@themisdb/models';
 import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
 import { checkRowExpression, renameAttributes } from '@themisdb/planner';
 import { rowExpressionCompiler } from '@themisdb/query';
@@ -26,6 +26,7 @@ import {
   type StoredRecord,
   type Transaction,
   type WriteOrigin,
+  compileRules,
 } from '@themisdb/storage';
 import { mustBeAllowed } from '../access/permission.ts';
 import { inSmallBatches } from '../lookup/small-batches.ts';
@@ -156,7 +157,7 @@ export class Alteration {
   #columnRules(target: CollectionInfo): CollectionRules | undefined {
     const sql = target.sql && { ...target.sql, checks: this.#unprovenChecks() };
     const compile = rowExpressionCompiler(this.#session.database.env);
-    return target.columns && columnRules({ ...target, sql }, target.columns, compile);
+    return target.columns && compileRules(columnRules({ ...target, sql }, target.columns, compile));
   }
 
   /** Visits all entities in batches. The caller's deadline cancels the change. */
@@ -199,7 +200,7 @@ export class Alteration {
         for (const [name, convert] of this.#plan.conversions ?? [])
           document[name] = await convert(old);
         try {
-          await loader.add(rules?.prepare!(document, context) ?? document, 0);
+          await loader.add(rules?.prepare(document, context) ?? document, 0);
         } catch (error) {
           throw this.#refusal(error, old);
         }
@@ -259,12 +260,15 @@ export class Alteration {
   async #check(target: CollectionInfo, ofColumns: CollectionRules | undefined): Promise<void> {
     const { schema } = target;
     const origin = this.#origin;
-    const rules = [ofColumns, schema?.level === 'strict' ? schemaRules(target, schema) : undefined];
+    const rules = [
+      ofColumns,
+      schema?.level === 'strict' ? compileRules([schemaRule(target, schema)]) : undefined,
+    ];
     const checkRow = async (transaction: Transaction, row: StoredRecord): Promise<void> => {
       const before = this.#plaintext(target, row);
       rules.reduce(
         (document, each) =>
-          each?.prepare!(document, { operation: 'update', before, origin }) ?? document,
+          each?.prepare(document, { operation: 'update', before, origin }) ?? document,
         before,
       );
       await checkReferences(transaction, target, row);

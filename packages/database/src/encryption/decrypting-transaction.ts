@@ -24,7 +24,11 @@ import type {
   WriteOptions,
   WriteResult,
 } from '@themisdb/storage';
-import { type Authority, AuthorizedTransaction } from '../access/authorized-transaction.ts';
+import {
+  type Authority,
+  AuthorizedTransaction,
+  type PolicyFrame,
+} from '../access/authorized-transaction.ts';
 import { mustBeAllowed, type Authorizer } from '../access/permission.ts';
 import { DecryptedRecord } from './decrypted-record.ts';
 import type { DocumentCipher } from './document-cipher.ts';
@@ -41,11 +45,24 @@ export class DecryptingTransaction extends AuthorizedTransaction {
   readonly #cipher: DocumentCipher;
   readonly #authorizer: Authorizer;
 
-  constructor(inner: Transaction, authority: Authority, cipher: DocumentCipher) {
-    super(inner, authority);
+  constructor(
+    inner: Transaction,
+    authority: Authority,
+    cipher: DocumentCipher,
+    frame?: PolicyFrame,
+  ) {
+    super(inner, authority, frame);
     this.#cipher = cipher;
     this.#authorizer =
       this.principal.type === 'unrestricted' ? () => true : authority.privileges.isAllowed;
+  }
+
+  protected override wrap(
+    inner: Transaction,
+    authority: Authority,
+    frame: PolicyFrame,
+  ): Transaction {
+    return new DecryptingTransaction(inner, authority, this.#cipher, frame);
   }
 
   override async get(collection: CollectionInfo, uuid: Uuid): Promise<StoredRecord | undefined> {

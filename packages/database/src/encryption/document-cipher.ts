@@ -26,7 +26,7 @@ import {
   type CollectionInfo,
   type IndexedTokens,
 } from '@themisdb/catalog';
-import type { CollectionRules, RulesFactory } from '@themisdb/storage';
+import type { RulesFactory, Rule } from '@themisdb/storage';
 import { mustBeEncrypted } from './client-encrypted.ts';
 import { Keyrings, tokenKeysOf } from './keyrings.ts';
 import { mustBeUniqueUnderOldKeys } from './mixed-tokens.ts';
@@ -50,23 +50,27 @@ export class DocumentCipher {
 
   /** Extends the collection rules of `others` so that documents are encrypted before they are stored. */
   rules(others: RulesFactory): RulesFactory {
-    return (collection, catalog): CollectionRules | undefined => {
-      const given = others(collection, catalog);
-      if (collection.encryption === undefined) return given;
-      if (!hasServerKeys(collection)) {
-        return { ...given, encrypt: (document) => mustBeEncrypted(collection, document) };
-      }
-      const afterWrite: CollectionRules['afterWrite'] = async (transaction, write) => {
-        await mustBeUniqueUnderOldKeys(this, transaction, collection, write);
-        await given?.afterWrite?.(transaction, write);
+    return (collection, catalog) => [...others(collection, catalog), ...this.#rulesOf(collection)];
+  }
+
+  *#rulesOf(collection: CollectionInfo): Iterable<Rule> {
+    if (collection.encryption === undefined) return;
+    if (!hasServerKeys(collection))
+      return yield {
+        kind: 'encryption',
+        encrypt: (document) => mustBeEncrypted(collection, document),
       };
-      return {
-        ...given,
-        ...(tokenKeysOf(collection).length > 1 ? { afterWrite } : {}),
-        encrypt: (document, uuid) => this.encrypt(collection, uuid, document),
-        decrypt: (document, uuid) => this.decrypt(collection, uuid, document),
-      };
+    yield {
+      kind: 'encryption',
+      encrypt: (document, uuid) => this.encrypt(collection, uuid, document),
+      decrypt: (document, uuid) => this.decrypt(collection, uuid, document),
     };
+    if (tokenKeysOf(collection).length > 1)
+      yield {
+        kind: 'key rotation',
+        afterWrite: (transaction, row) =>
+          mustBeUniqueUnderOldKeys(this, transaction, collection, row),
+      };
   }
 
   encrypt(collection: CollectionInfo, uuid: Uuid, document: ValueObject): ValueObject {

@@ -9,12 +9,7 @@ import {
   type BatchWriteResult,
   type ErrorBody,
 } from '@themisdb/protocol';
-import {
-  hasStoredCode,
-  immediateConstraints,
-  type StoredRecord,
-  type Transaction,
-} from '@themisdb/storage';
+import { immediateConstraints, type StoredRecord, type Transaction } from '@themisdb/storage';
 import { type Catalog, type CollectionInfo, mustHoldEntities } from '@themisdb/catalog';
 import { mustBeExternal } from '@themisdb/models';
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
@@ -239,6 +234,7 @@ function writeBatch<Item>(
     index: number,
   ) => Promise<ResultForRev<BatchWriteResult>>,
 ): Promise<Written<BatchWriteResponse>> {
+  let current = 0;
   const writeAll = async (transaction: Transaction): Promise<ResultForRev<BatchWriteResponse>> => {
     if (isAtomic !== true && (session.caller.transactionId ?? session.joined) === undefined)
       transaction.constraints.modes = immediateConstraints;
@@ -248,6 +244,7 @@ function writeBatch<Item>(
     const slice = session.timeSlice();
     for (const [i, item] of items.entries()) {
       if (slice.isOver) await slice.next();
+      current = i;
       try {
         results.push(await writeItem(transaction, item, i));
       } catch (error) {
@@ -268,12 +265,13 @@ function writeBatch<Item>(
       failed,
     });
   };
-  // For triggers, the batch is one statement.
+  const statement = {
+    reportsRows: isAtomic !== true,
+    line: () => current,
+    refusal: isAtomic === true ? atItem : undefined,
+  };
   return session.write(
-    (transaction) =>
-      hasStoredCode(withoutAuthorization(transaction).catalog, session.namespace)
-        ? transaction.code.statement([], {}, () => writeAll(transaction))
-        : writeAll(transaction),
+    (transaction) => transaction.statement(statement, () => writeAll(transaction)),
     { isSingle: items.length === 1 },
   );
 }

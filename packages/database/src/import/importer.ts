@@ -18,7 +18,6 @@ import {
 } from '@themisdb/protocol';
 import {
   immediateConstraints,
-  runsCode,
   runTransaction,
   type RowEncoder,
   type RowEncoderOptions,
@@ -418,7 +417,7 @@ export class Importer implements NdjsonSink {
     const { unfinished, firstLine, inputBytes } = this.#batches[0]!;
     const mayLoad = unfinished === undefined && firstLine >= this.#loadsFrom && inputBytes > 0;
     const collection = this.#collectionIn(store.catalog());
-    return mayLoad && !runsCode(collection) ? store.loadSizes(collection) : undefined;
+    return mayLoad ? store.loadSizes(collection) : undefined;
   }
 
   /** Starts to write the batches that are waiting. */
@@ -465,7 +464,7 @@ export class Importer implements NdjsonSink {
       transaction.constraints.modes = immediateConstraints;
       const collection = this.#collectionIn(transaction.catalog);
       // A load fires no triggers, and one may have been created just now.
-      if (runsCode(collection)) return false;
+      if (!transaction.canLoad(collection)) return false;
       await load(authorize(transaction).beginLoad(collection, { lockMsMax }), parts);
       ledger?.putRecord(transaction, parts[0]!.record, asRecorded(store, collection, done));
     } catch (error) {

@@ -1,16 +1,17 @@
 import { makeObject, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { CollectionInfo, SchemaSpec } from '@themisdb/catalog';
-import type { CollectionRules } from '@themisdb/storage';
+import type { Rule } from '@themisdb/storage';
 import { compileSchema, type Violation } from './json-schema.ts';
 import type { SchemaWork } from './schema-work.ts';
 
 /**
  * The rules that validate documents against the collection's JSON Schema, at the level the schema sets.
  */
-export function schemaRules(collection: CollectionInfo, schema: SchemaSpec): CollectionRules {
+export function schemaRule(collection: CollectionInfo, schema: SchemaSpec): Rule {
   const validate = compileDocumentSchema(schema.rule);
   return {
+    kind: 'json schema',
     prepare(document, { operation, before }) {
       if (shouldValidate(schema.level, operation, before, validate)) {
         const found = validate(document);

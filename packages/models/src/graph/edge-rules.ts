@@ -1,16 +1,16 @@
 import { splitEntityId, themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, EdgeDefinition } from '@themisdb/catalog';
-import type { CollectionRules } from '@themisdb/storage';
+import type { Rule } from '@themisdb/storage';
 import { removeMatching } from '../relational/foreign-keys.ts';
 
 /**
  * Checks that an edge connects collections that a named graph allows. If several graphs share the edge
  * collection, one matching edge definition is enough. Edges that predate the graph are not checked.
  */
-export function edgeRules(
+export function edgeRule(
   { name, namespace, type }: CollectionInfo,
   catalog: Catalog,
-): CollectionRules | undefined {
+): Rule | undefined {
   if (type !== 'edge') return undefined;
   const definitions = catalog.graphs(namespace).flatMap((graph) => {
     const definition = graph.edgeDefinitions.find(({ collection }) => collection === name);
@@ -23,6 +23,7 @@ export function edgeRules(
     return collection === undefined || collections.includes(collection);
   };
   return {
+    kind: 'edge definitions',
     prepare(edge, { before }) {
       const { _from, _to } = edge;
       if (before !== undefined && before['_from'] === _from && before['_to'] === _to) return edge;
@@ -42,10 +43,10 @@ function shown({ from, to }: EdgeDefinition): string {
 }
 
 /** Removes the edges of a removed vertex, for the edge definitions that ask for it. */
-export function vertexRules(
+export function vertexRule(
   { name, namespace }: CollectionInfo,
   catalog: Catalog,
-): CollectionRules | undefined {
+): Rule | undefined {
   const ends = catalog
     .graphs(namespace)
     .flatMap(({ edgeDefinitions }) => edgeDefinitions)
@@ -58,6 +59,7 @@ export function vertexRules(
     });
   if (ends.length === 0) return undefined;
   return {
+    kind: 'edge removal',
     async afterWrite(transaction, { before, after }) {
       if (before === undefined || after !== undefined) return;
       for (const { edges, attribute } of ends)

@@ -9,12 +9,12 @@ import {
 } from '@themisdb/base';
 import { columnTypeText, themisError, type ErrorCode } from '@themisdb/protocol';
 import { encryptionOf, type CollectionInfo, type ColumnSpec } from '@themisdb/catalog';
-import type { CollectionRules } from '@themisdb/storage';
+import type { Rule } from '@themisdb/storage';
 import type { CompileRowExpression, RowExpenses } from '../contract/row-expressions.ts';
 import { columnTypes, tryStored } from './column-types.ts';
 import { convertValue } from './convert-value.ts';
-import { sqlRules } from './sql-rules.ts';
-import { valueInKey } from './serial-columns.ts';
+import { sqlRules, duplicateKey } from './sql-rules.ts';
+import { valueInKey, isAwaited } from './awaited-defaults.ts';
 import { encodingOf, overwrittenJson } from './external-values.ts';
 
 const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
@@ -23,15 +23,12 @@ const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
  * The rules of a collection with declared columns. Writes with unknown attributes, wrong types or nulls
  * in NOT NULL columns are refused, and missing values get their defaults. Values are never cast: "12"
  * is not a number.
- *
- * @param isFinal False for the row that triggers see, which lacks the generated columns and may violate constraints.
  */
 export function columnRules(
   collection: CollectionInfo,
   columns: readonly ColumnSpec[],
   compile: CompileRowExpression,
-  isFinal: boolean = true,
-): CollectionRules {
+): Rule[] {
   const known = new Set([...systemAttributes, ...columns.map((column) => column.name)]);
   // A traversal derives `_from` and `_to` from two foreign keys, so they are not stored when its edge is written back.
   const kept =
@@ -48,9 +45,16 @@ export function columnRules(
         column.sql ? evaluate : (...args) => convertValue(evaluate(...args), column),
       );
   }
-  const generated = columns.filter((column) => isFinal && column.generated !== undefined);
-  const more = collection.sql && sqlRules(collection, compile, isFinal);
-  return {
+  const generated = columns.filter((column) => column.generated !== undefined);
+  const declared: Rule = {
+    kind: 'columns',
+    duplicate: ({ name, keys }, row) =>
+      duplicateKey(
+        collection,
+        name,
+        keys.map(({ column }) => column),
+        row,
+      ),
     prepare(document, context) {
       const { operation, before, origin } = context;
       for (const name in document)
@@ -71,10 +75,10 @@ export function columnRules(
         if (column.generated !== undefined) row[name] = null;
         else if (Object.hasOwn(document, name) || isOlder) {
           let value = attribute(document, name);
-          if (before !== undefined && context.isStatement !== true && encodingOf(column) === 'json')
+          if (before !== undefined && context.isTyped !== true && encodingOf(column) === 'json')
             value = overwrittenJson(attribute(before, name), value);
           row[name] = stored(collection, column, value);
-        } else if (needsSession(column)) {
+        } else if (isAwaited(column)) {
           // A replaced row keeps its value.
           const value = before?.[name] ?? valueInKey(collection, column, document);
           if (value === undefined) throw sessionDefault(collection, column);
@@ -86,19 +90,27 @@ export function columnRules(
             column.default ?? computed.get(column)?.(null, spent, origin) ?? null,
           );
       }
+      return row;
+    },
+  };
+  const generation: Rule = {
+    kind: 'generated columns',
+    prepare(completed, { before }, document) {
+      const row = completed as Record<string, Value>;
+      const spent: RowExpenses = { units: 0, bytes: 0 };
       for (let i = 0; i < generated.length; i++) {
         const column = generated[i]!;
         row[column.name] = stored(collection, column, computed.get(column)!(row, spent));
         mustNotOverride(collection, column, document, [row, before]);
       }
-      return more === undefined ? row : more.prepare!(row, context);
+      return row;
     },
   };
-}
-
-/** Whether the default of a column is not a row expression. A statement or `serialRules` has then supplied the value. */
-function needsSession({ sql }: ColumnSpec): boolean {
-  return sql?.needsSession === true || sql?.identity !== undefined;
+  return [
+    declared,
+    ...(generated.length > 0 ? [generation] : []),
+    ...(collection.sql ? sqlRules(collection, compile) : []),
+  ];
 }
 
 function sessionDefault(collection: CollectionInfo, column: ColumnSpec): Error {
@@ -106,7 +118,7 @@ function sessionDefault(collection: CollectionInfo, column: ColumnSpec): Error {
   return columnError(
     collection,
     column,
-    `needs a value: only SQL can compute its default, ${source}`,
+    `needs a value here, because only an insert computes its default, ${source}`,
   );
 }
 

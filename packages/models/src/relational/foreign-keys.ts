@@ -1,16 +1,23 @@
-import { attribute, equalValues, makeObject, type Value, type ValueObject } from '@themisdb/base';
+import {
+  attribute,
+  equalValues,
+  makeObject,
+  type Value,
+  type ValueObject,
+  type Awaitable,
+} from '@themisdb/base';
 import { columnOfAttribute, stringifyJson, themisError, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
-import { types } from '@themisdb/sql';
 import {
-  columnOfFoldedField,
   columnPairsOf,
   isPersistent,
   keyOfPrimaryKey,
   shardKeyPosition,
-  type CollectionRules,
+  type Rule,
   type StoredRecord,
   type Transaction,
+  runsCode,
+  findColumn,
 } from '@themisdb/storage';
 import {
   type Catalog,
@@ -19,15 +26,20 @@ import {
   type ForeignKeySpec,
   type IndexInfo,
   sqlNameOf,
+  parentOf,
 } from '@themisdb/catalog';
 import { tryStored } from './column-types.ts';
 import { decimalSortKey } from './decimal.ts';
 import { shownValues, sqlViolation } from './sql-rules.ts';
+import { isAwaited } from './awaited-defaults.ts';
+import { hasSeveralForms, equalValueIn, areEqualIn, assignedTo, keyIn } from './key-values.ts';
 
 interface ForeignKey {
   readonly from: CollectionInfo;
   readonly to: CollectionInfo;
   readonly spec: ForeignKeySpec;
+  /** The table that has declared the key: `from`, or one of which it is a partition. */
+  readonly root: CollectionInfo;
 }
 
 /**
@@ -36,10 +48,7 @@ interface ForeignKey {
  * column is not checked, unless the key is MATCH FULL. All reads go through the writing transaction, so a
  * concurrent removal causes a conflict at commit, at any isolation level.
  */
-export function foreignKeyRules(
-  collection: CollectionInfo,
-  catalog: Catalog,
-): CollectionRules | undefined {
+export function foreignKeyRule(collection: CollectionInfo, catalog: Catalog): Rule | undefined {
   if (collection.sql?.skipsForeignKeys === true) return undefined;
   const outgoing = keysOf(collection, catalog);
   const incoming = catalog
@@ -51,15 +60,14 @@ export function foreignKeyRules(
     .filter((key) => key.to.id === collection.id);
   if (outgoing.length === 0 && incoming.length === 0) return undefined;
   return {
-    async afterWrite(transaction, { before, after, isDeferred = false }) {
+    kind: 'foreign keys',
+    async afterWrite(transaction, { before, after }) {
       if (transaction.constraints.modes.skipsForeignKeys === true) return;
+      if (before !== undefined)
+        for (const key of incoming) await releaseTarget(transaction, key, before, after);
       for (const key of outgoing) {
-        if (after === undefined || (await hasTarget(transaction, key, before, after, isDeferred)))
-          continue;
+        if (after === undefined || (await hasTarget(transaction, key, before, after))) continue;
         if (!tryDefer(transaction, key, 'from', after)) throw missingTarget(key, after);
-      }
-      for (const key of incoming) {
-        if (before !== undefined) await releaseTarget(transaction, key, before, after, isDeferred);
       }
     },
   };
@@ -76,7 +84,7 @@ export async function checkReferences(
   row: StoredRecord,
 ): Promise<void> {
   for (const key of keysOf(from, transaction.catalog))
-    if (key.spec.isNotValid !== true && !(await hasTarget(transaction, key, undefined, row, false)))
+    if (key.spec.isNotValid !== true && !(await hasTarget(transaction, key, undefined, row)))
       throw missingTarget(key, row);
 }
 
@@ -84,8 +92,17 @@ function keysOf(from: CollectionInfo, catalog: Catalog): ForeignKey[] {
   return (from.foreignKeys ?? []).flatMap((spec) => {
     const { collection: name } = spec.references;
     const to = name === from.name ? from : catalog.find(from.namespace, name);
-    return to === undefined ? [] : [{ from, to, spec }];
+    return to === undefined ? [] : [{ from, to, spec, root: rootOf(from, spec, catalog) }];
   });
+}
+
+function rootOf(table: CollectionInfo, spec: ForeignKeySpec, catalog: Catalog): CollectionInfo {
+  const parent = parentOf(table, catalog);
+  const isInherited = parent?.foreignKeys?.some(
+    ({ column, references }) =>
+      column === spec.column && references.collection === spec.references.collection,
+  );
+  return isInherited === true ? rootOf(parent!, spec, catalog) : table;
 }
 
 function referencedColumn(spec: ForeignKeySpec): string {
@@ -108,7 +125,6 @@ async function hasTarget(
   key: ForeignKey,
   before: StoredRecord | undefined,
   after: StoredRecord,
-  isDeferred: boolean,
 ): Promise<boolean> {
   const values = valuesAt(key, 'from', after);
   const hasNull = values.includes(null);
@@ -116,7 +132,7 @@ async function hasTarget(
     return true;
   if (before !== undefined && equalValues(valuesAt(key, 'from', before), values)) return true;
   if (!hasNull && (await targetExists(transaction, key, matchOf(key, 'from', after)))) return true;
-  if (!isDeferred) return false;
+  // A later write of the statement has its own check.
   const now = await transaction.get(key.from, after.uuid);
   return now === undefined || !equalValues(valuesAt(key, 'from', now), values);
 }
@@ -181,7 +197,8 @@ async function targetExists(
 function keyFrom(collection: CollectionInfo, match: Match): Value | undefined {
   const values = collection.sql?.primaryKey?.columns.map((column) => match.get(column));
   if (values === undefined || values.includes(undefined)) return undefined;
-  if ([...match.keys()].some((name) => ignoresCase(collection, name))) return undefined;
+  if ([...match.keys()].some((name) => hasSeveralForms(findColumn(collection.columns, name))))
+    return undefined;
   return keyOfPrimaryKey(values as Value[], shardKeyPosition(collection));
 }
 
@@ -200,42 +217,32 @@ function matchOf({ from, to, spec }: ForeignKey, end: 'from' | 'to', record: Sto
   return new Map(
     pairs.map((pair) => {
       const value = attribute(record.document(), pair[end]);
-      const target = decimalColumn(tables[other], pair[other]);
-      // The stored form of a decimal depends on its column's precision and scale.
-      const isConverted =
-        target !== undefined && decimalColumn(tables[end], pair[end]) !== undefined;
-      return [pair[other], isConverted ? (tryStored(value, target) ?? value) : value];
+      const columnAt = (at: End): ColumnSpec | undefined =>
+        findColumn(tables[at].columns, pair[at]);
+      return [pair[other], equalValueIn(columnAt(other), value, columnAt(end))];
     }),
   );
 }
 
-function decimalColumn({ columns }: CollectionInfo, name: string): ColumnSpec | undefined {
-  return columns?.find((column) => column.name === name && column.type === 'decimal');
-}
-
-function ignoresCase({ columns }: CollectionInfo, name: string): boolean {
-  return columns?.some((column) => column.name === name && column.sql?.type === 'citext') === true;
-}
-
-/** Converts the value of a column to the form in which it is compared. */
-function compared(collection: CollectionInfo, column: string, value: Value): Value {
-  return typeof value === 'string' && ignoresCase(collection, column)
-    ? types.citext.sortKey!(value)
-    : value;
-}
-
 function matches(collection: CollectionInfo, record: StoredRecord, match: Match): boolean {
   return [...match].every(([column, value]) =>
-    equalValues(
-      compared(collection, column, record.read({ steps: [column] })),
-      compared(collection, column, value),
-    ),
+    areEqualIn(findColumn(collection.columns, column), record.read({ steps: [column] }), value),
   );
 }
 
 /** The column that a field of an index can look up. */
 function columnOfField(collection: CollectionInfo, field: string): string | undefined {
-  return columnOfFoldedField(field) ?? (ignoresCase(collection, field) ? undefined : field);
+  const { columns, foreignKeys = [], sql } = collection;
+  if (!field.startsWith('('))
+    return hasSeveralForms(findColumn(columns, field)) ? undefined : field;
+  const key = foreignKeys.find(({ fields }) => fields?.includes(field));
+  if (key !== undefined) return columnPairsOf(key)[key.fields!.indexOf(field)]!.column;
+  const index = sql?.indexes?.find(
+    ({ fields, keys, predicate }) =>
+      predicate === undefined && fields.length === keys.length && fields.includes(field),
+  );
+  const name = index?.keys[index.fields.indexOf(field)]!.column;
+  return name && findColumn(columns, name)?.name;
 }
 
 /** Handles the removal of a referenced entity, or a change of its referenced columns. */
@@ -244,7 +251,6 @@ async function releaseTarget(
   key: ForeignKey,
   before: StoredRecord,
   after: StoredRecord | undefined,
-  isDeferred: boolean,
 ): Promise<void> {
   const { from, spec } = key;
   const values = valuesAt(key, 'to', before);
@@ -257,33 +263,67 @@ async function releaseTarget(
   const action = declared ?? 'restrict';
   const limit = action === 'restrict' ? 1 : undefined;
   const referring = await findMatching(transaction, from, matchOf(key, 'to', before), limit);
-  if (referring.length === 0) return;
-  const successor = after && matchOf(key, 'to', after);
-  const patch = makeObject();
   const isSet = (_: unknown, i: number): boolean =>
     after !== undefined || spec.deleteSets?.includes(i) !== false;
-  for (const name of columnsAt(key, 'from').filter(isSet)) {
-    const preset = from.columns?.find((column) => column.name === name)?.default;
-    patch[name] =
-      (action === 'cascade' ? successor?.get(name) : action === 'set default' ? preset : null) ??
-      null;
+  const isRemoval = action === 'cascade' && after === undefined;
+  const options = { mergeObjects: false, isCascaded: true, root: key.root };
+  if (action !== 'restrict' && runsCode(key.root))
+    await transaction.code.announce({
+      collection: key.root,
+      event: isRemoval ? 'delete' : 'update',
+      columns: columns.filter(isSet),
+      isCascaded: true,
+    });
+  if (referring.length === 0) return;
+  const patch = makeObject();
+  for (const [i, name] of columns.entries()) {
+    if (!isSet(name, i)) continue;
+    if (action === 'set default') patch[name] = await defaultOf(transaction, from, name);
+    else
+      patch[name] =
+        action === 'cascade' && after !== undefined ? cascadedValue(key, i, after) : null;
   }
   const isUnchanged = equalValues(Object.values(patch), values.filter(isSet));
   if (action === 'restrict' || isUnchanged) {
     // Unless RESTRICT was declared, another row of the statement may take over the value.
     const own = new Map(columnsAt(key, 'to').map((name, i) => [name, values[i]!]));
-    if (isDeferred && declared !== 'restrict' && (await targetExists(transaction, key, own)))
-      return;
+    if (declared !== 'restrict' && (await targetExists(transaction, key, own))) return;
     if (declared === undefined && tryDefer(transaction, key, 'to', before)) return;
     transaction.noteObstacle(from, referring[0]!);
     if (spec.name !== undefined) throw namedViolation(key, 'to', before.document());
     throw violation(key, `entities of ${from.name} still refer to it by ${spec.column}`);
   }
   for (const uuid of referring) {
-    if (action === 'cascade' && after === undefined) await removeIfPresent(transaction, from, uuid);
-    else await transaction.update(from, uuid, patch, { mergeObjects: false, isCascaded: true });
+    // A cycle of cascades or a trigger can have removed the row.
+    if ((await transaction.get(from, uuid)) === undefined) continue;
+    await (isRemoval
+      ? transaction.remove(from, uuid, options)
+      : transaction.update(from, uuid, patch, options));
     await transaction.spill(from);
   }
+}
+
+function defaultOf(
+  transaction: Transaction,
+  table: CollectionInfo,
+  name: string,
+): Awaitable<Value> {
+  const column = findColumn(table.columns, name);
+  const isComputed =
+    column?.sql !== undefined && (isAwaited(column) || column.defaultExpression !== undefined);
+  return isComputed
+    ? transaction.code.defaultOf({ collection: table, event: 'update', isCascaded: true }, name)
+    : (column?.default ?? null);
+}
+
+/** Converts the new value of a referenced column for the referring one, as an assignment does. */
+function cascadedValue(key: ForeignKey, position: number, target: StoredRecord): Value {
+  const { column, references } = columnPairsOf(key.spec)[position]!;
+  return assignedTo(
+    findColumn(key.from.columns, column),
+    attribute(target.document(), references),
+    findColumn(key.to.columns, references),
+  );
 }
 
 /** Removes the entities in which an attribute has a value. */
@@ -299,19 +339,10 @@ export async function removeMatching(
     new Map([[name, value]]),
     undefined,
   )) {
-    await removeIfPresent(transaction, collection, uuid);
+    if ((await transaction.get(collection, uuid)) !== undefined)
+      await transaction.remove(collection, uuid, { isCascaded: true });
     await transaction.spill(collection);
   }
-}
-
-/** Removes an entity, unless a cyclic cascade has already removed it. */
-async function removeIfPresent(
-  transaction: Transaction,
-  collection: CollectionInfo,
-  uuid: Uuid,
-): Promise<void> {
-  if ((await transaction.get(collection, uuid)) !== undefined)
-    await transaction.remove(collection, uuid, { isCascaded: true });
 }
 
 async function findMatching(
@@ -324,14 +355,14 @@ async function findMatching(
   const index = indexOn(collection, match);
   if (index !== undefined) {
     const equal = index.fields.slice(0, match.size).map((field, n) => {
-      const folded = columnOfFoldedField(field);
-      if (folded !== undefined) return compared(collection, folded, match.get(folded)!);
+      const name = columnOfField(collection, field)!;
+      if (name !== field) return keyIn(findColumn(collection.columns, name), match.get(name)!);
       const value = match.get(field)!;
       if (index.paths[n]!.expression === undefined) return value;
       // The index stores large decimals as sort keys, under which "1.5" and "1.50" are equal. A scan
       // without the index compares the stored strings. To get the same result, accept a value only in
       // the exact form in which the column stores it.
-      const column = collection.columns!.find(({ name }) => name === field)!;
+      const column = findColumn(collection.columns, name)!;
       return tryStored(value, column) === value && decimalSortKey(value);
     });
     for await (const batch of transaction.scanIndex(collection, index, { equal }, { limit }))

@@ -6,31 +6,32 @@ import {
   mustHoldEntities,
   sqlNameOf,
 } from '@themisdb/catalog';
-import type { CollectionRules } from '@themisdb/storage';
+import type { Rule } from '@themisdb/storage';
 import type { CompileRowExpression } from '../contract/row-expressions.ts';
-import { columnRules } from './column-rules.ts';
 import { sqlViolation } from './sql-rules.ts';
 
-/** The rules of a partitioned table, which passes new rows on and stores none. */
-export function partitionRules(
+/** The rule of a partitioned table, which passes new rows on and stores none. */
+export function routingRule(
   table: CollectionInfo,
   catalog: Catalog,
   compile: CompileRowExpression,
-): CollectionRules {
-  const defaults = columnRules(table, table.columns!, compile, false);
+): Rule {
   const leaves = partitionLeaves(table, catalog);
   const tests: ReturnType<CompileRowExpression>[] = [];
   const accepts = (row: ValueObject, { sql, columns }: CollectionInfo, i: number): boolean => {
     tests[i] ??= compile(sql!.checks!.find(({ isBound }) => isBound)!.expression, columns!);
     return tests[i](row, { units: 0, bytes: 0 }) === true;
   };
+  let last = 0;
   return {
-    route(document, origin) {
-      const row = defaults.prepare!(document, { operation: 'insert', origin });
-      const partition = leaves.find((leaf, i) => accepts(row, leaf, i));
-      if (partition === undefined) throw noPartitionFor(table);
-      // The partition refuses a value for a generated column, which `row` has lost.
-      return [partition, { ...row, ...document }];
+    kind: 'routing',
+    route(row) {
+      // Consecutive rows often share their partition.
+      if (last < leaves.length && accepts(row, leaves[last]!, last)) return leaves[last]!;
+      const found = leaves.findIndex((leaf, i) => accepts(row, leaf, i));
+      if (found < 0) throw noPartitionFor(table);
+      last = found;
+      return leaves[found]!;
     },
     afterWrite: () => Promise.resolve().then(() => void mustHoldEntities(table)),
   };

@@ -27,16 +27,10 @@ import {
   type CollectionInfo,
   type ColumnSpec,
   type SqlColumn,
-  sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
 } from '@themisdb/catalog';
-import {
-  findColumn,
-  keyOfPrimaryKey,
-  shardKeyPosition,
-  type CollectionRules,
-} from '@themisdb/storage';
+import { findColumn, keyOfPrimaryKey, shardKeyPosition, type Rule } from '@themisdb/storage';
 import type { CompileRowExpression } from '../contract/row-expressions.ts';
 
 const columnTypes = new WeakMap<ColumnSpec, ColumnType>();
@@ -136,16 +130,16 @@ export function sqlViolation(
  * The rules that SQL adds to those of the columns: the limits of its types, NOT NULL, CHECK constraints, and the
  * primary key, from which the `_key` follows. They receive a row of their own, which has all columns.
  */
-export function sqlRules(
+export function* sqlRules(
   collection: CollectionInfo,
   compile: CompileRowExpression,
-  isFinal: boolean,
-): CollectionRules {
+): Iterable<Rule> {
   const { columns = [], sql } = collection;
   const { checks = [], primaryKey } = sql!;
-  const kind = sqlKindOf(collection);
   const table = sqlNameOf(collection);
-  const narrowed = columns.filter(isNarrowerInSql);
+  const narrowed = columns.filter(
+    (column) => column.generated === undefined && isNarrowerInSql(column),
+  );
   const required = columns.filter(({ notNull }) => notNull === true);
   const tests = checks.map(({ name, expression }) => ({
     name,
@@ -159,49 +153,74 @@ export function sqlRules(
     const names = columns.map(({ name }) => name);
     return `Failing row contains (${shownValues(collection, names, row)}).`;
   };
-  return {
-    prepare(given, { before, isStatement, origin }) {
-      if (kind !== 'table' && kind !== 'materialized view')
-        throw themisError('SCHEMA_VIOLATION', {
-          message: `${collection.name} is a ${kind}, and cannot be written`,
-        });
-      const row = given as Record<string, Value>;
-      if (isStatement !== true)
-        for (const column of narrowed)
-          row[column.name] = normalized(collection, column, row[column.name]!);
-      if (!isFinal) return row;
-      for (let i = 0; i < domainChecks.length; i++)
-        domainChecks[i]!(row, { units: 0, bytes: 0 }, origin);
-      for (let i = 0; i < required.length; i++) {
-        const { name } = required[i]!;
-        if (row[name] !== null) continue;
-        const column = columnOfAttribute(name);
-        const message = `null value in column "${column}" of relation "${table}" violates not-null constraint`;
-        const facts = { sqlstate: '23502', column, detail: failing(row) };
-        throw sqlViolation('SCHEMA_VIOLATION', collection, message, facts);
-      }
-      const spent = { units: 0, bytes: 0 };
-      for (let i = 0; i < tests.length; i++) {
-        const { name: constraint, test } = tests[i]!;
-        if (test(row, spent, origin) !== false) continue;
-        const message = `new row for relation "${table}" violates ${constraint === '' ? 'partition constraint' : `check constraint "${constraint}"`}`;
-        const facts = { sqlstate: '23514', constraint, detail: failing(row) };
-        throw sqlViolation('SCHEMA_VIOLATION', collection, message, facts);
-      }
-      if (primaryKey === undefined) return row;
-      const key = keyOfPrimaryKey(
-        primaryKey.columns.map((name) => row[name]!),
-        shardKeyAt,
-      );
-      // An invalid shard key is reported by the store.
-      if (key === null) return row;
-      const named = before?.['_key'] ?? row['_key'] ?? key;
-      if (named !== key && isStatement !== true)
-        throw wrongKey(collection, key, before !== undefined);
-      row['_key'] = key;
-      return row;
-    },
-  };
+  if (narrowed.length > 0)
+    yield {
+      kind: 'types',
+      prepare(given, { isTyped }) {
+        const row = given as Record<string, Value>;
+        if (isTyped !== true)
+          for (const column of narrowed)
+            row[column.name] = normalized(collection, column, row[column.name]!);
+        return row;
+      },
+    };
+  if (domainChecks.length > 0)
+    yield {
+      kind: 'domains',
+      prepare(row, { origin }) {
+        for (let i = 0; i < domainChecks.length; i++)
+          domainChecks[i]!(row, { units: 0, bytes: 0 }, origin);
+        return row;
+      },
+    };
+  if (required.length > 0)
+    yield {
+      kind: 'not null',
+      prepare(row) {
+        for (let i = 0; i < required.length; i++) {
+          const { name } = required[i]!;
+          if (row[name] !== null) continue;
+          const column = columnOfAttribute(name);
+          const message = `null value in column "${column}" of relation "${table}" violates not-null constraint`;
+          const facts = { sqlstate: '23502', column, detail: failing(row) };
+          throw sqlViolation('SCHEMA_VIOLATION', collection, message, facts);
+        }
+        return row;
+      },
+    };
+  if (tests.length > 0)
+    yield {
+      kind: 'checks',
+      prepare(row, { origin }) {
+        const spent = { units: 0, bytes: 0 };
+        for (let i = 0; i < tests.length; i++) {
+          const { name: constraint, test } = tests[i]!;
+          if (test(row, spent, origin) !== false) continue;
+          const message = `new row for relation "${table}" violates ${constraint === '' ? 'partition constraint' : `check constraint "${constraint}"`}`;
+          const facts = { sqlstate: '23514', constraint, detail: failing(row) };
+          throw sqlViolation('SCHEMA_VIOLATION', collection, message, facts);
+        }
+        return row;
+      },
+    };
+  if (primaryKey !== undefined)
+    yield {
+      kind: 'primary key',
+      prepare(given, { before, isTyped }) {
+        const row = given as Record<string, Value>;
+        const key = keyOfPrimaryKey(
+          primaryKey.columns.map((name) => row[name]!),
+          shardKeyAt,
+        );
+        // An invalid shard key is reported by the store.
+        if (key === null) return row;
+        const named = before?.['_key'] ?? row['_key'] ?? key;
+        if (named !== key && isTyped !== true)
+          throw wrongKey(collection, key, before !== undefined);
+        row['_key'] = key;
+        return row;
+      },
+    };
 }
 
 function wrongKey({ name, sql }: CollectionInfo, key: string, exists: boolean): Error {
@@ -266,8 +285,12 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
  * @throws A ThemisError with a SQLSTATE if the text is not a value of the column's type.
  */
 export function storedFromText(text: string, column: ColumnSpec): Value {
+  return storedFrom(sqlColumnType(column).type.input(text, utcContext), column);
+}
+
+/** Fits a value of a column's type to its modifier, as an assignment does, and returns its stored form. */
+export function storedFrom(value: Value, column: ColumnSpec): Value {
   const { type, typmod, store } = sqlColumnType(column);
-  const value = type.input(text, utcContext);
   const fitted = typmod === -1 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
   return store === undefined ? fitted : store(fitted);
 }

@@ -18,7 +18,7 @@ export function writeByKey(root: Pipeline): WriteByKey | undefined {
     .slice(scan === undefined ? 0 : 1)
     .filter(({ type }) => type !== 'let');
   if (write?.type !== 'modify' || write.options.isStatement !== true) return undefined;
-  if (write.options.partitions !== undefined) return undefined;
+  if ((write.options.partitions ?? write.options.actions) !== undefined) return undefined;
   if (!rest.every(({ type }) => type === 'return')) return undefined;
   const { operation, collection, document } = write;
   if (operation === 'insert')

@@ -1,6 +1,6 @@
 import type { Awaitable, Value } from '@themisdb/base';
 import type { IndexPlan } from '@themisdb/models';
-import type { CodeCaller, TransactionCode } from '@themisdb/storage';
+import type { CodeCaller, Transaction } from '@themisdb/storage';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { Expression } from './expression.ts';
 import type { AnalysisNode } from './graph/analysis.ts';
@@ -283,8 +283,14 @@ export interface LetNode extends NodeBase {
   readonly value: Expression;
   /** Whether the value is a volatile typed call that returns a promise, such as `nextval`. */
   readonly awaits?: boolean;
+  /** Set for a call whose result or effect depends on the order of such calls: one of a `session`, or `code` that can use tables. */
+  readonly effect?: 'session' | 'code' | undefined;
   /** Passes the value, unless it is null, through stored code. */
-  readonly through?: (value: Value, code: TransactionCode, caller: CodeCaller) => Awaitable<Value>;
+  readonly through?: (
+    value: Value,
+    transaction: Transaction,
+    caller: CodeCaller,
+  ) => Awaitable<Value>;
   /** Whether the number of its evaluations may change, although the value cannot move. */
   readonly isCrossable?: boolean;
 }
@@ -303,8 +309,6 @@ export interface SubqueryNode extends NodeBase {
   readonly modifies: boolean;
   /** Set if the variable receives the number of a spool that holds the results. Such a subquery must run once. */
   readonly isSpooled?: boolean | undefined;
-  /** For the spool of a MERGE: the position in each result of the matched key, which must not repeat. */
-  readonly matchedKeyAt?: number;
   /** Set if the statement has another plan that does not need the array. See `SubqueryTooLarge`. */
   readonly isJoinable?: boolean | undefined;
 }
@@ -435,23 +439,21 @@ export interface ModifyOptions {
   readonly versionAttribute: string | undefined;
   /** The number of documents per transaction, if the query commits in batches. */
   readonly commitEvery: number | undefined;
-  /** Whether the write is an SQL statement, which writes each row at most once. See `Transaction.beginStatement`. */
+  /** Whether the write is an SQL statement, which writes each row at most once. See `Transaction.statement`. */
   readonly isStatement?: boolean;
   /** Set for a write in WITH, which the command tag leaves out. */
   readonly isUncounted?: boolean;
-  /** Set if no row of an SQL statement can be matched twice. */
-  readonly isDistinct?: boolean;
-  /** Set for an action of MERGE. */
-  readonly isMerge?: true;
-  /**
-   * For a partitioned table: its partitions. In SQL, the key is then the `_id` of a row, and a new row, or a patch that changes
-   * the partition key, names its destination in `partitionAttribute`.
-   */
+  /** The actions of MERGE. `document` is then a pair: the operation of a row's action, and its document. */
+  readonly actions?: readonly MergeAction[];
+  /** For a partitioned table: its partitions. In SQL, the key is then the `_id` of a row. */
   readonly partitions?: readonly CollectionInfo[] | undefined;
 }
 
-/** No stored document has this attribute. */
-export const partitionAttribute = '_urn';
+export interface MergeAction extends Pick<ModifyOptions, 'partitions'> {
+  readonly operation: ModifyNode['operation'];
+  /** The attributes that an update sets. */
+  readonly columns: readonly string[] | undefined;
+}
 
 export interface UpsertNode extends NodeBase {
   readonly type: 'upsert';

@@ -1,7 +1,6 @@
 // The plan nodes for the parts of relational algebra that AQL's clauses cannot express. An inner join needs no node:
 // it is one loop after another, followed by filters.
 
-import type { CollectionInfo } from '@themisdb/catalog';
 import type { Expression } from './expression.ts';
 
 /** The rows of subqueries, streamed one subquery after another: a derived table, a view, or the operands of a union. */
@@ -11,8 +10,6 @@ export interface DerivedNode<Pipeline> {
   /** Receives each value that the bodies return. */
   readonly variable: string;
   readonly bodies: readonly Pipeline[];
-  /** If set, the writes in the bodies form one SQL statement. This is one of the collections that they write. */
-  readonly statementOn?: CollectionInfo | undefined;
   /** If set, the bodies run once, and their rows are joined by a hash table on these keys. There may be none. */
   readonly keys?: readonly { readonly inner: Expression; readonly outer: Expression }[] | undefined;
   /**

@@ -1,8 +1,9 @@
 import { partitionTree, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { referencesTo, runsCode, type WriteEvent } from '@themisdb/storage';
 import type { Expression } from './expression.ts';
-import type { Pipeline, PlanNode } from './node.ts';
+import type { Pipeline, PlanNode, ModifyNode, UpsertNode } from './node.ts';
 import { nestedOf } from './variables.ts';
+import { eachNode } from './strategy.ts';
 
 /** The tables with triggers that a write to a table can reach, also by the actions of foreign keys. */
 export function triggeredTables(table: CollectionInfo, catalog: Catalog): CollectionInfo[] {
@@ -14,19 +15,27 @@ export function triggeredTables(table: CollectionInfo, catalog: Catalog): Collec
   return [...reached].filter(runsCode);
 }
 
-function attributesOf(patch: Expression | undefined): string[] | undefined {
+export function attributesOf(patch: Expression | undefined): string[] | undefined {
   return patch?.type === 'Object' && patch.properties.every((each) => each.type === 'NamedProperty')
     ? patch.properties.map(({ name }) => name)
     : undefined;
 }
 
+const events = { insert: 'insert', update: 'update', replace: 'update', remove: 'delete' } as const;
+
 function eventsOf(node: PlanNode): WriteEvent[] {
   if (node.type === 'modify') {
-    const { collection, operation, document } = node;
-    const event = operation === 'remove' ? 'delete' : operation === 'insert' ? operation : 'update';
-    return [
-      { collection, event, columns: operation === 'update' ? attributesOf(document) : undefined },
-    ];
+    const { collection, operation: own, document, options } = node;
+    const {
+      actions = [
+        { operation: own, columns: own === 'update' ? attributesOf(document) : undefined },
+      ],
+    } = options;
+    return actions.map(({ operation, columns }) => ({
+      collection,
+      event: events[operation],
+      columns,
+    }));
   }
   if (node.type !== 'upsert') return nestedOf(node).flat().flatMap(eventsOf);
   const { collection, modify } = node;
@@ -39,19 +48,47 @@ function eventsOf(node: PlanNode): WriteEvent[] {
   ];
 }
 
-/** The writes of a plan, or undefined if they cannot fire a trigger. */
-export function triggerEventsOf(
-  root: Pipeline,
-  catalog: Catalog,
-): readonly WriteEvent[] | undefined {
-  const events = root.flatMap(eventsOf);
-  return events.some(({ collection, event }) =>
-    partitionTree(collection, catalog).some((table) =>
-      event === 'insert'
-        ? runsCode(table)
-        : triggeredTables(table, catalog.reader?.whole ?? catalog).length > 0,
-    ),
-  )
-    ? events
-    : undefined;
+/** The writes of a plan, in the order of their BEFORE STATEMENT triggers. */
+export function writeEventsOf(root: Pipeline): readonly WriteEvent[] {
+  return root.flatMap(eventsOf);
+}
+
+/** What the operators of a plan must know about each other's effects. */
+export interface Effects {
+  /** Whether a function or a trigger can read and write tables between two rows. */
+  readonly runsCode: boolean;
+  /** Whether each row must pass the whole plan before the next, because its effects could tell otherwise. */
+  readonly isRowByRow: boolean;
+  readonly writes: readonly (ModifyNode | UpsertNode)[];
+}
+
+export function effectsOf(root: Pipeline, catalog: Catalog): Effects {
+  const nodes = eachNode(root);
+  const writes = nodes.filter((node) => node.type === 'modify' || node.type === 'upsert');
+  const calls = nodes.flatMap((node) => (node.type === 'let' ? (node.effect ?? []) : []));
+  const hasCode =
+    calls.includes('code') ||
+    writes.some(({ collection }) => partitionTree(collection, catalog).some(runsCode));
+  // A single call, such as the `nextval` of a serial column, only has to know that all of its rows are wanted.
+  const mayEndEarly = nodes.some(
+    (node) => node.type === 'limit' || (node.type === 'scan' && node.limit !== undefined),
+  );
+  return {
+    runsCode: hasCode,
+    isRowByRow:
+      calls.length > 1 || (calls.length === 1 && (hasCode || mayEndEarly || writes.length === 0)),
+    writes,
+  };
+}
+
+/** Whether a node writes or makes an ordered call. A derived table passes on the rows of its own nodes as they come. */
+export function hasEffect(node: PlanNode): boolean {
+  return (
+    node.type !== 'derived' &&
+    eachNode([node]).some((each) =>
+      each.type === 'let'
+        ? each.effect !== undefined
+        : each.type === 'modify' || each.type === 'upsert',
+    )
+  );
 }

@@ -47,7 +47,7 @@ import {
   type Typed,
 } from './expressions/typed.ts';
 import { inDomain } from './user-types.ts';
-import { afterWriteQueries } from './writes/write-queries.ts';
+import { withWriteQueries } from './writes/write-queries.ts';
 import { restrictSystemScans } from './expressions/system-lookups.ts';
 
 export const binders: Binders = {
@@ -136,7 +136,7 @@ export function bindStatement(
   const parameters = [...runtimeParams, ...literals.keys()];
   return {
     plan: {
-      root: [...context.prelude, ...afterWriteQueries(root, context)],
+      root: [...context.prelude, ...withWriteQueries(root, context)],
       modifies: writes.size > 0,
       parameters,
       reads: [...reads],

@@ -12,7 +12,7 @@ import {
 } from '@themisdb/sql';
 import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import type { Expression } from '../plan/expression.ts';
-import type { PlanNode } from '../plan/node.ts';
+import type { PlanNode, SubqueryNode } from '../plan/node.ts';
 import type { Names, Scope as NameScope, Variables } from './scope.ts';
 import {
   aqlCall,
@@ -25,6 +25,7 @@ import {
   type Typed,
 } from './expressions/typed.ts';
 import { nodeAs, nodesAs, type ModifiedType } from './tree.ts';
+import { variablesOf } from '../plan/variables.ts';
 
 /** The surroundings in which a statement is bound. */
 export interface SqlSchema {
@@ -64,6 +65,8 @@ export interface SqlSchema {
   readonly functions: readonly RoutineDefinition[];
   /** The names of those functions that return a promise. */
   readonly awaitedFunctions: ReadonlySet<string>;
+  /** The volatile functions of the session, whose calls must keep their order. */
+  readonly orderedFunctions: ReadonlySet<string>;
   /** Set for a query in AQL. */
   readonly lacksSession?: boolean;
   /** Returns the columns of a system table. */
@@ -138,13 +141,10 @@ export interface BoundWrite {
 
 /** A write in WITH. See write-queries.ts. */
 export interface WriteQuery {
-  readonly collection: CollectionInfo;
-  readonly partitions?: readonly CollectionInfo[] | undefined;
-  readonly nodes: readonly PlanNode[];
-  /** The array of the rows that it has updated or deleted, unless it only inserts. */
-  readonly oldRows: Expression | undefined;
-  /** The array of the keys of the rows that it has inserted or updated. */
-  readonly newKeys: Expression;
+  /** Runs the write, and spools its results. */
+  readonly node: SubqueryNode;
+  /** Whether a query refers to these results. */
+  isRead: boolean;
 }
 
 /** In the query that evaluates a policy: the item of FROM that stands for its table, whose rows are not filtered. */
@@ -357,6 +357,14 @@ export class BindContext {
     const name = this.variable();
     nodes.push({ type: 'let', id: this.id(), variable: name, value: value.expression });
     return heldBy(variable(name), value);
+  }
+
+  /** Returns the nodes that a call joins: the `usual` ones, unless an argument comes from a set-returning function. */
+  placeOfCall(target: string, value: Expression, usual: PlanNode[]): PlanNode[] {
+    const used = variablesOf(value);
+    const afterSet = [...this.afterSets].findLast(([each]) => used.has(each))?.[1];
+    if (afterSet !== undefined) this.afterSets.set(target, afterSet);
+    return afterSet ?? usual;
   }
 }
 

@@ -2,7 +2,6 @@
 // parameter leaves out the others: at once if it can, and otherwise by a filter in front of each scan.
 
 import {
-  boundCheckOf,
   type Partition,
   partitionsOf,
   partitionTree,
@@ -12,11 +11,11 @@ import {
 import { packedRowsOf, types, type pg } from '@themisdb/sql';
 import { constantValue } from '@themisdb/expression';
 import type { Expression } from '../plan/expression.ts';
-import { partitionAttribute, type PlanNode } from '../plan/node.ts';
+import type { PlanNode } from '../plan/node.ts';
 import { callFunction } from './expressions/bind-call.ts';
 import { tryFit } from './expressions/coerce.ts';
-import { tableColumns, tableOver } from './collection-table.ts';
-import { bind, parseExpression, type BindContext, type Site } from './context.ts';
+import { tableColumns } from './collection-table.ts';
+import { bind, type BindContext, type Site } from './context.ts';
 import { compare } from './expressions/operators.ts';
 import { Scope as NameScope, type Table } from './scope.ts';
 import { itemsOf, namesOf, nodeAs, typeOfNode, walk } from './tree.ts';
@@ -28,12 +27,12 @@ import {
   joined,
   literal,
   member,
-  objectOf,
   truthOf,
   typed,
   variable,
   type Typed,
 } from './expressions/typed.ts';
+import { scanAll } from '../plan/build.ts';
 
 /** The hidden column that has the id of a row's collection. */
 export const partitionIdColumn = 'partition id';
@@ -235,19 +234,24 @@ export function branchesOf(
   return branches.length > 0 ? branches : [{ partition: table, guard: [] }];
 }
 
+/** A loop over the entities of one collection. */
+export function scanTable(row: string, table: CollectionInfo, context: BindContext): PlanNode[] {
+  context.scans.set(row, table);
+  return [scanAll(context.id(), row, table)];
+}
+
 /** A loop over the entities of the partitions. */
 export function scanPartitions(
   row: string,
   table: CollectionInfo,
   range: pg.RangeVar | undefined,
   context: BindContext,
-  scan: (row: string, table: CollectionInfo, context: BindContext) => PlanNode[],
 ): PlanNode[] {
   const branches = branchesOf(table, range, context);
-  if (branches.length === 1) return scan(row, branches[0]!.partition, context);
+  if (branches.length === 1) return scanTable(row, branches[0]!.partition, context);
   const bodies = branches.map(({ partition, guard }) => {
     const inner = context.variable(partition.name);
-    return [...guard, ...scan(inner, partition, context), context.return(variable(inner))];
+    return [...guard, ...scanTable(inner, partition, context), context.return(variable(inner))];
   });
   return [{ type: 'derived', id: context.id(), variable: row, bodies }];
 }
@@ -307,30 +311,4 @@ export function withPartitionColumns(
       ...own,
     ],
   };
-}
-
-/** The name of the partition whose bounds accept a row, or null. */
-export function partitionFor(
-  row: Expression,
-  table: CollectionInfo,
-  leaves: readonly CollectionInfo[],
-  context: BindContext,
-): Expression {
-  const { columns } = tableOver(table, row, '', context.schema);
-  const site: Site = {
-    context,
-    scope: new NameScope(undefined, { tables: [], columns }),
-    nodes: undefined,
-    clause: 'a partition key',
-  };
-  const arms = leaves.flatMap((leaf) => [
-    bind(parseExpression(boundCheckOf(leaf)!, context), site).expression,
-    literal(leaf.name),
-  ]);
-  return arms.length === 0 ? literal(null) : form('case', [...arms, literal(null)]);
-}
-
-/** Adds its destination to a document or a patch. See `ModifyOptions.partitions`. */
-export function routed(document: Expression, partition: Expression): Expression {
-  return aqlCall('MERGE', document, objectOf([[partitionAttribute, partition]]));
 }

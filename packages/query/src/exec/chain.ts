@@ -1,6 +1,6 @@
 import { andThen, thenReturn, type Awaitable, type Value } from '@themisdb/base';
 
-import type { AnyBatches, AnyOperator, Batches, Origin, Row, Run } from './operator.ts';
+import type { AnyBatches, AnyOperator, Batches, Origin, Row, Run, Operator } from './operator.ts';
 import { asRows } from './batches.ts';
 
 /** The operators of one (sub)query, and the register its RETURN fills. */
@@ -70,7 +70,7 @@ function emitsColumns(receivesThem: boolean, operator: AnyOperator): boolean {
 }
 
 /** Whether a chain turns one row into at most one, so that `singleResult` can run it. */
-export function isSingleRow(chain: Chain, run: Run): boolean {
+export function isSingleRow(chain: Chain, run: Pick<Run, 'profiler'>): boolean {
   return run.profiler === undefined && chain.operators.every(mapsRow);
 }
 
@@ -140,4 +140,16 @@ export function* rebatch<T>(
   run: Pick<Run, 'batchRows'>,
 ): Generator<T[], void> {
   for (let i = 0; i < items.length; i += run.batchRows) yield items.slice(i, i + run.batchRows);
+}
+
+/** Gives an operator its input one row at a time, so that it works on no row before the next operator asks for it. */
+export function rowByRow(operator: AnyOperator): Operator {
+  async function* singly(input: Batches): Batches {
+    for await (const batch of input) for (const row of batch) yield [row];
+  }
+  return {
+    nodeId: operator.nodeId,
+    mapRow: operator.mapRow,
+    open: (input, run, origin) => asRows(operator.open(singly(input), run, origin), run),
+  };
 }

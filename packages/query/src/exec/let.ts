@@ -101,7 +101,11 @@ export function makeAwaitingLet(nodeId: number, register: number, value: Evaluat
 
 /** The query as stored code sees it. */
 export function codeCallerOf(run: Run): CodeCaller {
-  return { session: run.context.session, check: () => void run.checkpoint(), query: run };
+  return {
+    session: run.pausable.session,
+    check: () => void run.checkpoint(),
+    snapshot: run.transaction.snapshot,
+  };
 }
 
 /** LET with a value that stored code computes. Each row is passed on at once, so that a LIMIT prevents further calls. */
@@ -119,8 +123,7 @@ export function makeCallingLet(
         for await (const batch of input)
           for (const row of batch) {
             const given = await run.evaluateFor(value, row);
-            row[register] =
-              given === null ? null : await through(given, run.transaction.code, caller);
+            row[register] = given === null ? null : await through(given, run.transaction, caller);
             held.charge(run.memory.takeTransient() + valueBytes(row[register]));
             if (run.checkpoint()) await run.pause();
             yield [row];

@@ -1,11 +1,10 @@
 import type { Value } from '@themisdb/base';
 import type { Catalog } from '@themisdb/catalog';
-import type { WriteEvent, WriteIntent } from '@themisdb/storage';
+import type { WriteIntent, StatementOptions } from '@themisdb/storage';
 import {
   canRunOnShard,
   isColocatedJoin,
   isEachMovable,
-  triggerEventsOf,
   type CollectNode,
   type CountNode,
   type DerivedNode,
@@ -23,11 +22,16 @@ import {
   reference,
   type Expression,
   type FunctionCall,
+  type Effects,
+  effectsOf,
+  triggeredTables,
+  writeEventsOf,
+  hasEffect,
 } from '@themisdb/planner';
 import { compileCode, type Evaluate, compileSetCall } from '@themisdb/expression';
 import { growthOf, mustAggregate } from './grouping/aggregate-code.ts';
 import { makeAnalysis } from './analysis/analyse.ts';
-import type { Chain } from './chain.ts';
+import { type Chain, rowByRow } from './chain.ts';
 import { makeCountCollect, makeCollect } from './grouping/collect.ts';
 import { makeCount } from './scans/count.ts';
 import { makeEnumerate, makeRangeEnumerate } from './enumerate.ts';
@@ -55,23 +59,13 @@ import { type LoweringTools, lowerScan, readAheadRowsOf, recordOf } from './scan
 import { lowerPathSearch, lowerTraversal } from './traversal/lower.ts';
 import { makeMaterialize } from './scans/materialize.ts';
 import { isPlainTarget, makeModify } from './writes/modify.ts';
-import type {
-  AnyOperator,
-  Batches,
-  ColumnOperator,
-  Operator,
-  Origin,
-  Row,
-  Run,
-} from './operator.ts';
+import type { AnyOperator, ColumnOperator, Operator, Row } from './operator.ts';
 import { makeDistinct } from './return.ts';
 import { makeSort } from './sort.ts';
-import { asStatement } from './writes/statement-writes.ts';
 import { makeSubquery, type SubqueryDeps } from './subquery.ts';
 import { makeUpsert } from './writes/upsert.ts';
 import { windowClause } from './grouping/window-clause.ts';
 import { makeWordCount } from './scans/word-count.ts';
-import { asRows } from './batches.ts';
 import { Calculation } from './vectors/calculation.ts';
 
 type Schema = Pick<LoweringTools, 'catalog' | 'indexKinds'>;
@@ -86,8 +80,9 @@ export interface Program {
   readonly joinableSubqueries: readonly number[];
   /** Set if the plan is a write by key. */
   readonly write: WriteIntent | undefined;
-  /** The writes of the plan, if they can fire triggers. */
-  readonly triggerEvents: readonly WriteEvent[] | undefined;
+  readonly effects: Effects;
+  /** Set if the writes of the plan form one statement. In AQL, those to other collections than tables stand alone. */
+  readonly statement: Pick<StatementOptions, 'writes' | 'reportsRows'> | undefined;
 }
 
 /**
@@ -97,15 +92,27 @@ export interface Program {
  */
 export function lowerPlan(plan: Plan, schema: Schema): Program {
   const write = writeByKey(plan.root);
-  const lowering = new Lowering(schema, write);
+  const effects = effectsOf(plan.root, schema.catalog);
+  const lowering = new Lowering(schema, effects, write);
   const parameters = plan.parameters.map((name) => ({
     name,
     register: lowering.layout.declare(`@${name}`),
   }));
   const chain = lowering.chain(plan.root);
   const { layout, joinableSubqueries } = lowering;
-  const triggerEvents = plan.modifies ? triggerEventsOf(plan.root, schema.catalog) : undefined;
-  return { chain, layout, parameters, joinableSubqueries, write, triggerEvents };
+  const isStatement = effects.writes.some(
+    ({ collection, options }) =>
+      options.isStatement === true ||
+      collection.sql !== undefined ||
+      triggeredTables(collection, schema.catalog.reader?.whole ?? schema.catalog).length > 0,
+  );
+  const statement = isStatement
+    ? {
+        writes: writeEventsOf(plan.root),
+        reportsRows: effects.writes.some(({ options }) => options.ignoreErrors),
+      }
+    : undefined;
+  return { chain, layout, parameters, joinableSubqueries, write, effects, statement };
 }
 
 interface OwnShards {
@@ -129,7 +136,10 @@ export function lowerFragment(
   schema: Schema,
   onEach: OwnShards['onEach'] = (scan) => scan,
 ): FragmentProgram {
-  const lowering = new Lowering(schema, undefined, { scan: body[0] as ScanNode, onEach });
+  const lowering = new Lowering(schema, effectsOf(body, schema.catalog), undefined, {
+    scan: body[0] as ScanNode,
+    onEach,
+  });
   const { layout } = lowering;
   const inputs = inputNames.map((name) => layout.declare(name));
   const positionRegister = layout.declare(position);
@@ -157,8 +167,15 @@ class Lowering implements LoweringTools {
   readonly indexKinds: Schema['indexKinds'];
   readonly #write: WriteByKey | undefined;
   readonly #fragment: OwnShards | undefined;
+  readonly #effects: Effects;
 
-  constructor({ catalog, indexKinds }: Schema, write?: WriteByKey, fragment?: OwnShards) {
+  constructor(
+    { catalog, indexKinds }: Schema,
+    effects: Effects,
+    write?: WriteByKey,
+    fragment?: OwnShards,
+  ) {
+    this.#effects = effects;
     this.#fragment = fragment;
     this.#write = write;
     this.indexKinds = indexKinds;
@@ -179,7 +196,10 @@ class Lowering implements LoweringTools {
         const lowered = this.#lowerReturn(node);
         ({ result } = lowered);
         if (lowered.operator !== undefined) operators.push(lowered.operator);
-      } else operators.push(this.#lower(node, consumed[i]!));
+      } else {
+        const operator = this.#lower(node, consumed[i]!);
+        operators.push(this.#effects.isRowByRow && hasEffect(node) ? rowByRow(operator) : operator);
+      }
     }
     return { operators, result };
   }
@@ -261,16 +281,8 @@ class Lowering implements LoweringTools {
           ? makeAwaitingLet(node.id, register, input.value)
           : makeLet(node.id, register, input);
       }
-      case 'derived': {
-        const operator = this.#lowerDerived(node, isConsumed);
-        const { statementOn } = node;
-        if (statementOn === undefined) return operator;
-        return {
-          nodeId: node.id,
-          open: (input: Batches, run: Run, origin: Origin) =>
-            asStatement(asRows(operator.open(input, run, origin), run), statementOn, run),
-        };
-      }
+      case 'derived':
+        return this.#lowerDerived(node, isConsumed);
       case 'join': {
         if (node.kind !== 'left' && node.body.length > 1) this.semiJoins.add(node.body.at(-2)!.id);
         const chain = this.chain(node.body, isConsumed);
@@ -312,7 +324,6 @@ class Lowering implements LoweringTools {
           once,
           modifies,
           isSpooled,
-          matchedKeyAt: node.matchedKeyAt,
           isJoinable,
         });
       }
@@ -369,6 +380,7 @@ class Lowering implements LoweringTools {
       case 'modify':
         return makeModify({
           nodeId: node.id,
+          effects: this.#effects,
           operation: node.operation,
           collection: node.collection,
           key: this.maybe(node.key),
@@ -390,6 +402,7 @@ class Lowering implements LoweringTools {
           old,
           modify: this.chain(node.modify),
           modifyKind: node.modifyKind,
+          onlyInserts: writeEventsOf([node]).length === 1,
           options: node.options,
           new: layout.declare(node.new),
         });

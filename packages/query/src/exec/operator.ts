@@ -66,7 +66,6 @@ export type Batches = AsyncIterableIterator<Batch>;
 
 /** One execution of a query, as seen by its operators. */
 export interface Run {
-  readonly isClosed: boolean;
   readonly transaction: Transaction;
   /**
    * The context in which expressions are evaluated. It provides warnings, random numbers and the query's
@@ -86,6 +85,10 @@ export interface Run {
   ringRanges: readonly TokenRange[] | undefined;
   /** Rows per batch between operators. */
   readonly batchRows: number;
+  /** See `Effects.isRowByRow`. An operator must then pass on the results of one input batch before it reads the next. */
+  readonly isRowByRow: boolean;
+  /** Runs operators whose reads also see the writes of this query, as the search of an upsert does. */
+  withNewestWrites<T>(work: () => Promise<T>): Promise<T>;
   /** Set when the query is profiled. */
   readonly profiler:
     | {

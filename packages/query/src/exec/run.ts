@@ -1,6 +1,6 @@
 import type { Env, Value, Holder, Quota } from '@themisdb/base';
 import { isErrorCode, errorSpec, themisError } from '@themisdb/protocol';
-import type { Transaction } from '@themisdb/storage';
+import type { Transaction, CommandSnapshot } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
 import {
   type EvaluationContext,
@@ -42,6 +42,9 @@ export interface ExecutionSettings {
 
 interface ExecutionOptions {
   readonly transaction: Transaction;
+  /** The snapshot that the query reads, and closes. */
+  readonly snapshot?: CommandSnapshot | undefined;
+  readonly isRowByRow?: boolean;
   readonly namespace: string;
   /** The caller's user name, if authentication is enabled. */
   readonly user?: string | null | undefined;
@@ -65,7 +68,9 @@ const sleepMsMax = 50;
 /** One attempt at running a query. */
 export class Execution implements Run, RunServices {
   ringRanges: readonly TokenRange[] | undefined;
-  readonly transaction: Transaction;
+  transaction: Transaction;
+  readonly isRowByRow: boolean;
+  readonly #snapshot: CommandSnapshot | undefined;
   readonly memory: Meter;
   readonly profiler: Profiler | undefined;
   readonly batchRows: number;
@@ -101,7 +106,10 @@ export class Execution implements Run, RunServices {
     this.#settings = settings;
     this.#options = options;
     settings.scheduler.begin(settings.name);
-    this.transaction = options.transaction;
+    const { transaction, snapshot, isRowByRow = false } = options;
+    this.#snapshot = snapshot;
+    this.transaction = snapshot === undefined ? transaction : transaction.at(snapshot);
+    this.isRowByRow = isRowByRow;
     const lease = settings.pool.lease(settings.holder);
     this.memory = new Meter(settings.memoryLimit, lease, settings.spill?.thresholdBytes);
     this.batchRows = settings.batchRows;
@@ -132,11 +140,19 @@ export class Execution implements Run, RunServices {
     this.#killed = true;
   }
 
-  isClosed = false;
+  async withNewestWrites<T>(work: () => Promise<T>): Promise<T> {
+    const { transaction } = this;
+    this.transaction = transaction.at(undefined);
+    try {
+      return await work();
+    } finally {
+      this.transaction = transaction;
+    }
+  }
 
   /** Releases the memory and removes the temporary files, also those of operators that were not closed. */
   close(): void {
-    this.isClosed = true;
+    this.#snapshot?.close();
     this.memory.close();
     this.#files?.close();
   }

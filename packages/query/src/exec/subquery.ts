@@ -5,8 +5,6 @@ import type { Test } from './filter.ts';
 import { openChain, openChainOn, openChainOver, openResults, type Chain } from './chain.ts';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Run } from './operator.ts';
-import { readFirst } from './spill/spool.ts';
-import { WrittenKeys } from './writes/written-once.ts';
 
 export interface SubqueryDeps {
   readonly nodeId: number;
@@ -16,12 +14,11 @@ export interface SubqueryDeps {
   readonly when: Test | undefined;
   /** The result is the same for all rows. */
   readonly once: boolean;
-  /** Whether the subquery writes. If so, all input is read first, so that the query's reads do not see its effects. */
+  /** Whether the subquery writes.  */
   readonly modifies: boolean;
   /** See `SubqueryNode`. */
   readonly determinedBy: readonly Evaluate[] | undefined;
   readonly isSpooled: boolean | undefined;
-  readonly matchedKeyAt: number | undefined;
   readonly isJoinable: boolean | undefined;
   /** For a correlated aggregate: the number of operators before it, and a register for the position of an outer row. */
   readonly grouping: { readonly joined: number; readonly position: number } | undefined;
@@ -87,8 +84,8 @@ function resultOnce(deps: SubqueryDeps, row: Row, run: Run): Promise<Value> {
 }
 
 async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batches {
-  const { register, nodeId, when, chain } = deps;
-  for await (const batch of deps.modifies ? readFirst(input, run, nodeId) : input) {
+  const { register, when, chain } = deps;
+  for await (const batch of input) {
     const held = new HeldMemory(run.memory);
     /** The rows that share a result. */
     const groups = new Map<string | Row, Row[]>();
@@ -178,26 +175,9 @@ function keyOf(values: readonly Value[]): string | undefined {
   return values.every(isPlain) ? JSON.stringify(values) : undefined;
 }
 
-async function spoolValues(
-  { chain, nodeId, matchedKeyAt }: SubqueryDeps,
-  row: Row,
-  run: Run,
-): Promise<number> {
+async function spoolValues({ chain, nodeId }: SubqueryDeps, row: Row, run: Run): Promise<number> {
   const spool = run.spools.create(nodeId);
-  const matched = matchedKeyAt === undefined ? undefined : new WrittenKeys('MERGE', run, nodeId);
-  try {
-    for await (const values of openResults(chain, row, run)) {
-      for (const value of matched ? values : []) {
-        const key = (value as readonly Value[])[matchedKeyAt!]!;
-        matched!.mustNotBeRecent(key);
-        if (key !== null) await matched!.add(key);
-      }
-      await run.spools.add(spool, values);
-    }
-    await matched?.finish();
-  } finally {
-    matched?.close();
-  }
+  for await (const values of openResults(chain, row, run)) await run.spools.add(spool, values);
   await run.spools.finish(spool);
   return spool;
 }

@@ -1,6 +1,6 @@
 import { isArray, isObject, makeObject, type Clock, type Value } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { Transaction } from '@themisdb/storage';
+import type { Transaction, CommandSnapshot } from '@themisdb/storage';
 import { valueBytes } from '@themisdb/expression';
 import { HeldMemory } from '../exec/memory.ts';
 import type { Execution } from '../exec/run.ts';
@@ -54,6 +54,7 @@ export class CachedRun {
       get: (target, name): unknown => {
         const member: unknown = Reflect.get(target, name);
         if (typeof member !== 'function') return member;
+        if (name === 'at') return (snapshot: CommandSnapshot) => this.watch(target.at(snapshot));
         if (name === 'pin' || name === 'validate') return member.bind(target);
         return (collection: CollectionInfo, ...rest: unknown[]): unknown => {
           this.#read.add(collection.id);

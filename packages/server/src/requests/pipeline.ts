@@ -13,7 +13,7 @@
  * `pipeline.test.ts` checks each step through each protocol.
  */
 import { limitToRouter, type AuditDetails, type AuditEvent } from '@themisdb/auth';
-import { isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
+import { isThemisError, type Awaitable, type ValueObject, hasCode } from '@themisdb/base';
 import {
   holderOf,
   mustBeAllowed,

@@ -15,17 +15,17 @@ assert(
   'usage: serve.ts <data folder> <flags as JSON>',
 );
 
-const rules: RulesFactory = (collection, catalog) => {
-  const real = collectionRules(collection, catalog);
-  return {
-    ...real,
-    prepare(document, context) {
+const rules: RulesFactory = (collection, catalog) => [
+  ...collectionRules(collection, catalog),
+  {
+    kind: 'checks',
+    prepare(document) {
       assert(document['broken'] !== true, 'no document is ever broken');
       while (document['endless'] === true);
-      return real?.prepare?.(document, context) ?? document;
+      return document;
     },
-  };
-};
+  },
+];
 
 const given = JSON.parse(flags) as Record<string, string>;
 const log = makeJsonLog({ write: (line) => void process.stdout.write(line) });

@@ -1,5 +1,4 @@
-import { memoryExhausted } from '@themisdb/protocol';
-import { runsCode, type Loader, type TextColumn } from '@themisdb/storage';
+import type { Loader, TextColumn, Transaction, StatementOptions } from '@themisdb/storage';
 import { type CollectionInfo, sqlNameOf } from '@themisdb/catalog';
 import {
   isThemisError,
@@ -8,30 +7,28 @@ import {
   throwIfAborted,
   withDigits,
   type Abortable,
-  type Lease,
   type Value,
   type ValueObject,
+  andFinally,
 } from '@themisdb/base';
-import { sqlColumnType } from '@themisdb/models';
-import { asSqlViolation } from '@themisdb/query';
+import { asSqlViolation, type ValueList } from '@themisdb/query';
 import { defaultText, tableColumns, type TableColumn } from '@themisdb/planner';
-import { valueBytes } from '@themisdb/expression';
 import {
   decodeText,
-  qualifiedName,
   sqlError,
-  sqlstateOf,
   toSqlError,
   types,
-  userTypeOf,
   type SqlContext,
-  type SqlType,
+  isJsonObject,
+  documentStorage,
+  routineById,
 } from '@themisdb/sql';
 import type { SqlRow } from '../statement/statement.ts';
 import { BinaryReader } from './copy-binary.ts';
 import { type CopyFormat, type Fields } from './copy-format.ts';
 import type { TransactionBlock } from '../statement/transaction-block.ts';
 import { TextReader, type RecordReader, type Records } from './record-reader.ts';
+import { castName } from '../system-catalog/names/stored-text.ts';
 
 export interface CopyFromDeps {
   /** Its transaction has locked the definition of the collection. */
@@ -43,9 +40,9 @@ export interface CopyFromDeps {
   /** Whether the rows may be placed in this node's region. A staged load would involve all others. */
   readonly isAtHome: boolean;
   readonly signal: Abortable;
-  readonly lease: () => Lease;
-  /** An INSERT that takes one array of texts for each column. */
-  readonly insert: string;
+  makeList(): ValueList;
+  /** Returns the context in which the triggers and defaults of a transaction run. */
+  contextIn(transaction: Transaction): SqlContext;
   run(text: string, params: readonly Value[]): Promise<SqlRow[]>;
   receive(): AsyncIterable<Uint8Array>;
 }
@@ -53,8 +50,8 @@ export interface CopyFromDeps {
 const batchBytesMin = 60_000;
 
 /**
- * COPY FROM STDIN. The fields of a table go to its `Loader` as bytes. The columns of other models are computed from
- * their entities, so those take batches of INSERT, which are staged when they outgrow the write buffer.
+ * COPY FROM STDIN, which is one statement. The fields of a table go to its `Loader` as bytes, if that implements the table's
+ * rules. Otherwise the input is spooled first, because the statement can be repeated.
  */
 export class CopyFrom {
   readonly #deps: CopyFromDeps;
@@ -67,17 +64,14 @@ export class CopyFrom {
   /** Returns the number of rows. */
   async run(): Promise<number> {
     const { block, collection, columns } = this.#deps;
-    if (runsCode(collection)) return await this.#runWithTriggers();
-    // An empty batch checks the permissions before the client sends anything.
-    await this.#insert([], []);
-    if (
-      collection.layout === undefined ||
-      (collection.sql?.view ?? collection.sql?.partitioning) !== undefined
-    )
-      return await this.#read((records) => this.#insert(this.#textsOf(records), records.lines));
+    const hasDefaults = this.#omitted.every(({ spec }) => spec?.sql?.needsSession !== true);
+    // This also checks the permissions, before the client sends anything.
+    const canLoad = await block.run((transaction) => transaction.canLoad(collection, hasDefaults));
+    if (!canLoad || collection.layout === undefined)
+      return await this.#runSpooled(canLoad || collection.model === 'timeseries');
     const loader = await block.run((transaction) =>
       transaction.beginLoad(collection, {
-        isStatement: true,
+        session: this.#deps.context,
         avoidsLock: this.#deps.isAtHome,
         columns: columns.map((column) => this.#textColumn(column)),
         refusal: async (error, line, written) =>
@@ -96,29 +90,86 @@ export class CopyFrom {
     }
   }
 
-  /** A statement trigger fires once, so with one all rows go into a single INSERT. */
-  async #runWithTriggers(): Promise<number> {
-    const { collection, lease } = this.#deps;
-    if (
-      collection.sql!.triggers?.some(
-        ({ level, events }) => level === 'statement' && events.includes('insert'),
-      ) !== true
-    )
-      return await this.#read((records) => this.#insert(this.#textsOf(records), records.lines));
-    const [rows, lines, memory] = [[] as Fields[], [] as number[], lease()];
+  /** @param isBatched Whether the rules let many rows be inserted at once. */
+  async #runSpooled(isBatched: boolean): Promise<number> {
+    const { block, collection, signal } = this.#deps;
+    const batches = this.#deps.makeList();
+    const insertAll = async (transaction: Transaction): Promise<void> => {
+      for (let i = 0; i < batches.length; i++) {
+        const [rows, lines] = (await batches.at(i)) as [Fields[], number[]];
+        const step = isBatched && collection.foreignKeys === undefined ? rows.length : 1;
+        for (let n = 0; n < rows.length; n += step)
+          await this.#insert(transaction, rows.slice(n, n + step), lines.slice(n, n + step));
+      }
+    };
+    const optionsIn = (transaction: Transaction): StatementOptions => ({
+      session: this.#deps.contextIn(transaction),
+      snapshot: transaction.openSnapshot(),
+      check: () => throwIfAborted(signal),
+      writes: [{ collection, event: 'insert' }],
+      line: () => this.#line,
+      refusal: (error, line) => this.#at(error, `line ${line}`),
+    });
     try {
-      const count = await this.#read((records) => {
-        const texts = this.#textsOf(records);
-        if (!memory.tryAdd(valueBytes(texts))) throw memoryExhausted(memory);
-        rows.push(...texts);
-        lines.push(...records.lines);
-        return Promise.resolve();
+      const count = await this.#read(
+        async (records) => await batches.add([this.#textsOf(records), [...records.lines]]),
+      );
+      await block.run((transaction) => {
+        const options = optionsIn(transaction);
+        return andFinally(
+          () => transaction.statement(options, () => insertAll(transaction)),
+          () => options.snapshot!.close(),
+        );
       });
-      await this.#insert(rows, lines);
       return count;
     } finally {
-      memory.close();
+      batches.clear();
     }
+  }
+
+  async #insert(
+    transaction: Transaction,
+    rows: readonly Fields[],
+    lines: readonly number[],
+  ): Promise<void> {
+    const { collection, signal } = this.#deps;
+    throwIfAborted(signal);
+    const documents = rows.map((fields, i) => this.#documentOf(fields, lines[i]!));
+    for (const [i, result] of (await transaction.insertMany(collection, documents)).entries())
+      if ('error' in result)
+        throw this.#at(
+          await asSqlViolation(
+            result.error,
+            { collection, written: documents[i]! },
+            { transaction },
+          ),
+          `line ${lines[i]}`,
+        );
+    await transaction.spill(collection);
+  }
+
+  /** Returns the entity that INSERT would write for some fields. */
+  #documentOf(fields: Fields, line: number): ValueObject {
+    const { columns, context } = this.#deps;
+    const properties = makeObject();
+    const own = makeObject();
+    let rest: Value = null;
+    this.#line = line;
+    for (const [i, column] of columns.entries()) {
+      const text = fields[i]!;
+      try {
+        const value =
+          text === null ? null : this.#storing(column)(column.type.input(text, context));
+        if (column.rest !== undefined) rest = value;
+        else if (column.isProperty !== true) own[column.attribute] = value;
+        else if (value !== null) properties[column.attribute] = value;
+        if (rest !== null && !isJsonObject(rest))
+          throw sqlError('22023', 'the attributes of an entity must be a JSON object');
+      } catch (error) {
+        throw this.#at(error, placeOf(line, column.name, text!));
+      }
+    }
+    return Object.assign(properties, rest, own);
   }
 
   async #read(write: (records: Records) => Promise<void>): Promise<number> {
@@ -165,12 +216,18 @@ export class CopyFrom {
     }
   }
 
-  /** Computes the defaults of the omitted columns for some rows. Returns nothing if they have none. */
-  async #defaults(rows: number): Promise<ValueObject[]> {
+  /** The columns that take their defaults. */
+  get #omitted(): TableColumn[] {
     const { collection, columns } = this.#deps;
-    const omitted = tableColumns(collection).filter(
+    return tableColumns(collection).filter(
       (column) => !columns.includes(column) && defaultText(collection, column) !== undefined,
     );
+  }
+
+  /** Computes the defaults of the omitted columns for some rows. Returns nothing if they have none. */
+  async #defaults(rows: number): Promise<ValueObject[]> {
+    const { collection } = this.#deps;
+    const omitted = this.#omitted;
     if (omitted.length === 0) return [];
     const list = omitted.map(
       (column) => `(${defaultText(collection, column)})::${castName(column.type)}`,
@@ -190,11 +247,14 @@ export class CopyFrom {
     });
   }
 
-  #storing({ type, typmod, spec }: TableColumn): (value: Value) => Value {
-    const store = spec && sqlColumnType(spec).store;
+  #storing({ type, typmod, storage, rest }: TableColumn): (value: Value) => Value {
+    const id = (rest ? documentStorage : storage)?.storeId;
+    const store = id === undefined ? undefined : routineById(id);
     return (value) => {
       const fitted = typmod === -1 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
-      return store === undefined ? fitted : withDigits(store(fitted, this.#deps.context), 'hidden');
+      return store === undefined
+        ? fitted
+        : withDigits(store([fitted], this.#deps.context), 'hidden');
     };
   }
 
@@ -240,33 +300,6 @@ export class CopyFrom {
     });
   }
 
-  async #insert(rows: readonly Fields[], lines: readonly number[]): Promise<void> {
-    const { columns, insert, context } = this.#deps;
-    try {
-      await this.#deps.run(
-        insert,
-        columns.map((_, i) => rows.map((fields) => fields[i]!)),
-      );
-    } catch (error) {
-      const isDataError = /^2[23]/.test(sqlstateOf(error));
-      const half = rows.length >> 1;
-      if (isDataError && half > 0) {
-        // The INSERT does not know the line, so bisect the batch. One of its halves fails again.
-        await this.#insert(rows.slice(0, half), lines.slice(0, half));
-        await this.#insert(rows.slice(half), lines.slice(half));
-      }
-      const [first, last] = [lines[0] ?? 1, lines.at(-1) ?? 1];
-      for (const [i, text] of ((isDataError && rows[0]) || []).entries()) {
-        try {
-          if (text !== null) columns[i]!.type.input(text, context);
-        } catch (invalid) {
-          throw this.#at(invalid, placeOf(first, columns[i]!.name, text!));
-        }
-      }
-      throw this.#at(error, first === last ? `line ${first}` : `lines ${first} to ${last}`);
-    }
-  }
-
   #at(error: unknown, place: string): unknown {
     const { signal, collection } = this.#deps;
     if (!isThemisError(error) || error.details['context'] !== undefined || signal.aborted)
@@ -277,11 +310,6 @@ export class CopyFrom {
       context: `COPY ${sqlNameOf(collection)}, ${place}`,
     });
   }
-}
-
-/** The name of a type in a cast, which does not depend on the search path. */
-export function castName(type: SqlType): string {
-  return qualifiedName(type.name, userTypeOf(type)?.schema ?? 'pg_catalog');
 }
 
 function placeOf(line: number, column: string, text: string | undefined): string {

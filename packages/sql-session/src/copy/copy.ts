@@ -1,13 +1,7 @@
 // COPY TO STDOUT runs as a SELECT. For COPY FROM STDIN, see copy-from.ts.
 
 import { type CollectionInfo, sqlSchemaOf } from '@themisdb/catalog';
-import {
-  throwIfAborted,
-  type Abortable,
-  type Awaitable,
-  type Lease,
-  type Value,
-} from '@themisdb/base';
+import { throwIfAborted, type Abortable, type Awaitable, type Value } from '@themisdb/base';
 import {
   hasAttributes,
   mustRelation,
@@ -26,16 +20,18 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import type { Executor } from '../statement/executor.ts';
-import type { SqlRow } from '../statement/statement.ts';
-import type { SqlScope } from '../system-catalog/scope.ts';
+import type { SqlRow, StatementScope } from '../statement/statement.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { binaryHeader, binaryRow, binaryTrailer } from './copy-binary.ts';
 import { copyFormatOf, lineWriter, withForcedColumns, type CopyFormat } from './copy-format.ts';
 import { optionsOf } from '../ddl/ddl-context.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import type { TransactionBlock } from '../statement/transaction-block.ts';
-import { castName, CopyFrom } from './copy-from.ts';
+import { CopyFrom } from './copy-from.ts';
+import { castName } from '../system-catalog/names/stored-text.ts';
 import { currentRelation } from '../system-catalog/names/sync-definitions.ts';
+import { makeList } from '../routines/call-stack.ts';
+import { contextOf } from '../system-catalog/names/binding-schema.ts';
 
 /** The COPY subprotocol of a connection. */
 export interface CopyChannel {
@@ -48,8 +44,7 @@ export interface CopyChannel {
 }
 
 /** The parts of a session that COPY needs. */
-export interface CopyTarget extends Pick<SqlScope, 'context' | 'session'> {
-  readonly lease: () => Lease;
+export interface CopyTarget extends StatementScope {
   readonly catalog: SessionCatalog;
   readonly block: TransactionBlock;
   readonly copyChannel: CopyChannel | undefined;
@@ -100,7 +95,14 @@ export async function copy(
           const column = all.find((each) => each.name === name);
           if (column !== undefined) return column;
           if (hasAttributes(collection))
-            return { name, attribute: name, type: types.text, typmod: -1, isNotNull: false };
+            return {
+              name,
+              attribute: name,
+              type: types.text,
+              typmod: -1,
+              isNotNull: false,
+              isProperty: true,
+            };
           throw sqlError(
             '42703',
             `column "${name}" of relation "${relation!.relname}" does not exist`,
@@ -120,7 +122,8 @@ export async function copy(
   const format = formatFor(columns);
   if (columns.length === 0)
     throw unsupported('COPY into a table without columns', 'Use INSERT … DEFAULT VALUES.');
-  const insert = insertOfTexts(table, columns);
+  // COPY accepts the tables and columns that INSERT does.
+  await target.prepare(insertOfTexts(table, columns), []);
   const run = async (text: string, params: readonly Value[]): Promise<SqlRow[]> => {
     const all: SqlRow[] = [];
     for await (const rows of batchesOf(target, await target.prepare(text, []), params, signal))
@@ -134,7 +137,22 @@ export async function copy(
   const isAtHome =
     (shardKey ?? colocatedIn) !== undefined &&
     target.session.database.store.placement?.homeRange(namespace) !== undefined;
-  return `COPY ${await new CopyFrom({ lease: target.lease, block, context, collection, columns, format, signal, insert, run, receive, isAtHome }).run()}`;
+  await target.executor.beginWrite(parsed);
+  const copying = new CopyFrom({
+    block,
+    context,
+    collection,
+    columns,
+    format,
+    signal,
+    run,
+    receive,
+    isAtHome,
+    makeList: () => makeList(target),
+    contextIn: (transaction) =>
+      contextOf({ scope: target, parser: target.engine.cache.parser, transaction, signal }),
+  });
+  return `COPY ${await copying.run()}`;
 }
 
 /** The definition of a table that is going to be written stays as it is until the transaction ends. */

@@ -8,6 +8,7 @@ import {
 import { sqlTree } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
 import { runsCode } from '@themisdb/storage';
+import { withoutAuthorization } from '@themisdb/database';
 import type { Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, ownersOf, viewsOn } from './dependencies.ts';
 
@@ -119,9 +120,8 @@ export async function truncate(
   const work = (): Promise<void> => empty(order, restart_seqs === true, ddl);
   await (writes.length === 0
     ? work()
-    : ddl.names.statement!.transaction!.code.statement(
-        writes,
-        { session: ddl.schema.context },
+    : withoutAuthorization(ddl.names.statement!.transaction!).statement(
+        { writes, session: ddl.schema.context },
         work,
       ));
 }

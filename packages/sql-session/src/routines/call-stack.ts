@@ -41,7 +41,7 @@ export interface CodeSession extends StatementScope, ExecutorOwner {
 }
 
 /** Returns an empty list for any number of rows, at the expense of the session's user. */
-export function makeList({ session }: CodeSession): ValueList {
+export function makeList({ session }: Pick<CodeSession, 'session'>): ValueList {
   return session.database.queries.makeList(holderOf(session.caller.principal));
 }
 

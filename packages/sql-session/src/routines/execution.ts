@@ -76,8 +76,7 @@ export interface Rows {
   readonly prepared: PreparedStatement;
 }
 
-export interface ExecutionOptions {
-  readonly check?: CodeCaller['check'];
+export interface ExecutionOptions extends Omit<CodeCaller, 'session'> {
   /** Whether statements share the caller's snapshot, and cannot write. */
   readonly isStable?: boolean;
   /** Whether COMMIT and ROLLBACK are allowed. */
@@ -159,7 +158,7 @@ export class Execution {
 
   constructor(session: CodeSession, transaction: Transaction, options: ExecutionOptions) {
     this.session = session;
-    this.#transaction = transaction;
+    this.#transaction = transaction.at(options.snapshot);
     this.options = options;
   }
 
@@ -278,7 +277,11 @@ export class Execution {
       return expression.evaluate(params, clock, {
         context: new CodeContext(context),
         call: (through, args) =>
-          through(args, this.#transaction.code, { session: context, check: this.options.check }),
+          through(args, this.#transaction, {
+            session: context,
+            snapshot: this.options.snapshot,
+            check: this.options.check,
+          }),
       });
     };
     return expression.readsSnapshot ? this.#asStatement(work) : work();

@@ -56,6 +56,7 @@ export function invokeRoutine(
     tables: options.tables,
     mayCommit,
     isStable: routine.volatility !== 'volatile',
+    snapshot: routine.volatility === 'volatile' ? undefined : options.snapshot,
   });
   const work = (): Awaitable<Value> => drive(run(invocation, execution));
   return routine.isSecurityDefiner === true

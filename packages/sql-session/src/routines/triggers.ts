@@ -1,4 +1,4 @@
-// Decides which triggers fire, and in which order. `StoredCode` in the package `storage` calls this for every writer.
+// Decides which triggers apply, and runs them. `WriteStatement` in the package `storage` calls this for every writer.
 import {
   awaited,
   noItems,
@@ -6,6 +6,8 @@ import {
   type Task,
   type Value,
   type ValueObject,
+  andThen,
+  thenReturn,
 } from '@themisdb/base';
 import { sqlNameOf, sqlSchemaOf, type CollectionInfo, type SqlTrigger } from '@themisdb/catalog';
 import { sqlViolation } from '@themisdb/models';
@@ -14,23 +16,22 @@ import { valueBytes } from '@themisdb/expression';
 import type { ValueList } from '@themisdb/query';
 import { triggerArguments, types } from '@themisdb/sql';
 import {
-  checksByCode,
   type CodeCaller,
   type RowEvent,
   type StatementTriggers,
   type Transaction,
   type WriteEvent,
-  type WriteResult,
+  type WrittenRow,
+  hasTransitionTable,
 } from '@themisdb/storage';
 import { Namespace } from '../plpgsql/reader.ts';
-import type { Sql } from '../plpgsql/syntax.ts';
 import { builtInTrigger, conditionNames, triggerFunction } from '../plpgsql/trigger-functions.ts';
 import type { SqlRow } from '../statement/statement.ts';
-import { resolvedInPublic } from '../system-catalog/names/stored-text.ts';
 import { drive, makeList, type CodeSession } from './call-stack.ts';
 import { Execution, plain, type ExecutionOptions, type Slots } from './execution.ts';
 import { invokeRoutine } from './invoke.ts';
 import { TriggerRows } from './trigger-rows.ts';
+import { storedExpression } from './stored-expressions.ts';
 
 /** Runs stored code in the session of a statement, or else in that of its transaction. */
 export type InSession = <Result>(
@@ -45,8 +46,6 @@ interface Firing {
   readonly new: SqlRow | null;
 }
 
-type QueueEntry = readonly [kind: number, old: SqlRow | null, new: SqlRow | null];
-
 /** The writes of one kind to one table, with their transition tables. */
 interface Batch {
   readonly write: WriteEvent;
@@ -55,8 +54,6 @@ interface Batch {
 }
 
 const tableRows = new WeakMap<CollectionInfo, TriggerRows>();
-/** By the trigger, check or column that has the text. */
-const conditions = new WeakMap<object, Sql>();
 const variableTypes = [
   types.name,
   types.text,
@@ -103,10 +100,6 @@ export class Triggers implements StatementTriggers {
   readonly #caller: CodeCaller;
   readonly #inSession: InSession;
   readonly #batches: Batch[] = [];
-  /** The AFTER triggers of rows that wait for the end of the statement. */
-  #queue:
-    | { readonly kinds: Pick<Firing, 'trigger' | 'write'>[]; readonly entries: ValueList }
-    | undefined;
 
   constructor(transaction: Transaction, caller: CodeCaller, inSession: InSession) {
     this.#transaction = transaction;
@@ -114,10 +107,11 @@ export class Triggers implements StatementTriggers {
     this.#inSession = inSession;
   }
 
-  #batchOf({ collection, event }: WriteEvent): Batch | undefined {
-    return this.#batches.find(
-      ({ write }) => write.collection.id === collection.id && write.event === event,
+  #batchOf(own: WriteEvent): Batch {
+    const known = this.#batches.find(
+      ({ write }) => write.collection.id === own.collection.id && write.event === own.event,
     );
+    return known ?? this.#batches[this.#batches.push({ write: own }) - 1]!;
   }
 
   #run<Result>(
@@ -141,45 +135,36 @@ export class Triggers implements StatementTriggers {
   }
 
   begin(write: WriteEvent): Awaitable<void> {
-    if (this.#batchOf(write) !== undefined) return;
-    this.#batches.push({ write });
     const firings = statementFirings(write, 'before');
     return firings.length === 0
       ? undefined
       : this.#runBefore(write, (session) => this.#fireEach(session, firings));
   }
 
-  finish(): Awaitable<void> {
-    const firings = this.#batches
-      .toReversed()
-      .flatMap(({ write }) => statementFirings(write, 'after'));
-    const first = this.#queue?.kinds[0] ?? firings[0];
-    return first && this.#run(first.write, (session) => this.#fireAfter(session, firings));
+  end(write: WriteEvent): Awaitable<void> {
+    const firings = statementFirings(write, 'after');
+    const batch = this.#batchOf(write);
+    return andThen(
+      firings.length === 0
+        ? undefined
+        : this.#run(write, (session) => this.#fireEach(session, firings)),
+      () => {
+        batch.old?.clear();
+        batch.new?.clear();
+      },
+    );
   }
 
   close(): void {
-    this.#queue?.entries.clear();
     for (const batch of this.#batches) {
       batch.old?.clear();
       batch.new?.clear();
     }
   }
 
-  *#fireAfter(session: CodeSession, firings: readonly Firing[]): Task<void> {
-    const [queue, slice] = [this.#queue, session.session.timeSlice()];
-    for (let i = 0; queue !== undefined && i < queue.entries.length; i++) {
-      const [kind, old, row] = (yield* awaited(queue.entries.at(i))) as QueueEntry;
-      const { trigger, write } = queue.kinds[kind]!;
-      yield* this.#fire(session, { trigger, write, old, new: row }, this.#caller.check);
-      if (slice.isOver) yield slice.next();
-    }
-    yield* this.#fireEach(session, firings);
-  }
-
   *#fireEach(session: CodeSession, firings: readonly Firing[]): Task<void> {
     for (const firing of firings)
-      if (yield* this.#applies(session, firing))
-        yield* this.#fire(session, firing, this.#caller.check);
+      if (yield* this.#applies(session, firing)) yield* this.#fire(session, firing, this.#caller);
   }
 
   beforeRow(write: RowEvent): Awaitable<ValueObject | undefined> {
@@ -204,7 +189,7 @@ export class Triggers implements StatementTriggers {
       for (const trigger of triggers) {
         const firing = { trigger, write, old, new: row };
         if (!(yield* this.#applies(session, firing))) continue;
-        const result = yield* this.#fire(session, firing, this.#caller.check);
+        const result = yield* this.#fire(session, firing, this.#caller);
         if (result === null) return undefined;
         if (row !== null) row = result as SqlRow;
       }
@@ -214,61 +199,56 @@ export class Triggers implements StatementTriggers {
     return write.new === undefined ? write.old : rows.changed(write.new, proposed!, row!);
   }
 
-  afterRow(write: RowEvent, { after }: WriteResult): Awaitable<void> {
-    const { collection, event } = write;
-    const isWanted =
-      collection.sql!.triggers?.some(
-        ({ timing, events }) => timing === 'after' && events.includes(event),
-      ) === true || checksByCode(collection);
-    return isWanted
-      ? this.#run(write, (session) => this.#noteRow(session, write, after?.document()))
-      : undefined;
-  }
-
-  *#noteRow(
-    session: CodeSession,
-    { old: before, collection, event, columns, isCascaded }: RowEvent,
-    after: ValueObject | undefined,
-  ): Task<void> {
-    const write = { collection, event, columns };
-    const [old, row] = [rowsOf(collection).rowOf(before), rowsOf(collection).rowOf(after)];
-    if (row !== null && checksByCode(collection))
-      yield* awaited(
-        this.#runBefore({ ...write, isCascaded }, () => this.#check(session, collection, row)),
-      );
-    for (const trigger of triggersFor(write, 'after', 'row')) {
-      const firing = { trigger, write, old, new: row };
-      if (!(yield* this.#applies(session, firing)) || this.#tryDefer(session, firing)) continue;
-      if (this.#caller.session === undefined && !hasTransitionTable(trigger))
-        yield* this.#fire(session, firing, this.#caller.check);
-      else yield* awaited(this.#enqueue(session, firing));
-    }
-    if (collection.sql!.triggers?.some(hasTransitionTable) !== true) return;
-    const batch = this.#batchOf(write)!;
-    if (old !== null) yield* awaited((batch.old ??= makeList(session)).add(old));
-    if (row !== null) yield* awaited((batch.new ??= makeList(session)).add(row));
-  }
-
-  #enqueue(session: CodeSession, { trigger, write, old, new: row }: Firing): Awaitable<void> {
-    const { kinds, entries } = (this.#queue ??= { kinds: [], entries: makeList(session) });
-    const kind = kinds.findIndex(
-      (each) =>
-        each.trigger === trigger &&
-        each.write.collection === write.collection &&
-        each.write.event === write.event,
+  check(write: WriteEvent, row: ValueObject): Awaitable<void> {
+    const { collection } = write;
+    return this.#runBefore(write, (session) =>
+      this.#check(session, collection, rowsOf(collection).rowOf(row)!),
     );
-    return entries.add([
-      kind < 0 ? kinds.push({ trigger, write }) - 1 : kind,
-      old,
-      row,
-    ] satisfies QueueEntry);
+  }
+
+  afterRow(write: WriteEvent, row: WrittenRow): Awaitable<readonly SqlTrigger[]> {
+    const triggers = triggersFor(write, 'after', 'row');
+    return triggers.length === 0
+      ? triggers
+      : this.#run(write, (session) => this.#select(session, triggers, changeOf(row)));
+  }
+
+  *#select(
+    session: CodeSession,
+    triggers: readonly SqlTrigger[],
+    change: Change,
+  ): Task<SqlTrigger[]> {
+    const due = [];
+    for (const trigger of triggers) {
+      const firing = { trigger, ...change };
+      if ((yield* this.#applies(session, firing)) && !this.#tryDefer(session, firing))
+        due.push(trigger);
+    }
+    return due;
+  }
+
+  collect(written: WrittenRow): Awaitable<void> {
+    const { write, old, new: row } = changeOf(written);
+    const batch = this.#batchOf(write);
+    return this.#run(write, function* (session) {
+      if (old !== null) yield* awaited((batch.old ??= makeList(session)).add(old));
+      if (row !== null) yield* awaited((batch.new ??= makeList(session)).add(row));
+    });
+  }
+
+  fire(trigger: SqlTrigger, row: WrittenRow): Awaitable<void> {
+    const firing = { trigger, ...changeOf(row) };
+    return thenReturn(
+      this.#run(firing.write, (session) => this.#fire(session, firing, this.#caller)),
+      undefined,
+    );
   }
 
   *#transitionTables(
     { oldTable, newTable }: SqlTrigger,
     write: WriteEvent,
   ): Task<ExecutionOptions['tables']> {
-    const [batch, type] = [this.#batchOf(write)!, rowsOf(write.collection).type.type.array!];
+    const [batch, type] = [this.#batchOf(write), rowsOf(write.collection).type.type.array!];
     const tables = [];
     for (const [name, rows] of [
       [oldTable, batch.old],
@@ -288,7 +268,7 @@ export class Triggers implements StatementTriggers {
     const writer = roles.isServer ? roles.current : undefined;
     const recheck = async (): Promise<void> =>
       void (await this.#inSession(write.collection, (session) => {
-        const fire = (): Awaitable<Value> => drive(this.#fire(session, firing, undefined));
+        const fire = (): Awaitable<Value> => drive(this.#fire(session, firing, {}));
         return writer === undefined ? fire() : session.roles.as(writer, fire);
       }));
     const isDeferred = this.#transaction.constraints.tryDefer({
@@ -312,12 +292,8 @@ export class Triggers implements StatementTriggers {
     names: () => Namespace,
     slots: Slots,
   ): Task<Value> {
-    if (!conditions.has(owner)) {
-      const parsed = session.engine.cache.parser.parse(`SELECT ${text} -- stored`)[0]!;
-      conditions.set(owner, names().link({ ...parsed, tree: resolvedInPublic(parsed.tree) }));
-    }
     return (yield* new Execution(session, this.#transaction, this.#caller).evaluate(
-      conditions.get(owner)!,
+      storedExpression(session, owner, text, names),
       slots,
       bool,
     )).value;
@@ -370,7 +346,7 @@ export class Triggers implements StatementTriggers {
   *#fire(
     session: CodeSession,
     { trigger, write, old, new: row }: Firing,
-    check: CodeCaller['check'],
+    { check, snapshot }: CodeCaller,
   ): Task<Value> {
     const { collection, event } = write;
     const { name, timing, level, args } = trigger;
@@ -409,7 +385,8 @@ export class Triggers implements StatementTriggers {
           session,
           transaction,
           { entry, routine, parameters: noItems, args: noItems, result: type, trigger: variables },
-          { check, tables },
+          // A cascade is a statement of its own, which sees the write that has caused it.
+          { check, snapshot: write.isCascaded === true ? undefined : snapshot, tables },
         ),
       );
     } finally {
@@ -428,6 +405,14 @@ function statementFirings(write: WriteEvent, timing: SqlTrigger['timing']): Firi
   }));
 }
 
-function hasTransitionTable({ oldTable, newTable }: SqlTrigger): boolean {
-  return (oldTable ?? newTable) !== undefined;
+type Change = Omit<Firing, 'trigger'>;
+
+function changeOf({ collection, before, after }: WrittenRow): Change {
+  const rows = rowsOf(collection);
+  const event = before === undefined ? 'insert' : after === undefined ? 'delete' : 'update';
+  return {
+    write: { collection, event },
+    old: rows.rowOf(before?.document()),
+    new: rows.rowOf(after?.document()),
+  };
 }

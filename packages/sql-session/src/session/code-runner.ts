@@ -7,6 +7,7 @@ import type {
   StatementTriggers,
   Transaction,
   WriteOrigin,
+  WriteEvent,
 } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { invokeRoutine } from '../routines/invoke.ts';
@@ -15,6 +16,9 @@ import type { StatementContext } from '../system-catalog/names/binding-schema.ts
 import type { SqlEngine } from './engine.ts';
 import { SqlSession } from './session.ts';
 import { StatementCaller } from './statement-caller.ts';
+import { drive } from '../routines/call-stack.ts';
+import { computeDefault } from '../routines/stored-expressions.ts';
+import { Execution } from '../routines/execution.ts';
 
 /** The limit for a trigger that the server's own writes fire, such as expiry, which has no client to cancel it. */
 const unattendedTimeout = '10s';
@@ -43,6 +47,20 @@ export class SessionCodeRunner implements CodeRunner {
     return this.#inSession(caller, call.entry, (session) =>
       invokeRoutine(session, this.#transaction, invocation, caller),
     );
+  }
+
+  defaultOf(
+    { collection, isCascaded }: WriteEvent,
+    column: string,
+    caller: CodeCaller,
+  ): Awaitable<Value> {
+    return this.#inSession(caller, collection, (session) => {
+      const compute = (): Awaitable<Value> =>
+        drive(
+          computeDefault(collection, column, new Execution(session, this.#transaction, caller)),
+        );
+      return isCascaded === true ? session.roles.asOwnerOf(collection, compute) : compute();
+    });
   }
 
   triggers(caller: CodeCaller): StatementTriggers {

@@ -215,6 +215,14 @@ export class Executor {
     return kind === 'write' ? this.#autocommit(portal) : startIn(undefined, portal);
   }
 
+  /** Does for a statement that writes without a portal what `start` does for the others. */
+  async beginWrite({ text, tree }: ParsedStatement): Promise<void> {
+    await this.#beforeStatement?.('write', text);
+    this.#mustBeWritable(tree);
+    this.#hasWritten = this.#hasQueried = true;
+    await this.materialize(usesTransaction);
+  }
+
   #mayShip(portal: Portal): boolean {
     const { session, portals, catalog } = this.#owner;
     return (

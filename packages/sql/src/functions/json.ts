@@ -44,8 +44,12 @@ const isIndex = (step: string): boolean => /^\s*[+-]?\d{1,9}$/.test(step);
 function defineAccessors(library: Library, type: 'json' | 'jsonb', access: JsonAccess): void {
   // The parts of jsonb are found without reading the rest.
   const flags = type === 'jsonb' ? shallow : total;
-  const element = (value: Value, index: number, context: SqlContext): Value =>
-    access.typeOf(value) === 'array' ? access.element(value, index, context) : null;
+  const element = (value: Value, index: number, context: SqlContext): Value => {
+    const kind = access.typeOf(value);
+    if (kind === 'array') return access.element(value, index, context);
+    // PostgreSQL stores a jsonb scalar as an array of one element.
+    return type === 'jsonb' && kind !== 'object' && (index === 0 || index === -1) ? value : null;
+  };
   const follow = (start: Value, path: Path, context: SqlContext): Value => {
     let value = start;
     for (const step of path) {

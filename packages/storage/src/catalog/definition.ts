@@ -163,13 +163,7 @@ export function columnIndexes(
     }));
   const foreign = (spec.foreignKeys ?? []).map((key): IndexSpec => {
     const columns = [
-      ...new Set(
-        columnPairsOf(key).map(({ column }, i) =>
-          key.ignoresCase?.includes(i)
-            ? `${foldedFieldStart}\`${column.replace(/[\\`]/g, '\\$&')}\`))`
-            : fieldOfColumn(column),
-        ),
-      ),
+      ...new Set(key.fields ?? columnPairsOf(key).map(({ column }) => fieldOfColumn(column))),
     ];
     const fields = key.includesShardKey === true ? [spec.shardKey!, ...columns] : columns;
     return { name: indexName('foreign', fields.join('_')), type: 'persistent', fields };
@@ -307,13 +301,4 @@ function indexName(kind: string, column: string): string {
 
 function invalid(why: string): never {
   throw themisError('INVALID_FIELD', { message: `the collection cannot be made: ${why}` });
-}
-
-/** An index holds the sort keys of a citext column. */
-const foldedFieldStart = '(PG("sortKey [9004]", ';
-
-export function columnOfFoldedField(field: string): string | undefined {
-  return field.startsWith(foldedFieldStart)
-    ? field.slice(foldedFieldStart.length, -2).replace(/\\(.)|`/g, '$1')
-    : undefined;
 }

@@ -1,5 +1,5 @@
 import type { Catalog, CollectionInfo } from '@themisdb/catalog';
-import type { CollectionRules, RulesFactory } from '../contract/store.ts';
+import { type CollectionRules, type RulesFactory, compileRules } from '../contract/rules.ts';
 
 /**
  * Caches rules per collection definition and catalog version. A transaction that began before a schema
@@ -14,7 +14,7 @@ export function cachedRules(
   return (collection, catalog = views.current.catalog) => {
     let made = byCatalog.get(catalog);
     if (made === undefined) byCatalog.set(catalog, (made = new WeakMap()));
-    if (!made.has(collection)) made.set(collection, factory(collection, catalog));
+    if (!made.has(collection)) made.set(collection, compileRules(factory(collection, catalog)));
     return made.get(collection);
   };
 }

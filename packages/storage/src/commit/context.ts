@@ -17,7 +17,7 @@ import type { BodyArena } from './document.ts';
 import type { KeyFilters } from '../mvcc/key-filter.ts';
 import type { IndexReader } from '../index/segments/index-reader.ts';
 import type { EntryEncoder } from '../index/entries.ts';
-import type { CollectionRules } from '../contract/store.ts';
+import type { CollectionRules } from '../contract/rules.ts';
 import type { KeyRange } from '../index/range.ts';
 import type { ColumnSource } from '../mvcc/columns/decode-columns.ts';
 import type { ColumnRows } from '../mvcc/columns/column-rows.ts';

@@ -15,8 +15,12 @@ import { SortedTexts } from '../mvcc/sorted-texts.ts';
 import type { AcceptedRows } from './packed-rows.ts';
 
 /** A buffered write. The text of its key is computed on demand. */
-abstract class Pending {
+export abstract class Pending {
   readonly key: Uint8Array;
+  /** The number of the command that has made the write. */
+  command = 0;
+  /** The newest of the replaced versions that an open snapshot sees. */
+  older: this | undefined;
   #text: KeyText | undefined;
 
   constructor(key: Uint8Array, text?: KeyText) {
@@ -27,7 +31,23 @@ abstract class Pending {
   get text(): KeyText {
     return (this.#text ??= keyText(this.key));
   }
+
+  /** The version that a snapshot of the commands up to `last` sees. */
+  versionAt(last: number): this | undefined {
+    return this.command <= last ? this : this.older?.versionAt(last);
+  }
 }
+
+/** Numbers the writes of a transaction. */
+export interface Commands {
+  /** Returns the number for a write that is made now. */
+  numberWrite(): number;
+  /** The open snapshots, each with the last number that it sees. */
+  readonly snapshots: readonly { readonly last: number }[];
+}
+
+/** For a write set that is only validated and logged. */
+const unnumbered: Commands = { numberWrite: () => 0, snapshots: [] };
 
 export interface PendingRecordFields {
   readonly collection: CollectionInfo;
@@ -141,11 +161,16 @@ export class PendingEntry extends Pending {
  * that failed halfway.
  */
 export class WriteBuffer {
-  readonly #records: PendingMap<PendingRecord> = new PendingMap<PendingRecord>();
-  readonly #entries: PendingMap<PendingEntry> = new PendingMap<PendingEntry>();
+  readonly #records: PendingMap<PendingRecord>;
+  readonly #entries: PendingMap<PendingEntry>;
   #bulk: BulkWrites | undefined;
   /** Bytes the writes will take in the log, roughly. */
   bytes = 0;
+
+  constructor(commands: Commands = unnumbered) {
+    this.#records = new PendingMap(commands);
+    this.#entries = new PendingMap(commands);
+  }
 
   get records(): PendingMap<PendingRecord> {
     if (this.#bulk !== undefined) this.#unpack(this.#bulk);
@@ -269,13 +294,18 @@ const isClaim = (entry: PendingEntry): boolean => entry.isClaim;
  * are known to be new, which is all that bulk inserts need. A hash map is built for lookups by key, and a
  * sorted map for range reads.
  */
-export class PendingMap<T extends { readonly text: KeyText }> {
+export class PendingMap<T extends Pending> {
+  readonly #commands: Commands;
   /** Items that are in neither map yet. Their keys are known to be distinct from all others. */
   #fresh: T[] = [];
   #map: Map<KeyText, T> | undefined;
   #sorted: SortedTexts<T> | undefined;
   #undo: Undo<T>[] = [];
   #marks = 0;
+
+  constructor(commands: Commands) {
+    this.#commands = commands;
+  }
 
   get isEmpty(): boolean {
     return this.size === 0;
@@ -297,13 +327,29 @@ export class PendingMap<T extends { readonly text: KeyText }> {
 
   set(item: T): void {
     this.#settle();
+    item.command = this.#commands.numberWrite();
+    if (this.#commands.snapshots.length > 0) this.#link(item, this.#byText.get(item.text));
     this.#put(item);
+  }
+
+  /** Keeps those of the replaced versions that an open snapshot sees. */
+  #link(item: T, replaced: T | undefined): void {
+    let newer = item;
+    for (let version = replaced; version !== undefined; version = version.older) {
+      const { command } = version;
+      if (!this.#commands.snapshots.some(({ last }) => command <= last && last < newer.command))
+        continue;
+      newer.older = version;
+      newer = version;
+    }
+    newer.older = undefined;
   }
 
   /** A faster `set` for a key that is known to have no pending item. */
   append(item: T): void {
-    if (this.#marks > 0) this.set(item);
-    else this.#fresh = appended(this.#fresh, item);
+    if (this.#marks > 0) return this.set(item);
+    item.command = this.#commands.numberWrite();
+    this.#fresh = appended(this.#fresh, item);
   }
 
   forEach(visit: (item: T) => void): void {
@@ -338,10 +384,6 @@ export class PendingMap<T extends { readonly text: KeyText }> {
       const item = this.#byText.get(this.#undo[i]!.text);
       if (item !== undefined) visit(item);
     }
-  }
-
-  undoSince(position: number): readonly Undo<T>[] {
-    return this.#undo.slice(position);
   }
 
   someSince<Input>(

@@ -1,5 +1,6 @@
 import type { Awaitable, Value, ValueObject } from '@themisdb/base';
 import type { IndexInfo } from '@themisdb/catalog';
+import type { StatementClock } from './transaction.ts';
 
 /** The records of a collection, the entries of an index, or its claims or global entries (`isPlaced`). */
 export type RunContent = 'records' | { readonly index: IndexInfo; readonly isPlaced: boolean };
@@ -27,8 +28,8 @@ export interface TextColumn {
 }
 
 export interface LoadOptions {
-  /** Whether SQL has computed the values, which then need no further check of their types. */
-  readonly isStatement?: boolean | undefined;
+  /** Set if SQL has computed the values, which then need no further check of their types. */
+  readonly session?: StatementClock | undefined;
   /** Whether rows that fit into the write buffer go there, so that a shared table stays open to other writers. */
   readonly avoidsLock?: boolean | undefined;
   /** The columns of `addFields`. */

@@ -13,7 +13,6 @@ import type {
   IndexInfo,
   IndexSpec,
   IndexStatistics,
-  SqlIndex,
 } from '@themisdb/catalog';
 import type { AdvisoryLocks } from './locks.ts';
 import type { FragmentRunner } from './shard.ts';
@@ -29,7 +28,6 @@ import type {
   Timestamp,
   Transaction,
   TransactionOptions,
-  WriteOrigin,
 } from './transaction.ts';
 import type { Points } from './series.ts';
 import type { Sequences } from './sequences.ts';
@@ -319,58 +317,3 @@ export interface StoreStats {
   readonly appliedIndex: number;
   readonly flushedIndex: number;
 }
-
-/**
- * The hooks through which a data model (see `models`) validates and transforms writes. Storage calls
- * them inside the transaction. Throwing rejects that one write.
- */
-export interface CollectionRules {
-  /** Exists if writes fire triggers. Gives a document the defaults and the types that they see, but checks no constraint. */
-  complete?: CollectionRules['prepare'];
-  /** For a partitioned table: gives a new row its defaults, and finds its partition. */
-  route?(document: ValueObject, origin: WriteOrigin): readonly [CollectionInfo, ValueObject];
-  /** Lists the columns that a new row takes from sequences, before `prepare`. */
-  draws?(
-    document: ValueObject,
-  ): readonly { readonly column: string; readonly sequence: CollectionInfo }[];
-  /**
-   * Validates a document that is about to be written, and fills in its defaults. Apart from using the
-   * time and random numbers, this must be a pure function.
-   */
-  prepare?(
-    document: ValueObject,
-    context: {
-      readonly operation: 'insert' | 'replace' | 'update';
-      readonly before?: ValueObject | undefined;
-      /** Whether an SQL statement writes, whose values have their columns' types. See `Transaction.beginStatement`. */
-      readonly isStatement?: boolean | undefined;
-      readonly origin?: WriteOrigin | undefined;
-    },
-  ): ValueObject;
-  /**
-   * Encrypts attributes of a document that is about to be stored. Index entries are derived from the
-   * result. Apart from using random numbers, this must be a pure function.
-   */
-  encrypt?(document: ValueObject, uuid: Uuid): ValueObject;
-  /** Reverses `encrypt`, so that an update can be applied to the plaintext. */
-  decrypt?(stored: ValueObject, uuid: Uuid): ValueObject;
-  /** Returns the error for a row that violates a deferrable unique constraint. */
-  duplicate?(constraint: SqlIndex, row: ValueObject): Error;
-  /** Reads related entities (foreign keys) and may write more (cascade). Its reads are serializable. */
-  afterWrite?(
-    transaction: Transaction,
-    write: {
-      readonly operation: 'insert' | 'replace' | 'update' | 'remove';
-      readonly before?: StoredRecord | undefined;
-      readonly after?: StoredRecord | undefined;
-      /** Set at the end of an SQL statement, whose later writes may have changed the entity again. */
-      readonly isDeferred?: boolean | undefined;
-    },
-  ): Promise<void>;
-}
-
-/** Called once per collection and catalog version; undefined when a collection has no rules. */
-export type RulesFactory = (
-  collection: CollectionInfo,
-  catalog: Catalog,
-) => CollectionRules | undefined;

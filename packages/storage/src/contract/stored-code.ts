@@ -1,14 +1,16 @@
 // The interface through which a transaction runs functions and triggers. The package `sql-session` implements it.
 import type { Awaitable, Value, ValueObject } from '@themisdb/base';
 import type {
-  Catalog,
   CollectionInfo,
   ColumnSpec,
   SqlCheck,
   SqlTrigger,
   TriggerEvent,
+  Catalog,
 } from '@themisdb/catalog';
-import type { StatementClock, Transaction, WriteOrigin, WriteResult } from './transaction.ts';
+import { themisError } from '@themisdb/protocol';
+import type { StatementClock, Transaction, WriteOrigin, CommandSnapshot } from './transaction.ts';
+import type { WrittenRow } from './rules.ts';
 
 /** The query on whose behalf stored code runs. */
 export interface CodeCaller {
@@ -16,8 +18,8 @@ export interface CodeCaller {
   readonly session?: StatementClock | undefined;
   /** Throws once the query has been killed or has timed out. */
   readonly check?: (() => void) | undefined;
-  /** Set for a call from a query, which does not see the function's writes. */
-  readonly query?: { readonly isClosed: boolean };
+  /** What the query sees, and so do the functions that are not volatile. Default: the newest writes. */
+  readonly snapshot?: CommandSnapshot | undefined;
 }
 
 /** One kind of write that a statement makes. */
@@ -35,18 +37,28 @@ export interface RowEvent extends WriteEvent {
   readonly new: ValueObject | undefined;
 }
 
-/** The triggers of one statement. */
+/** Decides which triggers of a statement apply, and runs them. `WriteStatement` decides when. */
 export interface StatementTriggers {
-  /** Fires the BEFORE STATEMENT triggers, unless they have fired. */
+  /** Fires the BEFORE STATEMENT triggers. */
   begin(write: WriteEvent): Awaitable<void>;
   /** Fires the BEFORE ROW triggers. Returns the row to write or remove, or undefined to skip it. */
   beforeRow(row: RowEvent): Awaitable<ValueObject | undefined>;
-  /** Queues the AFTER ROW triggers of an SQL statement. Other writers report errors by row, so theirs fire at once. */
-  afterRow(row: RowEvent, result: WriteResult): Awaitable<void>;
-  /** Fires the queued triggers, and then the AFTER STATEMENT triggers. */
-  finish(): Awaitable<void>;
+  /** Checks the constraints that call stored code. */
+  check(write: WriteEvent, row: ValueObject): Awaitable<void>;
+  /** Returns the AFTER ROW triggers whose conditions hold, except those that it defers to the commit. */
+  afterRow(write: WriteEvent, row: WrittenRow): Awaitable<readonly SqlTrigger[]>;
+  /** Adds a row to the transition tables. */
+  collect(row: WrittenRow): Awaitable<void>;
+  /** Fires one of the triggers that `afterRow` has returned. */
+  fire(trigger: SqlTrigger, row: WrittenRow): Awaitable<void>;
+  /** Fires the AFTER STATEMENT triggers, and empties their transition tables. */
+  end(write: WriteEvent): Awaitable<void>;
   /** Must be called in any case. */
   close(): void;
+}
+
+export function hasTransitionTable({ oldTable, newTable }: SqlTrigger): boolean {
+  return (oldTable ?? newTable) !== undefined;
 }
 
 /** Runs the stored code of one transaction. */
@@ -58,6 +70,8 @@ export interface CodeRunner {
     caller: CodeCaller,
   ): Awaitable<Value>;
   triggers(caller: CodeCaller): StatementTriggers;
+  /** Computes the default of a column, in its stored form. */
+  defaultOf(write: WriteEvent, column: string, caller: CodeCaller): Awaitable<Value>;
   close(): void;
 }
 
@@ -68,14 +82,10 @@ export interface StoredCodeHost {
 
 /** The stored code of a transaction, as its users see it. */
 export interface TransactionCode extends Pick<CodeRunner, 'call'> {
-  /** Makes the writes of `work` one statement for triggers. Otherwise each call of the transaction is one. */
-  statement<Result>(
-    writes: readonly WriteEvent[],
-    caller: CodeCaller,
-    work: () => Awaitable<Result>,
-  ): Awaitable<Result>;
-  /** Fires the BEFORE triggers for a row that ON CONFLICT proposes. See `InsertOptions.isProposed`. */
-  propose(collection: CollectionInfo, row: ValueObject): Awaitable<ValueObject | undefined>;
+  /** Notes the action of a foreign key, whose statement triggers fire even if it finds no row. */
+  announce(write: WriteEvent): Awaitable<void>;
+  /** Computes the default of a column for the running statement, in its stored form. */
+  defaultOf(write: WriteEvent, column: string): Awaitable<Value>;
   /** Like `Transaction.spill`, between two statements of stored code. */
   makeRoom(): Promise<void> | undefined;
 }
@@ -98,6 +108,17 @@ export function checksByCode({ sql, columns }: CollectionInfo): boolean {
 const isEnabled = ({ enabled }: SqlTrigger): boolean => enabled !== 'D';
 const callsCode = (check: SqlCheck): boolean => check.callsCode === true;
 const hasDomainWithCode = ({ sql }: ColumnSpec): boolean => sql?.domainCheck === true;
+
+export function alreadyModified(): Error {
+  return themisError('SQL_INVALID_STATE', {
+    message:
+      'tuple to be updated or deleted was already modified by an operation triggered by the current command',
+    details: {
+      sqlstate: '27000',
+      hint: 'Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.',
+    },
+  });
+}
 
 const triggered = new WeakMap<Catalog, Map<string, boolean>>();
 

@@ -31,7 +31,7 @@ import type { TransactionConstraints } from './constraints.ts';
 import type { Loader, LoadOptions, RunContent } from './loader.ts';
 import type { ColumnPath, ScannedColumns } from './columns.ts';
 import type { FragmentOutput } from './shard.ts';
-import type { TransactionCode } from './stored-code.ts';
+import type { TransactionCode, CodeCaller, WriteEvent } from './stored-code.ts';
 
 /** `read committed` requires `TransactionOptions.lockSession`. */
 export type Isolation = 'serializable' | 'snapshot' | 'read committed';
@@ -243,8 +243,13 @@ export interface PutOptions extends WriteOptions {
 }
 
 export interface InsertOptions {
-  /** Whether the BEFORE triggers have fired already, in `TransactionCode.propose`. */
-  readonly isProposed?: boolean | undefined;
+  /**
+   * For ON CONFLICT. `propose` applies the rules that precede a write, and returns the row without writing it. `accept`
+   * writes such a row, and does not repeat its stored code.
+   */
+  readonly step?: 'propose' | 'accept' | undefined;
+  /** The partitioned table that the writer has named. Its statement triggers fire, and a typed update can move the row within it. */
+  readonly root?: CollectionInfo | undefined;
   /** Runs before all other checks of the write. */
   readonly check?: WriteCheck | undefined;
   /** Inspects the new document in its stored form, before the transaction can see it. Rejects to refuse the write. */
@@ -405,7 +410,7 @@ export interface Transaction {
    * undefined for each inserted row, and the error for each rejected one.
    */
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]>;
-  /** Begins a bulk insert into any collection but a time series. */
+  /** Begins a bulk insert into a collection that passes `canLoad`. */
   beginLoad(collection: CollectionInfo, options?: LoadOptions): RowLoader;
   /**
    * Stages the writes to a collection on its shards if the transaction is about to outgrow its memory. Other writers of
@@ -511,11 +516,19 @@ export interface Transaction {
   useDefinitions(collections: readonly CollectionInfo[], mustCheck: boolean): void;
 
   /**
-   * Begins the writes of an SQL statement to a collection. Until it ends, foreign keys and their actions are
-   * deferred, and an update may change the primary key, which moves the row to another `_key`. A write that fails
-   * can leave part of its effect, so the transaction must then be rolled back, at least to a savepoint.
+   * Makes the writes of `work` one statement, at whose end foreign keys are checked, and cascades and AFTER triggers run.
+   * Otherwise each call of the transaction is one. With a `session`, it is a statement of SQL: its values have their
+   * columns' types, it may change primary keys, and after a failure the caller must roll back, at least to a savepoint.
    */
-  beginStatement(collection: CollectionInfo, clock?: StatementClock): WriteStatement;
+  statement<Result>(options: StatementOptions, work: () => Awaitable<Result>): Awaitable<Result>;
+  /** Takes a snapshot of the writes so far. */
+  openSnapshot(): CommandSnapshot;
+  /** Returns this transaction with reads that see a snapshot, or else the newest writes. Writes always see the newest. */
+  at(snapshot: CommandSnapshot | undefined): Transaction;
+  /** The argument of `at`. */
+  readonly snapshot: CommandSnapshot | undefined;
+  /** Whether the rules of a collection permit `beginLoad`. See `allowsBatches`. */
+  canLoad(collection: CollectionInfo, hasDefaults?: boolean): boolean;
   /**
    * Keeps other transactions from changing a row that this one has read. A pessimistic transaction locks it at the
    * end of the statement, and any other one validates it at the commit.
@@ -573,10 +586,25 @@ export interface WriteOrigin {
   clock?: StatementClock | undefined;
 }
 
-export interface WriteStatement {
-  /** Runs the deferred checks and actions. */
-  finish(): Awaitable<void>;
-  /** Must be called in any case. */
+export interface StatementOptions extends CodeCaller {
+  /** The writes whose statement triggers fire even without a row. */
+  readonly writes?: readonly WriteEvent[] | undefined;
+  /** Set if the writer goes on after a refused row. Each row then has its checks, cascades and AFTER triggers at once. */
+  readonly reportsRows?: boolean | undefined;
+  /** For a writer that numbers its input: the number of the row that it is writing. */
+  readonly line?: (() => number) | undefined;
+  /** Returns the error to throw for a failure at the end of the statement, given that number. */
+  readonly refusal?: ((error: unknown, line: number) => unknown) | undefined;
+}
+
+/**
+ * The writes of a transaction up to a command number. As in PostgreSQL, each statement gives its writes a new number, and
+ * reads through a snapshot that it has taken before.
+ */
+export interface CommandSnapshot {
+  /** Tells who has written a row since: the snapshot's `own` statement, or one that is `nested` in it. The row must have existed. */
+  writerOf(collection: CollectionInfo, uuid: Uuid): Awaitable<'own' | 'nested' | undefined>;
+  /** Frees the row versions that only this snapshot sees. It must be called. */
   close(): void;
 }
 

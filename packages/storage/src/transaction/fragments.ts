@@ -4,6 +4,7 @@ import type { FragmentReads, NodeRows } from '../contract/transaction.ts';
 import { keyText, rangeOf, space, type TextRange } from '../format/keys.ts';
 
 import type { TransactionState } from './state.ts';
+import type { VisibleWrites } from './command-snapshot.ts';
 
 /** See `Transaction.runOnShards`. A serializable transaction adds the scanned collection to its read set. */
 export async function runOnShards(
@@ -11,6 +12,7 @@ export async function runOnShards(
   collection: CollectionInfo,
   fragment: Value,
   { joined = [], isFullScan = false }: FragmentReads,
+  visible?: VisibleWrites,
 ): Promise<readonly NodeRows[] | undefined> {
   state.mustBeOpen();
   const { context, reads, writeBuffer } = state;
@@ -22,8 +24,11 @@ export async function runOnShards(
     const { gte, lt } = rangeOf(context.keys.owned(space.record, id));
     return { gte: keyText(gte), lt: keyText(lt) };
   });
-  const hasWritten = ranges.some(({ gte, lt }) => writeBuffer.records.slice(gte, lt).length > 0);
-  if (hasWritten || state.points !== undefined) return undefined;
+  const { layers, points } = visible ?? state;
+  const hasWritten =
+    layers?.some(({ collectionId }) => ids.includes(collectionId)) === true ||
+    ranges.some(({ gte, lt }) => (visible ?? writeBuffer).records.slice(gte, lt).length > 0);
+  if (hasWritten || points !== undefined) return undefined;
   if (reads !== undefined) {
     // The nodes do not report which keys and index ranges they read. Marking whole collections instead would
     // cause conflicts with writes that the query never saw.

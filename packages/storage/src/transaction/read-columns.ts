@@ -9,6 +9,7 @@ import { overlaidRows, type ColumnRows } from '../mvcc/columns/column-rows.ts';
 import { columnSourceOf } from '../mvcc/columns/decode-columns.ts';
 import type { TransactionState } from './state.ts';
 import { onShard } from '../format/ring-keys.ts';
+import type { VisibleWrites } from './command-snapshot.ts';
 
 /** Reading one record by its key costs as much as scanning this many. */
 const lookupCost = 8;
@@ -18,16 +19,20 @@ export async function scanColumns(
   state: TransactionState,
   collection: CollectionInfo,
   paths: readonly ColumnPath[],
+  visible?: VisibleWrites,
 ): Promise<AsyncIterable<ScannedColumns<StoredRecord>> | 'remote' | undefined> {
   state.mustBeOpen();
   const { context } = state;
   if (
     state.asOf !== undefined ||
-    state.layers?.some(({ collectionId }) => collectionId === collection.id)
+    (visible ?? state).layers?.some(({ collectionId }) => collectionId === collection.id)
   )
     return undefined;
   const range = rangeOf(context.keys.owned(space.record, collection.id));
-  const pending = state.visible.records.slice(keyText(range.gte), keyText(range.lt));
+  const pending = (visible ?? state.writeBuffer).records.slice(
+    keyText(range.gte),
+    keyText(range.lt),
+  );
   if (pending.length > thresholds.overlaidRowsMax) return undefined;
   const changes = pending.map((each) => ({ key: each.key, body: each.afterIn(collection) }));
   const own = new Map(pending.map(({ text }, i) => [text, changes[i]!.body]));

@@ -18,6 +18,7 @@ import {
 } from '../series/points.ts';
 import { oldestKept } from '../series/retention.ts';
 import { chunkKey, chunksEnd, dayOf, freshKey, seriesPrefix } from '../series/keys.ts';
+import type { VisibleWrites } from './command-snapshot.ts';
 
 const chunksAtOnce = 32;
 
@@ -27,8 +28,16 @@ export function readPoints(
   collection: CollectionInfo,
   uuid: Uuid,
   range: PointRange,
+  visible?: VisibleWrites,
 ): AsyncIterableIterator<Points> {
-  return readPieces(state, collection, uuid, range) as AsyncIterableIterator<Points>;
+  return readPieces(
+    state,
+    collection,
+    uuid,
+    range,
+    undefined,
+    visible,
+  ) as AsyncIterableIterator<Points>;
 }
 
 /** Like `readPoints`, but leaves the read set alone, so that the read causes no conflict. */
@@ -51,8 +60,9 @@ export function readTotals(
   uuid: Uuid,
   range: Omit<PointRange, 'reverse'>,
   suffices: (totals: PointTotals) => boolean,
+  visible?: VisibleWrites,
 ): AsyncIterableIterator<PointsOrTotals> {
-  return readPieces(state, collection, uuid, range, suffices);
+  return readPieces(state, collection, uuid, range, suffices, visible);
 }
 
 /**
@@ -71,6 +81,7 @@ async function* readPieces(
     isPeek = false,
   }: PointRange & { readonly isPeek?: boolean },
   suffices?: (totals: PointTotals) => boolean,
+  visible?: VisibleWrites,
 ): AsyncIterableIterator<PointsOrTotals> {
   state.mustBeOpen();
   if (state.asOf !== undefined)
@@ -80,7 +91,7 @@ async function* readPieces(
   const from = Math.max(wanted, oldestKept(collection, state.nowMs));
   if (from > to) return;
   const recordKey = state.recordKey(collection, uuid);
-  const own = state.points?.read(keyText(recordKey));
+  const own = (visible ?? state).points?.read(keyText(recordKey));
   const fresh =
     own?.isCleared === true ? noPoints : await readFresh(state, recordKey, { from, to, isPeek });
   let rest = between(merge(fresh, own?.points ?? noPoints), from, to);
@@ -161,7 +172,7 @@ async function* chunksOf(
   recordKey: Uint8Array,
   { from, to, reverse }: Required<PointRange>,
 ): AsyncIterableIterator<Uint8Array> {
-  const { engine } = state.context;
+  const { engine } = state;
   const snapshot = state.snapshot();
   let range: KvRange = { gte: chunkKey(recordKey, from!), lt: chunksEnd(recordKey) };
   if (reverse === true && to !== Infinity) {

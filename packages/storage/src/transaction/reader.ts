@@ -24,6 +24,7 @@ import { globalRangeOf, keyRangeOf, readsGlobalEntries, type KeyRange } from '..
 import { rowsPerRead, sizedScan } from '../mvcc/sized-scan.ts';
 import { mergeScan } from '../commit/merge-scan.ts';
 import type { TransactionState } from './state.ts';
+import type { VisibleWrites } from './command-snapshot.ts';
 
 const lastReadMax = 1000;
 const noValue = new Uint8Array(0);
@@ -32,14 +33,15 @@ export function readRecord(
   state: TransactionState,
   collection: CollectionInfo,
   uuid: Uuid,
+  visible?: VisibleWrites,
 ): Awaitable<AnyRecord | undefined> {
   const key = state.recordKey(collection, uuid);
   if (state.reads !== undefined || state.hasWrites) {
     const text = keyText(key);
-    const pending = state.visible.records.get(text);
+    const pending = (visible ?? state.writeBuffer).records.get(text);
     if (pending !== undefined) return pending.afterIn(collection);
     state.noteRead(text);
-    if (state.lastRead?.has(text) === true) {
+    if (state.lastRead?.has(text) === true && seesAllLayers(state, visible)) {
       const known = state.lastRead.get(text);
       return known && new CommittedRecord(collection, key, known);
     }
@@ -48,8 +50,13 @@ export function readRecord(
     return state.lockedRow;
   // Read-only transactions skip the Bloom filter, because most of their lookups find a record.
   if (!state.readOnly && state.context.keyFilters.isSurelyAbsent(key)) return undefined;
-  const reading = state.context.engine.get(key, { snapshot: state.snapshot() });
+  const reading = (visible ?? state).engine.get(key, { snapshot: state.snapshot() });
   return andThen(reading, recordOf, collection, key);
+}
+
+/** Only such reads share `lastRead`. */
+function seesAllLayers({ layers }: TransactionState, visible: VisibleWrites | undefined): boolean {
+  return layers === undefined || visible === undefined || visible.layers.length === layers.length;
 }
 
 function recordOf(
@@ -64,6 +71,7 @@ export function readRecords(
   state: TransactionState,
   collection: CollectionInfo,
   uuids: readonly Uuid[],
+  visible?: VisibleWrites,
 ): Awaitable<(AnyRecord | undefined)[]> {
   const out: (AnyRecord | undefined)[] = new Array<AnyRecord | undefined>(uuids.length).fill(
     undefined,
@@ -76,7 +84,7 @@ export function readRecords(
     const key = state.recordKey(collection, uuid);
     const text = needsText ? keyText(key) : undefined;
     if (text !== undefined) {
-      const pending = state.visible.records.get(text);
+      const pending = (visible ?? state.writeBuffer).records.get(text);
       if (pending !== undefined) {
         out[i] = pending.afterIn(collection);
         return;
@@ -89,9 +97,9 @@ export function readRecords(
     texts.push(text);
   });
   if (missing.length === 0) return out;
-  const reading = state.context.engine.multiGet(missing, { snapshot: state.snapshot() });
+  const reading = (visible ?? state).engine.multiGet(missing, { snapshot: state.snapshot() });
   return andThen(reading, (found) => {
-    if (!state.readOnly && found.length <= lastReadMax) {
+    if (!state.readOnly && found.length <= lastReadMax && seesAllLayers(state, visible)) {
       const lastRead = (state.lastRead = new Map<KeyText, Uint8Array | undefined>());
       found.forEach((envelope, i) => lastRead.set(texts[i] ?? keyText(missing[i]!), envelope));
     }
@@ -107,11 +115,12 @@ export function scanRecords(
   state: TransactionState,
   collection: CollectionInfo,
   request: ScanRequest,
+  visible?: VisibleWrites,
 ): AsyncIterableIterator<StoredRecord[]> {
   if (request.ringRanges !== undefined)
-    return scanRingRanges(state, collection, request, request.ringRanges);
+    return scanRingRanges(state, collection, request, request.ringRanges, visible);
   const range = rangeOf(state.context.keys.owned(space.record, collection.id));
-  return scanRecordRange(state, collection, range, request);
+  return scanRecordRange(state, collection, range, request, visible);
 }
 
 async function* scanRingRanges(
@@ -119,12 +128,19 @@ async function* scanRingRanges(
   collection: CollectionInfo,
   request: ScanRequest,
   ringRanges: readonly TokenRange[],
+  visible?: VisibleWrites,
 ): AsyncIterableIterator<StoredRecord[]> {
   const prefix = state.context.keys.owned(space.record, collection.id);
   let { limit } = request;
   for (const ringRange of request.reverse === true ? ringRanges.toReversed() : ringRanges) {
     const range = keysInRingRange(prefix, ringRange);
-    for await (const rows of scanRecordRange(state, collection, range, { ...request, limit })) {
+    for await (const rows of scanRecordRange(
+      state,
+      collection,
+      range,
+      { ...request, limit },
+      visible,
+    )) {
       if (limit !== undefined) limit -= rows.length;
       yield rows;
     }
@@ -136,10 +152,12 @@ function scanRecordRange(
   collection: CollectionInfo,
   range: KeyRange,
   request: ScanRequest,
+  visible?: VisibleWrites,
 ): AsyncIterableIterator<StoredRecord[]> {
   const rowBytes = state.context.home.columns.rowBytes(collection.id);
   return trackedScan(state, range, request, {
-    own: state.visible.records.slice(keyText(range.gte), keyText(range.lt)),
+    own: (visible ?? state.writeBuffer).records.slice(keyText(range.gte), keyText(range.lt)),
+    engine: (visible ?? state).engine,
     rowsAtOnce: rowBytes && rowsPerRead(rowBytes),
     fromEngine: ({ key, value }: KvEntry): AnyRecord => new CommittedRecord(collection, key, value),
     fromOwn: (pending): AnyRecord | undefined => pending.afterIn(collection),
@@ -151,11 +169,12 @@ export async function* scanEntries(
   given: IndexInfo,
   indexRange: IndexRange,
   request: ScanRequest,
+  visible?: VisibleWrites,
 ): AsyncIterableIterator<IndexEntry[]> {
   const index = mustBeUsable(state, given);
   const range = keyRangeOf(state.context.encoderOf(index), indexRange);
   if (isUniqueFor(index, indexRange.equal) && indexRange.equal.length === index.paths.length) {
-    const entry = await readUnique(state, index, range.gte, indexRange.equal);
+    const entry = await readUnique(state, index, range.gte, indexRange.equal, visible);
     if (entry !== undefined && (request.limit ?? 1) > 0) yield [entry];
     return;
   }
@@ -165,13 +184,17 @@ export async function* scanEntries(
   const scanned = isGlobal ? globalRangeOf(state.context.encoderOf(index), indexRange) : range;
   const entryOf = (key: Uint8Array, value: Uint8Array): IndexEntry =>
     new StoredEntry(index, isGlobal ? state.context.keys.entryOfGlobal(index.id, key) : key, value);
-  const own = state.visible.entries.slice(keyText(scanned.gte), keyText(scanned.lt));
+  const own = (visible ?? state.writeBuffer).entries.slice(
+    keyText(scanned.gte),
+    keyText(scanned.lt),
+  );
   yield* trackedScan(
     state,
     scanned,
     ringRanges === request.ringRanges ? request : merge(request, { ringRanges }),
     {
       own,
+      engine: (visible ?? state).engine,
       rowsAtOnce: thresholds.scanBatchEntries,
       fromEngine: ({ key, value }: KvEntry) => entryOf(key, value),
       fromOwn: ({ key, value }) => value && entryOf(key, value),
@@ -189,30 +212,32 @@ async function readUnique(
   index: IndexInfo,
   prefix: Uint8Array,
   values: readonly Value[],
+  visible?: VisibleWrites,
 ): Promise<IndexEntry | undefined> {
   state.mustBeOpen();
   const { keys } = state.context;
   const near = ringRangesOfEntries(index, values);
   if (near?.length === 0) return undefined;
   const claim = keys.claimOfTuple(prefix, prefix.length, near?.[0]!.start);
-  const owner = await readEntry(state, claim);
+  const owner = await readEntry(state, claim, visible);
   if (owner === undefined) return undefined;
   assert(owner.length === ownerBytes, 'a claim holds token and uuid');
   const key = concatBytes(prefix, owner);
   if (isKeyEnough(index, values)) return new StoredEntry(index, key, noValue);
-  const value = await readEntry(state, key);
+  const value = await readEntry(state, key, visible);
   return value && new StoredEntry(index, key, value);
 }
 
 async function readEntry(
   state: TransactionState,
   key: Uint8Array,
+  visible?: VisibleWrites,
 ): Promise<Uint8Array | undefined> {
   const text = keyText(key);
   state.noteRead(text);
-  const pending = state.visible.entries.get(text);
+  const pending = (visible ?? state.writeBuffer).entries.get(text);
   if (pending !== undefined) return pending.value;
-  return state.context.engine.get(key, { snapshot: state.snapshot() });
+  return (visible ?? state).engine.get(key, { snapshot: state.snapshot() });
 }
 
 /**
@@ -236,6 +261,7 @@ export function mustBeUsable(state: TransactionState, index: IndexInfo): IndexIn
 interface ScanSources<Own extends { readonly text: KeyText }, Out> {
   /** The transaction's own writes within the range, in key order. */
   readonly own: readonly Own[];
+  readonly engine: TransactionState['engine'];
   /** Undefined if the size of the entries is not known. */
   readonly rowsAtOnce: number | undefined;
   readonly fromEngine: (entry: KvEntry) => Out;
@@ -243,8 +269,8 @@ interface ScanSources<Own extends { readonly text: KeyText }, Out> {
 }
 
 /**
- * Scans the snapshot merged with the transaction's writes as of the start of the scan, which avoids the
- * Halloween problem. Adds the scanned interval to the read set.
+ * Scans the snapshot merged with the transaction's writes as of the start of the scan.
+ * Adds the scanned interval to the read set.
  */
 async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
   state: TransactionState,
@@ -255,8 +281,7 @@ async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
   state.mustBeOpen();
   if (compareBytes(range.gte, range.lt) >= 0) return;
   const seen = state.reads?.addOpenRange(keyText(range.gte), keyText(range.lt), request.reverse);
-  const { engine } = state.context;
-  const { rowsAtOnce } = parts;
+  const { engine, rowsAtOnce } = parts;
   const options = {
     snapshot: state.snapshot(),
     ringRanges: request.ringRanges,
@@ -294,6 +319,7 @@ async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
 export async function countRecords(
   state: TransactionState,
   collection: CollectionInfo,
+  visible?: VisibleWrites,
 ): Promise<number> {
   const { keys, engine } = state.context;
   if (state.reads !== undefined) {
@@ -302,7 +328,7 @@ export async function countRecords(
   }
   const key = keys.meta(metaName.count, collection.id);
   const stored = await engine.get(key, { snapshot: state.snapshot() });
-  return decodeCount(stored) + ((state.visible.counts ?? state.counts).get(collection.id) ?? 0);
+  return decodeCount(stored) + ((visible ?? state).counts.get(collection.id) ?? 0);
 }
 
 /** See `Transaction.collectionVersion`. */

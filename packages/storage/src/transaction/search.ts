@@ -8,6 +8,7 @@ import { mustBeUsable } from './reader.ts';
 import type { TransactionState } from './state.ts';
 import { getNewest, scanStaged } from './bulk/staged-reads.ts';
 import { CommittedRecord } from '../format/record.ts';
+import type { VisibleWrites } from './command-snapshot.ts';
 
 /**
  * Searches an index over the snapshot and the transaction's own writes. A serializable
@@ -18,8 +19,9 @@ export async function* searchIndex(
   collection: CollectionInfo,
   given: IndexInfo,
   request: SearchRequest,
+  visible?: VisibleWrites,
 ): AsyncIterableIterator<readonly SearchHit[]> {
-  const own = await ownWrites(state, collection);
+  const own = await ownWrites(state, collection, visible);
   const index = mustBeUsable(state, given);
   const { indexReader } = state.context;
   for await (const hits of indexReader.search(state.view, index, request, own)) {
@@ -34,8 +36,9 @@ export async function* measureIndex(
   collection: CollectionInfo,
   given: IndexInfo,
   query: Value,
+  visible?: VisibleWrites,
 ): AsyncGenerator<void, readonly number[], void> {
-  const own = await ownWrites(state, collection);
+  const own = await ownWrites(state, collection, visible);
   const index = mustBeUsable(state, given);
   const measuring = state.context.indexReader.measure(state.view, index, query, own);
   let next = await measuring.next();
@@ -50,14 +53,16 @@ export async function* measureIndex(
 async function ownWrites(
   state: TransactionState,
   collection: CollectionInfo,
+  visible?: VisibleWrites,
 ): Promise<readonly EntityChange[]> {
   state.mustBeOpen();
   const range = rangeOf(state.context.keys.owned(space.record, collection.id));
   const whole = { gte: keyText(range.gte), lt: keyText(range.lt) };
   state.reads?.addRange(whole);
-  const own = state.visible.records.slice(whole.gte, whole.lt);
+  const own = (visible ?? state.writeBuffer).records.slice(whole.gte, whole.lt);
   const buffered = own.map(({ parts: { uuid }, committed, after }) => ({ uuid, committed, after }));
-  const layers = state.layers?.filter(({ collectionId }) => collectionId === collection.id) ?? [];
+  const layers =
+    (visible ?? state).layers?.filter(({ collectionId }) => collectionId === collection.id) ?? [];
   if (layers.length === 0) return buffered;
   // The indexes know staged rows only after the commit.
   const changes = new Map<string, EntityChange>();

@@ -1,9 +1,15 @@
-import { assert, hasCode, retentionNowMs, TimeSlice, type Lease } from '@themisdb/base';
+import {
+  assert,
+  retentionNowMs,
+  TimeSlice,
+  type Lease,
+  noItems,
+  type Awaitable,
+} from '@themisdb/base';
 import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
 import type { KvSnapshot } from '@themisdb/kv';
 import { tokenOf } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { TransactionCode } from '../contract/stored-code.ts';
 import type {
   IdempotencyRecord,
   Savepoint,
@@ -17,7 +23,6 @@ import { provisionalFrom } from '../format/timestamp.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
 import type { TableLocks, TransactionContext } from './context.ts';
-import type { EarlierWrites, VisibleItems } from './write/earlier-writes.ts';
 import { ReadSet } from '../commit/read-set.ts';
 import { waitUntil, type PriorityHolder, type WaitFor } from '../commit/retry-priority.ts';
 import {
@@ -25,18 +30,23 @@ import {
   type PendingEntry,
   type PendingRecord,
   type WriteBufferMark,
+  type Commands,
 } from '../commit/write-buffer.ts';
 import { DeferredConstraints, type PendingViolations } from './write/deferred-constraints.ts';
 import { StagedLayer } from './bulk/staged-layer.ts';
 import { withStagedReads } from './bulk/staged-reads.ts';
-import { isSpillDue, spillLargest } from './bulk/spill.ts';
+import type { WriteStatement } from './write/write-statement.ts';
+import type { VisibleWrites } from './command-snapshot.ts';
+import type { StoredCode } from './write/stored-code.ts';
+import type { CollectionRules } from '../contract/rules.ts';
 
 const obstaclesMax = 1000;
-const violationsMax = 100_000;
 
 /** The state shared by the read, write and commit paths of one transaction. */
-export class TransactionState {
-  context: TransactionContext;
+export class TransactionState implements Commands {
+  readonly context: TransactionContext;
+  /** Reads the committed data together with all `layers`. */
+  engine: TransactionContext['engine'];
   view: TransactionView;
   readonly readOnly: boolean;
   readonly asOf: Timestamp | undefined;
@@ -49,13 +59,15 @@ export class TransactionState {
   constraintReads: ReadSet | undefined;
   /** See `Transaction.noteObstacle`. */
   obstacles: KeyText[] | undefined;
-  /** The checks that wait for the end of an SQL statement. Undefined outside a statement. */
-  deferred: (() => Promise<void>)[] | undefined;
+  /** The statement that is writing. Undefined also while it waits for stored code. */
+  statement: WriteStatement | undefined;
+  /** The highest command number so far. */
+  lastCommand = 0;
+  /** The open snapshots, oldest first. */
+  snapshots: readonly VisibleWrites[] = noItems;
   readonly origin: WriteOrigin = { writer: undefined, clock: undefined };
-  /** Set from a query's first call of a volatile function until its first write. */
-  declare earlier?: EarlierWrites | undefined;
   /** Set once the transaction has run a function or a trigger. */
-  declare code?: TransactionCode & { close(): void };
+  declare code?: StoredCode;
   /** The writes that are staged on the shards, oldest first. */
   layers: StagedLayer[] | undefined;
   /** See `tableLocks`. */
@@ -97,7 +109,8 @@ export class TransactionState {
   #unusedKeys: Set<string> | undefined;
 
   constructor(context: TransactionContext, options: TransactionOptions) {
-    this.context = options.isReplay === true ? { ...context, rulesOf: () => undefined } : context;
+    this.context = context;
+    this.engine = context.engine;
     this.options = options;
     this.asOf = options.asOf;
     this.after = options.after ?? 0n;
@@ -111,18 +124,7 @@ export class TransactionState {
   }
 
   get writeBuffer(): WriteBuffer {
-    return (this.#writeBuffer ??= new WriteBuffer());
-  }
-
-  /** The buffered writes that reads see. */
-  get visible(): {
-    readonly records: VisibleItems<PendingRecord>;
-    readonly entries: VisibleItems<PendingEntry>;
-    readonly counts?: ReadonlyMap<number, number>;
-  } {
-    return this.earlier === undefined || this.earlier.query.isClosed
-      ? this.writeBuffer
-      : this.earlier;
+    return (this.#writeBuffer ??= new WriteBuffer(this));
   }
 
   get constraints(): DeferredConstraints {
@@ -133,33 +135,28 @@ export class TransactionState {
     return this.#constraints?.pending;
   }
 
-  /** Runs and removes checks of constraints, whose reads are validated at any isolation level. */
-  async runChecks(checks: (() => Promise<void>)[]): Promise<void> {
+  /** Outside a statement, each write is a command. */
+  numberWrite(): number {
+    return this.statement?.command ?? ++this.lastCommand;
+  }
+
+  rulesOf(collection: CollectionInfo): CollectionRules | undefined {
+    return this.options.isReplay === true
+      ? undefined
+      : this.context.rulesOf(collection, this.view.catalog);
+  }
+
+  /** Runs checks of constraints, whose reads are validated at any isolation level. */
+  async runChecks(checks: readonly (() => Awaitable<void>)[]): Promise<void> {
     const { reads } = this;
     this.reads ??= this.constraintReads ??= new ReadSet();
     try {
-      // An action can write, and so add further checks.
-      while (checks.length > 0)
-        for (const check of checks.splice(0)) {
-          await check();
-          if (this.deferred !== undefined && isSpillDue(this)) await spillLargest(this);
-          if (this.isSliceOver()) await this.pause();
-        }
+      for (const check of checks) {
+        await check();
+        if (this.isSliceOver()) await this.pause();
+      }
     } finally {
       this.reads = reads;
-    }
-  }
-
-  /** Runs a check before the end of its statement. After a violation, which a later write may mend, it is kept. */
-  async checkEarly(check: () => Promise<void>): Promise<void> {
-    try {
-      await check();
-    } catch (error) {
-      const mayWait =
-        hasCode(error, 'FOREIGN_KEY_VIOLATION', 'UNIQUE_VIOLATION') &&
-        (this.deferred?.length ?? Infinity) < violationsMax;
-      if (!mayWait) throw error;
-      this.deferred!.push(check);
     }
   }
 
@@ -184,15 +181,18 @@ export class TransactionState {
   addLayer(layer: StagedLayer): void {
     if (this.status !== 'open') layer.close();
     this.mustBeOpen();
-    if (this.layers === undefined) this.context = withStagedReads(this.context, (this.layers = []));
+    if (this.layers === undefined) {
+      this.layers = [];
+      this.engine = withStagedReads(this.engine, this.layers);
+    }
     this.layers.push(layer);
     this.lastRead = undefined;
   }
 
-  /** Returns the newest layer of a collection, unless a savepoint needs it as it is. */
+  /** Returns the newest layer of a collection, unless a savepoint or a snapshot needs it as it is. */
   extensibleLayer(id: number): StagedLayer | undefined {
     return this.layers
-      ?.slice(this.#newestMark?.layers)
+      ?.slice(Math.max(this.#newestMark?.layers ?? 0, this.snapshots.at(-1)?.layers.length ?? 0))
       .findLast(({ collectionId }) => collectionId === id);
   }
 
@@ -200,6 +200,7 @@ export class TransactionState {
   evict(records: readonly PendingRecord[], entries: readonly PendingEntry[]): void {
     const { writeBuffer } = this;
     const mark = this.#newestMark?.buffer;
+    for (const snapshot of this.snapshots) snapshot.keep(records, entries);
     writeBuffer.records.evict(records, mark?.records);
     writeBuffer.entries.evict(entries, mark?.entries);
     writeBuffer.bytes = 0;
@@ -241,7 +242,7 @@ export class TransactionState {
 
   /** Has no effect outside an SQL statement. */
   noteObstacle(key: KeyText): void {
-    if (this.deferred !== undefined && (this.obstacles ??= []).length < obstaclesMax)
+    if (this.statement?.isSql === true && (this.obstacles ??= []).length < obstaclesMax)
       this.obstacles.push(key);
   }
 
@@ -375,10 +376,7 @@ export class TransactionState {
     const readBytes = (reads?.size ?? 0) * readKeyBytes + (this.violations?.bytes ?? 0);
     // Writes of time series points are held as separate objects outside the write buffer, so count them
     // too.
-    const items =
-      writeBuffer.items +
-      (this.points === undefined ? 0 : this.writes) +
-      (this.hasLayers ? (this.deferred?.length ?? 0) : 0);
+    const items = writeBuffer.items + (this.points === undefined ? 0 : this.writes);
     const bytes = writeBuffer.bytes + items * itemBytes + readBytes + moreBytes;
     if (bytes - memory.used < chargedTogether || memory.tryAdd(bytes - memory.used)) return;
     // Report a retryable error only if other requests hold more memory than this transaction needs. If they

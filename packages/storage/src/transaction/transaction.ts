@@ -43,7 +43,6 @@ import type {
   RowLoader,
   Savepoint,
   ScanRequest,
-  StatementClock,
   StoredRecord,
   Timestamp,
   Transaction,
@@ -51,7 +50,8 @@ import type {
   WriteOptions,
   Writer,
   WriteResult,
-  WriteStatement,
+  StatementOptions,
+  CommandSnapshot,
 } from '../contract/transaction.ts';
 import { mustBeUnused, findIdempotencyRecord } from './idempotency.ts';
 import type { TransactionContext } from './context.ts';
@@ -59,7 +59,6 @@ import { footprintOf, writesInto, type Footprint } from '../commit/footprint.ts'
 import { readPoints, readTotals } from './read-points.ts';
 import { readCollectionVersion } from './reader.ts';
 import { runOnShards } from './fragments.ts';
-import { RoutedInsert } from './write/routed-insert.ts';
 import { measureIndex, searchIndex } from './search.ts';
 import { TransactionState } from './state.ts';
 import { TransactionWriter } from './write/writer.ts';
@@ -68,21 +67,31 @@ import * as reader from './reader.ts';
 import type { TransactionConstraints } from '../contract/constraints.ts';
 import { validatedError } from './run.ts';
 import { BulkLoader, partOf } from './bulk/loader.ts';
-import { isSpillDue, spillStatement } from './bulk/spill.ts';
 import type { LoadOptions, RunContent } from '../contract/loader.ts';
 import { regions, sentFileBytes } from '../format/regions.ts';
 import { scanColumns } from './read-columns.ts';
 import type { ColumnPath } from '../contract/columns.ts';
+import { VisibleWrites } from './command-snapshot.ts';
+import { makeRoom } from './bulk/spill.ts';
+import { allowsBatches } from '../contract/rules.ts';
 
 /** Implements `Transaction` by delegating to the read, write and commit paths. */
 export class StoreTransaction implements Transaction {
   declare readonly locks?: TransactionLocks | undefined;
-  declare readonly schema?: TransactionSchema;
+  declare readonly schema?: TransactionSchema | undefined;
+  readonly snapshot: VisibleWrites | undefined;
   readonly #state: TransactionState;
   #writerMade: TransactionWriter | undefined;
 
-  constructor(context: TransactionContext, options: TransactionOptions) {
-    this.#state = new TransactionState(context, options);
+  /** @param state Given only for another view of an existing transaction. */
+  constructor(
+    context: TransactionContext,
+    options: TransactionOptions,
+    state?: TransactionState,
+    snapshot?: VisibleWrites,
+  ) {
+    this.#state = state ?? new TransactionState(context, options);
+    this.snapshot = snapshot;
   }
 
   get readTimestamp(): Timestamp {
@@ -115,7 +124,7 @@ export class StoreTransaction implements Transaction {
   }
 
   get code(): TransactionCode {
-    return this.#writer().code;
+    return this.writer.code;
   }
 
   get writes(): number {
@@ -126,7 +135,7 @@ export class StoreTransaction implements Transaction {
     try {
       this.#state.mustBeOpen();
       return this.#state.asOf === undefined
-        ? reader.readRecord(this.#state, collection, uuid)
+        ? reader.readRecord(this.#state, collection, uuid, this.snapshot)
         : asOf.readRecord(this.#state, collection, uuid);
     } catch (error) {
       return Promise.reject(error as Error);
@@ -140,13 +149,13 @@ export class StoreTransaction implements Transaction {
     return rejecting(() => {
       this.#state.mustBeOpen();
       return this.#state.asOf === undefined
-        ? reader.readRecords(this.#state, collection, uuids)
+        ? reader.readRecords(this.#state, collection, uuids, this.snapshot)
         : Promise.all(uuids.map((uuid) => asOf.readRecord(this.#state, collection, uuid)));
     });
   }
 
   async prefetch(collection: CollectionInfo, uuids: readonly Uuid[]): Promise<number> {
-    const records = await this.getMany(collection, uuids);
+    const records = await this.at(undefined).getMany(collection, uuids);
     return records.reduce((bytes, record) => bytes + (record?.byteLength ?? 0), 0);
   }
 
@@ -156,7 +165,7 @@ export class StoreTransaction implements Transaction {
   ): AsyncIterableIterator<StoredRecord[]> {
     this.#state.mustBeOpen();
     return this.#state.asOf === undefined
-      ? reader.scanRecords(this.#state, collection, request)
+      ? reader.scanRecords(this.#state, collection, request, this.snapshot)
       : asOf.scanRecords(this.#state, collection, request);
   }
 
@@ -164,7 +173,7 @@ export class StoreTransaction implements Transaction {
     collection: CollectionInfo,
     paths: readonly ColumnPath[],
   ): ReturnType<Transaction['scanColumns']> {
-    return scanColumns(this.#state, collection, paths);
+    return scanColumns(this.#state, collection, paths, this.snapshot);
   }
 
   scanIndex(
@@ -174,7 +183,7 @@ export class StoreTransaction implements Transaction {
     request: ScanRequest = {},
   ): AsyncIterableIterator<IndexEntry[]> {
     this.#state.mustBeOpen();
-    return reader.scanEntries(this.#state, index, range, request);
+    return reader.scanEntries(this.#state, index, range, request, this.snapshot);
   }
 
   async edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists> {
@@ -190,7 +199,7 @@ export class StoreTransaction implements Transaction {
     request: SearchRequest,
   ): AsyncIterableIterator<readonly SearchHit[]> {
     this.#state.mustBeOpen();
-    return searchIndex(this.#state, collection, index, request);
+    return searchIndex(this.#state, collection, index, request, this.snapshot);
   }
 
   measure(
@@ -199,7 +208,7 @@ export class StoreTransaction implements Transaction {
     query: Value,
   ): AsyncGenerator<void, readonly number[], void> {
     this.#state.mustBeOpen();
-    return measureIndex(this.#state, collection, index, query);
+    return measureIndex(this.#state, collection, index, query, this.snapshot);
   }
 
   runOnShards(
@@ -207,7 +216,7 @@ export class StoreTransaction implements Transaction {
     fragment: Value,
     reads: FragmentReads = {},
   ): Promise<readonly NodeRows[] | undefined> {
-    return runOnShards(this.#state, collection, fragment, reads);
+    return runOnShards(this.#state, collection, fragment, reads, this.snapshot);
   }
 
   validate(): Promise<void> | undefined {
@@ -259,7 +268,7 @@ export class StoreTransaction implements Transaction {
   async count(collection: CollectionInfo): Promise<number> {
     this.#state.mustBeOpen();
     return this.#state.asOf === undefined
-      ? reader.countRecords(this.#state, collection)
+      ? reader.countRecords(this.#state, collection, this.snapshot)
       : asOf.countRecords(this.#state, collection);
   }
 
@@ -273,35 +282,31 @@ export class StoreTransaction implements Transaction {
     document: ValueObject,
     options?: InsertOptions,
   ): Awaitable<WriteResult> {
-    if (collection.sql?.partitioning !== undefined)
-      return new RoutedInsert(this.#state, this.#writer(), collection).one(document, options);
-    return rejecting(() => this.#writer().insert(collection, document, options));
+    return rejecting(() => this.writer.insert(collection, document, options));
   }
 
   insertMany(
     collection: CollectionInfo,
     documents: readonly ValueObject[],
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
-    if (collection.sql?.partitioning !== undefined)
-      return new RoutedInsert(this.#state, this.#writer(), collection).many(documents);
-    return this.#writer().insertMany(collection, documents);
+    return this.writer.insertMany(collection, documents);
   }
 
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
-    return this.#writer().insertRows(rows);
+    return this.writer.insertRows(rows);
   }
 
   beginLoad(collection: CollectionInfo, options: LoadOptions = {}): RowLoader {
-    const writer = this.#writer();
+    const writer = this.writer;
     return new BulkLoader(
-      { state: this.#state, transaction: this, writer },
+      { state: this.#state, transaction: this.at(undefined), writer },
       writer.current(collection),
       options,
     );
   }
 
-  spill(collection: CollectionInfo): Promise<void> | undefined {
-    return isSpillDue(this.#state) ? spillStatement(this.#state, collection) : undefined;
+  spill(_collection: CollectionInfo): Promise<void> | undefined {
+    return makeRoom(this.#state);
   }
 
   async *scanRuns(
@@ -329,7 +334,7 @@ export class StoreTransaction implements Transaction {
     document: ValueObject,
     options?: PutOptions,
   ): Awaitable<WriteResult> {
-    return rejecting(() => this.#writer().put(collection, document, options));
+    return rejecting(() => this.writer.put(collection, document, options));
   }
 
   replace(
@@ -338,7 +343,7 @@ export class StoreTransaction implements Transaction {
     document: ValueObject,
     options?: WriteOptions,
   ): Awaitable<WriteResult> {
-    return rejecting(() => this.#writer().replace(collection, uuid, document, options));
+    return rejecting(() => this.writer.replace(collection, uuid, document, options));
   }
 
   update(
@@ -347,16 +352,30 @@ export class StoreTransaction implements Transaction {
     patch: ValueObject,
     options?: WriteOptions,
   ): Awaitable<WriteResult> {
-    return rejecting(() => this.#writer().update(collection, uuid, patch, options));
+    return rejecting(() => this.writer.update(collection, uuid, patch, options));
   }
 
   remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Awaitable<WriteResult> {
-    return rejecting(() => this.#writer().remove(collection, uuid, options));
+    return rejecting(() => this.writer.remove(collection, uuid, options));
   }
 
-  beginStatement(_collection: CollectionInfo, clock?: StatementClock): WriteStatement {
-    this.#state.origin.clock = clock;
-    return this.#writer().beginStatement();
+  statement<Result>(options: StatementOptions, work: () => Awaitable<Result>): Awaitable<Result> {
+    return this.writer.statement(options, work);
+  }
+
+  openSnapshot(): CommandSnapshot {
+    return new VisibleWrites(this.#state);
+  }
+
+  at(snapshot: CommandSnapshot | undefined): Transaction {
+    return snapshot === undefined ? this : new SnapshotView(this, snapshot as VisibleWrites);
+  }
+
+  canLoad(collection: CollectionInfo, hasDefaults?: boolean): boolean {
+    return (
+      collection.model !== 'timeseries' &&
+      allowsBatches(this.#state.rulesOf(collection), hasDefaults)
+    );
   }
 
   savepoint(): Savepoint {
@@ -388,7 +407,7 @@ export class StoreTransaction implements Transaction {
   }
 
   putPoints(collection: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten> {
-    return this.#writer().putPoints(collection, series);
+    return this.writer.putPoints(collection, series);
   }
 
   readPoints(
@@ -396,7 +415,7 @@ export class StoreTransaction implements Transaction {
     series: Uuid,
     range: PointRange = {},
   ): AsyncIterableIterator<Points> {
-    return readPoints(this.#state, collection, series, range);
+    return readPoints(this.#state, collection, series, range, this.snapshot);
   }
 
   readTotals(
@@ -405,14 +424,14 @@ export class StoreTransaction implements Transaction {
     range: Omit<PointRange, 'reverse'>,
     suffices: (totals: PointTotals) => boolean,
   ): AsyncIterableIterator<PointsOrTotals> {
-    return readTotals(this.#state, collection, series, range, suffices);
+    return readTotals(this.#state, collection, series, range, suffices, this.snapshot);
   }
 
   removePoints(
     collection: CollectionInfo,
     points: readonly Value[],
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
-    return this.#writer().removePoints(collection, points);
+    return this.writer.removePoints(collection, points);
   }
 
   findIdempotencyRecord(key: string): Awaitable<IdempotencyRecord | undefined> {
@@ -533,7 +552,71 @@ export class StoreTransaction implements Transaction {
     return this.readTimestamp;
   }
 
-  #writer(): TransactionWriter {
+  get writer(): TransactionWriter {
     return (this.#writerMade ??= new TransactionWriter(this.#state, this));
+  }
+}
+
+/** A transaction whose reads see a snapshot. It shares the state of the whole one, and leaves writes, locks and the end to it. */
+class SnapshotView extends StoreTransaction {
+  override readonly locks: TransactionLocks | undefined;
+  override readonly schema: TransactionSchema | undefined;
+  readonly #whole: StoreTransaction;
+
+  constructor(whole: StoreTransaction, snapshot: VisibleWrites) {
+    const state = whole.transactionState;
+    super(state.context, state.options, state, snapshot);
+    this.locks = whole.locks;
+    this.schema = whole.schema;
+    this.#whole = whole;
+  }
+
+  override get writer(): TransactionWriter {
+    return this.#whole.writer;
+  }
+
+  override at(snapshot: CommandSnapshot | undefined): Transaction {
+    return this.#whole.at(snapshot);
+  }
+
+  override lockRow(
+    collection: CollectionInfo,
+    uuid: Uuid,
+    mode: LockMode,
+    policy: WaitPolicy,
+  ): void {
+    this.#whole.lockRow(collection, uuid, mode, policy);
+  }
+
+  override lockForWrite(
+    collection: CollectionInfo,
+    uuid: Uuid,
+    intent: WriteIntent,
+  ): Awaitable<void> {
+    return this.#whole.lockForWrite(collection, uuid, intent);
+  }
+
+  override isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {
+    return this.#whole.isSkipped(collection, uuid);
+  }
+
+  override mustSeeCommitted(): void {
+    this.#whole.mustSeeCommitted();
+  }
+
+  override validate(): Promise<void> | undefined {
+    return this.#whole.validate();
+  }
+
+  override savepoint(): Savepoint {
+    return this.#whole.savepoint();
+  }
+
+  override commit(): Promise<Timestamp> {
+    return this.#whole.commit();
+  }
+
+  override rollback(): void {
+    this.#whole.rollback();
   }
 }

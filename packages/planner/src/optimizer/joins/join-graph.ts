@@ -102,7 +102,10 @@ export class JoinGraph {
   filtersOf(step: Step, before: StepSet): ReadyFilters {
     const missing = ~(before | step.bit);
     const ready = step.filters.filter(({ needs }) => (needs & missing) === 0n);
-    const nodes = ready.map(({ node }) => node);
+    // A join key, such as a cast, can fail for the rows that the table's own conditions reject.
+    const nodes = ready
+      .map(({ node }) => node)
+      .sort((a, b) => Number(this.#testsJoinKey(a)) - Number(this.#testsJoinKey(b)));
     const redundant = new Set<FilterNode>();
     const estimated: Expression[] = [];
     for (const member of step.members) {
@@ -127,6 +130,25 @@ export class JoinGraph {
         steps.flatMap(({ node, filters }) => [node, ...filters.map((filter) => filter.node)]),
       ),
     ];
+  }
+
+  /** Whether a filter only excludes the nulls of a computed operand of another comparison. */
+  #testsJoinKey({ condition: test }: FilterNode): boolean {
+    if (
+      test.type !== 'Binary' ||
+      test.operator !== '!=' ||
+      test.right.type !== 'Null' ||
+      test.left.type !== 'FunctionCall'
+    )
+      return false;
+    const key = printOf(test.left);
+    return this.nodes.some(
+      (node) =>
+        node.type === 'filter' &&
+        node.condition.type === 'Binary' &&
+        variablesOf(node.condition).size > variablesOf(test).size &&
+        [node.condition.left, node.condition.right].some((each) => printOf(each) === key),
+    );
   }
 
   #addFilter(node: FilterNode, fixed: StepSet, mayDerive: boolean): void {

@@ -200,7 +200,7 @@ class TreeBuilder {
           remove: 'Delete',
         }[node.type === 'upsert' ? 'insert' : node.operation];
         return over('ModifyTable', {
-          Operation: operation,
+          Operation: node.options.actions === undefined ? operation : 'Merge',
           'Relation Name': sqlNameOf(node.collection),
         });
       }

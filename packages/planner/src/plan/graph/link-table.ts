@@ -26,9 +26,9 @@ export function linkOf(
 ): Link | undefined {
   const [_from, _to] = columns
     .flatMap(({ name }) => foreignKeys.filter(({ column }) => column === name))
-    .map(({ column, references, moreColumns, ignoresCase, includesShardKey }) => {
+    .map(({ column, references, moreColumns, fields, includesShardKey }) => {
       const [target, referenced] = [find(references.collection), references.column ?? '_key'];
-      if (target === undefined || moreColumns || ignoresCase || includesShardKey === true)
+      if (target === undefined || moreColumns || fields || includesShardKey === true)
         return undefined;
       const isKey = referenced === '_key' || target.sql?.primaryKey?.columns.join() === referenced;
       return isKey ? { column, target, referenced } : undefined;

@@ -90,18 +90,21 @@ function finishCall(
     return callInSession(name, call.operands, call.routine.resultType, site);
   const result = invokeCall(call, context);
   if (call.routine.kind === 'set') return placeSet(result, site, location);
-  if (!context.schema.awaitedFunctions.has(name)) return result;
+  const hasEffect = context.schema.orderedFunctions.has(name);
+  if (!context.schema.awaitedFunctions.has(name) && !(hasEffect && site.nodes !== undefined))
+    return result;
   const value =
     guard === undefined
       ? result.expression
       : form('case', [guard, result.expression, literal(null)]);
   const target = context.variable();
-  mustNodes(site, `${name}()`, location).push({
+  context.placeOfCall(target, value, mustNodes(site, `${name}()`, location)).push({
     type: 'let',
     id: context.id(),
     variable: target,
     value,
     awaits: true,
+    effect: hasEffect ? 'session' : undefined,
   });
   return heldBy(variable(target), result);
 }

@@ -26,7 +26,7 @@ import {
   unified,
 } from './coerce.ts';
 import { collatedKey, collationFor, localeOf } from './collations.ts';
-import { shared, type BindContext, type Output, type Site } from '../context.ts';
+import { shared, type BindContext, type Output, type Site, type SqlSchema } from '../context.ts';
 import {
   applyOperator,
   compare,
@@ -50,6 +50,7 @@ import {
   typeOfNode,
   unqualified,
   type ModifiedType,
+  walk,
 } from '../tree.ts';
 import {
   aqlCall,
@@ -405,12 +406,13 @@ function bindBoolean({ boolop, args }: pg.BoolExpr, site: Site): Typed {
   const name = boolop!.replace('_EXPR', '');
   const operands: Typed[] = [];
   for (const node of args!) {
-    // Stored code is not called once the result is decided, on which recursive functions rely.
+    // A call is not made once the result is decided, on which recursive functions rely. A condition may compute the
+    // functions without effects in advance.
     const isLazy =
       operands.length > 0 &&
       operands.length < 50 &&
-      site.clause !== 'WHERE' &&
-      callsRoutine(node, site.context.schema);
+      (mayHaveEffect(node, site.context.schema) ||
+        (site.clause !== 'WHERE' && callsRoutine(node, site.context.schema)));
     const own = isLazy
       ? guarded(
           site,
@@ -424,6 +426,19 @@ function bindBoolean({ boolop, args }: pg.BoolExpr, site: Site): Typed {
     operands.push(mustBe(types.bool, bindExpression(node, own), name, site.context));
   }
   return name === 'NOT' ? not(operands[0]!) : connective(name === 'AND' ? 'and' : 'or', operands);
+}
+
+function mayHaveEffect(tree: pg.Node, schema: SqlSchema): boolean {
+  let found = false;
+  walk(tree, (node) => {
+    const call = nodeAs(node, 'FuncCall');
+    found ||=
+      call !== undefined &&
+      (schema.orderedFunctions.has(namesOf(call.funcname).at(-1)!) ||
+        routinesFor(call, schema).some(({ sql }) => sql!.routine!.volatility === 'volatile'));
+    return !found;
+  });
+  return found;
 }
 
 function bindBooleanTest({ arg, booltesttype }: pg.BooleanTest, site: Site): Typed {

@@ -19,7 +19,7 @@ import {
   type SystemColumn,
 } from '../context.ts';
 import { compare } from '../expressions/operators.ts';
-import { branchesOf, withPartitionColumns } from '../partitions.ts';
+import { branchesOf, withPartitionColumns, scanTable } from '../partitions.ts';
 import {
   fieldsOf,
   Scope as NameScope,
@@ -42,7 +42,6 @@ import {
   variable,
   type Typed,
 } from '../expressions/typed.ts';
-import { scanSnapshot } from '../writes/write-queries.ts';
 
 /** The place of an item in a FROM clause. */
 interface FromSite {
@@ -314,7 +313,7 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   if (collection.sql?.partitioning !== undefined) return fromPartitions(used, range, context);
   const row = context.variable(alias?.aliasname ?? name);
   return relationOf(
-    scanSnapshot(row, used, context),
+    scanTable(row, used, context),
     tableOver(collection, variable(row), name, context.schema),
     alias,
   );
@@ -333,7 +332,7 @@ function fromPartitions(
       [partition],
       context,
     );
-    return { guard, table, nodes: scanSnapshot(row, partition, context) };
+    return { guard, table, nodes: scanTable(row, partition, context) };
   });
   const { nodes, table } = parts[0]!;
   if (parts.length === 1) return relationOf(nodes, table, range.alias);
@@ -361,7 +360,7 @@ function fromSubject({ range, table, isGiven }: PolicySubject, context: BindCont
   context.reads.add(table);
   const nodes: PlanNode[] = isGiven
     ? [{ type: 'enumerate', id: context.id(), variable: row, list: variable('@1') }]
-    : scanSnapshot(row, context.using(table, ''), context);
+    : scanTable(row, context.using(table, ''), context);
   return relationOf(
     nodes,
     tableOver(table, variable(row), range.relname!, context.schema),

@@ -69,11 +69,12 @@ export function bindFunctions(
   const calls: Expression[] = [];
   let isRow = false;
   const columns = items.flatMap((item): Column[] => {
+    const { volatileCalls } = context;
     const { value, columnName, isSet } = bindItem(item, site);
     isRow ||= value.type.composite !== undefined;
     const call = isSet
       ? value
-      : items.length > 1
+      : items.length > 1 || context.volatileCalls > volatileCalls
         ? invokeCall(resolveCall('single_row', [value], context), context)
         : undefined;
     const held = call

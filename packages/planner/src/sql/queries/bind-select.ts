@@ -38,6 +38,7 @@ import {
 } from '../expressions/typed.ts';
 import { fromBody, rowOf } from './value-lists.ts';
 import { GapFilling, isGapFill } from './gap-filling.ts';
+import { hasEffect } from '../../plan/write-events.ts';
 
 /** An item of the select list, or a further expression that ORDER BY or DISTINCT ON needs. */
 interface Target {
@@ -326,17 +327,25 @@ function finish(
     isDistinct || distinctOn.includes(at) || order.some((each) => each.at === at);
   // The subqueries of the other items run only for the rows that LIMIT keeps.
   const late: PlanNode[] = [];
-  const mayWait = select.limitCount !== undefined && !hasWindowCall(select.targetList);
+  // As in PostgreSQL, their calls with effects also follow the sort, and the expansion of sets.
+  const calls: PlanNode[] = [];
+  const hasWindow = hasWindowCall(select.targetList);
   let hasSetKey = false;
   let values = targets.map((target, at) => {
+    const own: PlanNode[] = [];
+    let hasSet = false;
     const value = target.bind({
       ...given,
-      nodes: mayWait && !isKey(at) ? late : nodes,
+      nodes: hasWindow || isKey(at) ? nodes : own,
       setCall(call) {
+        hasSet = true;
         hasSetKey ||= isKey(at);
         return sets.add(call);
       },
     });
+    (!hasSet && own.some(hasEffect) ? calls : select.limitCount === undefined ? nodes : late).push(
+      ...own,
+    );
     return isKey(at) ? resolved(value, context) : value;
   });
   if (targets.length > listed.length && select.larg !== undefined)
@@ -378,8 +387,9 @@ function finish(
     );
   }
   nodes.push(...expansion);
+  if (select.limitOffset !== undefined) nodes.push(...calls.splice(0));
   addLimit(select, keys, given);
-  nodes.push(...late);
+  nodes.push(...late, ...calls);
   const outputs = listed.map(({ name }, i) => ({ name, value: values[i]! }));
   return {
     nodes,

@@ -31,9 +31,19 @@ export function bindWith(
     const isShared = (): boolean =>
       cte.ctematerialized !== 'CTEMaterializeNever' &&
       (uses ??= relationsIn(select)).get(name)! > 1;
+    // The only table of the main query is read once, and as far as that query needs it.
+    const isStreamed = (): boolean => {
+      const { fromClause = [] } = (select ?? {}) as pg.SelectStmt;
+      return (
+        clause === context.topWithClause &&
+        fromClause.length === 1 &&
+        nodeAs(fromClause[0], 'RangeVar')?.relname === name &&
+        mentions(select, name) === 1
+      );
+    };
     if ('SelectStmt' in ctequery!)
       scope.ctes.set(name, {
-        ...declareQuery(cte, { isRecursive, isShared }, visible, context),
+        ...declareQuery(cte, { isRecursive, isShared, isStreamed }, visible, context),
         query: ctequery,
       });
     else if (isRecursive)
@@ -67,7 +77,11 @@ function inOrderOfUse(all: readonly pg.CommonTableExpr[]): pg.CommonTableExpr[] 
 
 function declareQuery(
   cte: pg.CommonTableExpr,
-  { isRecursive, isShared }: { readonly isRecursive: boolean; readonly isShared: () => boolean },
+  {
+    isRecursive,
+    isShared,
+    isStreamed,
+  }: { readonly isRecursive: boolean; isShared(): boolean; isStreamed(): boolean },
   scope: Scope,
   context: BindContext,
 ): Cte {
@@ -76,10 +90,7 @@ function declareQuery(
     isRecursive
       ? bindRecursive(cte, query, scope, context)
       : renamed(context.binders.select(query, scope, context), cte, context);
-  const {
-    volatileCalls,
-    writeQueries: { length: writes },
-  } = context;
+  const { volatileCalls } = context;
   let unused: BoundSelect | undefined = bindOnce();
   const isVolatile = context.volatileCalls > volatileCalls;
   let once: (() => BoundSelect) | undefined;
@@ -91,12 +102,11 @@ function declareQuery(
         'Compute the query in a LATERAL subquery.',
         cte.location,
       );
-    // The first binding does not hide the effects of the writes that were declared after it.
-    const select = (context.writeQueries.length === writes ? unused : undefined) ?? bindOnce();
+    const select = unused ?? bindOnce();
     unused = undefined;
     // A query that groups or sorts is computed once for all references. Any other is better merged into each.
     once =
-      isVolatile || (!select.isRowByRow && context.writeQueries.length === 0 && isShared())
+      (isVolatile && !isStreamed()) || (!select.isRowByRow && isShared())
         ? materialized(select, context)
         : undefined;
     return once?.() ?? select;
@@ -106,7 +116,7 @@ function declareQuery(
 
 function declareWrite(cte: pg.CommonTableExpr, scope: Scope, context: BindContext): Cte {
   const write = context.binders.write(cte.ctequery!, scope, context);
-  const rows = addWriteQuery(write, context);
+  const query = addWriteQuery(write, context);
   const { outputs } = renamed(
     { nodes: [], outputs: write.outputs ?? [], isRowByRow: true },
     cte,
@@ -114,7 +124,8 @@ function declareWrite(cte: pg.CommonTableExpr, scope: Scope, context: BindContex
   );
   return {
     use(location) {
-      if (write.outputs !== undefined) return fromSpool([], rows, outputs, context);
+      query.isRead = true;
+      if (write.outputs !== undefined) return fromSpool([], query.node.variable, outputs, context);
       throw sqlError('0A000', `WITH query "${cte.ctename}" does not have a RETURNING clause`, {
         location,
       });

@@ -32,6 +32,7 @@ import {
   variable,
   type Typed,
 } from '../expressions/typed.ts';
+import { eachNode } from '../../plan/strategy.ts';
 
 /** The outputs that read the elements of an array. */
 export function outputsOf(row: string, like: readonly Output[]): Output[] {
@@ -122,6 +123,8 @@ export class ValuesList {
   readonly rows: readonly (readonly pg.Node[])[];
   readonly #site: Site;
   readonly #nodes: PlanNode[] = [];
+  /** Unless the list is packed: the nodes of each expression, by row and column. */
+  readonly #cells: PlanNode[][][] = [];
   readonly #packed: (PackedRows & { readonly row: Expression }) | undefined;
 
   constructor(lists: readonly pg.Node[], site: Omit<Site, 'nodes'>) {
@@ -148,7 +151,8 @@ export class ValuesList {
   /** The site of an expression in `rows`. */
   siteOf(row: number, column: number): Site {
     const packedRow = this.#packed?.row;
-    if (packedRow === undefined) return this.#site;
+    if (packedRow === undefined)
+      return { ...this.#site, nodes: ((this.#cells[row] ??= [])[column] ??= []) };
     return { ...this.#site, packedRow, guard: this.#hasShape(row, column) };
   }
 
@@ -164,13 +168,26 @@ export class ValuesList {
    */
   select(rows: readonly (readonly Typed[])[], columns?: readonly number[]): BoundSelect {
     const { context } = this.#site;
-    const nodes = this.#nodes;
+    const nodes = [...this.#nodes, ...this.#cells.flat(2)];
     const outputs = rows[0]!.map((value, i) => ({ name: `column${i + 1}`, value }));
     if (this.#packed !== undefined) {
       const values = outputs.map((_, i) => this.#chosen(rows, i, columns?.[i] ?? i));
       return fromBody([...nodes, context.return(arrayOf(values))], outputs, context);
     }
     if (rows.length === 1) return { nodes, outputs, isRowByRow: nodes.length === 0 };
+    if (eachNode(nodes).some((node) => node.type === 'let' && node.effect !== undefined)) {
+      // The calls of a row are made when it is read.
+      const name = context.variable();
+      const bodies = rows.map((row, n) => [
+        ...(this.#cells[n]?.flat() ?? []),
+        context.return(rowOf(row)),
+      ]);
+      return {
+        nodes: [{ type: 'derived', id: context.id(), variable: name, bodies }],
+        outputs: outputsOf(name, outputs),
+        isRowByRow: false,
+      };
+    }
     const isConstant = rows.every((row) => row.every(({ constant }) => constant !== undefined));
     const list = isConstant
       ? context.longLiteral(rows.map((row) => row.map(({ constant }) => constant!)))

@@ -40,7 +40,6 @@ import {
   type Typed,
 } from '../expressions/typed.ts';
 import { typeDefinedBy, typeEntryNamed } from '../user-types.ts';
-import { scanSnapshot } from '../writes/write-queries.ts';
 
 class ViewContext extends BindContext {
   readonly #host: AqlContext;
@@ -93,6 +92,7 @@ function schemaOf({ catalog, namespace }: BindInput, parser: SqlParser): SqlSche
     ),
     lacksSession: true,
     awaitedFunctions: new Set(),
+    orderedFunctions: new Set(),
     systemTable: () => undefined,
     oidOf: ({ id }) => id,
     parse: (text) => parser.parse(text)[0]!.tree,
@@ -105,7 +105,7 @@ export function viewBinder(parser: SqlParser): BindInput['bindView'] {
     const context = new ViewContext(host, parser);
     if (view.sql!.partitioning !== undefined) {
       const row = context.variable();
-      const loop = scanPartitions(row, view, undefined, context, scanSnapshot);
+      const loop = scanPartitions(row, view, undefined, context);
       for (const collection of [view, ...context.reads]) host.noteRead(collection, span);
       return [...loop, context.return(variable(row))];
     }

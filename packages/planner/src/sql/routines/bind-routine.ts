@@ -236,16 +236,15 @@ function emitCall(
     isMovable(args) &&
     used.every((each) => /^@(?!written)/.test(each));
   const target = (isFixed ? '@' : '') + context.variable(name);
-  const afterSet = [...context.afterSets].findLast(([each]) => used.includes(each))?.[1];
-  if (afterSet !== undefined) context.afterSets.set(target, afterSet);
   context.routines.add(entry);
   if (volatility === 'volatile') context.volatileCalls++;
-  (afterSet ?? (isFixed ? context.prelude : site.nodes)).push({
+  context.placeOfCall(target, value, isFixed ? context.prelude : site.nodes).push({
     type: 'let',
     id: context.id(),
     variable: target,
     value,
-    through: (values, code, caller) => code.call(call, values as readonly Value[], caller),
+    through: (values, { code }, caller) => code.call(call, values as readonly Value[], caller),
+    effect: volatility === 'volatile' ? 'code' : undefined,
     isCrossable: isCondition || volatility !== 'volatile',
   });
   return typed(variable(target), result.type, [], { location, declared: result.domain });
@@ -429,13 +428,16 @@ export function proposal(
   context: BindContext,
 ): PlanNode[] {
   const node = { type: 'let', id: context.id(), variable: name, value } as const;
-  if (!runsCode(table) || table.sql?.partitioning !== undefined) return [node];
+  if (table.columns === undefined && !runsCode(table)) return [node];
   return [
     {
       ...node,
       value: pinned(value, context),
-      through: (row, code) =>
-        andThen(code.propose(table, row as ValueObject), (changed) => changed ?? null),
+      through: (row, transaction) =>
+        andThen(
+          transaction.insert(table, row as ValueObject, { step: 'propose' }),
+          ({ after, isSkipped }) => (isSkipped === true ? null : after!.document()),
+        ),
     },
     context.filter(isNull(variable(name), false)),
   ];

@@ -1,9 +1,7 @@
-// MERGE joins its source to its target, and spools the key and the document of each write. One `modify` for each kind
-// of write then reads that spool, so all conditions and values see the table as it was before the statement.
+// MERGE joins its source to its target, and chooses an action for each row of the join. One `modify` carries them out.
 import { sqlSchemaOf } from '@themisdb/catalog';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { Expression } from '@themisdb/aql';
-import type { PlanNode } from '../../plan/node.ts';
 import type { Names } from '../scope.ts';
 import {
   arrayOf,
@@ -23,9 +21,11 @@ import { bindFrom } from '../queries/bind-from.ts';
 import { mustBe } from '../expressions/coerce.ts';
 import { nodesAs } from '../tree.ts';
 import { subqueryOf } from './write-queries.ts';
+import type { MergeAction } from '../../plan/node.ts';
+import { attributesOf } from '../../plan/write-events.ts';
 
-/** Removals come first and insertions last, so that a row can take over the unique value of another. */
-const operations = ['remove', 'update', 'replace', 'insert'] as const;
+/** In the order of their BEFORE STATEMENT triggers. */
+const operations = ['insert', 'update', 'replace', 'remove'] as const;
 const privilegesOf = { remove: 'dr', update: 'wr', replace: 'wr', insert: 'a' };
 
 interface Action {
@@ -71,20 +71,8 @@ export function bindMerge(merge: pg.MergeStmt, outer: Scope, context: BindContex
 
   const isPartitioned = target.partitions !== undefined;
   const matchedKey = attribute(isPartitioned ? '_id' : '_key');
-  // The partition of an updated row also depends on the columns that stay.
-  const matchedRow = isPartitioned
-    ? hold(
-        target.documentOf(
-          new Map(
-            target.columns.flatMap((column, i) =>
-              column.spec ? [[column, own[i]!.get()] as const] : [],
-            ),
-          ),
-        ),
-      )
-    : literal(null);
   const arms: Expression[] = [];
-  const used = new Set<Action['operation']>();
+  const used: Action[] = [];
   let isOpen = literal(true);
   for (const clause of clauses) {
     const guard = binary('&&', isOpen, isNull(attribute('_key'), !isMatched(clause)));
@@ -102,63 +90,30 @@ export function bindMerge(merge: pg.MergeStmt, outer: Scope, context: BindContex
     isOpen = hold(binary('&&', isOpen, binary('!=', applies, literal(true))));
     const action = bindAction(clause, target, { ...site, clause: 'MERGE', guard: applies }, old);
     if (action === undefined) continue;
-    used.add(action.operation);
-    arms.push(
-      applies,
-      arrayOf([literal(action.operation), matchedKey, action.document, matchedRow]),
-    );
+    used.push(action);
+    arms.push(applies, arrayOf([literal(action.operation), action.document]));
   }
   const write = hold(arms.length === 0 ? literal(null) : form('case', [...arms, literal(null)]));
-  const spool = {
-    ...subqueryOf(
-      [...nodes, context.filter(isNull(write, false)), context.return(write)],
-      false,
-      context,
-    ),
-    once: true,
-    isSpooled: true,
-    matchedKeyAt: 1,
-  };
-  const writes = operations
-    .filter((each) => used.has(each))
-    .map((operation) => {
-      const row = context.variable();
-      const [kind, key, document, before] = [0, 1, 2, 3].map((i) => element(variable(row), i));
-      const routing: PlanNode[] = [];
-      const node = target.write(
-        operation,
-        operation === 'insert' ? undefined : key,
-        operation === 'remove'
-          ? undefined
-          : target.routed(document!, routing, operation === 'insert' ? undefined : before),
-      );
-      const partitions = target.partitions?.map((each) =>
-        each.use ? { ...each, use: { ...each.use, privileges: privilegesOf[operation] } } : each,
-      );
-      return subqueryOf(
-        [
-          {
-            type: 'enumerate',
-            id: context.id(),
-            variable: row,
-            list: variable(spool.variable),
-            isSpooled: true,
-          },
-          context.filter(binary('==', kind!, literal(operation))),
-          ...routing,
-          { ...node, options: { ...node.options, isMerge: true, isDistinct: true, partitions } },
-        ],
-        true,
-        context,
-      );
-    });
-  context.writeQueries.push({
-    collection,
-    nodes: [spool, ...writes],
-    oldRows: undefined,
-    newKeys: literal([]),
+  const actions = operations.flatMap((operation): MergeAction[] => {
+    const sets = used
+      .filter((each) => each.operation === operation)
+      .map(({ document }) => attributesOf(document) ?? []);
+    const partitions = target.partitions?.map((each) =>
+      each.use ? { ...each, use: { ...each.use, privileges: privilegesOf[operation] } } : each,
+    );
+    return sets.length === 0
+      ? []
+      : [{ operation, columns: operation === 'update' ? sets.flat() : undefined, partitions }];
   });
-  return { nodes: [], outputs: undefined };
+  const node = target.write('update', hold(matchedKey), write);
+  return {
+    nodes: [
+      ...nodes,
+      context.filter(isNull(write, false)),
+      { ...node, options: { ...node.options, actions } },
+    ],
+    outputs: undefined,
+  };
 }
 
 function isMatched({ matchKind }: pg.MergeWhenClause): boolean {

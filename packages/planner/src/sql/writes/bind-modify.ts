@@ -1,7 +1,6 @@
-import { partitionTree } from '@themisdb/catalog';
 import { packedRowsOf, sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
 import type { Expression } from '../../plan/expression.ts';
-import { partitionAttribute, type PlanNode } from '../../plan/node.ts';
+import type { PlanNode } from '../../plan/node.ts';
 import { bindList } from '../expressions/bind-expression.ts';
 import { relationOf } from '../queries/bind-from.ts';
 import { bindClaimed } from '../queries/claimed-rows.ts';
@@ -10,7 +9,6 @@ import { bindCondition, bindRowSubquery } from '../expressions/bind-subquery.ts'
 import type { TableColumn } from '../collection-table.ts';
 import {
   bind,
-  parseExpression,
   type BindContext,
   type BoundSelect,
   type BoundWrite,
@@ -18,24 +16,21 @@ import {
   type Site,
 } from '../context.ts';
 import { compare, isDistinct } from '../expressions/operators.ts';
-import { scanPartitions } from '../partitions.ts';
-import { Scope as NameScope, type Names, type Table } from '../scope.ts';
+import { scanPartitions, isInPartition, scanTable } from '../partitions.ts';
+import { Scope as NameScope, type Names } from '../scope.ts';
 import { typeOfPart, withPart } from '../expressions/subscripts.ts';
 import { nodeAs, nodesAs } from '../tree.ts';
 import {
-  binary,
   constant,
   form,
   isNull,
   literal,
-  member,
   truthOf,
   typed,
   type Typed,
   variable,
 } from '../expressions/typed.ts';
 import { mustHaveOneLength, ValuesList } from '../queries/value-lists.ts';
-import { scanUnwritten } from './write-queries.ts';
 import { SetCalls } from '../queries/set-calls.ts';
 import { attributeAs } from '../expressions/attributes.ts';
 import { arbitersByTable } from './arbiters.ts';
@@ -62,7 +57,7 @@ function bindInsert(insert: pg.InsertStmt, outer: Scope, context: BindContext): 
   const { nodes, document } = bindNewRows(insert, target, target.scope);
   const node = insert.onConflictClause
     ? bindOnConflict(insert.onConflictClause, document, nodes, target)
-    : target.write('insert', undefined, target.routed(document, nodes));
+    : target.write('insert', undefined, document);
   nodes.push(node);
   // `RETURNING xmax = 0` is the usual way to tell an inserted row from an updated one.
   const get = (): Typed =>
@@ -100,7 +95,7 @@ export function bindNewRows(
     );
   if (twice !== undefined)
     throw sqlError('42701', `column "${twice.name}" specified more than once`);
-  const { nodes, values } = bindInsertSource(insert, listed, target, scope);
+  const { nodes, values, calls } = bindInsertSource(insert, listed, target, scope);
   for (const [i, { indirection }] of written.entries()) {
     if (indirection === undefined) continue;
     const [column, part] = [named[i]!, values.get(listed![i]!)];
@@ -123,6 +118,7 @@ export function bindNewRows(
   for (const column of target.columns) {
     if (insert.override === 'OVERRIDING_USER_VALUE' && column.spec?.sql?.identity !== undefined)
       values.delete(column);
+    nodes.push(...(calls?.get(column) ?? []));
     const value = values.has(column)
       ? undefined
       : target.defaultOf(column, target.site('DEFAULT', nodes));
@@ -137,7 +133,12 @@ function bindInsertSource(
   listed: readonly TableColumn[] | undefined,
   target: Target,
   scope: Scope,
-): { nodes: PlanNode[]; values: Assignments } {
+): {
+  nodes: PlanNode[];
+  values: Assignments;
+  /** The nodes of each value of a single row. As in PostgreSQL, they run among the defaults, in the order of the columns. */
+  calls?: ReadonlyMap<TableColumn, readonly PlanNode[]>;
+} {
   const { context } = target;
   const select = nodeAs(insert.selectStmt, 'SelectStmt');
   if (select === undefined) return { nodes: [], values: new Map() };
@@ -200,6 +201,16 @@ function bindInsertSource(
         : (target.defaultOf(column, list.siteOf(n, i)) ?? noDefault(column)),
     ),
   );
+  const isPlainRow =
+    sets?.nodes.length === 0 &&
+    rows[0]!.length === list.rows[0]!.length &&
+    written.every(([, column]) => target.columns.includes(column));
+  if (isPlainRow)
+    return {
+      nodes: [],
+      values: new Map(written.map(([, column], i) => [column, cells[0]![i]!])),
+      calls: new Map(written.map(([i, column]) => [column, list.siteOf(0, i).nodes!])),
+    };
   const { nodes, outputs } = list.select(
     cells,
     written.map(([i]) => i),
@@ -231,13 +242,9 @@ function bindOnConflict(
     );
   const proposed = context.variable('excluded');
   nodes.push(...proposal(proposed, document, collection, context));
-  const excluded = withGenerated(target.table(proposed, 'excluded'), target);
+  const excluded = target.table(proposed, 'excluded');
   const { partitions } = target;
-  const insert =
-    partitions === undefined
-      ? variable(proposed)
-      : context.let(typed(target.routed(variable(proposed), nodes), types.record), nodes)
-          .expression;
+  const insert = variable(proposed);
   const bodies = arbitersByTable(clause, target).map(
     ({ table: searched, keys, predicate, nullsNotDistinct, deferrable }) => {
       if (deferrable !== undefined)
@@ -251,10 +258,7 @@ function bindOnConflict(
         searched,
       );
       const body = [...existing.nodes];
-      if (partitions !== undefined)
-        body.unshift(
-          context.filter(binary('==', member(insert, partitionAttribute), literal(searched.name))),
-        );
+      if (partitions !== undefined) body.unshift(context.filter(isInPartition(insert, searched)));
       const sites = [existing, relationOf([], excluded, undefined)].map((names) =>
         target.site('ON CONFLICT', body, names),
       );
@@ -304,22 +308,6 @@ function bindOnConflict(
   };
 }
 
-/** The generated columns of a proposed row are not computed yet. */
-function withGenerated(table: Table, { columns, context }: Target): Table {
-  const scope: Scope = new NameScope(undefined, { tables: [], columns: table.columns });
-  const computed = table.columns.map((column, i) => {
-    const { generated, sql } = columns[i]?.spec ?? {};
-    if (generated === undefined || sql?.expression === undefined) return column;
-    const site = { context, scope, nodes: undefined, clause: 'a generated column' };
-    return {
-      ...column,
-      get: () =>
-        assigned(columns[i]!, bind(parseExpression(sql.expression!, context), site), context),
-    };
-  });
-  return { ...table, columns: computed };
-}
-
 export function operationOf(values: Assignments): 'update' | 'replace' {
   return [...values.keys()].some(({ rest }) => rest !== undefined) ? 'replace' : 'update';
 }
@@ -332,6 +320,8 @@ export function bindAssignments(
   const values: Assignments = new Map();
   const partial = new Set<TableColumn>();
   let row: (Typed | undefined)[] = [];
+  const first = site.nodes!.length;
+  const calls: { position: number; readonly nodes: PlanNode[] }[] = [];
   const valueOf = (node: pg.Node): Typed | undefined =>
     'SetToDefault' in node ? undefined : bind(node, site);
   for (const item of nodesAs(list, 'ResTarget')) {
@@ -384,7 +374,14 @@ export function bindAssignments(
         ? assigned(column, value, site.context)
         : (target.defaultOf(column, site) ?? noDefault(column)),
     );
+    // The columns of a multiple assignment share their nodes, so those come first.
+    calls.push({
+      position: colno === undefined ? target.columns.indexOf(column) : -1,
+      nodes: site.nodes!.splice(first),
+    });
   }
+  // As in PostgreSQL, the values are computed in the order of the columns.
+  site.nodes!.push(...calls.sort((a, b) => a.position - b.position).flatMap(({ nodes }) => nodes));
   return values;
 }
 
@@ -399,8 +396,8 @@ function bindAffected(
   context.conditions.set(range, where);
   const nodes =
     target.partitions === undefined
-      ? scanUnwritten(row, written, context)
-      : scanPartitions(row, written, range, context, scanUnwritten);
+      ? scanTable(row, written, context)
+      : scanPartitions(row, written, range, context);
   const { sorting, ...all } = bindClaimed(from, target.scope, target.context, { ...own, nodes });
   const site = target.site('WHERE', [...all.nodes], all);
   bindCondition(where, site);
@@ -422,17 +419,7 @@ function bindUpdate(update: pg.UpdateStmt, outer: Scope, context: BindContext): 
   const { row, site, others } = bindAffected(target, update.fromClause, update.whereClause);
   const values = bindAssignments(update.targetList, target, { ...site, clause: 'UPDATE' });
   const patch = target.documentOf(values, row);
-  const mayMove = partitionTree(target.collection, context.schema.catalog).some(({ sql }) =>
-    sql?.partitioning?.keys.some(({ column }) =>
-      [...values.keys()].some(({ name }) => name === (column ?? name)),
-    ),
-  );
-  const node = target.write(
-    operationOf(values),
-    target.keyOf(row),
-    mayMove ? target.routed(patch, site.nodes!, variable(row)) : patch,
-    update.fromClause === undefined,
-  );
+  const node = target.write(operationOf(values), target.keyOf(row), patch);
   return target.returning(update.returningClause, node.new, [...site.nodes!, node], others);
 }
 
@@ -443,7 +430,7 @@ function bindDelete(remove: pg.DeleteStmt, outer: Scope, context: BindContext): 
   return target.returning(
     remove.returningClause,
     row,
-    [...site.nodes!, target.write('remove', key, undefined, remove.usingClause === undefined)],
+    [...site.nodes!, target.write('remove', key, undefined)],
     others,
   );
 }

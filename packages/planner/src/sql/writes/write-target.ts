@@ -4,7 +4,6 @@ import {
   qualifiedName,
   quoteLiteral,
   sqlError,
-  types,
   unsupported,
   untyped,
   type pg,
@@ -32,7 +31,7 @@ import {
   type Scope,
   type Site,
 } from '../context.ts';
-import { leavesOf, partitionFor, routed, withPartitionColumns } from '../partitions.ts';
+import { leavesOf, withPartitionColumns } from '../partitions.ts';
 import { Scope as NameScope, type Names, type Table } from '../scope.ts';
 import {
   aqlCall,
@@ -40,7 +39,6 @@ import {
   form,
   member,
   objectOf,
-  typed,
   type Typed,
   variable,
 } from '../expressions/typed.ts';
@@ -108,24 +106,6 @@ export class Target {
 
   keyOf(row: string): Expression {
     return member(variable(row), this.partitions === undefined ? '_key' : '_id');
-  }
-
-  /** For a partitioned table, adds the destination to a new row, or to the patch of the row `old`. */
-  routed(document: Expression, nodes: PlanNode[], old?: Expression): Expression {
-    const { partitions, collection, context } = this;
-    if (partitions === undefined) return document;
-    const hold = (value: Expression): Expression =>
-      context.let(typed(value, types.record), nodes).expression;
-    const given = hold(document);
-    return routed(
-      given,
-      partitionFor(
-        old === undefined ? given : hold(aqlCall('MERGE', old, given)),
-        collection,
-        partitions,
-        context,
-      ),
-    );
   }
 
   /** Returns the loop over the table's rows, and its variable. */
@@ -259,7 +239,6 @@ export class Target {
     operation: 'insert' | 'update' | 'replace' | 'remove',
     key: Expression | undefined,
     document: Expression | undefined,
-    isDistinct = false,
   ): Extract<PlanNode, { type: 'modify' }> {
     const { context, written: collection } = this;
     const rows = {
@@ -275,7 +254,7 @@ export class Target {
       collection,
       key,
       document,
-      options: { ...writeOptions, isDistinct, partitions: this.partitions },
+      options: { ...writeOptions, partitions: this.partitions },
       ...rows,
     };
   }

@@ -114,7 +114,7 @@ async function* scanRows<Item>(
         bytes = 0;
       }
       // Small outputs are accumulated until they fill half a batch.
-      if (out.length >= run.batchRows / 2) {
+      if (out.length >= (run.isRowByRow ? 1 : run.batchRows / 2)) {
         yield out;
         out = [];
         bytes = 0;

@@ -204,21 +204,33 @@ export class RunSpools implements ValueSpools {
   }
 }
 
-/** Reads all input before it emits the first row, so that the effects of later operators cannot change it. */
-export async function* readFirst(
+/** Passes its input on, but first calls `onLong` if there are at least `rowsMin` rows. */
+export async function* lookAhead(
   input: Batches,
+  rowsMin: number,
+  onLong: () => void,
   run: Run,
   nodeId: number,
-  onCount?: (rows: number) => void,
 ): Batches {
-  const spool = new Spool(run, nodeId);
+  let spool: Spool | undefined = new Spool(run, nodeId);
+  async function* release(held: Spool): Batches {
+    await held.finish();
+    yield* held.batches();
+    held.close();
+    spool = undefined;
+  }
   try {
-    for await (const batch of input) await spool.add(batch);
-    await spool.finish();
-    onCount?.(spool.length);
-    yield* spool.batches();
+    for await (const batch of input) {
+      if (spool !== undefined && spool.length + batch.length >= rowsMin) {
+        onLong();
+        yield* release(spool);
+      }
+      if (spool === undefined) yield batch;
+      else await spool.add(batch);
+    }
+    if (spool !== undefined) yield* release(spool);
   } finally {
-    spool.close();
+    spool?.close();
   }
 }
 

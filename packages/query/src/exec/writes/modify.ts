@@ -1,33 +1,30 @@
 import {
-  andFinally,
   andThen,
   hasCode,
   isNumber,
   isThemisError,
   merge,
   orElse,
-  thenReturn,
   thresholds,
   type Awaitable,
   type Value,
   type ValueObject,
+  isArray,
 } from '@themisdb/base';
-import { tryFormatIso } from '@themisdb/protocol';
+import { tryFormatIso, splitEntityId } from '@themisdb/protocol';
 import {
-  runsCode,
   type Loader,
   type StoredRecord,
   type WriteOptions,
   type WriteResult,
+  alreadyModified,
 } from '@themisdb/storage';
-import type { CollectionInfo } from '@themisdb/catalog';
 import type { Evaluate } from '@themisdb/expression';
-import type { ModifyOptions, Expression } from '@themisdb/planner';
+import type { ModifyOptions, Expression, Effects } from '@themisdb/planner';
 import { mapRows } from '../map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
-import { destinationOf, inPartition, inPartitionOf } from './partition-writes.ts';
-import { readFirst } from '../spill/spool.ts';
-import { asSqlViolation, asStatement } from './statement-writes.ts';
+import { inPartition, inPartitionOf, type Routing } from './partition-writes.ts';
+import { asSqlViolation, affectedTwice } from './statement-writes.ts';
 import {
   changesOf,
   documentOf,
@@ -36,50 +33,33 @@ import {
   tryTarget,
   type Target,
 } from './write-target.ts';
-import { firstMatches } from './written-once.ts';
+import { lookAhead } from '../spill/spool.ts';
 
-export interface ModifyDeps {
+export interface ModifyDeps extends Routing {
+  readonly effects: Effects;
   readonly nodeId: number;
   readonly operation: 'insert' | 'update' | 'replace' | 'remove';
-  readonly collection: CollectionInfo;
   readonly key: Evaluate | undefined;
   readonly document: Evaluate | undefined;
   /** See `isPlainTarget`. */
   readonly isTargetPlain: boolean;
-  readonly options: ModifyOptions;
   /** The registers for OLD and NEW, if later operators use them. */
   readonly old: number | undefined;
   readonly new: number | undefined;
 }
 
 /**
- * INSERT, UPDATE, REPLACE and REMOVE. All input is read before the first write, so that no row sees the effect of
+ * INSERT, UPDATE, REPLACE and REMOVE. The input reads the query's snapshot, so no row sees the effect of
  * another (the Halloween problem). With `ignoreErrors`, rows whose write is rejected are skipped and counted.
  */
 export function makeModify(deps: ModifyDeps): Operator {
-  const { nodeId, collection, options } = deps;
+  const { nodeId, collection } = deps;
   const mapRow =
     collection.model === 'timeseries'
       ? undefined
       : (row: Row, run: Run) => modifyRow(row, deps, run);
-  if (options.isStatement !== true)
-    return { nodeId, mapRow, open: (input, run) => modifyRows(input, deps, run) };
-  return {
-    nodeId,
-    mapRow: mapRow && ((row, run) => modifyAsStatement(row, deps, run)),
-    open: (input, run) => asStatement(modifyRows(input, deps, run), collection, run),
-  };
+  return { nodeId, mapRow, open: (input, run) => modifyRows(input, deps, run) };
 }
-
-function modifyAsStatement(row: Row, deps: ModifyDeps, run: Run): Awaitable<Row | undefined> {
-  const { finish, close } = run.transaction.beginStatement(deps.collection, run.pausable.session);
-  return andFinally(() => andThen(modifyRow(row, deps, run), afterFinish, finish), close);
-}
-
-const afterFinish = (
-  row: Row | undefined,
-  finish: () => Awaitable<void>,
-): Awaitable<Row | undefined> => thenReturn(finish(), row);
 
 function modifyRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Row | undefined> {
   const { options } = deps;
@@ -104,18 +84,12 @@ export function isWritten(outcome: Outcome | undefined): outcome is Outcome {
 }
 
 async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
-  const { nodeId, key, options } = deps;
-  // A join can match a row several times.
-  const matches =
-    options.isStatement === true && options.isDistinct !== true && key !== undefined
-      ? firstMatches(input, key, run, nodeId)
-      : input;
   let loader = undefined as Loader | undefined;
-  const choose = (rows: number): void => {
-    if (rows >= thresholds.loadedRowsMin) loader = tryBeginLoad(deps, run);
-  };
+  const load = (): void => void (loader = beginLoad(deps, run));
   try {
-    for await (const batch of readFirst(matches, run, nodeId, choose)) {
+    for await (const batch of mayLoad(deps, run)
+      ? lookAhead(input, thresholds.loadedRowsMin, load, run, deps.nodeId)
+      : input) {
       const out = await (loader
         ? loadBatch(loader, batch, deps, run)
         : writeBatch(batch, deps, run));
@@ -130,24 +104,22 @@ async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches 
   }
 }
 
-/** A plain INSERT of SQL needs no result for each row, and its statement does not read the rows. */
-function tryBeginLoad(deps: ModifyDeps, run: Run): Loader | undefined {
-  const { collection, options } = deps;
-  const isPlain =
+/** A plain INSERT of SQL needs no result for each row, and nothing reads the rows before its end. */
+function mayLoad(deps: ModifyDeps, run: Run): boolean {
+  const { collection, options, effects } = deps;
+  return (
     deps.operation === 'insert' &&
     options.isStatement === true &&
-    options.overwriteMode === 'conflict' &&
-    !options.ignoreErrors &&
-    (deps.new ?? deps.old ?? options.isMerge) === undefined;
-  if (
-    !isPlain ||
-    runsCode(collection) ||
-    options.partitions !== undefined ||
-    collection.model === 'timeseries'
-  )
-    return undefined;
+    (deps.new ?? deps.old) === undefined &&
+    effects.writes.length === 1 &&
+    !effects.runsCode &&
+    run.transaction.canLoad(collection, true)
+  );
+}
+
+function beginLoad({ collection }: ModifyDeps, run: Run): Loader {
   return run.transaction.beginLoad(collection, {
-    isStatement: true,
+    session: run.context.session,
     avoidsLock: true,
     refusal: (error, _, written) => asSqlViolation(error, { collection, written }, run),
   });
@@ -172,9 +144,9 @@ async function writeBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Bat
   const { operation, options } = deps;
   if (
     operation === 'insert' &&
-    options.partitions === undefined &&
     options.overwriteMode === 'conflict' &&
-    !runsCode(deps.collection)
+    (deps.collection.model === 'timeseries' ||
+      run.transaction.canLoad(deps.collection, options.isStatement))
   ) {
     return insertBatch(batch, deps, run);
   }
@@ -287,6 +259,13 @@ async function finishRows(
 ): Promise<Batch> {
   const out: Batch = [];
   for (const [i, result] of results.entries()) {
+    // A join of SQL can match a point several times.
+    if (
+      'error' in result &&
+      deps.options.isStatement === true &&
+      hasCode(result.error, 'ENTITY_NOT_FOUND')
+    )
+      continue;
     if ('error' in result) ignore(result.error, deps.options, run);
     else if (isWritten(result)) out.push(finishRow(rows[i]!, result, deps, run));
   }
@@ -331,65 +310,75 @@ function writeRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
 }
 
 function writeDocument(document: Value, row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
-  if (deps.options.partitions !== undefined) return writeToPartition(document, row, deps, run);
+  const { actions } = deps.options;
+  if (actions !== undefined && isArray(document)) {
+    const { operation, partitions } = actions.find((each) => each.operation === document[0])!;
+    return writeDocument(
+      document[1]!,
+      row,
+      { ...deps, operation, options: { ...deps.options, partitions } },
+      run,
+    );
+  }
   if (deps.operation === 'insert')
     return insertOrOverwrite(documentOf(document, 'INSERT', deps), deps, run);
   return andThen(
     deps.key === undefined ? document : valueOf(deps.key, row, run),
-    writeTarget,
+    deps.options.partitions === undefined ? writeTarget : writeToPartition,
     document,
     deps,
     run,
   );
 }
 
-/** Only SQL moves a row to another partition: by a deletion and an insertion, as in PostgreSQL. */
 async function writeToPartition(
-  routed: Value,
-  row: Row,
+  named: Value,
+  document: Value,
   deps: ModifyDeps,
   run: Run,
 ): Promise<Outcome> {
-  if (deps.options.isStatement !== true) {
-    const named = deps.key === undefined ? routed : await valueOf(deps.key, row, run);
+  if (deps.options.isStatement !== true)
     return await writeTarget(
       named,
-      routed,
+      document,
       await inPartitionOf(named, clauses[deps.operation], deps, run),
       run,
     );
-  }
-  const id = deps.key && ((await valueOf(deps.key, row, run)) as string);
-  const from = id?.slice(0, id.indexOf('/'));
-  const [to = from, document] = destinationOf(routed);
-  const target = inPartition(deps, to);
-  await run.transaction.spill(target.collection);
-  if (id === undefined) return await insertOrOverwrite(document, target, run);
-  const key = id.slice(from!.length + 1);
-  if (to === from) return await writeTarget(key, document, target, run);
-  const removal = await writeTarget(
-    key,
-    null,
-    { ...inPartition(deps, from), operation: 'remove' },
-    run,
-  );
-  if ('isSkipped' in removal) return removal;
-  const [, moved] = destinationOf({ ...removal.before!.document(), ...document });
-  const insertion = await insertOrOverwrite(moved, target, run);
-  return 'skipped' in insertion || 'isSkipped' in insertion
-    ? insertion
-    : { before: removal.before, after: insertion.after };
+  const { collection, key } = splitEntityId(named as string)!;
+  return await writeTarget(key, document, inPartition(deps, collection), run);
 }
 
 const clauses = { insert: 'INSERT', update: 'UPDATE', replace: 'REPLACE', remove: 'REMOVE' };
 
 function writeTarget(key: Value, document: Value, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
-  const { operation, collection, options } = deps;
+  const { collection, options } = deps;
+  const target = mustTarget(key, collection, clauses[deps.operation]);
+  const writer =
+    options.isStatement === true
+      ? run.transaction.snapshot?.writerOf(collection, target.uuid)
+      : undefined;
+  if (writer === undefined) return writeFound(target, key, document, deps, run);
+  return andThen(writer, (found): Awaitable<Outcome> => {
+    if (found === undefined) return writeFound(target, key, document, deps, run);
+    if (found === 'nested') throw alreadyModified();
+    if (options.actions !== undefined) throw affectedTwice('MERGE');
+    return { isSkipped: true };
+  });
+}
+
+function writeFound(
+  target: Target,
+  key: Value,
+  document: Value,
+  deps: ModifyDeps,
+  run: Run,
+): Awaitable<Outcome> {
+  const { operation, collection, options, root } = deps;
   const clause = clauses[operation];
-  const target = mustTarget(key, collection, clause);
   const writeOptions = {
     ifVersion: options.ignoreRevs ? undefined : ifVersionOf(key),
     key: target.key,
+    root,
   };
   return operation === 'update' || operation === 'replace'
     ? writeChange(operation, target, changesOf(document, clause, deps), writeOptions, deps, run)
@@ -406,23 +395,25 @@ export function writeChange(
   target: Target,
   change: ValueObject,
   writeOptions: WriteOptions,
-  deps: Pick<ModifyDeps, 'collection' | 'options'>,
+  deps: Routing,
   run: Run,
 ): Awaitable<Outcome> {
   const { collection, options } = deps;
   const { versionAttribute, keepNull, mergeObjects } = options;
   if (versionAttribute !== undefined)
-    return andThen(run.transaction.get(collection, target.uuid), (current): Awaitable<Outcome> =>
-      current !== undefined && isOutdated(change, current, versionAttribute)
-        ? { skipped: true, before: current }
-        : writeChange(
-            operation,
-            target,
-            change,
-            writeOptions,
-            { collection, options: { ...options, versionAttribute: undefined } },
-            run,
-          ),
+    return andThen(
+      run.transaction.at(undefined).get(collection, target.uuid),
+      (current): Awaitable<Outcome> =>
+        current !== undefined && isOutdated(change, current, versionAttribute)
+          ? { skipped: true, before: current }
+          : writeChange(
+              operation,
+              target,
+              change,
+              writeOptions,
+              { collection, options: { ...options, versionAttribute: undefined } },
+              run,
+            ),
     );
   const writing =
     operation === 'replace'

@@ -1,23 +1,9 @@
 import { hasCode, makeObject, type ValueObject } from '@themisdb/base';
 import { duplicateKey } from '@themisdb/models';
 import { uuidOfKey } from '@themisdb/sharding';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { type CollectionInfo, partitionTree } from '@themisdb/catalog';
+import { sqlError } from '@themisdb/sql';
 import type { Run } from '../operator.ts';
-
-/** Runs the writes of an SQL statement, and then its deferred checks. See `Transaction.beginStatement`. */
-export async function* asStatement<Item>(
-  writes: AsyncIterable<Item>,
-  collection: CollectionInfo,
-  run: Run,
-): AsyncIterableIterator<Item> {
-  const statement = run.transaction.beginStatement(collection, run.context.session);
-  try {
-    yield* writes;
-    await statement.finish();
-  } finally {
-    statement.close();
-  }
-}
 
 /**
  * Words a duplicate key as PostgreSQL does, and returns any other error unchanged.
@@ -26,7 +12,7 @@ export async function* asStatement<Item>(
 export async function asSqlViolation(
   error: unknown,
   {
-    collection,
+    collection: named,
     written,
     key,
   }: { collection: CollectionInfo; written: ValueObject; key?: string | undefined },
@@ -35,6 +21,10 @@ export async function asSqlViolation(
   if (!hasCode(error, 'KEY_EXISTS', 'UNIQUE_VIOLATION')) return error;
   // The statement of a trigger has worded its own error.
   if (error.details['context'] !== undefined) return error;
+  const collection =
+    partitionTree(named, run.transaction.catalog).find(
+      ({ name }) => name === error.details['collection'],
+    ) ?? named;
   const stored = collection.indexes.find(({ name }) => name === error.details['index']);
   const { primaryKey, indexes = [] } = collection.sql ?? {};
   const declared = indexes.find(
@@ -47,7 +37,20 @@ export async function asSqlViolation(
   const before =
     key === undefined
       ? undefined
-      : await run.transaction.get(collection, uuidOfKey(collection, key));
+      : await run.transaction.at(undefined).get(collection, uuidOfKey(collection, key));
   const row = Object.assign(makeObject(), before?.document(), written);
   return duplicateKey(collection, constraint, columns, row);
+}
+
+const hints = {
+  MERGE: 'Ensure that not more than one source row matches any one target row.',
+  'ON CONFLICT DO UPDATE':
+    'Ensure that no rows proposed for insertion within the same command have duplicate constrained values.',
+};
+
+/** An SQL statement writes each row once. UPDATE and DELETE ignore further matches, but these commands refuse them. */
+export function affectedTwice(command: keyof typeof hints): Error {
+  return sqlError('21000', `${command} command cannot affect row a second time`, {
+    hint: hints[command],
+  });
 }

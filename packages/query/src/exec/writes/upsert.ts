@@ -3,6 +3,7 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { Evaluate } from '@themisdb/expression';
 import type { ModifyOptions } from '@themisdb/planner';
+import { sqlError } from '@themisdb/sql';
 import { openChain, type Chain } from '../chain.ts';
 import {
   finishRow,
@@ -14,11 +15,9 @@ import {
   type Outcome,
 } from './modify.ts';
 import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
-import { destinationOf, inPartition } from './partition-writes.ts';
-import { readFirst } from '../spill/spool.ts';
-import { asSqlViolation, asStatement } from './statement-writes.ts';
+import { asSqlViolation, affectedTwice } from './statement-writes.ts';
 import { changesOf, documentOf } from './write-target.ts';
-import { WrittenKeys } from './written-once.ts';
+import { type Routing, inPartitionOf } from './partition-writes.ts';
 
 export interface UpsertDeps {
   readonly nodeId: number;
@@ -31,8 +30,8 @@ export interface UpsertDeps {
    */
   readonly modify: Chain;
   readonly modifyKind: 'update' | 'replace';
-  /** Set for a partition of the table that the statement names. Its triggers have not seen the proposed row. */
-  readonly isRouted?: boolean;
+  /** Set for ON CONFLICT DO NOTHING. */
+  readonly onlyInserts: boolean;
   readonly options: ModifyOptions;
   /** The register for OLD, which holds the matched document while `modify` runs. */
   readonly old: number;
@@ -41,95 +40,70 @@ export interface UpsertDeps {
 
 /** UPSERT. It runs row by row, so that each row sees the inserts of earlier rows. */
 export function makeUpsert(deps: UpsertDeps): Operator {
-  const { nodeId, collection, options } = deps;
-  if (options.isStatement !== true)
-    return { nodeId, open: (input, run) => upsertRows(input, deps, run) };
-  return {
-    nodeId,
-    open: (input, run) => asStatement(upsertRows(input, deps, run), collection, run),
-  };
+  return { nodeId: deps.nodeId, open: (input, run) => upsertRows(input, deps, run) };
 }
 
 async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches {
-  const written =
-    deps.options.isStatement === true
-      ? new WrittenKeys('ON CONFLICT DO UPDATE', run, deps.nodeId)
-      : undefined;
-  let rows = 0;
-  try {
-    for await (const batch of readFirst(input, run, deps.nodeId)) {
-      const out: Batch = [];
-      for (const row of batch) {
-        const outcome = await ignoring(deps.options, run, () => upsertRow(row, deps, run, written));
-        if (isWritten(outcome)) {
-          out.push(finishRow(row, outcome, deps, run));
-          const adding =
-            'after' in outcome && written?.add(outcome.after!.read({ steps: ['_key'] }));
-          if (adding instanceof Promise) await adding;
-        }
-        const spilling = ++rows > 1 ? run.transaction.spill(deps.collection) : undefined;
-        if (spilling !== undefined) await spilling;
-        if (run.checkpoint()) await run.pause();
-      }
-      if (out.length > 0) yield out;
-      releaseReturned(run);
+  for await (const batch of input) {
+    const out: Batch = [];
+    for (const row of batch) {
+      const outcome = await ignoring(deps.options, run, () => upsertRow(row, deps, run));
+      if (isWritten(outcome)) out.push(finishRow(row, outcome, deps, run));
+      const spilling = run.transaction.spill(deps.collection);
+      if (spilling !== undefined) await spilling;
+      if (run.checkpoint()) await run.pause();
     }
-    if (rows > 1) await written?.finish();
-  } finally {
-    written?.close();
+    if (out.length > 0) yield out;
+    releaseReturned(run);
   }
 }
 
-const proposed = { isProposed: true };
-
-/** @param written For an SQL statement, the keys that it has written. */
-async function upsertRow(
-  row: Row,
-  deps: UpsertDeps,
-  run: Run,
-  written: WrittenKeys | undefined,
-): Promise<Outcome | undefined> {
-  const { collection, options } = deps;
-  if (options.partitions !== undefined) {
-    const [name, document] = destinationOf(await valueOf(deps.insert, row, run));
-    return await upsertRow(
-      row,
-      { ...inPartition(deps, name), insert: () => document, isRouted: true },
-      run,
-      written,
-    );
-  }
-  const found = (await firstResult(deps.search, row, run)) ?? null;
+async function upsertRow(row: Row, deps: UpsertDeps, run: Run): Promise<Outcome | undefined> {
+  const { transaction } = run;
+  const isSql = deps.options.isStatement === true;
+  const found = (await run.withNewestWrites(() => firstResult(deps.search, row, run))) ?? null;
   row[deps.old] = found;
   if (!isObject(found)) {
-    const document = documentOf(await valueOf(deps.insert, row, run), 'UPSERT', deps);
-    const inserting = run.transaction.insert(
-      collection,
-      document,
-      written && !deps.isRouted ? proposed : undefined,
-    );
-    if (written === undefined || !(inserting instanceof Promise)) return inserting;
-    return inserting.catch(async (error: unknown) => {
-      throw await asSqlViolation(error, { collection, written: document }, run);
-    });
+    const written = documentOf(await valueOf(deps.insert, row, run), 'UPSERT', deps);
+    if (!isSql) return await transaction.insert(deps.collection, written);
+    try {
+      return await transaction.insert(deps.collection, written, { step: 'accept' });
+    } catch (error) {
+      throw await asSqlViolation(error, { collection: deps.collection, written }, run);
+    }
   }
+  const table: Routing =
+    deps.options.partitions === undefined ? deps : await inPartitionOf(found, 'UPSERT', deps, run);
+  const { collection, root } = table;
   const key = found['_key'] as string;
+  const uuid = uuidOfKey(collection, key);
+  if (
+    isSql &&
+    !deps.onlyInserts &&
+    (await transaction.snapshot!.writerOf(collection, uuid)) !== undefined
+  )
+    throw affectedTwice('ON CONFLICT DO UPDATE');
   const result = await firstResult(deps.modify, row, run);
-  if (result === undefined) {
-    if (written !== undefined)
-      run.transaction.noteObstacle(collection, uuidOfKey(collection, key), found);
-    return undefined;
-  }
-  written?.mustNotBeRecent(key);
-  const target = { uuid: uuidOfKey(collection, key), key };
-  return writeChange(
+  if (result === undefined)
+    return void (isSql && transaction.noteObstacle(collection, uuid, found));
+  const outcome = await writeChange(
     deps.modifyKind,
-    target,
+    { uuid, key },
     changesOf(result, 'UPSERT', deps),
-    {},
-    { collection, options },
+    { root },
+    table,
     run,
   );
+  if (
+    root !== undefined &&
+    'after' in outcome &&
+    outcome.after!.read({ steps: ['_id'] }) !==
+      `${collection.name}/${outcome.after!.read({ steps: ['_key'] })}`
+  )
+    throw sqlError('0A000', 'invalid ON UPDATE specification', {
+      detail: 'The result tuple would appear in a different partition than the original tuple.',
+    });
+  return outcome;
 }
 
 async function firstResult(chain: Chain, row: Row, run: Run): Promise<Value | undefined> {

@@ -8,8 +8,9 @@ import {
   type CollectionInfo,
   type ColumnSpec,
   type SqlIndex,
+  type ForeignKeySpec,
 } from '@themisdb/catalog';
-import { fieldOfColumn, indexOfSql } from '@themisdb/storage';
+import { fieldOfColumn, indexOfSql, columnPairsOf, findColumn } from '@themisdb/storage';
 import { attributesOfField, encryptedIndex } from '@themisdb/database';
 import { columnOfAttribute } from '@themisdb/protocol';
 import { invertedClassOf, isInverted } from '../../system-catalog/tables/operator-classes.ts';
@@ -141,4 +142,16 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
 function isIndexedAsStored(column: ColumnSpec): boolean {
   const { type, isOrdered } = sqlColumnType(column);
   return isOrdered || type.enum !== undefined;
+}
+
+/** Determines the fields of the index that finds the referring rows. */
+export function compileForeignKey(draft: TableDraft, key: ForeignKeySpec): ForeignKeySpec {
+  const columns = columnPairsOf(key).map(({ column }) => findColumn(draft.columns, column));
+  const isPlain = (column: ColumnSpec | undefined): boolean =>
+    column?.sql === undefined || isIndexedAsStored(column);
+  const fieldOf = (column: ColumnSpec | undefined): string =>
+    isPlain(column)
+      ? fieldOfColumn(column!.name)
+      : `(${draft.compile(quoteIdentifier(columnOfAttribute(column!.name)), { kind: 'index expression' }).text})`;
+  return { ...key, fields: columns.every(isPlain) ? undefined : columns.map(fieldOf) };
 }

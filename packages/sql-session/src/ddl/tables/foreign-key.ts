@@ -8,7 +8,7 @@ import {
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
 import { declaredColumn, mustRelation, schemasFor, sqlTree, tableColumns } from '@themisdb/planner';
-import { columnStorage, formatType, sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import { formatType, sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { findColumn, isUniqueOn } from '@themisdb/storage';
 import type { TableDraft } from './table-draft.ts';
 import { deferrableOf } from './constraint-attributes.ts';
@@ -42,15 +42,8 @@ export function foreignKeyOf(
   columns: readonly string[],
   own: Pick<CollectionInfo, 'sql' | 'columns' | 'indexes'>,
 ): ForeignKeySpec {
-  const {
-    pktable,
-    pk_attrs,
-    fk_matchtype,
-    fk_upd_action,
-    fk_del_action,
-    fk_del_set_cols,
-    location,
-  } = constraint;
+  const { pktable, pk_attrs, fk_matchtype, fk_upd_action, fk_del_action, fk_del_set_cols } =
+    constraint;
   const invalid = (message: string): Error => sqlError('42830', message);
   const other = isOwnName(draft, pktable!) ? undefined : mustRelation(pktable!, draft.ddl.schema);
   if (other !== undefined && isTemporary(other.name) !== isTemporary(draft.schema)) {
@@ -119,18 +112,12 @@ export function foreignKeyOf(
         '42703',
         `column "${from ? referenced[i] : column}" referenced in foreign key constraint does not exist`,
       );
-    mustBeStoredAlike(name, from, to);
+    mustBeComparable(name, from, to);
     const event = /[cnd]/.test(fk_upd_action!) ? 'UPDATE' : /[nd]/.test(fk_del_action!) && 'DELETE';
     if (from.generated !== undefined && event !== false)
       throw sqlError(
         '42601',
         `invalid ON ${event} action for foreign key constraint containing generated column`,
-      );
-    if ([fk_upd_action, fk_del_action].includes('d') && from.defaultExpression !== undefined)
-      throw unsupported(
-        'SET DEFAULT with a computed default',
-        'Give the column a constant default.',
-        location,
       );
   }
   if (referenced.join() !== '_key' && !isUniqueOn(target, referenced))
@@ -139,9 +126,6 @@ export function foreignKeyOf(
     );
   if (referenced.some((each) => encryptionOf(other ?? draft, each)))
     throw unsupported('a foreign key to an encrypted column', 'Refer to the primary key.');
-  const ignoresCase = columns.flatMap((column, i) =>
-    draft.column(column).sql?.type === 'citext' ? i : [],
-  );
   const [first, ...more] = columns.map((column, i) => ({
     column: draft.column(column).name,
     references: referenced[i]!,
@@ -156,7 +140,6 @@ export function foreignKeyOf(
     ...(more.length > 0 && { moreColumns: more }),
     ...(fk_matchtype === 'f' && { isMatchFull: true }),
     ...(more.length > 0 && deleteSets && { deleteSets }),
-    ...(ignoresCase.length > 0 && { ignoresCase }),
     deferrable: deferrableOf(constraint),
     isNotValid: draft.old && constraint.skip_validation,
     onUpdate: actions[fk_upd_action!],
@@ -164,25 +147,21 @@ export function foreignKeyOf(
   };
 }
 
-/** A foreign key compares stored values. @throws 42804 */
-function mustBeStoredAlike(
+/** A foreign key converts values only within a family of types. @throws 42804 */
+export function mustBeComparable(
   constraint: string,
   from: ColumnSpec,
   to: sqlTree.ModifiedType & { readonly name: string },
 ): void {
   const own = sqlColumnType(from);
-  const family = ({ type, typmod }: sqlTree.ModifiedType): string =>
+  const family = ({ type }: sqlTree.ModifiedType): string =>
     /^int\d$/.test(type.name)
       ? 'integer'
       : type.enum !== undefined
         ? String(type.oid)
-        : type === types.varchar
+        : type === types.varchar || type === types.bpchar
           ? 'text'
-          : type === types.bpchar
-            ? `${type.name}${typmod}`
-            : type === types.numeric
-              ? columnStorage(type, typmod).column.type
-              : type.name;
+          : type.name;
   if (family(own) === family(to)) return;
   const detail = `Key columns "${from.name}" and "${to.name}" are of incompatible types: ${formatType(own.type, own.typmod)} and ${formatType(to.type, to.typmod)}.`;
   throw sqlError('42804', `foreign key constraint "${constraint}" cannot be implemented`, {

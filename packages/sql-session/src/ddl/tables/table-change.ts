@@ -1,5 +1,5 @@
 import type { Value, ValueObject } from '@themisdb/base';
-import { domainOf, sqlColumnType } from '@themisdb/models';
+import { domainOf, sqlColumnType, storedFrom } from '@themisdb/models';
 import {
   sqlNameOf,
   partitionsOf,
@@ -7,20 +7,19 @@ import {
   type ColumnSpec,
   type SqlDefinition,
 } from '@themisdb/catalog';
-import { defaultOfColumn, nextvalText, sqlTree } from '@themisdb/planner';
+import { defaultOfColumn, nextvalText, sqlTree, declaredColumn } from '@themisdb/planner';
 import { rowExpressionCompiler } from '@themisdb/query';
+import { qualifiedName, quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
 import {
-  formatType,
-  qualifiedName,
-  quoteIdentifier,
-  sqlError,
-  unsupported,
-  type pg,
-} from '@themisdb/sql';
-import { columnPairsOf, findColumn, isUniqueOn, type WriteOrigin } from '@themisdb/storage';
+  columnPairsOf,
+  findColumn,
+  isUniqueOn,
+  type WriteOrigin,
+  referencesTo,
+} from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
 import { foreignKeyName } from '../../system-catalog/names/relations.ts';
-import type { QualifiedName } from '../../system-catalog/names/stored-text.ts';
+import { type QualifiedName, castName } from '../../system-catalog/names/stored-text.ts';
 import { optionsOf, type Ddl } from '../ddl-context.ts';
 import { dependedOn, ownedSequences, viewsOn } from '../dependencies.ts';
 import { dropAll, dropForeignKeys, dropOrphans } from '../drop.ts';
@@ -34,6 +33,7 @@ import { changeProperty } from './table-properties.ts';
 import { isWidening } from './widening.ts';
 import { current, forPartitions, inherit, setBound } from './partition-draft.ts';
 import { boundCheck } from './partition-bounds.ts';
+import { mustBeComparable } from './foreign-key.ts';
 
 const { itemsOf, nodeAs, nodesAs } = sqlTree;
 
@@ -61,6 +61,8 @@ export class TableChange {
   renamed: Record<string, string> = {};
   cascades = false;
   readonly commands: pg.AlterTableCmd[] = [];
+  /** The columns whose values are converted to another type. */
+  readonly #retyped = new Set<string>();
 
   constructor(old: CollectionInfo, ddl: Ddl) {
     this.#old = old;
@@ -212,13 +214,13 @@ export class TableChange {
     const values = isVolatile ? this.#conversions : this.#constants;
     if (text !== undefined) return void values.set(column.name, this.#evaluator(text));
     // Only a session can compute this default.
-    const { type, typmod, store } = sqlColumnType(column);
+    const { type } = sqlColumnType(column);
     const query = ddl.parseStored(
-      `SELECT (${sequence === undefined ? expression : nextvalText(sequence, draft.schema)})::${formatType(type, typmod)}`,
+      `SELECT (${sequence === undefined ? expression : nextvalText(sequence, draft.schema)})::${castName(type)}`,
     );
     values.set(column.name, async () => {
       const value = (await ddl.run(query)).rows[0]![0]!;
-      return value === null || store === undefined ? value : store(value);
+      return value === null ? null : storedFrom(value, column);
     });
   }
 
@@ -259,7 +261,8 @@ export class TableChange {
         'Change the type first, and then update the rows.',
       );
     this.#conversions.set(before.name, this.#evaluator(text));
-    if (using !== undefined) this.#changed.add(before.name);
+    this.#changed.add(before.name);
+    this.#retyped.add(before.name);
   }
 
   /** Whether USING is absent, or only casts the column to its new type, as migration tools write it. */
@@ -322,6 +325,7 @@ export class TableChange {
     const conversions = [...this.#conversions].filter(([name]) =>
       columns.some((column) => column.name === name),
     );
+    const referring = await this.#suspendReferences(columns);
     const altering = ddl.collections.alter(old.name, {
       dropColumns: this.#dropped,
       renameColumns: this.renamed,
@@ -336,6 +340,11 @@ export class TableChange {
       },
     });
     await altering.catch((error: unknown) => failBuild(error, { ...old, columns, sql }));
+    for (const table of referring)
+      await ddl.collections.alter(table.name, {
+        foreignKeys: table.foreignKeys!,
+        ...(table.sql && { sql: { definition: table.sql } }),
+      });
     for (const sequence of sequences) {
       const options = this.#sequenceOptions.get(sqlNameOf(sequence));
       if (options !== undefined) await changeSequence(sequence, options, ddl);
@@ -343,6 +352,28 @@ export class TableChange {
     if (sql.partitioning !== undefined && checksDependents) await changePartitions(old, this);
     await dropOrphans(sequences, ddl);
     if (checksDependents) await this.#checkByQuery(columns, sql);
+  }
+
+  /** Drops the foreign keys to converted columns, and returns their tables. Adding the keys again validates them. */
+  async #suspendReferences(columns: readonly ColumnSpec[]): Promise<Set<CollectionInfo>> {
+    const { ddl } = this.draft;
+    const tables = new Set<CollectionInfo>();
+    if (this.#retyped.size === 0) return tables;
+    for (const { from, key } of referencesTo(ddl.session.schema.catalog(), this.#old))
+      for (const { column, references } of columnPairsOf(key)) {
+        const to = findColumn(columns, references);
+        if (
+          from.id === this.#old.id ||
+          key.name === undefined ||
+          to === undefined ||
+          !this.#retyped.has(references)
+        )
+          continue;
+        mustBeComparable(key.name, findColumn(from.columns, column)!, declaredColumn(to));
+        await dropForeignKeys(from, ({ name }) => name === key.name, ddl);
+        tables.add(from);
+      }
+    return tables;
   }
 
   /** Checks the existing rows against new domains, and against new constraints that call stored code. */

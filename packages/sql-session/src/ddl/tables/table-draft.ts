@@ -38,7 +38,7 @@ import { foreignKeyName } from '../../system-catalog/names/relations.ts';
 import { inExpression, type QualifiedName } from '../../system-catalog/names/stored-text.ts';
 import { mustBeSupported, withAttributes } from './constraint-attributes.ts';
 import { qualifiedNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
-import { compileColumn, compileIndex } from './draft-compiler.ts';
+import { compileColumn, compileIndex, compileForeignKey } from './draft-compiler.ts';
 import { addKey } from './draft-indexes.ts';
 import { foreignKeyOf } from './foreign-key.ts';
 import { defineSequence } from '../sequences/sequence-options.ts';
@@ -541,7 +541,11 @@ export class TableDraft {
     for (const { constraint, columns } of this.#pendingKeys.splice(0))
       this.foreignKeys.push(foreignKeyOf(this, constraint, columns, own));
     const fixed = withTimesFixed({ columns: this.columns, sql }, name, this.ddl);
-    return { columns: [...fixed.columns!], foreignKeys: this.foreignKeys, sql: fixed.sql! };
+    return {
+      columns: [...fixed.columns!],
+      foreignKeys: this.foreignKeys.map((key) => compileForeignKey(this, key)),
+      sql: fixed.sql!,
+    };
   }
 
   /** Leaves out the comments on dropped indexes and constraints. */

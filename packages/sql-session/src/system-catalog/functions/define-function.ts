@@ -15,6 +15,8 @@ export const definitions: RoutineDefinition[] = [];
 
 /** The names of the functions that return a promise. */
 export const awaitedFunctions: Set<string> = new Set();
+/** See `SqlSchema.orderedFunctions`. */
+export const orderedFunctions: Set<string> = new Set();
 
 type Body<Args> = (args: Args, catalog: SessionCatalog) => Value | Iterable<Value> | undefined;
 
@@ -25,6 +27,8 @@ export function define<Args = readonly Value[]>(
   body: Body<Args>,
   flags?: RoutineFlags,
 ): void {
+  if (flags?.volatility === 'volatile')
+    for (const name of names.split(' ')) orderedFunctions.add(name);
   for (const name of names.split(' '))
     definitions.push(
       defineFunction<Args>(

@@ -5,7 +5,7 @@ import { sessionFunctions } from '../functions/functions.ts';
 import { SessionCatalog, type RunningStatement } from '../session-catalog.ts';
 import { resolvedInPublic } from './stored-text.ts';
 import { systemTables } from '../tables/system-tables.ts';
-import { awaitedFunctions } from '../functions/define-function.ts';
+import { awaitedFunctions, orderedFunctions } from '../functions/define-function.ts';
 
 /** The context of a statement's routines, which is fixed when the statement starts. */
 export type StatementContext = SqlContext & { readonly catalog: SessionCatalog };
@@ -45,6 +45,7 @@ export function bindingSchema(
     setting: (name) => statement.scope.setting(name),
     functions: sessionFunctions,
     awaitedFunctions,
+    orderedFunctions,
     systemTable: (schema, name) =>
       schema === 'pg_catalog' && !name.startsWith('pg_')
         ? undefined

@@ -11,6 +11,8 @@ import {
   sqlTokens,
   type pg,
   type SqlToken,
+  type SqlType,
+  userTypeOf,
 } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { systemTables } from '../tables/system-tables.ts';
@@ -261,4 +263,9 @@ export function shapeOf(tree: unknown, locations: number[] = []): string {
     if (name === 'location' && (value as number) >= 0) locations.push(value as number);
     return /location$|list_(start|end)$/.test(name) ? undefined : value;
   });
+}
+
+/** The name of a type in a cast, which does not depend on the search path. */
+export function castName(type: SqlType): string {
+  return qualifiedName(type.name, userTypeOf(type)?.schema ?? 'pg_catalog');
 }

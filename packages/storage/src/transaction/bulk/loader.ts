@@ -22,7 +22,7 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import { columnPairsOf, deferrableOn } from '../../catalog/keys.ts';
 import type { LoadOptions, RunContent } from '../../contract/loader.ts';
 import type { StagedPart } from '../../contract/staging.ts';
-import type { CollectionRules } from '../../contract/store.ts';
+import { type CollectionRules, hasOnly, rowRuleKinds } from '../../contract/rules.ts';
 import type { EncodedRows, RowLoader, Transaction } from '../../contract/transaction.ts';
 import { setU64 } from '../../format/codec/integers.ts';
 import { PathReader } from '../../format/codec/path-reader.ts';
@@ -31,7 +31,7 @@ import { envelopeBytes, stagedEnvelope } from '../../format/envelope.ts';
 import { ownerBytes, space, tokenBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import { keyExists } from '../../commit/document.ts';
-import { storedFormOf, tryDraw } from '../write/new-row.ts';
+import { storedFormOf, tryAwaitDefaults } from '../write/new-row.ts';
 import type { TransactionState } from '../state.ts';
 import { valueTaken } from '../write/value-taken.ts';
 import type { TransactionWriter } from '../write/writer.ts';
@@ -94,19 +94,21 @@ export class BulkLoader implements RowLoader {
   #sinceBreath = 0;
 
   constructor(host: Host, collection: CollectionInfo, options: LoadOptions) {
-    const { context, view } = host.state;
-    assert(collection.model !== 'timeseries', 'points are not records');
+    const { context } = host.state;
+    assert(host.transaction.canLoad(collection, true), 'a load implements the rules of its table');
     this.#host = host;
     this.#collection = collection;
     this.#options = options;
-    this.#rules = context.rulesOf(collection, view.catalog);
+    host.state.origin.clock = options.session ?? host.state.origin.clock;
+    this.#rules = host.state.rulesOf(collection);
     this.#rows = new SortedRows(host.state, collection, collection.indexes);
     this.#writeOwner = ownerWriter(collection);
-    this.#text = options.columns && new TextRowWriter(collection, options.columns, context);
+    this.#text =
+      options.columns && new TextRowWriter(collection, options.columns, this.#rules, context);
     const isPlain =
       collection.type === 'document' &&
-      (collection.layout ?? collection.shardKey ?? this.#rules?.prepare ?? this.#rules?.encrypt) ===
-        undefined;
+      (collection.layout ?? collection.shardKey) === undefined &&
+      hasOnly(this.#rules, ['edge removal', 'foreign keys']);
     this.#json = isPlain
       ? new JsonRowWriter(this.#rows.records.out, new Map(), context.limits)
       : undefined;
@@ -115,14 +117,14 @@ export class BulkLoader implements RowLoader {
   add(given: ValueObject, line: number): Awaitable<void> {
     const { state } = this.#host;
     const collection = this.#collection;
-    const drawing = tryDraw(state, this.#rules, given);
+    const drawing = tryAwaitDefaults(state, this.#host.writer, collection, given);
     if (drawing !== undefined) return drawing.then((row) => this.add(row, line));
     const { key, uuid, document } = storedFormOf(
       state,
       collection,
       this.#rules,
       given,
-      this.#options.isStatement === true,
+      this.#options.session !== undefined,
     );
     const body = state.context.arena.encode(collection, document, key);
     const start = this.#begin();
@@ -349,8 +351,7 @@ export class BulkLoader implements RowLoader {
         if (!this.#fits) await transaction.spill(collection);
       }
     };
-    const statement = writer.beginStatement();
-    try {
+    await writer.statement({ session: this.#options.session }, async () => {
       for await (const block of this.#rows.records.sorted()) {
         entriesOfBlock(block).forEach(({ value }, i) =>
           rows.push({ line: lineOf(block, 4 * i), value }),
@@ -358,10 +359,7 @@ export class BulkLoader implements RowLoader {
         if (!this.#fits) await write();
       }
       await write();
-      await statement.finish();
-    } finally {
-      statement.close();
-    }
+    });
   }
 
   async #findTaken(layer: StagedLayer): Promise<void> {
@@ -427,11 +425,15 @@ export class BulkLoader implements RowLoader {
   async #checkReferences(): Promise<void> {
     const { state, transaction } = this.#host;
     const collection = this.#collection;
-    const { foreignKeys = [], shardKey, layout, encryption } = collection;
+    const { foreignKeys = [], shardKey, layout } = collection;
     const afterWrite = this.#rules?.afterWrite;
     if (afterWrite === undefined) return;
-    // During a key rotation, a unique value has several tokens.
-    const checksAll = encryption !== undefined;
+    const checksAll = !hasOnly(this.#rules, [
+      ...rowRuleKinds,
+      'session defaults',
+      'edge removal',
+      'foreign keys',
+    ]);
     let isFirst = true;
     const keys = foreignKeys.map((key) => {
       const names = [
@@ -467,10 +469,10 @@ export class BulkLoader implements RowLoader {
           bytes.slice(places[at + 2], places[at + 3]! - lineBytes),
         );
         const line = lineOf(block, at);
-        const check = (): Promise<void> => afterWrite(transaction, { operation: 'insert', after });
+        const check = (): Promise<void> => afterWrite(transaction, { collection, after });
         const refuse = (error: unknown): Promise<never> =>
           this.#refuse(error, line, after.document());
-        checks.push(() => state.checkEarly(check).catch(refuse));
+        checks.push(() => check().catch(refuse));
       }
       await state.runChecks(checks);
       if (keys.length === 0 && !checksAll) return;

@@ -7,6 +7,7 @@ import { RowBatch, rowFields } from '../../commit/encoded-rows.ts';
 import { findAttributes } from './find-attributes.ts';
 import { JsonRowWriter } from './json-row.ts';
 import { hasPlacedEntries } from '../../catalog/persistent-index.ts';
+import { hasOnly } from '../../contract/rules.ts';
 
 const rowsAtFirst = 1024;
 const bytesAtFirst: number = 512 * 1024;
@@ -28,7 +29,7 @@ export function takesRows(context: ShardContext, collection: CollectionInfo): bo
     collection.model !== 'timeseries' &&
     collection.layout === undefined &&
     collection.shardKey === undefined &&
-    context.rulesOf(collection) === undefined &&
+    hasOnly(context.rulesOf(collection), []) &&
     !collection.indexes.some(
       (index) =>
         hasPlacedEntries(index) ||

@@ -27,25 +27,11 @@ export function isSpillDue(state: TransactionState): boolean {
   return isFull && state.points === undefined && state.context.bulk !== undefined;
 }
 
-/** Makes room in the middle of a statement that writes to a collection. */
-export async function spillStatement(
-  state: TransactionState,
-  collection: CollectionInfo,
-): Promise<void> {
-  await spillLargest(state);
-  // The checks that wait for the end of the statement hold its rows. Only an action that could change the statement's
-  // remaining rows has to go on waiting.
-  const reached = new Set([collection]);
-  for (const table of reached)
-    for (const { from, key } of referencesTo(state.view.catalog, table)) {
-      if (![key.onDelete, key.onUpdate].some((action) => /^(cascade|set)/.test(action ?? '')))
-        continue;
-      if (from.id === collection.id) return;
-      reached.add(from);
-    }
-  await state.runChecks(
-    state.deferred?.splice(0).map((check) => () => state.checkEarly(check)) ?? [],
-  );
+/** Implements `Transaction.spill`. */
+export function makeRoom(state: TransactionState): Promise<void> | undefined {
+  const spilling = state.statement?.spillQueues(thresholds.stagedShare / 2);
+  if (!isSpillDue(state)) return spilling;
+  return spilling === undefined ? spillLargest(state) : spilling.then(() => spillLargest(state));
 }
 
 /** Spills the collection that has the most buffered records. */

@@ -2,12 +2,12 @@ import { assert, makeObject, type ValueObject } from '@themisdb/base';
 import { prefixOfValue, ringRangeOfPrefix, tokenOf, uuidOfKey } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { hasPlacedEntries } from '../../catalog/persistent-index.ts';
-import { runsCode } from '../../contract/stored-code.ts';
 import type { RowPart, Rows } from '../../contract/transaction.ts';
 import type { TransactionContext } from '../context.ts';
 import { RowBatch } from '../../commit/encoded-rows.ts';
 import { recordKeysOf } from './insert-rows.ts';
 import { tokenOfRow } from '../../commit/packed-rows.ts';
+import { hasOnly, rowRuleKinds } from '../../contract/rules.ts';
 
 /** Implements `Store.splitRows`. */
 export function splitRows(
@@ -44,8 +44,7 @@ export function splitRows(
 function areRowsIndependent(context: TransactionContext, collection: CollectionInfo): boolean {
   return (
     collection.model !== 'timeseries' &&
-    context.rulesOf(collection)?.afterWrite === undefined &&
-    !runsCode(collection) &&
+    hasOnly(context.rulesOf(collection), rowRuleKinds) &&
     !collection.indexes.some(hasPlacedEntries)
   );
 }

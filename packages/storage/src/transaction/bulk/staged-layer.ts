@@ -181,6 +181,8 @@ export class StagedLayer {
   isExclusive = false;
   /** The view since which these tables are known to be unchanged. */
   checkedFor: object | undefined;
+  /** The values that lookups have found in this layer. */
+  readonly values: WeakSet<Uint8Array> = new WeakSet();
   readonly #ring: RingFinder;
   /** For each range of the ring, the position of its area. */
   readonly #owners: readonly number[];

@@ -53,9 +53,12 @@ export async function overlaid(
   values: Values,
 ): Promise<Values> {
   const out = [...values];
-  for (const staged of await Promise.all(layers.map((layer) => getNewest(layer, keys, true))))
+  const found = await Promise.all(layers.map((layer) => getNewest(layer, keys, true)));
+  for (const [n, staged] of found.entries())
     staged.forEach((value, i) => {
-      if (value !== undefined) out[i] = isRemovalMarker(value) ? undefined : value;
+      if (value === undefined) return;
+      layers[n]?.values.add(value);
+      out[i] = isRemovalMarker(value) ? undefined : value;
     });
   return out;
 }
@@ -87,11 +90,7 @@ async function* asBlocks(
 }
 
 /** Lets a transaction read its staged layers, which lie between its snapshot and its write buffer. */
-export function withStagedReads(
-  context: TransactionContext,
-  layers: readonly StagedLayer[],
-): TransactionContext {
-  const { engine, runOnShards: _, ...rest } = context;
+export function withStagedReads(engine: Engine, layers: readonly StagedLayer[]): Engine {
   const multiGet: Engine['multiGet'] = async (keys, options) =>
     overlaid(layers, keys, await engine.multiGet(keys, options));
   const areasWith = (key: Uint8Array): AreaClient[] =>
@@ -114,17 +113,14 @@ export function withStagedReads(
     }
   }
   return {
-    ...rest,
-    engine: {
-      get: (key, options) =>
-        areasWith(key).length === 0
-          ? engine.get(key, options)
-          : Promise.resolve(multiGet([key], options)).then(([value]) => value),
-      multiGet,
-      scan: (range, options) =>
-        areasWith(range.gte!).length === 0
-          ? engine.scan(range, options)
-          : scan(range as KeyRange, options),
-    },
+    get: (key, options) =>
+      areasWith(key).length === 0
+        ? engine.get(key, options)
+        : Promise.resolve(multiGet([key], options)).then(([value]) => value),
+    multiGet,
+    scan: (range, options) =>
+      areasWith(range.gte!).length === 0
+        ? engine.scan(range, options)
+        : scan(range as KeyRange, options),
   };
 }

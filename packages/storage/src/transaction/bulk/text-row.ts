@@ -12,6 +12,7 @@ import { decodeField, fieldAt, PackedRowWriter } from '../../format/codec/packed
 import { derivedKey, encodeColumn } from '../../format/codec/row-codec.ts';
 import type { StoreLimits } from '../../format/limits.ts';
 import type { KeyMaker } from '../../commit/key-maker.ts';
+import { type RuleKind, type CollectionRules, hasOnly } from '../../contract/rules.ts';
 
 export type TextRow = Parameters<Loader['addFields']>[0];
 
@@ -34,9 +35,21 @@ interface Slot {
   readonly scale: number;
 }
 
+/** The caller supplies the defaults, and the loader runs what follows a write. */
+const implementedRules: readonly RuleKind[] = [
+  'session defaults',
+  'sequences',
+  'columns',
+  'types',
+  'not null',
+  'primary key',
+  'edge removal',
+  'foreign keys',
+];
+
 /** Transcodes the text of columns to a packed row. The bytes equal those that the general parsers lead to. */
 export class TextRowWriter {
-  /** Whether the table has rules beyond types, NOT NULL and a plain primary key, so that its rows must be decoded. */
+  /** Whether the table has other rules or keys than this writer implements, so that its rows must be decoded. */
   readonly needsRules: boolean;
   /** The UTF-8 of the last row's `_key`. */
   readonly key: ByteWriter = new ByteWriter();
@@ -49,6 +62,7 @@ export class TextRowWriter {
   constructor(
     collection: CollectionInfo,
     columns: readonly TextColumn[],
+    rules: CollectionRules | undefined,
     context: { readonly limits: StoreLimits; readonly keyMaker: KeyMaker },
   ) {
     const { layout, sql, shardKey } = collection;
@@ -74,14 +88,10 @@ export class TextRowWriter {
     const keySlots = layout!.key?.slots.map((slot) => this.#slots[slot]!);
     this.needsRules =
       sql === undefined ||
-      (sql.checks?.length ?? 0) > 0 ||
-      (collection.schema ?? collection.encryption) !== undefined ||
+      !hasOnly(rules, implementedRules) ||
       collection.type === 'edge' ||
       columns.some(({ name }) => name === '_key') ||
-      collection.columns!.some(
-        (each) =>
-          each.generated !== undefined || each.sql === undefined || each.name.startsWith('_'),
-      ) ||
+      collection.columns!.some((each) => each.sql === undefined || each.name.startsWith('_')) ||
       JSON.stringify(keySlots?.map(({ column }) => column?.name)) !==
         JSON.stringify(sql.primaryKey?.columns) ||
       keySlots?.some(

@@ -9,7 +9,7 @@ export function checkInsert(
   collection: CollectionInfo,
   given: ValueObject,
 ): void {
-  const prepared = context.rulesOf(collection)?.prepare?.(given, { operation: 'insert' }) ?? given;
+  const prepared = context.rulesOf(collection)?.prepare(given, { operation: 'insert' }) ?? given;
   const { key } = keyOfNew(() => context.keyMaker.next(), collection, prepared);
   const document = toStored(collection, prepared, key);
   context.arena.encode(collection, document, key);

@@ -8,6 +8,7 @@ import type { TransactionState } from '../state.ts';
 import { holderOf, valueTaken } from './value-taken.ts';
 import { readRecord } from '../reader.ts';
 import { deferrableOn } from '../../catalog/keys.ts';
+import { BufferedRecord } from '../../format/record.ts';
 
 /**
  * An index entry that a write puts or removes. It may be a claim, the entry that reserves a value of a unique
@@ -146,6 +147,7 @@ export function checkOwners(
     readonly changes: readonly EntryChange[];
     readonly key: string;
     readonly uuid: Uuid;
+    readonly body: Uint8Array | undefined;
   },
   recordKey: Uint8Array,
   stored: ReadonlyMap<KeyText, Uint8Array | undefined>,
@@ -196,7 +198,7 @@ export function bufferChanges(
 /** Lets a row have a duplicate under a deferrable constraint. It claims the value at the end of its statement or transaction. */
 function tryDeferClaim(
   state: TransactionState,
-  { collection: table, uuid }: { readonly collection: CollectionInfo; readonly uuid: Uuid },
+  { collection: table, uuid, body }: Parameters<typeof checkOwners>[1],
   { index }: EntryChange,
 ): boolean {
   const declared = table.state === 'hidden' ? undefined : deferrableOn(table, index);
@@ -204,7 +206,13 @@ function tryDeferClaim(
   const { name, deferrable } = declared;
   const recheck = (): Promise<void> => claimValue(state, table, uuid, declared);
   const violation = { table, written: table, name, deferrable: deferrable!, bytes: 400, recheck };
-  return state.constraints.tryDefer(violation) || state.deferred?.push(recheck) !== undefined;
+  if (state.constraints.tryDefer(violation)) return true;
+  if (state.statement?.isQueueing !== true) return false;
+  const after = new BufferedRecord(table, uuid, body!, state.cell);
+  state.statement.check(declared, { collection: table, after }, (row) =>
+    claimValue(state, row.collection, row.after!.uuid, declared),
+  );
+  return true;
 }
 
 /** Claims the value that a row has now. @throws UNIQUE_VIOLATION */
@@ -228,14 +236,14 @@ async function claimValue(
   const pending = state.writeBuffer.entries.get(text);
   const holder =
     pending === undefined
-      ? await state.context.engine.get(claim.key, { snapshot: state.snapshot() })
+      ? await state.engine.get(claim.key, { snapshot: state.snapshot() })
       : pending.value;
   if (holder === undefined) return bufferChanges(state, [claim], false);
   if (equalBytes(holder, claim.value!)) return;
   state.noteRead(text);
   (state.obstacles ??= []).push(text);
   throw (
-    state.context.rulesOf(collection, state.view.catalog)?.duplicate?.(declared, row) ??
+    state.rulesOf(collection)?.duplicate?.(declared, row) ??
     valueTaken(claim, { collection, key: row['_key'] as string }, undefined)
   );
 }

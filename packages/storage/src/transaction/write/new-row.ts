@@ -3,9 +3,10 @@ import { type ValueObject, objectFrom } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { TransactionState } from '../state.ts';
-import type { CollectionRules } from '../../contract/store.ts';
+import type { CollectionRules } from '../../contract/rules.ts';
 import type { SequenceWaiter } from '../../contract/sequences.ts';
 import { type KeyChoice, keyOfNew, toStored } from '../../commit/document.ts';
+import type { Transaction } from '../../contract/transaction.ts';
 
 /**
  * The maximum number of random keys to try when looking for one that falls on a given shard. The shard may
@@ -37,14 +38,19 @@ function generateKey(state: TransactionState, collection: CollectionInfo): strin
 /** How long a writer outside SQL waits for a transaction that alters a sequence. */
 const sequenceLockMsMax = 10_000;
 
-/** Adds the values that a new row takes from sequences. Returns undefined if it needs none. */
-export function tryDraw(
-  { context }: TransactionState,
-  rules: CollectionRules | undefined,
+/** Adds the defaults that a new row takes from sequences or from a session. Returns undefined if it needs none. */
+export function tryAwaitDefaults(
+  state: TransactionState,
+  host: Pick<Transaction, 'code'>,
+  collection: CollectionInfo,
   given: ValueObject,
 ): Promise<ValueObject> | undefined {
-  const draws = rules?.draws?.(given);
-  if (draws === undefined || draws.length === 0) return undefined;
+  const { context } = state;
+  const omitted = state.rulesOf(collection)?.awaitedDefaults?.(given);
+  if (omitted === undefined || omitted.length === 0) return undefined;
+  // A session must draw from its sequences itself, so that `currval` knows the values.
+  const hasSession =
+    state.statement?.isSql === true || omitted.some(({ sequence }) => sequence === undefined);
   const waiter: SequenceWaiter = {
     lockSession: () => context.keyMaker.next(),
     lockWait: () => ({ timeoutMs: sequenceLockMsMax }),
@@ -52,8 +58,10 @@ export function tryDraw(
   };
   return (async () => {
     const row = objectFrom(given);
-    for (const { column, sequence } of draws)
-      row[column] = await context.sequences!.next(sequence, waiter);
+    for (const { column, sequence } of omitted)
+      row[column] = await (hasSession
+        ? host.code.defaultOf({ collection, event: 'insert' }, column)
+        : context.sequences!.next(sequence!, waiter));
     return row;
   })();
 }
@@ -64,10 +72,10 @@ export function storedFormOf(
   collection: CollectionInfo,
   rules: CollectionRules | undefined,
   given: ValueObject,
-  isStatement: boolean,
+  isTyped: boolean,
 ): KeyChoice & { readonly uuid: Uuid; readonly document: ValueObject } {
   const prepared =
-    rules?.prepare?.(given, { operation: 'insert', isStatement, origin: state.origin }) ?? given;
+    rules?.prepare(given, { operation: 'insert', isTyped, origin: state.origin }) ?? given;
   const { key, isMade } = keyOfNew(() => generateKey(state, collection), collection, prepared);
   const plain = toStored(collection, prepared, key);
   const uuid = uuidOfKey(collection, key);

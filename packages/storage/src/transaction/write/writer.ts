@@ -5,14 +5,18 @@ import {
   type Awaitable,
   type Value,
   type ValueObject,
+  objectFrom,
+  perform,
+  thenReturn,
+  isThemisError,
 } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { mustBePrimary, type CollectionInfo, mustKeepShardKey } from '@themisdb/catalog';
-import { runsCode } from '../../contract/stored-code.ts';
+import { runsCode, type WriteEvent } from '../../contract/stored-code.ts';
 import { RowBatch } from '../../commit/encoded-rows.ts';
 import { insertRows, mayInsertRows } from '../bulk/insert-rows.ts';
 import type { SeriesWrite, SeriesWritten } from '../../contract/series.ts';
-import type { CollectionRules } from '../../contract/store.ts';
+import { type CollectionRules, allowsBatches, type PrepareContext } from '../../contract/rules.ts';
 import type {
   EncodedRows,
   InsertOptions,
@@ -21,12 +25,13 @@ import type {
   Transaction,
   WriteOptions,
   WriteResult,
-  WriteStatement,
+  StatementOptions,
 } from '../../contract/transaction.ts';
+import { WriteStatement } from './write-statement.ts';
 import { keyText, type KeyText } from '../../format/keys.ts';
-import { CommittedRecord, type AnyRecord } from '../../format/record.ts';
+import { CommittedRecord, type AnyRecord, BufferedRecord } from '../../format/record.ts';
 import { keyExists, mergePatch, toStored } from '../../commit/document.ts';
-import { storedFormOf, tryDraw } from './new-row.ts';
+import { storedFormOf, tryAwaitDefaults } from './new-row.ts';
 import { mustHoldSeries, mustNotHoldSeries } from '../../series/check-points.ts';
 import { StoredCode } from './stored-code.ts';
 import {
@@ -45,11 +50,9 @@ import {
 } from './index-changes.ts';
 import { PendingRecord } from '../../commit/write-buffer.ts';
 import { beingChanged } from '../../catalog/migrations.ts';
-import { ReadSet } from '../../commit/read-set.ts';
 import { readRecord } from '../reader.ts';
 import type { TransactionState } from '../state.ts';
 import { recordKeyOf } from './value-taken.ts';
-import { nestedStatement, statementOf } from './write-statement.ts';
 import {
   attempt,
   attemptLater,
@@ -120,17 +123,16 @@ const noneStored: StoredValues = new Map();
  * The writing half of a transaction, for every language and route. A write has these steps:
  *
  * 1. Fetch the entity, unless the caller has.
- * 2. Draw serial values, fire BEFORE triggers, apply the collection's rules, encode the document, and derive its index entries (a draft).
+ * 2. Compute defaults, fire BEFORE triggers, apply the collection's rules, encode the document, and derive its index entries (a draft).
  * 3. Fetch the unique values that the draft takes or frees.
  * 4. Check them, and buffer the draft.
- * 5. Check foreign keys and fire AFTER triggers, at once or at the end of the SQL statement.
+ * 5. Queue the checks of foreign keys and the AFTER triggers for the end of the `WriteStatement`.
  *
  * A write of one entity returns a promise only if a fetch has to wait, or its time slice is over.
  */
 export class TransactionWriter {
   readonly #state: TransactionState;
   readonly #transaction: Transaction;
-  #statement: WriteStatement | undefined;
 
   constructor(state: TransactionState, transaction: Transaction) {
     this.#state = state;
@@ -138,7 +140,7 @@ export class TransactionWriter {
   }
 
   get code(): StoredCode {
-    return (this.#state.code ??= new StoredCode(this.#state, this.#transaction)) as StoredCode;
+    return (this.#state.code ??= new StoredCode(this.#state, this.#transaction));
   }
 
   insert(
@@ -155,16 +157,51 @@ export class TransactionWriter {
         return this.insertMany(collection, [document], options).then(([result]) =>
           'error' in result! ? Promise.reject(result.error as Error) : result!,
         );
-      const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
-      if (rules?.complete !== undefined)
-        return this.code.insert(
-          collection,
-          rules,
-          document,
+      const rules = this.#state.rulesOf(collection);
+      if (allowsBatches(rules)) return this.#insertRow(collection, rules, options, document);
+      return this.#asRow({ collection, event: 'insert' }, () =>
+        this.#completeAndInsert(collection, document, options),
+      );
+    });
+  }
+
+  /** Inserts a row that routing or stored code has to see with its defaults. */
+  #completeAndInsert(
+    collection: CollectionInfo,
+    given: ValueObject,
+    options: InsertOptions & Pick<WriteOptions, 'isCascaded'>,
+  ): Awaitable<WriteResult> {
+    const rules = this.#state.rulesOf(collection)!;
+    return andThen(tryAwaitDefaults(this.#state, this, collection, given) ?? given, (document) => {
+      if (rules.route === undefined && !rules.runsCode)
+        return this.#insertRow(collection, rules, options, document);
+      const row = rules.complete(document, this.#contextOf('insert'));
+      // The partition refuses a value for a generated column, which `row` has lost.
+      if (rules.route !== undefined)
+        return this.#completeAndInsert(
+          this.current(rules.route(row)),
+          objectFrom({ ...row, ...document }),
           options,
-          this.#insertRow.bind(this, collection, rules, options),
         );
-      return this.#insertRow(collection, rules, options, document);
+      const { step, isCascaded } = options;
+      const admit =
+        step === 'accept'
+          ? options.admit
+          : this.#withCodeChecks({ collection, event: 'insert', isCascaded }, options.admit);
+      const apply = (final: ValueObject): Awaitable<WriteResult> =>
+        this.#insertRow(collection, rules, { step, admit }, final);
+      return perform(
+        this.code.write({
+          collection,
+          event: 'insert',
+          before: undefined,
+          old: undefined,
+          new: row,
+          step,
+          isCascaded,
+          apply,
+        }),
+      );
     });
   }
 
@@ -174,7 +211,57 @@ export class TransactionWriter {
     options: DraftOptions,
     row: ValueObject,
   ): Awaitable<WriteResult> {
-    return this.#finish(this.#draftInsert(collection, rules, row, options));
+    const draft = this.#draftInsert(collection, rules, row, options);
+    if (options.step !== 'propose') return this.#finish(draft);
+    return andThen(draft, ({ uuid, key, body }) => ({
+      uuid,
+      key,
+      after: new BufferedRecord(collection, uuid, body!, this.#state.cell),
+    }));
+  }
+
+  #withCodeChecks(write: WriteEvent, admit: InsertOptions['admit']): InsertOptions['admit'] {
+    if (!this.#state.rulesOf(write.collection)!.kinds.includes('checks by code')) return admit;
+    return async (row) => {
+      await admit?.(row);
+      await this.#state.statement!.withTriggers((triggers) => triggers.check(write, row));
+    };
+  }
+
+  #contextOf(operation: PrepareContext['operation'], before?: ValueObject): PrepareContext {
+    const { statement, origin } = this.#state;
+    return { operation, before, isTyped: statement?.isTyped, origin };
+  }
+
+  /** Runs the write of one row where it can queue actions: in the running statement, or else as one of its own. */
+  #asRow(
+    event: WriteEvent | undefined,
+    write: () => Awaitable<WriteResult>,
+  ): Awaitable<WriteResult> {
+    const { statement } = this.#state;
+    if (statement === undefined) return this.statement({}, () => this.#asRow(event, write));
+    const run = statement.isQueueing ? write : () => statement.row(write);
+    if (event === undefined || !runsCode(event.collection)) return run();
+    // The second call moves the AFTER STATEMENT triggers behind the actions of this row.
+    return andThen(andThen(statement.begin(event), run), (result) =>
+      thenReturn(statement.begin(event), result),
+    );
+  }
+
+  /** Inserts rows one after another, and returns the error of each that is refused. */
+  async #insertEach(
+    collection: CollectionInfo,
+    documents: readonly ValueObject[],
+  ): Promise<(WriteResult | RefusedRow)[]> {
+    const results = [];
+    for (const document of documents) {
+      const result = await attemptLater(async () => await this.insert(collection, document));
+      if ('error' in result && (!isThemisError(result.error) || result.error.retryable))
+        throw result.error;
+      results.push(result);
+      if (this.#state.isSliceOver()) await this.#state.pause();
+    }
+    return results;
   }
 
   async insertMany(
@@ -185,9 +272,9 @@ export class TransactionWriter {
     const collection = this.current(given);
     if (collection.model === 'timeseries' && options.isSeries !== true)
       return insertPoints(this.#state, collection, documents, this.#createSeries);
-    const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
-    if (rules?.complete !== undefined && options.isStored !== true)
-      return this.code.each(documents, (document) => this.insert(collection, document, options));
+    const rules = this.#state.rulesOf(collection);
+    if (!allowsBatches(rules, options.isStored ?? this.#state.statement?.isSql))
+      return this.statement({ reportsRows: true }, () => this.#insertEach(collection, documents));
     const draftOf = (document: ValueObject): Awaitable<Attempted> => {
       const draft = attempt(() => this.#draftInsert(collection, rules, document, options));
       return draft instanceof Promise ? attemptLater(() => draft) : draft;
@@ -202,7 +289,10 @@ export class TransactionWriter {
       if ('error' in draft) results.push(draft);
       else if (rules?.afterWrite === undefined)
         results.push(attempt(() => this.#buffer(draft, stored)));
-      else results.push(await attemptLater(() => this.#bufferWithRules(draft, stored, rules)));
+      else
+        results.push(
+          await attemptLater(async () => await this.#bufferChecked(stored, draft, rules)),
+        );
     }
     return results;
   }
@@ -236,13 +326,11 @@ export class TransactionWriter {
     return drafts;
   }
 
-  /** See `Transaction.beginStatement`. */
-  beginStatement(): WriteStatement {
-    const state = this.#state;
-    // The writes of a WITH clause belong to the enclosing statement.
-    if (state.deferred !== undefined) return nestedStatement;
-    state.deferred = [];
-    return (this.#statement ??= statementOf(state));
+  /** See `Transaction.statement`. Within a running statement, `work` becomes a part of it. */
+  statement<Result>(options: StatementOptions, work: () => Awaitable<Result>): Awaitable<Result> {
+    return this.#state.statement === undefined
+      ? new WriteStatement(this.#state, this, options).run(work)
+      : work();
   }
 
   readonly #createSeries: CreateSeries = (collection, documents) =>
@@ -316,24 +404,46 @@ export class TransactionWriter {
 
   remove(given: CollectionInfo, uuid: Uuid, options: WriteOptions = {}): Awaitable<WriteResult> {
     const collection = this.current(given);
+    const { isCascaded, root = collection } = options;
     return andThen(this.#mustRead(collection, uuid, options), (before) => {
-      const old = storedDocument(collection, before);
-      const parts = { uuid, key: old['_key'] as string, before, document: undefined, old };
-      if (runsCode(collection))
-        return this.code.write({
+      const remove = (): Awaitable<WriteResult> =>
+        this.#removeRow({ collection, uuid, before }, options);
+      return this.#state.rulesOf(collection)?.runsCode === true
+        ? this.#asRow({ collection: root, event: 'delete', isCascaded }, remove)
+        : remove();
+    });
+  }
+
+  #removeRow(
+    { collection, uuid, before }: Found,
+    { isCascaded }: WriteOptions,
+  ): Awaitable<WriteResult> {
+    const old = storedDocument(collection, before);
+    const apply = (_: ValueObject, current: AnyRecord = before): Awaitable<WriteResult> =>
+      this.#finish(
+        this.#draft('remove', collection, {
+          uuid,
+          key: old['_key'] as string,
+          before: current,
+          document: undefined,
+          old,
+        }),
+      );
+    if (this.#state.rulesOf(collection)?.runsCode === true)
+      return perform(
+        this.code.write({
           collection,
           event: 'delete',
-          isCascaded: options.isCascaded,
+          isCascaded,
           before,
           old,
           new: undefined,
-          apply: (_, current) =>
-            this.#finish(this.#draft('remove', collection, { ...parts, before: current })),
-        });
-      return andThen(this.#finish(this.#draft('remove', collection, parts)), (result) => {
-        if (collection.model === 'timeseries') removeSeries(this.#state, collection, uuid);
-        return result;
-      });
+          apply,
+        }),
+      );
+    return andThen(apply(old), (result) => {
+      if (collection.model === 'timeseries') removeSeries(this.#state, collection, uuid);
+      return result;
     });
   }
 
@@ -352,28 +462,64 @@ export class TransactionWriter {
   #rewrite(
     operation: 'replace' | 'update',
     found: Found,
-    { admit, isCascaded }: WriteOptions,
+    options: WriteOptions,
     change?: (before: ValueObject) => ValueObject,
     patch?: ValueObject,
   ): Awaitable<WriteResult> {
     const { collection, uuid, before } = found;
-    const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
+    const rules = this.#state.rulesOf(collection);
     const old = storedDocument(collection, before);
     const known = rules?.decrypt?.(old, uuid) ?? old;
     const wanted = change?.(known);
-    if (wanted === undefined || rules?.complete === undefined)
+    const { admit, isCascaded, root = collection } = options;
+    const mayMove = root.id !== collection.id && this.#state.statement?.isTyped === true;
+    if (wanted === undefined || (rules?.runsCode !== true && !mayMove))
       return this.#replaceRow(operation, found, rules, admit, old, known, wanted);
-    const row = this.code.completed(rules, operation, wanted, known);
-    return this.code.write({
+    const completed = rules!.complete(wanted, this.#contextOf(operation, known));
+    const apply = (row: ValueObject, current: AnyRecord = before): Awaitable<WriteResult> => {
+      const partition = mayMove ? this.#state.rulesOf(root)!.route!(row) : collection;
+      return partition.id === collection.id
+        ? this.#replaceRow(
+            operation,
+            found,
+            rules,
+            this.#withCodeChecks(write, admit),
+            old,
+            known,
+            row,
+            current,
+          )
+        : this.#moveTo(partition, { collection, uuid, before: current }, row, options);
+    };
+    const write = {
       collection,
       event: 'update',
       isCascaded,
       columns: patch && Object.keys(patch),
-      before,
-      old,
-      new: row,
-      apply: this.#replaceRow.bind(this, operation, found, rules, admit, old, known),
-    });
+    } as const;
+    return this.#asRow({ ...write, collection: root }, () =>
+      rules!.runsCode
+        ? perform(this.code.write({ ...write, before, old, new: completed, apply }))
+        : apply(completed),
+    );
+  }
+
+  /** Moves a row to another partition. As in PostgreSQL, a deletion and an insertion follow its BEFORE UPDATE triggers. */
+  async #moveTo(
+    partition: CollectionInfo,
+    found: Found,
+    { _key, ...row }: ValueObject,
+    options: WriteOptions,
+  ): Promise<WriteResult> {
+    const removal = await this.#removeRow(found, options);
+    if (removal.isSkipped === true) return removal;
+    const insertion = await this.#completeAndInsert(
+      this.current(partition),
+      objectFrom(row),
+      options,
+    );
+    const { uuid, key, after } = insertion;
+    return insertion.isSkipped === true ? insertion : { uuid, key, before: found.before, after };
   }
 
   /** @param known The plaintext of `old`. Without `wanted`, it is stored again as it is. */
@@ -387,15 +533,15 @@ export class TransactionWriter {
     wanted: ValueObject | undefined,
     before = found,
   ): Awaitable<WriteResult> {
-    const isStatement = this.#state.deferred !== undefined;
-    const { origin } = this.#state;
-    const prepared =
-      (wanted && rules?.prepare?.(wanted, { operation, before: known, isStatement, origin })) ??
-      wanted ??
-      known;
+    const context = this.#contextOf(operation, known);
+    const prepared = (wanted && rules?.prepare(wanted, context)) ?? wanted ?? known;
     mustKeepShardKey(collection, known, prepared);
     const key = old['_key'] as string;
-    if (isStatement && collection.sql?.primaryKey !== undefined && prepared['_key'] !== key)
+    if (
+      context.isTyped === true &&
+      collection.sql?.primaryKey !== undefined &&
+      prepared['_key'] !== key
+    )
       return this.#move({ collection, uuid, before }, prepared, rules!, admit);
     const plain = toStored(collection, prepared, key);
     const document = rules?.encrypt?.(plain, uuid) ?? plain;
@@ -418,25 +564,13 @@ export class TransactionWriter {
     const insertion = await this.#draftInsert(collection, rules, document, {});
     const { after } = this.#buffer(insertion, await this.#readStored([insertion]));
     const result = { uuid: insertion.uuid, key: insertion.key, before, after };
-    return this.#defer(rules, 'update', result);
-  }
-
-  #defer({ afterWrite }: CollectionRules, operation: Operation, result: WriteResult): WriteResult {
-    const { before, after } = result;
-    const write = {
-      operation,
-      before,
-      after,
-      isDeferred: true,
-    };
-    if (afterWrite) this.#state.deferred!.push(() => afterWrite(this.#transaction, write));
-    return result;
+    return this.#queueChecks(collection, rules, result);
   }
 
   /** Performs the reads that a draft's index entries require, and then buffers the draft. */
   #finish(draft: Awaitable<Draft>): Awaitable<WriteResult> {
     if (draft instanceof Promise) return draft.then(this.#finish.bind(this));
-    const rules = this.#state.context.rulesOf(draft.collection, this.#state.view.catalog);
+    const rules = this.#state.rulesOf(draft.collection);
     if (this.#mustPause(draft.collection, rules))
       return this.#state.pause().then(this.#finish.bind(this, draft));
     const stored =
@@ -451,7 +585,22 @@ export class TransactionWriter {
   ): Awaitable<WriteResult> =>
     rules?.afterWrite === undefined
       ? this.#buffer(draft, stored)
-      : this.#bufferWithRules(draft, stored, rules);
+      : this.#asRow(undefined, () =>
+          this.#queueChecks(draft.collection, rules, this.#buffer(draft, stored)),
+        );
+
+  #queueChecks(
+    collection: CollectionInfo,
+    { afterWrite }: CollectionRules,
+    result: WriteResult,
+  ): WriteResult {
+    const { before, after } = result;
+    if (afterWrite !== undefined)
+      this.#state.statement!.check(afterWrite, { collection, before, after }, (row) =>
+        afterWrite(this.#transaction, row),
+      );
+    return result;
+  }
 
   /**
    * Whether to yield to the event loop. Writes without rules or indexes are always fast, so the clock is
@@ -466,7 +615,6 @@ export class TransactionWriter {
     this.#state.mustBeOpen();
     if (this.#state.readOnly)
       throw themisError('BAD_REQUEST', { message: 'the transaction is read-only' });
-    if (this.#state.earlier !== undefined) this.#state.earlier = undefined;
     const current = this.#state.view.catalog.byId(given.id);
     if (this.#state.options.isReplay !== true)
       mustBePrimary(this.#state.view.catalog, current ?? given);
@@ -506,7 +654,10 @@ export class TransactionWriter {
     given: ValueObject,
     options: DraftOptions,
   ): Awaitable<Draft> {
-    const drawing = options.isStored === true ? undefined : tryDraw(this.#state, rules, given);
+    const drawing =
+      options.isStored === true
+        ? undefined
+        : tryAwaitDefaults(this.#state, this, collection, given);
     if (drawing !== undefined)
       return drawing.then((row) => this.#draftInsert(collection, rules, row, options));
     const { key, isMade, uuid, document } = storedFormOf(
@@ -514,7 +665,7 @@ export class TransactionWriter {
       collection,
       options.isStored === true ? undefined : rules,
       given,
-      this.#state.deferred !== undefined,
+      this.#state.statement?.isTyped === true,
     );
     const isKnown = options.isAbsent === true;
     const parts = { uuid, key, before: undefined, document, old: undefined, isMade, isKnown };
@@ -599,7 +750,7 @@ export class TransactionWriter {
     keys: readonly Uint8Array[],
     texts: readonly KeyText[],
   ): Awaitable<StoredValues> {
-    const { engine } = this.#state.context;
+    const { engine } = this.#state;
     return andThen(
       engine.multiGet(keys, { snapshot: this.#state.snapshot() }),
       (values): Awaitable<StoredValues> => {
@@ -628,36 +779,11 @@ export class TransactionWriter {
       }
     }
     if (keys.length === 0) return;
-    const { engine } = this.#state.context;
+    const { engine } = this.#state;
     const records = await engine.multiGet(keys, { snapshot: this.#state.snapshot() });
     records.forEach((record, i) => {
       if (record !== undefined) found.set(keyText(keys[i]!), record);
     });
-  }
-
-  async #bufferWithRules(
-    draft: Draft,
-    stored: ReadonlyMap<KeyText, Uint8Array | undefined>,
-    rules: CollectionRules,
-  ): Promise<WriteResult> {
-    const state = this.#state;
-    if (state.deferred !== undefined)
-      return this.#defer(rules, draft.operation, this.#buffer(draft, stored));
-    const savepoint = state.savepoint();
-    const { reads } = state;
-    state.reads ??= state.constraintReads ??= new ReadSet();
-    try {
-      const result = this.#buffer(draft, stored);
-      const { before, after } = result;
-      await rules.afterWrite!(this.#transaction, { operation: draft.operation, before, after });
-      return result;
-    } catch (error) {
-      savepoint.rollback();
-      throw error;
-    } finally {
-      savepoint.release();
-      state.reads = reads;
-    }
   }
 
   /** Buffers a draft. All checks come first, so a failure leaves the buffer unchanged. */

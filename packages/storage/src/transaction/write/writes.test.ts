@@ -3,7 +3,7 @@ import { hasCode, type ValueObject } from '@themisdb/base';
 import { tryUuid, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { CollectionRules, RulesFactory } from '../../contract/store.ts';
+import type { RulesFactory } from '../../contract/rules.ts';
 import type { Transaction } from '../../contract/transaction.ts';
 import { allOf, doc, idOf, plain, withStore, write } from '../../testing/test-store.ts';
 import { formatTimestamp } from '../../format/timestamp.ts';
@@ -348,25 +348,28 @@ describe('rules', () => {
    * Rules for a tree linked by `parent`. Removals cascade to children, the name 13 is rejected, and each
    * document records the operation that wrote it.
    */
-  const rules: RulesFactory = (collection, catalog): CollectionRules | undefined =>
+  const rules: RulesFactory = (collection, catalog) =>
     collection.name !== 'tree'
-      ? undefined
-      : {
-          prepare(document, { operation }) {
-            if (document['name'] === 13) throw new Error('unlucky');
-            return { ...document, operation };
+      ? []
+      : [
+          {
+            kind: 'foreign keys',
+            prepare(document, { operation }) {
+              if (document['name'] === 13) throw new Error('unlucky');
+              return { ...document, operation };
+            },
+            async afterWrite(transaction, { before, after }) {
+              if (after !== undefined) return;
+              const key = before!.read({ steps: ['_key'] });
+              const index = catalog.byId(collection.id)!.indexes[0]!;
+              const children = await allOf(
+                transaction.scanIndex(collection, index, { equal: [key] }),
+              );
+              for (const { uuid } of children) await transaction.remove(collection, uuid);
+              if (key === 'stubborn') throw new Error('stays');
+            },
           },
-          async afterWrite(transaction, { operation, before }) {
-            if (operation !== 'remove') return;
-            const key = before!.read({ steps: ['_key'] });
-            const index = catalog.byId(collection.id)!.indexes[0]!;
-            const children = await allOf(
-              transaction.scanIndex(collection, index, { equal: [key] }),
-            );
-            for (const { uuid } of children) await transaction.remove(collection, uuid);
-            if (key === 'stubborn') throw new Error('stays');
-          },
-        };
+        ];
 
   async function tree(store: OneShard): Promise<CollectionInfo> {
     const made = await store.createCollection('default', { name: 'tree' });

@@ -6,21 +6,29 @@ import {
   type ColumnSpec,
   collectionNamesOf,
 } from '@themisdb/catalog';
-import type { CollectionRules } from '@themisdb/storage';
+import type { Rule } from '@themisdb/storage';
 
-/** Lets every writer fill in the integer columns whose default is the next value of a sequence. */
-export function serialRules(table: CollectionInfo, catalog: Catalog): CollectionRules {
-  const serials = (table.columns ?? []).flatMap((spec) => {
+/** Whether the default of a column is not a row expression. */
+export function isAwaited({ sql }: ColumnSpec): boolean {
+  return sql?.needsSession === true || sql?.identity !== undefined;
+}
+
+/** Lets every writer fill in the columns whose default needs a sequence or a session. */
+export function awaitedDefaultsRule(table: CollectionInfo, catalog: Catalog): Rule | undefined {
+  const columns = (table.columns ?? []).filter(isAwaited).map((spec) => {
     const [name, schema] = sequenceOf(spec, table);
     const sequence = (name === undefined ? [] : collectionNamesOf(name, schema))
       .map((each) => catalog.find(table.namespace, each))
       .find((each) => each?.sql?.sequence !== undefined);
-    return sequence === undefined ? [] : { column: spec.name, spec, sequence };
+    return { column: spec.name, spec, sequence };
   });
-  if (serials.length === 0) return {};
+  if (columns.length === 0) return undefined;
   return {
-    draws: (row) =>
-      serials.filter(
+    kind: columns.every(({ sequence }) => sequence !== undefined)
+      ? 'sequences'
+      : 'session defaults',
+    awaitedDefaults: (row) =>
+      columns.filter(
         ({ column, spec }) =>
           !Object.hasOwn(row, column) && valueInKey(table, spec, row) === undefined,
       ),

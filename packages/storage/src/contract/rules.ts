@@ -1,0 +1,173 @@
+// The rules of a collection. They are listed once, and every writer applies the same list.
+import type { ValueObject } from '@themisdb/base';
+import type { CollectionInfo, SqlIndex, Catalog } from '@themisdb/catalog';
+import type { Uuid } from '@themisdb/protocol';
+import type { WriteOrigin, StoredRecord, Transaction } from './transaction.ts';
+
+/** The kinds of rule, in the order in which a write passes them. */
+export const ruleKinds = [
+  /** Refuses all writes, as for a view. */
+  'read only',
+  /** Passes a row on to a partition. */
+  'routing',
+  /** Defaults that only an SQL session can compute, such as the calls of stored functions. */
+  'session defaults',
+  /** Defaults that are the next value of a sequence. */
+  'sequences',
+  /** The declared columns, with their stored types and all other defaults. */
+  'columns',
+  /** The limits of SQL's types, such as the length of a `varchar`. */
+  'types',
+  'before triggers',
+  'generated columns',
+  'domains',
+  'not null',
+  /** CHECK constraints, which include the bounds of a partition. */
+  'checks',
+  /** Derives the `_key`. */
+  'primary key',
+  'json schema',
+  'edge definitions',
+  /** The checks and domains that call stored code. */
+  'checks by code',
+  'encryption',
+  /** Keeps values unique across the keys of a rotation. */
+  'key rotation',
+  'edge removal',
+  'foreign keys',
+  'after triggers',
+] as const;
+
+export type RuleKind = (typeof ruleKinds)[number];
+
+export interface PrepareContext {
+  readonly operation: 'insert' | 'replace' | 'update';
+  readonly before?: ValueObject | undefined;
+  /** Whether the values have their columns' SQL types already. Such a write may also change the primary key. */
+  readonly isTyped?: boolean | undefined;
+  readonly origin?: WriteOrigin | undefined;
+}
+
+/** A row that a statement has written. Its later writes may have changed the row again. */
+export interface WrittenRow {
+  readonly collection: CollectionInfo;
+  readonly before?: StoredRecord | undefined;
+  readonly after?: StoredRecord | undefined;
+}
+
+/** The steps that a rule can take. Those of stored code have none, because the `CodeRunner` takes them. */
+interface RuleSteps {
+  /** Returns the partition for a row that has all its columns. @throws 23514 if there is none. */
+  route?(row: ValueObject): CollectionInfo;
+  /** Lists the omitted columns whose defaults must be awaited. Without a sequence, a session computes the value. */
+  awaitedDefaults?(
+    document: ValueObject,
+  ): readonly { readonly column: string; readonly sequence?: CollectionInfo | undefined }[];
+  /**
+   * Encrypts attributes of a document that is about to be stored. Index entries are derived from the
+   * result. Apart from using random numbers, this must be a pure function.
+   */
+  encrypt?(document: ValueObject, uuid: Uuid): ValueObject;
+  /** Reverses `encrypt`, so that an update can be applied to the plaintext. */
+  decrypt?(stored: ValueObject, uuid: Uuid): ValueObject;
+  /** Returns the error for a row that violates a deferrable unique constraint. */
+  duplicate?(constraint: SqlIndex, row: ValueObject): Error;
+  /** Runs at the end of the statement. It reads related entities, serializably, and may write more. */
+  afterWrite?(transaction: Transaction, row: WrittenRow): Promise<void>;
+}
+
+export interface Rule extends RuleSteps {
+  readonly kind: RuleKind;
+  /**
+   * Validates or completes the result of the earlier rules; `given` is the input of the first. Apart from using the
+   * time and random numbers, this must be a pure function. The rule `columns` returns a copy, which later ones may change.
+   */
+  prepare?(row: ValueObject, context: PrepareContext, given: ValueObject): ValueObject;
+}
+
+/** Lists the rules of a collection, in any order. It is called once for each version of the catalog. */
+export type RulesFactory = (collection: CollectionInfo, catalog: Catalog) => readonly Rule[];
+
+type Prepare = (document: ValueObject, context: PrepareContext) => ValueObject;
+
+/** The rules of a collection, with the steps of each sort chained in their order. */
+export interface CollectionRules extends RuleSteps {
+  readonly kinds: readonly RuleKind[];
+  readonly runsCode: boolean;
+  /** Applies the rules that precede the BEFORE triggers. */
+  readonly complete: Prepare;
+  /** Applies those and the following ones, up to encryption. */
+  readonly prepare: Prepare;
+}
+
+const positionOf = ({ kind }: Rule): number => ruleKinds.indexOf(kind);
+const codeKinds: readonly RuleKind[] = ['before triggers', 'checks by code', 'after triggers'];
+
+/** Returns undefined for an empty list. */
+export function compileRules(list: readonly Rule[]): CollectionRules | undefined {
+  if (list.length === 0) return undefined;
+  const rules = list.toSorted((a, b) => positionOf(a) - positionOf(b));
+  const kinds = rules.map(({ kind }) => kind);
+  const afterWrites = rules.flatMap(({ afterWrite }) => afterWrite ?? []);
+  return {
+    ...rules.reduce<RuleSteps>((steps, rule) => Object.assign(steps, rule), {}),
+    ...(afterWrites.length > 1 && {
+      async afterWrite(transaction, row) {
+        for (const step of afterWrites) await step(transaction, row);
+      },
+    }),
+    kinds,
+    runsCode: kinds.some((kind) => codeKinds.includes(kind)),
+    complete: chain(
+      rules.filter((rule) => positionOf(rule) < ruleKinds.indexOf('before triggers')),
+    ),
+    prepare: chain(rules),
+  };
+}
+
+function chain(rules: readonly Rule[]): Prepare {
+  const steps = rules.flatMap(({ prepare }) => prepare ?? []);
+  return (given, context) => {
+    let row = given;
+    for (let i = 0; i < steps.length; i++) row = steps[i]!(row, context, given);
+    return row;
+  };
+}
+
+/** The test of every fast writer: it names the rules that it implements, and so declines a kind that is added later. */
+export function hasOnly(
+  rules: CollectionRules | undefined,
+  implemented: readonly RuleKind[],
+): boolean {
+  return rules === undefined || rules.kinds.every((kind) => implemented.includes(kind));
+}
+
+/** The rules that neither read nor write other rows. */
+export const rowRuleKinds: readonly RuleKind[] = [
+  'sequences',
+  'columns',
+  'types',
+  'generated columns',
+  'domains',
+  'not null',
+  'checks',
+  'primary key',
+  'json schema',
+  'edge definitions',
+  'encryption',
+];
+
+const batchKinds: readonly RuleKind[] = [
+  ...rowRuleKinds,
+  'key rotation',
+  'edge removal',
+  'foreign keys',
+];
+
+/**
+ * Whether all rows of an insert can be computed before the first is written, as a batch or a load does.
+ * @param hasDefaults Whether the caller supplies the defaults that need a session.
+ */
+export function allowsBatches(rules: CollectionRules | undefined, hasDefaults = false): boolean {
+  return hasOnly(rules, hasDefaults ? [...batchKinds, 'session defaults'] : batchKinds);
+}

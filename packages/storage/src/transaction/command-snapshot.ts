@@ -1,0 +1,121 @@
+import { noItems, type Awaitable, andThen } from '@themisdb/base';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { Uuid } from '@themisdb/protocol';
+import type { Pending, PendingMap, PendingRecord, PendingEntry } from '../commit/write-buffer.ts';
+import { SortedTexts } from '../mvcc/sorted-texts.ts';
+import { type KeyText, keyText } from '../format/keys.ts';
+import type { CommandSnapshot } from '../contract/transaction.ts';
+import type { StagedLayer } from './bulk/staged-layer.ts';
+import type { PendingPoints } from '../series/pending-points.ts';
+import type { TransactionContext } from './context.ts';
+import type { TransactionState } from './state.ts';
+import { withStagedReads } from './bulk/staged-reads.ts';
+import { readRecord } from './reader.ts';
+
+/** The buffered items of one sort that a snapshot sees. */
+class VisibleItems<Item extends Pending> {
+  readonly #buffered: PendingMap<Item>;
+  readonly #last: number;
+  /** The visible versions that have left the buffer, each with the command that has last written its key. */
+  #evicted: SortedTexts<{ readonly version: Item; command: number }> | undefined;
+
+  constructor(buffered: PendingMap<Item>, last: number) {
+    this.#buffered = buffered;
+    this.#last = last;
+  }
+
+  get(text: KeyText): Item | undefined {
+    return this.#buffered.get(text)?.versionAt(this.#last) ?? this.#evicted?.get(text)?.version;
+  }
+
+  /** The items of [gte, lt), in key order. */
+  slice(gte: KeyText, lt: KeyText): Item[] {
+    const items = this.#buffered.slice(gte, lt).flatMap((item) => item.versionAt(this.#last) ?? []);
+    const evicted = this.#evicted?.slice(gte, lt).map(({ version }) => version) ?? noItems;
+    if (evicted.length === 0) return items;
+    // A rollback can have put an evicted version back.
+    return [...new Set([...items, ...evicted])].sort((a, b) => (a.text < b.text ? -1 : 1));
+  }
+
+  /** The command that has last written a key, unless only a layer knows it. */
+  commandOf(text: KeyText): number | undefined {
+    return (this.#buffered.get(text) ?? this.#evicted?.get(text))?.command;
+  }
+
+  keep(items: readonly Item[]): void {
+    for (const { text, command } of items) {
+      const version = this.get(text);
+      if (version !== undefined)
+        (this.#evicted ??= new SortedTexts()).set(text, { version, command });
+    }
+  }
+}
+
+/**
+ * Implements `CommandSnapshot`. A read through it sees the committed data, then `layers`, and then `records` and `entries`.
+ *
+ * Invariants:
+ * V1. A write that is made while the snapshot is open has a higher number than `last`.
+ * V2. The buffer keeps a replaced version for as long as an open snapshot sees it.
+ * V3. A layer that an open snapshot sees is not extended. Later layers are hidden as a whole, so the visible versions that
+ *     go into them stay in memory. They were all in the buffer at once, which bounds their size.
+ */
+export class VisibleWrites implements CommandSnapshot {
+  /** The number of the last visible command. The snapshot's own statement has the next. */
+  readonly last: number;
+  readonly records: VisibleItems<PendingRecord>;
+  readonly entries: VisibleItems<PendingEntry>;
+  readonly layers: readonly StagedLayer[];
+  readonly counts: ReadonlyMap<number, number>;
+  readonly points: PendingPoints | undefined;
+  readonly engine: TransactionContext['engine'];
+  readonly #state: TransactionState;
+  /** The collections in whose later layers a nested statement has changed rows. */
+  #stagedByNested: Set<number> | undefined;
+
+  constructor(state: TransactionState) {
+    // This numbers the rows of a bulk insert, so it must come first.
+    const { records, entries } = state.writeBuffer;
+    this.#state = state;
+    this.last = state.lastCommand;
+    this.records = new VisibleItems(records, this.last);
+    this.entries = new VisibleItems(entries, this.last);
+    this.layers = state.layers?.slice() ?? noItems;
+    this.counts = new Map(state.counts);
+    this.points = state.points?.copy();
+    this.engine = state.hasLayers
+      ? withStagedReads(state.context.engine, this.layers)
+      : state.context.engine;
+    state.snapshots = [...state.snapshots, this];
+  }
+
+  /** Establishes V3 for writes that are about to leave the buffer. */
+  keep(records: readonly PendingRecord[], entries: readonly PendingEntry[]): void {
+    this.records.keep(records);
+    this.entries.keep(entries);
+    for (const { command, committed } of records)
+      if (command > this.last + 1 && committed !== undefined)
+        (this.#stagedByNested ??= new Set()).add(committed.collection.id);
+  }
+
+  writerOf(collection: CollectionInfo, uuid: Uuid): Awaitable<'own' | 'nested' | undefined> {
+    const state = this.#state;
+    const command = this.records.commandOf(keyText(state.recordKey(collection, uuid)));
+    if (command !== undefined)
+      return command <= this.last ? undefined : command === this.last + 1 ? 'own' : 'nested';
+    const later = state.layers
+      ?.slice(this.layers.length)
+      .filter(({ collectionId }) => collectionId === collection.id);
+    if (later === undefined || later.length === 0) return undefined;
+    return andThen(readRecord(state, collection, uuid), (record) => {
+      if (record !== undefined && !later.some((layer) => layer.values.has(record.bytes)))
+        return undefined;
+      // A layer does not tell its writers apart. In doubt, the answer is the one that fails the statement.
+      return this.#stagedByNested?.has(collection.id) === true ? 'nested' : 'own';
+    });
+  }
+
+  close(): void {
+    this.#state.snapshots = this.#state.snapshots.filter((each) => each !== this);
+  }
+}

@@ -181,6 +181,7 @@ export class TransactionBlock implements ConstraintModes {
     this.#begun = {
       transaction,
       isReadCommitted: false,
+      isReadOnly: transaction.readOnly,
       slot: undefined,
       deadlineMs: Infinity,
       lockBytes: 0,

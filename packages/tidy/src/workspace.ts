@@ -12,19 +12,29 @@ export interface Manifest {
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
-export function readJson(path: string): unknown {
-  return JSON.parse(readFileSync(join(root, path), 'utf8'));
+/** The checks ask about the same files thousands of times. */
+function memoized<Result>(compute: (key: string) => Result): (key: string) => Result {
+  const results = new Map<string, Result>();
+  return (key) => {
+    if (!results.has(key)) results.set(key, compute(key));
+    return results.get(key)!;
+  };
 }
 
+export const readJson: (path: string) => unknown = memoized((path): unknown =>
+  JSON.parse(read(path)),
+);
+const namesIn = memoized((folder) => readdirSync(join(root, folder)));
+
 export function packageNames(): string[] {
-  return readdirSync(join(root, 'packages')).filter((name) =>
+  return namesIn('packages').filter((name) =>
     existsSync(join(root, 'packages', name, 'package.json')),
   );
 }
 
 /** Lists the end-user apps, which are bundled and built separately from the packages. */
 export function appNames(): string[] {
-  return readdirSync(join(root, 'apps'));
+  return namesIn('apps');
 }
 
 /** Where a package or an app lives. */
@@ -75,13 +85,13 @@ export interface Import {
 const statement =
   /^\s*(?:import|export)\s+(type\s+)?(?:[^'"`;]*?\s+from\s+)?['"]([^'"]+)['"]|\bimport\(\s*['"]([^'"]+)['"]\s*\)/gm;
 
-export function importsOf(path: string): Import[] {
-  return [...read(path).matchAll(statement)].map((match) => ({
+export const importsOf: (path: string) => Import[] = memoized((path) =>
+  [...read(path).matchAll(statement)].map((match) => ({
     from: path,
     specifier: (match[2] ?? match[3])!,
     typeOnly: match[1] !== undefined,
-  }));
-}
+  })),
+);
 
 /** Returns the package name of an import specifier such as `@scope/name/sub` or `name/sub`. */
 export function packageOf(specifier: string): string {

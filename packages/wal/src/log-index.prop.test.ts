@@ -22,9 +22,11 @@ function check(index: LogIndex, model: Map<number, Map<number, Held>>): void {
     const records = index.group(group)!;
     expect([records.first, records.last]).toEqual([Math.min(...indexes), Math.max(...indexes)]);
     expect(records.hasHoles).toBe(false);
-    for (const [i, place] of held) {
-      expect(records.get(i)).toEqual(place);
-      expect(index.isAt(group, i, place.segment, place.offset)).toBe(true);
+    expect(indexes.map((i) => records.get(i))).toEqual([...held.values()]);
+    expect(
+      [...held].filter(([i, { segment, offset }]) => !index.isAt(group, i, segment, offset)),
+    ).toEqual([]);
+    for (const place of held.values()) {
       live.set(place.segment, (live.get(place.segment) ?? 0) + place.bytes);
     }
     expect(records.get(records.first - 1)).toBeUndefined();

@@ -19,20 +19,21 @@ const large: Readonly<Record<string, Value>> = {
 };
 const small: Readonly<Record<string, Value>> = { one: 1, space: ' ', list: ['a'] };
 
-/**
- * Returns a lower bound on the size of a value, excluding the parts in `old`, which it shares with the
- * arguments.
- */
+/** The parts of the arguments, which a result can share. */
+const given = new Set<Value>();
+
+/** Returns a lower bound on the size of a value, without the parts that are given or already in `old`. */
 function newBytes(value: Value, old: Set<Value>): number {
-  if (old.has(value)) return 0;
+  if (given.has(value) || old.has(value)) return 0;
   old.add(value);
   if (typeof value === 'string') return value.length;
   if (typeof value !== 'object' || value === null) return 0;
   return Object.values(value).reduce((sum: number, each) => sum + 8 + newBytes(each, old), 16);
 }
 
-const given = new Set<Value>();
-newBytes(objectFrom(large), given);
+const counted = new Set<Value>();
+newBytes(objectFrom(large), counted);
+for (const part of counted) given.add(part);
 
 function* argumentNames({ argumentsMin, argumentsMax }: AqlFunction): Generator<string[]> {
   const most = Math.min(argumentsMax, Math.max(argumentsMin, 2));
@@ -62,7 +63,7 @@ function unchargedCall(entry: AqlFunction): string | undefined {
       // Skip substrings, because V8 shares their characters with the original string.
       if (typeof result === 'string' && (large['text'] as string).includes(result)) continue;
       const isLarge = typeof result === 'string' || (typeof result === 'object' && result !== null);
-      if (isLarge && newBytes(result, new Set(given)) > 2 * charged + 4096)
+      if (isLarge && newBytes(result, new Set()) > 2 * charged + 4096)
         return `${entry.name}(${names.join(', ')})`;
     } catch (error) {
       if (!isThemisError(error) && !(error instanceof EvaluationSuspended)) throw error;

@@ -130,6 +130,8 @@ export class OtlpTracer implements Tracer {
 
   /** Exports the remaining spans, if the collector accepts them in time. Never rejects. */
   close(): Promise<void> {
+    // Otherwise every promise of the process would stay slow.
+    this.#current.disable();
     return this.#provider.shutdown().catch(() => undefined);
   }
 

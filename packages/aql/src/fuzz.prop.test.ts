@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { isThemisError, Prng } from '@themisdb/base';
 import { parseScript } from '@themisdb/testing';
+import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { parse, print, reservedWords, contextualWords, type Query } from './index.ts';
 
@@ -84,21 +85,22 @@ function mutate(random: Prng, text: string): string {
 }
 
 const seed = 4242;
+const rounds = byEffort(600, 3000, 6000);
 test(`mutated queries, seed ${seed}`, () => {
   const random = new Prng(seed);
   let accepted = 0;
-  for (let round = 0; round < 6000; round++) {
+  for (let round = 0; round < rounds; round++) {
     let text = random.pick(corpus);
     for (let n = random.between(1, 4); n > 0; n--) text = mutate(random, text);
     if (checkOne(text)) accepted++;
   }
   // Enough mutated queries must remain valid for the round-trip check to be meaningful.
-  expect(accepted).toBeGreaterThan(300);
+  expect(accepted).toBeGreaterThan(rounds / 20);
 });
 
 test(`noise, seed ${seed}`, () => {
   const random = new Prng(seed + 1);
-  for (let round = 0; round < 3000; round++) {
+  for (let round = 0; round < rounds / 2; round++) {
     const words = Array.from({ length: random.below(40) }, () => random.pick(pieces));
     checkOne(words.join(random.chance(0.8) ? ' ' : ''));
     const units = Array.from({ length: random.below(60) }, () => random.below(0x250));

@@ -19,10 +19,10 @@ const sql: SqlClient = {
 };
 
 // Even seeds use three shards, odd seeds one.
-test.each(seedsByEffort(2, 16, 50))('the database behaves like the model with seed %i', (seed) =>
+test.each(seedsByEffort(2, 8, 50))('the database behaves like the model with seed %i', (seed) =>
   runModel(seed, 150, sql),
 );
 
-test.each(seedsByEffort(1, 3, 30))('so do SQL tables with a long history, with seed %i', (seed) =>
+test.each(seedsByEffort(1, 2, 30))('so do SQL tables with a long history, with seed %i', (seed) =>
   runModel(seed, 100, sql, { isSqlOnly: true }),
 );

@@ -1,4 +1,5 @@
 import { compareValues, isThemisError, Prng, utf8Encode, type Value } from '@themisdb/base';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { JsonParser, parseJson } from './json.ts';
 import { stringifyJson } from './json-writer.ts';
@@ -66,11 +67,11 @@ function randomValue(prng: Prng, depth: number, most: readonly Value[] = numbers
   }
 }
 
-for (const seed of [1, 2, 3]) {
+for (const seed of seedsByEffort(1, 1, 3)) {
   test(`what is written reads back, with one parser for all, seed ${seed}`, () => {
     const prng = new Prng(seed);
     const parser = new JsonParser();
-    for (let round = 0; round < 2000; round++) {
+    for (let round = 0; round < byEffort(500, 2000); round++) {
       const value = randomValue(prng, 0);
       const text = JSON.stringify(value, null, prng.pick([undefined, 1, '\t']));
       const back = parser.parse(text, 0, text.length);
@@ -96,7 +97,7 @@ for (const seed of [1, 2, 3]) {
     const prng = new Prng(seed);
     const junk = [...'{}[]",:0123456789.eE+-truefalsn \n\\u'];
     let accepted = 0;
-    for (let round = 0; round < 8000; round++) {
+    for (let round = 0; round < byEffort(2000, 8000); round++) {
       const text = damage(prng, JSON.stringify(randomValue(prng, 2)), junk);
       const ours = attempt(() => parseJson(text));
       const theirs = attempt(() => JSON.parse(text) as Value);

@@ -1,4 +1,4 @@
 import { seedsByEffort } from '@themisdb/testing/effort';
 import { testRandomQueries } from './testing/metamorphic.ts';
 
-testRandomQueries(seedsByEffort(1, 4, 40));
+testRandomQueries(seedsByEffort(1, 2, 40));

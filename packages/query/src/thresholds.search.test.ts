@@ -4,7 +4,7 @@ import { checkRandomQueries } from './testing/metamorphic.ts';
 import { checkScript, scriptFiles } from './testing/scripts.ts';
 import { TestDatabase } from './testing/test-database.ts';
 
-test.each(seedsByEffort(1, 3, 40))('random queries with the thresholds of seed %i', (seed) =>
+test.each(seedsByEffort(1, 2, 40))('random queries with the thresholds of seed %i', (seed) =>
   TestDatabase.withDrawnThresholds(seed, () => checkRandomQueries(seed)),
 );
 

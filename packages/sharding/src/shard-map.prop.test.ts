@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import {
   equalArcs,
@@ -30,7 +31,7 @@ function randomMap(random: Prng): ShardMap {
   return new ShardMap(ranges, random.between(1, 2 ** 40));
 }
 
-describe.each([1, 2, 3])('random maps, seed %i', (seed) => {
+describe.each(seedsByEffort(1, 2, 3))('random maps, seed %i', (seed) => {
   test('look-up finds what a walk through all ranges finds, also at their edges', () => {
     const random = new Prng(seed);
     for (let round = 0; round < 100; round++) {

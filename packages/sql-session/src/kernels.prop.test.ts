@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import { withDatabase } from '@themisdb/database/testing';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { sampleByEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { TestConnection } from './testing/sql-connection.ts';
 
 // Every operation that has a kernel must give the same results and errors for vectors as for rows.
@@ -140,11 +140,11 @@ async function outcomesOf(
   return outcomes;
 }
 
-const cases = sampleByEffort([1, 2, 3, 4], 1).flatMap((seed) =>
+const cases = seedsByEffort(1, 2, 4).flatMap((seed) =>
   families.flatMap((family) => family.types.map((type) => ({ seed, family, type }))),
 );
 
-test.each(cases)(
+test.each(sampleByEffort(cases, 4))(
   'vectors of $type give the results of rows, seed $seed',
   async ({ seed, family, type }) => {
     const statements = statementsOf(new Prng(seed), family, type);

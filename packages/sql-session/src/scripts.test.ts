@@ -7,7 +7,7 @@ import { runScript, scripts, spilling } from './testing/postgres-reference.ts';
 
 const usual = { shards: 3 };
 const others = [{ segmentRows: 8192 }, { segmentRows: 3 }, ...spilling];
-const setups = byEffort([usual], [others[0]!, spilling[1]!], [usual, ...others]);
+const setups = byEffort([usual], spilling.slice(1), [usual, ...others]);
 
 describe.each(scripts)('$name', ({ name, text }) => {
   test.each(setups)('has the results of PostgreSQL with %j', async (setup) => {

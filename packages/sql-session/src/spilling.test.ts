@@ -1,8 +1,9 @@
+import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { withDatabase } from '@themisdb/database/testing';
 import { TestConnection } from './testing/sql-connection.ts';
 
-test.each([1, 3])(
+test.each(byEffort([3], [1], [1, 3]))(
   'a statement that starts again in a transaction writes once, on %i shards',
   (shards) =>
     withDatabase({ shards, queryLimits: { spillThresholdBytes: 1 } }, async ({ open }) => {

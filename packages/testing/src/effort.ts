@@ -1,3 +1,6 @@
+import type { TestOptions } from 'vitest';
+import { needs } from './needs.ts';
+
 const efforts = ['quick', 'standard', 'full'] as const;
 
 /** How much work tests do: `quick` in `npm test`, `standard` in the other tiers of CI, `full` in `test:full`. */
@@ -33,3 +36,9 @@ export function sampleByEffort<Case>(
   const count = Math.min(cases.length, byEffort(quick, standard, cases.length));
   return Array.from({ length: count }, (_, n) => cases[Math.floor((n * cases.length) / count)]!);
 }
+
+/** Options for a scenario that takes seconds and has no small size. `npm test` leaves it to `test:search`; `npx vitest` runs it. */
+export const longTest: TestOptions = needs(
+  'the time of test:search',
+  effort !== 'quick' || process.env['TEST_BUILT'] !== '1',
+);

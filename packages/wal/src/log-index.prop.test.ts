@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { frameType } from './format.ts';
 import { LogIndex } from './log-index.ts';
@@ -38,7 +39,7 @@ function check(index: LogIndex, model: Map<number, Map<number, Held>>): void {
 }
 
 describe('LogIndex agrees with plain maps', () => {
-  test.each(Array.from({ length: 40 }, (_, i) => i + 1))('seed %i', (seed) => {
+  test.each(seedsByEffort(5, 20, 40))('seed %i', (seed) => {
     const prng = new Prng(seed);
     const index = new LogIndex();
     const model = new Map<number, Map<number, Held>>();

@@ -13,7 +13,7 @@ import { Model, readAll, recordText, type Step } from './testing/model.ts';
 // acknowledged step.
 
 const seedsPerTest = 24;
-const seedBlocks = byEffort(2, 6, 60);
+const seedBlocks = byEffort(1, 4, 60);
 
 class Life {
   readonly #wal: Wal;

@@ -8,27 +8,21 @@ import {
   type Attempt,
 } from '@themisdb/storage/testing';
 import type { SimEnv } from '@themisdb/testing';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { withShards } from '../testing/with-shards.ts';
 
 // Strategy: clients run transactions at the same time, in simulated time, over few keys; see `serial-history.ts`.
 
-test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
-  'histories are serializable, seed %i',
-  async (seed) => {
-    await withStore(seed, async ({ store, env }) => {
-      await run(store, env);
-      expect((await verify(store)).faults).toEqual([]);
-    });
-  },
-);
+test.each(seedsByEffort(1, 3, 6))('histories are serializable, seed %i', async (seed) => {
+  await withStore(seed, async ({ store, env }) => {
+    await run(store, env);
+    expect((await verify(store)).faults).toEqual([]);
+  });
+});
 
-test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
-  'so are those over five shards, seed %i',
-  async (seed) => {
-    await withShards(seed, 5, ({ store, env }) => run(store, env));
-  },
-);
+test.each(seedsByEffort(1, 3, 6))('so are those over five shards, seed %i', async (seed) => {
+  await withShards(seed, 5, ({ store, env }) => run(store, env));
+});
 
 async function run(store: Store, { prng, timers }: SimEnv): Promise<void> {
   const workplace = await makeWorkplace(store);

@@ -4,7 +4,7 @@ import { tokensEnd } from '@themisdb/sharding';
 import { runTransaction, type Transaction } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { doc, idOf, mustAgree, nearIndex } from '@themisdb/storage/testing';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
 
@@ -22,7 +22,7 @@ async function moveSome(store: Coordinator, prng: Prng): Promise<void> {
   for await (const _ of store.moveRange({ from, to: (from % 3) + 1, range }));
 }
 
-test.each(sampleByEffort([1, 2, 3, 4, 5], 1))(
+test.each(seedsByEffort(1, 3, 5))(
   'a search over several shards sees what a scan sees: old moments, own writes, writers and moves beside it, seed %i',
   async (seed) => {
     const body = async ({

@@ -3,6 +3,7 @@ import {
   scriptFiles,
   type ScriptTarget,
 } from '@themisdb/testing/encrypted-copies';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { Collections } from '../collections/collections.ts';
 import type { Database } from '../embedded/types.ts';
@@ -12,17 +13,19 @@ import { KeyManager } from './key-rotation.ts';
 
 const options = { rootKeys: () => testRootKeys(7) };
 
-test.each(scriptFiles)('%s returns the same results when every attribute is encrypted', (file) =>
-  withDatabase(options, async ({ env, open, database }) => {
-    const { database: plain } = await openTestDatabase(env);
-    // Re-encryption is off, so old and new keys stay mixed.
-    const keys = new KeyManager(open);
-    await expectSameResults(file, targetOf(plain), targetOf(database), async () => {
-      if (keys.collections().length > 0) await keys.rotate('default');
-    });
+test.each(sampleByEffort(scriptFiles, 2))(
+  '%s returns the same results when every attribute is encrypted',
+  (file) =>
+    withDatabase(options, async ({ env, open, database }) => {
+      const { database: plain } = await openTestDatabase(env);
+      // Re-encryption is off, so old and new keys stay mixed.
+      const keys = new KeyManager(open);
+      await expectSameResults(file, targetOf(plain), targetOf(database), async () => {
+        if (keys.collections().length > 0) await keys.rotate('default');
+      });
 
-    await plain.close();
-  }),
+      await plain.close();
+    }),
 );
 
 test('decrypted results are not stored in the result cache', () =>

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { TestDatabase } from '../testing/test-database.ts';
 
 // The kernels of SQL are tested in the package sql-session.
@@ -34,7 +34,7 @@ const expressions = [
   ),
 ];
 
-const cases = sampleByEffort([1, 2, 3], 1).flatMap((seed) =>
+const cases = seedsByEffort(1, 2, 3).flatMap((seed) =>
   Object.keys(kinds).map((kind) => ({ seed, kind })),
 );
 

@@ -1,3 +1,4 @@
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { hasCode, Prng } from '@themisdb/base';
 import { makeMessage, type Entry, type Message, type MessageType } from '@themisdb/raft';
@@ -7,7 +8,7 @@ import { decodeState, encodeState, type ReplicaState } from '../log/state-record
 import { decodeChunk, encodeChunk, encodeEnd, encodeHead } from '../snapshots/snapshot-chunks.ts';
 import { sentRun } from '../testing/sent-run.ts';
 
-const seeds = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
+const seeds = seedsByEffort(2, 5, 10);
 
 function number(prng: Prng): number {
   return prng.pick([0, 1, 127, 128, prng.below(1e6), Number.MAX_SAFE_INTEGER]);

@@ -11,7 +11,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-test.each(sampleByEffort(builtInRoles, 2))(
+test.each(sampleByEffort(builtInRoles, 1))(
   '%s can use the routes of its role, in its namespace',
   (role) => expectRoutesOfRole(server, role),
 );

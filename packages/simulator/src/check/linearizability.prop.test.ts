@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { byEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { checkLinearizability } from './linearizability.ts';
 import { registerModel, type RegisterOperation } from './register.ts';
@@ -12,7 +13,8 @@ import {
 } from './testing/toy-registers.ts';
 
 const SEED = 20_260_101;
-const SEEDS = 300;
+const SEEDS = byEffort(60, 150, 300);
+const ROUNDS = byEffort(2000, 10_000, 20_000);
 
 function verdict(operations: readonly RegisterOperation[]): string {
   return checkLinearizability(registerModel, operations).type;
@@ -72,7 +74,7 @@ describe('on histories of up to six operations', () => {
 
   test(`it says what the definition says, seed ${SEED}`, () => {
     const counts = { good: 0, bad: 0 };
-    for (const operations of histories(20_000)) {
+    for (const operations of histories(ROUNDS)) {
       const expected = isLinearizableByDefinition(registerModel, operations);
       counts[expected ? 'good' : 'bad']++;
       const type = expected ? 'linearizable' : 'violation';
@@ -81,11 +83,11 @@ describe('on histories of up to six operations', () => {
       const whole = searchLinearization(registerModel, operations, 10_000).type;
       if ((whole === 'found') !== expected) expect({ operations, whole }).toBeUndefined();
     }
-    expect(Math.min(counts.good, counts.bad)).toBeGreaterThan(4000);
+    expect(Math.min(counts.good, counts.bad)).toBeGreaterThan(ROUNDS / 5);
   });
 
   test(`an explanation is a violation by definition, and none of its parts is, seed ${SEED}`, () => {
-    for (const operations of histories(10_000)) {
+    for (const operations of histories(ROUNDS / 2)) {
       const found = checkLinearizability(registerModel, operations);
       if (found.type !== 'violation') continue;
       const isGood = isLinearizableByDefinition(registerModel, found.operations);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { MemoryEngine } from '@themisdb/kv';
 import { hasCode } from '@themisdb/base';
 import { makeSimEnv } from '@themisdb/testing';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import type { IndexSpec } from '@themisdb/catalog';
 import { allOf, doc, idOf, openTestStore, withStore, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
@@ -82,58 +82,56 @@ test('an older transaction cannot read an index that became ready after it began
   }));
 
 // Writers insert, update and remove entities while indexes are being built.
-test.each(sampleByEffort([1, 2, 3, 4, 5, 6, 7, 8], 1))(
-  'writes continue during a build, seed %i',
-  (seed) =>
-    withStore(seed, async ({ store, env }) => {
-      const made = await store.createCollection('default', { name: 'c' });
-      const key = (): string => `k${env.prng.below(300)}`;
-      const start = Array.from({ length: 300 }, (_, n) =>
-        doc({ _key: `k${n}`, n, tags: [n, n % 7] }),
-      );
-      await write(store, (t) => t.insertMany(made, start));
-      let isOver = false;
-      const writer = async (): Promise<void> => {
-        while (!isOver) {
-          await env.timers.sleep(env.prng.float());
-          const t = store.begin();
-          try {
-            const c = t.catalog.byId(made.id)!;
-            for (let i = 0; i < 3; i++) {
-              const uuid = idOf(c, key());
-              const there = await t.get(c, uuid);
-              const n = env.prng.below(100_000);
-              if (there === undefined) await t.insert(c, doc({ _key: key(), n, tags: [n] }));
-              else if (env.prng.chance(0.3)) await t.remove(c, uuid);
-              else await t.update(c, uuid, doc({ n, tags: [n % 7] }));
-            }
-            await t.commit();
-          } catch (error) {
-            t.rollback();
-            if (!hasCode(error, 'WRITE_CONFLICT', 'KEY_EXISTS', 'UNIQUE_VIOLATION')) throw error;
+test.each(seedsByEffort(1, 4, 8))('writes continue during a build, seed %i', (seed) =>
+  withStore(seed, async ({ store, env }) => {
+    const made = await store.createCollection('default', { name: 'c' });
+    const key = (): string => `k${env.prng.below(300)}`;
+    const start = Array.from({ length: 300 }, (_, n) =>
+      doc({ _key: `k${n}`, n, tags: [n, n % 7] }),
+    );
+    await write(store, (t) => t.insertMany(made, start));
+    let isOver = false;
+    const writer = async (): Promise<void> => {
+      while (!isOver) {
+        await env.timers.sleep(env.prng.float());
+        const t = store.begin();
+        try {
+          const c = t.catalog.byId(made.id)!;
+          for (let i = 0; i < 3; i++) {
+            const uuid = idOf(c, key());
+            const there = await t.get(c, uuid);
+            const n = env.prng.below(100_000);
+            if (there === undefined) await t.insert(c, doc({ _key: key(), n, tags: [n] }));
+            else if (env.prng.chance(0.3)) await t.remove(c, uuid);
+            else await t.update(c, uuid, doc({ n, tags: [n % 7] }));
           }
+          await t.commit();
+        } catch (error) {
+          t.rollback();
+          if (!hasCode(error, 'WRITE_CONFLICT', 'KEY_EXISTS', 'UNIQUE_VIOLATION')) throw error;
         }
-      };
-      const writers = Promise.all([writer(), writer(), writer()]);
-      await env.timers.sleep(3);
-      const specs: IndexSpec[] = [byN, uniqueN, { type: 'persistent', fields: ['tags[*]'] }];
-      const built = await Promise.allSettled(specs.map((spec) => store.createIndex(made, spec)));
-      await env.timers.sleep(5);
-      isOver = true;
-      await writers;
-      expect(built[0]!.status).toBe('fulfilled');
-      expect(built[2]!.status).toBe('fulfilled');
-      expect(
-        store
-          .catalog()
-          .byId(made.id)!
-          .indexes.every(({ state }) => state === 'ready'),
-      ).toBe(true);
-      expect((await verify(store)).faults).toEqual([]);
-    }),
+      }
+    };
+    const writers = Promise.all([writer(), writer(), writer()]);
+    await env.timers.sleep(3);
+    const specs: IndexSpec[] = [byN, uniqueN, { type: 'persistent', fields: ['tags[*]'] }];
+    const built = await Promise.allSettled(specs.map((spec) => store.createIndex(made, spec)));
+    await env.timers.sleep(5);
+    isOver = true;
+    await writers;
+    expect(built[0]!.status).toBe('fulfilled');
+    expect(built[2]!.status).toBe('fulfilled');
+    expect(
+      store
+        .catalog()
+        .byId(made.id)!
+        .indexes.every(({ state }) => state === 'ready'),
+    ).toBe(true);
+    expect((await verify(store)).faults).toEqual([]);
+  }),
 );
 
-test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
+test.each(seedsByEffort(1, 3, 6))(
   'a build that a crash interrupted can be finished, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { MemoryEngine } from '@themisdb/kv';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
-import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { CrashWorkload } from '../testing/crash-workload.ts';
 import { openTestStore, type TestStore } from '../testing/test-store.ts';
 
@@ -38,7 +38,7 @@ test.each(Array.from({ length: seeds }, (_, i) => i + 1))(
   },
 );
 
-test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
+test.each(seedsByEffort(1, 3, 6))(
   'a full disk refuses writes, keeps reads, and passes; refused writes never come back, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);
@@ -65,7 +65,7 @@ test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
   },
 );
 
-test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
+test.each(seedsByEffort(1, 3, 6))(
   'a failed sync stops the store for good, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);

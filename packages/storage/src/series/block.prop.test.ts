@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import type { Points } from '../contract/series.ts';
 import { decodeBlock, encodeBlock, encodeChunk, pointsIn, summaryOf } from './block.ts';
 import { merge, present } from './points.ts';
@@ -26,7 +26,7 @@ function regular(count: number, value: (i: number) => number): Points {
   };
 }
 
-describe.each(sampleByEffort([1, 2, 3, 4, 5], 1))('seed %i', (seed) => {
+describe.each(seedsByEffort(1, 3, 5))('seed %i', (seed) => {
   test('any points round-trip', () => {
     const prng = new Prng(seed);
     const makers: readonly (() => number)[] = [

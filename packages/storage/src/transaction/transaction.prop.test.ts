@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { hasCode, invariants, type Awaitable, type ValueObject } from '@themisdb/base';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo, IndexSpec } from '@themisdb/catalog';
 import type { Transaction } from '../contract/transaction.ts';
 import { makeWorld, randomDocument, type Model, type ModelWorld } from '../testing/model.ts';
@@ -23,29 +23,26 @@ const indexSpecs: readonly IndexSpec[] = [
   { type: 'persistent', fields: ['u'], unique: true, sparse: true },
 ];
 
-test.each(sampleByEffort([1, 2, 3, 4, 5, 6, 7, 8], 1))(
-  'random transactions equal a map, seed %i',
-  async (seed) => {
-    await withStore(seed, async ({ store, env }) => {
-      const world = makeWorld(env.prng, 30);
-      let collection = await store.createCollection('default', { name: 'c' });
-      const specs = world.prng.shuffle([...indexSpecs]);
-      let model: Model = new Map();
-      for (let round = 0; round < 60; round++) {
-        const spec = specs[round / 10];
-        if (spec !== undefined) await tryIndex(store, collection, spec);
-        collection = store.catalog().find('default', 'c')!;
-        model = await oneTransaction(store, collection, world, model);
-        if (round % 17 === 16) await store.checkpoint();
-        expect((await verify(store)).faults).toEqual([]);
-      }
-      const t = store.begin();
-      const all = (await allOf(t.scan(collection))).map(plain);
-      expect(sortByKey(all)).toEqual(sortByKey([...model.values()].map(asJson)));
-      t.rollback();
-    });
-  },
-);
+test.each(seedsByEffort(1, 4, 8))('random transactions equal a map, seed %i', async (seed) => {
+  await withStore(seed, async ({ store, env }) => {
+    const world = makeWorld(env.prng, 30);
+    let collection = await store.createCollection('default', { name: 'c' });
+    const specs = world.prng.shuffle([...indexSpecs]);
+    let model: Model = new Map();
+    for (let round = 0; round < 60; round++) {
+      const spec = specs[round / 10];
+      if (spec !== undefined) await tryIndex(store, collection, spec);
+      collection = store.catalog().find('default', 'c')!;
+      model = await oneTransaction(store, collection, world, model);
+      if (round % 17 === 16) await store.checkpoint();
+      expect((await verify(store)).faults).toEqual([]);
+    }
+    const t = store.begin();
+    const all = (await allOf(t.scan(collection))).map(plain);
+    expect(sortByKey(all)).toEqual(sortByKey([...model.values()].map(asJson)));
+    t.rollback();
+  });
+});
 
 /** Existing data may violate a unique index. In that case, the index must be removed. */
 async function tryIndex(

@@ -1,6 +1,7 @@
 import { isObject, objectFrom, Prng, type Value } from '@themisdb/base';
 import type { IndexInfo } from '@themisdb/catalog';
 import type { SegmentIndex, SlotHit, SlotSet, StoredRecord } from '@themisdb/storage';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { hitsIn, writeSegment } from '../../testing/segments.ts';
 import { countsOf, scoreTexts } from '../score-text.ts';
@@ -64,7 +65,7 @@ function finished<T>(steps: Iterator<unknown, T, void>): T {
   }
 }
 
-const cases = [1, 2, 3].flatMap((seed) => [
+const cases = seedsByEffort(1, 2, 3).flatMap((seed) => [
   ['in memory', seed] as const,
   ['on disk', seed] as const,
 ]);

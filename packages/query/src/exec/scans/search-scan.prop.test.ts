@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { TestDatabase } from '../../testing/test-database.ts';
 
@@ -32,11 +33,17 @@ const orders = [
   { name: 'APPROX_NEAR_L2', metric: 'l2', direction: 'ASC' },
 ];
 
-test.each([
-  { seed: 1, shards: 1 },
-  { seed: 2, shards: 1 },
-  { seed: 3, shards: 5 },
-])(
+test.each(
+  sampleByEffort(
+    [
+      { seed: 3, shards: 5 },
+      { seed: 1, shards: 1 },
+      { seed: 2, shards: 1 },
+    ],
+    1,
+    2,
+  ),
+)(
   'a vector index does not change results (seed $seed, $shards shards)',
   async ({ seed, shards }) => {
     const prng = new Prng(seed);

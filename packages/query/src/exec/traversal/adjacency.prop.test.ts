@@ -1,5 +1,6 @@
 import { Prng } from '@themisdb/base';
 import type { Transaction } from '@themisdb/storage';
+import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { TestDatabase } from '../../testing/test-database.ts';
 
@@ -19,7 +20,7 @@ async function beginBoth({ store }: TestDatabase): Promise<readonly [Transaction
   return [store.begin({ readOnly: true }), store.begin()];
 }
 
-test.each([1, 3])(
+test.each(byEffort([3], [1], [1, 3]))(
   'adjacency lists give the rows of the index in its order, in any snapshot, on %i shards',
   async (shards) => {
     const prng = new Prng(shards);

@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import {
   allPaths,
@@ -18,7 +19,7 @@ interface Found {
   readonly edges: readonly string[];
 }
 
-for (const seed of [1, 2, 3]) {
+for (const seed of seedsByEffort(1, 2, 3)) {
   test(`searches find the shortest paths (seed ${seed})`, async () => {
     const prng = new Prng(seed);
     for (let i = 0; i < graphsPerSeed; i++) await checkGraph(prng);

@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import {
   allPaths,
@@ -16,7 +17,7 @@ import { TestDatabase } from '../../testing/test-database.ts';
 const graphsPerSeed = 6;
 const queriesPerGraph = 8;
 
-for (const seed of [1, 2, 3]) {
+for (const seed of seedsByEffort(1, 2, 3)) {
   test(`traversals find the paths there are (seed ${seed})`, async () => {
     const prng = new Prng(seed);
     for (let i = 0; i < graphsPerSeed; i++) await checkGraph(randomGraph(prng), prng);

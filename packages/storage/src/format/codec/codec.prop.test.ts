@@ -1,3 +1,4 @@
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { isObject, makeObject, Prng, type Value, ByteWriter, utf8Decode } from '@themisdb/base';
 import { stringifyLosslessly } from '@themisdb/protocol';
@@ -26,7 +27,7 @@ function same(a: Value, b: Value): boolean {
   return Object.is(a, b);
 }
 
-const seeds = [1, 2, 3, 4, 5];
+const seeds = seedsByEffort(1, 2, 5);
 
 describe.each(seeds)('seed %i', (seed) => {
   test('values round-trip', () => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
 import { makeMemoryEngine, withReadCache } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { ScannedColumns } from '../../contract/columns.ts';
 import type { Transaction } from '../../contract/transaction.ts';
@@ -41,7 +41,7 @@ async function scanEqualsGets(
   expect(rows.map(String).sort()).toEqual(expected.map(String).sort());
 }
 
-test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
+test.each(seedsByEffort(1, 3, 6))(
   'scans of old and new views are right under writers, seed %i',
   (seed) =>
     withStore(

@@ -25,10 +25,7 @@ const searches = searchFiles(import.meta.dirname);
 const exclude = [...configDefaults.exclude, '**/*.{system,deploy,operations}.test.ts'];
 const projects = [
   project('unit', { include: named('.test.ts'), exclude: [...exclude, ...searches] }),
-  project('search', {
-    include: searches,
-    exclude: isBuilt && effort === 'quick' ? [...exclude, '**/*.search.test.ts'] : exclude,
-  }),
+  project('search', { include: searches, exclude }),
   project('system', { include: named('.system.test.ts'), runner: 'tools/vitest/runner.ts' }),
   project('browser', {
     include: ['apps/*/e2e/**/*.test.ts'],
@@ -36,6 +33,11 @@ const projects = [
     expect: { poll: { timeout: 180_000, interval: 200 } },
   }),
 ];
+// `npm test` has one project for both kinds of file, because a worker loads all modules again for each project.
+if (isBuilt)
+  projects.push(
+    project('quick', { include: named('.test.ts'), exclude: [...exclude, '**/*.search.test.ts'] }),
+  );
 // These need root and change the machine, so a plain `npx vitest` leaves them out.
 if (effort === 'full')
   projects.push(
@@ -70,6 +72,8 @@ export default defineConfig({
       // A larger young generation saves about a fifth of a simulation's time.
       '--min-semi-space-size=32',
       '--max-semi-space-size=64',
+      // Short tests spend a quarter of their time in the optimizing compiler, and end before inlining pays off.
+      ...(effort === 'quick' ? ['--no-turbo-inlining'] : []),
     ],
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,

@@ -62,8 +62,7 @@ function searchNewSeeds() {
 }
 
 const tiers = {
-  quick: () =>
-    Promise.all([vitest(['unit', 'search'], 'quick'), args.length === 0 && checkTypesAndLint()]),
+  quick: () => Promise.all([vitest(['quick'], 'quick'), args.length === 0 && checkTypesAndLint()]),
   // These tests spend much of their time waiting for servers.
   system: () => vitest(['system'], 'standard', 3),
   search: () => (minutes === undefined ? vitest(['search'], 'standard') : searchNewSeeds()),

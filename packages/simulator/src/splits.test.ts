@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { Operator } from './servers/operator.ts';
 import { ServerCluster } from './servers/server-cluster.ts';
 import { splitWithCrashes } from './testing/killed-splits.ts';
@@ -11,7 +11,7 @@ for (const seed of byEffort([], [3], [2, 3, 4, 5]))
   test(`one shard becomes seven while servers crash, seed ${seed}`, () =>
     splitWithCrashes(seed, seed % 2 === 0 ? 3 : 5, 6));
 
-test('nodes that are added to a single shard are filled automatically', () => {
+test('nodes that are added to a single shard are filled automatically', longTest, () => {
   const settings = { 'cluster.shardBytesMax': 1_000_000 };
   const cluster = new ServerCluster({ seed: 1, nodes: 3, shards: 1, settings });
   return cluster.run(async () => {

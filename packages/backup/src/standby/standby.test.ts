@@ -10,7 +10,7 @@ import {
 import { themisError } from '@themisdb/protocol';
 import { TestConnection } from '@themisdb/sql-session/testing';
 import { verify } from '@themisdb/storage';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { StandbyService } from './standby.ts';
 import { BackupSnapshot } from '../snapshot/backup.ts';
@@ -233,27 +233,31 @@ test('readers see whole transactions on a failing link, and a switchover loses n
     await primary.caughtUp();
   }));
 
-test('a large transaction that permutes unique values arrives whole, or not at all when the primary is lost', () =>
-  withPair(async (primary, standby) => {
-    await primary.run(
-      'CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE); INSERT INTO t SELECT i, i FROM generate_series(1, 1100) i',
-    );
-    await standby.service.follow(address, false, never);
-    await standby.caughtUp();
-    await primary.run('UPDATE t SET u = -u; UPDATE t SET u = 1101 + u');
-    await standby.caughtUp();
-    const [before, lostMs] = [await standby.contents(), primary.db.env.clock.nowMs()];
-    let chunks = 0;
-    standby.fault = () =>
-      ++chunks > 4 ? themisError('BAD_REQUEST', { message: 'cut off' }) : undefined;
-    await primary.run('DELETE FROM t');
-    await primary.db.env.timers.sleep(15_000);
-    await expect(standby.service.promote('switchover', never)).rejects.toThrow('--force');
-    expect(
-      Math.abs((await standby.service.promote('failover', never))!.timeMs - lostMs),
-    ).toBeLessThan(1500);
-    expect(await standby.contents()).toEqual(before);
-  }));
+test(
+  'a large transaction that permutes unique values arrives whole, or not at all when the primary is lost',
+  longTest,
+  () =>
+    withPair(async (primary, standby) => {
+      await primary.run(
+        'CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE); INSERT INTO t SELECT i, i FROM generate_series(1, 1100) i',
+      );
+      await standby.service.follow(address, false, never);
+      await standby.caughtUp();
+      await primary.run('UPDATE t SET u = -u; UPDATE t SET u = 1101 + u');
+      await standby.caughtUp();
+      const [before, lostMs] = [await standby.contents(), primary.db.env.clock.nowMs()];
+      let chunks = 0;
+      standby.fault = () =>
+        ++chunks > 4 ? themisError('BAD_REQUEST', { message: 'cut off' }) : undefined;
+      await primary.run('DELETE FROM t');
+      await primary.db.env.timers.sleep(15_000);
+      await expect(standby.service.promote('switchover', never)).rejects.toThrow('--force');
+      expect(
+        Math.abs((await standby.service.promote('failover', never))!.timeMs - lostMs),
+      ).toBeLessThan(1500);
+      expect(await standby.contents()).toEqual(before);
+    }),
+);
 
 test('a standby without a complete copy cannot fence its primary', () =>
   withPair(async (primary, standby) => {

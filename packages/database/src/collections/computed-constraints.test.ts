@@ -1,3 +1,4 @@
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import type { ColumnSpec, ForeignKeySpec } from '@themisdb/catalog';
 import type { Collection, Database } from '../embedded/types.ts';
@@ -67,7 +68,7 @@ test('a foreign key that could not be enforced is refused', () =>
     ).rejects.toThrow('is generated, so it cannot be set to null');
   }));
 
-test('the indexes of a collection are limited, also those that a change implies', () =>
+test('the indexes of a collection are limited, also those that a change implies', longTest, () =>
   withDatabase({}, async ({ database }) => {
     const wide = await table(database, 'wide', [input, { name: 'j', type: 'json' }]);
     const index = (field: string): Promise<unknown> =>
@@ -79,7 +80,8 @@ test('the indexes of a collection are limited, also those that a change implies'
     await expect(wide.alter({ alterColumns: [{ name: 'x', unique: true }] })).rejects.toThrow(
       'may have 128 indexes',
     );
-  }));
+  }),
+);
 
 test('the computed columns of a row share one limit', () =>
   withDatabase({}, async ({ database }) => {

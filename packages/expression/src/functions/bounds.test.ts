@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { testContext } from '../testing/evaluate.ts';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { functionTable } from './table.ts';
@@ -51,7 +51,7 @@ describe('memory is charged before it is allocated', () => {
   );
 });
 
-test('strings that do not occur are not searched for repeatedly', () => {
+test('strings that do not occur are not searched for repeatedly', longTest, () => {
   const searches = ['a', ...Array.from({ length: 50 }, (_, i) => `b${String(i)}`)];
   const call = (name: string, values: readonly Value[]): unknown =>
     functionTable.get(name)!.call(values, testContext());

@@ -2,7 +2,7 @@ import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
 import type { SlotHit, StoredRecord } from '@themisdb/storage';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { hitsIn } from '../testing/segments.ts';
 import { MemoryVectors } from './memory-vectors.ts';
 import { metrics } from './metric.ts';
@@ -81,7 +81,7 @@ describe.each(tested)('the nearest by $name', ({ name, measure, isSimilarity }) 
     expect(recallOf(0.95)).toBe(1);
   });
 
-  test('are found by HNSW with the requested recall', () => {
+  test('are found by HNSW with the requested recall', longTest, () => {
     while (index.work());
     expect(index.waiting).toBe(0);
     expect(recallOf(0.95)).toBeGreaterThan(0.93);

@@ -1,4 +1,5 @@
 import { parse } from '@themisdb/aql';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { checkSize } from '@themisdb/planner';
 import { TestDatabase } from '../testing/test-database.ts';
@@ -18,7 +19,7 @@ test('terms and loops are limited, and a long literal is not', () => {
     );
 });
 
-test('long conjunctions and many attributes are planned', () =>
+test('long conjunctions and many attributes are planned', longTest, () =>
   TestDatabase.with(async (database) => {
     await database.load('c', [{ a: 1 }]);
     const group = `(${Array.from({ length: 700 }, () => 'd.a').join(' && ')})`;
@@ -26,4 +27,5 @@ test('long conjunctions and many attributes are planned', () =>
     expect(await database.query(`FOR d IN c FILTER ${filter} RETURN 1`)).toEqual([1]);
     const attributes = Array.from({ length: 2000 }, (_, i) => `d.a${i}`).join();
     expect(await database.query(`FOR d IN c RETURN LENGTH([${attributes}])`)).toEqual([2000]);
-  }));
+  }),
+);

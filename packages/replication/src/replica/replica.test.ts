@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
 import { verify } from '@themisdb/storage';
 import { KeySpace, keyText, lockModes, sinceWithoutReads } from '@themisdb/storage/internal';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import {
   createCollection,
   makeCollection,
@@ -93,6 +93,7 @@ test('a leader cut off loses no acknowledged write, and its unknown ones end as 
 
 test.each(sampleByEffort([12, 11, 13], 1))(
   'crashes and cuts at random lose nothing acknowledged, seed %i',
+  longTest,
   async (seed) => {
     const group = new SimGroup(seed, { checkpointBytes: 20_000 });
     const ids = [1, 2, 3];

@@ -1,7 +1,7 @@
 import { entriesOfBlock, readRun } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { toHex } from '@themisdb/base';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { decodeChunk } from './snapshot-chunks.ts';
 import { SimGroup } from '../testing/sim-group.ts';
 import { expectEqual, get, makeCollection, put, soon, strong } from '../testing/group-use.ts';
@@ -170,7 +170,7 @@ test('the only replica is not rebuilt as empty', async () => {
   });
 });
 
-test('an installation may outlast the timeout of the leader, under writes', () =>
+test('an installation may outlast the timeout of the leader, under writes', longTest, () =>
   withStraggler(21, async (group, straggler) => {
     group.slowDown(straggler, 400);
     const replica = await group.open(straggler, [1, 2, 3]);
@@ -183,7 +183,8 @@ test('an installation may outlast the timeout of the leader, under writes', () =
     group.kill(straggler);
     await group.open(straggler, [1, 2, 3]);
     await expectEqual(group, [1, 2, 3]);
-  }));
+  }),
+);
 
 test.each(['is gone', 'is damaged'])(
   'where the file of an installation that was begun %s, the state is fetched again',

@@ -1,4 +1,5 @@
 import { tmpdir } from 'node:os';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { makeFakeTime } from '../testing/fake-time.ts';
 import { historyMs, mergedPoints, MetricsHistory } from './metrics-history.ts';
@@ -39,7 +40,7 @@ test('a point has the rate and the percentiles of all requests in its step', () 
   ]);
 });
 
-test('an hour is kept in full, a day by the minute, and no more', () => {
+test('an hour is kept in full, a day by the minute, and no more', longTest, () => {
   const { time, history } = start();
   time.advance(historyMs + 3_600_000);
   expect(history.points(3_600_000, 5_000)).toHaveLength(720);

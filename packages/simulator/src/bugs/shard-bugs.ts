@@ -69,7 +69,7 @@ export const shardBugs: readonly PlantedBug[] = [
       'this.mustHold(locking.grant);',
       'this.#grants.get(locking.grant);',
     ]),
-    test: 'simulator/src/write-faults.test.ts',
+    test: 'simulator/src/write-faults.search.test.ts',
   },
   shardBug(oldLeaders, 'a deposed leader reports its stale state as the latest', [
     leaderShard,

@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import type { Operation, Outcome } from './history/history.ts';
 import { checkLinearizability } from './linearizability.ts';
@@ -10,19 +11,23 @@ import { makeRegisterHistory } from './testing/toy-registers.ts';
 
 const SEED = 20_260_104;
 
-test(`ten thousand operations on one key are no matter, seed ${SEED}`, () => {
+test(`ten thousand operations on one key are no matter, seed ${SEED}`, longTest, () => {
   const shape = { processes: 8, keys: 1, operations: 10_000, values: 'unique' } as const;
   const operations = makeRegisterHistory(new Prng(SEED), { ...shape, unknownChance: 0.005 })!;
   expect(checkLinearizability(registerModel, operations).type).toBe('linearizable');
 });
 
-test(`one stale read among thousands is explained by few operations, seed ${SEED}`, () => {
-  const shape = { processes: 8, keys: 1, operations: 3000, values: 'unique' } as const;
-  const options = { ...shape, unknownChance: 0.005 };
-  const operations = makeRegisterHistory(new Prng(SEED), options, 'stale-read')!;
-  const found = checkLinearizability(registerModel, operations);
-  expect(found.type === 'violation' && found.operations.length).toBe(3);
-});
+test(
+  `one stale read among thousands is explained by few operations, seed ${SEED}`,
+  longTest,
+  () => {
+    const shape = { processes: 8, keys: 1, operations: 3000, values: 'unique' } as const;
+    const options = { ...shape, unknownChance: 0.005 };
+    const operations = makeRegisterHistory(new Prng(SEED), options, 'stale-read')!;
+    const found = checkLinearizability(registerModel, operations);
+    expect(found.type === 'violation' && found.operations.length).toBe(3);
+  },
+);
 
 /**
  * Builds concurrent writes followed by a read that no order explains, so that the search must try every

@@ -1,7 +1,7 @@
 import { Prng } from '@themisdb/base';
 import { openTestDatabase, withDatabase } from '@themisdb/database/testing';
 import { verify } from '@themisdb/storage';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import type { Coordinator } from '@themisdb/coordinator';
 import { TestConnection } from '../testing/sql-connection.ts';
@@ -91,7 +91,7 @@ const cases: Record<string, readonly [statement: string, expected: string]> = {
   ],
 };
 
-test.each(Object.keys(cases))('%s can exceed the memory', async (name) => {
+test.each(Object.keys(cases))('%s can exceed the memory', longTest, async (name) => {
   const [statement, expected] = cases[name]!;
   for (const shards of byEffort([3], [1, 3], [1, 3]))
     await withDatabase({ ...small, shards }, async ({ open, env }) => {

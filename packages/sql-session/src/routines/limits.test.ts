@@ -1,12 +1,13 @@
 import { withDatabase } from '@themisdb/database/testing';
 import { sqlError } from '@themisdb/sql';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { TestConnection } from '../testing/sql-connection.ts';
 
 test.each([
   'LOOP END LOOP;',
   'LOOP BEGIN LOOP PERFORM 1; END LOOP; EXCEPTION WHEN others OR query_canceled THEN NULL; END; END LOOP;',
-])('an endless loop lets others run, and can be cancelled: %s', (body) =>
+])('an endless loop lets others run, and can be cancelled: %s', longTest, (body) =>
   withDatabase({ shards: 1 }, async ({ env, open }) => {
     const [looping, other] = [new TestConnection(open), new TestConnection(open)];
     const outcome = looping.query(`DO $$ BEGIN RAISE NOTICE 'started'; ${body} END $$`);
@@ -18,7 +19,7 @@ test.each([
   }),
 );
 
-test('recursion and growth end with an error, and leave nothing behind', () =>
+test('recursion and growth end with an error, and leave nothing behind', longTest, () =>
   withDatabase(
     { shards: 3, queryLimits: { memoryBytesTotalMax: 8 * 2 ** 20 } },
     async ({ open, database }) => {
@@ -43,7 +44,8 @@ test('recursion and growth end with an error, and leave nothing behind', () =>
       expect(open.queries.memory.used).toBe(used);
       expect(open.store.stats().transactionsOpen).toBe(0);
     },
-  ));
+  ),
+);
 
 test('a SECURITY DEFINER function lends its privileges only to its own code', () =>
   withDatabase({ shards: 1 }, async ({ open }) => {

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
 import type { Change } from '@themisdb/storage';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { bump, withAccounts, type Fixture } from '../testing/accounts.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -133,49 +133,53 @@ describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
       expect(await a.must('SELECT id FROM t WHERE n = 1')).toBe('1, 2');
     }));
 
-  test('random transactions keep sums and foreign keys, and fail only by deadlock or constraint', () =>
-    withAccounts({ shards }, async ({ a, open, env }) => {
-      await a.must(`CREATE TABLE p (id int PRIMARY KEY, u int UNIQUE, n int);
+  test(
+    'random transactions keep sums and foreign keys, and fail only by deadlock or constraint',
+    longTest,
+    () =>
+      withAccounts({ shards }, async ({ a, open, env }) => {
+        await a.must(`CREATE TABLE p (id int PRIMARY KEY, u int UNIQUE, n int);
         CREATE TABLE k (id int PRIMARY KEY, p int REFERENCES p ON DELETE CASCADE, u int UNIQUE REFERENCES p (u))`);
-      const outcomes = new Set<string>();
-      const run = async (seed: number): Promise<void> => {
-        const [prng, own] = [new Prng(seed), new TestConnection(open)];
-        const n = (): number => prng.between(1, 4);
-        const statements = [
-          () =>
-            `UPDATE t SET n = n + 1 WHERE id = ${n()}; UPDATE t SET n = n - 1 WHERE id = ${n()}`,
-          () => `INSERT INTO p VALUES (${n()}, ${n()}, 0) ON CONFLICT DO NOTHING`,
-          () => `UPDATE p SET ${prng.pick(['n = n + 1', `u = ${n()}`])} WHERE id = ${n()}`,
-          () => `DELETE FROM ${prng.pick(['p', 'k'])} WHERE id = ${n()}`,
-          () => `INSERT INTO k VALUES (${n()}, ${n()}, ${prng.pick([n(), 'NULL'])})`,
-        ];
-        for (let i = 0; i < byEffort(25, 60); i++) {
-          const level = prng.pick([
-            '',
-            '',
-            '',
-            'ISOLATION LEVEL REPEATABLE READ',
-            'ISOLATION LEVEL SERIALIZABLE',
-          ]);
-          const texts = prng.chance(0.3)
-            ? [prng.pick(statements)()]
-            : [`BEGIN ${level}`, prng.pick(statements)(), prng.pick(statements)(), 'COMMIT'];
-          for (const text of texts) {
-            await env.timers.sleep(prng.between(0, 3));
-            const outcome = await own.query(text);
-            if (level === '' && outcome.startsWith('ERROR')) outcomes.add(outcome);
+        const outcomes = new Set<string>();
+        const run = async (seed: number): Promise<void> => {
+          const [prng, own] = [new Prng(seed), new TestConnection(open)];
+          const n = (): number => prng.between(1, 4);
+          const statements = [
+            () =>
+              `UPDATE t SET n = n + 1 WHERE id = ${n()}; UPDATE t SET n = n - 1 WHERE id = ${n()}`,
+            () => `INSERT INTO p VALUES (${n()}, ${n()}, 0) ON CONFLICT DO NOTHING`,
+            () => `UPDATE p SET ${prng.pick(['n = n + 1', `u = ${n()}`])} WHERE id = ${n()}`,
+            () => `DELETE FROM ${prng.pick(['p', 'k'])} WHERE id = ${n()}`,
+            () => `INSERT INTO k VALUES (${n()}, ${n()}, ${prng.pick([n(), 'NULL'])})`,
+          ];
+          for (let i = 0; i < byEffort(25, 60); i++) {
+            const level = prng.pick([
+              '',
+              '',
+              '',
+              'ISOLATION LEVEL REPEATABLE READ',
+              'ISOLATION LEVEL SERIALIZABLE',
+            ]);
+            const texts = prng.chance(0.3)
+              ? [prng.pick(statements)()]
+              : [`BEGIN ${level}`, prng.pick(statements)(), prng.pick(statements)(), 'COMMIT'];
+            for (const text of texts) {
+              await env.timers.sleep(prng.between(0, 3));
+              const outcome = await own.query(text);
+              if (level === '' && outcome.startsWith('ERROR')) outcomes.add(outcome);
+            }
+            const orphans =
+              'SELECT count(*) FROM k WHERE p NOT IN (SELECT id FROM p) OR u NOT IN (SELECT u FROM p)';
+            expect(await own.must(`SELECT (${orphans}), sum(n) FROM t`)).toBe('0|0');
           }
-          const orphans =
-            'SELECT count(*) FROM k WHERE p NOT IN (SELECT id FROM p) OR u NOT IN (SELECT u FROM p)';
-          expect(await own.must(`SELECT (${orphans}), sum(n) FROM t`)).toBe('0|0');
-        }
-        own.session.close();
-      };
-      await Promise.all([1, 2, 3, 4, 5, 6, 7, 8, 9].map(run));
-      expect([...outcomes].sort()).toEqual(
-        ['23503', '23505', '25P02', '40P01'].map((code) => `ERROR ${code}`),
-      );
-    }));
+          own.session.close();
+        };
+        await Promise.all([1, 2, 3, 4, 5, 6, 7, 8, 9].map(run));
+        expect([...outcomes].sort()).toEqual(
+          ['23503', '23505', '25P02', '40P01'].map((code) => `ERROR ${code}`),
+        );
+      }),
+  );
 
   const lines = (from: number, to: number): string[] =>
     Array.from({ length: to - from + 1 }, (_, i) => `${from + i}\t${from + i}\n`);

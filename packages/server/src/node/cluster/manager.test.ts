@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { Operator } from '../../testing/operator.ts';
 
 const slowly = { bytes_per_second: 1 };
 
-test('a job is paused, outlives its manager, and is undone', async () => {
+test('a job is paused, outlives its manager, and is undone', longTest, async () => {
   const operator = await Operator.simulate();
   await operator.addNode();
   await operator.addNode();
@@ -50,21 +50,28 @@ test('a query that changes a whole collection ends while ranges move, also on an
   await operator.expectAllItems();
 });
 
-test('replicas move to other datacenters, away from a dead node, and back to it', async () => {
-  const operator = await Operator.simulate({ 'cluster.shards': 2, 'cluster.replaceAfterMs': 4000 });
-  const { cluster } = operator;
-  await operator.order('nodes', { ...operator.placeOf(operator.node), datacenter: 'a' });
-  await operator.addNode({}, { datacenter: 'b' });
-  await operator.addNode({}, { datacenter: 'b' });
-  const far = await operator.addNode({}, { datacenter: 'c' });
-  await operator.untilHeldBy(2, [1, 2, 4]);
-  await cluster.stopNode(far);
-  await operator.untilHeldBy(2, [1, 2, 3]);
-  await operator.untilHeldBy(1, [1, 2, 3]);
-  await cluster.startNode(far);
-  await operator.untilHeldBy(2, [1, 2, 4]);
-  await operator.expectAllItems(far);
-});
+test(
+  'replicas move to other datacenters, away from a dead node, and back to it',
+  longTest,
+  async () => {
+    const operator = await Operator.simulate({
+      'cluster.shards': 2,
+      'cluster.replaceAfterMs': 4000,
+    });
+    const { cluster } = operator;
+    await operator.order('nodes', { ...operator.placeOf(operator.node), datacenter: 'a' });
+    await operator.addNode({}, { datacenter: 'b' });
+    await operator.addNode({}, { datacenter: 'b' });
+    const far = await operator.addNode({}, { datacenter: 'c' });
+    await operator.untilHeldBy(2, [1, 2, 4]);
+    await cluster.stopNode(far);
+    await operator.untilHeldBy(2, [1, 2, 3]);
+    await operator.untilHeldBy(1, [1, 2, 3]);
+    await cluster.startNode(far);
+    await operator.untilHeldBy(2, [1, 2, 4]);
+    await operator.expectAllItems(far);
+  },
+);
 
 test('a removed node says so instead of letting clients wait, until it is added again', async () => {
   const operator = await Operator.simulate();

@@ -1,4 +1,5 @@
 import { request } from 'node:http';
+import { longTest } from '@themisdb/testing/effort';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   startTestServer,
@@ -55,22 +56,26 @@ async function sendPart(name: string, body: string, key: string): Promise<void> 
 const lines = Array.from({ length: 30_000 }, (_, i) => (i % 1000 === 7 ? 'odd' : `{"n":${i}}`));
 const text = lines.join('\n');
 
-test('an interrupted import is stored exactly once when it is retried with its idempotency key', async () => {
-  const name = await makeCollection();
-  await sendPart(name, text.slice(0, text.length / 2), 'import 1');
-  const response = await load(name, text, { key: 'import 1' });
-  expect(response.json).toMatchObject({ lines: 30_000, created: 29_970, failed: 30 });
-  expect(response.json.errors.map((e: { line: number }) => e.line).slice(0, 3)).toEqual([
-    8, 1008, 2008,
-  ]);
-  expect(await count(name)).toBe(29_970);
-  const sum = await server.aql(`FOR d IN ${name} COLLECT AGGREGATE s = SUM(d.n) RETURN s`);
-  const expected = lines.reduce((s, line, i) => (line === 'odd' ? s : s + i), 0);
-  expect(sum.json.results).toEqual([expected]);
-  expect((await load(name, text, { key: 'import 1' })).json).toEqual(response.json);
-  expect(await count(name)).toBe(29_970);
-  expect((await load(name, text)).json).toMatchObject({ created: 29_970 });
-});
+test(
+  'an interrupted import is stored exactly once when it is retried with its idempotency key',
+  longTest,
+  async () => {
+    const name = await makeCollection();
+    await sendPart(name, text.slice(0, text.length / 2), 'import 1');
+    const response = await load(name, text, { key: 'import 1' });
+    expect(response.json).toMatchObject({ lines: 30_000, created: 29_970, failed: 30 });
+    expect(response.json.errors.map((e: { line: number }) => e.line).slice(0, 3)).toEqual([
+      8, 1008, 2008,
+    ]);
+    expect(await count(name)).toBe(29_970);
+    const sum = await server.aql(`FOR d IN ${name} COLLECT AGGREGATE s = SUM(d.n) RETURN s`);
+    const expected = lines.reduce((s, line, i) => (line === 'odd' ? s : s + i), 0);
+    expect(sum.json.results).toEqual([expected]);
+    expect((await load(name, text, { key: 'import 1' })).json).toEqual(response.json);
+    expect(await count(name)).toBe(29_970);
+    expect((await load(name, text)).json).toMatchObject({ created: 29_970 });
+  },
+);
 
 test('an idempotency key cannot be reused for a different import', async () => {
   const name = await makeCollection();

@@ -383,11 +383,15 @@ export class TableChange {
   ): Promise<void> {
     const [{ ddl, name, schema }, old] = [this.draft, this.#old];
     if (type !== undefined) return;
+    // New values have not met the old constraints either.
+    const hasNewValues =
+      this.#changed.size > 0 || columns.some((each) => this.#dropped.includes(each.name));
     for (const column of columns) {
       const domain = domainOf(column);
       if (
         domain !== undefined &&
-        domain !== domainOf(old.columns!.find((each) => each.name === column.name))
+        (hasNewValues ||
+          domain !== domainOf(old.columns!.find((each) => each.name === column.name)))
       )
         await checkColumnDomain(this.draft, column, ddl);
     }
@@ -395,7 +399,7 @@ export class TableChange {
       if (
         callsCode !== true ||
         isNotValid === true ||
-        old.sql?.checks?.some((each) => each.text === text && !each.isNotValid)
+        (!hasNewValues && old.sql?.checks?.some((each) => each.text === text && !each.isNotValid))
       )
         continue;
       if (

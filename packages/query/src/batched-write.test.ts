@@ -61,6 +61,9 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
     withDocuments(async (database) => {
       const sizes: number[] = [];
       const authorize = (transaction: Transaction): Transaction => {
+        const at = transaction.at.bind(transaction);
+        transaction.at = (snapshot) =>
+          snapshot === undefined ? at(snapshot) : authorize(at(snapshot));
         const prefetch = transaction.prefetch.bind(transaction);
         transaction.prefetch = (collection, uuids) => {
           sizes.push(uuids.length);

@@ -34,7 +34,11 @@ const required: Record<
   beginLoad: 'entity:write',
   spill: 'entity:write',
   scanRuns: 'entity:read',
-  beginStatement: 'entity:write',
+  canLoad: 'entity:write',
+  statement: 'entity:write',
+  openSnapshot: null,
+  snapshot: null,
+  at: null,
   put: 'entity:write',
   replace: 'entity:write',
   update: 'entity:write',
@@ -100,7 +104,8 @@ const wrappers = {
 
 /** Calls a method on the collection, and starts the iterator if it returns one. */
 async function call(transaction: Transaction, method: string): Promise<void> {
-  const target = method === 'insertRows' ? { collection } : collection;
+  const target =
+    { insertRows: { collection }, statement: { writes: [{ collection }] } }[method] ?? collection;
   const index = { paths: [] };
   const result = await Reflect.get(transaction, method).call(transaction, target, index);
   await result?.next?.();
@@ -109,7 +114,10 @@ async function call(transaction: Transaction, method: string): Promise<void> {
 describe.each(Object.entries(wrappers))('%s', (_name, wrap) => {
   test('has a row in the table for every member', () => {
     const members = Object.getOwnPropertyNames(Object.getPrototypeOf(wrap(user, () => true)));
-    expect(members.filter((name) => !Object.hasOwn(required, name))).toEqual(['constructor']);
+    expect(members.filter((name) => !Object.hasOwn(required, name))).toEqual([
+      'constructor',
+      'wrap',
+    ]);
   });
 
   test.each(guarded)('%s needs %s on the collection', async (method, permission) => {

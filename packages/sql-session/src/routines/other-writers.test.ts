@@ -157,3 +157,21 @@ test('AQL calls functions', () =>
     expect(await aql('FOR r IN above(2) RETURN [r.id, LENGTH(log)]')).toEqual([[3, 1]]);
     expect(await aql('FOR r IN above(2) RETURN r.id')).toEqual([3]);
   }));
+
+test('every writer gets the defaults that call functions, and a query is one statement', () =>
+  withDatabase({}, async ({ open, database }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`CREATE FUNCTION uid() RETURNS text LANGUAGE plpgsql STABLE AS 'BEGIN RETURN current_database(); END';
+      CREATE TABLE entries (id int PRIMARY KEY, n int, author text NOT NULL DEFAULT uid(), other int REFERENCES entries);
+      CREATE FUNCTION balanced() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        IF (SELECT sum(n) FROM entries) <> 0 THEN RAISE 'unbalanced'; END IF; RETURN NULL; END $$;
+      CREATE TRIGGER balanced AFTER INSERT ON entries FOR EACH ROW EXECUTE FUNCTION balanced()`);
+    await database.collection('entries').insert({ id: 0, n: 0 });
+    await database.query('FOR n IN [1, -1] INSERT {id: n, n, other: -n} INTO entries').all();
+    await database.transaction(async (transaction) => {
+      await expect(
+        transaction.query('FOR n IN [2, 3] INSERT {id: n, n} INTO entries').all(),
+      ).rejects.toThrow('unbalanced');
+    });
+    expect(await sql.must('SELECT author, count(*) FROM entries GROUP BY 1')).toBe('default|3');
+  }));

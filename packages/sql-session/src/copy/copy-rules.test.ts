@@ -1,0 +1,65 @@
+// COPY is one statement, and applies the rules that INSERT does.
+import { withDatabase } from '@themisdb/database/testing';
+import { alwaysStaged } from '@themisdb/testing';
+import { describe, expect, test } from 'vitest';
+import { TestConnection } from '../testing/sql-connection.ts';
+
+const trigger = (when: string, body: string): string =>
+  `CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${body}; RETURN NEW; END $$;
+  CREATE TRIGGER f ${when} EXECUTE FUNCTION f()`;
+
+const cases = [
+  {
+    name: 'a domain',
+    schema: 'CREATE DOMAIN d AS int CHECK (VALUE < 8); CREATE TABLE t (id d, p int)',
+    outcome: 'ERROR 23514',
+    query: 'SELECT count(*) FROM t',
+    rows: '0',
+  },
+  {
+    name: 'a reference to a later row',
+    schema: `CREATE TABLE t (id int PRIMARY KEY, p int REFERENCES t); ${trigger('BEFORE UPDATE ON t FOR EACH ROW', 'NULL')}`,
+    outcome: 'COPY 8',
+    query: 'SELECT count(*) FROM t',
+    rows: '8',
+  },
+  {
+    name: 'an AFTER trigger',
+    schema: `CREATE TABLE t (id int, p int); CREATE TABLE l (n bigint);
+      ${trigger('AFTER INSERT ON t FOR EACH ROW WHEN (NEW.id = 1)', 'INSERT INTO l SELECT count(*) FROM t')}`,
+    outcome: 'COPY 8',
+    query: 'TABLE l',
+    rows: '8',
+  },
+  {
+    name: 'a trigger before a row that fails',
+    schema: `CREATE TABLE t (id int CHECK (id < 8), p int); CREATE SEQUENCE s;
+      ${trigger('BEFORE INSERT ON t FOR EACH ROW', "PERFORM nextval('s')")}`,
+    outcome: 'ERROR 23514',
+    query: "SELECT currval('s')",
+    rows: '8',
+  },
+  {
+    name: 'defaults that read the table and the session',
+    schema: `CREATE FUNCTION size() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT count(*) FROM t); END';
+      CREATE TABLE t (id int, p int, a serial, b int DEFAULT lastval(), n int DEFAULT size())`,
+    outcome: 'COPY 8',
+    query: 'SELECT count(*) FROM t WHERE a = id AND b = id AND n = id - 1',
+    rows: '8',
+  },
+];
+
+describe.each([
+  { size: 'buffered', thresholds: {} },
+  { size: 'staged', thresholds: alwaysStaged },
+])('$size', ({ thresholds }) => {
+  test.each(cases)('COPY with $name', ({ schema, outcome, query, rows }) =>
+    withDatabase({ thresholds: { ...thresholds, copiedRowsMax: 3 } }, async ({ open }) => {
+      const sql = new TestConnection(open);
+      await sql.must(schema);
+      const lines = Array.from({ length: 8 }, (_, i) => `${i + 1}\t8\n`);
+      expect(await sql.query('COPY t (id, p) FROM STDIN', lines)).toBe(outcome);
+      expect(await sql.must(query)).toBe(rows);
+    }),
+  );
+});

@@ -4,6 +4,8 @@ import { open } from 'node:fs/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { ParquetFile, type RecordBatch } from 'parquet-wasm/node';
 import { leafExtensions } from './parquet-types.ts';
+import { verifyParquet } from './parquet-checks.ts';
+import { readThrift } from './thrift.ts';
 
 export interface ParquetMessage {
   /** An Arrow stream of one batch, or undefined after the last. */
@@ -30,7 +32,9 @@ const file = await ParquetFile.fromFile(blob as unknown as Blob);
 const bytesAt = async (start: number, end: number) =>
   Buffer.from(await blob.slice(start, end).arrayBuffer());
 const footerBytes = (await bytesAt(size - 8, size - 4)).readUInt32LE();
-const extensions = leafExtensions(await bytesAt(size - 8 - footerBytes, size - 8));
+const footer = readThrift(await bytesAt(size - 8 - footerBytes, size - 8)).fields;
+await verifyParquet(footer, bytesAt);
+const extensions = leafExtensions(footer);
 const rowsTotal = file.metadata().fileMetadata().numRows();
 const batches = (
   (await file.stream({ batchSize: 4_096, concurrency: 1 })) as ReadableStream<RecordBatch>

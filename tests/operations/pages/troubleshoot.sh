@@ -1,3 +1,12 @@
-themisdb start
+themisdb start --backup-target "$PWD/backups"
 run 1
 test -s ./*.zip
+
+THEMIS=postgres://postgres@localhost:8080/postgres
+psql $THEMIS -c "CREATE TABLE orders AS SELECT n, repeat('x', 1000) AS v FROM generate_series(1, 5000) n"
+themisdb backup run
+rm data/state/runs/*
+fails 'table "orders"' 2
+run 3
+run 2
+prints 5000000 psql $THEMIS -c 'SELECT sum(length(v)) FROM orders'

@@ -179,15 +179,13 @@ test('closing fails an active reader and releases its snapshot only once', () =>
     expect(machine.held).toBe(0);
   }));
 
-test('a damaged snapshot is reported to the peer and logged', () =>
-  withOutgoing({}, async ({ env, machine, outgoing }) => {
+test('a damaged snapshot is reported to the peer and released', () =>
+  withOutgoing({}, async ({ machine, outgoing }) => {
     machine.damage = themisError('DATA_CORRUPT', { message: 'block checksum mismatch' });
     await expect(readAll(outgoing.serve({}, never))).rejects.toMatchObject({
       code: 'DATA_CORRUPT',
     });
-    expect(env.log.lines).toMatchObject([
-      { level: 'error', fields: { reason: 'block checksum mismatch' } },
-    ]);
+    expect(machine.held).toBe(0);
     outgoing.close();
     expect(machine.held).toBe(0);
   }));

@@ -1,5 +1,6 @@
 import { isArray, type Value } from '@themisdb/base';
 import { types, type SqlType } from '@themisdb/sql';
+import { themisError } from '@themisdb/protocol';
 import { accessRows } from './access-rows.ts';
 import { partitionRows } from './partition-rows.ts';
 import { replicationRows } from '../publications.ts';
@@ -24,6 +25,10 @@ const sources: Readonly<Record<string, RowSource>> = {
   ...partitionRows,
   ...informationSchemaRows,
 };
+
+/** A live query watches the rows and definitions of one database. These tables show something else. */
+const unwatchable =
+  /^pg_(database|db_role_setting|sh\w+|roles|user|group|auth\w+|locks|sequences|stat_\w+|replication_\w+|subscription\w*)$/;
 
 /** The value of a column of `pg_catalog` that a row leaves out. Those of views are null. */
 function neutral(type: SqlType): Value {
@@ -60,6 +65,10 @@ export function* systemRows(
 ): Generator<Value[]> {
   const table = systemTables().get(qualified);
   if (table === undefined) return;
+  if (catalog.session.caller.consistency?.isWatched === true && unwatchable.test(table.name))
+    throw themisError('INVALID_LIVE_QUERY', {
+      message: `a live query cannot read ${table.name}, which changes without a commit in this database; poll it instead`,
+    });
   const column = table.columns[position ?? -1]?.name;
   const key =
     column !== undefined && isArray(keys!)

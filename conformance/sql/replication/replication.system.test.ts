@@ -160,6 +160,8 @@ describe('with PostgreSQL', needs('PostgreSQL', postgres !== undefined), () => {
     await untilEqual(ours, theirs, 'items');
     await sql(ours, ...changes);
     await untilEqual(ours, theirs, 'log', 'items', 'parts');
+    // As between two PostgreSQL servers, a schema change is made on both sides.
+    await sql(theirs, 'ALTER TABLE items ALTER n TYPE int USING n + 1');
     await sql(
       ours,
       'BEGIN; DELETE FROM items WHERE id = 7; ALTER TABLE items ALTER n TYPE int USING n + 1; UPDATE items SET n = 0 WHERE id = 8; COMMIT',

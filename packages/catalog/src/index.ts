@@ -100,3 +100,4 @@ export {
   temporaryOwnerOf,
   temporarySchemaName,
 } from './sql-names.ts';
+export { hasFullIdentity, isPublishable, publicationsOf } from './publications.ts';

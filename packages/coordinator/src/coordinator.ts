@@ -30,7 +30,7 @@ import {
   type Timestamp,
   type Transaction,
   type TransactionOptions,
-  allowsBatches,
+  allowsLoads,
 } from '@themisdb/storage';
 import {
   type AlterableSpec,
@@ -59,7 +59,7 @@ import {
   type TransactionContext,
   type TransactionState,
 } from '@themisdb/storage/internal';
-import { readDistributedChanges } from './changes/change-feed.ts';
+import { readDistributedChanges, type WithView } from './changes/change-feed.ts';
 import { ChangeWatch } from './changes/change-watch.ts';
 import { tokenOfVersion, versionOfToken } from './changes/version-position.ts';
 import { Resolver } from './commit/resolver.ts';
@@ -461,7 +461,7 @@ export class Coordinator implements Store, ChangeFeed {
   loadSizes(collection: CollectionInfo): ReturnType<Store['loadSizes']> {
     const { model, indexes } = collection;
     const { limits, home } = this.#context;
-    if (!allowsBatches(home.rulesOf(collection))) return undefined;
+    if (!allowsLoads(home.rulesOf(collection))) return undefined;
     // A text or vector index would start over after each load.
     if (model === 'timeseries' || indexes.some((index) => home.indexKinds.isSearched(index)))
       return undefined;
@@ -522,14 +522,17 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   readChanges(request: ChangesRequest): Promise<ChangesPage> {
-    // A conflict means that a shard's snapshot was lost when its leader changed.
-    return retry(afterConflict, async () => {
-      const view = await this.#views.ofAllShards({ readOnly: true });
-      return await readDistributedChanges(this.#context, view, request).finally(() =>
-        view.release(),
-      );
-    });
+    return this.#withView((view) =>
+      readDistributedChanges(this.#context, view, request, this.#withView),
+    );
   }
+
+  /** A conflict means that a shard's snapshot was lost when its leader changed. */
+  readonly #withView: WithView = (read) =>
+    retry(afterConflict, async () => {
+      const view = await this.#views.ofAllShards({ readOnly: true });
+      return await read(view).finally(() => view.release());
+    });
 
   async waitForChange(token: ResumeToken, signal: AbortSignal, shard?: number): Promise<void> {
     const { version, n } = versionOfToken(token);

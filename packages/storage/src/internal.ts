@@ -131,3 +131,11 @@ export type { ColumnSource } from './mvcc/columns/decode-columns.ts';
 export { holdState } from './log/held-state.ts';
 export { collectionsAhead, maskOf, type CollectionMask } from './participant/shared-commits.ts';
 export { rangesOfTable } from './transaction/bulk/spill.ts';
+export {
+  EventReader,
+  eventsCollectionId,
+  type PublishedTable,
+  type RowEvent,
+} from './changes/row-events.ts';
+export { bufferedEvents } from './commit/write-buffer.ts';
+export { recordEvent } from './transaction/write/record-event.ts';

@@ -6,6 +6,7 @@ import {
   type ShardSnapshot,
   type Timestamp,
   wholeRing,
+  type EventSource,
 } from '@themisdb/storage';
 import {
   changeOfKey,
@@ -22,6 +23,7 @@ import {
   type ChangeRecord,
   type FoundChange,
   type TransactionContext,
+  eventsCollectionId,
 } from '@themisdb/storage/internal';
 import { ringRangeOfPrefix } from '@themisdb/sharding';
 import { viewOf } from '@themisdb/base';
@@ -33,6 +35,14 @@ import { ownersOf } from '../read/shard-states.ts';
 
 /** The maximum number of changes that one read examines, including those that its filter skips. */
 const changesExaminedMax = 10_000;
+/** A page of events ends after this many bytes of the log. */
+const eventBytesMax = 2 ** 20;
+const stagedPagesMax = 4;
+
+/** Reads from a new snapshot of all shards. */
+export type WithView = <Result>(
+  read: (view: DistributedView) => Promise<Result>,
+) => Promise<Result>;
 
 /**
  * Reads the changes after a resume token in version order, up to the read timestamp of the view. No
@@ -44,6 +54,7 @@ export async function readDistributedChanges(
   context: TransactionContext,
   view: DistributedView,
   request: ChangesRequest,
+  withView: WithView,
 ): Promise<ChangesPage> {
   const { limit, upTo } = request;
   const snapshot = view;
@@ -70,12 +81,15 @@ export async function readDistributedChanges(
   const definitions: DefinitionChange[] = [];
   let next = after;
   let looked = 0;
+  const events = request.readsEvents === true ? new Map<Timestamp, EventSource[]>() : undefined;
+  let eventBytes = 0;
   const page = (hasMore: boolean): Promise<ChangesPage> =>
     changesPage(context, snapshot, found, {
       next: tokenOfVersion(next),
       hasMore,
       ...(owner !== undefined && { shard: owner }),
       ...(request.isForBackup && { definitions }),
+      ...(events && { events }),
     });
   const range = { gte: keys.version(after.version), lt: keys.version(end + 1n) };
   const options = { batchEntries: Math.min(256, limit) };
@@ -116,6 +130,20 @@ export async function readDistributedChanges(
       if (!records.every((record) => take(record, hasHistory))) return false;
     return true;
   };
+  const takeEvents = (
+    records: readonly ChangeRecord[],
+    shard: number,
+    into: EventSource[],
+  ): void => {
+    const buffered: Uint8Array[] = [];
+    for (const record of records)
+      if (record.operation === 'event') buffered.push(record.detail!);
+      else if (record.operation === 'load' && record.collectionId === eventsCollectionId)
+        into.push(stagedEvents(withView, shard, current.version, record));
+      else if (record.operation === 'rewrite' && shard === 1)
+        found.push(...[describe(record) ?? []].flat());
+    if (buffered.length > 0) into.push([buffered]);
+  };
   const log =
     only === undefined
       ? context.engine.scan(range, { ...options, snapshot })
@@ -125,9 +153,21 @@ export async function readDistributedChanges(
       const { shard, version } = changeOfKey(key);
       if (isTransactionMissing && version !== after.version) throw otherHistory(request.after!);
       isTransactionMissing = false;
+      if (version !== current.version && eventBytes >= eventBytesMax) {
+        next = { version: current.version, n: Infinity, history: digest?.text };
+        return page(true);
+      }
       if (version !== current.version) current = { version, n: -1, history: digest?.text };
       digest?.add(shard, version);
+      if (events !== undefined) {
+        if (version === after.version) continue;
+        if (!events.has(version)) events.set(version, []);
+        takeEvents(decodeChanges(value).changes, shard, events.get(version)!);
+        eventBytes += key.length + value.length;
+        continue;
+      }
       for (const record of decodeChanges(value).changes) {
+        if (record.operation === 'event') continue;
         if (record.operation === 'load') {
           if (await takeLoad(record, shard)) continue;
           return page(true);
@@ -174,6 +214,39 @@ async function mustNotNeedAbsentShards(
     const [moved] = await states.get(shard)!.get([new KeySpace(shard).meta(metaName.lastTransfer)]);
     if (moved !== undefined && viewOf(moved).getBigUint64(0) > after.version)
       throw outages.values().next().value!;
+  }
+}
+
+/** Each step has a snapshot of its own, because a subscriber can take hours for a large transaction. */
+async function* stagedEvents(
+  withView: WithView,
+  shard: number,
+  version: Timestamp,
+  load: ChangeRecord,
+): AsyncIterable<readonly Uint8Array[]> {
+  const readFrom = async (view: DistributedView, skip: number): Promise<Uint8Array[]> => {
+    const details: Uint8Array[] = [];
+    let pages = 0;
+    for await (const records of loadedChanges(
+      view.fixed!.at(shard),
+      new KeySpace(shard),
+      version,
+      load,
+      skip,
+    )) {
+      for (const { detail } of records) details.push(detail!);
+      if (++pages === stagedPagesMax) break;
+    }
+    return details;
+  };
+  for (let done = 0; done < sizeOfLoad(load).changes;) {
+    const details = await withView((view) => readFrom(view, done));
+    if (details.length === 0)
+      throw themisError('CHANGES_TRIMMED', {
+        message: 'the change log was trimmed while a transaction was read',
+      });
+    done += details.length;
+    yield details;
   }
 }
 

@@ -24,6 +24,9 @@ import {
   type StagedShare,
   type TextRange,
   type TransactionState,
+  bufferedEvents,
+  eventsCollectionId,
+  type ChangeRecord,
 } from '@themisdb/storage/internal';
 import type { DistributedView } from '../read/distributed-view.ts';
 import { listsOf, partsOf } from '../read/shard-reads.ts';
@@ -39,6 +42,7 @@ interface Draft extends ShardWriteSet {
   absent?: Uint8Array[];
   rows?: PackedRows;
   staged?: StagedShare[];
+  events?: ChangeRecord[];
   locking?: ShardWriteSet['locking'];
   schemaStep?: Uint8Array;
   ringRanges: ShardWriteSet['ringRanges'];
@@ -108,6 +112,8 @@ export function splitByShard(
       at(shard).entries.push({ key: onShard(key, shard), value, existed });
     });
   }
+  for (const { record, key } of bufferedEvents(state.writeBuffer))
+    (at(key === undefined ? 1 : ownerOfKey(key)).events ??= []).push(record);
   if (state.hasLayers) addLayers(view, state, at);
   for (const { recordKey, ...rest } of state.points?.parts() ?? []) {
     if (isGone(recordKey)) continue;
@@ -167,8 +173,10 @@ function addLayers(
 ): void {
   const { catalog } = view;
   for (const { collectionId, areas } of layers!) {
-    view.use(collectionId);
-    for (const area of catalog.byId(collectionId) === undefined ? [] : areas) {
+    const hasRows = collectionId !== eventsCollectionId;
+    if (hasRows) view.use(collectionId);
+    if (hasRows && catalog.byId(collectionId) === undefined) continue;
+    for (const area of areas) {
       const share = area.share(collectionId);
       const parts = share.parts.filter(
         (part) =>

@@ -40,6 +40,7 @@ import {
   type SchemaStep,
   type TransactionContext,
   type TransactionState,
+  recordEvent,
 } from '@themisdb/storage/internal';
 import type { Publication } from '../commit/split.ts';
 import { namedKey } from '../locks/lock-holder.ts';
@@ -249,8 +250,10 @@ export class SchemaTransaction implements TransactionSchema {
   }
 
   /** Replaces the collection by an empty one. The caller is responsible for the foreign keys to it. */
-  truncateCollection(collection: CollectionInfo): Promise<CollectionInfo> {
-    return this.#editor.truncateCollection(collection);
+  async truncateCollection(collection: CollectionInfo): Promise<CollectionInfo> {
+    const empty = await this.#editor.truncateCollection(collection);
+    recordEvent(this.#host.state, empty);
+    return empty;
   }
 
   async dependOn(collections: readonly CollectionInfo[]): Promise<void> {

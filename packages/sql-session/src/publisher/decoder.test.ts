@@ -1,6 +1,7 @@
 import { withDatabase } from '@themisdb/database/testing';
 import { decodeLogical, encodeLogical, parseLsn, type Lsn } from '@themisdb/pgwire';
 import { expect, test } from 'vitest';
+import { alwaysStaged } from '@themisdb/testing';
 import { versionBefore } from '../replication/slots.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
 import { Decoder } from './decoder.ts';
@@ -20,7 +21,7 @@ async function follow(
       lines.push(`truncate ${message.oids.map((oid) => names.get(oid)).join()}`);
     else if ('oid' in message && message.type !== 'type')
       lines.push(
-        `${message.type} ${names.get(message.oid)} ${(message.after ?? message.before)!.join()}`,
+        `${message.type} ${names.get(message.oid)} ${[message.before, message.after].filter(Boolean).join(' > ')}`,
       );
   });
   return async (text) => {
@@ -42,15 +43,17 @@ test('a publication sends its tables, schemas, partitions and documents, and not
       'insert t 1,1',
     ]);
     expect(await sent('UPDATE t SET u = 2')).toEqual(['update t 1,2']);
-    expect((await sent('UPDATE t SET u = 3; INSERT INTO t VALUES (2, 2)'))[0]).toBe('delete t 1,');
+    expect(await sent('UPDATE t SET u = 3; INSERT INTO t VALUES (2, 2)')).toEqual([
+      'update t 1,3',
+      'insert t 2,2',
+    ]);
     expect(await sent('INSERT INTO whole VALUES (5)')).toEqual(['insert part 5']);
     expect(await sent(`INSERT INTO docs VALUES ('k', '{"a": [1]}')`)).toEqual([
       'insert docs k,{"a":[1]}',
     ]);
     expect(await sent('CREATE TABLE s.made AS SELECT 7 AS n')).toContain('insert made 7');
     expect(await sent('DELETE FROM t WHERE id = 2; ALTER TABLE t RENAME TO r')).toEqual([
-      'truncate r',
-      'insert r 1,3',
+      'delete t 2,',
     ]);
     expect(await sent("ALTER PUBLICATION p SET (publish = 'insert'); DELETE FROM r")).toEqual([]);
     expect(await sent('ALTER PUBLICATION p DROP TABLE r; INSERT INTO r VALUES (9)')).toEqual([]);
@@ -81,6 +84,55 @@ test('every row of a transaction that is staged and spans pages is sent once, wi
     expect([...copy.values()].sort().join(', ')).toBe(await sql.query('TABLE t'));
     expect(new Set(lsns).size).toBe(lsns.length);
   }));
+
+test.each([
+  [1, {}],
+  [3, {}],
+  [3, alwaysStaged],
+])(
+  'a publication sends each write in order, under the definition of its time (%i shards, %j)',
+  (shards, thresholds) =>
+    withDatabase({ shards, thresholds }, async ({ open }) => {
+      const sql = new TestConnection(open);
+      const sent = await follow(sql);
+      await sent(`CREATE TABLE t (id int PRIMARY KEY, u text UNIQUE); CREATE TABLE bare (n int);
+      CREATE TABLE whole (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF whole DEFAULT;
+      CREATE PUBLICATION p FOR TABLE t, bare, whole`);
+      const many = Array.from({ length: 100 }, (_, n) => `insert t ${100 + n},`);
+      const steps = [
+        ["INSERT INTO t VALUES (1, 'paid'); DELETE FROM t", 'insert t 1,paid', 'delete t 1,'],
+        ["INSERT INTO t VALUES (2, 'b'), (1, 'a')", 'insert t 2,b', 'insert t 1,a'],
+        ['UPDATE t SET id = 3 WHERE id = 2', 'update t 2, > 3,b'],
+        [
+          'INSERT INTO bare VALUES (1); UPDATE bare SET n = 2',
+          'insert bare 1',
+          'update bare 1 > 2',
+        ],
+        [
+          'INSERT INTO bare VALUES (3); TRUNCATE bare, t; INSERT INTO bare VALUES (4)',
+          'insert bare 3',
+          'truncate bare,t',
+          'insert bare 4',
+        ],
+        [
+          `BEGIN; INSERT INTO t VALUES (5); SAVEPOINT s; INSERT INTO t SELECT generate_series(200, 299); TRUNCATE bare; ROLLBACK TO s;
+        INSERT INTO t SELECT generate_series(100, 199); DELETE FROM t WHERE id = 150; ALTER TABLE t ALTER id TYPE text; INSERT INTO t VALUES ('x'); COMMIT`,
+          'insert t 5,',
+          ...many,
+          'delete t 150,',
+          'insert t x,',
+        ],
+        ['INSERT INTO whole VALUES (1)', 'insert part 1'],
+        ['ALTER TABLE whole DETACH PARTITION part; INSERT INTO part VALUES (2)'],
+        [
+          "ALTER TABLE t DROP u; ALTER TABLE t RENAME TO r; INSERT INTO r VALUES ('y')",
+          'insert r y',
+        ],
+      ];
+      for (const [text] of steps) expect(await sql.query(text!), text).not.toMatch(/ERROR/);
+      expect(await sent('DROP TABLE r, bare')).toEqual(steps.flatMap(([, ...lines]) => lines));
+    }),
+);
 
 test('an abandoned slot is lost with the history, and says so', () =>
   withDatabase({ retention: { historyMs: 60_000, changesMs: 60_000 } }, async ({ open, env }) => {

@@ -19,6 +19,8 @@ import {
   mustBeSlotName,
   mustReplicate,
   versionBefore,
+  isSlotInvalidated,
+  mustContinue,
 } from '../replication/slots.ts';
 import type { SqlSession } from '../session/session.ts';
 import { databaseOid } from '../system-catalog/names/oids.ts';
@@ -160,29 +162,42 @@ export class WalSender {
         '22023',
         `requested starting point ${formatLsn(requested)} is ahead of this server`,
       );
-    const save = (confirmed: Lsn, isHeld: boolean): Promise<Slot | undefined> =>
+    const save = (
+      confirmed: Lsn,
+      isHeld: boolean,
+      state?: Partial<Slot>,
+    ): Promise<Slot | undefined> =>
       this.#change(name, (slot) => {
         if (slot.namespace !== session.namespace)
           throw sqlError('55000', `replication slot "${name}" was not created in this database`);
         return {
           ...slot,
+          ...state,
           confirmedLsn: formatLsn(later(confirmed, parseLsn(slot.confirmedLsn))),
           holder: isHeld
             ? { pid, untilMs: session.database.env.clock.nowMs() + leaseMs }
             : undefined,
         };
       });
+    const slot = (await save(0n, true))!;
     const stream = new Stream(
       this.#sql,
       this.#channel,
       publications,
-      later(requested, parseLsn((await save(0n, true))!.confirmedLsn)),
+      later(requested, parseLsn(slot.confirmedLsn)),
     );
+    let isLost = slot.isLost;
+    const saveProgress = (isHeld: boolean): Promise<unknown> =>
+      save(stream.confirmed, isHeld, { isLost, sentToken: stream.sentToken ?? slot.sentToken });
     try {
-      await stream.run(() => save(stream.confirmed, true));
+      await mustContinue(session.database, slot, requested);
+      await stream.run(() => saveProgress(true));
+    } catch (error) {
+      if (isSlotInvalidated(error)) isLost = true;
+      throw error;
     } finally {
       // Otherwise the lease runs out, and some transactions are sent again.
-      await save(stream.confirmed, false).catch(() => undefined);
+      await saveProgress(false).catch(() => undefined);
     }
   }
 }
@@ -192,6 +207,7 @@ const later = (a: Lsn, b: Lsn): Lsn => (a > b ? a : b);
 /** One START_REPLICATION. It sends, listens and keeps its slot at the same time. */
 class Stream {
   confirmed: Lsn = 0n;
+  sentToken: string | undefined;
   readonly #sql: SqlSession;
   readonly #channel: ReplicationChannel;
   readonly #decoder: Decoder;
@@ -206,13 +222,14 @@ class Stream {
   ) {
     this.#sql = sql;
     this.#channel = channel;
-    this.#end = new Cancellation().follow(sql.session.caller.signal);
+    this.#end = new Cancellation();
     this.#decoder = new Decoder(sql, publications, versionBefore(start), (message, lsn) =>
       this.#send(message, lsn),
     );
   }
 
   async run(renew: () => Promise<unknown>): Promise<void> {
+    this.#end.follow(this.#sql.session.caller.signal);
     const tasks = [this.#listen(), this.#decode(), this.#tick(renew)];
     try {
       await Promise.race(tasks);
@@ -252,6 +269,7 @@ class Stream {
     const { signal } = this.#end;
     for (;;) {
       const hasMore = await this.#decoder.advance();
+      this.sentToken = this.#decoder.token;
       await this.#keepAlive(false);
       await (hasMore ? env.timers.yield() : env.timers.sleep(gatherMs, signal));
       if (!hasMore) await store.waitForChange(formatTimestamp(this.#decoder.version), signal);

@@ -15,11 +15,17 @@ export interface Slot {
   readonly namespace: string;
   /** The subscriber has all transactions that committed before this LSN. */
   readonly confirmedLsn: string;
+  /** A resume token at or after everything that was sent, which names its history. */
+  readonly sentToken?: string | undefined;
+  /** Set once a stream has found that it can never continue. */
+  readonly isLost?: boolean | undefined;
   /** The connection that streams from the slot, and the end of its lease. */
   readonly holder?: { readonly pid: number; readonly untilMs: number } | undefined;
 }
 
 export interface SubscribedTable {
+  /** The local table, which keeps its oid when it is renamed. The names are those that it had at the last refresh. */
+  readonly oid: number;
   readonly schema: string;
   readonly name: string;
   /** The copy of the table has the transactions that committed before this LSN. Absent until it is complete. */
@@ -36,6 +42,8 @@ export interface SubscriptionSource {
 /** The progress of a subscription, which is written together with the changes that it applies. */
 export interface Origin {
   readonly lsn: string;
+  /** The end of the last transaction. Unlike a later `lsn`, a publisher can tell whether it is part of its history. */
+  readonly commitEndLsn?: string | undefined;
   /** The time at the publisher up to which its changes are applied. */
   readonly timeMs: number;
 }

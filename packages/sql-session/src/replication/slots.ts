@@ -3,19 +3,30 @@ import { hasCode } from '@themisdb/base';
 import { mustBeAllowed, type OpenDatabase, type Session } from '@themisdb/database';
 import { formatLsn, parseLsn, type Lsn } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
-import { formatTimestamp, tryTimestamp, type Timestamp, type Transaction } from '@themisdb/storage';
+import {
+  formatTimestamp,
+  tryTimestamp,
+  type Timestamp,
+  type Transaction,
+  type ChangesPage,
+} from '@themisdb/storage';
 import { changeRecord, readRecords, type Slot } from './records.ts';
 
 const slotsMax = 100;
 
-/** The commit of a version has the LSN `2 * version`, and ends at the next one. */
+/** The commit of a version has this LSN, and ends at the next one. No other LSN leaves the remainder 1 when divided by 4. */
+export function commitLsnOf(version: Timestamp): Lsn {
+  return 4n * version;
+}
+
+/** The position after a version, at which there need not be any commit. */
 export function lsnAfter(version: Timestamp): Lsn {
-  return 2n * version + 1n;
+  return commitLsnOf(version) + 3n;
 }
 
 /** The last version that has committed before an LSN. */
 export function versionBefore(lsn: Lsn): Timestamp {
-  return lsn === 0n ? 0n : (lsn - 1n) / 2n;
+  return lsn === 0n ? 0n : (lsn - 1n) / 4n;
 }
 
 /** The LSNs of a transaction's rows lie at most this far below that of its commit. */
@@ -85,24 +96,63 @@ export function changeSlot(
   });
 }
 
-/** Whether the change feed no longer reaches back to a slot. */
-export async function isLost(
+/**
+ * Checks that a stream can continue from a slot.
+ * @param requested The position of the subscriber. It reveals a return to a disk snapshot, which takes the slot back too.
+ * @throws 55000
+ */
+export async function mustContinue(
   { store }: OpenDatabase,
-  { confirmedLsn, namespace }: Slot,
-): Promise<boolean> {
+  slot: Slot,
+  requested: Lsn = 0n,
+): Promise<void> {
+  if (slot.isLost === true) throw slotInvalidated();
+  const read = (after: string, upTo: string): Promise<ChangesPage> =>
+    store
+      .readChanges({ after, upTo, namespace: slot.namespace, limit: 1, readsEvents: true })
+      .catch((error: unknown) => {
+        throw asSlotError(error);
+      });
+  const confirmed = versionBefore(parseLsn(slot.confirmedLsn));
+  for (const token of [formatTimestamp(confirmed), slot.sentToken ?? []].flat())
+    await read(token, token);
+  const version = versionBefore(requested);
+  if (version <= confirmed || requested !== commitLsnOf(version) + 1n) return;
+  const { events } = await read(formatTimestamp(version - 1n), formatTimestamp(version));
+  if (!events!.has(version)) throw slotInvalidated(otherHistory);
+}
+
+export async function isLost(database: OpenDatabase, slot: Slot): Promise<boolean> {
   try {
-    const after = formatTimestamp(versionBefore(parseLsn(confirmedLsn)));
-    const [first] = (await store.readChanges({ after, namespace, limit: 1 })).changes;
-    return /insert|update/.test(first?.operation ?? '') && first!.document === undefined;
+    await mustContinue(database, slot);
+    return false;
   } catch (error) {
-    if (hasCode(error, 'CHANGES_TRIMMED')) return true;
+    if (isSlotInvalidated(error)) return true;
     throw error;
   }
 }
 
-export function slotInvalidated(): Error {
-  return sqlError('55000', 'can no longer get changes from this replication slot', {
-    detail: 'Its changes are older or larger than the history that the server keeps.',
-    hint: 'Drop the slot and copy the tables again. See the settings store.historyMs and store.historyBytesMax.',
+const invalidated = 'can no longer get changes from this replication slot';
+const otherHistory =
+  'The subscriber has transactions that this database has lost, by a recovery or a return to a snapshot.';
+
+export function slotInvalidated(
+  detail = 'The server does not have all changes after its position; see the setting store.changesMs.',
+): Error {
+  return sqlError('55000', invalidated, {
+    detail,
+    hint: 'Drop the slot and copy the tables again.',
   });
+}
+
+export function isSlotInvalidated(error: unknown): boolean {
+  return error instanceof Error && error.message === invalidated;
+}
+
+/** Converts the errors of the change feed that are final for a slot. */
+export function asSlotError(error: unknown): unknown {
+  if (hasCode(error, 'CHANGES_TRIMMED')) return slotInvalidated();
+  return hasCode(error, 'INVALID_FIELD') && String(error.details['path']) === 'after'
+    ? slotInvalidated(otherHistory)
+    : error;
 }

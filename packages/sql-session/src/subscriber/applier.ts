@@ -1,14 +1,14 @@
 import { type Awaitable, type Value } from '@themisdb/base';
 import type { RelationMessage, RowMessage, Tuple } from '@themisdb/pgwire';
 import { type TableColumn } from '@themisdb/planner';
-import { qualifiedName, quoteIdentifier, sqlError, type SqlType } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { qualifiedName, quoteIdentifier, sqlError, type SqlType, sqlstateOf } from '@themisdb/sql';
+import { type CollectionInfo, partitionTree } from '@themisdb/catalog';
 import { insertOfTexts } from '../copy/copy.ts';
 import type { SqlSession } from '../session/session.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import { publishedColumns } from '../system-catalog/publications.ts';
 import type { Relation } from '../system-catalog/names/relations.ts';
-import type { QualifiedName } from '../system-catalog/names/stored-text.ts';
+import { castName, type QualifiedName } from '../system-catalog/names/stored-text.ts';
 
 /** A table of the publisher, with the local column for each of its columns. */
 interface Target {
@@ -20,11 +20,17 @@ interface Target {
   /** The positions of the columns that identify a row, and whether only one row can have their values. */
   readonly key: readonly number[];
   readonly isUnique: boolean;
-  /** Insertions wait here for one statement. Tables are independent, because no foreign key is checked. */
-  readonly inserted: Tuple[];
+  /** Whether a trigger fires, which must see every change, and all earlier ones. */
+  readonly hasTriggers: boolean;
+  /** Whether the order of the updates of different rows can matter. */
+  readonly hasOtherUniques: boolean;
+  /** Changes that wait for one statement. Tables are independent, because no foreign key is checked. */
+  readonly batch: RowMessage[];
 }
 
-const insertedRowsMax = 1000;
+const batchRowsMax = 1000;
+/** Fewer rows are cheaper one by one. */
+const batchRowsMin = 4;
 const rowsPerSpill = 16;
 const statementsMax = 1000;
 const ignored = { columns() {}, rows() {}, complete() {} };
@@ -34,6 +40,7 @@ export class Applier {
   readonly #sql: SqlSession;
   readonly #statements = new Map<string, SessionStatement>();
   readonly #targets = new Map<RelationMessage, Target>();
+  readonly #locals = new Map<RelationMessage, Relation>();
   #catalogVersion = -1;
   #rows = 0;
 
@@ -65,28 +72,94 @@ export class Applier {
       this.#statements.size + this.#targets.size > statementsMax
     ) {
       this.#statements.clear();
+      this.#locals.clear();
       this.#targets.clear();
     }
     this.#catalogVersion = version;
     await this.query('BEGIN');
     await block.begin(false);
+    // The publisher has committed the transaction, so only its result has to be valid.
+    await this.query('SET CONSTRAINTS ALL DEFERRED');
   }
 
   /** As in PostgreSQL, the update or deletion of a row that is missing here has no effect. */
-  async apply(relation: RelationMessage, { type, before, after }: RowMessage): Promise<void> {
+  async apply(relation: RelationMessage, row: RowMessage): Promise<void> {
     const target = this.#targets.get(relation) ?? this.#resolve(relation);
-    const { name, columns, key, isUnique } = target;
-    // A statement of one row never stages the writes of its transaction, however many there are.
-    if (++this.#rows % rowsPerSpill === 0)
-      await this.#sql.block.run((transaction) => transaction.spill(target.collection));
-    if (type === 'insert' && target.inserted.push(after!) < insertedRowsMax) return;
-    await this.#insert(target);
-    if (type === 'insert') return;
-    if (key.length === 0)
+    const { batch, key, hasTriggers } = target;
+    if (row.type !== 'insert' && key.length === 0)
       throw sqlError(
         '55000',
         `the publisher did not send a replica identity for "${relation.name}"`,
       );
+    const isAlone = hasTriggers || !isBatchable(target, row);
+    if (hasTriggers) await this.flush();
+    else if (batch.length > 0 && (isAlone || !isAlike(batch[0]!, row))) await this.#write(target);
+    if (batch.push(row) >= batchRowsMax || isAlone) await this.#write(target);
+  }
+
+  async #write(target: Target): Promise<void> {
+    const { name, columns, batch, hasOtherUniques } = target;
+    const rows = batch.splice(0);
+    if (rows[0]?.type === 'insert')
+      return await this.#execute(
+        target.collection,
+        insertOfTexts(name, columns),
+        [],
+        columns.map((_, i) => rows.map(({ after }) => after![i] ?? null)),
+      );
+    if (rows.length < batchRowsMin) return await this.#writeEach(target, rows);
+    if (rows[0]!.type === 'delete' || !hasOtherUniques)
+      return await this.#writeTogether(target, rows);
+    await this.query('SAVEPOINT batch');
+    try {
+      await this.#writeTogether(target, rows);
+    } catch (error) {
+      if (sqlstateOf(error) !== '23505') throw error;
+      // A row takes a unique value that an earlier one has given up.
+      await this.query('ROLLBACK TO batch');
+      await this.#writeEach(target, rows);
+    }
+    await this.query('RELEASE batch');
+  }
+
+  /** Updates or deletes rows in one statement. Only the last update of each row is applied. */
+  async #writeTogether(
+    { collection, name, columns, key }: Target,
+    rows: readonly RowMessage[],
+  ): Promise<void> {
+    const tuples = rows.map(({ before, after }) => after ?? before!);
+    const latest = [
+      ...new Map(tuples.map((tuple) => [key.map((i) => tuple[i]).join('\0'), tuple])).values(),
+    ];
+    const isDelete = rows[0]!.type === 'delete';
+    const set = isDelete
+      ? []
+      : [...columns.keys()].filter((i) => !key.includes(i) && latest[0]![i] !== undefined);
+    const sent = [...key, ...set];
+    const pair = (i: number): string =>
+      `${quoteIdentifier(columns[i]!.name)} = sent.c${i}::${castName(columns[i]!.type)}`;
+    const source = `unnest(${sent.map((_, n) => `$${n + 1}::text[]`).join(', ')}) AS sent (${sent.map((i) => `c${i}`).join(', ')})`;
+    const head = isDelete
+      ? `DELETE FROM ${name} AS own USING`
+      : `UPDATE ${name} AS own SET ${set.map(pair).join(', ')} FROM`;
+    if (isDelete || set.length > 0)
+      await this.#execute(
+        collection,
+        `${head} ${source} WHERE ${key.map((i) => `own.${pair(i)}`).join(' AND ')}`,
+        [],
+        sent.map((i) => latest.map((tuple) => tuple[i] ?? null)),
+      );
+  }
+
+  async #writeEach(target: Target, rows: readonly RowMessage[]): Promise<void> {
+    for (const row of rows) await this.#writeOne(target, row);
+  }
+
+  async #writeOne(target: Target, { type, before, after }: RowMessage): Promise<void> {
+    const { name, columns, key, isUnique } = target;
+    // A statement of one row never stages the writes of its transaction, however many there are.
+    if (++this.#rows % rowsPerSpill === 0)
+      await this.#sql.block.run((transaction) => transaction.spill(target.collection));
     const [params, declared]: [Value[], SqlType[]] = [[], []];
     const param = (i: number, text: Tuple[number]): string => {
       declared.push(columns[i]!.type);
@@ -131,22 +204,20 @@ export class Applier {
     await this.flush();
     await this.query(`TRUNCATE ${tables.join(', ')}`);
     this.#targets.clear();
+    this.#locals.clear();
   }
 
-  /** Writes the insertions that are waiting. */
+  /** Writes the changes that are waiting. */
   async flush(): Promise<void> {
-    for (const target of this.#targets.values()) await this.#insert(target);
+    for (const target of this.#targets.values()) await this.#write(target);
   }
 
-  async #insert({ collection, name, columns, inserted }: Target): Promise<void> {
-    const rows = inserted.splice(0);
-    if (rows.length > 0)
-      await this.#execute(
-        collection,
-        insertOfTexts(name, columns),
-        [],
-        columns.map((_, i) => rows.map((row) => row[i] ?? null)),
-      );
+  /** Call this when the publisher replaces the description of a table. */
+  async forget(relation: RelationMessage | undefined): Promise<void> {
+    await this.flush();
+    if (relation === undefined) return;
+    this.#targets.delete(relation);
+    this.#locals.delete(relation);
   }
 
   async #execute(
@@ -169,19 +240,25 @@ export class Applier {
     }
   }
 
+  /** Finds the table with the name that the publisher's had at the time of a change. @throws 55000 */
+  localTableOf(remote: RelationMessage): Relation {
+    if (!this.#locals.has(remote)) this.#locals.set(remote, this.#mustFind(remote));
+    return this.#locals.get(remote)!;
+  }
+
   #mustFind(remote: QualifiedName): Relation {
     const name = qualifiedName(remote.name, remote.schema);
     const local = this.#sql.catalog.relations.named(remote) as Partial<Relation> | undefined;
     if (local?.columns === undefined)
       throw sqlError('55000', `logical replication target relation ${name} does not exist`, {
-        hint: 'Create it, and the subscription continues.',
+        hint: 'Create it or give a table this name, and the subscription continues.',
       });
     return local as Relation;
   }
 
   #resolve(remote: RelationMessage): Target {
     const name = qualifiedName(remote.name, remote.schema);
-    const local = this.#mustFind(remote);
+    const local = this.localTableOf(remote);
     const columns = remote.columns.map((wanted) => {
       const found = local.columns.find((each) => each.name === wanted.name);
       if (found !== undefined) return found;
@@ -195,7 +272,16 @@ export class Applier {
     const primary = local.constraints
       .find(({ kind }) => kind === 'p')
       ?.columns.map((each) => columns.findIndex((column) => column.name === each));
-    const usesPrimary = primary?.every((i) => sent.includes(i)) === true;
+    const tables = partitionTree(local.collection, this.#sql.session.database.store.catalog());
+    const uniques = tables
+      .flatMap(({ sql }) => sql?.indexes ?? [])
+      .filter(({ isUnique }) => isUnique);
+    const mayRepeat =
+      remote.identity === 'f' &&
+      uniques.some(
+        ({ constraint, deferrable }) => constraint === 'primary' && deferrable !== undefined,
+      );
+    const usesPrimary = !mayRepeat && primary?.every((i) => sent.includes(i)) === true;
     const target = {
       collection: local.collection,
       name,
@@ -203,11 +289,39 @@ export class Applier {
       own: publishedColumns(local.collection),
       key: usesPrimary ? primary : sent,
       isUnique: usesPrimary || remote.identity !== 'f',
-      inserted: [],
+      hasTriggers: tables.some(({ sql }) =>
+        sql?.triggers?.some(({ enabled }) => enabled === 'R' || enabled === 'A'),
+      ),
+      hasOtherUniques:
+        !usesPrimary || tables.some(({ indexes }) => indexes.some(({ unique }) => unique)),
+      batch: [],
     };
     this.#targets.set(remote, target);
     return target;
   }
+}
+
+/** Whether a change is an insertion, or finds its row by a unique key that it leaves as it is. */
+function isBatchable(
+  { columns, key, isUnique }: Target,
+  { type, before, after }: RowMessage,
+): boolean {
+  if (type === 'insert') return true;
+  const old = before ?? after!;
+  return (
+    isUnique &&
+    key.every((i) => typeof old[i] === 'string' && old[i] === (after ?? old)[i]) &&
+    (type === 'delete' ||
+      columns.every(({ spec }, i) => spec?.sql?.identity !== 'always' || key.includes(i)))
+  );
+}
+
+/** Whether two changes fit one statement. PostgreSQL leaves out large values that an update has not changed. */
+function isAlike(a: RowMessage, b: RowMessage): boolean {
+  return (
+    a.type === b.type &&
+    (a.after ?? []).every((text, i) => (text === undefined) === (b.after![i] === undefined))
+  );
 }
 
 /** UPDATE cannot set a column that is GENERATED ALWAYS AS IDENTITY, so such a row is deleted and inserted. */

@@ -76,6 +76,7 @@ async function subscribe(
   const responses = (): Record<string, string[][]> => ({
     'SELECT pubname': [['p']],
     'SELECT DISTINCT': [['public', 't']],
+    'SELECT pg_catalog.to_jsonb': [['{}']],
     'SELECT attname': [['id'], ['n']],
     'SELECT confirmed': [[formatLsn(confirmed)]],
     CREATE: [['s', '0/A']],

@@ -47,6 +47,7 @@ const rowsPerCommit = 2000;
 /** Without changes, the origin advances this often. */
 const idleCommitMs = 1000;
 const silentMsMax = 60_000;
+const refreshHint = 'Run ALTER SUBSCRIPTION … REFRESH PUBLICATION.';
 const settings = Object.entries({
   session_replication_role: 'replica',
   default_transaction_isolation: 'read committed',
@@ -79,7 +80,8 @@ export function subscriptionJobs(engine: SqlEngine): JobType<Request> {
   };
 }
 
-const nameOf = ({ schema, name }: SubscribedTable): string => qualifiedName(name, schema);
+const nameOf = ({ schema, name }: Pick<SubscribedTable, 'schema' | 'name'>): string =>
+  qualifiedName(name, schema);
 
 class Subscriber {
   readonly #sql: SqlSession;
@@ -87,10 +89,11 @@ class Subscriber {
   readonly #subscription: Request;
   readonly #applier: Applier;
   readonly #end: Cancellation;
-  readonly #relations = new Map<
-    number,
-    { readonly relation: RelationMessage; readonly copiedLsn: Lsn | undefined }
-  >();
+  readonly #relations = new Map<number, RelationMessage>();
+  /** By the oid of the local table. */
+  readonly #copiedLsns = new Map<number, Lsn>();
+  /** See `Origin`. */
+  #commitEndLsn: Lsn | undefined;
   #source!: SubscriptionSource;
   /** Set once the stream has begun. */
   #streaming: RemoteConnection | undefined;
@@ -183,8 +186,12 @@ class Subscriber {
       throw detachedSubscription(name);
     this.#source = source;
     await this.#copyTables();
+    for (const { oid, copiedLsn } of this.#source.tables)
+      this.#copiedLsns.set(oid, parseLsn(copiedLsn!));
     const origin = (await readRecords(database, 'origin')).get(String(id));
     const lsn = (this.#recorded.lsn = parseLsn(origin?.lsn ?? '0/0'));
+    this.#commitEndLsn =
+      origin?.commitEndLsn === undefined ? undefined : parseLsn(origin.commitEndLsn);
     const publisher = await this.#connect();
     const [confirmed] = (
       await publisher.query(
@@ -202,7 +209,7 @@ class Subscriber {
     this.#streaming = publisher;
     this.#waitingSinceMs = database.env.clock.monotonicMs();
     for await (const data of publisher.stream(
-      `START_REPLICATION SLOT "${slot}" LOGICAL ${formatLsn(lsn)} (proto_version '1', publication_names '${list}')`,
+      `START_REPLICATION SLOT "${slot}" LOGICAL ${formatLsn(this.#commitEndLsn ?? lsn)} (proto_version '1', publication_names '${list}')`,
     )) {
       this.#waitingSinceMs = Infinity;
       const slice = this.#sql.session.timeSlice();
@@ -230,7 +237,7 @@ class Subscriber {
     );
     for (const [done, table] of missing.entries()) {
       this.#attempt.report({ phase: 'copying tables', done, total: missing.length });
-      await this.#copy(publisher, table);
+      await this.#copy(publisher, this.#sql.catalog.relations.relation(table.oid) ?? table);
       this.#source = (await this.#sql.block.run((transaction) =>
         changeRecord(
           database,
@@ -238,7 +245,7 @@ class Subscriber {
           (now) => {
             const at =
               now?.tables.findIndex(
-                (each) => nameOf(each) === nameOf(table) && each.copiedLsn === undefined,
+                (each) => each.oid === table.oid && each.copiedLsn === undefined,
               ) ?? -1;
             if (at < 0 || !this.#isCurrent) throw overtaken();
             return { ...now!, tables: now!.tables.with(at, { ...table, copiedLsn: created![1]! }) };
@@ -252,7 +259,10 @@ class Subscriber {
     publisher.close();
   }
 
-  async #copy(publisher: RemoteConnection, table: SubscribedTable): Promise<void> {
+  async #copy(
+    publisher: RemoteConnection,
+    table: Pick<SubscribedTable, 'schema' | 'name'>,
+  ): Promise<void> {
     const name = nameOf(table);
     // Row filters and column lists exist from PostgreSQL 15 on.
     const listings = (
@@ -260,6 +270,8 @@ class Subscriber {
         `SELECT pg_catalog.to_jsonb(t) FROM pg_catalog.pg_publication_tables t WHERE schemaname = ${quoteLiteral(table.schema)} AND tablename = ${quoteLiteral(table.name)} AND pubname IN (${this.#subscription.publications.map(quoteLiteral).join()})`,
       )
     ).map(([json]) => JSON.parse(json!) as { attnames?: string[]; rowfilter?: string });
+    if (listings.length === 0)
+      throw sqlError('55000', `table ${name} is not in the publication`, { hint: refreshHint });
     const columns = (
       await publisher.query(
         `SELECT attname FROM pg_catalog.pg_attribute WHERE attrelid = ${quoteLiteral(name)}::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum`,
@@ -315,25 +327,21 @@ class Subscriber {
         const isCareful = this.#attempt.job.attempts > 1 && this.#transactions++ < rowsPerCommit;
         if (isCareful) await applier.flush();
         this.#current = undefined;
+        if (message.endLsn < this.#received.lsn) return;
         this.#received = { lsn: message.endLsn, timeMs: message.timeMs };
+        this.#commitEndLsn = message.endLsn;
         return isCareful || this.#rows >= rowsPerCommit ? await this.#commit() : undefined;
       }
-      case 'relation': {
-        await applier.flush();
-        const { copiedLsn } =
-          this.#source.tables.find((table) => nameOf(table) === nameOf(message)) ?? {};
-        return void this.#relations.set(message.oid, {
-          relation: message,
-          copiedLsn: copiedLsn === undefined ? undefined : parseLsn(copiedLsn),
-        });
-      }
+      case 'relation':
+        await applier.forget(this.#relations.get(message.oid));
+        return void this.#relations.set(message.oid, message);
       default: {
+        await applier.begin();
         const tables = (message.type === 'truncate' ? message.oids : [message.oid]).flatMap(
           (oid) => this.#wanted(oid) ?? [],
         );
         if (tables.length === 0) return;
         this.#rows++;
-        await applier.begin();
         if (message.type !== 'truncate') return await applier.apply(tables[0]!, message);
         await applier.truncate(tables.map(nameOf));
       }
@@ -349,13 +357,16 @@ class Subscriber {
         'the publisher has sent a change without its table or its transaction',
       );
     const { skippedLsn } = this.#subscription;
-    const isSkipped = skippedLsn !== undefined && skippedLsn === formatLsn(lsn);
-    return known.copiedLsn === undefined ||
-      lsn < known.copiedLsn ||
-      lsn < this.#recorded.lsn ||
-      isSkipped
-      ? undefined
-      : known.relation;
+    if (lsn < this.#recorded.lsn || (skippedLsn !== undefined && skippedLsn === formatLsn(lsn)))
+      return undefined;
+    const localOid = oidOfCollection(this.#applier.localTableOf(known).collection);
+    const copiedLsn = this.#copiedLsns.get(localOid);
+    if (copiedLsn !== undefined) return lsn < copiedLsn ? undefined : known;
+    // As in PostgreSQL, a table that has joined the publication is left out until a refresh copies it.
+    if (this.#source.tables.every((table) => nameOf(table) !== nameOf(known))) return undefined;
+    throw sqlError('55000', `table ${nameOf(known)} was replaced after it was subscribed to`, {
+      hint: refreshHint,
+    });
   }
 
   async #commit(): Promise<void> {
@@ -376,7 +387,9 @@ class Subscriber {
         (now) => {
           if (parseLsn(now?.lsn ?? '0/0') !== this.#recorded.lsn || !this.#isCurrent)
             throw overtaken();
-          return { lsn: formatLsn(lsn), timeMs };
+          const commitEndLsn =
+            this.#commitEndLsn === undefined ? undefined : formatLsn(this.#commitEndLsn);
+          return { lsn: formatLsn(lsn), commitEndLsn, timeMs };
         },
         transaction,
       ),

@@ -2,17 +2,14 @@
 import type { Value } from '@themisdb/base';
 import type { Session } from '@themisdb/database';
 import {
-  collectionNameOf,
   databaseNameOf,
-  isTemporary,
-  parentOf,
-  sqlKindOf,
   sqlSchemaOf,
   type Catalog,
   type CollectionInfo,
-  hasServerKeys,
   type SqlPublication,
   type SqlSubscription,
+  isPublishable,
+  publicationsOf,
 } from '@themisdb/catalog';
 import { formatLsn, parseLsn } from '@themisdb/pgwire';
 import { tryFormatIso } from '@themisdb/protocol';
@@ -34,35 +31,6 @@ import { databaseOid, oidOfName, oidOfSchema } from './names/oids.ts';
 import type { Relation } from './names/relations.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import type { RowSource, SystemRow } from './tables/system-row.ts';
-
-/** The change feed has no points, and the server cannot read what clients have encrypted. */
-export function isPublishable(table: CollectionInfo): boolean {
-  return (
-    sqlKindOf(table) === 'table' &&
-    !isTemporary(table.name) &&
-    table.model !== 'timeseries' &&
-    (table.encryption === undefined || hasServerKeys(table))
-  );
-}
-
-export function isPublishedBy(
-  { id, hasAllTables }: SqlPublication,
-  table: CollectionInfo,
-  catalog: Catalog,
-): boolean {
-  const isListed = (each: CollectionInfo | undefined): boolean =>
-    each !== undefined &&
-    ([each, catalog.find(each.namespace, collectionNameOf('', sqlSchemaOf(each)))].some((entry) =>
-      entry?.access?.publications?.includes(id),
-    ) ||
-      isListed(parentOf(each, catalog)));
-  // The changes of a partitioned table are published as those of its partitions.
-  return (
-    isPublishable(table) &&
-    table.sql?.partitioning === undefined &&
-    (hasAllTables || isListed(table))
-  );
-}
 
 export function publishedColumns(table: CollectionInfo): TableColumn[] {
   return tableColumns(table).filter(
@@ -105,7 +73,7 @@ export function mustBePlugin(name: string | undefined): void {
 
 function tablesOf(publication: SqlPublication, { relations, session }: SessionCatalog): Relation[] {
   return relations.all.filter(({ collection }) =>
-    isPublishedBy(publication, collection, session.schema.catalog()),
+    publicationsOf(collection, session.schema.catalog()).some(({ id }) => id === publication.id),
   );
 }
 
@@ -125,7 +93,7 @@ const collectors: Readonly<Record<string, (catalog: SessionCatalog) => Promise<S
     const sources = await readRecords(session.database, 'source');
     return (database.subscriptions ?? []).flatMap(({ id }) =>
       (sources.get(String(id))?.tables ?? []).flatMap((table) => {
-        const srrelid = relations.named(table)?.oid;
+        const srrelid = relations.relation(table.oid)?.oid;
         return srrelid === undefined
           ? []
           : {

@@ -1,4 +1,4 @@
-import type { Catalog, CollectionInfo } from '@themisdb/catalog';
+import { type Catalog, type CollectionInfo, publicationsOf } from '@themisdb/catalog';
 import { type CollectionRules, type RulesFactory, compileRules } from '../contract/rules.ts';
 
 /**
@@ -14,7 +14,11 @@ export function cachedRules(
   return (collection, catalog = views.current.catalog) => {
     let made = byCatalog.get(catalog);
     if (made === undefined) byCatalog.set(catalog, (made = new WeakMap()));
-    if (!made.has(collection)) made.set(collection, compileRules(factory(collection, catalog)));
+    if (!made.has(collection)) {
+      const rules = [...factory(collection, catalog)];
+      if (publicationsOf(collection, catalog).length > 0) rules.push({ kind: 'publication' });
+      made.set(collection, compileRules(rules));
+    }
     return made.get(collection);
   };
 }

@@ -56,11 +56,17 @@ export function findChange(
   at: Pick<Change, 'token' | 'timestamp'>,
 ): FoundChange | undefined {
   const entry = catalog.entry(collectionId);
-  if (operation === 'load' || operation === 'define' || entry === undefined) return undefined;
+  if (
+    operation === 'load' ||
+    operation === 'define' ||
+    operation === 'event' ||
+    entry === undefined
+  )
+    return undefined;
   const { isForBackup = false } = request;
   if (!(isForBackup ? isBackedUp(entry, operation) : isInFeed(entry, operation, at.timestamp)))
     return undefined;
-  const info = request.includesDefinition === true ? entry.info : definitionAt(entry, at.timestamp);
+  const info = definitionAt(entry, at.timestamp);
   const { namespace, name, model } = info;
   if (request.namespace !== undefined && request.namespace !== namespace) return undefined;
   const parents = isForBackup ? noParents : parentsOf(entry.info, catalog);
@@ -80,8 +86,7 @@ export function findChange(
     ...at,
     namespace,
     collection: name,
-    ...(isForBackup && { collectionId }),
-    ...(request.includesDefinition && { definition: info }),
+    ...((isForBackup || request.readsEvents) && { collectionId }),
     ...(!isForBackup && isProtected && { isProtected }),
   };
   if (operation === 'points') {

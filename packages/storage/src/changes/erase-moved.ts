@@ -1,6 +1,6 @@
-// The change log stays behind when a range moves. Two kinds of its records quote data: a removal has the entity's key, and
-// a write to a time series has the points. For data residency, the leader replaces both by `erasedDetail`, through log
-// commands. Readers then take the key from the history, which has moved with the range. Erased points are gone, so they are
+// The change log stays behind when a range moves. Some of its records quote data: a removal has the entity's key, a write to a
+// time series has the points, and an event has the row. For data residency, the leader replaces these by `erasedDetail`, through log
+// commands. Readers then take the key from the history, which has moved with the range. Erased points and events are gone, so they are
 // first left to backups and standbys for some minutes. The work is idempotent, and is simply repeated after a crash.
 import { retentionNowMs } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
@@ -51,7 +51,9 @@ export async function eraseMovedChanges(
     const { timestamp, version, changes } = decodeChanges(isPage ? value.subarray(1) : value);
     const remnants = new Set(changes.filter(isRemnant));
     if (remnants.size === 0) return [];
-    const keptMs = [...remnants].some(({ operation }) => operation === 'points')
+    const keptMs = [...remnants].some(
+      ({ operation }) => operation === 'points' || operation === 'event',
+    )
       ? msOfTimestamp(version) + pointsKeptMs - retentionNowMs(env.clock)
       : 0;
     if (keptMs > 0 || !isLeading) {

@@ -1,5 +1,5 @@
 import { systemNamespace } from '@themisdb/protocol';
-import { assert, emptyBytes } from '@themisdb/base';
+import { assert, emptyBytes, noItems } from '@themisdb/base';
 import { idempotencySuffix, encodeIdempotencyRecord } from '../changes/idempotency-records.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { encodeChanges, type ChangeRecord } from '../format/change-codec.ts';
@@ -15,7 +15,7 @@ import type { Effects } from './validation.ts';
 import { periodOfKey } from '../format/timed-keys.ts';
 import { loadRecordOf } from '../format/loaded-changes.ts';
 import { tombstonesSpace, type StagedShare } from '../contract/staging.ts';
-import type { PendingRecord } from './write-buffer.ts';
+import { type PendingRecord, bufferedEvents } from './write-buffer.ts';
 
 export interface CommitTimestamps {
   /** The timestamp of the command. */
@@ -102,6 +102,8 @@ export class EffectsWriter {
       if (change !== undefined) changes.push(change);
     });
     this.#effects.points?.logTo(changes);
+    for (const { record } of bufferedEvents(this.#effects.writeBuffer)) changes.push(record);
+    for (const record of this.#effects.events ?? noItems) changes.push(record);
     if (changes.length === 0) return;
     const extras = at.version === at.timestamp ? undefined : { version };
     command.changes(encodeChanges(at.timestamp, changes, extras));

@@ -9,6 +9,7 @@ import type { ReadSet } from './read-set.ts';
 import type { BulkWrites, WriteBuffer } from './write-buffer.ts';
 import { mustBeLive } from '../format/timed-keys.ts';
 import type { StagedShare } from '../contract/staging.ts';
+import type { ChangeRecord } from '../format/change-codec.ts';
 
 /** The reads and writes to commit: a whole transaction, or this shard's part of a distributed one. */
 export interface Effects {
@@ -26,6 +27,8 @@ export interface Effects {
   readonly points?: PendingPoints | undefined;
   /** The keys that a schema change or range move writes. */
   readonly locks?: Locks | undefined;
+  /** This shard's share of the events, if the write buffer is only such a share too. */
+  readonly events?: readonly ChangeRecord[] | undefined;
   /** The layers beneath the write buffer, oldest first. */
   readonly staged?: readonly StagedShare[] | undefined;
   /** Set if the transaction holds row locks, and for the read-only participants of one that writes. */

@@ -1,4 +1,4 @@
-import { appended, assert } from '@themisdb/base';
+import { appended, assert, noItems } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { Timestamp, WriteResult } from '../contract/transaction.ts';
@@ -13,6 +13,7 @@ import type { CommandBlock } from '../format/command.ts';
 import type { Written } from '../mvcc/recent-writes.ts';
 import { SortedTexts } from '../mvcc/sorted-texts.ts';
 import type { AcceptedRows } from './packed-rows.ts';
+import type { ChangeRecord } from '../format/change-codec.ts';
 
 /** A buffered write. The text of its key is computed on demand. */
 export abstract class Pending {
@@ -164,6 +165,8 @@ export class WriteBuffer {
   readonly #records: PendingMap<PendingRecord>;
   readonly #entries: PendingMap<PendingEntry>;
   #bulk: BulkWrites | undefined;
+  /** Set once a published table is written. */
+  events: PendingEvents | undefined;
   /** Bytes the writes will take in the log, roughly. */
   bytes = 0;
 
@@ -213,12 +216,22 @@ export class WriteBuffer {
   }
 
   mark(): WriteBufferMark {
-    return { records: this.records.mark(), entries: this.entries.mark(), bytes: this.bytes };
+    return {
+      records: this.records.mark(),
+      entries: this.entries.mark(),
+      bytes: this.bytes,
+      events: this.events,
+    };
   }
 
   /** The current end of the writes. It stays valid for `forEachSince` while a mark is held. */
   get position(): WriteBufferMark {
-    return { records: this.records.position, entries: this.entries.position, bytes: this.bytes };
+    return {
+      records: this.records.position,
+      entries: this.entries.position,
+      bytes: this.bytes,
+      events: this.events,
+    };
   }
 
   /** Visits the newest state of everything that was written after a position, possibly several times. */
@@ -243,6 +256,7 @@ export class WriteBuffer {
     this.records.rollbackTo(mark.records);
     this.entries.rollbackTo(mark.entries);
     this.bytes = mark.bytes;
+    this.events = mark.events;
   }
 
   /** Releases the last savepoint. */
@@ -269,7 +283,32 @@ export interface BuiltBulk {
   readonly applied: () => void;
 }
 
+/** The events of a transaction (`row-events.ts`). It is immutable, so that a savepoint only has to keep it. */
+export interface PendingEvents {
+  readonly count: number;
+  /** The number of the event that has each description. */
+  readonly described: ReadonlyMap<Uint8Array, number>;
+  /** The newest of those that are not staged. */
+  readonly last: PendingEvent | undefined;
+}
+
+export interface PendingEvent {
+  readonly record: ChangeRecord;
+  /** The key of the row, on whose shard the event is logged. That of a truncation goes to shard 1. */
+  readonly key: Uint8Array | undefined;
+  readonly previous: PendingEvent | undefined;
+}
+
+/** Lists the events that are not staged, oldest first. */
+export function bufferedEvents({ events }: WriteBuffer): readonly PendingEvent[] {
+  if (events === undefined) return noItems;
+  const all: PendingEvent[] = [];
+  for (let each = events.last; each !== undefined; each = each.previous) all.push(each);
+  return all.reverse();
+}
+
 export interface WriteBufferMark {
+  readonly events: PendingEvents | undefined;
   readonly records: number;
   readonly entries: number;
   readonly bytes: number;

@@ -36,6 +36,8 @@ export const ruleKinds = [
   'edge removal',
   'foreign keys',
   'after triggers',
+  /** Logs each write as an event. */
+  'publication',
 ] as const;
 
 export type RuleKind = (typeof ruleKinds)[number];
@@ -162,6 +164,7 @@ const batchKinds: readonly RuleKind[] = [
   'key rotation',
   'edge removal',
   'foreign keys',
+  'publication',
 ];
 
 /**
@@ -170,4 +173,9 @@ const batchKinds: readonly RuleKind[] = [
  */
 export function allowsBatches(rules: CollectionRules | undefined, hasDefaults = false): boolean {
   return hasOnly(rules, hasDefaults ? [...batchKinds, 'session defaults'] : batchKinds);
+}
+
+/** A load is a batch that bypasses the write buffer, where events are recorded. */
+export function allowsLoads(rules: CollectionRules | undefined, hasDefaults?: boolean): boolean {
+  return allowsBatches(rules, hasDefaults) && rules?.kinds.includes('publication') !== true;
 }

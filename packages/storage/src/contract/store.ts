@@ -253,8 +253,8 @@ export interface ChangesRequest {
    * and the schema changes of all namespaces. A later page may list a schema change again.
    */
   readonly isForBackup?: boolean | undefined;
-  /** Whether each change has the latest `definition` of its collection, and rows have the columns of that. */
-  readonly includesDefinition?: boolean | undefined;
+  /** Whether to read the `events` of whole transactions. The `changes` are then only the rewrites. */
+  readonly readsEvents?: boolean | undefined;
 }
 
 /** One committed change of the catalog. Its keyrings have no keys. */
@@ -292,16 +292,20 @@ export interface Change {
   readonly previousVersion?: Timestamp | undefined;
   /** Set if the collection has row-level security, or had it when it was dropped. */
   readonly isProtected?: boolean;
-  readonly definition?: CollectionInfo | undefined;
-  /** Only for a backup. */
+  /** Only for a backup, and with `readsEvents`. */
   readonly collectionId?: number | undefined;
   /** Only for a backup: the points of an `update`, whose document is their series. NaN marks a removed point. */
   readonly points?: Points | undefined;
 }
 
+/** Pages with some of the encoded events of a transaction, in order. See `EventReader`. */
+export type EventSource = AsyncIterable<readonly Uint8Array[]> | Iterable<readonly Uint8Array[]>;
+
 export interface ChangesPage {
   readonly changes: readonly Change[];
   readonly definitions?: readonly DefinitionChange[];
+  /** With `readsEvents`: every transaction of the page, by version and in order, with its events. */
+  readonly events?: ReadonlyMap<Timestamp, readonly EventSource[]>;
   /** The token from which to resume: the last change read, or the end of the scanned range. */
   readonly next: ResumeToken;
   /** The shard that owns the token of `near`. */

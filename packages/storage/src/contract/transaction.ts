@@ -527,7 +527,7 @@ export interface Transaction {
   at(snapshot: CommandSnapshot | undefined): Transaction;
   /** The argument of `at`. */
   readonly snapshot: CommandSnapshot | undefined;
-  /** Whether the rules of a collection permit `beginLoad`. See `allowsBatches`. */
+  /** Whether the rules of a collection permit `beginLoad`. See `allowsLoads`. */
   canLoad(collection: CollectionInfo, hasDefaults?: boolean): boolean;
   /**
    * Keeps other transactions from changing a row that this one has read. A pessimistic transaction locks it at the

@@ -9,8 +9,8 @@ export type ChangeOperation = Change['operation'];
 
 /** A change as stored in the change space. The document is read separately, at the change's version. */
 export interface ChangeRecord {
-  /** `define` is any schema change, and `points` a write to a time series. Only backups read them. */
-  readonly operation: ChangeOperation | 'define' | 'points' | 'load';
+  /** `define` is any schema change, and `points` a write to a time series. Only backups read them. For `event`, see `row-events.ts`. */
+  readonly operation: ChangeOperation | 'define' | 'points' | 'load' | 'event';
   readonly collectionId: number;
   /** Absent for truncate and drop. */
   readonly uuid?: Uuid | undefined;
@@ -65,6 +65,7 @@ const operations: readonly ChangeRecord['operation'][] = [
   'points',
   'alter',
   'load',
+  'event',
 ];
 const backupOperations: ReadonlySet<string> = new Set(['define', 'points']);
 const extrasMark = 0xff;
@@ -99,7 +100,8 @@ function hasDetail(operation: ChangeRecord['operation']): boolean {
     operation === 'remove' ||
     operation === 'define' ||
     operation === 'points' ||
-    operation === 'load'
+    operation === 'load' ||
+    operation === 'event'
   );
 }
 
@@ -196,7 +198,10 @@ export function decodeChanges(bytes: Uint8Array): DecodedChanges {
     changes.push({
       operation,
       collectionId: getU32(bytes, at + 1),
-      uuid: ofEntity || operation === 'points' ? uuidFromBytes(bytes, at + 5) : undefined,
+      uuid:
+        ofEntity || operation === 'points' || operation === 'event'
+          ? uuidFromBytes(bytes, at + 5)
+          : undefined,
       previousVersion: previous === 0n ? undefined : previous,
       detail:
         hasDetail(operation) && detailAt < start

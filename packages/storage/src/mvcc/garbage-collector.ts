@@ -72,10 +72,11 @@ export class GarbageCollector {
   }
 
   async run(): Promise<void> {
-    await this.#collectHistory(this.#ago(this.#context.retention.historyMs));
+    const ageMsMax = (await this.#fillsDisk()) ? historyMsMin : Infinity;
+    await this.#collectHistory(this.#ago(Math.min(this.#context.retention.historyMs, ageMsMax)));
     const cutoff = await this.#cutoffBySize();
     if (cutoff !== undefined) await this.#collectHistory(cutoff);
-    await this.#trimChanges();
+    await this.#trimChanges(ageMsMax);
   }
 
   /** Whether old versions remain, which a later run must delete. */
@@ -196,9 +197,9 @@ export class GarbageCollector {
     return found;
   }
 
-  async #trimChanges(): Promise<void> {
+  async #trimChanges(ageMsMax: number): Promise<void> {
     const { keys } = this.#context;
-    const trimmedVersion = await this.#lastExpiredChange();
+    const trimmedVersion = await this.#lastExpiredChange(ageMsMax);
     if (trimmedVersion === this.#retained.trimmedVersion) return;
     await this.#commit({ ...this.#retained, trimmedVersion }, (command) => {
       const last = lowest(trimmedVersion, this.#retained.collectedVersion);
@@ -208,10 +209,10 @@ export class GarbageCollector {
   }
 
   /** Returns the version up to which all changes exceed the age or the length of the change log. */
-  async #lastExpiredChange(): Promise<Timestamp> {
+  async #lastExpiredChange(ageMsMax: number): Promise<Timestamp> {
     const { engine, retention, views } = this.#context;
     const byCount = views.current.index - retention.changesMax;
-    const byAge = this.#ago(retention.changesMs);
+    const byAge = this.#ago(Math.min(retention.changesMs, ageMsMax));
     let last = this.#retained.trimmedVersion;
     const range = this.#changesBetween(last, views.current.timestamp);
     for await (const batch of engine.scan(range, { keysOnly: true })) {
@@ -222,6 +223,16 @@ export class GarbageCollector {
       }
     }
     return last;
+  }
+
+  /** The events of published tables can make the change log as large as the history. */
+  async #fillsDisk(): Promise<boolean> {
+    const { engine, keys, retention, diskAdmission } = this.#context;
+    if (diskAdmission?.isShort !== true) return false;
+    let bytes = 0;
+    for (const of of [space.change, space.loaded])
+      bytes += await engine.approximateSize(rangeOf(keys.whole(of)));
+    return bytes > (retention.historyBytesMax?.() ?? Infinity);
   }
 
   /** Returns the keys of the changes in (after, upTo], as far as no further change can join them (invariant 4). */

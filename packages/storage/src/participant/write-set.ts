@@ -37,6 +37,12 @@ import type { Effects, Locking } from '../commit/validation.ts';
 import { PendingEntry, PendingRecord, WriteBuffer } from '../commit/write-buffer.ts';
 import type { SchemaVersions } from './shard.ts';
 import type { StagedShare } from '../contract/staging.ts';
+import {
+  decodeChanges,
+  encodeChanges,
+  changeBytes,
+  type ChangeRecord,
+} from '../format/change-codec.ts';
 
 /**
  * The share of a transaction that concerns one shard. It is sent to the leader, and stays in the log from
@@ -70,6 +76,8 @@ export interface ShardWriteSet {
   readonly schemaStep?: Uint8Array | undefined;
   /** An encoded `Transfer` of a ring range. If it is present, the write set contains no other writes. */
   readonly transfer?: Uint8Array | undefined;
+  /** See `Effects.events`. */
+  readonly events?: readonly ChangeRecord[] | undefined;
   /** See `Effects.staged`. */
   readonly staged?: readonly StagedShare[] | undefined;
   /** A bulk insert, in place of `records` and `entries`. Only a one-phase commit may have one. */
@@ -116,20 +124,24 @@ export const emptyWriteSet: ShardWriteSet = {
 export function writesAnything(writeSet: ShardWriteSet): boolean {
   const { records, entries, idempotencyRecords, points, schemaStep, transfer } = writeSet;
   const count = records.length + entries.length + idempotencyRecords.length + points.length;
-  return count > 0 || (schemaStep ?? transfer ?? writeSet.staged ?? writeSet.rows) !== undefined;
+  return (
+    count > 0 ||
+    (schemaStep ?? transfer ?? writeSet.staged ?? writeSet.rows ?? writeSet.events) !== undefined
+  );
 }
 
-const flag = { reads: 1, locking: 2, absent: 4, staged: 8 } as const;
+const flag = { reads: 1, locking: 2, absent: 4, staged: 8, events: 16 } as const;
 
 export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
   const out = new ByteWriter(pooledBytes(768));
   out.varint(writeSet.since);
-  const { locking, absent, staged } = writeSet;
+  const { locking, absent, staged, events } = writeSet;
   out.u8(
     (writeSet.reads === undefined ? 0 : flag.reads) |
       (locking === undefined ? 0 : flag.locking) |
       (absent === undefined ? 0 : flag.absent) |
-      (staged === undefined ? 0 : flag.staged),
+      (staged === undefined ? 0 : flag.staged) |
+      (events === undefined ? 0 : flag.events),
   );
   if (locking !== undefined) {
     out.u8(locking.isPessimistic ? 1 : 0);
@@ -174,6 +186,7 @@ export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
   });
   out.optional(writeSet.transfer);
   if (staged !== undefined) list(out, staged, (share) => writeShare(out, share));
+  if (events !== undefined) out.sized(encodeChanges(0n, events));
   if (writeSet.rows !== undefined) writePackedRows(out, writeSet.rows);
   return out.subarray();
 }
@@ -226,6 +239,7 @@ export function decodeWriteSet(bytes: Uint8Array): ShardWriteSet {
     }),
     transfer: from.optional(),
     staged: (flags & flag.staged) === 0 ? undefined : listOf(from, () => readShare(from)),
+    events: (flags & flag.events) === 0 ? undefined : decodeChanges(from.sized()).changes,
     rows: from.isAtEnd ? undefined : readPackedRows(from),
   };
 }
@@ -301,6 +315,8 @@ export function effectsOf(catalog: CatalogView, writeSet: ShardWriteSet): Effect
     writeBuffer.entries.append(new PendingEntry(key, { index, existed, value }));
     writeBuffer.bytes += key.length + (value?.length ?? 0) + 8;
   }
+  for (const { detail } of writeSet.events ?? [])
+    writeBuffer.bytes += changeBytes + 4 + detail!.length;
   return {
     view: { index: writeSet.since },
     writeBuffer,
@@ -308,6 +324,7 @@ export function effectsOf(catalog: CatalogView, writeSet: ShardWriteSet): Effect
     guards: new Set(writeSet.guards),
     locking: writeSet.locking,
     staged: writeSet.staged,
+    events: writeSet.events,
     counts,
     idempotencyRecords: new Map(writeSet.idempotencyRecords),
     points: writeSet.points.length === 0 ? undefined : PendingPoints.of(writeSet.points),

@@ -73,7 +73,7 @@ import { scanColumns } from './read-columns.ts';
 import type { ColumnPath } from '../contract/columns.ts';
 import { VisibleWrites } from './command-snapshot.ts';
 import { makeRoom } from './bulk/spill.ts';
-import { allowsBatches } from '../contract/rules.ts';
+import { allowsLoads } from '../contract/rules.ts';
 
 /** Implements `Transaction` by delegating to the read, write and commit paths. */
 export class StoreTransaction implements Transaction {
@@ -373,8 +373,7 @@ export class StoreTransaction implements Transaction {
 
   canLoad(collection: CollectionInfo, hasDefaults?: boolean): boolean {
     return (
-      collection.model !== 'timeseries' &&
-      allowsBatches(this.#state.rulesOf(collection), hasDefaults)
+      collection.model !== 'timeseries' && allowsLoads(this.#state.rulesOf(collection), hasDefaults)
     );
   }
 

@@ -4,11 +4,13 @@ import {
   sqlSchemaOf,
   type CollectionInfo,
   type SqlPublication,
+  isPublishable,
+  publicationsOf,
 } from '@themisdb/catalog';
 import { sqlTree } from '@themisdb/planner';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import { oidOfName } from '../../system-catalog/names/oids.ts';
-import { isPublishable, mustPublication } from '../../system-catalog/publications.ts';
+import { mustPublication } from '../../system-catalog/publications.ts';
 import { changeDatabase } from '../databases/database-statements.ts';
 import { anyRelation, isOn, optionsOf, type Ddl } from '../ddl-context.ts';
 import { schemaCollection } from '../databases/schema-statements.ts';
@@ -16,10 +18,33 @@ import { schemaCollection } from '../databases/schema-statements.ts';
 const allOperations = ['insert', 'update', 'delete', 'truncate'];
 const publicationsMax = 100;
 
+interface PublicationChange {
+  readonly tag: string;
+  run(ddl: Ddl): Promise<void>;
+}
+
 /** Returns undefined unless the statement concerns a publication. */
-export function publicationChangeOf(
-  tree: pg.Node,
-): { readonly tag: string; run(ddl: Ddl): Promise<void> } | undefined {
+export function publicationChangeOf(tree: pg.Node): PublicationChange | undefined {
+  const change = changeOf(tree);
+  return change && { tag: change.tag, run: (ddl) => fencingWriters(change, ddl) };
+}
+
+/**
+ * Gives a new version to each table whose publications change. A write records its event according to the catalog that
+ * it sees, so it must not commit under another one.
+ */
+async function fencingWriters(change: PublicationChange, ddl: Ddl): Promise<void> {
+  const { schema } = ddl.session;
+  const before = schema.catalog();
+  await change.run(ddl);
+  for (const table of ddl.everyCollection) {
+    const old = publicationsOf(before.byId(table.id) ?? table, before);
+    if (JSON.stringify(old) !== JSON.stringify(publicationsOf(table, schema.catalog())))
+      await schema.alterCollection(table, {});
+  }
+}
+
+function changeOf(tree: pg.Node): PublicationChange | undefined {
   if ('CreatePublicationStmt' in tree)
     return { tag: 'CREATE PUBLICATION', run: (ddl) => create(tree.CreatePublicationStmt, ddl) };
   if ('DropStmt' in tree && tree.DropStmt.removeType === 'OBJECT_PUBLICATION')

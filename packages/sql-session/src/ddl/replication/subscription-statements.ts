@@ -164,8 +164,13 @@ async function fetchTables(
     `SELECT DISTINCT schemaname, tablename FROM pg_catalog.pg_publication_tables WHERE pubname IN (${publications.map(quoteLiteral).join()}) ORDER BY 1, 2`,
   );
   return rows.map(([schema, name]) => {
-    ddl.target({ schemaname: schema!, relname: name! }, ['table']);
-    return { schema: schema!, name: name!, copiedLsn: copies ? undefined : '0/0' };
+    const local = ddl.target({ schemaname: schema!, relname: name! }, ['table'])!;
+    return {
+      oid: oidOfCollection(local),
+      schema: schema!,
+      name: name!,
+      copiedLsn: copies ? undefined : '0/0',
+    };
   });
 }
 
@@ -270,11 +275,10 @@ async function alter(
   );
   await changeSource(old.id, ddl, (now) => ({
     ...now!,
-    tables: tables.map(
-      (table) =>
-        now!.tables.find(({ schema, name }) => schema === table.schema && name === table.name) ??
-        table,
-    ),
+    tables: tables.map((table) => ({
+      ...table,
+      copiedLsn: (now!.tables.find(({ oid }) => oid === table.oid) ?? table).copiedLsn,
+    })),
   }));
 }
 

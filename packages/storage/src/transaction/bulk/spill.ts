@@ -17,8 +17,14 @@ import {
 import { pageChangesMax } from '../../format/loaded-changes.ts';
 import { changeOf } from '../../commit/effects-writer.ts';
 import type { TransactionState } from '../state.ts';
-import type { PendingEntry, PendingRecord } from '../../commit/write-buffer.ts';
+import {
+  type PendingEntry,
+  type PendingRecord,
+  bufferedEvents,
+} from '../../commit/write-buffer.ts';
 import type { AreaClient, StagedLayer } from './staged-layer.ts';
+import { eventsCollectionId } from '../../changes/row-events.ts';
+import { sentFileBytes } from '../../format/regions.ts';
 
 export function isSpillDue(state: TransactionState): boolean {
   const isFull =
@@ -92,6 +98,7 @@ export async function spill(
   layer.isExclusive ||= isExclusive;
   try {
     await stage(state, layer, records, entries);
+    await stageEvents(state);
   } catch (error) {
     // A layer with a part of the writes must never commit.
     layer.close();
@@ -153,4 +160,31 @@ async function stage(
   for (const [name, sorter] of sorters)
     await layer.write({ space: name % 256, owner: Math.floor(name / 256) }, sorter.sorted());
   await layer.flush();
+}
+
+/** Stages the events of all tables. They have a layer of their own, because they outlast a table that is dropped or rewritten. */
+async function stageEvents(state: TransactionState): Promise<void> {
+  const { writeBuffer, context } = state;
+  const events = bufferedEvents(writeBuffer);
+  if (events.length === 0) return;
+  const known = state.extensibleLayer(eventsCollectionId);
+  const layer = known ?? (await state.openLayer(eventsCollectionId));
+  if (known === undefined) state.addLayer(layer);
+  const first = layer.areas.find(({ keys }) => keys.shard === 1)!;
+  const pages = new Map(
+    layer.areas.map((area) => [area, { records: [] as ChangeRecord[], bytes: 0 }]),
+  );
+  for (const { record, key } of events) {
+    const area = key === undefined ? first : layer.areaOf(key);
+    const page = pages.get(area)!;
+    page.records.push(record);
+    page.bytes += record.detail!.length;
+    if (page.bytes < context.limits.bulkBytesMin / 16) continue;
+    area.addPage(page.records.splice(0));
+    page.bytes = 0;
+    if (area.pages.bytes >= sentFileBytes(context.limits)) await area.flush();
+  }
+  for (const [area, { records }] of pages) area.addPage(records);
+  await layer.flush();
+  writeBuffer.events = { ...writeBuffer.events!, last: undefined };
 }

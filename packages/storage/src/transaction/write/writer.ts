@@ -61,6 +61,7 @@ import {
   storedDocument,
   uuidIn,
 } from './write-targets.ts';
+import { recordEvent } from './record-event.ts';
 
 type Operation = 'insert' | 'replace' | 'update' | 'remove';
 
@@ -560,9 +561,10 @@ export class TransactionWriter {
     await admit?.(document);
     const parts = { uuid, key: before.key, before, old: storedDocument(collection, before) };
     const removal = await this.#draft('remove', collection, { ...parts, document: undefined });
-    this.#buffer(removal, await this.#readStored([removal]));
+    this.#bufferRecord(removal, await this.#readStored([removal]));
     const insertion = await this.#draftInsert(collection, rules, document, {});
-    const { after } = this.#buffer(insertion, await this.#readStored([insertion]));
+    const { after } = this.#bufferRecord(insertion, await this.#readStored([insertion]));
+    recordEvent(this.#state, collection, before, after);
     const result = { uuid: insertion.uuid, key: insertion.key, before, after };
     return this.#queueChecks(collection, rules, result);
   }
@@ -786,8 +788,15 @@ export class TransactionWriter {
     });
   }
 
+  #buffer(draft: Draft, stored: StoredValues): WriteResult {
+    const item = this.#bufferRecord(draft, stored);
+    if (this.#state.rulesOf(draft.collection)?.kinds.includes('publication') === true)
+      recordEvent(this.#state, draft.collection, draft.before, item.after);
+    return item.result();
+  }
+
   /** Buffers a draft. All checks come first, so a failure leaves the buffer unchanged. */
-  #buffer(draft: Draft, stored: ReadonlyMap<KeyText, Uint8Array | undefined>): WriteResult {
+  #bufferRecord(draft: Draft, stored: StoredValues): PendingRecord {
     const state = this.#state;
     const { collection, uuid, key, recordKey, text, before, body } = draft;
     const pending = text === undefined ? undefined : state.writeBuffer.records.get(text);
@@ -806,7 +815,7 @@ export class TransactionWriter {
     state.writes++;
     const delta = (body === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
     if (delta !== 0) state.addCount(collection.id, delta);
-    return item.result();
+    return item;
   }
 
   #mustBeFree(

@@ -1,0 +1,51 @@
+import type { Catalog, CollectionInfo } from './catalog.ts';
+import { hasServerKeys } from './encryption.ts';
+import { parentOf } from './partitions.ts';
+import type { SqlPublication } from './sql-definition.ts';
+import {
+  collectionNameOf,
+  databaseEntryName,
+  isTemporary,
+  sqlKindOf,
+  sqlSchemaOf,
+} from './sql-names.ts';
+
+/** Points are not rows, and the server cannot read what clients have encrypted. */
+export function isPublishable(table: CollectionInfo): boolean {
+  return (
+    sqlKindOf(table) === 'table' &&
+    !isTemporary(table.name) &&
+    table.model !== 'timeseries' &&
+    (table.encryption === undefined || hasServerKeys(table))
+  );
+}
+
+/** Lists the publications that have a table. The changes of a partitioned table are published as those of its partitions. */
+export function publicationsOf(table: CollectionInfo, catalog: Catalog): SqlPublication[] {
+  const all = catalog.find(table.namespace, databaseEntryName)?.sql?.database?.publications;
+  if (
+    all === undefined ||
+    !isPublishable(table) ||
+    table.sql?.partitioning !== undefined ||
+    table.state === 'hidden'
+  )
+    return [];
+  const listing = new Set<number>();
+  for (let each: CollectionInfo | undefined = table; each; each = parentOf(each, catalog))
+    for (const member of [
+      each,
+      catalog.find(each.namespace, collectionNameOf('', sqlSchemaOf(each))),
+    ])
+      for (const id of member?.access?.publications ?? []) listing.add(id);
+  return all.filter(({ id, hasAllTables }) => hasAllTables || listing.has(id));
+}
+
+/** Whether the whole old row identifies an updated or deleted one, because no primary key does at all times. */
+export function hasFullIdentity({ sql }: CollectionInfo): boolean {
+  return (
+    /[fi]/.test(sql?.tuning?.replicaIdentity ?? '') ||
+    sql?.indexes?.some(
+      ({ constraint, deferrable }) => constraint === 'primary' && deferrable !== undefined,
+    ) === true
+  );
+}

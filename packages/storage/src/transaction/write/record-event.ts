@@ -1,0 +1,57 @@
+import {
+  hasFullIdentity,
+  publicationsOf,
+  type Catalog,
+  type CollectionInfo,
+} from '@themisdb/catalog';
+import { describeTable, encodeEvent, type RowEvent } from '../../changes/row-events.ts';
+import type { AnyRecord } from '../../format/record.ts';
+import type { TransactionState } from '../state.ts';
+
+/** Undefined stands for a table that is not published. */
+const descriptions = new WeakMap<Catalog, Map<CollectionInfo, Uint8Array | undefined>>();
+/** The record of the change log, and the objects that hold an event until the commit. */
+const eventOverheadBytes = 300;
+
+function descriptionOf(info: CollectionInfo, catalog: Catalog): Uint8Array | undefined {
+  if (!descriptions.has(catalog)) descriptions.set(catalog, new Map());
+  const known = descriptions.get(catalog)!;
+  if (!known.has(info)) {
+    const publications = publicationsOf(info, catalog);
+    known.set(info, publications.length === 0 ? undefined : describeTable({ info, publications }));
+  }
+  return known.get(info);
+}
+
+/** Appends a write to the events of a transaction, if its table is published. Without any row, it is a truncation. */
+export function recordEvent(
+  state: TransactionState,
+  table: CollectionInfo,
+  before?: AnyRecord,
+  after?: AnyRecord,
+): void {
+  const description =
+    state.options.isReplay === true ? undefined : descriptionOf(table, state.view.catalog);
+  if (description === undefined) return;
+  const { writeBuffer } = state;
+  const uuid = (after ?? before)?.uuid;
+  const key = uuid && state.recordKey(table, uuid);
+  const append = (content: RowEvent<AnyRecord> | Uint8Array): void => {
+    const {
+      count = 0,
+      described: known = new Map<Uint8Array, number>(),
+      last: previous,
+    } = writeBuffer.events ?? {};
+    const described = content === description ? new Map(known).set(description, count) : known;
+    const detail = encodeEvent(count, described.get(description)!, content);
+    const record = { operation: 'event', collectionId: table.id, uuid, detail } as const;
+    writeBuffer.events = { count: count + 1, described, last: { record, key, previous } };
+    writeBuffer.bytes += detail.length + eventOverheadBytes;
+  };
+  if (writeBuffer.events?.described.has(description) !== true) append(description);
+  if (after === undefined) return append({ operation: before ? 'delete' : 'truncate', before });
+  if (before === undefined) return append({ operation: 'insert', after });
+  const isKeyed = table.sql?.primaryKey !== undefined || table.columns === undefined;
+  const keepsIdentity = isKeyed && before.uuid === uuid && !hasFullIdentity(table);
+  append({ operation: 'update', before: keepsIdentity ? undefined : before, after });
+}

@@ -20,7 +20,12 @@ export { lockRows } from './system-catalog/tables/pg-locks.ts';
 export { mustAcceptConnections } from './system-catalog/databases.ts';
 export { Listener } from './notify/listener.ts';
 export { WalSender, type ReplicationChannel } from './publisher/wal-sender.ts';
-export { messagesOf, type CopyData, type RemoteConnection } from './replication/publisher.ts';
+export {
+  messagesOf,
+  type ConnectToPublisher,
+  type CopyData,
+  type RemoteConnection,
+} from './replication/publisher.ts';
 export { subscriptionJobs } from './subscriber/subscriptions.ts';
 export { listFollowers, type Follower } from './system-catalog/followers.ts';
 export { runShipped } from './session/run-shipped.ts';

@@ -2,6 +2,7 @@ import type { InvariantError, Network } from '@themisdb/base';
 import type { ShardAccess, ShardCalls } from '@themisdb/cluster';
 import type { Authorizer, OpenDatabase } from '@themisdb/database';
 import type { ReplicaStatus } from '@themisdb/replication';
+import type { ConnectToPublisher } from '@themisdb/sql-session';
 import type { NodeData } from '../contract/node-data.ts';
 import type { DiskGauge } from '../env/disk-space.ts';
 import type { OpenDataOptions } from './storage/open.ts';
@@ -29,6 +30,8 @@ export interface NodeOptions extends Pick<
   readonly onReplicaFailed?: ((status: ReplicaStatus) => void) | undefined;
   /** The network between cluster nodes. Default: TCP, with TLS if the node has certificates. */
   readonly network?: Network | undefined;
+  /** Opens the connections of subscriptions. Default: over TCP. */
+  readonly connectToPublisher?: ConnectToPublisher | undefined;
   /** Measures the free disk space. Default: that of the data folder, unless the engine is `memory`. */
   readonly diskGauge?: DiskGauge | undefined;
   /** Overrides authorization. Default: by users and roles, or unrestricted while there are no users. */

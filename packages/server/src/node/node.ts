@@ -101,7 +101,7 @@ export interface NodeWatchdog {
 interface NodeDeps
   extends
     Pick<ShardedNodeDeps, 'copy' | 'external' | 'onReplica' | 'diskGauge'>,
-    Pick<NodeOptions, 'testing'>,
+    Pick<NodeOptions, 'connectToPublisher' | 'testing'>,
     Pick<Services, 'incidents' | 'logging' | 'tracer'> {
   readonly config: ServerConfig;
   readonly data: NodeData;
@@ -215,6 +215,7 @@ export class DatabaseNode {
       network: givenNetwork,
       diskGauge: givenGauge,
       isAllowed,
+      connectToPublisher,
       testing,
       ...given
     } = options;
@@ -323,6 +324,7 @@ export class DatabaseNode {
         copy,
         external,
         testing,
+        connectToPublisher,
         onReplica: (replica) => endWhenReplicaFails([replica], env, onReplicaFailed),
       });
     } catch (error) {
@@ -647,7 +649,7 @@ function makeServices(
   const sqlParser = new ThreadedSqlParser(2 * database.queries.memory.max);
   const sql = new SqlEngine(database, {
     node: cluster.nodes.nodeId,
-    connectToPublisher: connectToPostgres,
+    connectToPublisher: given.connectToPublisher ?? connectToPostgres,
     onLockWait: statements.recordLockWait,
     parse: (text) => sqlParser.parse(text),
     hasCatalogLeader: () => cluster.leadership.leader !== undefined,

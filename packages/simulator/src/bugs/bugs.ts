@@ -2,6 +2,7 @@ import { bug, only, type PlantedBug } from './planted-bug.ts';
 import { sessionBugs } from './session-bugs.ts';
 import { shardBugs } from './shard-bugs.ts';
 import { sqlBugs } from './sql-bugs.ts';
+import { copyBugs } from './copy-bugs.ts';
 
 const replica = 'replication/src/replica/replica.ts';
 const loop = 'replication/src/replica/core-loop.ts';
@@ -580,4 +581,5 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...shardBugs,
   ...sqlBugs,
   ...sessionBugs,
+  ...copyBugs,
 ];

@@ -12,6 +12,7 @@ const noOutages = {
   cutOneWay: 0,
   clog: 0,
   churn: 0,
+  damageRun: 0,
   moveRange: 0,
 };
 

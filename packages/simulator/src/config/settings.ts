@@ -36,6 +36,7 @@ const described = {
   fullDisk: 'full disks per minute',
   failSync: 'failed syncs per minute',
   flipBit: 'bit flips in a WAL per minute',
+  damageRun: 'damaged or removed sorted runs per minute, on complete servers',
   wipe: 'lost disks per minute',
   wipeHolder: 'lost disks of a replica that holds entries which others lack, per minute',
   crashInstallPercent: 'snapshot file operations at which the power fails',
@@ -203,6 +204,7 @@ export function drawSettings(
     slowSlicePercent: Math.round(sometimes(0.5, 5, 30)),
     sqlListeners: Math.round(sometimes(0.25, 2, 3)),
     sqlQueues: Math.round(sometimes(0.25, 2, 3)),
+    damageRun: sometimes(0.3, 5, 30),
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };

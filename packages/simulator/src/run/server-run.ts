@@ -6,6 +6,7 @@ import { ignoreUnavailable, ListClients } from '../servers/list-clients.ts';
 import { Operator } from '../servers/operator.ts';
 import { ServerCluster } from '../servers/server-cluster.ts';
 import type { SimServer } from '../world/sim-server.ts';
+import { damageRuns } from '../servers/run-damage.ts';
 
 /**
  * The minimum pause between two operations of a client. It is long because complete servers are slow to
@@ -56,7 +57,14 @@ export class ServerRun {
     );
     work.push(sql.run(Math.max(thinkMsMin, thinkMs), isRunning));
     const calm = cluster.sleep(seconds * 1000).then(() => (this.#isCalm = true));
-    await Promise.all([...work, ...this.#faults(), this.#operate(), this.#transfer(), calm]);
+    await Promise.all([
+      ...work,
+      ...this.#faults(),
+      this.#operate(),
+      this.#transfer(),
+      this.#damage(),
+      calm,
+    ]);
     await this.#operator.checkPlacement();
     await clients.check(cluster.client());
     await sql.check();
@@ -79,6 +87,15 @@ export class ServerRun {
         .client({ timeoutMs: 5000 })
         .request('POST', '/api/admin/transfer')
         .catch(ignoreUnavailable);
+    });
+  }
+
+  async #damage(): Promise<void> {
+    const { damageRun } = this.#settings;
+    if (damageRun === 0) return;
+    await this.#repeat(damageRun, (prng) => {
+      const server = prng.pick(this.#operator.members);
+      return damageRuns(this.cluster, server, prng, () => !this.#operator.retired.has(server));
     });
   }
 

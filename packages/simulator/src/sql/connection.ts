@@ -38,6 +38,8 @@ export class SqlConnection {
   readonly notifications: string[] = [];
   /** The fields of each NoticeResponse, as one text. */
   readonly notices: string[] = [];
+  /** Receives the CopyData messages. A statement may run for any time while this is set. */
+  onCopyData: ((bytes: Uint8Array) => void) | undefined;
   readonly #cluster: ServerCluster;
   readonly #name: string;
   readonly #socket: SimSocket;
@@ -89,6 +91,10 @@ export class SqlConnection {
     ]);
   }
 
+  sendCopyData(bytes: Uint8Array): void {
+    if (!this.isClosed) this.#socket.send(message('d', Buffer.from(bytes)));
+  }
+
   /** Drops the connection without a Terminate message, as a client that crashes does. */
   close(): void {
     this.isClosed = true;
@@ -105,6 +111,7 @@ export class SqlConnection {
     const watchdog = cluster.scheduler.at(responseMsMax, () =>
       cluster.violations.report('every statement ends', `${this.#name} still waits for ${text}`),
     );
+    if (this.onCopyData !== undefined) watchdog.cancel();
     const { result, failure } = await new Promise<Exchange>((resolve) => {
       const end = (): void => {
         resolve(this.#exchange!);
@@ -139,6 +146,7 @@ export class SqlConnection {
       this.#socket.send(
         Buffer.concat([message('d', Buffer.from(exchange.copyData)), message('c')]),
       );
+    else if (type === 'd') this.onCopyData?.(bytes);
     else if (type === 'N') this.notices.push(String(bytes));
     else if (type === 'Z') exchange.end();
     else if (type === 'E') {

@@ -11,6 +11,7 @@ import {
 } from '@themisdb/server/node';
 import type { SimNetwork } from '@themisdb/testing';
 import { openWal, type Wal } from '@themisdb/wal';
+import type { KvOperation } from '@themisdb/kv';
 import type { NodeEnv } from './node-env.ts';
 import { overriding } from './shard-calls.ts';
 import { stackOf, type Violations } from './violation.ts';
@@ -54,6 +55,8 @@ export class SimServer {
   freeBytes: number | undefined;
   /** If set, the failure of a replica is expected, and is no violation. */
   onReplicaFailed: (() => void) | undefined;
+  /** Applies from the next start on. */
+  connectToPublisher: NodeOptions['connectToPublisher'];
   /** The share of queries' time slices that run out. Otherwise, computation takes no virtual time. */
   slowSliceShare = 0;
   readonly #deps: SimServerDeps;
@@ -145,6 +148,7 @@ export class SimServer {
             ...this.#deps.replicaOptions?.limits,
           },
         },
+        connectToPublisher: this.connectToPublisher,
         testing,
         onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
         onReplicaFailed: ({ failure }) => {
@@ -195,6 +199,22 @@ export class SimServer {
     this.stop('power failure');
     this.env.disk = this.env.makeDisk();
     this.#engine = this.#makeEngine();
+  }
+
+  /** Kills the process and copies its disk. The result stops it again, and returns the disk to that copy. */
+  async snapshotDisk(): Promise<() => Promise<void>> {
+    this.stop('kill');
+    const { disk } = this.env;
+    const files = disk.files().map(({ path }) => ({ path, bytes: disk.peek(path).slice() }));
+    const puts: KvOperation[] = [];
+    for await (const batch of this.#engine.scan({}))
+      for (const { key, value } of batch) puts.push({ type: 'put', key, value });
+    return async () => {
+      this.wipe();
+      for (const { path, bytes } of files) this.env.disk.plant(path, bytes);
+      await this.#engine.write(puts);
+      await this.#engine.flush();
+    };
   }
 
   /** Stops as on SIGTERM: transfers leadership, gives requests `graceMs` to finish, and closes the data. */

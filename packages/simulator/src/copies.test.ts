@@ -1,0 +1,163 @@
+import { restoreBackup } from '@themisdb/backup/testing';
+import { TestConnection } from '@themisdb/sql-session/testing';
+import { makeSimEnv } from '@themisdb/testing';
+import { seedsByEffort } from '@themisdb/testing/effort';
+import { afterEach, expect, test, vi } from 'vitest';
+import { damageRuns } from './servers/run-damage.ts';
+import { ServerCluster, type ServerClusterOptions } from './servers/server-cluster.ts';
+import { SqlFailure } from './sql/connection.ts';
+import { Copies } from './testing/copies.ts';
+
+afterEach(() => void vi.unstubAllGlobals());
+
+const schema = `CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, n int, pad text); CREATE TABLE log (n int);
+  CREATE TABLE pair (id int PRIMARY KEY, u int UNIQUE DEFERRABLE)`;
+const contents =
+  "SELECT 't', id, u, n FROM t UNION ALL SELECT 'log', 0, 0, n FROM log UNION ALL SELECT 'pair', id, u, 0 FROM pair";
+
+/** Runs a test, and then checks that the backups restore the rows of the source. */
+async function withCopies(
+  options: ServerClusterOptions,
+  body: (copies: Copies, cluster: ServerCluster) => Promise<void>,
+): Promise<Copies> {
+  const cluster = new ServerCluster({
+    ...options,
+    replicaOptions: { limits: { transactionWritesMax: 150 } },
+  });
+  const { copies, rows } = await cluster.run(async () => {
+    await cluster.start();
+    const started = new Copies(cluster);
+    vi.stubGlobal('fetch', started.fetch);
+    await started.start(schema);
+    await body(started, cluster);
+    expect(await started.backUp()).toBe(true);
+    return { copies: started, rows: await started.sql(started.sources[0]!, contents) };
+  });
+  const env = makeSimEnv(options.seed);
+  await env.run(async () => {
+    const { open } = await restoreBackup(
+      env,
+      copies.backups.map((part) => [part]),
+    );
+    expect(await new TestConnection(open).query(contents)).toBe(rows);
+    await open.close();
+  });
+  return copies;
+}
+
+/** The writes of step `n`. Each is valid whatever has become of the earlier ones. */
+const writes: readonly ((n: number) => string)[] = [
+  (n) =>
+    `INSERT INTO t SELECT i, i, 0, repeat('x', 50) FROM generate_series(${100 * n}, ${100 * n + 69}) i`,
+  (n) =>
+    `INSERT INTO log VALUES (${n}), (${n}); UPDATE t SET n = n + 1 WHERE id % 5 = 0; UPDATE t SET n = 2 * n WHERE id % 10 = 0`,
+  () =>
+    'UPDATE t SET u = -u WHERE id % 100 < 6; UPDATE t SET u = -u # 1 WHERE u < 0; UPDATE pair SET u = 3 - u',
+  (n) =>
+    `INSERT INTO t VALUES (-${n}, ${n}, 0); DELETE FROM t WHERE id = -${n} OR id % 100 > ${70 - (n % 40)}`,
+  (n) =>
+    `INSERT INTO log VALUES (${n}); ALTER TABLE log ALTER n TYPE int USING n + 0; UPDATE log SET n = -n WHERE n = ${n}`,
+  () => 'UPDATE t SET id = -id WHERE id % 100 = 7',
+  (n) => `INSERT INTO log VALUES (0); TRUNCATE log; INSERT INTO log VALUES (${n})`,
+  (n) =>
+    `BEGIN; SAVEPOINT s; DELETE FROM log; ROLLBACK TO s; INSERT INTO log VALUES (${n}); COMMIT`,
+];
+
+test.each(seedsByEffort(0, 1, 30))(
+  'all copies end equal to their source, under faults, damage, DDL and lag, seed %i',
+  async (seed) => {
+    const { fullBackups } = await withCopies(
+      { seed, nodes: 3, shards: 2, latencyMs: [0.1, 3], engineMs: 1 },
+      async (copies, cluster) => {
+        const { sources, standby, subscriber } = copies;
+        const prng = cluster.prng.fork();
+        await copies.sql(sources[0]!, 'INSERT INTO pair VALUES (1, 1), (2, 2)');
+        let step = 0;
+        const repeat = async (act: () => Promise<unknown>, pauseMs: number): Promise<void> => {
+          for (; step < 3 * writes.length; await cluster.sleep(pauseMs * prng.float())) await act();
+        };
+        const write = (): Promise<unknown> =>
+          copies
+            .sql(prng.pick(sources), writes[step % writes.length]!(++step))
+            .catch((error: unknown) => {
+              if (!(error instanceof SqlFailure && /^(08|40|5[357])/.test(error.sqlstate)))
+                throw error;
+            });
+        const interrupt = async (): Promise<void> => {
+          const server = prng.pick(cluster.servers);
+          const others = sources.filter((each) => each !== server).map(({ host }) => host);
+          const cut = prng.chance(0.3)
+            ? cluster.network.partition([server.host], others)
+            : undefined;
+          if (cut === undefined) server.stop(prng.pick(['kill', 'power failure'] as const));
+          await cluster.sleep(3000 * prng.float());
+          cut?.heal();
+          server.start();
+        };
+        await Promise.all([
+          repeat(write, 1000),
+          repeat(interrupt, 5000),
+          repeat(() => damageRuns(cluster, prng.pick(sources), prng), 2000),
+          repeat(() => copies.backUp(), 5000),
+        ]);
+        await copies.untilReady();
+        await cluster.sleep(5000);
+        for (const copy of [standby, subscriber])
+          expect(await copies.untilEqual(copy, contents)).toContain('t|');
+      },
+    );
+    expect(fullBackups).toBe(1);
+  },
+);
+
+test('all copies follow each kind of write and a rename, and notice that their source has gone back in time', async () => {
+  const { fullBackups } = await withCopies(
+    { seed: 1, nodes: 1, shards: 2 },
+    async (copies, cluster) => {
+      const { sources, standby, subscriber } = copies;
+      const source = sources[0]!;
+      const replicated = async (text: string, query = contents): Promise<void> => {
+        await copies.sql(source, text);
+        for (const copy of [standby, subscriber]) await copies.untilEqual(copy, query);
+        await copies.backUp();
+      };
+      await replicated('INSERT INTO pair VALUES (1, 1), (2, 2)');
+      for (const [n, write] of writes.entries()) await replicated(write(n + 1));
+      for (const [from, to] of [
+        ['log', 'journal'],
+        ['journal', 'log'],
+      ]) {
+        await copies.sql(subscriber, `ALTER TABLE ${from} RENAME TO ${to}`);
+        await replicated(
+          `ALTER TABLE ${from} RENAME TO ${to}; INSERT INTO ${to} VALUES (1)`,
+          `TABLE ${to}`,
+        );
+      }
+
+      const client = copies.client(source);
+      const kept = (await client.readChanges({ after: 'now', waitMs: 0 })).next;
+      const goBack = await source.snapshotDisk();
+      source.start();
+      await copies.untilReady();
+      await replicated('INSERT INTO pair VALUES (3, 3)');
+      const lost = await client.readChanges({ after: kept, waitMs: 0 });
+      await goBack();
+      source.start();
+      await copies.untilReady();
+      await copies.sql(source, 'INSERT INTO pair VALUES (4, 4)');
+      await cluster.sleep(30_000);
+
+      expect((await client.readChanges({ after: kept, waitMs: 0 })).changes).toHaveLength(1);
+      for (const after of [lost.next, lost.changes[0]!.token])
+        await expect(client.readChanges({ after, waitMs: 0 })).rejects.toThrow('another history');
+      expect((await copies.statusOf(standby)).problem).toContain('back in time');
+      expect((await copies.statusOf(subscriber)).problem).toContain('can no longer get changes');
+      expect(await copies.statusOf(source)).toMatchObject({ kind: 'slot', state: 'lost' });
+      for (const copy of [standby, subscriber])
+        expect(await copies.sql(copy, 'SELECT id FROM pair')).toBe('1, 2, 3');
+      await copies.follow();
+      await copies.untilEqual(standby, contents);
+    },
+  );
+  expect(fullBackups).toBe(2);
+});

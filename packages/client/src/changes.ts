@@ -82,6 +82,7 @@ export async function readChanges(
     path: `/changefeed?${query.toString()}`,
     isRepeatable: true,
     timeoutMs: waitMs + 10_000,
+    isEndless: waitMs > 0,
     signal: options.signal,
   });
   return response.body as ChangefeedResponse;

@@ -145,3 +145,9 @@ function writeText(out: ByteWriter, text: string): boolean {
 function readText(input: ByteReader): string {
   return input.latin1(input.u8() * 256 + input.u8());
 }
+
+/**
+ * A WebSocket at this path carries one request. The client sends it as `encodeRequest` does. The server sends the head
+ * of the response as `encodeResponse` does, then the pieces of its body, and then closes with the code 1000.
+ */
+export const socketPath = '/socket';

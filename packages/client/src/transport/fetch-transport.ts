@@ -2,6 +2,7 @@ import { themisError } from '@themisdb/protocol';
 import { truncatedResponse } from './truncated-response.ts';
 import { schemeAdvice } from './scheme-advice.ts';
 import type { MakeTransport, Transport, TransportRequest, TransportResponse } from './transport.ts';
+import { fetchOverSocket } from './socket-request.ts';
 
 /**
  * A transport that uses the built-in `fetch`, for browsers and other runtimes. The platform manages the
@@ -18,12 +19,17 @@ export const makeTransport: MakeTransport = ({ certs, tls }) => {
 class FetchTransport implements Transport {
   async send(request: TransportRequest): Promise<TransportResponse> {
     try {
-      const response = await fetch(request.origin + request.path, {
-        method: request.method,
-        headers: request.headers as Record<string, string>,
-        ...(request.body !== undefined && { body: await wholeBody(request.body) }),
-        ...(request.signal && { signal: request.signal }),
-      });
+      const isInBrowser = 'location' in globalThis && 'WebSocket' in globalThis;
+      const lasting =
+        request.isEndless === true && isInBrowser ? await fetchOverSocket(request) : undefined;
+      const response =
+        lasting ??
+        (await fetch(request.origin + request.path, {
+          method: request.method,
+          headers: request.headers as Record<string, string>,
+          ...(request.body !== undefined && { body: await wholeBody(request.body) }),
+          ...(request.signal && { signal: request.signal }),
+        }));
       return new FetchResponse(response, request);
     } catch (error) {
       if (request.signal?.aborted) throw request.signal.reason;

@@ -33,7 +33,7 @@ export interface TransportRequest {
   readonly hasPriority?: boolean | undefined;
   /** Whether the response body is streamed. */
   readonly isStream?: boolean | undefined;
-  /** Whether the response stays open indefinitely, so that it must not occupy a regular connection. */
+  /** Whether the response can stay open for long, so that it must not occupy a regular connection. */
   readonly isEndless?: boolean | undefined;
 }
 

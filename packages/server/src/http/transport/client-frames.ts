@@ -14,6 +14,7 @@ import type { RequestTransport } from './request-transport.ts';
 import { refuseConnection } from './malformed.ts';
 import { FrameTransport, type FrameClient, type BufferedBytes } from './frame-transport.ts';
 import { FrameIntake } from './frame-intake.ts';
+import { WebSockets } from './web-sockets.ts';
 
 export interface ClientFramesOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
@@ -36,19 +37,22 @@ export class ClientFrames {
   readonly #options: ClientFramesOptions;
   readonly #channels = new Set<ShardChannel>();
   readonly #buffered: BufferedBytes = { bytes: 0 };
+  readonly #webSockets: WebSockets;
   #isClosing = false;
 
   constructor(options: ClientFramesOptions) {
     this.#options = options;
+    this.#webSockets = new WebSockets(options.env.timers, options.handle);
   }
 
   /**
-   * Handles the upgrade requests of `server`. Upgrades to other protocols are ignored and served over
-   * HTTP.
+   * Handles the upgrade requests of `server`, including those to a WebSocket. Upgrades to other protocols are ignored
+   * and served over HTTP.
    */
   attach(server: Server, principalOf: (socket: Socket) => Principal | undefined): void {
     const event = 'setSecureContext' in server ? 'secureConnection' : 'connection';
     server.on('upgrade', (request: IncomingMessage, socket: Socket, rest: Buffer) => {
+      if (this.#webSockets.take(request, rest, principalOf(socket))) return;
       const { upgrade } = request.headers;
       if (upgrade?.toLowerCase() !== framesProtocol || request.url !== framesPath) {
         socket.unshift(withoutUpgrade(request, rest));
@@ -66,10 +70,12 @@ export class ClientFrames {
   /** Closes each connection once it has no requests in flight. */
   drain(): void {
     this.#isClosing = true;
+    this.#webSockets.drain();
     for (const channel of this.#channels) this.#closeIfIdle(channel);
   }
 
   cut(): void {
+    this.#webSockets.cut();
     for (const channel of this.#channels) void channel.close();
   }
 

@@ -60,7 +60,7 @@ impl Session {
             Value::Null => json!([]),
             given => given,
         };
-        let body = json!({ "query": text, "params": params });
+        let body = json!({ "query": text, "params": params, "notation": "sql" });
         let words = || text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         let has =
             |wanted: &[&str]| words().any(|word| wanted.iter().any(|each| word.eq_ignore_ascii_case(each)));

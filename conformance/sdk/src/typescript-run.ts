@@ -275,7 +275,9 @@ class Run {
         return { ...cursor.stats, warnings: cursor.warnings };
       }
       case 'sql': {
-        const { notices: _notices, ...result } = await scope.sql(step.query, step.arguments);
+        const { notices: _notices, ...result } = await scope.sql(step.query, step.arguments, {
+          notation: 'sql',
+        });
         return {
           ...result,
           rows: result.rows.map((row) => result.columns.map(({ name }) => row[name])),

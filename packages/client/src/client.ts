@@ -15,7 +15,7 @@ import { themisError } from '@themisdb/protocol';
 import type { CallOptions } from './caller.ts';
 import { sessionFrom, type ClientOptions } from './client-options.ts';
 import { followChanges, readChanges, type ChangesOptions } from './changes.ts';
-import type { Collection } from './collection.ts';
+import { Collection } from './collection.ts';
 import { Commit } from './commit.ts';
 import type { OperatorKey, RequestSigner } from './request-signer.ts';
 import { Scope } from './scope.ts';
@@ -24,9 +24,10 @@ import { TransactionHandle } from './transaction-handle.ts';
 import type { RowsOf } from './aql-tag.ts';
 import { LiveConnection } from './live-connection.ts';
 import type { LiveOptions, LiveQuery } from './live-query.ts';
+import type { AnySchema, SchemaTypes } from './types.ts';
 
 /** An open transaction, with the same read and write operations as a client. */
-export class Transaction extends Scope {
+export class Transaction<Schema extends SchemaTypes = AnySchema> extends Scope<Schema> {
   #commit: Commit | undefined;
 
   /** Inside `ThemisClient.transaction`, the id is empty until the first operation has returned. */
@@ -91,7 +92,8 @@ export interface RequestOptions extends CallOptions {
 }
 
 /**
- * A ThemisDB client. Share one instance across the application, and close it at shutdown.
+ * A ThemisDB client. Share one instance across the application, and close it at shutdown. Give it the `Schema` of
+ * `themisdb types` to have the names, rows and inserts of collections checked.
  *
  * @example
  * ```ts
@@ -101,7 +103,7 @@ export interface RequestOptions extends CallOptions {
  * await client.close();
  * ```
  */
-export class ThemisClient extends Scope {
+export class ThemisClient<Schema extends SchemaTypes = AnySchema> extends Scope<Schema> {
   readonly #random: () => number;
 
   /**
@@ -121,7 +123,7 @@ export class ThemisClient extends Scope {
    *
    * @param name - The namespace.
    */
-  namespace(name: string): ThemisClient {
+  namespace(name: string): ThemisClient<Schema> {
     return new ThemisClient(this.session.with({ namespace: name }));
   }
 
@@ -144,7 +146,7 @@ export class ThemisClient extends Scope {
       isWrite: true,
       isRepeatable: ifNotExists,
     });
-    return this.collection<T>(spec.name);
+    return new Collection<T>(this.session, spec.name);
   }
 
   /** The names of all namespaces that have collections, sorted. */
@@ -234,7 +236,7 @@ export class ThemisClient extends Scope {
    *
    * @param options - The fields of `POST /transaction/begin`, such as `isolation`.
    */
-  async begin(options: BeginOptions = {}): Promise<Transaction> {
+  async begin(options: BeginOptions = {}): Promise<Transaction<Schema>> {
     const { shardKey, ...fields } = options;
     const findHome = async (): Promise<string | undefined> =>
       shardKey === undefined ? undefined : this.session.caller.routes.placementOfValue(shardKey);
@@ -268,7 +270,7 @@ export class ThemisClient extends Scope {
    * ```
    */
   async transaction<R>(
-    body: (transaction: Transaction) => PromiseLike<R>,
+    body: (transaction: Transaction<Schema>) => PromiseLike<R>,
     options: TransactionOptions = {},
   ): Promise<R> {
     const { attemptsMax = 10, ...begin } = options;
@@ -280,7 +282,7 @@ export class ThemisClient extends Scope {
       const transaction =
         handle === undefined
           ? await this.begin({ ...begin, ...again })
-          : new Transaction(this.session.with({ transaction: handle }));
+          : new Transaction<Schema>(this.session.with({ transaction: handle }));
       try {
         const result = await body(transaction);
         await transaction.commit();
@@ -398,7 +400,7 @@ export class ThemisClient extends Scope {
    * Rolls back after an error. A failure of the rollback is ignored, because the server has already
    * aborted the transaction or will expire it.
    */
-  async #rollbackAfterError(transaction: Transaction, cause: unknown): Promise<void> {
+  async #rollbackAfterError(transaction: Transaction<Schema>, cause: unknown): Promise<void> {
     try {
       await transaction.rollback();
     } catch (error) {

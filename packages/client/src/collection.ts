@@ -35,7 +35,10 @@ export interface ImportOptions extends CallOptions {
  * A handle for one collection. It can be interpolated into the `aql` tag in place of the collection
  * name.
  */
-export class Collection<T extends object = Record<string, unknown>> extends CollectionName {
+export class Collection<
+  T extends object = Record<string, unknown>,
+  Insert extends object = T,
+> extends CollectionName {
   readonly #session: Session;
   readonly #entities: EntityCalls;
 
@@ -69,7 +72,7 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
    * const { _key } = await client.collection('users').insert({ name: 'Ada' });
    * ```
    */
-  async insert(document: DocumentInput<T>, options?: WriteOptions): Promise<WriteResult> {
+  async insert(document: DocumentInput<Insert>, options?: WriteOptions): Promise<WriteResult> {
     const [result] = await this.#writeBatch(
       [{ collection: this.name, entity: document as never, mode: 'insert' }],
       options,
@@ -87,7 +90,7 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
    * @throws PRECONDITION_FAILED if a precondition does not hold.
    * @throws UNIQUE_VIOLATION if the write would violate a unique index.
    */
-  put(key: string, document: DocumentInput<T>, options?: WriteOptions): Promise<WriteResult> {
+  put(key: string, document: DocumentInput<Insert>, options?: WriteOptions): Promise<WriteResult> {
     return this.#entities.put(this.#reference(key), document, options);
   }
 
@@ -143,7 +146,7 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
    * @returns A result or an error for each document, in request order.
    */
   async batchPut(
-    documents: readonly DocumentInput<T>[],
+    documents: readonly DocumentInput<Insert>[],
     options?: WriteOptions,
   ): Promise<BatchWriteResponse> {
     return this.#entities.batchPut(

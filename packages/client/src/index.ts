@@ -4,7 +4,7 @@ export { aql, collectionName, type AqlQuery, type CollectionName } from './aql-t
 export type { CallOptions, Consistency } from './caller.ts';
 export type { Credentials } from './credentials.ts';
 export type { ChangesOptions } from './changes.ts';
-export { Scope } from './scope.ts';
+export { Scope, type SqlOptions } from './scope.ts';
 export {
   ThemisClient,
   Transaction,
@@ -40,6 +40,7 @@ export type {
   Entity,
   JsonValue,
   PatchInput,
+  SchemaTypes,
   WriteOptions,
   WriteResult,
 } from './types.ts';

@@ -21,7 +21,7 @@ export interface LiveState<Row> {
  * ```
  */
 export function useLiveQuery<Row = unknown>(
-  client: ThemisClient,
+  client: Pick<ThemisClient, 'live'>,
   query: string | RowsOf<Row> | undefined,
   params?: Readonly<Record<string, unknown>> | readonly unknown[],
 ): LiveState<Row> {
@@ -29,7 +29,7 @@ export function useLiveQuery<Row = unknown>(
     typeof query === 'object' ? [query.query, query.params] : query,
     params,
   ]);
-  const [last, setLast] = useState<{ client: ThemisClient; key: string; state: LiveState<Row> }>();
+  const [last, setLast] = useState<{ client: object; key: string; state: LiveState<Row> }>();
   useEffect(() => {
     if (query === undefined) return undefined;
     const stop = new AbortController();

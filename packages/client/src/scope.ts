@@ -30,10 +30,24 @@ import { QueryCursor, type QueryOptions } from './cursor.ts';
 import { EntityCalls } from './entity-calls.ts';
 import { ModelCalls } from './model-calls.ts';
 import type { Session } from './session.ts';
-import type { Entity, WriteOptions, WriteResult } from './types.ts';
+import type {
+  AnySchema,
+  Entity,
+  InsertOf,
+  SchemaTypes,
+  UntypedName,
+  WriteOptions,
+  WriteResult,
+} from './types.ts';
+
+export interface SqlOptions extends CallOptions {
+  readonly rowMode?: 'array';
+  /** Returns decimals, times and intervals as SQL writes them, for display. By default they have the same form as in entities. */
+  readonly notation?: 'sql';
+}
 
 /** The operations that a client and a transaction have in common. */
-export class Scope {
+export class Scope<Schema extends SchemaTypes = AnySchema> {
   protected readonly session: Session;
   readonly #entities: EntityCalls;
   readonly #byModel: ModelCalls;
@@ -50,8 +64,13 @@ export class Scope {
    *
    * @param name - The collection name.
    */
-  collection<T extends object = Record<string, unknown>>(name: string): Collection<T> {
-    return new Collection<T>(this.session, name);
+  collection<T extends object = Record<string, unknown>>(name: UntypedName<Schema>): Collection<T>;
+  /** With a `Schema`, the name is checked, and determines the types of rows and inserts. */
+  collection<Name extends keyof Schema['rows'] & string>(
+    name: Name,
+  ): Collection<Schema['rows'][Name] & object, InsertOf<Schema, Name>>;
+  collection(name: string): unknown {
+    return new Collection(this.session, name);
   }
 
   /**
@@ -281,9 +300,14 @@ export class Scope {
   async sql<Row = Record<string, unknown>>(
     text: string,
     params: readonly unknown[] = [],
-    { rowMode, ...options }: CallOptions & { readonly rowMode?: 'array' } = {},
+    { rowMode, notation, ...options }: SqlOptions = {},
   ): Promise<SqlResponse<Row>> {
-    const call = { ...options, method: 'POST', path: '/query/sql', json: { query: text, params } };
+    const call = {
+      ...options,
+      method: 'POST',
+      path: '/query/sql',
+      json: { query: text, params, notation },
+    };
     // An idempotency key does not protect DDL, so DDL is never sent twice.
     const isDdl = /\b(create|alter|drop|truncate)\b/i.test(text);
     const response = await (!isDdl &&

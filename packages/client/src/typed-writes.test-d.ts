@@ -46,3 +46,29 @@ export async function save<T extends object>(
   await collection.put(key, document);
   await collection.insert(document);
 }
+
+interface Message {
+  id: number;
+  body: string;
+}
+interface Collections {
+  messages: Message;
+  products: Product;
+}
+interface Inserts {
+  messages: Omit<Message, 'id'> & Partial<Message>;
+}
+declare const typed: ThemisClient<{ rows: Collections; inserts: Inserts }>;
+
+void typed.collection('messages').insert({ body: 'Hello' });
+void typed.collection('products').insert(chair);
+void typed
+  .collection('messages')
+  .get('1')
+  .then((found) => found!.id satisfies number);
+// @ts-expect-error a misspelled collection
+typed.collection('mesages');
+// @ts-expect-error a column without a default is missing
+void typed.transaction((tx) => tx.collection('messages').insert({ id: 1 }));
+// @ts-expect-error an unknown column
+void typed.namespace('other').collection('products').insert({ name: 'Chair', prize: 1 });

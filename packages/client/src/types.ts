@@ -30,3 +30,22 @@ export interface WriteOptions {
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
+
+/** The shape of the type `Schema` that `themisdb types` generates. Both members map names of collections to types. */
+export interface SchemaTypes {
+  readonly rows: object;
+  /** Only for the collections in which the database fills in columns. */
+  readonly inserts?: object;
+}
+
+/** The schema of a client without generated types. */
+export interface AnySchema {
+  readonly rows: Record<string, Record<string, unknown>>;
+}
+
+export type UntypedName<Schema extends SchemaTypes> = string extends keyof Schema['rows']
+  ? string
+  : never;
+
+export type InsertOf<Schema extends SchemaTypes, Name extends keyof Schema['rows']> = object &
+  (Schema extends { readonly inserts: Record<Name, infer Insert> } ? Insert : Schema['rows'][Name]);

@@ -16,8 +16,8 @@ export const setupTypes: Setup = (command, terminal) => {
 Examples:
   $ npx themisdb types -o db.ts
 
-  import type { Collections } from './db.ts';
-  const users = client.collection<Collections['users']>('users');`,
+  import type { Schema } from './db.ts';
+  const client = new ThemisClient<Schema>(url);`,
     )
     .action(async (flags: TypesFlags) => {
       const client = connect(flags, terminal);

@@ -126,7 +126,11 @@ export class ShellSession {
 
   async #sql(text: string, signal: AbortSignal): Promise<void> {
     const started = performance.now();
-    const response = await this.#client.sql(text, [], { signal, timeoutMs: 3_600_000 });
+    const response = await this.#client.sql(text, [], {
+      notation: 'sql',
+      signal,
+      timeoutMs: 3_600_000,
+    });
     const { rows } = response;
     if (this.asJson) this.show(rows);
     else if (response.command_tag === 'EXPLAIN') this.say(rows.flatMap(Object.values).join('\n'));

@@ -80,6 +80,11 @@ export interface Collections {
   "order-items": OrderItems;
   knows: Knows;
 }
+
+/** For \`new ThemisClient<Schema>(…)\`. */
+export interface Schema {
+  rows: Collections;
+}
 `);
 });
 

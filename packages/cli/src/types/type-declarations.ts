@@ -6,7 +6,14 @@ import { memberName, objectType, typeOfSchema, type Member } from './type-of-sch
  * lists them.
  */
 export function typeDeclarations(collections: readonly CollectionBody[]): string {
-  const names = new Map(collections.map(({ name }) => [name, typeNameOf(name)]));
+  const taken = new Set(['Collections', 'Inserts', 'Schema', 'Omit', 'Partial', 'Record']);
+  const names = new Map<string, string>();
+  for (const { name } of collections) {
+    let type = typeNameOf(name);
+    while (taken.has(type)) type += '_';
+    taken.add(type);
+    names.set(name, type);
+  }
   const types = collections.map(
     (each) => `export type ${names.get(each.name)} = ${typeOf(each)};\n`,
   );
@@ -27,7 +34,12 @@ ${types.join('\n')}
 /** The documents of each collection. */
 export interface Collections {
 ${members.join('')}}
-${inserts.length === 0 ? '' : `\n/** The rows to insert, which can lack the columns that the database fills in. */\nexport interface Inserts {\n${inserts.join('')}}\n`}`;
+${inserts.length === 0 ? '' : `\n/** The rows to insert, which can lack the columns that the database fills in. */\nexport interface Inserts {\n${inserts.join('')}}\n`}
+/** For \`new ThemisClient<Schema>(…)\`. */
+export interface Schema {
+  rows: Collections;
+${inserts.length === 0 ? '' : '  inserts: Inserts;\n'}}
+`;
 }
 
 function typeOf({ type, columns, schema }: CollectionBody): string {
@@ -70,7 +82,9 @@ function typeInSql({ sql, type }: ColumnBody): string | undefined {
     sql.enum?.labels.map((label) => JSON.stringify(label)).join(' | ') ??
     (/^_?(int[24]|float[48])$/.test(sql.type)
       ? 'number'
-      : /^_(text|varchar|uuid)$/.test(sql.type)
+      : /^_(text|varchar|bpchar|citext|uuid|bytea|date|time|timestamp|timestamptz|interval)$/.test(
+            sql.type,
+          )
         ? 'string'
         : undefined);
   if (!element) return undefined;

@@ -60,7 +60,7 @@ export async function runScript(
   all: readonly ParsedStatement[],
   request: SqlRequest,
 ): Promise<SqlResponse> {
-  const { text, params = [], stream } = request;
+  const { text, params = [], stream, notation } = request;
   const slice = session.session.timeSlice();
   let last: Omit<SqlResponse, 'notices'> | undefined;
   let hasResult = false;
@@ -79,6 +79,7 @@ export async function runScript(
         execute(session, new Portal(statement, values), {
           stream,
           onRows,
+          notation,
           isLast: all.length === 1,
         }),
       );

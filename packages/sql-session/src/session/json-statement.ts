@@ -174,7 +174,7 @@ async function runStatement(
   { session, notices }: RequestSession,
   given: Session,
   parsed: ParsedStatement,
-  { text, params: values = [], stream, onRows, liveRowsMax }: SqlRequest,
+  { text, params: values = [], stream, onRows, liveRowsMax, notation }: SqlRequest,
 ): Promise<Written<SqlResponse>> {
   const { caller } = given;
   const isJoined = given.joined !== undefined;
@@ -201,6 +201,7 @@ async function runStatement(
     ...(await execute(session, new Portal(statement, params), {
       stream,
       liveRowsMax,
+      notation,
       onRows: kind === 'read' ? onRows : undefined,
     })),
     notices,

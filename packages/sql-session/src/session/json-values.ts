@@ -1,7 +1,15 @@
 /** The parameters, results and errors of SQL in the HTTP and embedded APIs. */
-import { isArray, isObject, isThemisError, ThemisError, type Value } from '@themisdb/base';
+import {
+  isArray,
+  isObject,
+  isThemisError,
+  objectFrom,
+  ThemisError,
+  type Value,
+} from '@themisdb/base';
 import {
   memoryExhausted,
+  padded,
   stringifyJson,
   tooManyLiveRows,
   type SqlResponse,
@@ -9,7 +17,9 @@ import {
 import { withoutClock } from '@themisdb/query';
 import { valueBytes } from '@themisdb/expression';
 import {
+  columnStorage,
   formatType,
+  innerArray,
   plainDocument,
   sqlError,
   toDocument,
@@ -18,6 +28,7 @@ import {
   type SqlContext,
   type SqlType,
 } from '@themisdb/sql';
+import { externalValue } from '@themisdb/models';
 import type { Portal } from '../statement/portal.ts';
 import type { PreparedStatement } from '../statement/statement.ts';
 import type { SqlSession } from './session.ts';
@@ -41,27 +52,82 @@ export function paramsOf(
   );
 }
 
+function hstorePair([key, value]: [string, Value]): string {
+  const quoted = (text: string): string => `"${text.replaceAll(/["\\]/g, '\\$&')}"`;
+  return `${quoted(key)}=>${value === null ? 'NULL' : quoted(typeof value === 'string' ? value : stringifyJson(value))}`;
+}
+
 function fromJson(type: SqlType, value: Value, context: SqlContext): Value {
   const { element } = type;
   if (value === null) return null;
   if (element !== undefined && isArray(value))
-    return value.map((item) => fromJson(element, item, context));
+    return value.map((item) => fromJson(innerArray(element, item) ? type : element, item, context));
+  if (type === types.hstore && isObject(value))
+    return type.input(Object.entries(value).map(hstorePair).join(), context);
   if (type.fields !== undefined && isObject(value))
     return type.fields.map((field) => fromJson(field.type, value[field.name] ?? null, context));
   // As with PostgreSQL's drivers, a string is the text of a value, also of `json`.
   if (typeof value !== 'string') return type.input(stringifyJson(value), context);
+  // SQL does not read the expanded years of ISO 8601.
+  const expanded = isTime(type) ? /^([+-]\d{6,7})(-.*)/.exec(value) : null;
+  if (expanded !== null) {
+    const year = Number(expanded[1]);
+    return type.input(
+      `${padded(year < 1 ? 1 - year : year, 4)}${expanded[2]!}${year < 1 ? ' BC' : ''}`,
+      context,
+    );
+  }
   return type.input(
     type === types.bytea && !value.startsWith('\\x') ? `\\x${value}` : value,
     context,
   );
 }
 
-/** Differs from `to_json` where the rest of the API has a convention: for decimals, bytes and vectors. */
+const isTime = (type: SqlType): boolean =>
+  type === types.date || type === types.timestamp || type === types.timestamptz;
+
+/** Returns the conversion to the form that a column of this type has in entities and in AQL. */
+function documentFormOf(
+  type: SqlType,
+  typmod: number,
+  context: SqlContext,
+): (value: Value) => Value {
+  const { element, fields } = type;
+  const unlessNull = (convert: (value: Value) => Value) => (value: Value) =>
+    value === null ? null : convert(value);
+  if (element !== undefined) {
+    const convert = documentFormOf(element, typmod, context);
+    return unlessNull((value) => mapElements(element, value, convert));
+  }
+  if (fields !== undefined) {
+    const parts = fields.map((field) => documentFormOf(field.type, field.typmod ?? -1, context));
+    return unlessNull((value) =>
+      objectFrom(
+        Object.fromEntries(
+          fields.map(({ name }, i) => [name, parts[i]!((value as readonly Value[])[i]!)]),
+        ),
+      ),
+    );
+  }
+  if (isTime(type)) return (value) => externalValue(value, 'time');
+  if (![types.numeric, types.time, types.interval, types.oid].includes(type))
+    return (value) => toJson(type, value, context);
+  return unlessNull(columnStorage(type, typmod).store ?? ((value) => value));
+}
+
+function mapElements(element: SqlType, items: Value, convert: (value: Value) => Value): Value {
+  return (items as readonly Value[]).map((item) => {
+    const inner = innerArray(element, item);
+    return inner ? mapElements(element, inner, convert) : convert(item);
+  });
+}
+
+/** The notation `sql`. It differs from `to_json` for decimals, bytes and vectors. */
 function toJson(type: SqlType, value: Value, context: SqlContext): Value {
   const { element } = type;
   if (value === null || type === types.bytea) return value;
   if (element !== undefined)
-    return (value as readonly Value[]).map((item) => toJson(element, item, context));
+    return mapElements(element, value, (item) => toJson(element, item, context));
   if (type === types.numeric) return type.output(value, context);
   return plainDocument(toDocument(type === types.vector ? types._float4 : type, value, context));
 }
@@ -74,7 +140,10 @@ export async function execute(
     onRows,
     liveRowsMax = Infinity,
     isLast = true,
-  }: Pick<SqlRequest, 'stream' | 'onRows' | 'liveRowsMax'> & { readonly isLast?: boolean },
+    notation,
+  }: Pick<SqlRequest, 'stream' | 'onRows' | 'liveRowsMax' | 'notation'> & {
+    readonly isLast?: boolean;
+  },
 ): Promise<Omit<SqlResponse, 'notices'>> {
   const memory = session.lease();
   const rows: Value[][] = [];
@@ -86,8 +155,13 @@ export async function execute(
     // The rows exist twice: as values, and as the text of the response.
     if (onRows === undefined && !memory.tryAdd(2 * valueBytes(batch)))
       throw memoryExhausted(memory);
-    for (const row of batch)
-      rows.push(columns.map(({ type }, i) => toJson(type, row[i] ?? null, session.context)));
+    const { context } = session;
+    const forms = columns.map(({ type, typmod }) =>
+      notation === 'sql'
+        ? (value: Value) => toJson(type, value, context)
+        : documentFormOf(type, typmod, context),
+    );
+    for (const row of batch) rows.push(forms.map((convert, i) => convert(row[i] ?? null)));
     return onRows?.(describe(columns), rows.splice(0));
   };
   portal.mayChangeColumns = true;

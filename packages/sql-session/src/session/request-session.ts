@@ -24,6 +24,8 @@ export interface SqlRequest {
     ((columns: SqlResponse['columns'], rows: SqlResponse['rows']) => Promise<void>) | undefined;
   /** Set for a live query, which must only read. */
   readonly liveRowsMax?: number | undefined;
+  /** `sql` writes decimals and times as SQL does. Default: as in entities. */
+  readonly notation?: 'sql' | undefined;
   /** Default: UTC. */
   readonly timeZone?: string | undefined;
   /** The setting `search_path`. */

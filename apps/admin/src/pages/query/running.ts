@@ -153,6 +153,7 @@ export class Runner {
     this.#set({ offset });
     return clientOf(namespace).sql<readonly unknown[]>(text, positional(text, params), {
       rowMode: 'array',
+      notation: 'sql',
       consistency: 'strong',
       signal,
       timeoutMs: queryTimeoutMs,

@@ -371,7 +371,7 @@ class AsyncScope:
         Example:
             result = await client.sql("SELECT name FROM users WHERE age > $1", [25])
         """
-        body = {"query": query, "params": list(params)}
+        body = {"query": query, "params": list(params), "notation": "sql"}
         # An idempotency key does not protect DDL, so DDL is never sent twice.
         is_ddl = re.search(r"(?i)\b(create|alter|drop|truncate)\b", query) is not None
         call = Call(method="POST", path="/query/sql", json=body, repeatable=False, write=True)

@@ -28,7 +28,7 @@ test('values keep their JSON form on the way in and out', async () => {
     true,
     '1.50',
     '00ff',
-    '2026-01-31T12:00:00+00:00',
+    '2026-01-31T12:00:00.000000Z',
     [1, null],
     { a: ['b'] },
     7,
@@ -62,6 +62,54 @@ test.each([
   ['begin', 501, '0A000'],
 ])('%j is refused', async (query, status, sqlstate) => {
   expect(await sql(query)).toMatchObject({ status, json: { error: { details: { sqlstate } } } });
+});
+
+test('each type has one form in SQL, AQL and parameters', async () => {
+  const samples = Object.entries({
+    'numeric(8,2)': '1.5',
+    'numeric(20,2)': '1.5',
+    numeric: '1.50',
+    'numeric(8,2)[]': '{1.5}',
+    price: '1.5',
+    float4: '0.1',
+    float8: '-Infinity',
+    oid: '5',
+    timestamptz: '2020-01-01 10:00:00.5+01',
+    timestamp: '12345-01-01',
+    date: '0044-03-15 BC',
+    time: '10:00:00.5',
+    timetz: '10:00+01',
+    interval: '1 day -2 hours',
+    'interval[]': '{1 day,NULL}',
+    'int[]': '{{1,2},{3,4}}',
+    bytea: 'a',
+    'char(3)': 'a',
+    json: '{"a":1.50}',
+    sale: '(1.5,2020-01-01)',
+    'vector(2)': '[0.1,2]',
+    hstore: 'a=>b',
+    geography: 'POINT(1 2)',
+  });
+  const { database } = server.running;
+  await database.sql(`create domain price as numeric(5,2); create type sale as (n price, at timestamptz);
+    create table forms (${samples.map(([type], i) => `c${i} ${type}`).join()});
+    insert into forms values (${samples.map(([, text]) => `'${text}'`).join()})`);
+  const inAql = () =>
+    database.query(`FOR f IN forms RETURN [${samples.map((_, i) => `f.c${i}`).join()}]`).all();
+  const [row] = await inAql();
+  const { rows } = await database.sql(
+    `insert into forms values (${samples.map((_, i) => `$${i + 1}`).join()}) returning *`,
+    row as unknown[],
+  );
+  expect([...(await sql('table forms')).json.rows, ...rows.map(Object.values)]).toEqual([
+    row,
+    row,
+    row,
+  ]);
+  const json = { query: 'select c0, c13 from forms limit 1', notation: 'sql' };
+  expect((await server.send('POST', '/query/sql', { json })).json.rows).toEqual([
+    ['1.50', '1 day -02:00:00'],
+  ]);
 });
 
 test('an error has its line and column', async () => {

@@ -19,6 +19,7 @@ import type { ClientRequest } from '../../../requests/pipeline.ts';
 export interface SqlBody {
   readonly query: string;
   readonly params?: readonly unknown[] | undefined;
+  readonly notation?: 'sql' | undefined;
   readonly time_zone?: string | undefined;
   readonly search_path?: string | undefined;
   readonly consistency?: string | undefined;
@@ -89,6 +90,7 @@ function statementOf(ctx: RequestContext, body: SqlBody): SqlRequest {
     text: body.query,
     parsing: parse(ctx, body.query),
     params: body.params as readonly Value[] | undefined,
+    notation: body.notation,
     timeZone: body.time_zone,
     searchPath: body.search_path,
     audited: auditErasures(lasting),
@@ -133,7 +135,7 @@ export const sqlRoutes: readonly Route[] = [
     isInteractive: true,
     summary: 'Run an SQL statement or script.',
     description:
-      'Returns all rows in one response. Values of type `numeric` are strings, so that they keep their digits; `bytea` is hexadecimal, and dates and times follow ISO 8601. The `details` of most errors have the PostgreSQL error code as `sqlstate`. A script of several statements has no parameters, runs atomically unless it has its own COMMIT, and returns the last result. A transaction has one session, whose role, settings and savepoints also apply to its other requests; a statement that fails aborts it. A single DDL statement ignores Idempotency-Key. With `Accept: application/vnd.apache.arrow.stream`, a query that does not write returns an Arrow stream of any length. With `Accept: application/x-ndjson`, any statement returns the line `{"columns": […]}`, one `{"row": […]}` for each row, and then `{"end": {…}}` or `{"error": {…}}`.',
+      'Returns all rows in one response. Each value has the same form as in an entity. The `details` of most errors have the PostgreSQL error code as `sqlstate`. A script of several statements has no parameters, runs atomically unless it has its own COMMIT, and returns the last result. A transaction has one session, whose role, settings and savepoints also apply to its other requests; a statement that fails aborts it. A single DDL statement ignores Idempotency-Key. With `Accept: application/vnd.apache.arrow.stream`, a query that does not write returns an Arrow stream of any length. With `Accept: application/x-ndjson`, any statement returns the line `{"columns": […]}`, one `{"row": […]}` for each row, and then `{"end": {…}}` or `{"error": {…}}`.',
     headers: ['Accept', 'Idempotency-Key', 'X-Themis-First-Attempt', 'X-Themis-Transaction'],
     body: {
       schema: z
@@ -145,6 +147,13 @@ export const sqlRoutes: readonly Route[] = [
             description:
               'The values of `$1`, `$2` and so on. Each is converted to the type that the statement expects. A string is the text of a value, also for `json` and `jsonb`.',
           }),
+          notation: z
+            .literal('sql')
+            .optional()
+            .meta({
+              description:
+                'Returns decimals, times and intervals as SQL writes them, such as `"1.50"` and `"1 day"`, for display or for conversion by the types of the columns.',
+            }),
           time_zone: z
             .string()
             .max(100)

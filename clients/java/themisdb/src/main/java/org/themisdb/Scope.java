@@ -261,7 +261,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    * @param params The values of {@code $1}, {@code $2} and so on.
    */
   public SqlResult sql(String query, Object... params) {
-    ObjectNode body = Json.object().put("query", query);
+    ObjectNode body = Json.object().put("query", query).put("notation", "sql");
     body.set("params", Json.tree(params));
     Call write = Call.write("POST", "/query/sql").json(body);
     // An idempotency key does not protect DDL, so DDL is never sent twice.

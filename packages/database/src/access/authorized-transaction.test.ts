@@ -11,7 +11,7 @@ import { noRoles } from './role-directory.ts';
 
 /** The permission that each member needs; null if it touches no collection's data. */
 const required: Record<
-  Exclude<keyof Transaction, 'chargeTo' | 'locks' | 'schema' | 'writeAs'>,
+  Exclude<keyof Transaction, 'chargeTo' | 'escalate' | 'locks' | 'schema' | 'writeAs'>,
   Permission | null
 > = {
   get: 'entity:read',

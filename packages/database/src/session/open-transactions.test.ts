@@ -4,14 +4,10 @@ import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { Store, Transaction } from '@themisdb/storage';
 import { makeSimEnv } from '@themisdb/testing';
 import { unrestricted, isOwner } from '../access/principal.ts';
-import { OpenTransactions, type TransactionUser } from './open-transactions.ts';
+import { OpenTransactions } from './open-transactions.ts';
+import { embeddedCaller } from '../access/caller.ts';
 
-const user: TransactionUser = {
-  namespace: 'default',
-  principal: unrestricted,
-  wait: (turn) => turn,
-  signal: new AbortController().signal,
-};
+const user = embeddedCaller('default', unrestricted);
 
 /** Begins a transaction whose commit fails with `end`. */
 async function begin(end: Error): Promise<{ transactions: OpenTransactions; id: string }> {

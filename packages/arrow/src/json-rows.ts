@@ -267,17 +267,34 @@ function decimalText(units: bigint, scale: number): string {
 
 const nanosPerDay = 86_400_000_000_000n;
 
+/**
+ * INT96 is decoded as nanoseconds modulo 2^64, so a time outside the years 1678 to 2261 seems to have fractions of a
+ * microsecond. A placeholder such as 9999-12-31 lies at the start or the end of a minute, by which it is recovered.
+ */
+function int96Nanos(wrapped: bigint): bigint {
+  if (wrapped % 1_000n === 0n) return wrapped;
+  // The years 1 to 9999.
+  for (let overflows = -4n; overflows <= 14n; overflows++) {
+    const nanos = wrapped + (overflows << 64n);
+    if (
+      [0n, 1_000n, 1_000_000n, 1_000_000_000n].some(
+        (rest) => (nanos + rest) % 60_000_000_000n === 0n,
+      )
+    )
+      return nanos;
+  }
+  throw invalid(
+    'an INT96 timestamp must be whole microseconds, and whole minutes outside the years 1678 to 2261; write the file with the type TIMESTAMP',
+  );
+}
+
 /** Formats a date, a time or an interval in ISO 8601. */
 function timeText(
   { kind, width, scale = 3, extension }: Field,
-  value: bigint,
+  given: bigint,
   target: SqlType | undefined,
 ): string {
-  // INT96 is decoded as nanoseconds modulo 2^64. If whole microseconds overflow, a remainder appears.
-  if (extension === 'parquet.int96' && scale === 9 && value % 1_000n !== 0n)
-    throw invalid(
-      'an INT96 timestamp must be whole microseconds between the years 1678 and 2261; write the file with the type TIMESTAMP',
-    );
+  const value = extension === 'parquet.int96' && scale === 9 ? int96Nanos(given) : given;
   const isTimeColumn = target?.category === 'D' || target?.category === 'T';
   const exact = (nanos: bigint): bigint => {
     if (!isTimeColumn || nanos % 1_000n === 0n) return nanos;

@@ -6,6 +6,7 @@ import { concatBytes, emptyBytes, latin1Decode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { damaged, FlatTable, integerAt, rangeOf } from './flatbuffer.ts';
 import { columnLabel, invalid, readSchema, type Field } from './schema.ts';
+import { decompressLz4 } from './lz4.ts';
 
 /** The values of a field. `validity` and `values` are long enough, but the offsets in `values` are unchecked. */
 export interface ArrowArray {
@@ -30,11 +31,14 @@ export interface RecordBatch {
 
 export interface ReaderLimits {
   readonly messageBytesMax: number;
+  /** Whether LZ4 is accepted. Its output is not charged. */
+  readonly decompresses?: boolean;
   /** Called with each change in the number of bytes that the reader holds. */
   readonly charge?: (bytes: number) => void;
 }
 
 const headers = { schema: 1, dictionary: 2, recordBatch: 3 };
+const lz4Codec = 0;
 const prefixBytes = 8;
 const metadataBytesMax = 2 * 1024 * 1024;
 const dictionaryPartsMax = 1_000;
@@ -55,7 +59,7 @@ export class ArrowReader {
   #filled = 0;
   #hasEnded = false;
 
-  constructor(limits: ReaderLimits = { messageBytesMax: 2 ** 31 - 1 }) {
+  constructor(limits: ReaderLimits = { messageBytesMax: 2 ** 31 - 1, decompresses: true }) {
     this.#limits = limits;
   }
 
@@ -155,9 +159,10 @@ export class ArrowReader {
   }
 
   #batch(fields: readonly Field[], header: FlatTable, message: Uint8Array): RecordBatch {
-    if (header.table(3) !== undefined)
+    const codec = header.table(3)?.integer(0, 1);
+    if (codec !== undefined && (codec !== lz4Codec || this.#limits.decompresses !== true))
       throw invalid(
-        'the Arrow data is compressed; write it without compression, or import it as a Parquet file',
+        'the Arrow data is compressed; write it without compression, or with LZ4 for themisdb import',
       );
     const body = message.subarray(prefixBytes + integerAt(message, 4, 4));
     const [nodes, regions, counts] = [
@@ -165,7 +170,17 @@ export class ArrowReader {
       integersOf(header.vector(2, 16)),
       integersOf(header.vector(4, 8)),
     ];
-    const buffer = (): Uint8Array => rangeOf(body, regions(), regions());
+    let bodyBytes = body.length;
+    const buffer = (): Uint8Array => {
+      const bytes = rangeOf(body, regions(), regions());
+      if (codec === undefined || bytes.length === 0) return bytes;
+      const length = integerAt(bytes, 0, 8);
+      if (length === -1) return bytes.subarray(8);
+      bodyBytes += length;
+      if (bodyBytes > this.#limits.messageBytesMax)
+        throw damaged(`a record batch claims ${bodyBytes} bytes`);
+      return decompressLz4(bytes.subarray(8), length);
+    };
     const read = (field: Field): ArrowArray => {
       const [length, nulls] = [nodes(), nodes()];
       const { kind, layout, width } = field.dictionary?.index ?? field;
@@ -195,7 +210,7 @@ export class ArrowReader {
     };
     const [length, columns] = [header.integer(0, 8), fields.map(read)];
     if (
-      length > Math.max(emptyRowsMax, 8 * body.length) ||
+      length > Math.max(emptyRowsMax, 8 * bodyBytes) ||
       columns.some((column) => column.length !== length)
     )
       throw damaged(`a record batch does not have the ${length} rows that it claims`);

@@ -18,6 +18,7 @@ import { Progress } from '../render/progress.ts';
 import { plural } from '../render/words.ts';
 import { exitCodes, progressSink, type Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
+import { isFolder, partsOf } from '../input/parquet-folder.ts';
 
 interface ImportFlags extends ConnectionFlags {
   readonly collection?: string;
@@ -97,7 +98,8 @@ export const setupImport: Setup = (command, terminal, fail) => {
     .action(async (file: string, flags: ImportFlags) => {
       if (flags.shardKey !== undefined && !flags.create)
         command.error('error: a shard key is set when its collection is created; add --create');
-      mustBeFile(file);
+      if (!isFolder(file)) mustBeFile(file);
+      else if (partsOf(file).length === 0) throw refuse(`the folder ${file} has no Parquet files`);
       const before = stateOf(file, flags);
       const choices = before?.choices ?? choicesOf(file, flags, terminal);
       const { url, namespace } = choices;
@@ -207,7 +209,7 @@ function refuse(message: string): Error {
 }
 
 function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedImportOptions {
-  const format = flags.format ?? formatOfName(file);
+  const format = isFolder(file) ? 'parquet' : (flags.format ?? formatOfName(file));
   if (format === undefined)
     throw refuse(
       `cannot infer the format from the name ${file}; specify --format csv, json, jsonl, parquet or arrow`,

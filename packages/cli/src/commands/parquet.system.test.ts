@@ -65,7 +65,12 @@ t = pa.table({"id": [1, 2], ${Object.entries(columns)
 for codec in ${JSON.stringify(codecs)}: pq.write_table(t, codec + ".parquet", compression=codec, row_group_size=1)
 with pa.ipc.new_file("file.arrow", t.schema) as w: w.write_table(t, 1)
 with pa.ipc.new_stream("stream.arrows", t.schema) as w: w.write_table(t, 1)
-with pa.ipc.new_file("compressed.arrow", t.schema, options=pa.ipc.IpcWriteOptions(compression="lz4")) as w: w.write_table(t)
+with pa.ipc.new_file("compressed.arrow", t.schema, options=pa.ipc.IpcWriteOptions(compression="zstd")) as w: w.write_table(t)
+import pyarrow.feather
+pyarrow.feather.write_feather(pa.table({"id": range(300), "text": [str(i) * 500 for i in range(300)]}), "default.feather")
+pq.write_to_dataset(pa.table({"id": [1, 2], "year": [2026, None], "city": ["a/ü", "b"]}), "folder", ["year", "city"])
+open("folder/_SUCCESS", "w").close()
+pq.write_table(t.select(["instant"]), "impala.parquet", use_deprecated_int96_timestamps=True, store_schema=False)
 polars.from_arrow(t).write_ipc("polars.arrow")
 polars.from_arrow(t).write_parquet("polars.parquet")
 pq.write_table(t.select(["instant"]), "nanos.parquet")
@@ -184,9 +189,28 @@ print(pq.read_table("empty.parquet").schema.types[0])`);
     });
 
     test.each([
+      [
+        'default.feather',
+        Array.from({ length: 300 }, (_, id) => ({ id, text: String(id).repeat(500) })),
+      ],
+      [
+        'folder',
+        [
+          { id: 1, year: 2026, city: 'a/ü' },
+          { id: 2, year: null, city: 'b' },
+        ],
+      ],
+      ['spark.parquet', [{ at: '9999-12-31T00:00:00.000000000' }]],
+    ])('the ordinary input %s is read', async (file, rows) => {
+      const name = file.replace('.', '_');
+      expect((await load(file, name)).out).toContain(`${rows.length} created`);
+      expect(await documents(name)).toEqual(rows);
+    });
+
+    test.each([
       ['nanos.parquet', 'line 1: INVALID_FIELD: column "instant": the value has nanoseconds'],
       ['interval.parquet', 'column span'],
-      ['spark.parquet', 'INT96'],
+      ['impala.parquet', 'INT96'],
       ['compressed.arrow', 'without compression'],
     ])('%s is refused rather than changed', async (file, message) => {
       await client.sql('create table if not exists times (instant timestamptz)');

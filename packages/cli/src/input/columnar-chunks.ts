@@ -5,13 +5,15 @@ import { ArrowReader, leavesOf, jsonRows, readArrowFile, type RecordBatch } from
 import { itemErrorToBody, themisError, type CollectionBody } from '@themisdb/protocol';
 import type { Chunk, LineError, Place } from './chunk.ts';
 import type { ParquetMessage } from './parquet-worker.ts';
+import { cellJson, declaredTypes } from './csv-cells.ts';
+import { partsOf, type Part } from './parquet-folder.ts';
 
 /** Record batches, each with the share of the file that ends with it. */
 type Batches = AsyncIterable<[RecordBatch, number]>;
 
 const rowLengthMax = 128 * 1024 * 1024;
 
-/** Reads a Parquet or Arrow file. */
+/** Reads a Parquet or Arrow file, or a folder of Parquet files. */
 export function columnarChunks(
   path: string,
   { format, chunkBytes }: { readonly format: string; readonly chunkBytes: number },
@@ -31,14 +33,14 @@ export function columnarChunks(
         end: { bytes: end, line: end + 1 },
       };
     };
-    for await (const [batch, fraction] of format === 'parquet'
-      ? parquetBatches(path)
-      : arrowBatches(path)) {
+    for await (const [batch, fraction, { partition }] of batchesOf(path, format)) {
       rowsEstimate = (rows + batch.length) / fraction;
+      const members = partitionMembers(partition, batch, columns);
       const rowAt = jsonRows(batch, columns, rowLengthMax);
       for (let i = Math.max(0, start.bytes - rows); i < batch.length; i++) {
         const [row, line] = [rowAt(i), rows + i + 1];
-        if (typeof row === 'string') text += row;
+        if (typeof row === 'string')
+          text += members === '' ? row : `{${members}${row === '{}' ? '' : ','}${row.slice(1)}`;
         else refused.push({ line, error: itemErrorToBody(row) });
         text += '\n';
         if (text.length + 100 * refused.length >= chunkBytes) yield cut(line);
@@ -48,6 +50,35 @@ export function columnarChunks(
     if (text !== '') yield cut(rows);
   }
   return { source: { fractionAt: (rows) => rows / rowsEstimate }, read };
+}
+
+async function* batchesOf(
+  path: string,
+  format: string,
+): AsyncIterable<[RecordBatch, number, Part]> {
+  const parts = partsOf(path);
+  const read = format === 'parquet' ? parquetBatches : arrowBatches;
+  for (const [i, part] of parts.entries())
+    for await (const [batch, fraction] of read(part.path))
+      yield [batch, (i + fraction) / parts.length, part];
+}
+
+const nulls = new Set(['__HIVE_DEFAULT_PARTITION__']);
+
+/** Returns the JSON members for the values in the names of folders, which are read like the cells of a CSV file. */
+function partitionMembers(
+  partition: Part['partition'],
+  batch: RecordBatch,
+  columns: CollectionBody['columns'] = [],
+): string {
+  const types = declaredTypes({ columns });
+  return partition
+    .filter(([name]) => batch.columns.every(({ field }) => field.name !== name))
+    .map(
+      ([name, text]) =>
+        `${JSON.stringify(name)}:${cellJson(text, false, { type: types.get(name) ?? 'any', nulls, quotedIsText: false })}`,
+    )
+    .join();
 }
 
 async function* arrowBatches(path: string): Batches {
@@ -70,7 +101,7 @@ async function* parquetBatches(path: string): Batches {
   const worker = new Worker(script, { execArgv: [], workerData: path, stderr: true });
   const unreadable = (reason: string): Error =>
     themisError('BAD_REQUEST', {
-      message: `${path} is damaged, or is not a Parquet file (${reason.slice(0, 200)}); write or copy it again`,
+      message: `${path} is damaged, or is not a Parquet file (${reason.includes('RuntimeError') ? 'its data cannot be decoded' : reason.slice(0, 200)}); write or copy it again`,
     });
   let crash: unknown;
   worker.on('error', (error) => (crash = error));

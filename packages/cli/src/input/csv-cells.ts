@@ -109,9 +109,10 @@ const columnTypes: Readonly<Record<string, CellType>> = {
 
 /** Returns the types that a collection declares in its columns or in its JSON Schema properties. */
 export function declaredTypes(
-  collection: Pick<CollectionBody, 'columns' | 'schema'>,
+  collection: Pick<CollectionBody, 'columns' | 'schema'> & { readonly model?: string },
 ): ReadonlyMap<string, CellType> {
   const types = new Map<string, CellType>([['_key', 'text']]);
+  if (collection.model === 'timeseries') types.set('value', 'float').set('time', 'number');
   const note = (name: string, declared: unknown): void => {
     const names = [declared].flat().filter((type) => type !== 'null');
     const type = names.length === 1 ? columnTypes[String(names[0])] : undefined;

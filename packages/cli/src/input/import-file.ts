@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { statSync } from 'node:fs';
 import { isThemisError, prefetch, ThemisError } from '@themisdb/base';
 import { themisError, type ImportResponse } from '@themisdb/protocol';
 import type { Collection, ImportOptions } from '@themisdb/client';
 import type { Chunk, Place } from './chunk.ts';
 import { removeState, writeState, type ImportState } from './import-state.ts';
 import { openRecords, type ReadOptions } from './records.ts';
+import { stampOf } from './parquet-folder.ts';
 
 /** The options of an import. They are saved with its state, so that `--resume` needs no other flag. */
 export interface SavedImportOptions extends ReadOptions {
@@ -51,7 +51,7 @@ export async function importFile(
   const info = await collection.info();
   if (before !== undefined && before.collectionId !== info.id) throw isAnother(info.name, file);
   const records = await openRecords(file, choices, info);
-  const { size, mtimeMs } = statSync(file);
+  const { size, mtimeMs } = stampOf(file);
   const id = before?.id ?? randomUUID();
   const totals = mutable(before?.totals ?? nothing);
   let next: Place = before?.next ?? records.first;

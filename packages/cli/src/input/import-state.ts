@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { ImportResponse } from '@themisdb/protocol';
 import type { Place } from './chunk.ts';
+import { stampOf } from './parquet-folder.ts';
 
 /**
  * The checkpoint of an import. It is stored next to the input file and removed when the import
@@ -38,7 +39,7 @@ export function readState<Choices>(file: string): ImportState<Choices> | undefin
 
 /** Whether the file is unchanged since the import started. */
 export function isSameFile(file: string, state: ImportState<unknown>): boolean {
-  const { size, mtimeMs } = statSync(file);
+  const { size, mtimeMs } = stampOf(file);
   return state.fileBytes === size && state.fileMtimeMs === mtimeMs;
 }
 

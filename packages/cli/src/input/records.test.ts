@@ -23,11 +23,11 @@ interface Read {
 async function read(
   name: string,
   content: string | Uint8Array,
-  choices: Partial<ReadOptions> & { readonly cuts?: boolean } = {},
+  choices: Partial<ReadOptions> & { readonly cuts?: boolean; readonly model?: string } = {},
 ): Promise<Read> {
   const path = join(folder, name);
   writeFileSync(path, content);
-  const { cuts = false, ...given } = choices;
+  const { cuts = false, model, ...given } = choices;
   const all: ReadOptions = {
     format: formatOfName(name)!,
     nulls: [],
@@ -35,7 +35,7 @@ async function read(
     chunkBytes: 1 << 20,
     ...given,
   };
-  const file = await openRecords(path, all, { name: 'c' } as CollectionBody);
+  const file = await openRecords(path, all, { name: 'c', model } as CollectionBody);
   const chunks = cuts ? await readInRuns(file) : await readChunks(file.read(file.first));
   const rows = chunks.flatMap(({ ndjson }) =>
     Buffer.from(ndjson)
@@ -224,4 +224,19 @@ test("MongoDB's Extended JSON becomes plain values, and the conversions are repo
   expect((await read('mongo.jsonl', content, { keepsExtendedJson: true })).rows[1]).toEqual({
     n: { $numberDouble: 'NaN' },
   });
+});
+
+test('the values of a time series are numbers in any notation', async () => {
+  const { rows } = await read('points.csv', 'time,value,zip\n1e3,1.50,01\n2026-01-01,"2",01\n', {
+    model: 'timeseries',
+  });
+  expect(rows).toEqual([
+    { time: 1000, value: 1.5, zip: '01' },
+    { time: '2026-01-01', value: 2, zip: '01' },
+  ]);
+});
+
+test('a FeatureCollection gets a hint', async () => {
+  const { notes } = await read('places.json', '{\n"type": "FeatureCollection", "features": []}');
+  expect(notes).toEqual([expect.stringContaining('one document per feature')]);
 });

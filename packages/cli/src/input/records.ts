@@ -50,10 +50,12 @@ const formats: Readonly<Record<string, FileFormat>> = {
   '.jsonl': 'jsonl',
   '.ndjson': 'jsonl',
   '.json': 'json',
+  '.geojson': 'json',
   '.csv': 'csv',
   '.tsv': 'csv',
   '.parquet': 'parquet',
   '.arrow': 'arrow',
+  '.feather': 'arrow',
   '.arrows': 'arrow',
 };
 
@@ -95,11 +97,23 @@ async function openJson(source: TextSource, choices: ReadOptions): Promise<Recor
   return {
     source,
     first: { bytes: 0, line: 1 },
-    notes: [],
+    notes: layout === 'array' ? [] : await geoJsonNotes(source),
     warnings: () => extended.warnings(),
     keyFrom: key,
     read: choices.keepsExtendedJson === true ? read : (start) => extended.convert(read(start)),
   };
+}
+
+async function geoJsonNotes(source: TextSource): Promise<string[]> {
+  for await (const piece of source.read(0)) {
+    const start = piece.subarray(0, 1 << 20).toString();
+    if (!/"type"\s*:\s*"FeatureCollection"|"features"\s*:\s*\[\s*\{\s*"geometry"/.test(start))
+      break;
+    return [
+      `a GeoJSON FeatureCollection becomes a single document; for one document per feature, import the output of: jq -c '.features[]' ${source.path}`,
+    ];
+  }
+  return [];
 }
 
 /** Detects the layout from the content, because `.jsonl` may hold an array and `.json` may hold JSONL. */

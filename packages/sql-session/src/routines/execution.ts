@@ -232,6 +232,9 @@ export class Execution {
     slots: Slots,
     target: AssignmentTarget | undefined,
   ): CodeExpression | undefined {
+    // The rules for live queries are applied to plans.
+    const isLive = this.session.session.caller.consistency?.isWatched === true;
+    if (isLive && target?.part === undefined && sql !== firstParameter) return undefined;
     const { whole, variant, running, context } = this.#state;
     if (!compiled.has(whole)) compiled.set(whole, new WeakMap());
     let forms = compiled.get(whole)!.get(sql);

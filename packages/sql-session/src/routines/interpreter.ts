@@ -231,7 +231,11 @@ export class Interpreter implements Place {
     try {
       return yield* this.#execution.subtransaction(this.#all(body));
     } catch (error) {
-      if (!isErrorOfCode(error) || hasCode(error, 'QUERY_KILLED', 'QUERY_TIMEOUT')) throw error;
+      if (
+        !isErrorOfCode(error) ||
+        hasCode(error, 'QUERY_KILLED', 'QUERY_TIMEOUT', 'INVALID_LIVE_QUERY')
+      )
+        throw error;
       const { session } = this.#execution;
       session.session.caller.checkDeadline();
       const { sqlstate, message } = toSqlError(error);

@@ -22,6 +22,7 @@ export class StatementCaller implements Caller {
   constructor(scope: StatementScope, namespace: string, request: SqlSessionOptions['request']) {
     this.scope = scope;
     this.#request = request;
+    this.consistency = request?.consistency;
     this.namespace = namespace;
     this.#roles = scope.roles;
     this.runPolicy = (query) => runPolicy(scope, query);

@@ -14,19 +14,19 @@ describe('SQL in the console', needsChromium, () => {
     return oneNode(folder, { backup: { target } });
   });
 
-  test('a script has a result for each statement, up to the first error', async () => {
+  test('a script has a result for each statement, and an error rolls it back', async () => {
     await it.client.createCollection({ name: 'notes' });
-    const page = await it.open(
-      queryPath(`CREATE TABLE orders (id bigserial PRIMARY KEY, ref int CHECK (ref > 0), at timestamptz DEFAULT now(), v vector(384));
+    const script = `CREATE TABLE orders (id bigserial PRIMARY KEY, ref int CHECK (ref > 0), at timestamptz DEFAULT now(), v vector(384));
 INSERT INTO orders (ref) SELECT generate_series(1, 12000);
-SELECT 'last; ' || max(ref) AS found FROM orders;
-SELECT nope FROM orders`),
-    );
+SELECT 'last; ' || max(ref) AS found FROM orders`;
+    const page = await it.open(queryPath(`${script};\nSELECT nope FROM orders`));
     await button(page, /^Run/).click();
     await see(page, 'column "nope" does not exist');
     await field(page, 'Statement').selectOption({ label: '3: SELECT 1' });
     await page.getByRole('gridcell', { name: 'last; 12000' }).waitFor();
     await inspect(page, 'sql-script');
+    // This would fail if the table existed.
+    await it.client.sql(script);
   });
 
   test('columns are completed, and the plan offers an index', async () => {
@@ -92,6 +92,43 @@ SELECT nope FROM orders`),
     const page = await it.open('/graph/demo');
     await button(page, 'Collection: Known to').waitFor();
     await see(page, '2 vertices, 2 edges');
+  });
+
+  test('a table is browsed in key order, and edited by its declared types', async () => {
+    await it.client.sql(`CREATE TYPE mood AS ENUM ('sad', 'glad');
+      CREATE TABLE diary (id int PRIMARY KEY, how mood, note text, at timestamptz DEFAULT now(), code uuid DEFAULT gen_random_uuid());
+      INSERT INTO diary (id, note) SELECT n, nullif('day ' || n, 'day 12') FROM generate_series(1, 12) n`);
+    const page = await it.open('/browse/demo/diary?key=12');
+    await see(page, 'day 11');
+    expect(await page.getByRole('gridcell', { name: /^day/ }).allTextContents()).toEqual(
+      Array.from({ length: 11 }, (_, i) => `day ${i + 1}`),
+    );
+    expect(await page.getByRole('columnheader', { name: '_key' }).count()).toBe(0);
+    await field(page, 'how').selectOption('glad');
+    await field(page, 'note').fill('12');
+    await see(page.locator('.rec'), 'uuid');
+    await inspect(page, 'sql-browse');
+    await button(page, /^Save/).click();
+    await expect
+      .poll(async () => (await it.client.sql('SELECT how, note FROM diary WHERE id = 12')).rows)
+      .toEqual([{ how: 'glad', note: '12' }]);
+  });
+
+  test('a query in any language runs as another role', async () => {
+    await it.client.sql(`CREATE ROLE ann; GRANT SELECT ON diary TO ann;
+      ALTER TABLE diary ENABLE ROW LEVEL SECURITY; CREATE POLICY one ON diary USING (id = 7)`);
+    for (const [role, query] of [
+      ['', 'BEGIN; SET LOCAL ROLE ann; SELECT note FROM diary; ROLLBACK'],
+      ['ann', 'BEGIN; ROLLBACK; SELECT note FROM diary'],
+      ['ann', 'FOR d IN diary RETURN d.note'],
+      ['ann', '{ diary { note } }'],
+    ] as const) {
+      const page = await it.open(queryPath(query));
+      await field(page, 'As role').fill(role);
+      await button(page, /^Run/).click();
+      await see(page, 'day 7');
+      expect(await page.getByRole('gridcell', { name: /day/ }).count()).toBe(1);
+    }
   });
 
   test('a table is backed up and restored', async () => {

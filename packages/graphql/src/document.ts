@@ -98,6 +98,26 @@ export class Document {
   }
 }
 
+const literals = new Set([
+  TokenKind.INT,
+  TokenKind.FLOAT,
+  TokenKind.STRING,
+  TokenKind.BLOCK_STRING,
+]);
+
+/** Replaces the strings and numbers of a valid document by question marks. */
+export function withoutLiterals(text: string): string {
+  const lexer = new Lexer(new Source(text));
+  let result = '';
+  while (lexer.advance().kind !== TokenKind.EOF) {
+    const { kind, start, end } = lexer.token;
+    result +=
+      (start > lexer.lastToken.end ? ' ' : '') +
+      (literals.has(kind) ? '?' : text.slice(start, end));
+  }
+  return result;
+}
+
 /** The parser is recursive, so the nesting is checked before it runs. */
 function checkTokens(text: string): void {
   const lexer = new Lexer(new Source(text));

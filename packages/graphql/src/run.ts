@@ -9,6 +9,7 @@ import {
 import { memoryExhausted, stringifyJson } from '@themisdb/protocol';
 import { formatTimestamp } from '@themisdb/storage';
 import type { GraphqlEngine, GraphqlRequest, Root } from './engine.ts';
+import { withoutLiterals } from './document.ts';
 
 /** Runs the root fields on one snapshot, and returns the JSON of the response. */
 export function runQuery(session: Session, roots: readonly Root[]): Promise<string> {
@@ -28,6 +29,7 @@ export function runMutation(session: Session, roots: readonly Root[]): Promise<W
 export function subscriptionSource(engine: GraphqlEngine, request: GraphqlRequest): LiveSource {
   return {
     key: stringifyJson([request.query, request.operationName ?? null, request.variables ?? null]),
+    describe: () => withoutLiterals(request.query),
     async run(session, { liveRowsMax }) {
       const root = engine.compile(session.catalog, session.namespace, request)[0]!;
       const rows =

@@ -22,4 +22,7 @@ export interface MetricsPoint {
   readonly compaction_bytes: number;
   /** The committed log entries that the slowest replica lacks, among the node's own and their followers. */
   readonly lag_entries: number;
+  readonly live_subscriptions: number;
+  /** Runs of live queries per second. */
+  readonly live_runs: number;
 }

@@ -26,3 +26,22 @@ export interface SessionsBody {
   /** The nodes that did not respond. */
   readonly unreachable: readonly number[];
 }
+
+/** A live query on one node. Subscriptions share it if they have the same credential, text and parameters. */
+export interface LiveQueryBody {
+  readonly node: number;
+  readonly namespace: string;
+  readonly user: string;
+  /** Without its literals and parameters. */
+  readonly query: string;
+  readonly subscriptions: number;
+  readonly runs: number;
+  readonly total_ms: number;
+  readonly memory_bytes: number;
+}
+
+/** The response of `GET /api/admin/live`. */
+export interface LiveQueriesBody {
+  readonly queries: readonly LiveQueryBody[];
+  readonly unreachable: readonly number[];
+}

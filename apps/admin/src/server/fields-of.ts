@@ -42,7 +42,7 @@ export function fieldsOf(documents: readonly unknown[]): readonly Field[] {
       type: known[0]?.[0] ?? 'null',
       others: [
         ...known.slice(1).map(([type]) => type),
-        ...(types.has('null') ? ['null' as const] : []),
+        ...(types.has('null') && count > 0 ? ['null' as const] : []),
       ],
       present: count / Math.max(1, documents.length),
       examples: [...examples],

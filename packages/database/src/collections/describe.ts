@@ -46,6 +46,7 @@ export function describeCollection(
         kind: sqlKindOf(collection),
         schema: sqlSchemaOf(collection),
         name: sqlNameOf(collection),
+        ...(collection.sql.primaryKey && { primaryKey: collection.sql.primaryKey.columns }),
       },
     }),
     ...(foreignKeys === undefined ? {} : { foreignKeys }),

@@ -62,6 +62,14 @@ export class LiveQueries implements LiveHost {
     }
   }
 
+  /** Returns the queries of a namespace that have run for the longest time. */
+  costliest(namespace: string, count: number): LiveQuery[] {
+    return [...this.#queries.values()]
+      .filter(({ owner }) => owner.namespace === namespace)
+      .sort((a, b) => b.totalMs - a.totalMs)
+      .slice(0, count);
+  }
+
   /** Runs the queries of some owners again, because their permissions have changed. */
   invalidate(isAffected: (owner: Owner) => boolean): void {
     for (const query of this.#queries.values()) if (isAffected(query.owner)) query.invalidate();

@@ -6,12 +6,12 @@ import {
   type Lease,
   type TimerHandle,
 } from '@themisdb/base';
-import { memoryExhausted, themisError } from '@themisdb/protocol';
+import { memoryExhausted, themisError, type LiveQueryBody } from '@themisdb/protocol';
 import { afterConflict, validatedError, type Timestamp, type Watch } from '@themisdb/storage';
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
 import { embeddedCaller } from '../access/caller.ts';
 import { mustBeAllowed } from '../access/permission.ts';
-import { holderOf, nameOf, type Owner } from '../access/principal.ts';
+import { holderOf, identityOf, nameOf, type Owner } from '../access/principal.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { Session } from '../session/session.ts';
 import { cheapMsMax, type Rerun, type RerunQueue } from './rerun-queue.ts';
@@ -62,12 +62,15 @@ export class LiveQuery implements Rerun {
   readonly owner: Owner;
   /** The shorter of the last two runs, because a single one may have waited for an election. */
   costMs = 0;
+  /** The time of all runs. */
+  totalMs = 0;
   readonly #host: LiveHost;
   readonly #source: LiveSource;
   readonly #memory: Lease;
   /** Each subscriber with the number of the first run that it may see. */
   readonly #subscribers = new Map<Subscriber, number>();
   #state: 'watched' | 'due' | 'running' | 'outdated' | 'closed' = 'watched';
+  #description: string | undefined;
   #runs = 0;
   #failures = 0;
   #lastRunMs = 0;
@@ -93,6 +96,19 @@ export class LiveQuery implements Rerun {
 
   get isClosed(): boolean {
     return this.#state === 'closed';
+  }
+
+  describe(): Omit<LiveQueryBody, 'node'> {
+    const { namespace, principal } = this.owner;
+    return {
+      namespace,
+      user: identityOf(principal),
+      query: (this.#description ??= this.#source.describe().slice(0, 1024)),
+      subscriptions: this.#subscribers.size,
+      runs: this.#runs,
+      total_ms: Math.round(this.totalMs * 10) / 10,
+      memory_bytes: this.#memory.used,
+    };
   }
 
   add(subscriber: Subscriber, after: Timestamp): void {
@@ -148,7 +164,9 @@ export class LiveQuery implements Rerun {
     } catch (error) {
       this.#recover(cancellation.aborted ? cancellation.reason : error);
     }
-    stats.runMs += clock.monotonicMs() - startMs;
+    const elapsedMs = clock.monotonicMs() - startMs;
+    stats.runMs += elapsedMs;
+    this.totalMs += elapsedMs;
     cancellation.end();
     this.#cancellation = undefined;
     if (this.#state === 'running') this.#state = 'watched';

@@ -8,6 +8,8 @@ import {
   type LiveRequest,
   type SqlResponse,
 } from '@themisdb/protocol';
+import { normalizeStatement } from '@themisdb/aql';
+import { normalizeSql } from '@themisdb/sql';
 import { joinedBatches } from '../queries/run-query.ts';
 import type { Session } from '../session/session.ts';
 
@@ -15,6 +17,8 @@ import type { Session } from '../session/session.ts';
 export interface LiveSource {
   /** Equal for sources that compute the same result for the same caller. */
   readonly key: string;
+  /** Returns the text for monitoring, without literals. */
+  describe(): string;
   /** Returns the JSON text of each row. It must read only through the transaction that the session has joined. */
   run(session: Session, limits: LiveLimits): Promise<string[]>;
 }
@@ -58,6 +62,7 @@ export function querySource(request: Omit<LiveRequest, 'id'>, runSql: RunSql): L
     });
   return {
     key: stringifyJson([query, params]),
+    describe: () => (isSql ? normalizeSql : normalizeStatement)(query),
     async run(session, { liveRowsMax }) {
       const batches = isArray(params)
         ? [sqlObjects(await runSql(session, query, params, liveRowsMax))]

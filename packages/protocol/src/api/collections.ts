@@ -127,7 +127,12 @@ export interface CollectionBody extends CollectionSpecBody {
   readonly count: number;
   readonly schemaVersion: number;
   /** Set if SQL has defined it. `kind` is `table`, `view` or `materialized view`. */
-  readonly sql?: { readonly kind: string; readonly schema: string; readonly name: string };
+  readonly sql?: {
+    readonly kind: string;
+    readonly schema: string;
+    readonly name: string;
+    readonly primaryKey?: readonly string[];
+  };
   readonly access?: AccessBody;
   /** For a partitioned table. */
   readonly partitioning?: { readonly by: string; readonly partitions: readonly string[] };

@@ -691,7 +691,7 @@ function makeServices(
     auditHeads,
     certificates: given.certificates,
     metrics,
-    metricsHistory: metrics.keepHistory(data, ends.stopping),
+    metricsHistory: metrics.keepHistory(data, live, ends.stopping),
     statements,
     recentLog,
     logging: given.logging,

@@ -4,11 +4,12 @@ import type { CancelKey } from '@themisdb/pgwire';
 import {
   themisError,
   version,
+  type LiveQueryBody,
   type MetricsPoint,
+  type NodeIncidents,
   type NodeSize,
   type SessionBody,
   type SlowQueryBody,
-  type NodeIncidents,
 } from '@themisdb/protocol';
 import { z } from 'zod';
 import { lockRows, type SessionSignal } from '@themisdb/sql-session';
@@ -42,6 +43,7 @@ const request = z.object({
     'temporarySchemas',
     'sessions',
     'locks',
+    'liveQueries',
     'signalSession',
     'history',
     'incidents',
@@ -100,6 +102,7 @@ interface Reports {
   readonly cancelStatement: true;
   readonly sessions: readonly ReportedSession[];
   readonly locks: ReturnType<typeof lockRows>;
+  readonly liveQueries: readonly LiveQueryBody[];
   readonly signalSession: boolean;
   readonly temporarySchemas: readonly string[];
 }
@@ -154,6 +157,10 @@ const reports: {
       id: each.lockSession,
       holder: holderOf(each.session.caller.principal),
     })),
+  liveQueries: ({ live, cluster }, { namespace }) =>
+    live
+      .costliest(namespace, 100)
+      .map((query) => ({ node: cluster.nodes.nodeId, ...query.describe() })),
   locks: ({ sql }, { namespace }) => lockRows(sql.sessions, namespace),
   signalSession({ sql }, { session: asked }) {
     const session = [...sql.sessions].find(({ lockSession }) => lockSession === asked?.id);

@@ -17,6 +17,8 @@ function start() {
     memoryBytes: 1,
     compactionBytes: 0,
     lagEntries: 0,
+    liveSubscriptions: 0,
+    liveRuns: 0,
   };
   history.record(
     () => ({ ...rest, durations: { reads: [...reads], writes: [0, 0, 0], queries: [0, 0, 0] } }),

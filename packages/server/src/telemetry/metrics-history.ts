@@ -12,6 +12,8 @@ export interface Totals {
   readonly memoryBytes: number;
   readonly compactionBytes: number;
   readonly lagEntries: number;
+  readonly liveSubscriptions: number;
+  readonly liveRuns: number;
 }
 
 interface Sample extends Totals {
@@ -90,6 +92,8 @@ export class MetricsHistory {
       memory_bytes: after.memoryBytes,
       compaction_bytes: after.compactionBytes,
       lag_entries: after.lagEntries,
+      live_subscriptions: after.liveSubscriptions,
+      live_runs: rate(after.liveRuns - before.liveRuns),
     };
   }
 }
@@ -127,6 +131,8 @@ export function mergedPoints(
       cpu: total(({ cpu }) => cpu),
       memory_bytes: total(({ memory_bytes }) => memory_bytes),
       compaction_bytes: total(({ compaction_bytes }) => compaction_bytes),
+      live_subscriptions: total(({ live_subscriptions }) => live_subscriptions),
+      live_runs: total(({ live_runs }) => live_runs),
       lag_entries: Math.max(...near.map(({ lag_entries }) => lag_entries)),
     };
   });

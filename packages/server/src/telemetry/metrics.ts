@@ -3,7 +3,7 @@ import { auditEvents, type AuditLog, type AuthState } from '@themisdb/auth';
 import type { BackupStatus, RequestKind } from '@themisdb/protocol';
 import type { Clock } from '@themisdb/base';
 import type { Cluster, ShardAccess } from '@themisdb/cluster';
-import type { OpenDatabase } from '@themisdb/database';
+import type { LiveQueries, OpenDatabase } from '@themisdb/database';
 import type { ReplicaStatus } from '@themisdb/replication';
 import type { SqlEngine } from '@themisdb/sql-session';
 import type { CertificateFolder } from '../env/certificate-folder.ts';
@@ -170,7 +170,11 @@ export class ServerMetrics {
   }
 
   /** Samples the main metrics into a history until `stopping` aborts. */
-  keepHistory({ env, store, stats, shards }: NodeData, stopping: AbortSignal): MetricsHistory {
+  keepHistory(
+    { env, store, stats, shards }: NodeData,
+    live: LiveQueries,
+    stopping: AbortSignal,
+  ): MetricsHistory {
     const read = (): Totals => ({
       durations: byKind((kind) => [...this.#durationsByKind[kind].counts]),
       compactionBytes: stats.engine().files?.pendingCompactionBytes ?? 0,
@@ -178,6 +182,8 @@ export class ServerMetrics {
       commits: store.stats().commits,
       syncs: stats.wal().syncs,
       errors: this.#errorCount,
+      liveSubscriptions: live.subscriptions,
+      liveRuns: live.stats.runs,
       cpuSeconds: cpuSeconds(),
       memoryBytes: process.memoryUsage.rss(),
     });

@@ -153,6 +153,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
       const source = querySource({ query: 'FOR r IN t RETURN r.id' }, undefined as never);
       stream.subscribe('a', () => ({
         key: '',
+        describe: () => '',
         async run(...given) {
           const rows = await source.run(...given);
           if (rows.length === 0) await db.sql('INSERT INTO t VALUES (7)');
@@ -188,6 +189,7 @@ test('an expensive query runs less often, and one that takes a minute is ended',
     for (const ms of [200, 60_000])
       stream.subscribe(String(ms), () => ({
         key: String(ms),
+        describe: () => '',
         run: (session, limits) =>
           env.timers.sleep(ms, session.caller.signal).then(() => source.run(session, limits)),
       }));
@@ -282,4 +284,35 @@ test('a parameter of a live query cannot name a time relative to the clock', () 
       '2026-01-01',
     ]);
     expect((await results.next()).value).toMatchObject([{ page: 'now' }]);
+  }));
+
+test('the rules for a live query apply within its functions', () =>
+  withLive(1, async ({ db }) => {
+    const bodies = (value: string): string[] => [
+      `LANGUAGE sql AS $$SELECT ${value}::text$$`,
+      `LANGUAGE sql AS $$SELECT ${value}::text || count(*) FROM t$$`,
+      `LANGUAGE plpgsql AS $$DECLARE v text := ${value}; BEGIN RETURN v; END$$`,
+      `LANGUAGE plpgsql AS $$BEGIN RETURN ${value}; EXCEPTION WHEN OTHERS THEN RETURN 'caught'; END$$`,
+    ];
+    for (const value of [
+      'now()',
+      'random()',
+      `coalesce(current_setting('app.id', true), current_user)`,
+    ])
+      for (const body of bodies(value)) {
+        await db.sql(
+          `CREATE OR REPLACE FUNCTION f() RETURNS text STABLE ${body}; CREATE OR REPLACE VIEW v AS SELECT f()`,
+        );
+        for (const query of ['SELECT f()', 'FOR r IN v RETURN r.f']) {
+          const results = db.live(query);
+          const outcome = await results.next().then(
+            () => 'rows',
+            ({ code }: { code: string }) => code,
+          );
+          await results.return!();
+          expect(outcome, `${query} ${body}`).toBe(
+            value.endsWith('()') ? 'INVALID_LIVE_QUERY' : 'rows',
+          );
+        }
+      }
   }));

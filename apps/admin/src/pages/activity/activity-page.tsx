@@ -14,6 +14,7 @@ import { useWords } from '../../i18n/language.ts';
 import { Followers } from './followers.tsx';
 import { Sessions } from './sessions.tsx';
 import { Jobs } from './jobs.tsx';
+import { LiveQueries } from './live-queries.tsx';
 
 const words = {
   en: {
@@ -121,6 +122,7 @@ export function ActivityPage(): ReactElement {
           </div>
         </section>
       )}
+      <LiveQueries />
       <Jobs />
       <Followers />
     </Page>

@@ -76,7 +76,13 @@ export function DocumentList({
         <Link
           className="btn quiet sm hide-m"
           href={pathTo(['query'], {
-            text: selectionText({ collection: name, filters, offset: 0, count: 100 }),
+            text: selectionText({
+              collection: name,
+              filters,
+              order: collection.sql?.primaryKey,
+              offset: 0,
+              count: 100,
+            }),
             namespace,
           })}
         >
@@ -109,7 +115,11 @@ export function DocumentList({
           <ResultGrid
             rows={shown}
             label={name}
-            hidden={derived}
+            hidden={
+              collection.sql !== undefined && collection.columns !== undefined
+                ? [...derived, '_key']
+                : derived
+            }
             declared={collection.columns}
             firstNumber={first + 1}
             selected={selected}
@@ -147,10 +157,11 @@ export function DocumentList({
 
 /** Fetches one row more than the page size, to detect whether there is a next page. */
 function useDocuments(
-  { namespace, name }: CollectionBody,
+  collection: CollectionBody,
   filters: readonly Filter[],
   page: number,
 ): UseQueryResult<readonly unknown[]> {
+  const { namespace, name } = collection;
   return useQuery({
     queryKey: ['documents', namespace, name, filters, page],
     placeholderData: keepPreviousData,
@@ -158,6 +169,7 @@ function useDocuments(
       const { text, params } = selectionQuery({
         collection: name,
         filters,
+        order: collection.sql?.primaryKey,
         offset: page * pageRows,
         count: pageRows + 1,
       });

@@ -67,6 +67,8 @@ export function DocumentPanel({
     try {
       const written = await client.put(reference, content, { ifMatch: rev });
       queryClient.setQueryData(queryKey, { ...content, ...metaOf(written) });
+      // Types, generated columns and triggers can have changed the values.
+      await refetch();
       setConflict(undefined);
       showToast(text.saved);
       await changed();

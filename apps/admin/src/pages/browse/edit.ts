@@ -1,4 +1,5 @@
 import { parseJson as parseExactly, stringifyJson } from '@themisdb/client';
+import { isWideDecimal, type ColumnBody } from '@themisdb/protocol';
 import { isRecord } from '../../lib/columns.ts';
 import { valueOf } from '../../lib/typed-value.ts';
 
@@ -28,6 +29,16 @@ export function parsedAs(typed: string, before: unknown): Parsed {
   if (typeof before === 'string') return { value: typed };
   if (before === null) return { value: valueOf(typed)?.value ?? null };
   return parseJson(typed);
+}
+
+/** Parses the text for a declared column. An empty field is null, except in a column of text. */
+export function parsedFor(typed: string, column: ColumnBody): Parsed {
+  const { type, sql } = column;
+  const isText = type === 'string' && /^(text|varchar|bpchar|citext)$/.test(sql?.type ?? 'text');
+  if (typed === '' && !isText) return { value: null };
+  const isString = /^(string|timestamp|date|uuid|bytes)$/.test(type) && sql?.type !== 'json';
+  const isSpecial = type === 'float' && /^(NaN|-?Infinity)$/.test(typed);
+  return isString || isSpecial || isWideDecimal(column) ? { value: typed } : parseJson(typed);
 }
 
 function parseJson(typed: string): Parsed {

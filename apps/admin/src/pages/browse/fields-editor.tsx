@@ -1,5 +1,6 @@
-import type { CollectionBody } from '@themisdb/protocol';
+import { columnTypeText, type CollectionBody, type ColumnBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
+import { stringifyJson } from '@themisdb/client';
 import { Icon } from '../../theme/icon.tsx';
 import { preview } from '../../lib/preview.ts';
 import { typeOf } from '../../lib/value-type.ts';
@@ -7,7 +8,7 @@ import { pathTo } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { Link } from '../../routing/link.tsx';
 import { useWords } from '../../i18n/language.ts';
-import { contentOf, parsedAs, textOf } from './edit.ts';
+import { contentOf, parsedAs, parsedFor, textOf } from './edit.ts';
 import { SaveBar } from './save-bar.tsx';
 import { words } from './texts.ts';
 
@@ -22,10 +23,28 @@ interface FieldsEditorProps {
 /** Shows one input per attribute. Only edited attributes are changed on save. */
 export function FieldsEditor({ document, collections, onSave }: FieldsEditorProps): ReactElement {
   const text = useWords(words);
-  const content = contentOf(document);
+  const { columns = [] } =
+    collections.find(({ name }) => String(document['_id']).startsWith(`${name}/`)) ?? {};
+  const declared = new Map(columns.map((column) => [column.name, column]));
+  const content: Content = {
+    ...Object.fromEntries(columns.map(({ name }) => [name, null])),
+    ...contentOf(document),
+  };
+  const shown = (name: string): string => {
+    const column = declared.get(name);
+    if (column !== undefined && content[name] === null) return '';
+    return (column?.type === 'json' || column?.sql?.type === 'json' ? stringifyJson : textOf)(
+      content[name],
+    );
+  };
   const [typed, setTyped] = useState<Readonly<Record<string, string>>>({});
-  const changes = Object.entries(typed).filter(([name, value]) => value !== textOf(content[name]));
-  const parsed = new Map(changes.map(([name, value]) => [name, parsedAs(value, content[name])]));
+  const changes = Object.entries(typed).filter(([name, value]) => value !== shown(name));
+  const parsed = new Map(
+    changes.map(([name, value]) => [
+      name,
+      declared.has(name) ? parsedFor(value, declared.get(name)!) : parsedAs(value, content[name]),
+    ]),
+  );
   const isFaulty = [...parsed.values()].some((result) => 'fault' in result);
   const save = (): void => {
     if (changes.length === 0 || isFaulty) return;
@@ -44,7 +63,8 @@ export function FieldsEditor({ document, collections, onSave }: FieldsEditorProp
             key={name}
             name={name}
             value={value}
-            typed={typed[name] ?? textOf(value)}
+            column={declared.get(name)}
+            typed={typed[name] ?? shown(name)}
             fault={faultOf(parsed.get(name))}
             link={linkOf(value, collections)}
             onChange={(next) => setTyped({ ...typed, [name]: next })}
@@ -79,6 +99,7 @@ function linkOf(value: unknown, collections: readonly CollectionBody[]): string 
 interface FieldRowProps {
   readonly name: string;
   readonly value: unknown;
+  readonly column: ColumnBody | undefined;
   readonly typed: string;
   readonly fault: string | undefined;
   readonly link: string | undefined;
@@ -87,12 +108,21 @@ interface FieldRowProps {
 
 const oneLineMax = 22;
 
-function FieldRow({ name, value, typed, fault, link, onChange }: FieldRowProps): ReactElement {
+function FieldRow({
+  name,
+  value,
+  column,
+  typed,
+  fault,
+  link,
+  onChange,
+}: FieldRowProps): ReactElement {
   const text = useWords(words);
   const common = {
     'aria-label': name,
     'aria-invalid': fault !== undefined,
     title: fault,
+    placeholder: value === null ? 'null' : undefined,
     value: typed,
     dir: 'auto' as const,
     spellCheck: false,
@@ -100,20 +130,31 @@ function FieldRow({ name, value, typed, fault, link, onChange }: FieldRowProps):
     onChange: (event: { readonly target: { readonly value: string } }) =>
       onChange(event.target.value),
   };
+  const labels = column?.type === 'string' ? column.sql?.enum?.labels : undefined;
+  const type = column === undefined ? typeOf(value) : (column.sql?.type ?? columnTypeText(column));
   const isLong = typed.length > oneLineMax || typed.includes('\n');
   return (
     <div className="rec-row">
       <bdi className="dim cut" title={name}>
         {name}
       </bdi>
-      {isLong ? (
+      {labels !== undefined ? (
+        <select aria-label={name} value={typed} onChange={common.onChange}>
+          {column!.notNull !== true && <option value="">null</option>}
+          {labels.map((label) => (
+            <option key={label} value={label}>
+              {label}
+            </option>
+          ))}
+        </select>
+      ) : isLong ? (
         <textarea {...common} rows={Math.min(8, Math.ceil(typed.length / 24))} />
       ) : (
         <input {...common} />
       )}
-      <span className="cap">
+      <span className="cap cut" title={column?.sql?.declaredType}>
         {link === undefined ? (
-          typeOf(value)
+          type
         ) : (
           <Link href={link} aria-label={text.follow(typed)} title={text.follow(typed)}>
             <Icon name="edge" isSmall />

@@ -44,6 +44,10 @@ const words = {
     resident: 'resident',
     errors: 'Error responses',
     errorsShort: 'errors',
+    live: 'Live queries',
+    subscriptions: 'subscriptions',
+    liveRuns: 'Runs of live queries',
+    runs: 'runs',
   },
   de: {
     title: 'Metriken',
@@ -75,6 +79,10 @@ const words = {
     resident: 'belegt',
     errors: 'Fehlerantworten',
     errorsShort: 'Fehler',
+    live: 'Live-Abfragen',
+    subscriptions: 'Abonnements',
+    liveRuns: 'Ausführungen von Live-Abfragen',
+    runs: 'Ausführungen',
   },
 };
 
@@ -170,6 +178,16 @@ export function MetricsPage(): ReactElement {
               ])}
               {chart(text.errors, '/s', [
                 { name: text.errorsShort, color: 'ramp-5', valueOf: ({ errors }) => errors },
+              ])}
+              {chart(text.live, '', [
+                {
+                  name: text.subscriptions,
+                  color: 'ramp-5',
+                  valueOf: ({ live_subscriptions }) => live_subscriptions,
+                },
+              ])}
+              {chart(text.liveRuns, '/s', [
+                { name: text.runs, color: 'ramp-5', valueOf: ({ live_runs }) => live_runs },
               ])}
               {chart(text.compaction, 'MiB', [
                 {

@@ -46,11 +46,12 @@ export function QueryPage(): ReactElement {
   useKnowledge(namespace, tab.text);
 
   const isGraphql = looksLikeGraphql(tab.text);
+  const role = tab.role?.trim() || undefined;
   const parameters = parametersOf(tab.text);
   const toRun = (part?: string): QueryToRun => {
     const asked = part ?? tab.text;
     const needed = part === undefined ? parameters : parametersOf(part);
-    return { namespace, text: asked, params: valuesOf(needed, tab.typed) };
+    return { namespace, role, text: asked, params: valuesOf(needed, tab.typed) };
   };
   const run = async (options: { isProfiled?: boolean; part?: string } = {}): Promise<void> => {
     const query = toRun(options.part);
@@ -95,6 +96,15 @@ export function QueryPage(): ReactElement {
           <div className="bar qbar">
             <QueryTabs />
             <div className="grow" />
+            <input
+              className={`field q-role ${role === undefined ? 'hide-s' : ''}`}
+              aria-label={text.role}
+              placeholder={text.role}
+              title={text.roleHint}
+              spellCheck={false}
+              value={tab.role ?? ''}
+              onChange={(event) => change({ role: event.target.value })}
+            />
             <SaveButton tab={tab} />
             <button
               className="btn"
@@ -116,7 +126,7 @@ export function QueryPage(): ReactElement {
             </button>
             <button
               className="btn hide-s"
-              disabled={isGraphql && result.isLive !== true}
+              disabled={(isGraphql || role !== undefined) && result.isLive !== true}
               title={text.liveHint}
               aria-pressed={result.isLive === true}
               onClick={toggleLive}

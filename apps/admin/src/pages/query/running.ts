@@ -5,6 +5,7 @@ import {
   type QueryWarningBody,
   type SqlResponse,
 } from '@themisdb/protocol';
+import type { Scope, Transaction } from '@themisdb/client';
 import { makeStore, type Store } from '../../lib/store.ts';
 import { clientOf } from '../../server/client.ts';
 import type { Explanation, Profile, SqlPlan } from './plan.ts';
@@ -40,6 +41,8 @@ export interface Result {
 }
 
 export interface QueryToRun {
+  /** The SQL role as which the query runs. Default: the user. */
+  readonly role?: string | undefined;
   readonly namespace: string;
   readonly text: string;
   readonly params: Readonly<Record<string, unknown>>;
@@ -64,8 +67,8 @@ export class Runner {
       return options.isProfiled
         ? this.#sqlPlan(query, 'ANALYZE, FORMAT JSON')
         : this.#script(query);
-    return this.#work(async (signal) => {
-      const cursor = clientOf(query.namespace).query(query.text, query.params, {
+    return this.#workAs(query, async (signal, scope) => {
+      const cursor = scope.query(query.text, query.params, {
         batchSize: pageRows,
         profile: options.isProfiled,
         consistency: 'strong',
@@ -101,12 +104,19 @@ export class Runner {
     });
   }
 
-  #graphql({ namespace, text, params }: QueryToRun): Promise<Result> {
+  #graphql(query: QueryToRun): Promise<Result> {
+    const { namespace, text, params } = query;
     const variables = Object.fromEntries(
       Object.entries(params).map(([name, value]) => [name.slice(1), value]),
     );
-    return this.#work(async (signal) => {
-      const options = { json: { query: text, variables }, signal, timeoutMs: queryTimeoutMs };
+    return this.#workAs(query, async (signal, scope) => {
+      const headers = 'id' in scope ? { 'x-themis-transaction': scope.id } : undefined;
+      const options = {
+        json: { query: text, variables },
+        headers,
+        signal,
+        timeoutMs: queryTimeoutMs,
+      };
       const response = await clientOf(namespace).request<GraphqlResponse>(
         'POST',
         '/graphql',
@@ -116,12 +126,23 @@ export class Runner {
     });
   }
 
-  /** Runs each statement in a transaction of its own, until one fails. */
+  /** Runs the statements in one transaction. A script with its own transactions is sent whole, and has one result. */
   #script(query: QueryToRun): Promise<Result> {
-    return this.#work(async (signal) => {
+    const parts = statementsOf(query.text);
+    if (!parts.some(({ text }) => transactionBoundary.test(text)))
+      return this.#statements(query, parts);
+    // A ROLLBACK of the script must not undo the role.
+    const prefix = query.role === undefined ? '' : `BEGIN; ${setRole(query.role)}; COMMIT; `;
+    return this.#statements({ ...query, role: undefined }, [
+      { text: prefix + query.text, offset: -prefix.length },
+    ]);
+  }
+
+  #statements(query: QueryToRun, parts: readonly ScriptPart[]): Promise<Result> {
+    return this.#workAs({ ...query, isAtomic: parts.length > 1 }, async (signal, scope) => {
       const statements: NonNullable<Result['statements']>[number][] = [];
-      for (const part of statementsOf(query.text)) {
-        const response = await this.#sql(query, part, signal);
+      for (const part of parts) {
+        const response = await this.#sql(scope, query, part, signal);
         const warnings = response.notices.map(({ sqlstate, message }) => ({
           code: sqlstate,
           message,
@@ -135,8 +156,9 @@ export class Runner {
 
   #sqlPlan(query: QueryToRun, options: string): Promise<Result> {
     const prefix = `EXPLAIN (${options}) `;
-    return this.#work(async (signal) => {
+    return this.#workAs(query, async (signal, scope) => {
       const { rows } = await this.#sql(
+        scope,
         query,
         { text: prefix + query.text, offset: -prefix.length },
         signal,
@@ -146,12 +168,13 @@ export class Runner {
   }
 
   #sql(
-    { namespace, params }: QueryToRun,
+    scope: Scope,
+    { params }: QueryToRun,
     { text, offset }: ScriptPart,
     signal: AbortSignal,
   ): Promise<SqlResponse> {
     this.#set({ offset });
-    return clientOf(namespace).sql<readonly unknown[]>(text, positional(text, params), {
+    return scope.sql<readonly unknown[]>(text, positional(text, params), {
       rowMode: 'array',
       notation: 'sql',
       consistency: 'strong',
@@ -171,6 +194,22 @@ export class Runner {
   /** Aborts the request. The server cancels a query when its client disconnects. */
   stop(): void {
     this.#abort?.abort();
+  }
+
+  /** A role needs a transaction, for whose duration it is set. */
+  #workAs(
+    { namespace, role, isAtomic = false }: QueryToRun & { readonly isAtomic?: boolean },
+    work: (signal: AbortSignal, scope: Scope | Transaction) => Promise<Partial<Result>>,
+  ): Promise<Result> {
+    const client = clientOf(namespace);
+    return this.#work((signal) =>
+      role === undefined && !isAtomic
+        ? work(signal, client)
+        : client.transaction(async (transaction) => {
+            if (role !== undefined) await transaction.sql(setRole(role), [], { signal });
+            return await work(signal, transaction);
+          }),
+    );
   }
 
   async #work(work: (signal: AbortSignal) => Promise<Partial<Result>>): Promise<Result> {
@@ -196,6 +235,10 @@ export class Runner {
     this.result.set((before) => ({ ...before, ...change }));
   }
 }
+
+const transactionBoundary = /^(begin|start|commit|end|abort|rollback(?!.*\bto\b))\b/is;
+
+const setRole = (role: string): string => `SET ROLE "${role.replaceAll('"', '""')}"`;
 
 /** Returns the values of `$1`, `$2` and so on. */
 function positional(text: string, params: QueryToRun['params']): unknown[] {

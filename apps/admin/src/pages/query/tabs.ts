@@ -6,6 +6,8 @@ export interface QueryTab {
   /** Set when the query is saved. */
   readonly name?: string | undefined;
   readonly text: string;
+  /** The text entered for the SQL role as which the query runs. */
+  readonly role?: string;
   /** The text entered for each bind parameter. */
   readonly typed: Readonly<Record<string, string>>;
 }

@@ -95,13 +95,15 @@ export function CollectionView({
             </Pane>
           )}
           <AccessPanes collection={collection} />
-          <FieldsPane
-            collection={collection}
-            onRule={(rule) => {
-              setProposal(rule);
-              setTab('validation');
-            }}
-          />
+          {collection.columns === undefined && (
+            <FieldsPane
+              collection={collection}
+              onRule={(rule) => {
+                setProposal(rule);
+                setTab('validation');
+              }}
+            />
+          )}
           <DangerZone collection={collection} />
         </>
       )}

@@ -279,7 +279,12 @@ export const collectionResponse: z.ZodObject = z
     count: z.number(),
     schemaVersion: z.int(),
     sql: z
-      .object({ kind: z.string(), schema: z.string(), name: z.string() })
+      .object({
+        kind: z.string(),
+        schema: z.string(),
+        name: z.string(),
+        primaryKey: z.array(z.string()).optional(),
+      })
       .optional()
       .meta({ description: 'Set for a table, view or materialized view that SQL has defined.' }),
     access: z.looseObject({}).optional().meta({

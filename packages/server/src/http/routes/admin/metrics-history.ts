@@ -21,6 +21,8 @@ const point = z
     cpu: z.number().meta({ description: 'Percent of one core.' }),
     memory_bytes: z.int(),
     compaction_bytes: z.int().meta({ description: 'The bytes that wait for compaction.' }),
+    live_subscriptions: z.int(),
+    live_runs: z.number(),
     lag_entries: z
       .int()
       .meta({ description: 'The committed log entries that the slowest replica lacks.' }),

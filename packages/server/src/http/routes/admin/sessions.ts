@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { themisError, type SessionBody } from '@themisdb/protocol';
+import { themisError, type LiveQueryBody, type SessionBody } from '@themisdb/protocol';
 import type { SessionSignal } from '@themisdb/sql-session';
 import { sessionsOf, signalSession } from '../../../requests/monitoring.ts';
-import { unreachableSchema } from '../../../requests/node-reports.ts';
+import { fromAllNodes, unreachableSchema } from '../../../requests/node-reports.ts';
 import { here } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { empty, json } from '../../transport/response.ts';
@@ -34,6 +34,19 @@ const session: z.ZodType<SessionBody> = z
   })
   .meta({ id: 'SqlSession' });
 
+const liveQuery: z.ZodType<LiveQueryBody> = z
+  .object({
+    node: z.int(),
+    namespace: z.string(),
+    user: z.string(),
+    query: z.string().meta({ description: 'Without its literals and parameters.' }),
+    subscriptions: z.int(),
+    runs: z.int(),
+    total_ms: z.number().meta({ description: 'The time of all runs.' }),
+    memory_bytes: z.int(),
+  })
+  .meta({ id: 'LiveQuery' });
+
 const place = { tag: 'query', permission: 'query:manage', runs: here } as const;
 
 export const sessionRoutes: readonly Route[] = [
@@ -52,6 +65,28 @@ export const sessionRoutes: readonly Route[] = [
     },
     errors: [],
     handle: async (ctx) => json(200, await sessionsOf(ctx)),
+  }),
+  defineRoute({
+    ...place,
+    method: 'GET',
+    path: '/api/admin/live',
+    summary: 'List the live queries of the namespace, with their subscribers and cost.',
+    responses: {
+      200: {
+        description: 'The 100 costliest of each node, in the order of their cost.',
+        schema: z.object({ queries: z.array(liveQuery), unreachable: unreachableSchema }),
+      },
+    },
+    errors: [],
+    async handle({ services, namespace }) {
+      const { found, unreachable } = await fromAllNodes(services, 'liveQueries', () => ({
+        namespace,
+      }));
+      return json(200, {
+        queries: found.flat().sort((a, b) => b.total_ms - a.total_ms),
+        unreachable,
+      });
+    },
   }),
   signalRoute('cancel', 'Cancel the running statement of an SQL session.'),
   signalRoute(

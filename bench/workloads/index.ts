@@ -45,6 +45,7 @@ import { sortedRuns } from './sql/sorted-runs.ts';
 import { large } from './operations/large.ts';
 import { live } from './cluster/live.ts';
 import { apiCost } from './cost/api-cost.ts';
+import { testSuite } from './sql/test-suite.ts';
 
 export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map(
   [
@@ -65,6 +66,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     tpch,
     tpchLarge,
     dashboards,
+    testSuite,
     geo,
     recall,
     relevance,

@@ -99,7 +99,7 @@ export async function securedCluster(folder: string): Promise<Servers> {
   return { url, nodes, client };
 }
 
-function writeFiles(folder: string, files: Readonly<Record<string, string>>): void {
+export function writeFiles(folder: string, files: Readonly<Record<string, string>>): void {
   mkdirSync(folder, { recursive: true });
   for (const [name, text] of Object.entries(files))
     writeFileSync(join(folder, name), text, { mode: 0o600 });

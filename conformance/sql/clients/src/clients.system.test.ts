@@ -186,3 +186,7 @@ test.for(['PostgreSQL', 'ThemisDB'])(
     expect(await npm('test')).toMatch(/ pass 6\n/);
   },
 );
+
+test('Kysely and Prisma use an embedded database', needs('full effort', runsAll), async () => {
+  expect(await run('node embedded.mjs', '')).toBe('[["Rex"]]\n');
+});

@@ -1,0 +1,2 @@
+GRANT SELECT, INSERT, DELETE ON tasks TO member;
+GRANT USAGE ON SEQUENCE tasks_id_seq TO member;

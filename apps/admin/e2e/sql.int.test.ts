@@ -114,14 +114,13 @@ SELECT 'last; ' || max(ref) AS found FROM orders`;
       .toEqual([{ how: 'glad', note: '12' }]);
   });
 
-  test('a query in any language runs as another role', async () => {
+  test('a query in SQL or AQL runs as another role', async () => {
     await it.client.sql(`CREATE ROLE ann; GRANT SELECT ON diary TO ann;
       ALTER TABLE diary ENABLE ROW LEVEL SECURITY; CREATE POLICY one ON diary USING (id = 7)`);
     for (const [role, query] of [
       ['', 'BEGIN; SET LOCAL ROLE ann; SELECT note FROM diary; ROLLBACK'],
       ['ann', 'BEGIN; ROLLBACK; SELECT note FROM diary'],
       ['ann', 'FOR d IN diary RETURN d.note'],
-      ['ann', '{ diary { note } }'],
     ] as const) {
       const page = await it.open(queryPath(query));
       await field(page, 'As role').fill(role);

@@ -102,7 +102,8 @@ export function QueryPage(): ReactElement {
               placeholder={text.role}
               title={text.roleHint}
               spellCheck={false}
-              value={tab.role ?? ''}
+              disabled={isGraphql}
+              value={isGraphql ? '' : (tab.role ?? '')}
               onChange={(event) => change({ role: event.target.value })}
             />
             <SaveButton tab={tab} />

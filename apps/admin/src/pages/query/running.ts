@@ -5,7 +5,7 @@ import {
   type QueryWarningBody,
   type SqlResponse,
 } from '@themisdb/protocol';
-import type { Scope, Transaction } from '@themisdb/client';
+import type { Scope } from '@themisdb/client';
 import { makeStore, type Store } from '../../lib/store.ts';
 import { clientOf } from '../../server/client.ts';
 import type { Explanation, Profile, SqlPlan } from './plan.ts';
@@ -104,19 +104,12 @@ export class Runner {
     });
   }
 
-  #graphql(query: QueryToRun): Promise<Result> {
-    const { namespace, text, params } = query;
+  #graphql({ namespace, text, params }: QueryToRun): Promise<Result> {
     const variables = Object.fromEntries(
       Object.entries(params).map(([name, value]) => [name.slice(1), value]),
     );
-    return this.#workAs(query, async (signal, scope) => {
-      const headers = 'id' in scope ? { 'x-themis-transaction': scope.id } : undefined;
-      const options = {
-        json: { query: text, variables },
-        headers,
-        signal,
-        timeoutMs: queryTimeoutMs,
-      };
+    return this.#work(async (signal) => {
+      const options = { json: { query: text, variables }, signal, timeoutMs: queryTimeoutMs };
       const response = await clientOf(namespace).request<GraphqlResponse>(
         'POST',
         '/graphql',
@@ -199,7 +192,7 @@ export class Runner {
   /** A role needs a transaction, for whose duration it is set. */
   #workAs(
     { namespace, role, isAtomic = false }: QueryToRun & { readonly isAtomic?: boolean },
-    work: (signal: AbortSignal, scope: Scope | Transaction) => Promise<Partial<Result>>,
+    work: (signal: AbortSignal, scope: Scope) => Promise<Partial<Result>>,
   ): Promise<Result> {
     const client = clientOf(namespace);
     return this.#work((signal) =>

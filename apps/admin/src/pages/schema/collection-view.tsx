@@ -95,7 +95,7 @@ export function CollectionView({
             </Pane>
           )}
           <AccessPanes collection={collection} />
-          {collection.columns === undefined && (
+          {(collection.sql === undefined || collection.columns === undefined) && (
             <FieldsPane
               collection={collection}
               onRule={(rule) => {

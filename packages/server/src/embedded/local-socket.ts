@@ -38,8 +38,6 @@ class PipeEnd extends Duplex {
   }
 }
 
-const readyForQuery = Buffer.from('Z\0\0\0\x05');
-
 /** The part of `net.Socket` that node-postgres uses. */
 export class LocalSocket extends PipeEnd {
   readonly #accept: (socket: LocalSocket) => void;
@@ -47,7 +45,7 @@ export class LocalSocket extends PipeEnd {
   #isHolding = false;
   #isAwaiting = false;
   #isDetached = false;
-  /** After `detach`: whether the current batch of messages has had its error. */
+  /** Whether the current batch of messages has had its error. */
   #hasFailed = false;
 
   /** @param accept Serves `peer`. Its error refuses the connection. */
@@ -89,7 +87,12 @@ export class LocalSocket extends PipeEnd {
   }
 
   override push(bytes: Buffer | null): boolean {
-    if (bytes?.subarray(-6, -1).equals(readyForQuery) === true) this.#isAwaiting = false;
+    // The server writes only whole messages.
+    for (let at = 0; at + 5 <= (bytes?.length ?? 0); at += 1 + bytes!.readUInt32BE(at + 1)) {
+      const type = String.fromCharCode(bytes![at]!);
+      if (type === 'E') this.#hasFailed = true;
+      else if (type === 'Z') this.#isAwaiting = this.#hasFailed = false;
+    }
     return super.push(bytes);
   }
 
@@ -115,8 +118,7 @@ export class LocalSocket extends PipeEnd {
     const out = new MessageWriter();
     if (!this.#hasFailed)
       out.report('ERROR', { sqlstate: '57P01', message: 'the database is closed' });
-    this.#hasFailed = type === 'H';
-    if (!this.#hasFailed) out.readyForQuery('I');
+    if (type !== 'H') out.readyForQuery('I');
     this.push(Buffer.from(out.take()));
   }
 

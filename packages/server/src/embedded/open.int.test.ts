@@ -184,6 +184,15 @@ test('a failure of the storage closes the database', async () => {
   expect((await again.sql('TABLE t')).rows).toEqual([{ n: 1 }]);
 });
 
+test('closing just after a failed statement reports no second error', async () => {
+  const db = await openInMemory();
+  const errors: Error[] = [];
+  const client = (await connect(db.pgConfig())).on('error', (error) => errors.push(error));
+  await client.query('SELECT 1 / $1::int', [0]).catch(() => db.close());
+  await expect(client.query('SELECT')).rejects.toThrow('the database is closed');
+  expect(errors).toEqual([]);
+});
+
 test('the copies of an image are complete and independent', async () => {
   const db = closing(await openInMemory());
   await db.sql(`CREATE ROLE ann; CREATE TABLE t (id serial PRIMARY KEY, body text, v vector(2)); GRANT ALL ON t TO ann;

@@ -24,8 +24,7 @@ export const sessionBugs: readonly PlantedBug[] = [
   ]),
   sqlBug(cursors, 'an open cursor sees later statements of its transaction', [
     executor,
-    'this.materialize(usesTransaction)',
-    'undefined',
+    'andThen(this.materialize(usesTransaction)', 'andThen(undefined',
   ]),
   sqlBug(cursors, 'a statement sends rows before its snapshot is fixed', [
     executor,
@@ -53,7 +52,7 @@ export const sessionBugs: readonly PlantedBug[] = [
   ),
   sqlBug(model, 'a restore gives old rows the defaults of their columns', [
     'models/src/rules/collection-rules.ts',
-    "if (collection.state === 'hidden') return undefined;",
+    "if (collection.state === 'hidden') return [];",
     '',
   ]),
   sqlBug(model, "a change of type ignores the session's time zone", [

@@ -18,6 +18,7 @@ import {
   type Transaction,
   runsCode,
   findColumn,
+  alreadyModified,
 } from '@themisdb/storage';
 import {
   type Catalog,
@@ -32,7 +33,14 @@ import { tryStored } from './column-types.ts';
 import { decimalSortKey } from './decimal.ts';
 import { shownValues, sqlViolation } from './sql-rules.ts';
 import { isAwaited } from './awaited-defaults.ts';
-import { hasSeveralForms, equalValueIn, areEqualIn, assignedTo, keyIn } from './key-values.ts';
+import {
+  hasSeveralForms,
+  equalValueIn,
+  areEqualIn,
+  assignedTo,
+  keyIn,
+  noEqualValue,
+} from './key-values.ts';
 
 interface ForeignKey {
   readonly from: CollectionInfo;
@@ -132,9 +140,13 @@ async function hasTarget(
     return true;
   if (before !== undefined && equalValues(valuesAt(key, 'from', before), values)) return true;
   if (!hasNull && (await targetExists(transaction, key, matchOf(key, 'from', after)))) return true;
-  // A later write of the statement has its own check.
+  // A later write of the statement can have changed or removed the row, or given it another primary key.
   const now = await transaction.get(key.from, after.uuid);
-  return now === undefined || !equalValues(valuesAt(key, 'from', now), values);
+  if (now !== undefined && equalValues(valuesAt(key, 'from', now), values)) return false;
+  const own = new Map(columnsAt(key, 'from').map((name, i) => [name, values[i]!]));
+  if (key.spec.includesShardKey === true)
+    own.set(key.from.shardKey!, attribute(after.document(), key.from.shardKey!));
+  return (await findMatching(transaction, key.from, own, 1)).length === 0;
 }
 
 /**
@@ -183,6 +195,7 @@ async function targetExists(
   key: ForeignKey,
   match: Match,
 ): Promise<boolean> {
+  if ([...match.values()].includes(noEqualValue)) return false;
   const value = match.get('_key') ?? keyFrom(key.to, match);
   if (value === undefined) return (await findMatching(transaction, key.to, match, 1)).length > 0;
   if (typeof value !== 'string') return false;
@@ -262,7 +275,8 @@ async function releaseTarget(
   const declared = after === undefined ? spec.onDelete : spec.onUpdate;
   const action = declared ?? 'restrict';
   const limit = action === 'restrict' ? 1 : undefined;
-  const referring = await findMatching(transaction, from, matchOf(key, 'to', before), limit);
+  const match = matchOf(key, 'to', before);
+  const referring = await findMatching(transaction, from, match, limit);
   const isSet = (_: unknown, i: number): boolean =>
     after !== undefined || spec.deleteSets?.includes(i) !== false;
   const isRemoval = action === 'cascade' && after === undefined;
@@ -275,14 +289,18 @@ async function releaseTarget(
       isCascaded: true,
     });
   if (referring.length === 0) return;
-  const patch = makeObject();
-  for (const [i, name] of columns.entries()) {
-    if (!isSet(name, i)) continue;
-    if (action === 'set default') patch[name] = await defaultOf(transaction, from, name);
-    else
-      patch[name] =
-        action === 'cascade' && after !== undefined ? cascadedValue(key, i, after) : null;
-  }
+  const makePatch = async (): Promise<ValueObject> => {
+    const patch = makeObject();
+    for (const [i, name] of columns.entries()) {
+      if (!isSet(name, i)) continue;
+      if (action === 'set default') patch[name] = await defaultOf(transaction, from, name);
+      else
+        patch[name] =
+          action === 'cascade' && after !== undefined ? cascadedValue(key, i, after) : null;
+    }
+    return patch;
+  };
+  let patch = await makePatch();
   const isUnchanged = equalValues(Object.values(patch), values.filter(isSet));
   if (action === 'restrict' || isUnchanged) {
     // Unless RESTRICT was declared, another row of the statement may take over the value.
@@ -293,9 +311,12 @@ async function releaseTarget(
     if (spec.name !== undefined) throw namedViolation(key, 'to', before.document());
     throw violation(key, `entities of ${from.name} still refer to it by ${spec.column}`);
   }
-  for (const uuid of referring) {
-    // A cycle of cascades or a trigger can have removed the row.
-    if ((await transaction.get(from, uuid)) === undefined) continue;
+  for (const [i, uuid] of referring.entries()) {
+    if (i > 0 && action === 'set default') patch = await makePatch();
+    if (runsCode(from) || runsCode(key.root)) {
+      const row = await transaction.get(from, uuid);
+      if (row === undefined || !matches(from, row, match)) throw alreadyModified();
+    }
     await (isRemoval
       ? transaction.remove(from, uuid, options)
       : transaction.update(from, uuid, patch, options));
@@ -352,6 +373,7 @@ async function findMatching(
   limit: number | undefined,
 ): Promise<Uuid[]> {
   const found: Uuid[] = [];
+  if ([...match.values()].includes(noEqualValue)) return found;
   const index = indexOn(collection, match);
   if (index !== undefined) {
     const equal = index.fields.slice(0, match.size).map((field, n) => {

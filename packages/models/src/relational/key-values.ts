@@ -7,6 +7,9 @@ import { tryStored } from './column-types.ts';
 
 type Column = ColumnSpec | undefined;
 
+/** A marker, which is compared by identity. */
+export const noEqualValue: Value = [];
+
 /** Whether equal values of a column can be stored in different forms, such as 1.0 and 1.00. */
 export function hasSeveralForms(column: Column): boolean {
   if (column?.sql === undefined) return false;
@@ -35,7 +38,7 @@ export function assignedTo(to: Column, value: Value, from: Column): Value {
   return storedFromText(type === types.bpchar ? (type.sortKey!(text) as string) : text, to);
 }
 
-/** Returns the form in which another column would store an equal value. If it cannot, the result matches none of its values. */
+/** Returns the form in which another column would store an equal value. If it cannot, the result is `noEqualValue`. */
 export function equalValueIn(to: Column, value: Value, from: Column): Value {
   if (to === undefined || from === undefined) return value;
   // The stored form of a decimal depends on its column's precision and scale.
@@ -48,9 +51,9 @@ export function equalValueIn(to: Column, value: Value, from: Column): Value {
     return value;
   try {
     const converted = assignedTo(to, value, from);
-    return areEqualIn(from, assignedTo(from, converted, to), value) ? converted : value;
+    return areEqualIn(from, assignedTo(from, converted, to), value) ? converted : noEqualValue;
   } catch (error) {
     if (!isThemisError(error)) throw error;
-    return value;
+    return noEqualValue;
   }
 }

@@ -8,10 +8,11 @@ import {
   type ValueObject,
   andThen,
   thenReturn,
+  assert,
 } from '@themisdb/base';
 import { sqlNameOf, sqlSchemaOf, type CollectionInfo, type SqlTrigger } from '@themisdb/catalog';
 import { sqlViolation } from '@themisdb/models';
-import { tableColumns, oidOfCollection } from '@themisdb/planner';
+import { tableColumns, oidOfCollection, checkRowExpression } from '@themisdb/planner';
 import { valueBytes } from '@themisdb/expression';
 import type { ValueList } from '@themisdb/query';
 import { triggerArguments, types } from '@themisdb/sql';
@@ -40,7 +41,7 @@ export type InSession = <Result>(
 ) => Awaitable<Result>;
 
 interface Firing {
-  readonly trigger: SqlTrigger;
+  readonly trigger: BatchTrigger;
   readonly write: WriteEvent;
   readonly old: SqlRow | null;
   readonly new: SqlRow | null;
@@ -51,6 +52,14 @@ interface Batch {
   readonly write: WriteEvent;
   old?: ValueList;
   new?: ValueList;
+  /** Set once a trigger has read the tables. The later rows of a cascade then begin another batch. */
+  isClosed?: true;
+  /** The row triggers that read the tables, each with a copy that names this batch. */
+  readonly readers: Map<SqlTrigger, BatchTrigger>;
+}
+
+interface BatchTrigger extends SqlTrigger {
+  readonly batch?: Batch;
 }
 
 const tableRows = new WeakMap<CollectionInfo, TriggerRows>();
@@ -78,12 +87,18 @@ function triggersFor(
   timing: SqlTrigger['timing'],
   level: SqlTrigger['level'],
 ): readonly SqlTrigger[] {
-  // The column `doc` and generated columns can change with any attribute.
+  // The column `doc` changes with any attribute. So does a generated one if a trigger can change its sources.
+  const isRecomputed = (generated: string): boolean =>
+    collection.sql!.triggers!.some(
+      (each) => each.timing === 'before' && each.level === 'row' && each.events.includes('update'),
+    ) || checkRowExpression(generated, 'generated column').some((name) => columns!.includes(name));
   const isSet = (name: string): boolean =>
     tableColumns(collection).some(
       (each) =>
         each.name === name &&
-        (columns!.includes(each.attribute) || (each.rest ?? each.spec?.generated) !== undefined),
+        (columns!.includes(each.attribute) ||
+          each.rest !== undefined ||
+          (each.spec?.generated !== undefined && isRecomputed(each.spec.generated))),
     );
   return (collection.sql?.triggers ?? noItems).filter(
     (each) =>
@@ -99,7 +114,7 @@ export class Triggers implements StatementTriggers {
   readonly #transaction: Transaction;
   readonly #caller: CodeCaller;
   readonly #inSession: InSession;
-  readonly #batches: Batch[] = [];
+  #batches: Batch[] = [];
 
   constructor(transaction: Transaction, caller: CodeCaller, inSession: InSession) {
     this.#transaction = transaction;
@@ -107,11 +122,25 @@ export class Triggers implements StatementTriggers {
     this.#inSession = inSession;
   }
 
-  #batchOf(own: WriteEvent): Batch {
-    const known = this.#batches.find(
-      ({ write }) => write.collection.id === own.collection.id && write.event === own.event,
+  #batchesOf({ collection, event }: WriteEvent): Batch[] {
+    return this.#batches.filter(
+      ({ write }) => write.collection.id === collection.id && write.event === event,
     );
-    return known ?? this.#batches[this.#batches.push({ write: own }) - 1]!;
+  }
+
+  /** Returns the batch that takes new rows. */
+  #batchOf(write: WriteEvent): Batch {
+    const last = this.#batchesOf(write).at(-1);
+    if (last !== undefined && last.isClosed !== true) return last;
+    const batch = { write, readers: new Map() };
+    this.#batches.push(batch);
+    return batch;
+  }
+
+  #inBatch(trigger: SqlTrigger, write: WriteEvent): BatchTrigger {
+    const batch = this.#batchOf(write);
+    if (!batch.readers.has(trigger)) batch.readers.set(trigger, { ...trigger, batch });
+    return batch.readers.get(trigger)!;
   }
 
   #run<Result>(
@@ -142,24 +171,27 @@ export class Triggers implements StatementTriggers {
   }
 
   end(write: WriteEvent): Awaitable<void> {
-    const firings = statementFirings(write, 'after');
-    const batch = this.#batchOf(write);
+    const batches = this.#batchesOf(write);
+    if (batches.length === 0) batches.push(this.#batchOf(write));
+    const firings = batches.flatMap((batch) =>
+      statementFirings(write, 'after').map((each) => ({
+        ...each,
+        trigger: { ...each.trigger, batch },
+      })),
+    );
     return andThen(
       firings.length === 0
         ? undefined
         : this.#run(write, (session) => this.#fireEach(session, firings)),
       () => {
-        batch.old?.clear();
-        batch.new?.clear();
+        batches.forEach(clearBatch);
+        this.#batches = this.#batches.filter((each) => !batches.includes(each));
       },
     );
   }
 
   close(): void {
-    for (const batch of this.#batches) {
-      batch.old?.clear();
-      batch.new?.clear();
-    }
+    this.#batches.forEach(clearBatch);
   }
 
   *#fireEach(session: CodeSession, firings: readonly Firing[]): Task<void> {
@@ -222,7 +254,7 @@ export class Triggers implements StatementTriggers {
     for (const trigger of triggers) {
       const firing = { trigger, ...change };
       if ((yield* this.#applies(session, firing)) && !this.#tryDefer(session, firing))
-        due.push(trigger);
+        due.push(hasTransitionTable(trigger) ? this.#inBatch(trigger, change.write) : trigger);
     }
     return due;
   }
@@ -245,10 +277,12 @@ export class Triggers implements StatementTriggers {
   }
 
   *#transitionTables(
-    { oldTable, newTable }: SqlTrigger,
+    { oldTable, newTable, batch }: BatchTrigger,
     write: WriteEvent,
   ): Task<ExecutionOptions['tables']> {
-    const [batch, type] = [this.#batchOf(write), rowsOf(write.collection).type.type.array!];
+    assert(batch !== undefined, 'a trigger with transition tables names their batch');
+    batch.isClosed = true;
+    const type = rowsOf(write.collection).type.type.array!;
     const tables = [];
     for (const [name, rows] of [
       [oldTable, batch.old],
@@ -403,6 +437,11 @@ function statementFirings(write: WriteEvent, timing: SqlTrigger['timing']): Firi
     old: null,
     new: null,
   }));
+}
+
+function clearBatch(batch: Batch): void {
+  batch.old?.clear();
+  batch.new?.clear();
 }
 
 type Change = Omit<Firing, 'trigger'>;

@@ -365,3 +365,70 @@ SELECT b.id FROM kv a JOIN kv b ON a.value::int = b.id WHERE a.kind = 'number';
 SELECT '1'::jsonb -> 0, '1'::jsonb ->> -1, '1'::jsonb -> 1, '1'::json -> 0, '1'::jsonb #> '{0}';
 --> SELECT 1 (?column? 3802, ?column? 25, ?column? 3802, ?column? 114, ?column? 3802)
 --> ["1","1",null,null,null]
+-- Stored code that changes the rows or the table of its own statement.
+CREATE TABLE up (id int PRIMARY KEY, v int);
+--> CREATE TABLE
+INSERT INTO up VALUES (1, 1), (2, 2), (3, 3);
+--> INSERT 0 3
+CREATE TABLE down (id int PRIMARY KEY REFERENCES up ON UPDATE CASCADE, r int REFERENCES up ON DELETE CASCADE);
+--> CREATE TABLE
+WITH u AS (UPDATE up SET id = 10 WHERE id = 1 RETURNING 1) INSERT INTO down SELECT 1, 99 FROM u;
+--> ERROR 23503: insert or update on table "down" violates foreign key constraint "down_r_fkey"
+INSERT INTO down VALUES (2, 1), (3, 1);
+--> INSERT 0 2
+CREATE FUNCTION run() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN EXECUTE TG_ARGV[0] USING OLD.id; RETURN coalesce(NEW, OLD); END$$;
+--> CREATE FUNCTION
+CREATE TRIGGER r BEFORE DELETE ON down FOR EACH ROW EXECUTE FUNCTION run('UPDATE down SET r = 2 WHERE id <> $1');
+--> CREATE TRIGGER
+DELETE FROM up WHERE id = 1;
+--> ERROR 27000
+DROP TABLE down;
+--> DROP TABLE
+CREATE FUNCTION touch() RETURNS int LANGUAGE sql AS 'UPDATE up SET v = v + 100 WHERE id = 3 RETURNING 1';
+--> CREATE FUNCTION
+INSERT INTO up VALUES (3) ON CONFLICT (id) DO UPDATE SET v = up.v + touch();
+--> ERROR 27000
+UPDATE up SET v = id + touch() FROM generate_series(1, 2) WHERE id < 3;
+--> UPDATE 2
+CREATE FUNCTION undone() RETURNS int LANGUAGE plpgsql AS $$BEGIN DELETE FROM up; RAISE 'no'; EXCEPTION WHEN raise_exception THEN RETURN 1; END$$;
+--> CREATE FUNCTION
+BEGIN;
+--> BEGIN
+INSERT INTO up VALUES (4, 4);
+--> INSERT 0 1
+UPDATE up SET v = v + undone();
+--> UPDATE 4
+COMMIT;
+--> COMMIT
+CREATE TRIGGER r BEFORE INSERT ON up FOR EACH ROW EXECUTE FUNCTION run('CREATE UNIQUE INDEX ON up (v)');
+--> CREATE TRIGGER
+INSERT INTO up VALUES (7, 7);
+--> ERROR 55006
+CREATE SEQUENCE spare START 2;
+--> CREATE SEQUENCE
+CREATE TABLE down (r int DEFAULT nextval('spare') REFERENCES up ON DELETE SET DEFAULT, x int, g int GENERATED ALWAYS AS (x + 1) STORED);
+--> CREATE TABLE
+CREATE TRIGGER g AFTER UPDATE OF g ON down FOR EACH ROW EXECUTE FUNCTION note();
+--> CREATE TRIGGER
+INSERT INTO down VALUES (1, 0), (1, 0);
+--> INSERT 0 2
+DELETE FROM up WHERE id = 1;
+--> DELETE 1
+MERGE INTO down USING up ON r = id AND id = 2 WHEN MATCHED AND false THEN UPDATE SET x = 1 WHEN MATCHED THEN UPDATE SET r = 4;
+--> MERGE 1
+SELECT noted(), array_agg(r ORDER BY r) FROM down;
+--> SELECT 1 (noted 25, array_agg 1007)
+--> ["g ROW UPDATE down (2,0,1) (4,0,1)","{3,4}"]
+CREATE TABLE tree (id int PRIMARY KEY, parent int REFERENCES tree ON DELETE CASCADE);
+--> CREATE TABLE
+CREATE FUNCTION count_gone() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN INSERT INTO log (what) SELECT count(*) FROM gone; RETURN NULL; END$$;
+--> CREATE FUNCTION
+CREATE TRIGGER g AFTER DELETE ON tree REFERENCING OLD TABLE gone FOR EACH ROW EXECUTE FUNCTION count_gone();
+--> CREATE TRIGGER
+INSERT INTO tree VALUES (1, NULL), (2, 1), (3, 2), (4, 3);
+--> INSERT 0 4
+DELETE FROM tree WHERE id = 1;
+--> DELETE 1
+SELECT noted();
+--> SELECT 1 (noted 25)
+--> ["2; 2; 2; 2"]

@@ -220,6 +220,8 @@ export type WriteCheck = (current: StoredRecord | undefined) => void;
 export interface WriteOptions extends InsertOptions {
   /** Whether the action of a foreign key makes the write. */
   readonly isCascaded?: boolean | undefined;
+  /** update: the attributes that count as set, for `UPDATE OF` triggers. Default: those of the patch. */
+  readonly columns?: readonly string[] | undefined;
   /** The `_key` by which the caller addressed the entity, for error messages. */
   readonly key?: string | undefined;
   /** If set, the write fails with PRECONDITION_FAILED unless the entity currently has this version. */

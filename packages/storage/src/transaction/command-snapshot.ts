@@ -12,12 +12,20 @@ import type { TransactionState } from './state.ts';
 import { withStagedReads } from './bulk/staged-reads.ts';
 import { readRecord } from './reader.ts';
 
+const nestedKeysMax = 20_000;
+
+/** A visible version that has left the buffer. */
+interface Evicted<Item> {
+  readonly version: Item;
+  /** For each layer that has its key, the command that has written it there. A rollback can remove a layer. */
+  readonly commands: readonly { readonly layer: StagedLayer; readonly command: number }[];
+}
+
 /** The buffered items of one sort that a snapshot sees. */
 class VisibleItems<Item extends Pending> {
   readonly #buffered: PendingMap<Item>;
   readonly #last: number;
-  /** The visible versions that have left the buffer, each with the command that has last written its key. */
-  #evicted: SortedTexts<{ readonly version: Item; command: number }> | undefined;
+  #evicted: SortedTexts<Evicted<Item>> | undefined;
 
   constructor(buffered: PendingMap<Item>, last: number) {
     this.#buffered = buffered;
@@ -30,7 +38,13 @@ class VisibleItems<Item extends Pending> {
 
   /** The items of [gte, lt), in key order. */
   slice(gte: KeyText, lt: KeyText): Item[] {
-    const items = this.#buffered.slice(gte, lt).flatMap((item) => item.versionAt(this.#last) ?? []);
+    const items = this.#buffered.slice(gte, lt);
+    let count = 0;
+    for (const item of items) {
+      const version = item.versionAt(this.#last);
+      if (version !== undefined) items[count++] = version;
+    }
+    items.length = count;
     const evicted = this.#evicted?.slice(gte, lt).map(({ version }) => version) ?? noItems;
     if (evicted.length === 0) return items;
     // A rollback can have put an evicted version back.
@@ -38,15 +52,22 @@ class VisibleItems<Item extends Pending> {
   }
 
   /** The command that has last written a key, unless only a layer knows it. */
-  commandOf(text: KeyText): number | undefined {
-    return (this.#buffered.get(text) ?? this.#evicted?.get(text))?.command;
+  commandOf(text: KeyText, layers: readonly StagedLayer[] = noItems): number | undefined {
+    return (
+      this.#buffered.get(text) ??
+      this.#evicted?.get(text)?.commands.findLast(({ layer }) => layers.includes(layer))
+    )?.command;
   }
 
-  keep(items: readonly Item[]): void {
+  keep(items: readonly Item[], layer: StagedLayer): void {
     for (const { text, command } of items) {
       const version = this.get(text);
-      if (version !== undefined)
-        (this.#evicted ??= new SortedTexts()).set(text, { version, command });
+      if (version === undefined) continue;
+      const earlier = this.#evicted?.get(text)?.commands ?? noItems;
+      (this.#evicted ??= new SortedTexts()).set(text, {
+        version,
+        commands: [...earlier, { layer, command }],
+      });
     }
   }
 }
@@ -70,8 +91,9 @@ export class VisibleWrites implements CommandSnapshot {
   readonly points: PendingPoints | undefined;
   readonly engine: TransactionContext['engine'];
   readonly #state: TransactionState;
-  /** The collections in whose later layers a nested statement has changed rows. */
-  #stagedByNested: Set<number> | undefined;
+  /** For the later layers in which nested statements have changed rows: their keys, or `many`. */
+  #stagedByNested: Map<StagedLayer, Set<KeyText> | 'many'> | undefined;
+  #nestedKeys = 0;
 
   constructor(state: TransactionState) {
     // This numbers the rows of a bulk insert, so it must come first.
@@ -90,17 +112,27 @@ export class VisibleWrites implements CommandSnapshot {
   }
 
   /** Establishes V3 for writes that are about to leave the buffer. */
-  keep(records: readonly PendingRecord[], entries: readonly PendingEntry[]): void {
-    this.records.keep(records);
-    this.entries.keep(entries);
-    for (const { command, committed } of records)
-      if (command > this.last + 1 && committed !== undefined)
-        (this.#stagedByNested ??= new Set()).add(committed.collection.id);
+  keep(
+    records: readonly PendingRecord[],
+    entries: readonly PendingEntry[],
+    layer: StagedLayer,
+  ): void {
+    this.records.keep(records, layer);
+    this.entries.keep(entries, layer);
+    for (const { command, committed, text } of records) {
+      if (command <= this.last + 1 || committed === undefined) continue;
+      const keys = (this.#stagedByNested ??= new Map()).get(layer) ?? new Set();
+      this.#stagedByNested.set(
+        layer,
+        keys === 'many' || ++this.#nestedKeys > nestedKeysMax ? 'many' : keys.add(text),
+      );
+    }
   }
 
   writerOf(collection: CollectionInfo, uuid: Uuid): Awaitable<'own' | 'nested' | undefined> {
     const state = this.#state;
-    const command = this.records.commandOf(keyText(state.recordKey(collection, uuid)));
+    const text = keyText(state.recordKey(collection, uuid));
+    const command = this.records.commandOf(text, state.layers);
     if (command !== undefined)
       return command <= this.last ? undefined : command === this.last + 1 ? 'own' : 'nested';
     const later = state.layers
@@ -110,8 +142,9 @@ export class VisibleWrites implements CommandSnapshot {
     return andThen(readRecord(state, collection, uuid), (record) => {
       if (record !== undefined && !later.some((layer) => layer.values.has(record.bytes)))
         return undefined;
-      // A layer does not tell its writers apart. In doubt, the answer is the one that fails the statement.
-      return this.#stagedByNested?.has(collection.id) === true ? 'nested' : 'own';
+      // In doubt, the answer is the one that fails the statement.
+      const nested = later.map((layer) => this.#stagedByNested?.get(layer));
+      return nested.some((keys) => keys === 'many' || keys?.has(text)) ? 'nested' : 'own';
     });
   }
 

@@ -197,10 +197,14 @@ export class TransactionState implements Commands {
   }
 
   /** Removes writes from the buffer, because they are staged now. */
-  evict(records: readonly PendingRecord[], entries: readonly PendingEntry[]): void {
+  evict(
+    records: readonly PendingRecord[],
+    entries: readonly PendingEntry[],
+    layer: StagedLayer,
+  ): void {
     const { writeBuffer } = this;
     const mark = this.#newestMark?.buffer;
-    for (const snapshot of this.snapshots) snapshot.keep(records, entries);
+    for (const snapshot of this.snapshots) snapshot.keep(records, entries, layer);
     writeBuffer.records.evict(records, mark?.records);
     writeBuffer.entries.evict(entries, mark?.entries);
     writeBuffer.bytes = 0;

@@ -379,6 +379,7 @@ function writeFound(
     ifVersion: options.ignoreRevs ? undefined : ifVersionOf(key),
     key: target.key,
     root,
+    columns: options.actions?.find((each) => each.operation === operation)?.columns,
   };
   return operation === 'update' || operation === 'replace'
     ? writeChange(operation, target, changesOf(document, clause, deps), writeOptions, deps, run)

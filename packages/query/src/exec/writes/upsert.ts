@@ -4,6 +4,7 @@ import { uuidOfKey } from '@themisdb/sharding';
 import type { Evaluate } from '@themisdb/expression';
 import type { ModifyOptions } from '@themisdb/planner';
 import { sqlError } from '@themisdb/sql';
+import { alreadyModified } from '@themisdb/storage';
 import { openChain, type Chain } from '../chain.ts';
 import {
   finishRow,
@@ -83,9 +84,16 @@ async function upsertRow(row: Row, deps: UpsertDeps, run: Run): Promise<Outcome 
     (await transaction.snapshot!.writerOf(collection, uuid)) !== undefined
   )
     throw affectedTwice('ON CONFLICT DO UPDATE');
+  const { writes } = transaction;
   const result = await firstResult(deps.modify, row, run);
   if (result === undefined)
     return void (isSql && transaction.noteObstacle(collection, uuid, found));
+  if (
+    isSql &&
+    transaction.writes !== writes &&
+    (await transaction.snapshot!.writerOf(collection, uuid)) !== undefined
+  )
+    throw alreadyModified();
   const outcome = await writeChange(
     deps.modifyKind,
     { uuid, key },

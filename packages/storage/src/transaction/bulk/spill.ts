@@ -104,7 +104,7 @@ export async function spill(
     layer.close();
     throw error;
   }
-  state.evict(records, entries);
+  state.evict(records, entries, layer);
   if (!areRowsLocked) state.reads?.widen(rangesOfTable(state.context.keys, collection));
 }
 

@@ -7,6 +7,7 @@ import {
   type Task,
   type Value,
   type ValueObject,
+  andThen,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
@@ -172,12 +173,22 @@ export class StoredCode implements TransactionCode {
     const isChecking = reads !== undefined && reads === state.constraintReads;
     if (isChecking) state.reads = undefined;
     state.statement = undefined;
-    return andFinally(work, () => {
-      if (isChecking) state.reads = state.constraintReads ??= new ReadSet();
-      state.statement = statement;
-      state.origin.clock = clock;
-      state.origin.writer = writer;
-    });
+    const { catalog } = state.view;
+    const checked = (result: Result): Result => {
+      // Only a catalog with the transaction's own changes has a negative version.
+      if (state.view.catalog !== catalog && state.view.catalog.version < 0)
+        statement?.mustKeepDefinitions(catalog);
+      return result;
+    };
+    return andFinally(
+      () => andThen(work(), checked),
+      () => {
+        if (isChecking) state.reads = state.constraintReads ??= new ReadSet();
+        state.statement = statement;
+        state.origin.clock = clock;
+        state.origin.writer = writer;
+      },
+    );
   }
 
   close(): void {

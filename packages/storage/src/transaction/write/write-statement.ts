@@ -10,7 +10,10 @@ import {
   assert,
   hasCode,
   orElse,
+  type Value,
 } from '@themisdb/base';
+import { type Catalog, type CollectionInfo, partitionTree, sqlNameOf } from '@themisdb/catalog';
+import { stringifyJson, themisError } from '@themisdb/protocol';
 import {
   type WriteEvent,
   runsCode,
@@ -113,6 +116,31 @@ export class WriteStatement {
       this.#done = this.queued;
       this.isQueueing = false;
     }
+  }
+
+  /**
+   * Rows in progress follow the definitions with which the statement began.
+   * @throws 55006 if stored code has changed one of them since the catalog was `before`.
+   */
+  mustKeepDefinitions(before: Catalog): void {
+    const { catalog } = this.#state.view;
+    const shapeOf = (table: CollectionInfo | undefined): string =>
+      stringifyJson([
+        table?.indexes.map(({ id }) => id),
+        table?.columns,
+        table?.foreignKeys,
+        table?.sql?.checks,
+      ] as Value);
+    for (const { collection } of [
+      ...(this.options.writes ?? []),
+      ...this.#writes.map(({ write }) => write),
+    ])
+      for (const { id } of partitionTree(collection, before))
+        if (shapeOf(before.byId(id)) !== shapeOf(catalog.byId(id)))
+          throw themisError('SQL_INVALID_STATE', {
+            message: `cannot change "${sqlNameOf(collection)}" because it is being used by active queries in this session`,
+            details: { sqlstate: '55006' },
+          });
   }
 
   /** Queues the check of a constraint. All calls with one `constraint` must pass an equivalent function. */

@@ -496,7 +496,7 @@ export class TransactionWriter {
       collection,
       event: 'update',
       isCascaded,
-      columns: patch && Object.keys(patch),
+      columns: options.columns ?? (patch && Object.keys(patch)),
     } as const;
     return this.#asRow({ ...write, collection: root }, () =>
       rules!.runsCode

@@ -3,10 +3,18 @@ import { GraphQLError } from 'graphql';
 import { isObject, makeObject, type Value, type ValueObject } from '@themisdb/base';
 import { metricSyntax } from '@themisdb/database';
 import type { Table, TableField } from './model.ts';
-import { afterCursor, cursorOf, sortKeysOf, withTieBreaker, type SortKey } from './ordering.ts';
-import { attributeOf, comparableOf, type QueryWriter } from './query-writer.ts';
+import {
+  cursorOf,
+  rangesAfter,
+  sortClause,
+  sortKeysOf,
+  withTieBreaker,
+  type SortKey,
+} from './ordering.ts';
+import type { QueryWriter } from './query-writer.ts';
 import { textPaths, vectorIndexes } from './search.ts';
 import type { Arguments, Selected } from './selection.ts';
+import { attributeOf, comparison, fieldOf } from './subject.ts';
 
 interface RowScope {
   readonly table: Table;
@@ -30,7 +38,7 @@ export function compileField(
   let text = writer.loop(field, row, parent);
   if (kind === 'one') {
     for (const name of link === undefined ? table.key : [])
-      text += ` FILTER ${comparableOf(row, table.columns.get(name)!)} == ${writer.bind(args[name])}`;
+      text += ` FILTER ${comparison(writer, fieldOf(row, table, name), '_eq', args[name] as Value)}`;
     return `${text} RETURN ${projection(writer, { table, row }, children)}`;
   }
   if (typeof args['search'] === 'string')
@@ -38,12 +46,17 @@ export function compileField(
       .map((steps) => attributeOf(row, ...steps))
       .join(', ')}], ${writer.bind(args['search'])})`;
   text += writer.filter(field, row, args['where']);
-  if (kind === 'list') return text + page(writer, { table, row }, selected);
+  if (kind === 'list') return page(writer, { table, row }, selected, text);
   const count = writer.variable();
   return `${text} COLLECT WITH COUNT INTO ${count} RETURN ${count}`;
 }
 
-function page(writer: QueryWriter, { table, row }: RowScope, { args, children }: Selected): string {
+function page(
+  writer: QueryWriter,
+  { table, row }: RowScope,
+  { args, children }: Selected,
+  loop: string,
+): string {
   const {
     limit = null,
     offset = null,
@@ -52,14 +65,25 @@ function page(writer: QueryWriter, { table, row }: RowScope, { args, children }:
   if ((limit ?? 0) < 0 || (offset ?? 0) < 0)
     throw new GraphQLError('The arguments limit and offset must not be negative.');
   const rank = ranking(writer, { table, row }, args);
-  let text = rank?.text ?? '';
+  let text = loop + (rank?.text ?? '');
   let keys = sortKeysOf(writer, table, row, args['order_by']);
   if (keys.length === 0 && rank !== undefined) keys = [rank.key];
   if (after !== null || children.some(({ name }) => name === '_cursor'))
     keys = withTieBreaker(keys, table, row);
-  if (after !== null) text += ` FILTER ${afterCursor(writer, keys, after)}`;
-  if (keys.length > 0)
-    text += ` SORT ${keys.map(({ value, isDescending }) => (isDescending ? `${value} DESC` : value)).join(', ')}`;
+  const sort = sortClause(keys);
+  const ranges = after === null ? [] : rangesAfter(writer, keys, after);
+  if (ranges.length === 2 && limit !== null && rank === undefined) {
+    // An index can serve each range, but not their union.
+    const count = writer.bind(limit + (offset ?? 0));
+    const [head, tail] = ranges.map(
+      (range) => `(${loop} FILTER ${range}${sort} LIMIT ${count} RETURN ${row}._key)`,
+    );
+    const first = writer.variable();
+    const found = writer.variable();
+    text = `LET ${first} = ${head} LET ${found} = APPEND(${first}, LENGTH(${first}) < ${count} ? ${tail} : []) ${loop} FILTER ${row}._key IN ${found}`;
+  }
+  if (ranges.length > 0) text += ` FILTER ${ranges.join(' OR ')}`;
+  text += sort;
   if (offset !== null) text += ` LIMIT ${writer.bind(offset)}, ${writer.bind(limit ?? 2 ** 31)}`;
   else if (limit !== null) text += ` LIMIT ${writer.bind(limit)}`;
   return `${text} RETURN ${projection(writer, { table, row, keys, score: rank?.score }, children)}`;
@@ -160,19 +184,16 @@ function patchOf(writer: QueryWriter, { table, row }: RowScope, args: Arguments)
   ) as [ValueObject, ValueObject];
   const sums = Object.entries(amounts).map(([attribute, amount]) => {
     writer.spend(1);
-    const column = [...table.columns.values()].find((each) => each.attribute === attribute) ?? {
-      attribute,
-      scalar: 'JSON',
-    };
+    const column = [...table.columns.values()].find((each) => each.attribute === attribute);
     const isNumber =
       typeof amount === 'string'
-        ? column.scalar === 'Decimal'
+        ? column?.scalar === 'Decimal'
         : typeof amount === 'number' || typeof amount === 'bigint';
     if (!isNumber || attribute in set)
       throw new GraphQLError(
         `"${attribute}" in _inc must be a number, and must not also be in _set.`,
       );
-    const value = comparableOf(row, column);
+    const value = attributeOf(row, attribute);
     // As in SQL, a null column stays null. A missing attribute of a document counts as 0.
     const guard = table.info.columns === undefined ? '' : `${value} == null ? null : `;
     return `${JSON.stringify(attribute)}: ${guard}${value} + ${writer.bind(amount)}`;

@@ -70,6 +70,10 @@ test('filters select the same rows as SQL', () =>
       'n: { _neq: 2 }': 'n <> 2',
       'n: { _nin: [1] }, id: { _gte: 3 }': 'n NOT IN (1) AND id >= 3',
       '_or: [{ n: { _is_null: true } }, { id: { _in: [1, 2] } }]': 'n IS NULL OR id IN (1, 2)',
+      '_not: { _or: [{ n: { _eq: 1 } }, { name: { _like: "K5" } }] }':
+        "NOT (n = 1 OR name LIKE 'K5')",
+      '_not: { tags: { _has: "t1" } }': "'t1' <> ALL (tags)",
+      '_not: { _not: { n: { _is_null: false } } }': 'n IS NOT NULL',
       '_or: []': 'false',
       '_not: { id: { _gt: 2 } }': 'NOT id > 2',
       'cost: { _gt: "9" }': 'cost > 9',
@@ -88,6 +92,110 @@ test('filters select the same rows as SQL', () =>
         )
         .toEqual((await db.sql(`SELECT id FROM kids WHERE ${sql} ORDER BY id`)).rows);
   }));
+
+/** For each type: values in SQL, and operands that both languages accept. */
+const samples: Record<string, [stored: string, operands?: string]> = {
+  citext: ['Ann|ann|bob|Zed', 'ANN'],
+  'char(3)': ['a|a!|b', 'a|a     |abcd'],
+  'varchar(2)': ['a|B|ab', 'abc'],
+  'text COLLATE "de-x-icu"': ['Z|ä|a|b'],
+  numeric: ['1.0|1.00|9|10|NaN', '1'],
+  'numeric(4,1)': ['1.5|-2|10', '1.54|100000'],
+  'numeric(30,2)': ['9|10|-1', '9.001'],
+  real: ['0.1|-2|3'],
+  interval: ['1 day|24 hours|1 mon|2 days', 'PT48H'],
+  inet: ['10.0.0.1|9.0.0.1|::1', '9.0.0.1/32'],
+  timetz: ['10:00+02|09:00+00'],
+  timestamptz: ['2020-01-01|0044-03-15 BC|infinity', '2020-01-01|2020-01-01T01:00:00+01:00'],
+  date: ['2020-01-01|12345-01-01|-infinity'],
+  bytea: ['a|ab|Z'],
+  bool: ['t|f'],
+  mood: ['sad|ok|happy'],
+  'mood[]': ['{sad}|{happy}|{sad,NULL}|{sad,ok}'],
+  'numeric[]': ['{1.0}|{1}|{10}|{9}'],
+  jsonb: ['1.0|"a"|true|[2]|{"a":null}|{}|null'],
+  pair: ['(10,a)|(9,b)|(9,B)'],
+};
+
+test.each(Object.entries(samples))('a column of %s compares as in SQL', (type, [stored, more]) =>
+  withTables(
+    `CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy'); CREATE TYPE pair AS (z numeric, a citext);
+    CREATE TABLE t (id serial PRIMARY KEY, v ${type}); CREATE INDEX ON t (v);
+    INSERT INTO t (v) VALUES (NULL), ('${stored.replaceAll('|', "'), ('")}'), (NULL)`,
+    async (run, db) => {
+      const select = async (rest: string) => (await db.sql(`SELECT id FROM t ${rest}`)).rows;
+      const query =
+        'query ($where: t__where, $order: [t__order!] = { id: asc }, $after: String, $limit: Int) { t(where: $where, order_by: $order, after: $after, limit: $limit) { id _cursor } }';
+      const ids = (rows: ValueObject[]) => rows.map(({ id }) => ({ id }));
+      const first = (await run('{ t_by_pk(id: 2) { v } }')).t_by_pk.v;
+      for (const [operand, text] of [
+        [first, stored.split('|')[0]],
+        ...(more?.split('|') ?? []).map((each) => [each, each]),
+      ]) {
+        const value = type === 'pair' ? `'${text}'::pair` : `'${text}'`;
+        for (const [where, sql] of [
+          [{ v: { _eq: operand } }, `v = ${value}`],
+          [{ v: { _gt: operand } }, `v > ${value}`],
+          [{ v: { _in: [operand] } }, `v = ${value}`],
+          [{ v: { _nin: [operand] } }, `v <> ${value}`],
+          [{ _not: { v: { _gte: operand }, id: { _gt: 1 } } }, `NOT (v >= ${value} AND id > 1)`],
+        ] as [ValueObject, string][])
+          expect
+            .soft(ids((await run(query, { where })).t), sql)
+            .toEqual(await select(`WHERE ${sql} ORDER BY id`));
+      }
+      for (const v of ['asc', 'desc']) {
+        const expected = await select(`ORDER BY v ${v}, id ${v}`);
+        const given = { where: {}, order: [{ v }] };
+        const { t: all } = await run(query, given);
+        expect(ids(all)).toEqual(expected);
+        for (const [i, { _cursor: after }] of all.entries())
+          expect(ids((await run(query, { ...given, after, limit: 2 })).t)).toEqual(
+            expected.slice(i + 1, i + 3),
+          );
+      }
+    },
+  ),
+);
+
+test('keys, relationships and pages compare as in SQL, through indexes', () =>
+  withTables(
+    `CREATE TABLE users (mail citext PRIMARY KEY); CREATE TABLE posts (id int PRIMARY KEY, mail citext REFERENCES users, span interval, n int);
+    CREATE INDEX ON posts (mail); CREATE INDEX ON posts (span); CREATE INDEX ON posts (n); INSERT INTO users SELECT 'U' || generate_series(1, 600);
+    INSERT INTO posts SELECT g, 'u' || g, g * interval '1 hour', g FROM generate_series(1, 600) g`,
+    async (run, db, queries) => {
+      const cheap = async (field: string) => {
+        const { found } = await run(`{ found: ${field} }`);
+        expect.soft(queries[0]!.scannedFull + queries[0]!.scannedIndex, field).toBeLessThan(150);
+        return found;
+      };
+      expect(
+        await cheap('users_by_pk(mail: "u7") { posts { id users_by_mail { mail } } }'),
+      ).toEqual({ posts: [{ id: 7, users_by_mail: { mail: 'U7' } }] });
+      expect(await cheap('posts_count(where: { span: { _in: ["P1D", "P2D"] } })')).toBe(2);
+      expect(
+        await cheap('posts_count(where: { id: { _in: [1, 2] }, mail: { _like: "U_" } })'),
+      ).toBe(2);
+      for (const name of ['id', 'n', 'span']) {
+        const page = `order_by: { ${name}: asc }, limit: 1`;
+        expect(await cheap(`posts(${page}) { id }`)).toEqual([{ id: 1 }]);
+        const [{ _cursor }] = (await run(`{ posts(${page}, offset: 299) { _cursor } }`)).posts;
+        expect(await cheap(`posts(${page}, after: "${_cursor}") { id }`)).toEqual([{ id: 301 }]);
+      }
+      await db.sql('INSERT INTO posts VALUES (0)');
+      expect(
+        await run(
+          'mutation { delete_posts(where: { id: { _lt: 3 }, _not: { mail: { _eq: "U1" } } }) { returning { users_by_mail { mail } } } }',
+        ),
+      ).toEqual({ delete_posts: { returning: [{ users_by_mail: { mail: 'U2' } }] } });
+      await expect(run('{ posts_count(where: { span: { _eq: "soon" } }) }')).rejects.toThrow(
+        /"span".*"soon"/,
+      );
+      await expect(db.query('RETURN SQL::STORED([{}, "posts", "id"])').all()).rejects.toMatchObject({
+        code: 'AQL_UNKNOWN_FUNCTION',
+      });
+    },
+  ));
 
 test('pages have each row once, also with ties and nulls', () =>
   withTables(family(4), async (run) => {

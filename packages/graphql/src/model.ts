@@ -14,14 +14,12 @@ export interface Column {
   readonly isList?: boolean;
   readonly isRequired?: boolean | undefined;
   readonly isReadOnly?: boolean;
-  /** Whether it holds decimals in a column of strings, which AQL must convert to compare them. */
-  readonly isDecimalText?: boolean;
   readonly description?: string | undefined;
 }
 
 /** How the rows of another table belong to a row: by equal attributes, or by an edge. */
 export type Link =
-  | { readonly pairs: readonly (readonly [own: string, other: string])[] }
+  | { readonly from: Table; readonly pairs: readonly (readonly [own: string, other: string])[] }
   | { readonly edges: string; readonly direction: 'OUTBOUND' | 'INBOUND' };
 
 /** A root field, or a relationship. */
@@ -146,7 +144,7 @@ export class Model {
     this.#relate(child, [last.replace(/(?<=.)(_id|Id)$/, ''), `${parent.name}_by_${last}`], {
       kind: 'one',
       table: parent,
-      link: { pairs },
+      link: { from: child, pairs },
     });
     const isOnly =
       child.info.foreignKeys!.filter((each) => each.references.collection === parent.info.name)
@@ -154,7 +152,7 @@ export class Model {
     this.#relate(parent, [...(isOnly ? [child.name] : []), `${child.name}_by_${last}`], {
       kind: 'list',
       table: child,
-      link: { pairs: pairs.map(([a, b]) => [b, a]) },
+      link: { from: parent, pairs: pairs.map(([a, b]) => [b, a]) },
     });
   }
 
@@ -260,7 +258,6 @@ function ofColumn({ name, type, notNull, generated, sql }: ColumnSpec): Column {
     isList: element !== undefined,
     isRequired: notNull === true && scalar !== 'JSON',
     isReadOnly: generated !== undefined || sql?.identity === 'always',
-    isDecimalText: scalar === 'Decimal' && type === 'string',
     description: sql?.comment,
   };
 }

@@ -1,37 +1,18 @@
 import { GraphQLError } from 'graphql';
 import { makeObject, type MutableObject, type Value } from '@themisdb/base';
 import { overLimit } from './errors.ts';
-import type { Column, TableField } from './model.ts';
+import type { TableField } from './model.ts';
 import type { Arguments } from './selection.ts';
+import {
+  attributeOf,
+  comparison,
+  fieldOf,
+  references,
+  subjectOf,
+  type Subject,
+} from './subject.ts';
 
 const termsMax = 2000;
-
-const comparisons: Readonly<Record<string, string>> = {
-  _eq: '==',
-  _neq: '!=',
-  _gt: '>',
-  _gte: '>=',
-  _lt: '<',
-  _lte: '<=',
-  _in: 'IN',
-  _nin: 'NOT IN',
-};
-
-export function attributeOf(row: string, ...steps: readonly string[]): string {
-  return (
-    row +
-    steps
-      .map((step) => (/^\w+$/.test(step) ? `.\`${step}\`` : `[${JSON.stringify(step)}]`))
-      .join('')
-  );
-}
-
-/** The expression by which a column is compared and sorted. */
-export function comparableOf(row: string, { attribute, isDecimalText }: Column): string {
-  return isDecimalText === true
-    ? `TO_DECIMAL(${attributeOf(row, attribute)})`
-    : attributeOf(row, attribute);
-}
 
 /** Writes the loops and conditions of one AQL query. All values become bind parameters, so that plans are reused. */
 export class QueryWriter {
@@ -68,61 +49,57 @@ export class QueryWriter {
   }
 
   /** Loops over the rows of a root field, or over those that belong to `parent`. */
-  loop({ table: { info }, link }: TableField, row: string, parent: string): string {
+  loop({ kind, table, link }: TableField, row: string, parent: string): string {
+    const { info } = table;
     if (link !== undefined && 'edges' in link)
       return `FOR ${row} IN 1..1 ${link.direction} ${parent}._id \`${link.edges}\` OPTIONS { vertexCollections: ["${info.name}"] } FILTER ${row} != null`;
-    const filters = (link?.pairs ?? []).map(
-      ([own, other]) =>
-        ` FILTER ${attributeOf(parent, own)} != null AND ${attributeOf(row, other)} == ${attributeOf(parent, own)}`,
-    );
+    const filters = (link?.pairs ?? []).map(([own, other]) => {
+      const outer = subjectOf(parent, link!.from, own);
+      const inner = subjectOf(row, table, other);
+      return ` FILTER ${kind === 'one' ? references(outer, inner) : references(inner, outer)}`;
+    });
     return `FOR ${row} IN \`${info.name}\`${filters.join('')}`;
   }
 
   filter(field: TableField, row: string, where: unknown): string {
     return where === undefined || where === null
       ? ''
-      : ` FILTER ${this.#condition(field, row, where as Arguments)}`;
+      : ` FILTER ${this.#condition(field, row, where as Arguments, true)}`;
   }
 
-  #condition(field: TableField, row: string, where: Arguments): string {
-    const { columns, relations } = field.table;
-    const inner = (each: Arguments): string => this.#condition(field, row, each);
-    return this.#all(where, (name, given) => {
-      const column = columns.get(name);
-      if (column !== undefined)
-        return this.#comparison(comparableOf(row, column), given as Arguments);
-      if (name === '_and') return joined((given as Arguments[]).map(inner), 'AND');
-      if (name === '_or') return joined((given as Arguments[]).map(inner), 'OR');
-      if (name === '_not') return `NOT ${inner(given as Arguments)}`;
+  /** The test that a condition is true, or that it is false. In three-valued logic, it can be neither. */
+  #condition(field: TableField, row: string, where: Arguments, truth: boolean): string {
+    const { table } = field;
+    const inner = (each: Arguments): string => this.#condition(field, row, each, truth);
+    return this.#all(where, truth, (name, given) => {
+      if (table.columns.has(name))
+        return this.#comparison(fieldOf(row, table, name), given as Arguments, truth);
+      if (name === '_and') return joined((given as Arguments[]).map(inner), truth);
+      if (name === '_or') return joined((given as Arguments[]).map(inner), !truth);
+      if (name === '_not') return this.#condition(field, row, given as Arguments, !truth);
       if (name === '_at')
         return joined(
           (given as Arguments[]).map(({ path, ...rest }) =>
-            this.#comparison(this.pathOf(row, { path }), rest),
+            this.#comparison({ value: this.pathOf(row, { path }) }, rest, truth),
           ),
-          'AND',
+          truth,
         );
-      const [relation, other] = [relations.get(name)!, this.variable()];
-      return `LENGTH(${this.loop(relation, other, row)}${this.filter(relation, other, given)} RETURN 1) > 0`;
+      const relation = table.relations.get(name)!;
+      const other = this.variable();
+      return `LENGTH(${this.loop(relation, other, row)}${this.filter(relation, other, given)} RETURN 1) ${truth ? '>' : '=='} 0`;
     });
   }
 
-  #comparison(value: string, operators: Arguments): string {
+  #comparison(subject: Subject, operators: Arguments, truth: boolean): string {
     // JSON omits an undefined operand, which must not make a mutation match all rows.
     if (Object.keys(operators).length === 0)
       throw new GraphQLError('A comparison has no operator.');
-    return this.#all(operators, (name, given) => {
-      if (name === '_is_null') return `${value} ${given === true ? '==' : '!='} null`;
-      const operand = this.bind(given);
-      if (name === '_has') return `${operand} IN ${value}`;
-      const test = name.endsWith('like')
-        ? `LIKE(${value}, ${operand}, ${name === '_ilike'})`
-        : `${value} ${comparisons[name]!} ${operand}`;
-      // In AQL, null is an ordinary value, which is less than all others.
-      return /^_(eq|gte?|in)$/.test(name) ? test : `${test} AND ${value} != null`;
-    });
+    return this.#all(operators, truth, (name, given) =>
+      comparison(this, subject, name, given as Value, truth),
+    );
   }
 
-  #all(object: Arguments, write: (name: string, given: unknown) => string): string {
+  #all(object: Arguments, truth: boolean, write: (name: string, given: unknown) => string): string {
     const entries = Object.entries(object);
     this.spend(entries.length || 1);
     const terms = entries.map(([name, given]) => {
@@ -130,10 +107,10 @@ export class QueryWriter {
         throw new GraphQLError(`The condition "${name}" is null. Omit it, or use _is_null.`);
       return write(name, given);
     });
-    return joined(terms, 'AND');
+    return joined(terms, truth);
   }
 }
 
-function joined(terms: readonly string[], operator: 'AND' | 'OR'): string {
-  return terms.length === 0 ? String(operator === 'AND') : `(${terms.join(` ${operator} `)})`;
+function joined(terms: readonly string[], needsAll: boolean): string {
+  return terms.length === 0 ? String(needsAll) : `(${terms.join(needsAll ? ' AND ' : ' OR ')})`;
 }

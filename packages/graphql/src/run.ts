@@ -11,6 +11,8 @@ import { formatTimestamp } from '@themisdb/storage';
 import type { GraphqlEngine, GraphqlRequest, Root } from './engine.ts';
 import { withoutLiterals } from './document.ts';
 
+const generated = { hasSqlComparisons: true };
+
 /** Runs the root fields on one snapshot, and returns the JSON of the response. */
 export function runQuery(session: Session, roots: readonly Root[]): Promise<string> {
   return session.read((transaction) => respond(session.within(transaction), roots));
@@ -34,7 +36,7 @@ export function subscriptionSource(engine: GraphqlEngine, request: GraphqlReques
       const root = engine.compile(session.catalog, session.namespace, request)[0]!;
       const rows =
         'query' in root
-          ? await rowTexts(joinedBatches(session, root.query), liveRowsMax)
+          ? await rowTexts(joinedBatches(session, root.query, generated), liveRowsMax)
           : [root.describe()];
       return [`{"data":{${memberOf(root, rows)}}}`];
     },
@@ -56,7 +58,7 @@ async function respond(session: Session, roots: readonly Root[]): Promise<string
       const pieces: string[] = [];
       if ('describe' in root) pieces.push(charged(root.describe()));
       else
-        for await (const batch of joinedBatches(session, root.query))
+        for await (const batch of joinedBatches(session, root.query, generated))
           pieces.push(charged(stringifyJson(batch).slice(1, -1)));
       members.push(memberOf(root, pieces));
     }

@@ -20,7 +20,7 @@ type Outputs = GraphQLFieldConfigMap<unknown, unknown>;
 
 const direction = new GraphQLEnumType({
   name: 'Sort__direction',
-  description: 'Null sorts before all other values.',
+  description: 'Null is the largest value in a column of a table, and the smallest in a document.',
   values: { asc: {}, desc: {} },
 });
 const listOf = <Type extends GraphQLNamedType>(type: Type) =>

@@ -73,6 +73,7 @@ export {
   zoneUnits,
   type Zone,
 } from '@themisdb/protocol/time-zone';
+export { sqlOperand } from './relational/sql-operand.ts';
 export { isSeriesFunction, seriesFunctions, type SeriesFunction } from './timeseries/functions.ts';
 export {
   sqlViolation,

@@ -133,6 +133,7 @@ export {
 } from './sql/context.ts';
 export { collationFor } from './sql/expressions/collations.ts';
 export { textSearchConfigOf } from './sql/expressions/text-search.ts';
+export { bindSqlComparison } from './sql/queries/comparisons-in-aql.ts';
 export { routineBinder, viewBinder } from './sql/queries/view-in-aql.ts';
 export { outputType, soleExpression } from './sql/routines/bind-routine.ts';
 export {

@@ -32,6 +32,7 @@ import {
   type SampleScope,
   type SampleStamp,
   type BoundPlan,
+  bindSqlComparison,
   routineBinder,
   viewBinder,
 } from '@themisdb/planner';
@@ -262,6 +263,7 @@ export class Planner {
     const isPlain =
       step === undefined &&
       request.joinsSubqueries !== true &&
+      request.hasSqlComparisons !== true &&
       transaction === undefined &&
       (options?.fullCount ?? options?.asOf ?? options?.optimizer) === undefined;
     if (!isPlain) return planKey(request);
@@ -415,7 +417,7 @@ const noClauses: Query = { ...parse('RETURN 1'), clauses: [] };
 function* bindAql(
   ast: Query,
   catalog: Catalog,
-  { text, namespace }: QueryRequest,
+  { text, namespace, hasSqlComparisons }: QueryRequest,
   params: Params,
   parser: SqlParser | undefined,
 ): Generator<void, BoundPlan, void> {
@@ -427,6 +429,7 @@ function* bindAql(
     namespace,
     catalog,
     params,
+    bindComparison: hasSqlComparisons === true ? bindSqlComparison : undefined,
     bindView: parser && viewBinder(parser),
     bindRoutine: parser && routineBinder(parser),
   });
@@ -459,7 +462,8 @@ function flagsOf(request: StepRequest): number {
     (options?.fullCount === true ? 1 : 0) +
     (indexesReadable(request) ? 2 : 0) +
     (canRunOnShards(request) ? 4 : 0) +
-    (request.joinsSubqueries === true ? 8 : 0)
+    (request.joinsSubqueries === true ? 8 : 0) +
+    (request.hasSqlComparisons === true ? 16 : 0)
   );
 }
 

@@ -53,9 +53,10 @@ export function requestOf(session: Session, query: SessionQuery): QueryRequest {
 export async function* joinedBatches(
   session: Session,
   query: SessionQuery,
+  { hasSqlComparisons }: Pick<QueryRequest, 'hasSqlComparisons'> = {},
 ): AsyncGenerator<Value[]> {
   const run = await session.database.queries.start(
-    merge(requestOf(session, query), { transaction: session.joined }),
+    merge(requestOf(session, query), { transaction: session.joined, hasSqlComparisons }),
   );
   try {
     for (let batch = await run.next(); batch !== undefined; batch = await run.next()) yield batch;

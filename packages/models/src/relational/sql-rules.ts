@@ -254,20 +254,7 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
   if (stored === null) return null;
   const { type, load } = sqlColumnType(column);
   try {
-    if (
-      isArray(stored) &&
-      type.element?.composite === undefined &&
-      type.element !== types.jsonb &&
-      (type === types.vector ? stored : stored.flat(5)).some(
-        (item) => typeof item === 'object' && item !== null,
-      )
-    )
-      throw themisError('SCHEMA_VIOLATION', {
-        message: 'its elements cannot be objects',
-      });
-    if (isArray(stored) && type.element !== types.jsonb && isRagged(stored))
-      throw themisError('SCHEMA_VIOLATION', { message: 'it mixes elements and arrays' });
-    mustHaveFields(type, stored);
+    mustHaveShape(type, stored);
     const text = type.output(load === undefined ? stored : load(stored), utcContext);
     return withDigits(storedFromText(text, column), 'hidden');
   } catch (error) {
@@ -293,6 +280,24 @@ export function storedFrom(value: Value, column: ColumnSpec): Value {
   const { type, typmod, store } = sqlColumnType(column);
   const fitted = typmod === -1 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
   return store === undefined ? fitted : store(fitted);
+}
+
+/** Checks the nesting of arrays and objects, which the text form of a value would hide. @throws SCHEMA_VIOLATION */
+export function mustHaveShape(type: SqlType, stored: Value): void {
+  if (
+    isArray(stored) &&
+    type.element?.composite === undefined &&
+    type.element !== types.jsonb &&
+    (type === types.vector ? stored : stored.flat(5)).some(
+      (item) => typeof item === 'object' && item !== null,
+    )
+  )
+    throw themisError('SCHEMA_VIOLATION', {
+      message: 'its elements cannot be objects',
+    });
+  if (isArray(stored) && type.element !== types.jsonb && isRagged(stored))
+    throw themisError('SCHEMA_VIOLATION', { message: 'it mixes elements and arrays' });
+  mustHaveFields(type, stored);
 }
 
 function isRagged(items: readonly Value[]): boolean {

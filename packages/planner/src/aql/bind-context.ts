@@ -1,5 +1,11 @@
 import { isThemisError, suggest, ThemisError, type TextPosition, type Value } from '@themisdb/base';
-import { positionAt, type CollectionRef, type Expression, type Span } from '@themisdb/aql';
+import {
+  positionAt,
+  type CollectionRef,
+  type Expression,
+  type FunctionCall,
+  type Span,
+} from '@themisdb/aql';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import {
   type Catalog,
@@ -26,6 +32,14 @@ export interface BindInput {
   /** Binds the query of an SQL view, whose rows become objects. */
   readonly bindView?:
     ((view: CollectionInfo, context: BindContext, span: Span) => Pipeline) | undefined;
+  /** Binds a call that stands for a comparison of SQL. Returns undefined for any other. */
+  readonly bindComparison?:
+    | ((
+        call: FunctionCall,
+        bind: (operand: Expression) => Expression,
+        context: BindContext,
+      ) => Expression | undefined)
+    | undefined;
   /** Binds the call of an SQL function, if there is one, to an expression or to a subquery. */
   readonly bindRoutine?:
     | ((

@@ -48,8 +48,12 @@ import {
  * separate plan node, which runs first and stores its result in a variable.
  */
 export function bindExpression(node: Expression, site: BindSite): Expression {
-  const { types, external } = site.context;
-  return types.apply(external.apply(bindUntyped(node, site)));
+  const { types, external, input } = site.context;
+  const compared =
+    node.type === 'FunctionCall'
+      ? input.bindComparison?.(node, (operand) => bindExpression(operand, site), site.context)
+      : undefined;
+  return compared ?? types.apply(external.apply(bindUntyped(node, site)));
 }
 
 function bindUntyped(node: Expression, site: BindSite): Expression {

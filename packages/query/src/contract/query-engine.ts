@@ -230,6 +230,8 @@ export interface QueryRequest {
   readonly authorize?: ((transaction: Transaction) => Transaction) | undefined;
   /** Filters the catalog down to the collections that the caller may see. */
   readonly visibleCatalog?: ((catalog: Catalog) => Catalog) | undefined;
+  /** Whether `text` was generated, and may contain the calls that `bindSqlComparison` binds. */
+  readonly hasSqlComparisons?: boolean | undefined;
   /** Set if `text` is an SQL statement, which the caller has parsed. */
   readonly sql?: SqlSource | undefined;
   /** Called if the query is killed while it works, to end the waits of its session's functions. */

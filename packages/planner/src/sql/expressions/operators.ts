@@ -10,6 +10,7 @@ import {
   sqlError,
   types,
   untyped,
+  type SqlType,
 } from '@themisdb/sql';
 import { objectWithOnly } from '@themisdb/expression';
 import type { Binary, Expression } from '../../plan/expression.ts';
@@ -379,6 +380,20 @@ export function isInList(
   return isIn(key, list);
 }
 
+/** `value = ANY (list)`, for a flat list. */
+export function isInArray(
+  value: Typed,
+  list: Typed,
+  itemType: SqlType,
+  context: BindContext,
+): Typed {
+  const [key, keyOf] = keysFor(value, context);
+  return isIn(
+    key,
+    mapElements(list, (item) => keyOf(typed(item, itemType))),
+  );
+}
+
 /** Converts both sides of `value IN (subquery)` to their keys. */
 export function membershipKeys(
   value: Typed,
@@ -446,11 +461,7 @@ export function quantified(
   );
   const itemOf = (item: Expression): Typed => typed(item, parameterTypes[1]!);
   if (name === (isAll ? '<>' : '=')) {
-    const [key, keyOf] = keysFor(value, context);
-    const found = isIn(
-      key,
-      mapElements(list, (item) => keyOf(itemOf(item))),
-    );
+    const found = isInArray(value, list, parameterTypes[1]!, context);
     return isAll ? not(found) : found;
   }
   const tests = mapElements(list, (item) =>

@@ -41,10 +41,11 @@ import {
 } from '../expressions/typed.ts';
 import { typeDefinedBy, typeEntryNamed } from '../user-types.ts';
 
-class ViewContext extends BindContext {
+export class ViewContext extends BindContext {
   readonly #host: AqlContext;
 
-  constructor(host: AqlContext, parser: SqlParser) {
+  /** @param parser Needed to bind views and routines. */
+  constructor(host: AqlContext, parser: SqlParser | undefined) {
     super(schemaOf(host.input, parser), binders, [], []);
     this.#host = host;
   }
@@ -67,7 +68,7 @@ class ViewContext extends BindContext {
   }
 }
 
-function schemaOf({ catalog, namespace }: BindInput, parser: SqlParser): SqlSchema {
+function schemaOf({ catalog, namespace }: BindInput, parser: SqlParser | undefined): SqlSchema {
   return {
     namespace,
     catalog,
@@ -83,7 +84,7 @@ function schemaOf({ catalog, namespace }: BindInput, parser: SqlParser): SqlSche
       return found && { type: enumType(found), typmod: -1 };
     },
     routines: (name, schema = 'public') => routinesIn(catalog, namespace, name, [schema]),
-    parseBody: (text) => parser.parse(text),
+    parseBody: (text) => parser!.parse(text),
     hasRoutines: () => true,
     setting: (name) => boundDefaults[name],
     context: utcContext,
@@ -95,7 +96,7 @@ function schemaOf({ catalog, namespace }: BindInput, parser: SqlParser): SqlSche
     orderedFunctions: new Set(),
     systemTable: () => undefined,
     oidOf: ({ id }) => id,
-    parse: (text) => parser.parse(text)[0]!.tree,
+    parse: (text) => parser!.parse(text)[0]!.tree,
   };
 }
 

@@ -99,7 +99,7 @@ pub enum ErrorCode {
     /// The graph definition is invalid. The message identifies the problem.
     InvalidGraph,
     /// A vector must be an array of finite numbers whose length is the dimension of the index.
-    /// With the cosine metric, it must not be all zeros.
+    /// With the cosine metric, a query vector must not be all zeros.
     InvalidVector,
     /// A text or vector index is being built on this replica, because the replica is new or the
     /// index was damaged. A search waits for up to ten seconds. The details report the progress.

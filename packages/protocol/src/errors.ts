@@ -262,7 +262,7 @@ export const errorCatalog = {
     status: 400,
     arango: 10,
     meaning:
-      'A vector must be an array of finite numbers whose length is the dimension of the index. With the cosine metric, it must not be all zeros.',
+      'A vector must be an array of finite numbers whose length is the dimension of the index. With the cosine metric, a query vector must not be all zeros.',
   },
   INDEX_LOADING: {
     kind: 'unavailable',

@@ -82,8 +82,8 @@ const longest: PlannedIndexKind = {
     },
   },
   planner: {
-    forSort: ({ expression, descending }, scope) =>
-      descending && isLength(expression, scope)
+    forSort: ({ expression, descending, isNullLargest }, scope) =>
+      !isNullLargest && descending && isLength(expression, scope)
         ? { inputs: {}, share: 1, text: 'longest first' }
         : undefined,
     read: (_, source) => source.search({ query: null, wanted: source.limit }),

@@ -285,7 +285,7 @@ class InvalidGraph(InvalidError):
 
 class InvalidVector(InvalidError):
     """A vector must be an array of finite numbers whose length is the dimension of the index.
-    With the cosine metric, it must not be all zeros."""
+    With the cosine metric, a query vector must not be all zeros."""
 
     code = "INVALID_VECTOR"
 

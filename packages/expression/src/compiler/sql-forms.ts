@@ -274,7 +274,7 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
       return pointTime(`${time.slice(0, 23)}Z`)! + Number(time.slice(23, 26)) / 1000;
     }),
   ],
-  // The operands are a call of `@@`, and the search of a text index that finds at least its matches.
+  // The operands are a call of `@@` or `<->`, and the search by which an index finds its matches or its order.
   ['searched', ([test]) => test!],
   // The keys of a GIN index. Each starts with the position of its column.
   [
@@ -349,6 +349,7 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
       });
     }),
   ],
+  ['scaled', eager(([size, factor]) => (size === null ? null : Number(size) * Number(factor)))],
   ['tags', without('time', 'value')],
   [
     'attributes',

@@ -42,6 +42,8 @@ export interface IndexPlanner {
 export interface SortKey {
   readonly expression: Expression;
   readonly descending: boolean;
+  /** Set for SQL's order. In that of AQL, null is the smallest value. A plan must honour it. */
+  readonly isNullLargest: boolean;
 }
 
 /** One index of the collection that a FOR reads. */

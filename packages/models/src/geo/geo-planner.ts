@@ -34,11 +34,15 @@ export const geoPlanner: IndexPlanner = {
     return circle(shape, condition.arguments[most], measureOf(condition), scope);
   },
 
-  forSort({ expression, descending }, scope, filtered) {
+  forSort({ expression, descending, isNullLargest }, scope, filtered) {
     const nearest = descending ? undefined : centreOf(expression, scope);
     if (nearest === undefined) return undefined;
     const text = `nearest to ${scope.show(nearest)} first`;
-    const measure = measureOf(expression);
+    const nullsLast: Expression = { type: 'Boolean', span: expression.span, value: true };
+    const measure: IndexPlan['inputs'] = {
+      ...measureOf(expression),
+      ...(isNullLargest && { nullsLast }),
+    };
     if (filtered === undefined) return { inputs: { nearest, ...measure }, share: 1, text };
     const { shape, metres, byOutline } = filtered.inputs;
     if ((byOutline === undefined) !== (measure['byOutline'] === undefined)) return undefined;

@@ -23,25 +23,29 @@ import { angle, earthRadius, type Vector } from './vector.ts';
  * - `metres`: the maximum distance.
  * - `byOutline`: measure distances between the nearest points of shapes, instead of between their centroids.
  * - `withNull`: also yield the records that have no location.
+ * - `nullsLast`: with `nearest`, yield those records last instead of first.
  *
  * The result may include false positives, which the query's filters remove. If the requested location is
  * invalid, every record is yielded.
  */
 export async function* geoScan(
-  { nearest, shape, metres, byOutline, withNull }: Readonly<Record<string, Value>>,
+  { nearest, shape, metres, byOutline, withNull, nullsLast }: Readonly<Record<string, Value>>,
   source: IndexSource,
 ): Records {
   const place = await source.compute((meter) => tryShapeInSteps(nearest ?? shape ?? null, meter));
   const bound = typeof metres === 'number' ? metres : undefined;
   if (place === undefined || (nearest === undefined && metres !== undefined && bound === undefined))
     return yield* source.all();
-  if (withNull === true || nearest !== undefined) yield* withoutLocation(source);
+  if (withNull === true || (nearest !== undefined && nullsLast !== true))
+    yield* withoutLocation(source);
   // If all locations are points, the nearest points are the centroids. The centroid search is then
   // preferred, because it reads fewer entries.
   const byCentroid = byOutline !== true || (place.type === 'Point' && !(await hasShapes(source)));
   if (nearest !== undefined) {
     const end = Math.min(halfWayRound, bound ?? halfWayRound);
-    return yield* (byCentroid ? byNearestCentroid : byNearestOutline)(place, end, source);
+    yield* (byCentroid ? byNearestCentroid : byNearestOutline)(place, end, source);
+    if (nullsLast === true) yield* withoutLocation(source);
+    return;
   }
   if (bound === undefined || !byCentroid)
     return yield* recordsOf(entriesTouching(place, bound ?? 0, source), source);

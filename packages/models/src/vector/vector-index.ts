@@ -14,7 +14,7 @@ const ivfSettings = ['nLists', 'defaultNProbe', 'trainingIterations', 'factory']
 
 /**
  * An index of the vectors in one attribute, all of one dimension, by one metric. Entities without the attribute are
- * left out.
+ * left out, and so are zero vectors if the metric is cosine.
  */
 export const vectorIndex: IndexKind = {
   type: 'vector',

@@ -3,7 +3,7 @@ import type { IndexInfo } from '@themisdb/catalog';
 import type { SearchRequest, StoredRecord } from '@themisdb/storage';
 import { metricOf } from './metric.ts';
 import { searchOptionsOf } from './search-options.ts';
-import { targetOf } from './vector-value.ts';
+import { isMeasurable, targetOf } from './vector-value.ts';
 
 /** The size of the first batch of hits if the query has no limit. */
 const wantedDefault = 100;
@@ -56,6 +56,6 @@ export function indexedVectorOf(
 ): readonly number[] | undefined {
   const value = record.read(index.paths[0]!);
   if (!isArray(value) || value.length !== index.params['dimension']) return undefined;
-  if (value.every((each) => typeof each === 'number')) return value;
-  return value.every(isNumber) ? value.map(Number) : undefined;
+  if (!value.every(isNumber) || !isMeasurable(value, index)) return undefined;
+  return value.every((each) => typeof each === 'number') ? value : value.map(Number);
 }

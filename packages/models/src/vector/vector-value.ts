@@ -46,19 +46,24 @@ export function vectorIn(value: Value, index: IndexInfo): readonly number[] | un
 
 /** Validates a query vector against the index. @throws INVALID_VECTOR */
 export function targetOf(value: Value, index: IndexInfo): readonly number[] {
-  return checked(value, index, 'the vector to search for');
+  const what = 'the vector to search for';
+  const vector = checked(value, index, what);
+  if (isMeasurable(vector, index)) return vector;
+  throw invalid(`${what} is zero, so it has no direction that cosine could compare`);
 }
 
 function checked(value: Value, index: IndexInfo, what: string): readonly number[] {
   const vector = mustVector(value, what);
   mustHaveDimension(vector, Number(index.params['dimension']), what);
-  if (index.params['metric'] === 'cosine') mustHaveLength(vector, what);
   return vector;
 }
 
-function mustHaveLength(vector: readonly number[], what: string): void {
-  if (vector.every((each) => each * each === 0))
-    throw invalid(`${what} is zero, so it has no direction that cosine could compare`);
+/** Whether a vector has distances by an index's metric. Null has none, and a zero vector has no cosine. */
+export function isMeasurable(vector: Value, { params }: IndexInfo): boolean {
+  return (
+    isArray(vector) &&
+    (params['metric'] !== 'cosine' || vector.some((each) => Number(each) ** 2 > 0))
+  );
 }
 
 function mustHaveDimension(vector: readonly number[], wanted: number, what: string): void {

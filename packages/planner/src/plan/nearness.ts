@@ -1,5 +1,5 @@
-import type { Metric } from '@themisdb/models';
-import { nearnessMetrics } from '@themisdb/expression';
+import { metrics, type Metric } from '@themisdb/models';
+import { nearnessMetrics, operandsOf } from '@themisdb/expression';
 import type { Expression, FunctionCall } from './expression.ts';
 import { asAccess } from './attribute-access.ts';
 import type { Pipeline, PlanNode } from './node.ts';
@@ -7,7 +7,6 @@ import { resolveVariable } from './rewrite.ts';
 
 /** A call of `APPROX_NEAR_COSINE` or a similar vector function. */
 export interface VectorDistanceCall {
-  readonly call: FunctionCall;
   readonly metric: Metric;
   /** The stored vector. `target` is the query vector. */
   readonly stored: Expression;
@@ -19,7 +18,31 @@ export function vectorDistanceCallOf(node: Expression): VectorDistanceCall | und
   const metric = node.type === 'FunctionCall' ? nearnessMetrics.get(node.name) : undefined;
   if (node.type !== 'FunctionCall' || metric === undefined) return undefined;
   const [stored, target, options] = node.arguments;
-  return { call: node, metric, stored: stored!, target: target!, options };
+  return { metric, stored: stored!, target: target!, options };
+}
+
+/** The value whose sort key in SQL an expression is. `nodes` has the LET that may compute it. */
+export function sortedValueOf(key: Expression, nodes: Pipeline): Expression {
+  return resolveVariable(operandsOf(key, 'sortKey ')[0] ?? key, nodes);
+}
+
+const sqlOperators: Readonly<Record<Metric['name'], string>> = {
+  cosine: '<=>',
+  l2: '<->',
+  innerProduct: '<#>',
+};
+
+/** Recognizes an operator of pgvector, one of whose operands is a column of `row`. */
+export function sqlDistanceOf(node: Expression, row: string): VectorDistanceCall | undefined {
+  for (const metric of metrics) {
+    const operands = operandsOf(node, `call ["${sqlOperators[metric.name]}(vector, vector)`);
+    for (const [i, operand] of operands.entries()) {
+      const [stored] = operandsOf(operand, 'load ');
+      if (stored !== undefined && asAccess(stored)?.variable === row)
+        return { metric, stored, target: operands[1 - i]!, options: undefined };
+    }
+  }
+  return undefined;
 }
 
 /** Normalizes the argument order. As in ArangoDB, a query may pass the stored vector first or second. */
@@ -40,7 +63,7 @@ export function filterMissingVectors(pipeline: Pipeline, id: () => number): Pipe
     const key = node.type === 'sort' ? node.keys[0]?.expression : undefined;
     const nearness = key && vectorDistanceCallOf(resolveVariable(key, pipeline.slice(0, i)));
     if (nearness === undefined) return [node];
-    const { span } = nearness.call;
+    const { span } = key!;
     const condition: Expression = {
       type: 'Binary',
       span,

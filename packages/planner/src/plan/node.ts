@@ -213,6 +213,8 @@ export interface SearchAccess {
   readonly score?: string | undefined;
   /** Whether the non-matching rows follow the hits. This is needed if the query sorts by score without filtering. */
   readonly rest?: boolean;
+  /** Whether the query may be a null or zero vector. All rows then tie, and the collection is scanned. */
+  readonly acceptsAnyTarget?: boolean;
   /** The estimated number of hits, if known. */
   readonly rows?: number | undefined;
   /** The filters that the index can evaluate (`SearchRequest.where`). */

@@ -11,7 +11,7 @@ import {
   type CollectionInfo,
   type ColumnSpec,
 } from '@themisdb/catalog';
-import { domainOf, sqlColumnType, vectorIndex } from '@themisdb/models';
+import { domainOf, sqlColumnType } from '@themisdb/models';
 import {
   columnStorage,
   documentStorage,
@@ -207,17 +207,7 @@ export function tableOver(
     get(): Typed {
       const origin = { tableOid: schema.oidOf(collection), columnNumber: i + 1 };
       const attribute = member(row, column.attribute);
-      const vector =
-        column.type === types.vector
-          ? { attribute, metrics: metricsOf(collection, column.attribute) }
-          : undefined;
-      if (column.rest === undefined)
-        return {
-          ...readAttribute(column, attribute),
-          origin,
-          vector,
-          hasGeoIndex: hasGeoIndex(collection, column.attribute),
-        };
+      if (column.rest === undefined) return { ...readAttribute(column, attribute), origin };
       return typed(form(column.rest, [row]), column.type, [], {
         isNullable: false,
         origin,
@@ -252,8 +242,7 @@ export function tableOver(
   const primaryKey = key.map((each) => described.findIndex((column) => column.attribute === each));
   const attributes = new Map<string, Column>();
   const attribute = (own: string): Column => {
-    const get = (): Typed =>
-      typed(member(row, own), untyped, [], { hasGeoIndex: hasGeoIndex(collection, own) });
+    const get = (): Typed => typed(member(row, own), untyped);
     if (!attributes.has(own)) attributes.set(own, { name: own, get });
     return attributes.get(own)!;
   };
@@ -279,10 +268,6 @@ export function hasAttributes({ columns, schema }: CollectionInfo): boolean {
   return columns === undefined && schema?.rule['additionalProperties'] !== false;
 }
 
-function hasGeoIndex({ indexes }: CollectionInfo, field: string): boolean {
-  return indexes.some(({ type, fields }) => type === 'geo' && fields.join() === field);
-}
-
 function rowIdCall(name: string, tableOid: number, value: Typed, { functions }: SqlSchema): Typed {
   const { id, resultType } = resolveFunction(name, [types.oid, value.type], functions);
   const call = aqlCall(
@@ -303,12 +288,6 @@ export function keyOfRow(ctid: Typed, tableOid: number, schema: SqlSchema): Type
   return ctid.row?.tableOid === tableOid
     ? typed(ctid.row.key, types.text, [], { isNullable: ctid.isNullable })
     : rowIdCall('row_key', tableOid, ctid, schema);
-}
-
-function metricsOf({ indexes }: CollectionInfo, field: string): string[] {
-  return indexes
-    .filter(({ type, fields }) => type === vectorIndex.type && fields[0] === field)
-    .map(({ params }) => params['metric'] as string);
 }
 
 export type RelationName = Pick<pg.RangeVar, 'catalogname' | 'schemaname' | 'relname' | 'location'>;

@@ -1,6 +1,7 @@
 /** The aggregate functions (manual, section 9.21), except those of JSON. */
 import { compareValues, type Numeric, type Value } from '@themisdb/base';
 import type { Accumulator } from '../contract.ts';
+import { sqlError } from '../errors.ts';
 import { total, type Library } from '../routines/definition.ts';
 import type { List } from '../types/containers.ts';
 import {
@@ -35,6 +36,12 @@ function addFloats(a: Float, b: Float): Float {
   return toFloat(checkedFloat(Number(a) + Number(b), Number(a), Number(b)));
 }
 
+function addVectors(a: readonly Float[], b: readonly Float[]): readonly Float[] {
+  if (a.length !== b.length)
+    throw sqlError('22000', `different vector dimensions ${a.length} and ${b.length}`);
+  return a.map((x, i) => addFloats(x, b[i]!));
+}
+
 function defineSums(library: Library): void {
   for (const type of ['int2', 'int4']) reduce(library, `sum(${type}) → int8`, { combine: addInt8 });
   for (const type of ['int8', 'numeric'])
@@ -49,6 +56,12 @@ function defineSums(library: Library): void {
     reduce(library, `avg(${type}) → float8`, {
       combine: addFloats,
       finish: (sum, count) => toFloat(Number(sum) / count),
+    });
+  for (const name of ['sum', 'avg'])
+    reduce(library, `${name}(vector) → vector`, {
+      combine: addVectors,
+      finish: (sums, count) =>
+        sums.map((sum) => toFloat4(Number(sum) / (name === 'avg' ? count : 1))),
     });
   reduce(library, 'sum(interval) → interval', { combine: addIntervals });
   // The sum of the times can exceed the range of an interval.

@@ -1,7 +1,8 @@
 import type { IndexPlan, IndexScope } from '@themisdb/models';
 import type { IndexInfo } from '@themisdb/catalog';
-import { isMovable } from '@themisdb/expression';
+import { isMovable, operandsOf } from '@themisdb/expression';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
+import { sortedValueOf } from '../../plan/nearness.ts';
 import { show } from '../../plan/show.ts';
 import { costs } from '../cost-factors.ts';
 import { estimateAccess } from '../cost.ts';
@@ -31,8 +32,9 @@ export function kindPaths(request: PathRequest): AccessPath[] {
       .flatMap((filter) => planner.forFilter?.(filter, scope) ?? [])
       .sort((a, b) => a.share - b.share);
     const key = order?.limit && order.keys[0];
+    const search = key && operandsOf(sortedValueOf(key.expression, request.later), 'searched')[1];
     const ordered =
-      key?.isNullLargest === false ? planner.forSort?.(key, scope, filtered) : undefined;
+      key && planner.forSort?.({ ...key, expression: search ?? key.expression }, scope, filtered);
     return [
       ...pathOf(filtered, 0, [name]),
       ...pathOf(ordered, 1, [...(filtered ? [name] : []), `${name}-for-sort`]),

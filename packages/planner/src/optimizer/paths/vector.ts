@@ -3,7 +3,12 @@ import { vectorIndex } from '@themisdb/models';
 import { literalValue } from '@themisdb/expression';
 import type { Expression, Property } from '../../plan/expression.ts';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
-import { vectorDistanceCallOf, type VectorDistanceCall } from '../../plan/nearness.ts';
+import {
+  sortedValueOf,
+  sqlDistanceOf,
+  vectorDistanceCallOf,
+  type VectorDistanceCall,
+} from '../../plan/nearness.ts';
 import type { Pipeline, PlanNode, ScanNode, SearchAccess } from '../../plan/node.ts';
 import { resolveVariable } from '../../plan/rewrite.ts';
 import { list, literal } from '../../plan/search/search-term.ts';
@@ -15,35 +20,48 @@ import { cheapest, isKnown, type AccessPath, type PathRequest } from './access-p
 /**
  * Serves `SORT APPROX_NEAR_COSINE(d.f, @q) DESC LIMIT n` with a search of a vector index, which delivers rows in the
  * order of their distance for as long as later nodes ask for more. Another index can restrict it to the rows that it finds.
+ * SQL's `ORDER BY f <=> $1 LIMIT n` is served too. As in pgvector, the search leaves out the rows that have no distance.
  */
 export function vectorPaths(request: PathRequest, found: readonly AccessPath[]): AccessPath[] {
   const { scan, order, context } = request;
-  const [key, ...others] = order?.limit === undefined ? [] : order.keys;
-  const nearness = key && vectorDistanceCallOf(key.expression);
-  if (nearness === undefined || others.length > 0 || !context.indexesReadable) return [];
+  const key = order?.limit && order.keys[0];
+  if (key === undefined || !context.indexesReadable) return [];
+  const inSql = key.isNullLargest
+    ? sqlDistanceOf(sortedValueOf(key.expression, request.later), scan.variable)
+    : undefined;
+  const nearness = inSql ?? vectorDistanceCallOf(key.expression);
+  if (nearness === undefined) return [];
+  const isSql = inSql !== undefined;
   const access =
-    key!.descending === nearness.metric.isSimilarity ? nearestAccess(scan, nearness) : undefined;
+    key.descending === (!isSql && nearness.metric.isSimilarity)
+      ? nearestAccess(scan, nearness)
+      : undefined;
   if (access === undefined || !isKnown(access.query, request)) return [];
   const count = context.estimator.count(scan);
   const other = cheapest(found.filter(({ sorted }) => sorted === 0));
   const rows = other?.rows ?? count;
-  if (other !== undefined && (other.access.type !== 'index' || (rows < rowsMin && count > rowsMin)))
-    return [];
+  const isFew = rows < rowsMin && (isSql || count > rowsMin);
+  if (other !== undefined && (other.access.type !== 'index' || isFew)) return [];
   const within =
     other?.access.type === 'index' && other.totalCost < Math.max(count, costs.scanMin)
       ? { access: other.access, isNarrow: rows < Math.min(count * narrowShare, narrowRowsMax) }
       : undefined;
   return [
     {
-      access: { ...access, wanted: order!.limit, within, where: comparisonsOf(request) },
+      access: {
+        ...access,
+        wanted: order!.limit,
+        within,
+        where: comparisonsOf(request),
+        acceptsAnyTarget: isSql,
+      },
       covered: [],
       sorted: 1,
       rows,
       startupCost: Math.min(rows, costs.search),
       totalCost: Math.min(rows, costs.search) + rows * costs.rankedHit,
       uses: [...(within ? other!.uses : []), 'use-vector-index'],
-      adapt: (nodes) =>
-        nodes.filter((node) => !isMissingVectorFilter(node, key!.expression, nodes)),
+      adapt: (nodes) => nodes.filter((node) => !isMissingVectorFilter(node, key.expression, nodes)),
     },
   ];
 }

@@ -20,12 +20,10 @@ import { keyOfRow } from '../collection-table.ts';
 import { shared, type BindContext, type Site } from '../context.ts';
 import { bindMatch, bindSimilarity } from './text-search.ts';
 import {
-  aqlCall,
   arrayOf,
   binary,
   connective,
   constant,
-  dependence,
   form,
   isNull,
   joined,
@@ -288,29 +286,8 @@ export function applyOperator(
     name === '||' &&
     operands.every(({ type }) => /[SNB]/.test(type.category) && !type.name.startsWith('reg'));
   const volatility = isFixed ? 'immutable' : routine.volatility;
-  const result = invoke(
-    { ...routine, volatility, keepsValues: /^[-+*/%]$/.test(name) },
-    operands,
-    context,
-  );
-  const [metric, nearest] = vectorSearches[name] ?? [];
-  const [stored, target] = first.vector === undefined ? [second, first] : [first, second];
-  if (
-    stored?.vector?.metrics.includes(metric!) === true &&
-    target!.dependence < dependence.volatile
-  ) {
-    const expression = aqlCall(nearest!, stored.vector.attribute, target!.expression);
-    return { ...result, nearest: { expression, descending: metric !== 'l2' } };
-  }
-  return result;
+  return invoke({ ...routine, volatility, keepsValues: /^[-+*/%]$/.test(name) }, operands, context);
 }
-
-/** The metric and the function of AQL for each distance operator of pgvector. */
-const vectorSearches: Readonly<Record<string, readonly [string, string]>> = {
-  '<=>': ['cosine', 'APPROX_NEAR_COSINE'],
-  '<->': ['l2', 'APPROX_NEAR_L2'],
-  '<#>': ['innerProduct', 'APPROX_NEAR_INNER_PRODUCT'],
-};
 
 /** Compares two row constructors, field by field. */
 export function compareRows(

@@ -1,5 +1,6 @@
 // The measurements and predicates of PostGIS. They become calls of AQL's functions, which a geo index can serve.
 
+import { earthRadius } from '@themisdb/models';
 import {
   isSpatial,
   resolveFunction,
@@ -16,7 +17,6 @@ import {
   aqlCall,
   binary,
   constant,
-  dependence,
   form,
   isNull,
   joined,
@@ -38,6 +38,25 @@ const pair = [geography, geography];
 /** A distance on the spheroid differs from that on the sphere by less than this factor. */
 const spheroidFactor = 1.006;
 
+/** The radius of PostGIS's sphere, divided by that of AQL's. */
+const sphereScale = 6_371_008.771_415_06 / earthRadius;
+
+/** Calls a function of AQL that measures a length or, with two dimensions, an area. */
+function measured(
+  name: string,
+  dimensions: 1 | 2,
+  shapes: readonly Expression[],
+  ellipsoid: Expression,
+): Expression {
+  const isSphere = binary('==', ellipsoid, literal('sphere'));
+  const scale = form('case', [isSphere, literal(sphereScale ** dimensions), literal(1)]);
+  return form('scaled', [aqlCall(name, ...shapes, ellipsoid), scale]);
+}
+
+function distance(a: Expression, b: Expression, ellipsoid = literal('sphere')): Expression {
+  return measured('ST_DISTANCE', 1, [a, b], ellipsoid);
+}
+
 function direct(name: string, parameters: readonly SqlType[], result: SqlType): SpatialFunction {
   return { parameters, result, build: (...operands) => aqlCall(name.toUpperCase(), ...operands) };
 }
@@ -47,9 +66,17 @@ const functions = new Map<string, SpatialFunction>([
     (name) => [name, direct(name, pair, bool)] as const,
   ),
   ['st_makeenvelope', direct('st_makeenvelope', [float8, float8, float8, float8], types.geometry)],
-  ['st_distancesphere', direct('st_distance', pair, float8)],
-  ['st_distance', { ...direct('st_distance', pair, float8), measures: true }],
-  ['st_area', { ...direct('st_area', [geography], float8), measures: true }],
+  ['st_distancesphere', { parameters: pair, result: float8, build: distance }],
+  ['st_distance', { parameters: pair, result: float8, build: distance, measures: true }],
+  [
+    'st_area',
+    {
+      parameters: [geography],
+      result: float8,
+      build: (shape, ellipsoid) => measured('ST_AREA', 2, [shape], ellipsoid),
+      measures: true,
+    },
+  ],
   [
     'st_dwithin',
     {
@@ -60,7 +87,7 @@ const functions = new Map<string, SpatialFunction>([
         binary(
           '&&',
           aqlCall('ST_DWITHIN', a, b, binary('*', metres, literal(spheroidFactor))),
-          binary('<=', aqlCall('ST_DISTANCE', a, b, ellipsoid), metres),
+          binary('<=', distance(a, b, ellipsoid), metres),
         ),
     },
   ],
@@ -145,13 +172,6 @@ export function bindNearness(
     each.type === untyped ? each : coerce(each, geography, context),
   ) as [Typed, Typed];
   const result = bindSpatialCall('st_distancesphere', [a, b], context)!;
-  if (
-    !(a.hasGeoIndex === true || b.hasGeoIndex === true) ||
-    result.dependence === dependence.volatile
-  )
-    return result;
-  return {
-    ...result,
-    nearest: { expression: aqlCall('ST_DISTANCE', a.expression, b.expression), descending: false },
-  };
+  const search = aqlCall('ST_DISTANCE', a.expression, b.expression);
+  return { ...result, expression: form('searched', [result.expression, search]) };
 }

@@ -37,13 +37,6 @@ export interface Typed {
   readonly textOf?: Expression | undefined;
   /** For a value that is either an attribute or null: that attribute, on which a condition can use an index. */
   readonly unfiltered?: Expression | undefined;
-  /** Whether a geo index has the value. */
-  readonly hasGeoIndex?: boolean | undefined;
-  /** For a vector column: its attribute, and the metrics of its vector indexes. */
-  readonly vector?:
-    { readonly attribute: Expression; readonly metrics: readonly string[] } | undefined;
-  /** For a distance that a vector index can serve: the equivalent sort key of AQL. */
-  readonly nearest?: { readonly expression: Expression; readonly descending: boolean } | undefined;
   /** For a text whose collation is not the default. */
   readonly collation?: Collation | undefined;
   /** For `ctid`: the oid of the table, and the `_key` of the row. */

@@ -31,7 +31,6 @@ import {
   binary,
   constant,
   dependence,
-  isNull,
   form,
   literal,
   type Typed,
@@ -356,18 +355,10 @@ function finish(
   const expansion = sets.nodes.length > 0 ? [...late.splice(0), ...sets.nodes] : [];
   if (hasSetKey || order.length === 0 || distinctOn.length === 0)
     nodes.push(...expansion.splice(0));
-  // As with pgvector, a search in the index is approximate, and leaves out the rows without a vector.
-  const isSearch =
-    order.length === 1 &&
-    order[0]!.item.sortby_dir !== 'SORTBY_DESC' &&
-    select.limitCount !== undefined &&
-    select.distinctClause === undefined;
-  const nearest = isSearch ? values[order[0]!.at]!.nearest : undefined;
-  if (nearest !== undefined) nodes.push(context.filter(isNull(nearest.expression, false)));
+  // A key that repeats the order of a window stays as it is, so that its sort is found to be redundant.
+  const sizeMax = hasWindowCall(select.targetList) ? Infinity : 3;
   values = values.map((value, at) =>
-    nearest === undefined &&
-    isKey(at) &&
-    (value.dependence === dependence.volatile || value.size > 3)
+    isKey(at) && (value.dependence === dependence.volatile || value.size > sizeMax)
       ? context.let(value, nodes)
       : value,
   );
@@ -376,7 +367,7 @@ function finish(
     values = values.map((value) => collector.groupBy(value));
     nodes.push(collector.node());
   }
-  const keys = nearest ? [nearest] : orderKeys(order, distinctOn, values, context);
+  const keys = orderKeys(order, distinctOn, values, context);
   if (keys.length > 0) nodes.push({ type: 'sort', id: context.id(), keys, top: undefined });
   if (distinctOn.length > 0) {
     const partition = distinctOn.map((at) => ownKey(values[at]!, 'equality', context).expression);

@@ -7,13 +7,12 @@ import { coerce, mustBe, resolved, tryCoerce, unified } from '../expressions/coe
 import { bind, shared, type BindContext, type Site } from '../context.ts';
 import { bindAggregate, fingerprint, sortKeysOf, type BoundAggregate } from './grouping.ts';
 import { applyOperator, compare, ownKey, sortKey } from '../expressions/operators.ts';
-import { namesOf, nodeAs, nodesAs, unqualified } from '../tree.ts';
+import { nodesAs, unqualified } from '../tree.ts';
 import {
   arrayOf,
   connective,
   constant,
   form,
-  isNull,
   literal,
   not,
   typed,
@@ -90,9 +89,6 @@ const wholeFrame: Frame = {
 /** Returns the function that binds the window calls of one query. */
 export function windowBinder({
   windowClause: clause,
-  sortClause,
-  limitCount,
-  targetList,
 }: pg.SelectStmt): (call: pg.FuncCall, site: Site) => Typed {
   const named = new Map<string, pg.WindowDef>();
   for (const definition of nodesAs(clause, 'WindowDef')) {
@@ -102,24 +98,6 @@ export function windowBinder({
       });
     named.set(definition.name!, inherited(definition, named));
   }
-  /** Whether the query is sorted as the window is, or by the window function. */
-  const isSortedBy = (
-    { orderClause }: pg.WindowDef,
-    call: pg.FuncCall,
-    scope: Site['scope'],
-  ): boolean => {
-    const [item, ...more] = nodesAs(sortClause, 'SortBy');
-    if (item === undefined) return true;
-    const alias = namesOf(nodeAs(item.node, 'ColumnRef')?.fields).join();
-    const key =
-      nodesAs(targetList, 'ResTarget').find(({ name }) => name === alias)?.val ?? item.node;
-    const same = [{ FuncCall: call }, nodesAs(orderClause, 'SortBy')[0]!.node];
-    return (
-      more.length === 0 &&
-      item.sortby_dir !== 'SORTBY_DESC' &&
-      same.some((each) => fingerprint(each, scope) === fingerprint(key, scope))
-    );
-  };
   let last: { readonly print: string; readonly analytic: Analytic } | undefined;
   return (call, outer) => {
     const { context, scope } = outer;
@@ -139,31 +117,11 @@ export function windowBinder({
     const partition = (over.partitionClause ?? []).map(
       (node) => ownKey(value(node), 'equality', context).expression,
     );
-    // Ranking the nearest rows, as a hybrid search does, takes them from the same search of the index as ORDER BY.
-    const isSearch =
-      limitCount !== undefined &&
-      partition.length === 0 &&
-      over.orderClause?.length === 1 &&
-      /^(row_number|rank|dense_rank)$/.test(unqualified(call.funcname, call.location)) &&
-      !(over.frameOptions! & bits.isExplicit);
-    const items = nodesAs(over.orderClause, 'SortBy').map((item) => {
-      const key = resolved(bind(item.node!, site), context);
-      const isNearest =
-        isSearch &&
-        item.sortby_dir !== 'SORTBY_DESC' &&
-        key.nearest !== undefined &&
-        isSortedBy(over, call, scope);
-      return {
-        item,
-        value: isNearest ? key : shared(key, site),
-        nearest: isNearest ? key.nearest : undefined,
-      };
-    });
-    const order = items.flatMap(
-      (each) => each.nearest ?? sortKeysOf(each.value, each.item, context),
-    );
-    if (items[0]?.nearest !== undefined)
-      nodes.push(context.filter(isNull(items[0].nearest.expression, false)));
+    const items = nodesAs(over.orderClause, 'SortBy').map((item) => ({
+      item,
+      value: value(item.node!),
+    }));
+    const order = items.flatMap((each) => sortKeysOf(each.value, each.item, context));
     const { name, argument, type, collation } = bindWindowFunction(call, site);
     const print = fingerprint([over.partitionClause, over.orderClause], scope);
     // The previous node can take this function too, unless its inputs needed nodes of their own.

@@ -229,6 +229,7 @@ function sourceOf(
       query: lowering.compile(access.query),
       wanted: lowering.maybe(access.wanted),
       where: lowering.maybe(access.where),
+      acceptsAnyTarget: access.acceptsAnyTarget === true,
       rest: access.rest === true,
       within: access.within && {
         entries: entryScan(indexParts(node, access.within.access, lowering)),

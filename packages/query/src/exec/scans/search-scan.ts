@@ -1,4 +1,5 @@
 import type { Value } from '@themisdb/base';
+import { isMeasurable } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { IndexEntry, SearchHit, SearchRequest, StoredRecord } from '@themisdb/storage';
@@ -14,6 +15,8 @@ export interface SearchScanDeps {
   readonly where: Evaluate | undefined;
   /** Whether the records that do not match the search are also returned, after all hits. */
   readonly rest: boolean;
+  /** See `SearchAccess`. */
+  readonly acceptsAnyTarget: boolean;
   /**
    * A scan of another index that finds every row that can pass the filters. If the filters reject too
    * many hits, the search is repeated on only those rows (see `SearchLimits`).
@@ -27,7 +30,7 @@ const hitsMin = 50;
 
 /** Streams records from a search index, best first, until the filters and the following LIMIT are satisfied. */
 export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
-  const { collection, query, wanted, where, rest, within } = deps;
+  const { collection, index, query, wanted, where, rest, within } = deps;
   return {
     isEager: true,
     async *open(outer, run, _limit, ringRanges) {
@@ -40,6 +43,12 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
           where: where?.(outer, context) as SearchRequest['where'],
         };
       });
+      if (deps.acceptsAnyTarget && !isMeasurable(request.query, index)) {
+        // The distance from a zero vector is NaN, which does not tie with null.
+        const ties = (record: StoredRecord): boolean =>
+          request.query === null || record.read(index.paths[0]!) !== null;
+        return yield* unranked(collection, ties, request, run);
+      }
       const seen = new Set<Uuid>();
       const isKept = rest || within !== undefined;
       let isNarrow = within?.isNarrow === true;
@@ -60,13 +69,21 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
         );
         yield* searchHits(deps, { ...request, among }, run);
       }
-      if (!rest) return;
-      for await (const records of run.transaction.scan(collection, { ringRanges })) {
-        run.counters.scannedFull += records.length;
-        yield records.filter(({ uuid }) => !seen.has(uuid)).map((record) => ({ record, score: 0 }));
-      }
+      if (rest) yield* unranked(collection, ({ uuid }) => !seen.has(uuid), request, run);
     },
   };
+}
+
+async function* unranked(
+  collection: CollectionInfo,
+  isWanted: (record: StoredRecord) => boolean,
+  { ringRanges }: SearchRequest,
+  run: Run,
+): AsyncGenerator<readonly SearchHit[], void> {
+  for await (const records of run.transaction.scan(collection, { ringRanges })) {
+    run.counters.scannedFull += records.length;
+    yield records.filter(isWanted).map((record) => ({ record, score: 0 }));
+  }
 }
 
 /** Creates a reader for search hits. `register` receives the score, if the query uses it. */

@@ -157,7 +157,7 @@ public enum ErrorCode {
 
   /**
    * A vector must be an array of finite numbers whose length is the dimension of the index.
-   * With the cosine metric, it must not be all zeros.
+   * With the cosine metric, a query vector must not be all zeros.
    */
   INVALID_VECTOR(ErrorKind.INVALID, false),
 

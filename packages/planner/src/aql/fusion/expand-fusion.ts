@@ -26,6 +26,8 @@ import { rankingOf, type NamedLoop } from './ranking.ts';
  *     LET ranking2 = (…)
  *     FOR fused IN fuse(options, ranking1, ranking2)
  *       FOR d IN c FILTER d._id == fused.id … LET score = fused.score LIMIT n
+ *
+ * A COLLECT may take the place of the SORT.
  */
 export function expandFusion(clauses: readonly Clause[], context: BindContext): readonly Clause[] {
   const fusion = findFusion(clauses, context);
@@ -33,7 +35,8 @@ export function expandFusion(clauses: readonly Clause[], context: BindContext): 
   const { before, loop, between, named, limit, after, fuse } = fusion;
   const { span } = fuse;
   const options = readOptions(fuse, context);
-  const depth = literalOr(options.depth, limit);
+  const depth =
+    options.depth === undefined ? limit && depthFor(limit) : literal(options.depth, span);
   const rest = withSemiJoin(
     between.filter((clause) => clause !== named),
     fuse,
@@ -73,7 +76,6 @@ export function expandFusion(clauses: readonly Clause[], context: BindContext): 
     ...between.map((clause) => (clause === named ? { ...named, value: score } : clause)),
     // The optimizer may reorder a join.
     ...(between.some(isLoop) ? [byScore] : []),
-    limit,
     ...after,
   ] satisfies readonly Clause[];
 
@@ -94,22 +96,49 @@ interface Fusion {
   readonly between: readonly Clause[];
   /** The LET that names the score, if there is one. */
   readonly named: Let | undefined;
-  readonly limit: Limit;
+  /** The first LIMIT in `after`. */
+  readonly limit: Limit | undefined;
   readonly after: readonly Clause[];
   readonly fuse: FunctionCall;
 }
 
-function findFusion(clauses: readonly Clause[], context: BindContext): Fusion | undefined {
+/** A call of FUSE, and the position of the first clause that needs the fused ranking. */
+type Use = Pick<Fusion, 'fuse' | 'named' | 'after'> & { readonly at: number };
+
+function sortedUse(clauses: readonly Clause[], context: BindContext): Use | undefined {
   const at = clauses.findIndex((clause) => clause.type === 'Sort');
   const sort = clauses[at];
   if (sort?.type !== 'Sort') return undefined;
-  const key = sort.keys[0]!;
-  const { expression } = key;
+  const { expression, direction } = sort.keys[0]!;
   const named = clauses
     .slice(0, at)
     .find((clause): clause is Let => clause.type === 'Let' && isNamed(expression, clause));
   const fuse = named?.value ?? expression;
   if (!isFuse(fuse)) return undefined;
+  const after = clauses.slice(at + 1);
+  if (sort.keys.length > 1 || direction !== 'DESC' || after[0]?.type !== 'Limit')
+    throw misplacedFuse(fuse, context);
+  return { fuse, named, at, after };
+}
+
+function groupedUse(clauses: readonly Clause[]): Use | undefined {
+  const end = clauses.findIndex(({ type }) => type === 'Collect' || type === 'Sort');
+  if (clauses[end]?.type !== 'Collect') return undefined;
+  const named = clauses
+    .slice(0, end)
+    .find((clause): clause is Let => clause.type === 'Let' && isFuse(clause.value));
+  if (named === undefined) return undefined;
+  const start = clauses.indexOf(named);
+  const at = clauses.findIndex(
+    (clause, i) => i === end || (i > start && dependsOn(clause, [named])),
+  );
+  return { fuse: named.value as FunctionCall, named, at, after: clauses.slice(at) };
+}
+
+function findFusion(clauses: readonly Clause[], context: BindContext): Fusion | undefined {
+  const use = groupedUse(clauses) ?? sortedUse(clauses, context);
+  if (use === undefined) return undefined;
+  const { fuse, named, at, after } = use;
   const first = clauses.findIndex(({ type }) => type !== 'Let');
   const body = clauses.slice(first, at);
   const used = namesIn(fuse, 'Reference');
@@ -120,15 +149,13 @@ function findFusion(clauses: readonly Clause[], context: BindContext): Fusion | 
   // The ranked loop becomes the outermost one.
   if (loop !== undefined && dependsOn(loop, body.slice(0, body.indexOf(loop))))
     throw misplacedFuse(fuse, context);
-  const limit = clauses[at + 1];
+  const limit = after.find((clause) => clause.type === 'Limit');
   const isPlain = between.every(
     (clause) => clause.type === 'Filter' || clause.type === 'Let' || isLoop(clause),
   );
-  const isFirst = sort.keys.length === 1 && key.direction === 'DESC';
-  if (loop?.type !== 'For' || !isNamedLoop(loop) || !isPlain || !isFirst || limit?.type !== 'Limit')
-    throw misplacedFuse(fuse, context);
+  if (loop?.type !== 'For' || !isNamedLoop(loop) || !isPlain) throw misplacedFuse(fuse, context);
   const before = clauses.slice(0, first);
-  return { before, loop, between, named, limit, after: clauses.slice(at + 2), fuse };
+  return { before, loop, between, named, limit, after, fuse };
 }
 
 function isLoop({ type }: Clause): boolean {
@@ -242,10 +269,9 @@ function isPositive(value: Value): value is Numeric {
 
 const depthMin = 100;
 
-/** The number of candidates per ranking. Defaults to ten times the requested rows, and at least 100. */
-function literalOr(depth: number | undefined, { offset, count }: Limit): Expression {
+/** The default number of candidates per ranking: ten times the requested rows, and at least 100. */
+function depthFor({ offset, count }: Limit): Expression {
   const { span } = count;
-  if (depth !== undefined) return literal(depth, span);
   const wanted: Expression =
     offset === undefined
       ? count

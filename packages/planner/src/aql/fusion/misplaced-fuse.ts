@@ -6,6 +6,6 @@ export function misplacedFuse({ span }: FunctionCall, context: BindContext): Err
   return context.error(
     'AQL_INVALID_ARGUMENT',
     span,
-    'FUSE() ranks the rows of one FOR, and must be used in a SORT with LIMIT: FOR d IN collection LET score = FUSE(…, …) SORT score DESC LIMIT 10.',
+    'FUSE() ranks the rows of one FOR, and must be used in a COLLECT, or in a SORT with LIMIT: FOR d IN collection LET score = FUSE(…, …) SORT score DESC LIMIT 10.',
   );
 }

@@ -28,7 +28,7 @@ export function rankingOf(
   parts: {
     readonly loop: NamedLoop;
     readonly between: readonly Clause[];
-    readonly depth: Expression;
+    readonly depth: Expression | undefined;
   },
 ): Subquery {
   const { span } = node;
@@ -71,7 +71,9 @@ export function rankingOf(
           { type: 'SortKey', span, expression: value, direction: isDistance ? 'ASC' : 'DESC' },
         ],
       },
-      { type: 'Limit', span, offset: undefined, count: depth },
+      ...(depth === undefined
+        ? []
+        : [{ type: 'Limit', span, offset: undefined, count: depth } as const]),
       { type: 'Return', span, distinct: false, value: list(span, [id, higherIsBetter]) },
     ],
   };

@@ -63,10 +63,17 @@ export { abbreviations as zoneAbbreviations, offsetText, tryTimeZone } from './t
 export { normalizeSql, sqlTokens, type SqlToken } from './tokens.ts';
 export { omittedBound } from './functions/array-shapes.ts';
 export type { KeyQuery } from './functions/gin.ts';
-export { lexemeOfToken, snowballStemmer } from './text-search/configurations.ts';
-export { clausesOfQuery } from './text-search/match.ts';
+export { lexemeOfToken, repeatsMax, snowballStemmer } from './text-search/configurations.ts';
+export { clausesOfQuery, positionalTestOf } from './text-search/match.ts';
 export { textTokens } from './text-search/tokens.ts';
-export { eachLexeme, textSearchConfigs } from './types/tsvector.ts';
+export {
+  eachLexeme,
+  occurrenceAt,
+  positionMax,
+  positionOf,
+  weightOf,
+  textSearchConfigs,
+} from './types/tsvector.ts';
 export {
   collationLocale,
   collationNames,

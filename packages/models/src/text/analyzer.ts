@@ -62,6 +62,8 @@ export interface Tokenizer {
   readonly textOf?: (value: Value) => string;
   /** A term that every indexed value has before its tokens. A search text does not have it. */
   readonly marker?: string;
+  /** Whether the lowest two bits of each position are a weight of a tsvector. */
+  readonly hasWeights?: boolean;
 }
 
 /** Yields the whole text as one token. */

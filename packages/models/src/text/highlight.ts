@@ -54,7 +54,7 @@ export function* matchRangesOf(
  * phrase of length one.
  */
 function phrasesOf(leaf: LeafMatcher): readonly (readonly PhrasePart[])[] {
-  if (leaf.type === 'scalar') return [];
+  if (leaf.type === 'scalar' || leaf.type === 'positions') return [];
   if (leaf.type === 'either') return leaf.alternatives.flatMap(phrasesOf);
   if (leaf.type === 'phrase') return [leaf.parts];
   return [[{ test: leaf.type === 'terms' ? leaf.test : exactly(leaf.terms), offset: 0 }]];

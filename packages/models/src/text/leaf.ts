@@ -26,6 +26,13 @@ export type LeafMatcher =
   | { readonly type: 'either'; readonly alternatives: readonly LeafMatcher[] }
   /** Matches if at least the fraction `share` of the terms occur in order. */
   | { readonly type: 'sequence'; readonly terms: readonly string[]; readonly share: number }
+  /** Matches a text that has all of `among`, if `accepts` holds for the positions of the words of each test. */
+  | {
+      readonly type: 'positions';
+      readonly among: readonly LeafMatcher[];
+      readonly tests: readonly TermTest[];
+      accepts(positions: readonly (readonly number[])[]): boolean;
+    }
   /** A number, a boolean or null. */
   | { readonly type: 'scalar'; accepts(value: Value): boolean };
 

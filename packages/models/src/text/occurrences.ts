@@ -90,6 +90,12 @@ function* occurrences(leaf: LeafMatcher, text: AnalysedValue, meter: Meter): Ste
       for (const each of leaf.alternatives) count += yield* occurrences(each, text, meter);
       return count;
     }
+    case 'positions': {
+      for (const each of leaf.among) if ((yield* occurrences(each, text, meter)) === 0) return 0;
+      const lists: number[][] = [];
+      for (const test of leaf.tests) lists.push((yield* positionLists(test, text, meter)).flat());
+      return leaf.accepts(lists) ? 1 : 0;
+    }
     case 'scalar':
       return text.scalars.filter((value) => leaf.accepts(value)).length;
   }

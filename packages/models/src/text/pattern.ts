@@ -9,7 +9,7 @@ import {
 import { jsonUnitsLeft, themisError } from '@themisdb/protocol';
 import type { Analyzer } from './analyzer.ts';
 import { isWanted, type Pattern, type PatternLeaf, type PhrasePart } from './leaf.ts';
-import { patternOfQuery } from './postgres-tokenizers.ts';
+import { patternOfLexemes, patternOfQuery } from './postgres-tokenizers.ts';
 import { checkLength, isFuzziness, searchTokens, searchWords } from './search-words.ts';
 import { exactly, like, sameWord, startingWith, withinEdits, type TermTest } from './term-test.ts';
 
@@ -116,8 +116,9 @@ const readers: Readonly<Record<string, Reader>> = {
     const leaves = [...new Set(termsOf(textOf(target), analyzer))].map(leafOfTerm);
     return { leaves, needed: Math.max(1, Math.ceil(shareOf(threshold) * leaves.length)) };
   },
-  // Only the binder of SQL produces this pattern.
-  TSQUERY: (given) => patternOfQuery(textOf(given ?? '')),
+  // Only the binder of SQL produces these two patterns.
+  TSQUERY: (given, { analyzer }) => patternOfQuery(textOf(given ?? ''), analyzer.tokens),
+  LEXEMES: (given) => patternOfLexemes(textOf(given ?? '')),
   FULLTEXT: (given, { analyzer, min, fuzzy = false }) => {
     if (!isFuzziness(fuzzy)) throw invalidPattern('fuzzy must be true, false, 0, 1 or 2');
     const leaves = searchWords(textOf(given), analyzer, fuzzy);

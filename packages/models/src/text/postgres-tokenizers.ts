@@ -5,12 +5,18 @@ import {
   documentText,
   eachLexeme,
   lexemeOfToken,
+  occurrenceAt,
+  positionalTestOf,
+  positionMax,
+  positionOf,
+  repeatsMax,
   textTokens,
   utcContext,
+  weightOf,
 } from '@themisdb/sql';
 import type { Token, Tokenizer, TokenStream } from './analyzer.ts';
 import type { Pattern, PatternLeaf } from './leaf.ts';
-import { exactly, startingWith } from './term-test.ts';
+import { exactly, startingWith, type TermTest } from './term-test.ts';
 
 /** Every value has this term, so that a search without a required lexeme finds all rows. No lexeme can equal it. */
 const everyRow = '\0';
@@ -25,12 +31,15 @@ function* lexemesOfText(text: string, config: string): Generator<Token | number,
   }
 }
 
-/** Only the number of occurrences matters, because phrases and weights are rechecked. */
-function* lexemesOfVector(vector: string): Generator<Token, void> {
-  let position = 0;
-  for (const [term, { length }] of eachLexeme(vector))
-    for (let i = 0; i < Math.max(1, length); i++)
-      yield { term, position: ++position, start: 0, end: 0 };
+/** A lexeme without positions gets the position 0. */
+function* lexemesOfVector(vector: string): Generator<Token | number, void> {
+  const tokens: Token[] = [];
+  for (const [term, occurrences] of eachLexeme(vector)) {
+    for (const each of occurrences.length === 0 ? [0] : occurrences)
+      tokens.push({ term, position: 4 * positionOf(each) + weightOf(each), start: 0, end: 0 });
+    yield 20 * (1 + occurrences.length);
+  }
+  yield* tokens.sort((a, b) => a.position - b.position);
 }
 
 /** @param config A text search configuration, or `tsvector` for values that are vectors already. */
@@ -39,23 +48,45 @@ export function postgresTokenizer(config: string): Tokenizer {
     config === 'tsvector' ? lexemesOfVector(text) : lexemesOfText(text, config);
   return Object.assign(tokens, {
     marker: everyRow,
+    hasWeights: config === 'tsvector',
     textOf: (value: Value) => (value === null ? '' : documentText(value)),
   });
 }
 
-/** Matches at least the values that satisfy a tsquery. */
-export function patternOfQuery(query: string): Pattern {
+function testOf({ lexeme, isPrefix }: { lexeme: string; isPrefix: boolean }): TermTest {
+  return isPrefix ? startingWith(lexeme) : exactly([lexeme]);
+}
+
+/** Like `patternOfLexemes`, but excludes the values that fail the query's phrases, weights or negations. */
+export function patternOfQuery(query: string, { hasWeights }: Tokenizer): Pattern {
+  const pattern = patternOfLexemes(query);
+  const test = clausesOfQuery(query).isExact ? undefined : positionalTestOf(query);
+  if (test === undefined) return pattern;
+  const { leaves, needed } = pattern;
+  // `to_tsvector` would truncate such positions, so the recheck decides.
+  const isTruncated = (list: readonly number[]): boolean =>
+    list.length > repeatsMax || list.some((at) => at > positionMax);
+  const failures: PatternLeaf = {
+    type: 'positions',
+    isExcluded: true,
+    among: needed === leaves.length ? leaves : [{ type: 'either', alternatives: leaves }],
+    tests: test.terms.map(testOf),
+    accepts: (lists) =>
+      hasWeights === true
+        ? !test.holds(lists.map((list) => list.map((at) => occurrenceAt(at >> 2, at & 3))))
+        : !lists.some(isTruncated) && !test.holds(lists),
+  };
+  return { leaves: [...leaves, failures], needed };
+}
+
+/** Matches the values that have the lexemes which a tsquery requires. */
+export function patternOfLexemes(query: string): Pattern {
   const { clauses } = clausesOfQuery(query);
   if (clauses.length === 0)
     return { leaves: [{ type: 'terms', test: exactly([everyRow]) }], needed: 1 };
   const leaves = clauses.flatMap((terms, item): PatternLeaf[] => {
     const alternatives = terms.map(
-      ({ lexeme, isPrefix }) =>
-        ({
-          type: 'terms',
-          test: isPrefix ? startingWith(lexeme) : exactly([lexeme]),
-          item,
-        }) as const,
+      (term) => ({ type: 'terms', test: testOf(term), item }) as const,
     );
     // The alternatives of a single clause are scored separately.
     return clauses.length === 1 || terms.length === 1

@@ -91,6 +91,9 @@ function wordsOf(config: string, text: string, context: SqlContext): string[] {
   return words;
 }
 
+/** The number of positions that `to_tsvector` keeps for a lexeme. */
+export const repeatsMax = 255;
+
 /** A gap of one position separates the texts, so that no phrase spans two of them. */
 export function toVector(config: string, texts: readonly string[], context: SqlContext): string {
   const lexemes: Lexemes = new Map();
@@ -99,7 +102,7 @@ export function toVector(config: string, texts: readonly string[], context: SqlC
     const words = wordsOf(config, text, context);
     for (const word of words) {
       position++;
-      if (word !== '' && (lexemes.get(word)?.length ?? 0) < 255)
+      if (word !== '' && (lexemes.get(word)?.length ?? 0) < repeatsMax)
         addOccurrences(lexemes, word, [occurrenceAt(position)]);
     }
     if (words.some((word) => word !== '')) position++;

@@ -1,5 +1,5 @@
 /** Evaluates a tsquery. */
-import { spend } from '../budget.ts';
+import { spend, utcContext } from '../budget.ts';
 import type { SqlContext } from '../contract.ts';
 import { nodesOf, treeOfQuery, type QueryNode, type QueryTerm } from '../types/tsquery.ts';
 import {
@@ -114,6 +114,35 @@ export function vectorMatches(vector: string, text: string, context: SqlContext)
     },
     context,
   );
+}
+
+/** Evaluates a query in an index. */
+export interface PositionalTest {
+  readonly terms: readonly QueryTerm[];
+  /** Takes the occurrences of each term. A lexeme without positions has the occurrence 0. */
+  holds(occurrences: readonly (readonly Occurrence[])[]): boolean;
+}
+
+/** The test of one row cannot pause. */
+const positionalTermsMax = 64;
+
+/** Returns undefined for an empty or a very long query. */
+export function positionalTestOf(text: string): PositionalTest | undefined {
+  const query = treeOfQuery(text);
+  const terms = termsOf(query);
+  if (query === undefined || terms.length > positionalTermsMax) return undefined;
+  return {
+    terms,
+    holds(occurrences) {
+      const locate: Locate = (term) => {
+        const found = occurrences[terms.indexOf(term)]!;
+        return found.includes(0)
+          ? 'unknown'
+          : found.filter((each) => acceptsWeight(term, each)).map(positionOf);
+      };
+      return holds(query, locate, utcContext);
+    },
+  };
 }
 
 /** The part of a query without negations that every match satisfies. Undefined if there is none. */

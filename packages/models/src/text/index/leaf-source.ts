@@ -30,6 +30,8 @@ export function* leafPostings(
         yield* union.add(yield* leafPostings(each, text, end, meter));
       return yield* union.finish();
     }
+    case 'positions':
+      return yield* acceptedPostings(leaf, text, end, meter);
     case 'scalar':
       return new PostingList(0);
   }
@@ -76,6 +78,24 @@ function* phrasePostings(
     const count = phraseStarts(parts, positionsIn(all.slot)).length;
     if (count > 0) found.add(all.slot, count, textLength);
     if (meter.work(20 + textLength * parts.length)) yield;
+  }
+  return found;
+}
+
+function* acceptedPostings(
+  leaf: Extract<LeafMatcher, { type: 'positions' }>,
+  text: InvertedText,
+  end: number,
+  meter: Meter,
+): Reads<PostingList> {
+  const cursors: PostingCursor[] = [];
+  for (const each of leaf.among) cursors.push((yield* leafPostings(each, text, end, meter)).open());
+  const { positionsIn } = yield* positioned(leaf.tests, text, end, meter);
+  const found = new PostingList();
+  for (const all = new IntersectionCursor(cursors); all.slot < end; all.seek(all.slot + 1)) {
+    const { textLength } = cursors[0]!;
+    if (leaf.accepts(positionsIn(all.slot))) found.add(all.slot, 1, textLength);
+    if (meter.work((20 + textLength) * leaf.tests.length)) yield;
   }
   return found;
 }

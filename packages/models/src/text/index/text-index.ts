@@ -46,7 +46,7 @@ export const textIndex: IndexKind = {
     return { fields, ...plain, params: objectFrom({ analyzer }) };
   },
   segments: {
-    version: 1,
+    version: 2,
     create: (index) => new MemoryTextSegment(index),
     open: (index, blocks) =>
       new TextSegment(

@@ -2,7 +2,7 @@ import { printExpression } from '@themisdb/aql';
 import { isArray, type Value } from '@themisdb/base';
 import { textIndex } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
-import { clausesOfQuery } from '@themisdb/sql';
+import { clausesOfQuery, positionalTestOf } from '@themisdb/sql';
 import type { IndexInfo } from '@themisdb/catalog';
 import { literalValue, operandsOf } from '@themisdb/expression';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
@@ -54,16 +54,19 @@ export function textConditionOf(
       text: `(${left!.text} ${isAll ? 'and' : 'or'} ${right.text})`,
     };
   }
-  const [, search, query] = operandsOf(node, 'searched');
+  const [test, search, query] = operandsOf(node, 'searched');
   if (search !== undefined) {
     const found = textConditionOf(search, scan, index, context);
-    return (
-      found && {
-        ...found,
-        isExact:
-          query !== undefined && context.parameters.assume('plain search', [query], isPlainSearch),
-      }
-    );
+    if (found === undefined) return undefined;
+    const [vector] = operandsOf(test!, 'call ');
+    const isStored = vector !== undefined && asAccess(vector) !== undefined;
+    const { parameters } = context;
+    const isExact =
+      query !== undefined &&
+      (isStored
+        ? parameters.assume('positional search', [query], isDecidedByPositions)
+        : parameters.assume('plain search', [query], isPlainSearch));
+    return { ...found, isExact };
   }
   if (node.type !== 'FunctionCall' || node.name !== 'matches') return undefined;
   const attributes: SearchedAttribute[] = [];
@@ -78,6 +81,13 @@ export function textConditionOf(
 
 function isPlainSearch([query]: readonly unknown[]): boolean {
   return typeof query === 'string' && clausesOfQuery(query).isExact;
+}
+
+/** A query that requires no lexeme also finds the rows whose tsvector is null. */
+function isDecidedByPositions([query]: readonly unknown[]): boolean {
+  if (typeof query !== 'string') return false;
+  const { clauses, isExact } = clausesOfQuery(query);
+  return isExact || (clauses.length > 0 && positionalTestOf(query) !== undefined);
 }
 
 export interface SearchedAttribute {

@@ -114,8 +114,14 @@ export function searchedTexts(vector: Expression, boost: number = 1): SearchedTe
   return texts.map((text) => ({ text: text!, config: config?.value ?? 'tsvector', boost }));
 }
 
-function patternOf(query: Typed, context: BindContext): Expression {
-  return objectOf([['TSQUERY', coerce(query, types.tsquery, context).expression]]);
+/** Concatenation and `setweight` change the positions and weights that the index has. */
+function patternOf({ expression }: Typed, query: Typed, context: BindContext): Expression {
+  const isAsIndexed =
+    searchedTexts(expression).length === 1 &&
+    operandsOf(expression, 'call ["setweight(').length === 0;
+  return objectOf([
+    [isAsIndexed ? 'TSQUERY' : 'LEXEMES', coerce(query, types.tsquery, context).expression],
+  ]);
 }
 
 /** Binds `@@` of text search. Returns undefined for that of jsonb. */
@@ -137,7 +143,7 @@ export function bindMatch(left: Typed, right: Typed, context: BindContext): Type
   const result = invoke(routine, [coerce(vector, types.tsvector, context), query], context);
   const searched = searchedTexts(vector.expression);
   if (searched.length === 0) return result;
-  const pattern = patternOf(query, context);
+  const pattern = patternOf(vector, query, context);
   const matches = aqlCall(
     'matches',
     ...searched.flatMap(({ text, config }) => [text, pattern, literal(analyzerFor(config))]),
@@ -183,7 +189,7 @@ function bindRank(vector: Typed, query: Typed, site: Site): Typed {
       'A rank compares a row with its whole table: rank the columns of one table.',
       vector.location,
     );
-  const pattern = patternOf(query, context);
+  const pattern = patternOf(vector, query, context);
   const counts = context.variable();
   const words = searched.map(({ config }, i) => ({
     steps: accesses[i]!.steps,

@@ -48,6 +48,7 @@ const examples: Readonly<Record<string, string>> = {
   'use-index-for-sort': 'FOR d IN docs SORT d.n LIMIT 2 RETURN d.t',
   'sort-limit': 'FOR d IN docs SORT d.t LIMIT 2 RETURN d.t',
   'move-filters-into-scan': 'FOR d IN docs FILTER d.t == "a" RETURN d.n',
+  'reduce-traversals': 'FOR v IN 1..3 ANY "docs/k0" links COLLECT n = v.n RETURN n',
   'optimize-traversals': 'FOR v, e IN 1..2 OUTBOUND "docs/k0" links FILTER e.n > 0 RETURN v.n',
   'limit-into-scan': 'FOR d IN docs FILTER d.t == "a" LIMIT 1 RETURN d.t',
   'reduce-modification-to-key': 'FOR d IN docs UPDATE d WITH { x: 1 } IN docs',

@@ -70,8 +70,8 @@ function graphText(graph: GraphPlan): string {
   return `${graph.name === undefined ? '' : `in graph ${graph.name} `}over ${edges.join(', ')}`;
 }
 
-function uniquenessText({ uniqueVertices, uniqueEdges }: TraversalNode): string[] {
-  if (uniqueVertices === 'global') return ['every vertex once'];
+function uniquenessText({ uniqueVertices, uniqueEdges, visitsOnce }: TraversalNode): string[] {
+  if (uniqueVertices === 'global' || visitsOnce === true) return ['every vertex once'];
   if (uniqueVertices === 'path') return ['no vertex twice on a path'];
   return uniqueEdges === 'path' ? ['no edge twice on a path'] : [];
 }

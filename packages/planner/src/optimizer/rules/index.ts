@@ -20,6 +20,7 @@ import { optimizeTraversals } from './optimize-traversals.ts';
 import { pushIntoDerived } from './push-into-derived.ts';
 import { reduceExtractionToProjection } from './reduce-extraction-to-projection.ts';
 import { reduceModificationToKey } from './reduce-modification-to-key.ts';
+import { reduceTraversals } from './reduce-traversals.ts';
 import { removeUnnecessaryCalculations } from './remove-unnecessary-calculations.ts';
 import { replaceCountWithJoin } from './replace-count-with-join.ts';
 import { replaceOrWithIn } from './replace-or-with-in.ts';
@@ -52,6 +53,7 @@ export const normalizations: readonly Rule[] = [
   limitWindows,
   evaluateSubqueriesOnce,
   collectCount,
+  reduceTraversals,
 ];
 
 /** The rules that reduce the work of the chosen plan. */

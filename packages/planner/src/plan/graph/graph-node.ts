@@ -71,6 +71,8 @@ export interface TraversalNode {
   readonly order: 'dfs' | 'bfs' | 'weighted';
   readonly uniqueVertices: 'none' | 'path' | 'global';
   readonly uniqueEdges: 'none' | 'path';
+  /** Whether only the least depth of each vertex is needed. Unlike with `global`, a cycle can lead back to the start. */
+  readonly visitsOnce?: true;
   readonly tests: readonly StepTest[];
   readonly prune: PrunePlan | undefined;
   readonly vertex: string;

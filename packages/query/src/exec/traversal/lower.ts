@@ -38,6 +38,7 @@ export function lowerTraversal(node: TraversalNode, lowering: LoweringTools): Op
     output: fieldsOf(node, node.output, lowering),
     graph: node.graph,
     order: node.order,
+    visitsOnce: node.visitsOnce === true,
     isWeighted: node.order === 'weighted',
     uniqueVertices: node.uniqueVertices,
     uniqueEdges: node.uniqueEdges,

@@ -1,8 +1,9 @@
 import type { GraphPlan } from '@themisdb/planner';
 import { SearchFrontier } from './ball.ts';
-import { byWeight } from './by-weight.ts';
 import { Expander, type ExpanderDeps, type ExpanderTools } from './expander.ts';
 import { nextStep, type Step } from './step.ts';
+import { WeightedFrontier } from './weighted-frontier.ts';
+import { weightOf } from './weights.ts';
 
 /** The two endpoints of a path search, and an expander for each direction. */
 export interface PathEnds {
@@ -25,14 +26,31 @@ export function shortestPath(ends: PathEnds, mayStep?: MayStep): Promise<Step | 
     : lightest(ends, mayStep);
 }
 
-/** Dijkstra's algorithm. */
+/** Bidirectional Dijkstra search. It ends when no path through an unexpanded vertex can be lighter than the best. */
 async function lightest(ends: PathEnds, mayStep: MayStep): Promise<Step | undefined> {
-  const walk = byWeight([ends.start], expanderOf(ends, 'forward', mayStep, true), true);
-  for await (const steps of walk) {
-    const found = steps.find(({ vertex }) => vertex === ends.target.vertex);
-    if (found !== undefined) return found;
+  const { start, target } = ends;
+  if (start.vertex === target.vertex) return start;
+  const { run } = ends.forward;
+  const there = new WeightedFrontier(start, expanderOf(ends, 'forward', mayStep, true), run);
+  const back = new WeightedFrontier(target, expanderOf(ends, 'backward', mayStep, true), run);
+  let best: { readonly halves: [Step, Step]; readonly weight: number } | undefined;
+  const meet = ({ vertex }: Step): void => {
+    const head = there.stepTo(vertex);
+    const tail = back.stepTo(vertex);
+    if (head === undefined || tail === undefined) return;
+    const weight = head.weight + tail.weight;
+    if (best === undefined || weight < best.weight) best = { halves: [head, tail], weight };
+  };
+  try {
+    while (there.size > 0 && back.size > 0) {
+      await (there.size <= back.size ? there : back).grow(meet);
+      if (best !== undefined && there.radius + back.radius >= best.weight) break;
+    }
+    return best && joined(...best.halves, ends);
+  } finally {
+    there.release();
+    back.release();
   }
-  return undefined;
 }
 
 /** Bidirectional breadth-first search that always expands the smaller frontier. */
@@ -48,7 +66,7 @@ async function fewestEdges(ends: PathEnds, mayStep: MayStep): Promise<Step | und
       const [side, other] = there.edgeSize <= back.edgeSize ? [there, back] : [back, there];
       const found = await side.grow(({ vertex }) => other.stepTo(vertex) !== undefined);
       if (found === undefined) continue;
-      return joined(there.stepTo(found.vertex)!, back.stepTo(found.vertex)!, ends.graph);
+      return joined(there.stepTo(found.vertex)!, back.stepTo(found.vertex)!, ends);
     }
     return undefined;
   } finally {
@@ -58,13 +76,13 @@ async function fewestEdges(ends: PathEnds, mayStep: MayStep): Promise<Step | und
 }
 
 /** Joins the forward path to a vertex with the backward path from the target to that vertex. */
-function joined(there: Step, back: Step, { weight }: GraphPlan): Step {
+function joined(there: Step, back: Step, { graph, forward }: PathEnds): Step {
   let path = there;
   for (let at = back; at.edge !== undefined; at = at.parent!) {
     path = nextStep(
       path,
       { ...at.edge, uuid: at.edge.uuid, target: at.parent!.vertex },
-      weight.otherwise,
+      weightOf(at.edge, at.parent!.vertex, graph.weight, forward.run),
     );
   }
   return path;

@@ -10,6 +10,7 @@ import { depthsOf, readEnds } from './ends.ts';
 import { EntityReader } from './entity-reader.ts';
 import { Expander, type ExpanderDeps, type ExpanderTools } from './expander.ts';
 import { neighboursOf, type EdgeDeps } from './neighbours-of.ts';
+import { reachable } from './reachable.ts';
 import type { StepFields } from './step-fields.ts';
 import { StepTests, type StepTestCode } from './step-tests.ts';
 import { startStep, type Step } from './step.ts';
@@ -19,6 +20,7 @@ export interface WalkDeps extends ExpanderDeps, EdgeDeps {
   readonly min: Evaluate;
   readonly max: Evaluate;
   readonly order: TraversalNode['order'];
+  readonly visitsOnce: boolean;
   readonly tests: readonly StepTestCode[];
   readonly output: StepFields;
   /** Register for the value of the PRUNE condition. */
@@ -44,7 +46,10 @@ async function* walkRows(input: Batches, deps: WalkDeps, run: Run, first: Row): 
       const starts = await startsOf(batch, deps, reader, run);
       for (const group of groupsOf(starts, deps)) {
         const expander = new Expander(deps, tools);
-        yield* rowsOf(open(group, deps, expander), deps, tools, expander.firstReadSize);
+        const walk = deps.visitsOnce
+          ? reachable(group[0]!, deps, tools)
+          : open(group, deps, expander);
+        yield* rowsOf(walk, deps, tools, expander.firstReadSize);
       }
     }
     tests.end();

@@ -27,6 +27,7 @@ export type * from './tracer.ts';
 export { InFlightList } from './in-flight-list.ts';
 
 export { prefetch } from './prefetch.ts';
+export { shortestFloat4 } from './float4.ts';
 export { Pacer } from './pacer.ts';
 export { TimeSlice } from './time-slice.ts';
 export * from './lists.ts';

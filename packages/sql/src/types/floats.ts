@@ -1,5 +1,11 @@
 /** real and double precision. `Number(value)` reads any of their values, also `'NaN'` and the infinities. */
-import { fromDouble, type Numeric, type ThemisError, type Value } from '@themisdb/base';
+import {
+  fromDouble,
+  shortestFloat4,
+  type Numeric,
+  type ThemisError,
+  type Value,
+} from '@themisdb/base';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { defineType, invalidInput, quoted, viewOf, written } from './define.ts';
@@ -42,16 +48,6 @@ function parse(text: string, type: string, round: (value: number) => number): Fl
   if (!Number.isFinite(value) || (value === 0 && /^[^e1-9]*[1-9]/i.test(word)))
     throw sqlError('22003', `${quoted(text)} is out of range for type ${type}`);
   return fromDouble(value);
-}
-
-/** The double with the shortest digits that still rounds to the same real. */
-export function shortestFloat4(value: number): number {
-  if (value === 0) return value;
-  for (let digits = 6; digits < 9; digits++) {
-    const candidate = Number(value.toPrecision(digits));
-    if (Math.fround(candidate) === value) return candidate;
-  }
-  return Number(value.toPrecision(9));
 }
 
 /** Formats a number, with an exponent if it is tiny or at least `plainBelow`. */

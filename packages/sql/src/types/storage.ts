@@ -1,5 +1,12 @@
 /** How the columns of relational collections store SQL's types. */
-import { fromDouble, isArray, makeObject, type Value, type ValueObject } from '@themisdb/base';
+import {
+  fromDouble,
+  isArray,
+  makeObject,
+  shortestFloat4,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import { doubleDigits } from '@themisdb/protocol';
 import type {
   ColumnStorage,
@@ -19,7 +26,6 @@ import {
   parseDecimal,
   type Decimal,
 } from './decimal.ts';
-import { shortestFloat4 } from './floats.ts';
 import { isoIntervalText, parseInterval, type Interval } from './interval.ts';
 import { hasDigits, loadedWithDigits, storedDocument, storedWithDigits } from './json.ts';
 import { typeModifier } from './modifiers.ts';

@@ -1,4 +1,4 @@
-// The short forms of dates, timestamps and decimals in packed rows. They use type bytes that our msgpack does not,
+// The short forms of dates, timestamps, decimals and vectors in packed rows. They use type bytes that our msgpack does not,
 // and decode to exactly the value that was given, so a column's type can change without a rewrite.
 //
 // | Type byte | Then | Value |
@@ -6,9 +6,10 @@
 // | 0xc4 | `year << 9 | month << 5 | day` in 3 bytes | `YYYY-MM-DD` |
 // | 0xc5 | the same, then the microsecond of the day in 5 bytes | `YYYY-MM-DDThh:mm:ss.ffffffZ` |
 // | 0xc6 | `negative << 7 | length << 4 | scale`, then an integer of that length | that integer / 10^scale |
-import type { ByteWriter } from '@themisdb/base';
+// | 0xc7 | a count in 2 bytes, then that many 32-bit floats | an array of the floats, each with its shortest digits |
+import { fromDouble, shortestFloat4, type ByteWriter, type Value } from '@themisdb/base';
 
-export const compactType = { date: 0xc4, timestamp: 0xc5, decimal: 0xc6 } as const;
+export const compactType = { date: 0xc4, timestamp: 0xc5, decimal: 0xc6, vector: 0xc7 } as const;
 
 /** The number of decimal digits that a double always holds exactly. */
 const digitsMax = 15;
@@ -85,11 +86,41 @@ export function tryWriteDecimal(out: ByteWriter, value: number, scale: number): 
   return true;
 }
 
+/** Writes an array of 32-bit floats with their shortest digits. Returns false for any other. */
+export function tryWriteVector(out: ByteWriter, items: readonly Value[]): boolean {
+  if (items.length > 0xffff) return false;
+  out.reserve(3 + 4 * items.length);
+  const { view, length: start } = out;
+  for (let i = 0; i < items.length; i++) {
+    const item = items[i];
+    if (
+      typeof item !== 'number' ||
+      !Number.isFinite(item) ||
+      shortestFloat4(Math.fround(item)) !== item
+    )
+      return false;
+    view.setFloat32(start + 3 + 4 * i, item);
+  }
+  out.u8(compactType.vector);
+  out.u16(items.length);
+  out.length += 4 * items.length;
+  return true;
+}
+
+function readVector(bytes: Uint8Array, at: number): Value[] {
+  const view = new DataView(bytes.buffer, bytes.byteOffset + at, bytes.length - at);
+  const items = new Array<Value>(view.getUint16(1));
+  for (let i = 0; i < items.length; i++)
+    items[i] = fromDouble(shortestFloat4(view.getFloat32(3 + 4 * i)));
+  return items;
+}
+
 const digit = (value: number, unit: number): number => 0x30 + (((value / unit) | 0) % 10);
 const [hyphen, colon, point, letterT, letterZ] = [0x2d, 0x3a, 0x2e, 0x54, 0x5a];
 
 /** Decodes the short form whose type byte is at `at`. */
-export function readCompact(bytes: Uint8Array, at: number): string | number {
+export function readCompact(bytes: Uint8Array, at: number): Value {
+  if (bytes[at] === compactType.vector) return readVector(bytes, at);
   const first = bytes[at + 1]!;
   if (bytes[at] === compactType.decimal) {
     const size = readInteger(bytes, at + 2, (first >> 4) & 7) / powers[first & 15]!;

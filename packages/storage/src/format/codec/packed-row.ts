@@ -39,7 +39,7 @@ export function decodeField(bytes: Uint8Array, at: number): Value {
   const type = bytes[at]!;
   if (type < 0x80) return type;
   if ((type & 0xe0) === 0xa0) return decodeText(bytes, at + 1, type & 0x1f);
-  return type >= compactType.date && type <= compactType.decimal
+  return type >= compactType.date && type <= compactType.vector
     ? readCompact(bytes, at)
     : decodeValue(bytes, at);
 }

@@ -99,3 +99,13 @@ test('the size limit applies to each row, and not to the buffer that many rows s
     'larger than 100 bytes',
   );
 });
+
+test('a vector takes four bytes for each component, unless that would change it', () => {
+  const own: ColumnSpec[] = [{ name: 'v', type: 'array', sql: { type: 'vector' } }];
+  const format = { columns: own, layout: firstLayout({ name: 't', columns: own }) };
+  const encode = (v: Value): Uint8Array => arena.encode(format, { v }, 'k');
+  const vector = [0.1, -0.012345679, -0, 7, 1e-30, 3e38];
+  expect(encode(vector).length - encode([]).length).toBe(4 * vector.length);
+  for (const v of [vector, [0.5, 1 / 3], [1e300], [0.5, null]])
+    expect(decodeBody(format, encode(v), 0)['v']).toEqual(v);
+});

@@ -1,4 +1,5 @@
 import {
+  isArray,
   makeObject,
   type ByteWriter,
   type MutableObject,
@@ -8,7 +9,7 @@ import {
 import type { CollectionInfo, ColumnSpec, RowLayout } from '@themisdb/catalog';
 import type { StoreLimits } from '../limits.ts';
 import { keyOfPrimaryKey } from '../primary-key.ts';
-import { tryWriteDate, tryWriteDecimal } from './compact.ts';
+import { tryWriteDate, tryWriteDecimal, tryWriteVector } from './compact.ts';
 import { decodeMapInto } from './decode.ts';
 import { beginDocument, encodeAttribute, encodeField, encodeMapHeader } from './encode.ts';
 import { decodeField, fieldAt, noField, PackedRowWriter } from './packed-row.ts';
@@ -138,6 +139,7 @@ export function encodeColumn(
   column: ColumnSpec | undefined,
   limits: StoreLimits,
 ): void {
+  if (isArray(value) && column?.sql?.type === 'vector' && tryWriteVector(out, value)) return;
   const type = column?.type;
   const isWritten =
     typeof value === 'string'

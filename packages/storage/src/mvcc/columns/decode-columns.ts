@@ -138,6 +138,7 @@ function numberAt(bytes: Uint8Array, at: number, type: number): number {
 function endOf(bytes: Uint8Array, at: number): number {
   const type = bytes[at]!;
   if ((type & 0xe0) === 0xa0) return at + 1 + (type & 0x1f);
+  if (type === compactType.vector) return at + 3 + 4 * getU16(bytes, at + 1);
   if (type === compactType.decimal) return at + 2 + ((bytes[at + 1]! >> 4) & 7);
   return type === compactType.date
     ? at + 4

@@ -1,7 +1,7 @@
 // After adding a rule or a writer, store PostgreSQL's results with `npm run test:system -- sql-session/src/writes -t stored --update`.
 import { readFileSync } from 'node:fs';
 import { isThemisError } from '@themisdb/base';
-import { withDatabase, type TestDatabaseOptions } from '@themisdb/database/testing';
+import { testRootKeys, withDatabase, type TestDatabaseOptions } from '@themisdb/database/testing';
 import { alwaysStaged } from '@themisdb/testing';
 import { byEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
@@ -58,7 +58,7 @@ async function resultOf(
   other: OtherWriter | undefined,
 ): Promise<string> {
   let result = '';
-  await withDatabase(setup, async (database) => {
+  await withDatabase({ ...setup, rootKeys: () => testRootKeys(1) }, async (database) => {
     const write =
       other && (() => other.write(database, cell.value).then(() => 'ok', describeError));
     result = await runCell(new TestConnection(database.open), cell, write);

@@ -17,6 +17,7 @@ describe('the same as PostgreSQL', needs('PostgreSQL', postgres !== undefined), 
       await postgres!.reset();
       text += `${cell.name} --> ${await runCell(postgres!, cell)}\n`;
     }
+    expect(text).not.toContain('in the setup');
     await expect(text).toMatchFileSnapshot(resultsPath);
   });
 

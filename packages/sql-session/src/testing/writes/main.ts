@@ -17,7 +17,8 @@ const totals = { programs: 0, agreed: 0, failed: 0, refused: 0, differences: 0 }
 const counts = new Map<string, number>();
 const count = (name: string): void => void counts.set(name, (counts.get(name) ?? 0) + 1);
 const interruption = new AbortController();
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interruption.abort());
+// The first Ctrl-C ends the search after the running program.
+process.once('SIGINT', () => interruption.abort());
 
 function* newSeeds(): Generator<number> {
   console.log(`Seeds from ${values.from}`);

@@ -1,7 +1,7 @@
 // Each rule, alone on its table, under each writer.
 
 import { join } from 'node:path';
-import type { TestConnection } from '../sql-connection.ts';
+import { TestConnection } from '../sql-connection.ts';
 import type { Rule, Written } from './rules.ts';
 import { sqlWriters, type SqlWriter } from './writers.ts';
 
@@ -15,11 +15,12 @@ export interface Cell {
   readonly value: Written;
 }
 
-/** In these cells, PostgreSQL lets a row break the rule, or lacks a feature that ThemisDB has. */
+/** In these cells, PostgreSQL lets a row break the rule, or only one of the databases has the feature. */
 const withoutReference = [
   /^a domain without null \| COPY.* DEFAULT$/,
   /^a deferred unique key .* as a replica \| 'wrong'$/,
   /^a generated column \| ALTER COLUMN/,
+  /^an encrypted unique key \| ON (UPDATE|DELETE)/,
 ];
 
 export function cellsOf(rule: Rule): Cell[] {
@@ -47,14 +48,17 @@ export async function runCell(
 ): Promise<string> {
   const partitions =
     'PARTITION BY LIST (id); CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1); CREATE TABLE t2 PARTITION OF t DEFAULT';
+  const isOurs = sql instanceof TestConnection;
+  const parameters = isOurs && rule.parameters !== undefined ? `WITH (${rule.parameters})` : '';
+  const imitation = isOurs ? undefined : rule.imitation;
   for (const text of [
     `CREATE TABLE log (entry text); ${rule.before ?? ''};
-    CREATE TABLE t (id int PRIMARY KEY, v ${rule.column ?? 'text'}) ${writer.isPartitioned ? partitions : ''};
+    CREATE TABLE t (id int PRIMARY KEY, v ${rule.column ?? 'text'}) ${writer.isPartitioned ? partitions : parameters};
     INSERT INTO t VALUES (1, 'old')`,
-    `${rule.after ?? ''}; ${writer.setup ?? ''}`,
+    [rule.after, imitation, writer.setup].join(';'),
   ]) {
     const outcome = await sql.query(text);
-    if (outcome.startsWith('ERROR')) throw new Error(`${text}: ${outcome}`);
+    if (outcome.startsWith('ERROR')) return `${outcome} in the setup`;
   }
   const outcome = await write();
   const rows = await sql.query(

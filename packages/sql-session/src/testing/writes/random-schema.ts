@@ -49,7 +49,8 @@ export function randomSchema(prng: Prng): Schema {
 
   const statements = [
     'CREATE TABLE log (entry text)',
-    'CREATE SEQUENCE counter',
+    // A later GRANT would end the block of values that the node has leased, and leave a gap.
+    'CREATE SEQUENCE counter; GRANT ALL ON counter TO writer',
     'CREATE DOMAIN amount AS int CHECK (VALUE <> 47)',
     "CREATE DOMAIN label AS varchar(4) DEFAULT 'dom' CHECK (VALUE <> 's53')",
     "CREATE FUNCTION note(x bigint) RETURNS bigint LANGUAGE sql AS $$ INSERT INTO log VALUES ('note ' || x) RETURNING x $$",
@@ -198,7 +199,6 @@ function triggersOf({ name, parent, partitionKey }: Table, observes: Schema['obs
 function policiesOf(tables: readonly Table[], prng: Prng): string[] {
   return [
     'GRANT ALL ON ALL TABLES IN SCHEMA public TO writer',
-    'GRANT ALL ON counter TO writer',
     ...tables
       .filter(() => prng.chance(0.7))
       .flatMap(({ name }) => [

@@ -1,12 +1,4 @@
-type RuleKind =
-  | 'default'
-  | 'beforeTrigger'
-  | 'type'
-  | 'generated'
-  | 'check'
-  | 'partition'
-  | 'foreignKey'
-  | 'afterTrigger';
+import type { RuleKind } from '@themisdb/storage';
 
 /** A value for the column `v`. Undefined leaves the column to its default. */
 export type Written = string | null | undefined;
@@ -19,6 +11,9 @@ export interface Rule {
   /** The statements before the table is created, and those after it has got its row. */
   readonly before?: string;
   readonly after?: string;
+  /** The table's parameters in ThemisDB, and the statement that has the same effect in PostgreSQL. */
+  readonly parameters?: string;
+  readonly imitation?: string;
   /** Default: `new`, which the rule accepts, and `wrong`. */
   readonly values?: readonly Written[];
   readonly concernsDeletes?: true;
@@ -59,10 +54,26 @@ const parent =
   "CREATE TABLE parent (v text PRIMARY KEY); INSERT INTO parent VALUES ('old'), ('new'), ('two')";
 const taken = { after: "INSERT INTO t VALUES (9, 'wrong')", needsPlainTable: true } as const;
 
-/** A new kind of rule does not compile until it has an example. Unique keys are enforced by their indexes. */
-const rulesByKind: Record<RuleKind | 'unique', readonly [Rule, ...Rule[]]> = {
-  default: [
+/**
+ * A new kind of rule does not compile until it has an example, or names its test if no table of PostgreSQL can stand in for it.
+ * Unique keys are enforced by their indexes, and the writers through a parent add the routing.
+ */
+const rulesByKind: Record<RuleKind | 'unique', readonly [Rule, ...Rule[]] | `${string}.test.ts`> = {
+  'read only': 'every-writer.test.ts',
+  routing: [{ name: 'no other rule', after: '', values: ['new'], concernsDeletes: true }],
+  sequences: [
+    {
+      name: 'a serial column',
+      after: 'ALTER TABLE t ADD n serial',
+      values: ['new'],
+      needsPlainTable: true,
+    },
+  ],
+  columns: [
     withDefault('a constant default', "text DEFAULT 'given'"),
+    withDefault('the default of a domain', 'd', "CREATE DOMAIN d AS text DEFAULT 'given'"),
+  ],
+  'session defaults': [
     withDefault(
       'a default from a sequence',
       "text DEFAULT 'n' || nextval('s')",
@@ -77,9 +88,8 @@ const rulesByKind: Record<RuleKind | 'unique', readonly [Rule, ...Rule[]]> = {
       'a default that is too long',
       "varchar(3) DEFAULT current_setting('server_encoding')",
     ),
-    withDefault('the default of a domain', 'd', "CREATE DOMAIN d AS text DEFAULT 'given'"),
   ],
-  beforeTrigger: [
+  'before triggers': [
     trigger(
       'a BEFORE trigger that changes',
       'BEFORE INSERT OR UPDATE ON t FOR EACH ROW',
@@ -93,8 +103,8 @@ const rulesByKind: Record<RuleKind | 'unique', readonly [Rule, ...Rule[]]> = {
     ),
     trigger('a BEFORE STATEMENT trigger', `BEFORE ${any} ON t`, log(rows)),
   ],
-  type: [
-    { name: 'a length', column: 'varchar(3)' },
+  types: [{ name: 'a length', column: 'varchar(3)' }],
+  domains: [
     { name: 'a domain', column: 'd', before: "CREATE DOMAIN d AS text CHECK (VALUE <> 'wrong')" },
     {
       name: 'a domain without null',
@@ -102,16 +112,15 @@ const rulesByKind: Record<RuleKind | 'unique', readonly [Rule, ...Rule[]]> = {
       before: 'CREATE DOMAIN d AS text NOT NULL',
       values: [null, undefined],
     },
-    { name: 'NOT NULL', column: 'text NOT NULL', values: [null, undefined] },
   ],
-  generated: [
+  'not null': [{ name: 'NOT NULL', column: 'text NOT NULL', values: [null, undefined] }],
+  'generated columns': [
     {
       name: 'a generated column',
       after: 'ALTER TABLE t ADD g varchar(4) GENERATED ALWAYS AS (id::text || v) STORED',
     },
   ],
-  check: [
-    { name: 'a check', column: "text CHECK (v <> 'wrong')" },
+  'checks by code': [
     {
       name: 'a check with a function',
       column: 'text CHECK (f(v))',
@@ -119,7 +128,8 @@ const rulesByKind: Record<RuleKind | 'unique', readonly [Rule, ...Rule[]]> = {
         "CREATE FUNCTION f(v text) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN PERFORM WHERE v = 'wrong'; RETURN NOT FOUND; END $$",
     },
   ],
-  partition: [
+  checks: [
+    { name: 'a check', column: "text CHECK (v <> 'wrong')" },
     {
       name: 'the bounds of a partition',
       after:
@@ -131,7 +141,37 @@ const rulesByKind: Record<RuleKind | 'unique', readonly [Rule, ...Rule[]]> = {
     { name: 'a unique key', column: 'text UNIQUE', ...taken },
     { name: 'a deferred unique key', column: 'text UNIQUE INITIALLY DEFERRED', ...taken },
   ],
-  foreignKey: [
+  'primary key': [
+    {
+      name: 'a primary key',
+      after: `${taken.after}; ALTER TABLE t DROP CONSTRAINT t_pkey, ADD UNIQUE (id), ADD PRIMARY KEY (v)`,
+      values: ['wrong'],
+      needsPlainTable: true,
+    },
+  ],
+  'json schema': [
+    {
+      name: 'a JSON Schema',
+      parameters: `json_schema = '{"properties": {"v": {"maxLength": 3}}}'`,
+      imitation: 'ALTER TABLE t ADD CHECK (length(v) <= 3)',
+      after: '',
+      needsPlainTable: true,
+    },
+  ],
+  // A writer that stored plaintext would miss the duplicate.
+  encryption: [
+    {
+      name: 'an encrypted unique key',
+      column: 'text UNIQUE',
+      parameters: `encryption = '{"fields": {"v": ["equality"]}}'`,
+      ...taken,
+    },
+  ],
+  publication: 'decoder.test.ts',
+  'key rotation': 'key-rotation.test.ts',
+  'edge definitions': 'collection-rules.test.ts',
+  'edge removal': 'collection-rules.test.ts',
+  'foreign keys': [
     { name: 'a foreign key', column: 'text REFERENCES parent', before: parent },
     {
       name: 'a deferred foreign key',
@@ -140,7 +180,7 @@ const rulesByKind: Record<RuleKind | 'unique', readonly [Rule, ...Rule[]]> = {
     },
     ...['NO ACTION', 'CASCADE', 'SET NULL'].map(referredTo),
   ],
-  afterTrigger: [
+  'after triggers': [
     trigger(
       'an AFTER trigger that reads',
       `AFTER ${any} ON t FOR EACH ROW`,
@@ -164,4 +204,6 @@ const rulesByKind: Record<RuleKind | 'unique', readonly [Rule, ...Rule[]]> = {
   ],
 };
 
-export const rules: readonly Rule[] = Object.values(rulesByKind).flat();
+export const rules: readonly Rule[] = Object.values(rulesByKind).flatMap((each) =>
+  typeof each === 'string' ? [] : each,
+);

@@ -145,9 +145,6 @@ export function* sqlRules(
     name,
     test: compile(expression, columns),
   }));
-  const domainChecks = columns.flatMap(({ sql: own }) =>
-    typeof own?.domainCheck === 'string' ? compile(own.domainCheck, columns) : [],
-  );
   const shardKeyAt = primaryKey === undefined ? -1 : shardKeyPosition(collection);
   const failing = (row: ValueObject): string => {
     const names = columns.map(({ name }) => name);
@@ -164,15 +161,18 @@ export function* sqlRules(
         return row;
       },
     };
-  if (domainChecks.length > 0)
+  for (const { sql: own, generated } of columns) {
+    if (typeof own?.domainCheck !== 'string') continue;
+    const check = compile(own.domainCheck, columns);
     yield {
-      kind: 'domains',
+      // A generated column has no value until the BEFORE triggers have fired.
+      kind: generated === undefined ? 'domains' : 'checks',
       prepare(row, { origin }) {
-        for (let i = 0; i < domainChecks.length; i++)
-          domainChecks[i]!(row, { units: 0, bytes: 0 }, origin);
+        check(row, { units: 0, bytes: 0 }, origin);
         return row;
       },
     };
+  }
   if (required.length > 0)
     yield {
       kind: 'not null',

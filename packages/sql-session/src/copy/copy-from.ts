@@ -94,13 +94,19 @@ export class CopyFrom {
   async #runSpooled(isBatched: boolean): Promise<number> {
     const { block, collection, signal } = this.#deps;
     const batches = this.#deps.makeList();
-    const insertAll = async (transaction: Transaction): Promise<void> => {
+    const insertAll = async (transaction: Transaction): Promise<number> => {
+      let count = 0;
       for (let i = 0; i < batches.length; i++) {
         const [rows, lines] = (await batches.at(i)) as [Fields[], number[]];
         const step = isBatched && collection.foreignKeys === undefined ? rows.length : 1;
         for (let n = 0; n < rows.length; n += step)
-          await this.#insert(transaction, rows.slice(n, n + step), lines.slice(n, n + step));
+          count += await this.#insert(
+            transaction,
+            rows.slice(n, n + step),
+            lines.slice(n, n + step),
+          );
       }
+      return count;
     };
     const optionsIn = (transaction: Transaction): StatementOptions => ({
       session: this.#deps.contextIn(transaction),
@@ -111,31 +117,32 @@ export class CopyFrom {
       refusal: (error, line) => this.#at(error, `line ${line}`),
     });
     try {
-      const count = await this.#read(
+      await this.#read(
         async (records) => await batches.add([this.#textsOf(records), [...records.lines]]),
       );
-      await block.run((transaction) => {
+      return await block.run((transaction) => {
         const options = optionsIn(transaction);
         return andFinally(
           () => transaction.statement(options, () => insertAll(transaction)),
           () => options.snapshot!.close(),
         );
       });
-      return count;
     } finally {
       batches.clear();
     }
   }
 
+  /** Returns the number of rows that no trigger has skipped. */
   async #insert(
     transaction: Transaction,
     rows: readonly Fields[],
     lines: readonly number[],
-  ): Promise<void> {
+  ): Promise<number> {
     const { collection, signal } = this.#deps;
     throwIfAborted(signal);
     const documents = rows.map((fields, i) => this.#documentOf(fields, lines[i]!));
-    for (const [i, result] of (await transaction.insertMany(collection, documents)).entries())
+    const results = await transaction.insertMany(collection, documents);
+    for (const [i, result] of results.entries())
       if ('error' in result)
         throw this.#at(
           await asSqlViolation(
@@ -146,6 +153,7 @@ export class CopyFrom {
           `line ${lines[i]}`,
         );
     await transaction.spill(collection);
+    return results.filter((result) => !('isSkipped' in result)).length;
   }
 
   /** Returns the entity that INSERT would write for some fields. */

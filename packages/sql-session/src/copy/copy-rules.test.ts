@@ -63,3 +63,15 @@ describe.each([
     }),
   );
 });
+
+test('COPY does not count the rows that a trigger skips, but checks their domains', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`CREATE DOMAIN digit AS int NOT NULL CHECK (VALUE BETWEEN 0 AND 9);
+      CREATE TABLE t (n digit, twice digit GENERATED ALWAYS AS (2 * n) STORED);
+      CREATE FUNCTION skip() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+      CREATE TRIGGER skip BEFORE INSERT ON t FOR EACH ROW WHEN (NEW.n > 5) EXECUTE FUNCTION skip()`);
+    expect(await sql.query('COPY t FROM STDIN', ['1\n6\n2\n'])).toBe('COPY 2');
+    expect(await sql.query('COPY t FROM STDIN', ['10\n'])).toBe('ERROR 23514');
+    expect(await sql.query('COPY t FROM STDIN', ['5\n'])).toBe('ERROR 23514');
+  }));

@@ -18,9 +18,9 @@ export const ruleKinds = [
   'columns',
   /** The limits of SQL's types, such as the length of a `varchar`. */
   'types',
+  'domains',
   'before triggers',
   'generated columns',
-  'domains',
   'not null',
   /** CHECK constraints, which include the bounds of a partition. */
   'checks',

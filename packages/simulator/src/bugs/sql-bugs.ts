@@ -30,6 +30,7 @@ function under(
     sqlLoads: 0,
     sqlListeners: 0,
     sqlQueues: 0,
+    sqlPayrolls: 0,
     sqlMigrations: 0,
     slowSlicePercent: 0,
   };
@@ -39,7 +40,9 @@ function under(
   };
 }
 
-/** Bugs in SQL sessions, locks and schema changes. Each restores a fault that the product once had. */
+const payroll = { sqlPayrolls: 4, shards: 1, seconds: 5 };
+
+/** Bugs in SQL sessions, locks, schema changes, stored code and the column cache. */
 export const sqlBugs: readonly PlantedBug[] = [
   under(
     { sqlLists: 3, sqlMigrations: 2 },
@@ -86,4 +89,24 @@ export const sqlBugs: readonly PlantedBug[] = [
     ]),
     test: 'sql-session/src/session/session.test.ts',
   },
+  under(payroll, 'an exception handler keeps the writes of its block', [
+    sql('routines/execution'),
+    'savepoint?.rollback();',
+    '',
+  ]),
+  under(payroll, 'a volatile function reads the snapshot of its caller', [
+    sql('routines/invoke'),
+    "routine.volatility === 'volatile' ? undefined : ",
+    '',
+  ]),
+  under(payroll, 'the column cache misses a staged commit', [
+    'storage/src/log/replicated-effects.ts',
+    'columns.drop(ownerOf(write.region));',
+    ';',
+  ]),
+  under(payroll, 'the column cache ignores the stale rows of a segment', [
+    'storage/src/mvcc/segment-scan.ts',
+    '[...segment.stale].sort()',
+    '[]',
+  ]),
 ];

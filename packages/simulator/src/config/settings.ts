@@ -85,6 +85,8 @@ const described = {
   sqlLoads: 'SQL sessions that COPY into a table to which a foreign key refers',
   sqlListeners: 'SQL sessions that listen, and notify from a table with row-level security',
   sqlQueues: 'SQL sessions that run a job queue of functions and triggers',
+  sqlPayrolls:
+    'SQL sessions whose functions and triggers stage their writes, beside writers of single rows',
   sqlMigrations: 'SQL sessions that change the tables of the other SQL sessions',
   slowSlicePercent: 'time slices of queries that run out, on complete servers',
 } as const;
@@ -205,6 +207,7 @@ export function drawSettings(
     sqlListeners: Math.round(sometimes(0.25, 2, 3)),
     sqlQueues: Math.round(sometimes(0.25, 2, 3)),
     damageRun: sometimes(0.3, 5, 30),
+    sqlPayrolls: Math.round(sometimes(0.25, 2, 3)),
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };

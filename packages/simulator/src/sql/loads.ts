@@ -3,7 +3,7 @@ import { SqlFailure } from './connection.ts';
 
 /** With this limit, a statement that changes `largeRows` is staged, as their `COPY` is. */
 export const transactionWritesMax = 100;
-const largeRows = 45;
+export const largeRows = 45;
 
 interface Load {
   readonly number: number;

@@ -13,6 +13,7 @@ const sessions = {
   sqlLoads: 2,
   sqlListeners: 2,
   sqlQueues: 2,
+  sqlPayrolls: 2,
   sqlMigrations: 1,
 };
 const fixed = { ...sessions, servers: 1, nodes: 3, clients: 0, seconds: byEffort(0.5, 8, 20) };
@@ -27,6 +28,7 @@ const important = [
   'a sequence restarted',
   'a listener received several notifications',
   'a function ended as committed',
+  'a staged payment ended as committed',
   'error 40001',
   'error 57014',
 ];

@@ -5,6 +5,7 @@ import { SqlClient, type SqlWorkload } from './client.ts';
 import { advisoryLocks, explicitLocks, isolationLevels, Lists } from './lists.ts';
 import { Loads } from './loads.ts';
 import { Migrations } from './migrations.ts';
+import { Payroll } from './payroll.ts';
 import { Queue } from './queue.ts';
 import { Sequences } from './sequences.ts';
 
@@ -33,6 +34,7 @@ export class SqlClients {
       [new Loads(), settings.sqlLoads],
       [new Announcements(), settings.sqlListeners],
       [new Queue(), settings.sqlQueues],
+      [new Payroll(), settings.sqlPayrolls],
     ];
     this.#sessions = new Map(sessions.filter(([, count]) => count > 0));
     this.#tables = [...this.#sessions.keys()].flatMap(({ tables }) => tables);

@@ -12,7 +12,6 @@ import type { Transaction } from '@themisdb/storage';
 import { isImmediate } from '../ddl/run-ddl.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import type { Portal, SessionStatement } from './portal.ts';
-import type { PortalRegistry } from './portal-registry.ts';
 import {
   hasChangedResultType,
   type Declared,
@@ -27,7 +26,6 @@ import { startNearData, type Ship } from './shipping.ts';
 export interface ExecutorOwner extends BlockOwner {
   readonly block: TransactionBlock;
   readonly catalog: SessionCatalog;
-  readonly portals: PortalRegistry;
   readonly lease: () => Lease;
   /** Sets the consistency of the next reads. `mayLag` applies the setting `themis.consistency`. */
   arrive(mayLag: boolean): void;

@@ -13,6 +13,9 @@ export class PortalRegistry {
   running: Portal | undefined;
   #unnamed: Portal | undefined;
   readonly #portals = new Map<string, Portal>();
+  /** The named portals are numbered in the order of their creation. */
+  readonly #numbers = new WeakMap<Portal, number>();
+  #lastNumber = 0;
   readonly #lease: () => Lease;
 
   /** @param lease Returns a new lease for the memory of a named portal. */
@@ -50,7 +53,16 @@ export class PortalRegistry {
     else portal.keep(this.#lease(), 2 * name.length + statementBytes(portal.statement));
     if (name === '' && valueBytes(portal.params) >= chargedBytesMin) portal.keep(this.#lease(), 0);
     if (name === '') this.#unnamed = portal;
-    else this.#portals.set(name, portal);
+    else {
+      this.#portals.set(name, portal);
+      this.#numbers.set(portal, ++this.#lastNumber);
+    }
+  }
+
+  /** Returns the function that closes the named portals that are created from now on, for a savepoint. */
+  mark(): () => void {
+    const last = this.#lastNumber;
+    return () => this.closeWhere((portal) => (this.#numbers.get(portal) ?? 0) > last);
   }
 
   /** Creates a portal. Its parameters have the types of the statement. */

@@ -19,6 +19,7 @@ import { lockBytes } from '../system-catalog/functions/advisory-locks.ts';
 import { RowIds } from '../system-catalog/row-ids.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
+import type { PortalRegistry } from './portal-registry.ts';
 import { isDeferred, noOverrides, overridesAfter } from './constraint-modes.ts';
 import { IdleTimer } from './idle-timer.ts';
 import { stateAfter, type TransactionEvent, type TransactionState } from './transaction-state.ts';
@@ -58,6 +59,7 @@ export interface BlockOwner extends SqlScope {
   readonly parameters: SqlSettings;
   readonly catalog: SessionCatalog;
   readonly memory: SessionMemory;
+  readonly portals: PortalRegistry;
 }
 
 /**
@@ -491,11 +493,11 @@ export class TransactionBlock implements ConstraintModes {
 
   /** Returns the function that undoes the later changes of the session, except for those of its settings. */
   markSession(): () => void {
-    const { advisoryLocks, sequences, roles, listener } = this.#owner;
+    const { advisoryLocks, sequences, roles, listener, portals } = this.#owner;
     const [overrides, advisoryMark, restores] = [
       this.#overrides,
       advisoryLocks.mark,
-      [sequences.mark(), roles.mark(), listener.mark()],
+      [sequences.mark(), roles.mark(), listener.mark(), portals.mark()],
     ];
     return () => {
       this.#overrides = overrides;

@@ -432,3 +432,28 @@ DELETE FROM tree WHERE id = 1;
 SELECT noted();
 --> SELECT 1 (noted 25)
 --> ["2; 2; 2; 2"]
+-- A rollback closes the cursors that could show its rows.
+BEGIN;
+--> BEGIN
+DECLARE earlier CURSOR FOR SELECT count(*) FROM kv;
+--> DECLARE CURSOR
+SAVEPOINT s;
+--> SAVEPOINT
+INSERT INTO kv VALUES (3);
+--> INSERT 0 1
+DECLARE later CURSOR FOR SELECT count(*) FROM kv;
+--> DECLARE CURSOR
+ROLLBACK TO s;
+--> ROLLBACK
+DO $$ DECLARE c refcursor := 'handled'; BEGIN OPEN c FOR SELECT 1; RAISE 'undone'; EXCEPTION WHEN OTHERS THEN NULL; END $$;
+--> DO
+SELECT name FROM pg_cursors WHERE name <> '';
+--> SELECT 1 (name 25)
+--> ["earlier"]
+FETCH earlier;
+--> FETCH 1 (count 20)
+--> ["2"]
+FETCH later;
+--> ERROR 34000
+ROLLBACK;
+--> ROLLBACK

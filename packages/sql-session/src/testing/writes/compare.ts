@@ -133,7 +133,9 @@ async function replay(
 function kindOf(ours: string, { step, outcome: theirs }: Entry): Difference['kind'] | undefined {
   if (ours === theirs) return undefined;
   if (!isError(ours)) return 'silent';
-  if (ours === 'ERROR 0A000') return 'refusal';
+  // ON CONFLICT refuses a deferrable arbiter at once, but PostgreSQL only when a row gets that far.
+  if (ours === 'ERROR 0A000' || (ours === 'ERROR 55000' && step.text.includes('ON CONFLICT DO')))
+    return 'refusal';
   if (!isError(theirs)) return 'error';
   return step.isUnordered === true && errorOfRow.test(ours) && errorOfRow.test(theirs)
     ? undefined

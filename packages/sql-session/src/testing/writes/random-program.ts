@@ -307,7 +307,7 @@ class Generator {
   #storedCode(table: Table): Step {
     const write = (): string => this.#write(this.#prng.pick([table, this.#table()])).text;
     const handler =
-      "EXCEPTION WHEN OTHERS THEN IF SQLSTATE = '0A000' THEN RAISE; END IF; PERFORM note(setval('counter', 500))";
+      "EXCEPTION WHEN OTHERS THEN IF SQLSTATE IN ('0A000', '55000') THEN RAISE; END IF; PERFORM note(setval('counter', 500))";
     const body = this.#choose(
       [1, () => `${write()}; ${write()}`],
       [

@@ -52,7 +52,7 @@ const writes: readonly ((n: number) => string)[] = [
   (n) =>
     `INSERT INTO log VALUES (${n}), (${n}); UPDATE t SET n = n + 1 WHERE id % 5 = 0; UPDATE t SET n = 2 * n WHERE id % 10 = 0`,
   () =>
-    'UPDATE t SET u = -u WHERE id % 100 < 6; UPDATE t SET u = -u # 1 WHERE u < 0; UPDATE pair SET u = 3 - u',
+    'UPDATE t SET u = -u WHERE id % 100 BETWEEN 0 AND 5; UPDATE t SET u = -u # 1 WHERE u < 0; UPDATE pair SET u = 3 - u',
   (n) =>
     `INSERT INTO t VALUES (-${n}, ${n}, 0); DELETE FROM t WHERE id = -${n} OR id % 100 > ${70 - (n % 40)}`,
   (n) =>

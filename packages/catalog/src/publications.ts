@@ -30,14 +30,16 @@ export function publicationsOf(table: CollectionInfo, catalog: Catalog): SqlPubl
     table.state === 'hidden'
   )
     return [];
+  // As in PostgreSQL, "all tables" means the logged ones.
+  const isLogged = table.sql?.tuning?.isUnlogged !== true;
   const listing = new Set<number>();
   for (let each: CollectionInfo | undefined = table; each; each = parentOf(each, catalog))
     for (const member of [
       each,
-      catalog.find(each.namespace, collectionNameOf('', sqlSchemaOf(each))),
+      isLogged ? catalog.find(each.namespace, collectionNameOf('', sqlSchemaOf(each))) : undefined,
     ])
       for (const id of member?.access?.publications ?? []) listing.add(id);
-  return all.filter(({ id, hasAllTables }) => hasAllTables || listing.has(id));
+  return all.filter(({ id, hasAllTables }) => (hasAllTables && isLogged) || listing.has(id));
 }
 
 /** Whether the whole old row identifies an updated or deleted one, because no primary key does at all times. */

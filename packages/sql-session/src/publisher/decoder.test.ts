@@ -134,6 +134,15 @@ test.each([
     }),
 );
 
+test('a publication of all tables has the rows of CREATE TABLE AS, unless the table is unlogged', () =>
+  withDatabase({}, async ({ open }) => {
+    const sent = await follow(new TestConnection(open));
+    await sent('CREATE PUBLICATION p FOR ALL TABLES');
+    expect(
+      await sent('CREATE TABLE a AS SELECT 1 AS n; CREATE UNLOGGED TABLE b AS TABLE a'),
+    ).toEqual(['insert a 1']);
+  }));
+
 test('an abandoned slot is lost with the history, and says so', () =>
   withDatabase({ retention: { historyMs: 60_000, changesMs: 60_000 } }, async ({ open, env }) => {
     const sql = new TestConnection(open);

@@ -305,7 +305,7 @@ pub enum ErrorCode {
     /// The write-ahead log is corrupt before its last record. The error includes the file and
     /// offset.
     LogCorrupt,
-    /// A stored record failed its checksum.
+    /// Stored data failed its checksum, or its file is missing. Run themisdb doctor.
     DataCorrupt,
     /// This server does not have the key for the encrypted attributes. See the setting
     /// `encryptionKeys`.

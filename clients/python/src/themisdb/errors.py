@@ -857,7 +857,7 @@ class LogCorrupt(CorruptionError):
 
 
 class DataCorrupt(CorruptionError):
-    """A stored record failed its checksum."""
+    """Stored data failed its checksum, or its file is missing. Run themisdb doctor."""
 
     code = "DATA_CORRUPT"
 

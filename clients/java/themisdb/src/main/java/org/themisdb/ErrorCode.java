@@ -507,7 +507,7 @@ public enum ErrorCode {
    */
   LOG_CORRUPT(ErrorKind.CORRUPTION, false),
 
-  /** A stored record failed its checksum. */
+  /** Stored data failed its checksum, or its file is missing. Run themisdb doctor. */
   DATA_CORRUPT(ErrorKind.CORRUPTION, false),
 
   /**

@@ -27,14 +27,12 @@ function topology(...down: number[]): Topology {
 
 /** A client that gets these topologies in turn, and the last one from then on. */
 function clientOf(balance: Balance, ...topologies: Topology[]): ThemisClient {
-  const request = (_: string, path: string): Promise<unknown> =>
-    Promise.resolve(
-      path.endsWith('rebalance')
-        ? balance
-        : topologies.length > 1
-          ? topologies.shift()
-          : topologies[0],
-    );
+  const responseTo = (path: string): unknown => {
+    if (path.endsWith('rebalance')) return balance;
+    if (path.endsWith('incidents')) return { nodes: [] };
+    return topologies.length > 1 ? topologies.shift() : topologies[0];
+  };
+  const request = (_: string, path: string): Promise<unknown> => Promise.resolve(responseTo(path));
   return { request } as unknown as ThemisClient;
 }
 

@@ -30,6 +30,7 @@ function clientOf(balance: Balance, ...topologies: Topology[]): ThemisClient {
   const responseTo = (path: string): unknown => {
     if (path.endsWith('rebalance')) return balance;
     if (path.endsWith('incidents')) return { nodes: [] };
+    if (path.endsWith('replication')) return { followers: [] };
     return topologies.length > 1 ? topologies.shift() : topologies[0];
   };
   const request = (_: string, path: string): Promise<unknown> => Promise.resolve(responseTo(path));

@@ -238,6 +238,35 @@ describe('with PostgreSQL', needs('PostgreSQL', postgres !== undefined), () => {
     await command(nodes[0]!, 'promote', '--force');
   });
 
+  test('themisdb migrate keeps each restriction, or stops', async () => {
+    const { theirs, ours } = await databases('guarded');
+    const migrate = (...flags: string[]): Promise<string> =>
+      run(process.execPath, commandPath, 'migrate', '--from', theirs, '--to', ours, ...flags);
+    await sql(
+      theirs,
+      `CREATE ROLE author; CREATE ROLE guest; CREATE ROLE absent; REVOKE TEMP ON DATABASE guarded FROM PUBLIC;
+      CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1), (2); GRANT SELECT ON notes TO author, absent;
+      ALTER TABLE notes ENABLE ROW LEVEL SECURITY; CREATE POLICY one ON notes USING (id = 1);
+      CREATE POLICY nothing ON notes AS RESTRICTIVE TO guest USING (false);
+      CREATE FUNCTION total() RETURNS int8 SECURITY DEFINER LANGUAGE sql AS 'SELECT sum(id) FROM notes';
+      ALTER FUNCTION total OWNER TO author; REVOKE ALL ON FUNCTION total FROM PUBLIC;
+      CREATE VIEW lent AS TABLE notes; ALTER VIEW lent OWNER TO author; GRANT SELECT ON lent TO guest`,
+    );
+    await expect(migrate('--skip-unsupported')).rejects.toThrow(
+      'POLICY notes nothing restricts access',
+    );
+    await sql(ours, 'CREATE ROLE guest');
+    await expect(migrate('--check')).rejects.toThrow(
+      /FUNCTION total.*"author".*VIEW lent.*"author"/s,
+    );
+    await sql(ours, 'CREATE ROLE author');
+    await migrate('--finish');
+    expect(await sql(ours, 'SELECT total()')).toBe('1');
+    expect(await sql(ours, 'SET ROLE guest', 'TABLE lent')).toBe('1');
+    for (const text of ['SELECT total()', 'CREATE TEMP TABLE t (n int)'])
+      await expect(sql(ours, 'SET ROLE guest', text)).rejects.toThrow(/permission/);
+  });
+
   test('themisdb migrate moves pgbench under load, while each side crashes', async () => {
     const { theirs, ours } = await databases('moved');
     const migrate = (...flags: string[]): Promise<string> =>

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { themisError } from '@themisdb/protocol';
 import type { RemoteConnection } from '@themisdb/server';
 import { checksumOf } from './checksum.ts';
-import { createSchema, dumpSchema, fingerprintsOf } from './schema.ts';
+import { createSchema, dumpSchema, fingerprintsOf, literal, withAccess } from './schema.ts';
 
 export interface MigrateFlags {
   readonly from: string;
@@ -36,7 +36,6 @@ interface Status {
   readonly problem?: string;
 }
 
-const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 const refused = (message: string): Error => themisError('BAD_REQUEST', { message });
 const listed = (lines: readonly string[]): string => lines.map((line) => `\n  ${line}`).join('');
 
@@ -97,8 +96,9 @@ export class Migration {
       throw refused(
         `these tables already exist in ThemisDB; drop them, or give another database with --to:${listed(existing)}`,
       );
-    const entries = await dumpSchema(flags.from);
-    say(`Checking ${entries.length} objects.`);
+    const dumped = await dumpSchema(flags.from);
+    const entries = await withAccess(dumped, source);
+    say(`Checking ${dumped.length} objects.`);
     const problems = await createSchema(target, entries);
     const tables = (await relationsOf(target, "relkind = 'r'")).filter((table) =>
       all.includes(table),
@@ -115,7 +115,7 @@ export class Migration {
     );
     try {
       await source.query(
-        `COMMENT ON PUBLICATION "${name}" IS ${literal(fingerprintsOf(entries).join('\n'))}`,
+        `COMMENT ON PUBLICATION "${name}" IS ${literal(fingerprintsOf(dumped).join('\n'))}`,
       );
       say('Creating the replication slot, which waits for the open transactions of PostgreSQL.');
       await source.query(`SELECT pg_create_logical_replication_slot('${name}', 'pgoutput')`);
@@ -231,7 +231,7 @@ export class Migration {
     await source.query('COMMIT');
     await this.#disconnect();
     say(
-      'The checksums of all tables are equal, the sequences are set, and the slot is dropped. Point the application to ThemisDB. Roles and grants were not copied.',
+      'The checksums of all tables are equal, the sequences are set, and the slot is dropped. Point the application to ThemisDB. Grants were copied only for the roles that exist there.',
     );
   }
 

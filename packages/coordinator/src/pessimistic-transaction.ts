@@ -53,6 +53,7 @@ import { viewOf, type DistributedView } from './read/distributed-view.ts';
 import { awaitRemovals } from './locks/await-removals.ts';
 import {
   areLocksLost,
+  isLockError,
   LockHolder,
   WaitLimit,
   type Acquired,
@@ -161,6 +162,17 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
         const { mark } = this.#holder;
         await this.#holder.lockTable(id, 'update', { ...this.#rows.wait, policy });
         return this.#holder.mark > mark;
+      },
+      tryLockTable: async (id, timeoutMs) => {
+        const { mark } = this.#holder;
+        try {
+          await this.#holder.lockTable(id, 'update', { ...this.#rows.wait, timeoutMs });
+          return true;
+        } catch (error) {
+          if (!isLockError(error, '55P03')) throw error;
+          this.#holder.releaseTo(mark);
+          return false;
+        }
       },
       lockKey: async (key, mode) => {
         this.#rows.essential.add(1);

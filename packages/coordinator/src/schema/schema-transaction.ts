@@ -66,6 +66,8 @@ export interface SchemaHost {
   readonly state: TransactionState;
   /** Resolves with false if the transaction already had the lock. */
   lockTable(id: number, policy?: WaitPolicy): Promise<boolean>;
+  /** Waits for the lock only so long, and resolves with whether it was granted. */
+  tryLockTable(id: number, timeoutMs: number): Promise<boolean>;
   /** Locks a key on shard 1 until the commit, and returns the grant. */
   lockKey(key: KeyText, mode: LockMode): Promise<number>;
   /** Locks the statement's writes so far, and validates its reads. */
@@ -82,9 +84,14 @@ interface Change {
   readonly original: CatalogEntry | undefined;
   /** For a dropped collection, the operation in the change feed. */
   readonly end?: Clearing['change'];
+  /** Whether the writers of the collection continue. See `#sparesWriters`. */
+  readonly isShared?: boolean;
 }
 
 const noChanges: ReadonlyMap<number, Change> = new Map();
+
+/** How long a REVOKE lets the open writers of a table finish. */
+const revokeWaitMs = 1000;
 
 /** Private catalogs count downwards, so that no plan cache confuses one with another catalog. */
 let lastVersion = 0;
@@ -144,6 +151,10 @@ export class SchemaTransaction implements TransactionSchema {
 
   hasChanged(id: number): boolean {
     return this.#changes.has(id) || this.#staged.has(id);
+  }
+
+  excludesWriters(id: number): boolean {
+    return this.hasChanged(id) && this.#changes.get(id)?.isShared !== true;
   }
 
   /** Whether the transaction has created the collection. */
@@ -378,10 +389,12 @@ export class SchemaTransaction implements TransactionSchema {
       mustBePrimary(this.#deps.catalog(), { ...step.entry.info, state: undefined });
     const changes = new Map(this.#changes);
     for (const entry of entriesOfStep(step)) {
-      const original = await this.#lock(entry);
+      const isShared = await this.#sparesWriters(entry);
+      const original = await this.#lock(entry, isShared);
       changes.set(entry.info.id, {
         entry,
         original,
+        isShared,
         end: entry.isDropped ? step.change : undefined,
       });
     }
@@ -397,17 +410,48 @@ export class SchemaTransaction implements TransactionSchema {
     if (stored.length > 0) await this.#stage(stored.map(({ info }) => info));
   }
 
+  /**
+   * Whether a change of grants or of a comment does without the table lock. A sequence must go on committing its values, so that
+   * no rollback returns them. A role must not be able to hold off its REVOKE, so a slow writer fails at its commit instead.
+   */
+  async #sparesWriters({ info, isDropped }: CatalogEntry): Promise<boolean> {
+    const before = this.catalog().byId(info.id);
+    if (
+      isDropped ||
+      before === undefined ||
+      this.excludesWriters(info.id) ||
+      !isAnnotation(before, info)
+    )
+      return false;
+    if (info.sql?.sequence !== undefined || this.hasChanged(info.id)) return true;
+    return (
+      revokes(before.access, info.access) && !(await this.#host.tryLockTable(info.id, revokeWaitMs))
+    );
+  }
+
   /** Locks a table or a new name. Returns the committed entry that the change replaces, if any. */
-  async #lock({ info, isDropped }: CatalogEntry): Promise<CatalogEntry | undefined> {
+  async #lock(
+    { info, isDropped }: CatalogEntry,
+    isShared: boolean,
+  ): Promise<CatalogEntry | undefined> {
     const { id, namespace, name } = info;
     const seen = viewOf(this.#host.state.snapshot()).committedCatalog;
     const known = this.#changes.get(id) ?? this.#staged.get(id);
-    if (known?.original !== undefined) return known.original;
+    if (known?.original !== undefined) {
+      if (!isShared && !this.excludesWriters(id)) {
+        // The statement must see the writes for which it has waited.
+        await this.#host.lockTable(id);
+        await this.#host.settle();
+        await this.#host.refresh();
+      }
+      return known.original;
+    }
     const original = known === undefined ? seen.entry(id) : undefined;
     if (original !== undefined) {
       const { schemaCommitter, shards } = this.#deps;
       if (this.#rechecked.size === 0) await schemaCommitter.mustBeAvailable(shards.keys());
-      if (await this.#host.lockTable(id)) this.#rechecked.delete(id);
+      if (isShared) await this.#host.lockKey(namedKey(`annotation ${id}`), 'update');
+      else if (await this.#host.lockTable(id)) this.#rechecked.delete(id);
     } else if (
       isDropped ||
       info.state === 'hidden' ||
@@ -508,4 +552,31 @@ function differ(catalog: CatalogView, collections: readonly CollectionInfo[]): b
 
 function newIndexes(wanted: CollectionInfo, known: CollectionInfo): IndexInfo[] {
   return wanted.indexes.filter(({ id }) => !known.indexes.some((index) => index.id === id));
+}
+
+/** Whether two definitions differ in their grants or their comments, and in nothing else. */
+function isAnnotation(before: CollectionInfo, after: CollectionInfo): boolean {
+  const agree = (part: (info: CollectionInfo) => object): boolean =>
+    isDeepEqual(part(before), part(after));
+  return (
+    !agree(({ access, sql }) => [access, sql?.comment]) &&
+    agree(({ access: _access, schemaVersion: _version, publicVersion: _public, sql, ...rest }) => [
+      rest,
+      { ...sql, comment: undefined },
+    ])
+  );
+}
+
+function isDeepEqual(a: unknown, b: unknown): boolean {
+  if (a === b || typeof a !== 'object' || typeof b !== 'object' || a === null || b === null)
+    return a === b;
+  return Object.keys({ ...a, ...b }).every((name) =>
+    isDeepEqual(Reflect.get(a, name), Reflect.get(b, name)),
+  );
+}
+
+function revokes(before: CollectionInfo['access'], after: CollectionInfo['access']): boolean {
+  const count = (access: CollectionInfo['access']): number =>
+    (access?.grants ?? []).reduce((sum, { privileges }) => sum + privileges.length, 0);
+  return count(after) < count(before);
 }

@@ -113,6 +113,8 @@ export interface TransactionSchema extends SchemaEditor {
   migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo>;
   /** Whether the transaction has created or changed the collection. */
   hasChanged(collectionId: number): boolean;
+  /** Whether its changes keep other transactions from writing the collection. */
+  excludesWriters(collectionId: number): boolean;
   /** Keeps other transactions from changing or dropping collections to which this one's definitions refer. */
   dependOn(collections: readonly CollectionInfo[]): Promise<void>;
   /**

@@ -123,7 +123,7 @@ export class SessionSequences {
   }
 
   #isPrivate({ id }: Pick<CollectionInfo, 'id'>): boolean {
-    return this.#user.session.schemaTransaction?.schema!.hasChanged(id) === true;
+    return this.#user.session.schemaTransaction?.schema!.excludesWriters(id) === true;
   }
 
   async #privateState(sequence: CollectionInfo): Promise<SequenceState> {

@@ -94,7 +94,7 @@ export interface Random {
 
 /**
  * The files under one root folder. Paths are relative to the root, use forward slashes and never contain
- * `..`. The empty path is the root itself.
+ * `..`. The empty path is the root itself. Only the user of the process can access new files and folders.
  *
  * Durability: after a power failure, data is guaranteed to exist only if both its file and its folder
  * were synced. `datasync()` must have completed after the write, and `syncDirectory()` after the file
@@ -132,8 +132,6 @@ export interface OpenOptions {
   /** Whether to create a missing file. Otherwise, opening a missing file fails with `FILE_NOT_FOUND`. */
   readonly create?: boolean;
   readonly readOnly?: boolean;
-  /** Only the owner may read or write the file, if this call creates it. */
-  readonly isPrivate?: boolean;
 }
 
 export interface DiskFile {

@@ -231,6 +231,8 @@ export interface CatalogReader {
   readonly role: string | undefined;
   /** Whether row-level security hides rows of a collection, and therefore also its statistics. */
   isFiltered(collection: CollectionInfo): boolean;
+  /** Whether the reader may read every row. Otherwise no estimate or error may depend on the values. */
+  readsAllOf(collection: CollectionInfo): boolean;
   /** @param isNamed Whether the client has named the function, and so also needs USAGE on its schema. */
   mayExecute(routine: CollectionInfo, isNamed: boolean): boolean;
   /** A partitioned table gives access to partitions that are hidden. */

@@ -11,6 +11,7 @@ export {
 } from './access/permission.ts';
 export {
   unrestricted,
+  loginOf,
   actingAs,
   isOwner,
   nameOf,

@@ -92,6 +92,7 @@ export {
   type RoutingParameter,
   routingParameterOf,
   scannedOnAllShards,
+  eachNode,
 } from './plan/strategy.ts';
 export { shortestPaths, Usage } from './plan/usage.ts';
 export { expressionsOf, nestedOf, variablesOf, variablesOfPipeline } from './plan/variables.ts';

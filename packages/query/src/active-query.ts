@@ -125,7 +125,7 @@ export class ActiveQuery implements QueryRun {
 
   #fail(error: unknown): never {
     this.#end('failed', error);
-    throw asQueryError(error);
+    throw asQueryError(this.#transaction?.guard?.redact(error) ?? error);
   }
 
   next(): Awaitable<Value[] | undefined> {
@@ -523,6 +523,7 @@ export class ActiveQuery implements QueryRun {
               yield this.#handOver(ready);
               this.#resume();
               this.#renewDeadline();
+              this.#mustStillRead();
               held.release((held.bytes * ready.length) / (ready.length + pending.length));
             }
           }
@@ -641,6 +642,12 @@ export class ActiveQuery implements QueryRun {
         message: `The query was ended after ${Math.round(this.#runtimeMs())} ms, because the disk is filling up and its snapshot keeps space from being freed: stop the writes, or enlarge the disk.`,
       });
     settings.deadlineMs = settings.env.clock.monotonicMs() + settings.maxRuntimeMs;
+  }
+
+  /** A cursor or a stream ends with the grants on which it rests. */
+  #mustStillRead(): void {
+    const { reads, definitions = [] } = this.#prepared.plan;
+    this.#transaction!.guard?.mustStillRead([...reads, ...definitions]);
   }
 
   #checkRows(rows: number): void {

@@ -18,7 +18,7 @@ import { indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type { FragmentOutput, FragmentSources, Store, Transaction } from '@themisdb/storage';
 import { loadSqlParser } from '@themisdb/sql';
-import { explainPlan, type Sample, type Explanation } from '@themisdb/planner';
+import { eachNode, explainPlan, type Explanation, type Sample } from '@themisdb/planner';
 import { ActiveQuery } from './active-query.ts';
 import { writeInBatches } from './batched-write.ts';
 import type { Fragment } from './exec/fragment.ts';
@@ -228,7 +228,22 @@ class Engine implements QueryEngine {
     const settings = this.#settings(request, this.#options.env.clock.monotonicMs());
     const prepared = this.#planner.findCached(request) ?? (await this.#prepare(request, settings));
     this.#scheduler.end();
+    if (request.sql !== undefined) this.#mustBeAllowed(request, prepared);
     return explainPlan(prepared, this.#planner.statistics);
+  }
+
+  /** As in PostgreSQL, EXPLAIN needs the privileges of its statement. */
+  #mustBeAllowed(request: QueryRequest, prepared: Prepared): void {
+    const used = eachNode(prepared.plan.root).flatMap((node) =>
+      'collection' in node && node.collection?.use !== undefined ? node.collection : [],
+    );
+    if (used.length === 0) return;
+    const transaction = this.#begin(request, prepared, undefined);
+    try {
+      for (const collection of used) transaction.guard?.mustUse(collection);
+    } finally {
+      if (request.transaction === undefined) transaction.rollback();
+    }
   }
 
   parse(text: string): ParsedQuery {
@@ -408,7 +423,7 @@ class Engine implements QueryEngine {
       ),
       maxRuntimeMs,
       deadlineMs: startMs + maxRuntimeMs,
-      isDeadlineRenewed: runtimeMs(options) === Infinity ,
+      isDeadlineRenewed: runtimeMs(options) === Infinity,
       rowsMax: Math.min(positiveOr(options.maxRows, 'maxRows', Infinity), this.#limits.rowsMax),
       batchSize: Math.trunc(positiveOr(options.batchSize, 'batchSize', 1000)),
       batchRows: Math.min(

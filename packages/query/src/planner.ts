@@ -404,11 +404,16 @@ export class Planner {
 function withConcealed(plan: Plan, { reader }: Catalog, { sql }: QueryRequest): Plan {
   if (reader === undefined) return plan;
   // The plan of a policy is never shown.
-  const filtered =
+  const hidden =
     sql?.isPolicy === true
       ? []
-      : [...plan.reads, ...plan.writes].filter((each) => reader.isFiltered(each));
-  return { ...plan, concealed: new Set(filtered.map(({ id }) => id)) };
+      : [...plan.reads, ...plan.writes].filter((each) => !reader.readsAllOf(each));
+  return {
+    ...plan,
+    concealed: new Map(
+      hidden.map((each) => [each.id, reader.isFiltered(each) ? 'rows' : 'values']),
+    ),
+  };
 }
 
 /** Stands in for the syntax tree of an SQL statement. */

@@ -1,5 +1,5 @@
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { Transaction } from '@themisdb/storage';
+import { type AccessGuard, type Transaction } from '@themisdb/storage';
 import { describe, expect, test } from 'vitest';
 import { DecryptingTransaction } from '../encryption/decrypting-transaction.ts';
 import { DocumentCipher } from '../encryption/document-cipher.ts';
@@ -11,7 +11,8 @@ import { noRoles } from './role-directory.ts';
 
 /** The permission that each member needs; null if it touches no collection's data. */
 const required: Record<
-  Exclude<keyof Transaction, 'chargeTo' | 'escalate' | 'locks' | 'schema' | 'writeAs'>,
+  | Exclude<keyof Transaction, 'chargeTo' | 'escalate' | 'locks' | 'schema' | 'writeAs'>
+  | keyof AccessGuard,
   Permission | null
 > = {
   get: 'entity:read',
@@ -50,6 +51,10 @@ const required: Record<
   noteObstacle: 'entity:write',
   mustSeeCommitted: null,
   isSkipped: null,
+  guard: null,
+  mustUse: null,
+  mustStillRead: null,
+  redact: null,
   readTimestamp: null,
   provisionalVersion: null,
   catalog: null,

@@ -1,4 +1,4 @@
-import { type Awaitable, type Value, type ValueObject, noItems } from '@themisdb/base';
+import { equalValues, noItems, type Awaitable, type Value, type ValueObject } from '@themisdb/base';
 import {
   sqlKindOf,
   sqlNameOf,
@@ -7,9 +7,10 @@ import {
   type CollectionInfo,
   type IndexInfo,
 } from '@themisdb/catalog';
-import type { Uuid } from '@themisdb/protocol';
+import { themisError, type Uuid } from '@themisdb/protocol';
 import { sqlError } from '@themisdb/sql';
 import type {
+  AccessGuard,
   ColumnPath,
   EdgeLists,
   EdgeRequest,
@@ -46,16 +47,17 @@ import type {
   StatementOptions,
   CommandSnapshot,
 } from '@themisdb/storage';
-import { withoutHiddenNames } from './hidden-names.ts';
-import { denial } from './permission.ts';
-import { actingAs, type Owner, type Principal } from './principal.ts';
-import { databaseOwner, everyRole, type Privileges } from './privileges.ts';
+import { withoutHiddenNames, withoutHiddenValues } from './hidden-names.ts';
+import { denial, isOfOtherSession } from './permission.ts';
+import { actingAs, loginOf, type Owner, type Principal } from './principal.ts';
+import { type Privileges } from './privileges.ts';
 import { cannotFilter, RowFilter, type PolicyRunner } from './row-filter.ts';
 import { visibleCatalog } from './visible-catalog.ts';
+import type { Caller } from './caller.ts';
 
 /** The part of a `Session` that decides its requests. */
 export interface Authority {
-  readonly caller: Owner;
+  readonly caller: Owner & Pick<Caller, 'temporarySchema'>;
   readonly privileges: Privileges;
   readonly runPolicy: PolicyRunner;
 }
@@ -71,6 +73,9 @@ export interface PolicyFrame {
 const revealing = ({ access }: CollectionInfo, privileges: string): string =>
   access === undefined ? privileges : `${privileges}r`;
 
+const isDefiner = (principal: Principal): boolean =>
+  'definerIn' in principal && principal.definerIn !== undefined;
+
 const entryOf = (collection: CollectionInfo): CollectionInfo =>
   collection.use?.collection ?? collection;
 
@@ -84,7 +89,7 @@ const entryOf = (collection: CollectionInfo): CollectionInfo =>
  * Methods that take a collection throw PERMISSION_DENIED (UNAUTHENTICATED for an anonymous principal)
  * before they reach the store.
  */
-export class AuthorizedTransaction implements Transaction, Owner {
+export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
   /** The wrapped transaction, which performs no permission checks. */
   readonly inner: Transaction;
   readonly namespace: string;
@@ -92,6 +97,7 @@ export class AuthorizedTransaction implements Transaction, Owner {
   readonly principal: Principal;
   readonly #authority: Authority;
   readonly #frame: PolicyFrame | undefined;
+  readonly #privilegesAtStart: Privileges;
   /** The last step of a policy's query that is running or waiting. */
   #policyStep: Promise<IteratorResult<readonly string[]>> | undefined;
 
@@ -101,6 +107,45 @@ export class AuthorizedTransaction implements Transaction, Owner {
     this.principal = (frame ?? authority.caller).principal;
     this.#authority = authority;
     this.#frame = frame;
+    this.#privilegesAtStart = authority.privileges.frozen;
+  }
+
+  get guard(): AccessGuard {
+    return this;
+  }
+
+  mustUse(collection: CollectionInfo): void {
+    this.#check(collection, 'r');
+  }
+
+  mustStillRead(objects: readonly CollectionInfo[]): void {
+    const { principal, namespace } = this;
+    const before = this.#privilegesAtStart;
+    const now = this.#authority.privileges.frozen;
+    if (now === before || principal.type === 'unrestricted') return;
+    const mayRead = ({ isAllowed }: Privileges, { name }: CollectionInfo): boolean =>
+      isAllowed(principal, { permission: 'entity:read', namespace, collection: name });
+    for (const object of objects) {
+      const current = now.successorOf(object);
+      if (current === undefined || !mayRead(before, object)) continue;
+      const policies = now.policiesOn(principal, current);
+      if (
+        mayRead(now, current) &&
+        (policies === undefined ||
+          equalValues(
+            policies as unknown as Value,
+            (before.policiesOn(principal, object) ?? null) as Value,
+          ))
+      )
+        continue;
+      throw themisError('PERMISSION_DENIED', {
+        message: `your access to ${sqlNameOf(object)} has changed since the query began; run it again`,
+      });
+    }
+  }
+
+  redact(error: unknown): unknown {
+    return withoutHiddenValues(error, this.#visibleAtStart, this.namespace);
   }
 
   /**
@@ -112,6 +157,8 @@ export class AuthorizedTransaction implements Transaction, Owner {
     const named = use?.parent ?? entryOf(collection);
     const { namespace, name } = named;
     const wanted = use?.privileges ?? usual;
+    if (this.principal.type === 'unrestricted' && isOfOtherSession(this.#authority.caller, name))
+      throw sqlError('42501', 'cannot access temporary tables of other sessions');
     // The server reads its system namespace as the unrestricted principal, even when it has users.
     if (this.principal.type === 'unrestricted' || wanted === '') return undefined;
     const { privileges } = this.#authority;
@@ -128,23 +175,31 @@ export class AuthorizedTransaction implements Transaction, Owner {
           privileges.isSqlRole(principal) ? `${sqlKindOf(named)} ${sqlNameOf(named)}` : undefined,
         );
     }
+    // A policy, a view or a function would decide by the memberships of the past.
+    const isHistory = !this.inner.indexesReadable;
+    if (
+      isHistory &&
+      !privileges.readsAllOf(
+        isDefiner(this.principal) ? loginOf(this.principal) : this.principal,
+        named,
+      )
+    )
+      throw themisError('PERMISSION_DENIED', {
+        message:
+          'a read of an earlier time needs the right to read all rows of its tables, without a policy or a view; leave out asOf',
+      });
     const table = privileges.filtered(principal, named);
     return table && this.#filterOf(collection, table, principal);
   }
 
   #filterOf(collection: CollectionInfo, table: CollectionInfo, principal: Principal): RowFilter {
-    const { inner, namespace } = this;
+    const { inner } = this;
     const { privileges, runPolicy } = this.#authority;
     const { caller = this, conditions = [] } = this.#frame ?? {};
-    const own = [everyRole, ...privileges.rolesOf(principal)];
-    const applies = (role: string): boolean =>
-      role === databaseOwner
-        ? privileges.ownsDatabase({ principal, namespace })
-        : own.includes(role);
     return new RowFilter({
       inner,
       collection,
-      policies: table.access!.policies?.filter(({ roles }) => roles.some(applies)) ?? [],
+      policies: privileges.policiesOn(principal, table)!,
       matches: (condition, rows) => {
         const step = `${table.id} ${condition}`;
         if (conditions.includes(step))
@@ -195,15 +250,29 @@ export class AuthorizedTransaction implements Transaction, Owner {
     return entryOf(collection);
   }
 
-  #redacted<Write>(collection: CollectionInfo, write: Write): Write {
-    const { catalog } = this;
-    if (catalog.isPartial !== true) return write;
-    this.constraints.redact = (error, written) => withoutHiddenNames(error, written, catalog);
-    if (!(write instanceof Promise)) return write;
-    return write.catch((error: unknown) => {
-      throw withoutHiddenNames(error, collection, catalog);
-    }) as Write;
+  #redacted<Result>(collection: CollectionInfo, write: () => Result): Result {
+    // Deferred errors reach the client, whoever has written.
+    if (!isDefiner(this.principal)) this.constraints.redact = this.#redactWrite;
+    try {
+      const result = write();
+      if (!(result instanceof Promise)) return result;
+      return result.catch((error: unknown) => {
+        throw this.#redactWrite(error, collection);
+      }) as Result;
+    } catch (error) {
+      throw this.#redactWrite(error, collection);
+    }
   }
+
+  /** Unlike `catalog`, this outlasts the transaction. */
+  get #visibleAtStart(): Catalog {
+    return visibleCatalog(this.#privilegesAtStart.catalog, this, this.#privilegesAtStart);
+  }
+
+  readonly #redactWrite = (error: unknown, written: CollectionInfo): unknown => {
+    const catalog = this.#visibleAtStart;
+    return catalog.isPartial === true ? withoutHiddenNames(error, written, catalog) : error;
+  };
 
   #eachRedacted<Row extends object | undefined>(
     collection: CollectionInfo,
@@ -211,7 +280,7 @@ export class AuthorizedTransaction implements Transaction, Owner {
   ): Promise<(Row | RefusedRow)[]> {
     const { catalog } = this;
     if (catalog.isPartial !== true) return write;
-    return this.#redacted(collection, write).then((rows) =>
+    return this.#redacted(collection, () => write).then((rows) =>
       rows.map((row) =>
         row !== undefined && 'error' in row
           ? { error: withoutHiddenNames(row.error, collection, catalog) }
@@ -360,7 +429,8 @@ export class AuthorizedTransaction implements Transaction, Owner {
   ): Awaitable<WriteResult> {
     return this.#redacted(
       collection,
-      this.#check(collection, 'a')?.insert(document, options) ??
+      () =>
+        this.#check(collection, 'a')?.insert(document, options) ??
         this.inner.insert(entryOf(collection), document, options),
     );
   }
@@ -416,12 +486,12 @@ export class AuthorizedTransaction implements Transaction, Owner {
       this.#check(collection, 'a')?.beginLoad(options) ??
       this.inner.beginLoad(entryOf(collection), options);
     const finish = loader.finish.bind(loader);
-    loader.finish = () => this.#redacted(collection, finish());
+    loader.finish = () => this.#redacted(collection, () => finish());
     return loader;
   }
 
   spill(collection: CollectionInfo): Promise<void> | undefined {
-    return this.#redacted(collection, this.inner.spill(this.#checked(collection, '?')));
+    return this.#redacted(collection, () => this.inner.spill(this.#checked(collection, '?')));
   }
 
   scanRuns(collection: CollectionInfo, content: RunContent): AsyncIterable<Uint8Array> {
@@ -436,7 +506,8 @@ export class AuthorizedTransaction implements Transaction, Owner {
   ): Awaitable<WriteResult> {
     return this.#redacted(
       collection,
-      this.#check(collection, revealing(collection, 'aw'))?.put(document, options) ??
+      () =>
+        this.#check(collection, revealing(collection, 'aw'))?.put(document, options) ??
         this.inner.put(entryOf(collection), document, options),
     );
   }
@@ -453,7 +524,7 @@ export class AuthorizedTransaction implements Transaction, Owner {
       .then(inner.replace.bind(inner, entryOf(collection), uuid, document));
     return this.#redacted(
       collection,
-      filtered ?? inner.replace(entryOf(collection), uuid, document, options),
+      () => filtered ?? inner.replace(entryOf(collection), uuid, document, options),
     );
   }
 
@@ -469,7 +540,7 @@ export class AuthorizedTransaction implements Transaction, Owner {
       .then(inner.update.bind(inner, entryOf(collection), uuid, patch));
     return this.#redacted(
       collection,
-      filtered ?? inner.update(entryOf(collection), uuid, patch, options),
+      () => filtered ?? inner.update(entryOf(collection), uuid, patch, options),
     );
   }
 
@@ -478,7 +549,10 @@ export class AuthorizedTransaction implements Transaction, Owner {
     const filtered = this.#check(collection, revealing(collection, 'd'))
       ?.change('d', uuid, options)
       .then(inner.remove.bind(inner, entryOf(collection), uuid));
-    return this.#redacted(collection, filtered ?? inner.remove(entryOf(collection), uuid, options));
+    return this.#redacted(
+      collection,
+      () => filtered ?? inner.remove(entryOf(collection), uuid, options),
+    );
   }
 
   putPoints(collection: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten> {

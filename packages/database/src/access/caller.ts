@@ -16,6 +16,8 @@ export interface Caller {
   /** An SQL session sees its uncommitted grants, and evaluates policies with its settings. Default: those of the database. */
   readonly privileges?: Privileges | undefined;
   readonly runPolicy?: PolicyRunner | undefined;
+  /** Within an SQL session, the schema of its temporary tables. */
+  readonly temporarySchema?: string | undefined;
   /** See `Owner`. */
   readonly callId?: string | undefined;
   /** Set when the request must take effect only once, however often it is sent. */

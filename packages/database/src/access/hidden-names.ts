@@ -1,9 +1,9 @@
-import { hasCode, isThemisError } from '@themisdb/base';
+import { hasCode, isThemisError, type ThemisError } from '@themisdb/base';
 import { partitionTree, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 
 /**
- * Rewrites a write error so that it names no collection that the principal may not read. Constraints
+ * Rewrites a write error so that it has no name or value of a collection that the principal may not read. Constraints
  * such as foreign keys are checked without regard to permissions, so their errors can name any
  * collection.
  */
@@ -39,5 +39,30 @@ export function withoutHiddenNames(
       message: `no graph of "${name}" connects the collections of this edge; GET /graphs shows what they connect`,
       details: { attribute: '_from' },
     });
-  return error;
+  if (visible.reader?.readsAllOf(written) !== false)
+    return withoutHiddenValues(error, visible, namespace);
+  return withoutValues(error);
+}
+
+/** Removes the values from the violation of a constraint, unless the principal may read all rows of its table. */
+export function withoutHiddenValues(
+  error: unknown,
+  { reader }: Catalog,
+  namespace: string,
+): unknown {
+  if (reader === undefined || !isThemisError(error)) return error;
+  const name = error.details['collection'];
+  const table = typeof name === 'string' ? reader.whole.find(namespace, name) : undefined;
+  return table === undefined || reader.readsAllOf(table) ? error : withoutValues(error);
+}
+
+function withoutValues(error: ThemisError): ThemisError {
+  if (!error.code.endsWith('_VIOLATION')) return error;
+  const { detail: _detail, holder: _holder, ...details } = error.details;
+  const { index } = details;
+  const message =
+    typeof index === 'string'
+      ? `another entity has these values already, and index "${index}" is unique`
+      : error.message;
+  return themisError(error.code as ErrorCode, { message, details });
 }

@@ -62,11 +62,13 @@ export type Authorizer = (principal: Principal, accessRequest: AccessRequest) =>
 /** The authorizer of a database without users: it allows only the unrestricted principal. */
 export const isAllowed: Authorizer = (principal) => principal.type === 'unrestricted';
 
-/** Whether a collection is a temporary table of another SQL session than the principal's. */
-export function isOfOtherSession(principal: Principal, collection: string): boolean {
-  if (!('name' in principal)) return false;
+/** Whether a collection is a temporary table of another SQL session. */
+export function isOfOtherSession(
+  session: { readonly temporarySchema?: string | undefined },
+  collection: string,
+): boolean {
   const owner = temporaryOwnerOf(collection);
-  return owner !== undefined && owner.schema !== principal.temporarySchema;
+  return owner !== undefined && owner.schema !== session.temporarySchema;
 }
 
 /** Adds the rule that no grant covers the rows of another session's temporary table. */
@@ -76,7 +78,8 @@ export function withPrivateTables(authorizer: Authorizer): Authorizer {
     const isAboutRows =
       collection !== undefined && (permission === 'entity:read' || permission === 'entity:write');
     return (
-      authorizer(principal, request) && !(isAboutRows && isOfOtherSession(principal, collection))
+      authorizer(principal, request) &&
+      !(isAboutRows && 'name' in principal && isOfOtherSession(principal, collection))
     );
   };
 }

@@ -14,9 +14,11 @@ import {
   parentOf,
   sqlKindOf,
   sqlSchemaOf,
+  temporaryOwnerOf,
   type Catalog,
   type CollectionInfo,
   type ObjectGrant,
+  type Policy,
 } from '@themisdb/catalog';
 import {
   everyCollection,
@@ -115,6 +117,8 @@ interface Summary {
   readonly held: ReadonlyMap<string, string>;
   readonly protectedTables: readonly CollectionInfo[];
   readonly restrictsCode: boolean;
+  readonly hasTemporaryTables: boolean;
+  readonly byOrigin: ReadonlyMap<number | undefined, CollectionInfo>;
 }
 
 function summarize(objects: readonly CollectionInfo[]): Summary {
@@ -132,6 +136,8 @@ function summarize(objects: readonly CollectionInfo[]): Summary {
   return {
     held,
     restrictsCode,
+    hasTemporaryTables: objects.some(({ name }) => temporaryOwnerOf(name) !== undefined),
+    byOrigin: new Map(objects.map((each) => [each.originId, each])),
     protectedTables: objects.filter(({ access }) => access?.hasRowSecurity),
   };
 }
@@ -156,6 +162,7 @@ export class Privileges {
   readonly #memos = new Map<string, string>();
   #memosFrom: readonly [SqlRoles, Catalog] | undefined;
   #inheritedFrom: SqlRoles | undefined;
+  #frozen: Privileges | undefined;
 
   /** @param rights Decides by the grants in the record of a user. */
   constructor(rights: Authorizer, directory: RoleDirectory, catalog: () => Catalog) {
@@ -319,6 +326,7 @@ export class Privileges {
   #isGranted(principal: Principal, request: AccessRequest): boolean {
     const { permission, namespace, collection, privilege = privilegesFor[permission] } = request;
     if (namespace === allNamespaces || !this.isWithinLimits(principal, request)) return false;
+    if (!('login' in principal) && !this.mayConnect({ principal, namespace })) return false;
     if (collection === undefined) {
       const { held } = this.#summaryOf(namespace);
       if (
@@ -436,6 +444,71 @@ export class Privileges {
       (table.access.forcesRowSecurity !== true || 'isUnforced' in principal) &&
       this.isAllowed(principal, { permission: 'collection:manage', namespace, collection: name });
     return isExempt ? undefined : table;
+  }
+
+  /**
+   * Whether a principal may read every row of a table. This is the condition for all that reveals rows without passing through
+   * a policy: history, the change feed, samples and the details of errors.
+   */
+  readsAllOf(
+    principal: Principal,
+    table: CollectionInfo,
+    permission: 'entity:read' | 'changes:read' = 'entity:read',
+  ): boolean {
+    if (principal.type === 'unrestricted') return true;
+    if (
+      this.isAllowed(principal, { permission, namespace: table.namespace, collection: table.name })
+    )
+      return this.filtered(principal, table) === undefined;
+    const parent = parentOf(table, this.#catalog());
+    return parent !== undefined && this.readsAllOf(principal, parent, permission);
+  }
+
+  /** The present form of a table that may have been renamed, rewritten or truncated. Undefined if it has been dropped. */
+  successorOf({ id, originId = id, namespace }: CollectionInfo): CollectionInfo | undefined {
+    return this.#catalog().byId(id) ?? this.#summaryOf(namespace).byOrigin.get(originId);
+  }
+
+  get catalog(): Catalog {
+    return this.#catalog();
+  }
+
+  /** The policies that apply to a principal, or undefined if it is exempt. */
+  policiesOn(principal: Principal, table: CollectionInfo): readonly Policy[] | undefined {
+    const access = this.filtered(principal, table)?.access;
+    const applies = (role: string): boolean =>
+      role === databaseOwner
+        ? this.ownsDatabase({ principal, namespace: table.namespace })
+        : role === everyRole || this.rolesOf(principal).includes(role);
+    return access && (access.policies ?? []).filter(({ roles }) => roles.some(applies));
+  }
+
+  hasTemporaryTables(namespace: string): boolean {
+    return this.#summaryOf(namespace).hasTemporaryTables;
+  }
+
+  /** The present privileges, unaffected by later changes of objects or memberships. The result is the same until such a change. */
+  get frozen(): Privileges {
+    const catalog = this.#catalog();
+    const roles = this.directory.roles();
+    const last = this.#frozen;
+    if (last !== undefined && last.#catalog() === catalog && last.directory.roles() === roles)
+      return last;
+    return (this.#frozen = this.within(() => catalog, { ...this.directory, roles: () => roles }));
+  }
+
+  /** Whether REVOKE CONNECT has left a role's grants in force. */
+  mayConnect({ principal, namespace }: Owner): boolean {
+    const grants = this.#catalog().find(namespace, databaseEntryName)?.access?.grants;
+    return (
+      grants === undefined ||
+      grants.some(
+        ({ role, privileges }) =>
+          privileges.includes('c') &&
+          (role === everyRole || this.rolesOf(principal).includes(role)),
+      ) ||
+      this.hasRight(principal, { permission: 'query:run', namespace })
+    );
   }
 
   bypassesRowSecurity(principal: Principal): boolean {

@@ -62,6 +62,7 @@ class VisibleCatalog implements Catalog, CatalogReader {
       .protectedTables(namespace)
       .filter((each) => this.isFiltered(each));
     const visible = this.collections(namespace);
+    const readable = visible.filter((each) => this.#sees(each));
     // A plan has expanded its views, with the privileges of the reader or those of their owners.
     const views = visible
       .filter(({ sql, access }) => sql?.view && access)
@@ -73,7 +74,7 @@ class VisibleCatalog implements Catalog, CatalogReader {
       .collections(namespace)
       .filter(({ sql }) => sql?.routine)
       .map((each) => Number(this.mayExecute(each, false)) + Number(this.mayExecute(each, true)));
-    return `${routines.join('')}/${ids(visible)}/${ids(filtered)}/${views.join()}`;
+    return `${routines.join('')}/${ids(visible)}/${ids(readable)}/${ids(filtered)}/${views.join()}`;
   }
 
   get whole(): Catalog {
@@ -94,6 +95,10 @@ class VisibleCatalog implements Catalog, CatalogReader {
 
   isFiltered(collection: CollectionInfo): boolean {
     return this.#privileges.filtered(this.#owner.principal, collection) !== undefined;
+  }
+
+  readsAllOf(collection: CollectionInfo): boolean {
+    return this.#privileges.readsAllOf(this.#owner.principal, collection);
   }
 
   /** A view lends the privileges of its owner only to the roles to which it was granted. */

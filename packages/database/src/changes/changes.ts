@@ -1,6 +1,6 @@
-import { Cancellation } from '@themisdb/base';
+import { Cancellation, objectFrom, type ValueObject } from '@themisdb/base';
 import { externalRow, hasEncodings } from '@themisdb/models';
-import { isTemporary, partitionTree, type Catalog, type CollectionInfo } from '@themisdb/catalog';
+import { isTemporary, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import type {
   Change,
@@ -11,6 +11,7 @@ import type {
 } from '@themisdb/storage';
 import { cannotFilter } from '../access/row-filter.ts';
 import type { Session } from '../session/session.ts';
+import { everyCollection, mustBeAllowed } from '../access/permission.ts';
 
 const changesPerRead = 1000;
 
@@ -34,15 +35,34 @@ export async function readChanges(
   if (named && session.catalog.byId(named.id) && session.catalog.reader?.isFiltered(named))
     throw cannotFilter(named, 'the change feed');
   if (after !== undefined && after !== 'now') await mustNotBeAheadOfLog(store, after);
-  const page = onlyVisible(
-    session,
-    await store.readChanges({ ...filter, namespace, after }),
-    named,
-  );
+  const isRestricted = session.caller.principal.type !== 'unrestricted';
+  const followsSome = isRestricted && !followsNamespace(session);
+  // A stream ends when its last grant is revoked.
+  if (followsSome) mustBeAllowed(session.caller, 'changes:read', session.isAllowed);
+  const page = await store.readChanges({
+    ...filter,
+    namespace,
+    after,
+    includesDefinition: isRestricted,
+    usesLatestColumns: followsSome,
+  });
+  const changes = page.changes.filter(({ collection }) => !isTemporary(collection));
+  // A REVOKE may precede these changes, and yet be unknown to this node.
+  if (followsSome && changes.length > 0) await store.syncCatalog();
   return {
     ...page,
-    changes: page.changes.map((change) => externalChange(change, store.catalog())),
+    changes: (isRestricted ? visibleChanges(session, changes, followsSome) : changes).map(
+      (change) => externalChange(change, store.catalog()),
+    ),
   };
+}
+
+const feedPermissions = ['entity:read', 'changes:read'] as const;
+
+function followsNamespace({ caller: { principal }, namespace, isAllowed }: Session): boolean {
+  return feedPermissions.every((permission) =>
+    isAllowed(principal, { permission, namespace, collection: everyCollection }),
+  );
 }
 
 function externalChange(change: Change, catalog: Catalog): Change {
@@ -58,42 +78,54 @@ function externalChange(change: Change, catalog: Catalog): Change {
 }
 
 /**
- * Filters out changes to collections that the caller may not read or follow, including dropped
- * collections, and changes to temporary tables and to tables whose policies apply to the caller.
+ * A change is as visible as its table is today, under whatever name. Dropped tables and columns have no grants, so only a
+ * permission on the whole namespace covers them.
  */
-function onlyVisible(
-  { database, caller, privileges }: Session,
-  page: ChangesPage,
-  named: CollectionInfo | undefined,
-): ChangesPage {
+function visibleChanges(
+  { caller, privileges }: Session,
+  changes: readonly Change[],
+  followsSome: boolean,
+): Change[] {
   const { principal, namespace } = caller;
-  const mayFollow = (collection: string): boolean =>
-    principal.type === 'unrestricted' ||
-    (database.isAllowed(principal, { permission: 'entity:read', namespace, collection }) &&
-      database.isAllowed(principal, { permission: 'changes:read', namespace, collection }));
-  const isFiltered = ({ collection, isProtected }: Change): boolean => {
-    const table = database.store.catalog().find(namespace, collection);
-    if (table?.access?.hasRowSecurity === true || table?.sql?.partitionOf !== undefined)
-      return privileges.filtered(principal, table) !== undefined;
-    // The table has been dropped or renamed since.
-    return (
-      isProtected === true &&
-      !privileges.bypassesRowSecurity(principal) &&
-      !privileges.ownsDatabase(caller)
+  return changes.flatMap(({ definition, ...change }) => {
+    const table = privileges.successorOf(definition!);
+    if (table !== undefined) {
+      if (!feedPermissions.every((each) => privileges.readsAllOf(principal, table, each)))
+        return [];
+      return followsSome && table.id !== definition!.id
+        ? withColumnsOf(table, definition!, change)
+        : change;
+    }
+    const { collection, uuid, isProtected } = change;
+    const isVisible = followsSome
+      ? uuid === undefined &&
+        feedPermissions.every((permission) =>
+          privileges.hasRight(principal, { permission, namespace, collection }),
+        )
+      : isProtected !== true ||
+        privileges.bypassesRowSecurity(principal) ||
+        privileges.ownsDatabase(caller);
+    return isVisible ? change : [];
+  });
+}
+
+/** Removes the columns that a table has lost since it replaced `old`. */
+function withColumnsOf(table: CollectionInfo, old: CollectionInfo, change: Change): Change {
+  const has = ({ columns = [] }: CollectionInfo, name: string): boolean =>
+    columns.some((each) => each.name === name);
+  const kept = (row: ValueObject | undefined): ValueObject | undefined =>
+    row &&
+    objectFrom(
+      Object.fromEntries(
+        Object.entries(row).filter(([name]) => has(table, name) || !has(old, name)),
+      ),
     );
+  return {
+    ...change,
+    document: kept(change.document),
+    previous: kept(change.previous),
+    primaryKey: kept(change.primaryKey),
   };
-  // The permission on a partitioned table extends to its partitions.
-  const inherited = new Set(
-    named?.sql?.partitioning && mayFollow(named.name) && !privileges.filtered(principal, named)
-      ? partitionTree(named, database.store.catalog()).map(({ name }) => name)
-      : [],
-  );
-  const changes = page.changes.filter(
-    (change) =>
-      !isTemporary(change.collection) &&
-      (inherited.has(change.collection) || (mayFollow(change.collection) && !isFiltered(change))),
-  );
-  return { ...page, changes };
 }
 
 /** @throws INVALID_FIELD if the token is ahead of the change log. */

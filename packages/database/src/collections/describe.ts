@@ -111,9 +111,10 @@ export function describeIndex(
 ): IndexBody {
   const fields = declaredFields(collection, index);
   const { id, name, type, unique, sparse, deduplicate, storedValues, state } = index;
-  const { entries, selectivity, inMemory } = visible.reader?.isFiltered(collection)
-    ? { entries: 0, selectivity: 1 }
-    : store.indexStatistics(index);
+  const { entries, selectivity, inMemory } =
+    visible.reader?.readsAllOf(collection) === false
+      ? { entries: 0, selectivity: 1 }
+      : store.indexStatistics(index);
   const { geoJson, analyzer, ...params } = index.params;
   const sqlName =
     collection.sql?.indexes?.find((each) => indexOfSql(each).name === name)?.name ?? name;

@@ -179,7 +179,8 @@ export class Session implements TransactionSource {
     transaction.writeAs?.(caller);
     if (encryptedNamespaces(transaction.catalog).size > 0)
       return new DecryptingTransaction(transaction, this, database.cipher);
-    return caller.principal.type === 'unrestricted'
+    return caller.principal.type === 'unrestricted' &&
+      !database.privileges.hasTemporaryTables(caller.namespace)
       ? transaction
       : new AuthorizedTransaction(transaction, this);
   };

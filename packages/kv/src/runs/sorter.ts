@@ -39,7 +39,7 @@ export async function createTemporaryFile({
   random,
 }: Pick<Env, 'disk' | 'random'>): Promise<DiskFile> {
   await disk.makeDirectory(folder);
-  return await disk.open(`${folder}/${toHex(random.bytes(12))}`, { create: true, isPrivate: true });
+  return await disk.open(`${folder}/${toHex(random.bytes(12))}`, { create: true });
 }
 
 export async function removeTemporaryFile(disk: Disk, file: DiskFile): Promise<void> {

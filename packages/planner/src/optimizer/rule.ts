@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { CollectionInfo, IndexInfo, IndexStatistics } from '@themisdb/catalog';
-import type { Pipeline, PlanNode } from '../plan/node.ts';
+import { type Pipeline, type Plan, type PlanNode } from '../plan/node.ts';
 import type { Parameters } from './statistics/parameters.ts';
 import type { Sample } from './statistics/samples.ts';
 
@@ -45,7 +45,7 @@ export interface Statistics {
   /** A random sample of a collection's entities. If it is undefined, the planner may read one and plan again. */
   sample?(collection: CollectionInfo): Sample | undefined;
   /** See `Plan.concealed`. */
-  readonly concealed?: ReadonlySet<number>;
+  readonly concealed?: Plan['concealed'];
 }
 
 /** The pipeline with `change` applied to the pipelines inside its nodes. */
@@ -80,19 +80,24 @@ export function mapNested(
 const concealedRows = 10_000;
 
 /** Replaces the statistics of some collections by constants, so that neither a plan nor its estimates depend on their rows. */
-export function concealing(
-  statistics: Statistics,
-  concealed: ReadonlySet<number> | undefined,
-): Statistics {
+export function concealing(statistics: Statistics, concealed: Plan['concealed']): Statistics {
   if (concealed === undefined) return statistics;
   return {
     ...statistics,
     concealed,
     approximateCount: (collection) =>
-      concealed.has(collection.id) ? concealedRows : statistics.approximateCount(collection),
+      concealed.get(collection.id) === 'rows'
+        ? concealedRows
+        : statistics.approximateCount(collection),
     indexStatistics: (index) =>
       concealed.has(index.collectionId)
-        ? { entries: concealedRows, selectivity: index.unique ? 1 : 0.1 }
+        ? {
+            entries:
+              concealed.get(index.collectionId) === 'rows'
+                ? concealedRows
+                : statistics.indexStatistics(index).entries,
+            selectivity: index.unique ? 1 : 0.1,
+          }
         : statistics.indexStatistics(index),
     estimateSearch: (index, query) =>
       concealed.has(index.collectionId) ? undefined : statistics.estimateSearch(index, query),

@@ -489,8 +489,8 @@ export interface Plan {
   readonly writes: readonly CollectionInfo[];
   /** In SQL, the tables, views and sequences whose definitions the plan relies on. */
   readonly definitions?: readonly CollectionInfo[];
-  /** The ids of the collections whose statistics would reveal rows that the caller may not see. */
-  readonly concealed?: ReadonlySet<number>;
+  /** By id, the collections whose values must not affect the plan. With `rows`, not even their number may. */
+  readonly concealed?: ReadonlyMap<number, 'values' | 'rows'>;
   readonly warnings: readonly PlanWarning[];
 }
 export interface PlanWarning {

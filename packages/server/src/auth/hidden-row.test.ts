@@ -326,16 +326,9 @@ test('hidden rows change no response, and cannot be changed', async () => {
   await must(['PATCH /entity/notes/a', { n: 1 }]);
   const { _rev: asOf } = await must(['GET /entity/notes/a']);
   expect(
-    (
-      await must(
-        [
-          'POST /query/aql',
-          { query: 'RETURN [LENGTH(notes), DOCUMENT("notes/secret")]', options: { asOf } },
-        ],
-        ann,
-      )
-    ).results,
-  ).toEqual([[2, null]]);
+    (await send(ann, ['POST /query/aql', { query: 'RETURN LENGTH(notes)', options: { asOf } }]))
+      .code,
+  ).toBe('PERMISSION_DENIED');
   await admin.query('ALTER TABLE items RENAME TO renamed');
   expect((await must(['GET /changefeed'], editor)).changes).toEqual([]);
   await admin.query('ALTER TABLE renamed RENAME TO items');

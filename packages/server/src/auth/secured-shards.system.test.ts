@@ -68,17 +68,6 @@ async function start(
 
 const principal = { type: 'operator', name: 'admin', certificate: '00' } as const;
 
-async function statementAsAdmin(peer: Peer, statement: object): Promise<string> {
-  const message = {
-    statement,
-    principal,
-    namespace: 'default',
-    address: '10.0.0.1',
-    requestId: '1',
-  };
-  return String(Buffer.from(await peer.call('statement', utf8Encode(JSON.stringify(message)))));
-}
-
 /** Forwards a request in the name of an administrator, and resolves with the status of the response. */
 async function asAdmin(peer: Peer, method: string, url: string, json?: object): Promise<number> {
   while (peer.state !== 'up') await sleep(20);
@@ -140,23 +129,6 @@ test('a node stores only the shards and ranges in its certificate, and leaders v
       line.includes(`"who":"${shard}"`) && line.includes(done.job.signed_request.operation_id);
     while (!(await logs()).some(({ json }) => json.lines.some(isCheck))) await sleep(300);
   }
-  const limited = await connect(3, 'node');
-  expect(await asAdmin(limited, 'POST', '/api/admin/users', eve)).toBe(403);
-  expect(await asAdmin(limited, 'GET', '/api/admin/backup')).toBe(403);
-  expect(await asAdmin(limited, 'GET', '/collections')).toBe(200);
-  const peers = [limited, await connect(3, 'node', cluster.nodes[1])];
-  // Leadership can move, and only a leader runs a forwarded statement.
-  const atLeader = async (statement: object): Promise<string> => {
-    for (; ; await sleep(300))
-      for (const peer of peers.filter(({ state }) => state === 'up')) {
-        const response = await statementAsAdmin(peer, statement);
-        if (!response.includes('"NOT_LEADER"')) return response;
-      }
-  };
-  const text = 'CREATE USER eve SUPERUSER';
-  expect(await atLeader({ text })).toMatch(/PERMISSION_DENIED.*access:manage/);
-  expect(await atLeader({ text: 'CREATE DATABASE shop' })).toContain('"command_tag"');
-  expect(await statementAsAdmin(limited, { text, signature: '', values: '' })).toBe('{}');
   const removed = await order('/api/admin/members', { type: 'remove', id: 3 });
   expect(removed.json.members, removed.text).toHaveLength(2);
 });

@@ -48,7 +48,7 @@ export function makeNodeDisk(root: string): Disk {
       return found.catch(absentIs(false));
     },
     async makeDirectory(path) {
-      await attempt('makeDirectory', path, mkdir(native(path), { recursive: true }));
+      await attempt('makeDirectory', path, mkdir(native(path), { recursive: true, mode: 0o700 }));
     },
     rename: async (from, to) => attempt('rename', from, rename(native(from), native(to))),
     async remove(path, options) {
@@ -90,7 +90,7 @@ function makeFolders(path: string): void {
   const parent = dirname(path);
   if (parent !== path) makeFolders(parent);
   try {
-    mkdirSync(path);
+    mkdirSync(path, { mode: 0o700 });
   } catch (error) {
     // Another process may have created the folder in the meantime.
     if (!isFolder(path)) throw error;
@@ -110,7 +110,7 @@ async function openFile(
   const { create = false, readOnly = false } = options;
   assert(!(create && readOnly), () => `${path}: a file cannot be created read-only`);
   const flags = readOnly ? constants.O_RDONLY : constants.O_RDWR | (create ? constants.O_CREAT : 0);
-  const mode = options.isPrivate === true ? 0o600 : 0o666;
+  const mode = 0o600;
   return new NodeFile(
     path,
     native,

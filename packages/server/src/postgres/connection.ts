@@ -488,6 +488,7 @@ export class Connection implements Batch<SqlServices> {
     } = this;
     if (this.#isPushing) return;
     if (this.#hasExpired) return this.terminate(credentialExpired());
+    this.reauthorize(this.services.isAllowed, () => true);
     this.#isPushing = true;
     while (
       session.listener.hasQueued &&

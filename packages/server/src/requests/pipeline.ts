@@ -12,16 +12,9 @@
  *
  * `pipeline.test.ts` checks each step through each protocol.
  */
-import { limitToRouter, type AuditDetails, type AuditEvent } from '@themisdb/auth';
-import { isThemisError, type Awaitable, type ValueObject, hasCode } from '@themisdb/base';
-import {
-  holderOf,
-  mustBeAllowed,
-  nameOf,
-  type Caller,
-  type Permission,
-  type Principal,
-} from '@themisdb/database';
+import { type AuditDetails, type AuditEvent } from '@themisdb/auth';
+import { hasCode, isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
+import { holderOf, mustBeAllowed, nameOf, type Caller, type Permission } from '@themisdb/database';
 import { themisError, type Problem, type RequestKind } from '@themisdb/protocol';
 import type { RouteMetrics } from '../telemetry/metrics.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
@@ -64,16 +57,6 @@ export interface Operation {
   readonly metrics: RouteMetrics;
   /** Whether its latency is used to throttle range moves. */
   readonly isInteractive: boolean;
-}
-
-/** Takes the administrative rights from a principal if the node that vouches for it has a limited certificate. */
-export function limitToNode({ cluster }: Services, node: number, principal: Principal): Principal {
-  const { shards, tokens } = cluster.nodes.limitsOf(node);
-  if ((shards ?? tokens) === undefined) return principal;
-  return limitToRouter(
-    ('via' in principal ? principal.via : undefined) ?? ['read', 'write'],
-    principal,
-  );
 }
 
 /** @throws TOO_MANY_REQUESTS */

@@ -17,7 +17,6 @@ import {
   audited,
   auditOperation,
   authorize,
-  limitToNode,
   recordFailure,
   type ClientRequest,
 } from './pipeline.ts';
@@ -183,11 +182,10 @@ export function statementServer(
 
 async function serveStatement(
   services: Services,
-  { statement, address, principal: claimed, namespace, requestId }: StatementMessage,
+  { statement, address, principal, namespace, requestId }: StatementMessage,
   node: number,
   signal: AbortSignal,
 ): Promise<StatementOutcome | ShippedOutcome> {
-  const principal = limitToNode(services, node, claimed);
   const request: ClientRequest = {
     ...sqlOperation,
     services,
@@ -203,8 +201,6 @@ async function serveStatement(
     await authorize(request, 'query:run');
     if (!('signature' in statement))
       return await services.cluster.requests.atLeader(routed(request, statement, signal));
-    // With fewer rights, a superuser could get other rows than on the node of its connection.
-    if (principal !== claimed && services.database.privileges.isSuperuser(claimed)) return {};
     const { error, values, ...rest } = await runShipped(
       services.sql,
       embeddedCaller(namespace, principal, signal),

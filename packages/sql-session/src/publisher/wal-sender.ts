@@ -280,6 +280,7 @@ class Stream {
     const ticksMax = 60;
     for (;;) {
       await this.#sql.session.database.env.timers.sleep(tickMs, this.#end.signal);
+      mustReplicate(this.#sql.session);
       if (++this.#silentTicks > ticksMax)
         throw sqlError('08006', 'terminating walsender process due to replication timeout');
       void this.#keepAlive(this.#silentTicks > ticksMax / 2);

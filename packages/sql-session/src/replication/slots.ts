@@ -1,6 +1,12 @@
 // Replication slots. A slot is a position in the change feed, and is the same on every node.
 import { hasCode } from '@themisdb/base';
-import { mustBeAllowed, type OpenDatabase, type Session } from '@themisdb/database';
+import {
+  everyCollection,
+  loginOf,
+  mustBeAllowed,
+  type OpenDatabase,
+  type Session,
+} from '@themisdb/database';
 import { formatLsn, parseLsn, type Lsn } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
 import {
@@ -37,10 +43,13 @@ export async function currentLsn({ store }: OpenDatabase, transaction?: Transact
   return lsnAfter(tryTimestamp(await store.changesEnd(transaction))!);
 }
 
-/** A stream has all rows of its tables, whatever their policies. @throws 42501 */
+/** A stream has all rows of its tables, whatever their policies. It repeats this check. @throws 28000, 42501 */
 export function mustReplicate({ caller, privileges, database }: Session): void {
-  mustBeAllowed(caller, 'changes:read', database.isAllowed);
-  mustBeAllowed(caller, 'entity:read', database.isAllowed);
+  const login = loginOf(caller.principal);
+  if ('endsMs' in login && login.endsMs <= database.env.clock.nowMs())
+    throw sqlError('28000', 'the credential of this connection has expired');
+  mustBeAllowed(caller, 'changes:read', database.isAllowed, everyCollection);
+  mustBeAllowed(caller, 'entity:read', database.isAllowed, everyCollection);
   if (!privileges.bypassesRowSecurity(caller.principal))
     throw sqlError('42501', 'permission denied to use replication slots', {
       hint: 'The role needs the attribute BYPASSRLS.',

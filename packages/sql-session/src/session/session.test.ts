@@ -1,9 +1,11 @@
+import { withDatabase } from '@themisdb/database/testing';
 import { describe, expect, test, vi } from 'vitest';
 import {
   Collections,
   embeddedCaller,
   Expiry,
   getEntity,
+  makeDatabase,
   readChanges,
   Session,
   unrestricted,
@@ -299,4 +301,36 @@ test('killing a query ends its wait for an advisory lock', () =>
     await env.timers.sleep(1000);
     open.queries.kill(open.queries.running()[0]!.id);
     expect(await waiting).toBe('ERROR 57014');
+  }));
+
+test.each(["COMMENT ON SEQUENCE s IS 'x'", 'GRANT USAGE ON SEQUENCE s TO PUBLIC'])(
+  'a value that is drawn after %s is not drawn again after a rollback',
+  (change) =>
+    withDatabase({ shards: 3 }, async ({ open }) => {
+      const sql = new TestConnection(open);
+      await sql.must('CREATE SEQUENCE s');
+      expect(await sql.must(`BEGIN; ${change}; SELECT nextval('s')`)).toBe('1');
+      expect(await sql.must("ROLLBACK; SELECT nextval('s')")).toBe('2');
+      await sql.must(`BEGIN; ${change}; SELECT nextval('s'); ALTER SEQUENCE s RESTART 50; COMMIT`);
+      expect(await sql.must("SELECT nextval('s')")).toBe('50');
+    }),
+);
+
+test('only its own connection reaches a temporary table, also without authentication', () =>
+  withDatabase({ shards: 1 }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must('CREATE TEMP TABLE t AS SELECT 1 AS n');
+    const { name } = open.store
+      .catalog()
+      .collections('default')
+      .find((each) => each.sql?.name === 't')!;
+    const other = makeDatabase(open, 'default');
+    await expect(
+      other.query('FOR d IN @@c UPDATE d WITH { n: 2 } IN @@c', { '@c': name }).all(),
+    ).rejects.toThrow('other sessions');
+    await expect(other.collection(name).insert({ n: 3 })).rejects.toThrow('other sessions');
+    expect(await new TestConnection(open).query(`TABLE ${sql.session.temporarySchema}.t`)).toMatch(
+      'ERROR',
+    );
+    expect(await sql.must('TABLE t')).toBe('1');
   }));

@@ -10,6 +10,7 @@ import type { SqlSessionOptions } from './session-options.ts';
 export class StatementCaller implements Caller {
   readonly scope: StatementScope;
   readonly namespace: string;
+  readonly temporarySchema: string | undefined;
   readonly runPolicy: PolicyRunner;
   readonly #roles: SessionRoles;
   readonly transactionId: undefined;
@@ -24,6 +25,7 @@ export class StatementCaller implements Caller {
     this.#request = request;
     this.consistency = request?.consistency;
     this.namespace = namespace;
+    this.temporarySchema = scope.temporarySchema;
     this.#roles = scope.roles;
     this.runPolicy = (query) => runPolicy(scope, query);
   }

@@ -1,4 +1,4 @@
-import type { CollectionInfo } from '@themisdb/catalog';
+import { databaseNameOf, type CollectionInfo } from '@themisdb/catalog';
 import { andFinally, type Awaitable } from '@themisdb/base';
 import {
   actingAs,
@@ -87,6 +87,13 @@ export class SessionRoles implements SettingsGuard {
         : undefined;
     if (role?.canLogIn === false)
       throw sqlError('28000', `role "${user}" is not permitted to log in`);
+    if (
+      role !== undefined &&
+      !shared.mayConnect({ principal: actingAs(principal, user), namespace })
+    )
+      throw sqlError('42501', `permission denied for database "${databaseNameOf(namespace)}"`, {
+        detail: 'User does not have CONNECT privilege.',
+      });
     this.#host = host;
     this.#shared = shared;
     this.#namespace = namespace;

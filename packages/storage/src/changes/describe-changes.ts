@@ -66,7 +66,7 @@ export function findChange(
   const { isForBackup = false } = request;
   if (!(isForBackup ? isBackedUp(entry, operation) : isInFeed(entry, operation, at.timestamp)))
     return undefined;
-  const info = definitionAt(entry, at.timestamp);
+  const info = request.usesLatestColumns === true ? entry.info : definitionAt(entry, at.timestamp);
   const { namespace, name, model } = info;
   if (request.namespace !== undefined && request.namespace !== namespace) return undefined;
   const parents = isForBackup ? noParents : parentsOf(entry.info, catalog);
@@ -87,6 +87,7 @@ export function findChange(
     namespace,
     collection: name,
     ...((isForBackup || request.readsEvents) && { collectionId }),
+    ...(request.includesDefinition && { definition: entry.info }),
     ...(!isForBackup && isProtected && { isProtected }),
   };
   if (operation === 'points') {

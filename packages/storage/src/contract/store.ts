@@ -255,6 +255,10 @@ export interface ChangesRequest {
   readonly isForBackup?: boolean | undefined;
   /** Whether to read the `events` of whole transactions. The `changes` are then only the rewrites. */
   readonly readsEvents?: boolean | undefined;
+  /** Whether each change has the latest `definition` of its collection. */
+  readonly includesDefinition?: boolean | undefined;
+  /** Whether rows have the columns of that definition, instead of those with which they were written. */
+  readonly usesLatestColumns?: boolean | undefined;
 }
 
 /** One committed change of the catalog. Its keyrings have no keys. */
@@ -292,6 +296,7 @@ export interface Change {
   readonly previousVersion?: Timestamp | undefined;
   /** Set if the collection has row-level security, or had it when it was dropped. */
   readonly isProtected?: boolean;
+  readonly definition?: CollectionInfo | undefined;
   /** Only for a backup, and with `readsEvents`. */
   readonly collectionId?: number | undefined;
   /** Only for a backup: the points of an `update`, whose document is their series. NaN marks a removed point. */

@@ -288,6 +288,8 @@ export interface WriteResult {
  * Methods with an `Awaitable` result return a promise only if they have to wait, or if they fail.
  */
 export interface Transaction {
+  /** Present if a principal's permissions restrict the transaction. */
+  readonly guard?: AccessGuard;
   readonly readTimestamp: Timestamp;
   /**
    * The placeholder `_rev` of this transaction's writes until it commits. The value is unique, so it can be
@@ -710,4 +712,14 @@ export interface Savepoint {
 
 export interface RowLoader extends Loader {
   addRows(rows: EncodedRows, lines: readonly number[]): Promise<void>;
+}
+
+/** The checks of permissions that a query needs besides those of its reads and writes. */
+export interface AccessGuard {
+  /** For a plan that is only shown. @throws PERMISSION_DENIED unless the collection may be used as the plan says. */
+  mustUse(collection: CollectionInfo): void;
+  /** For a query that continues. @throws PERMISSION_DENIED if the access to an object has been narrowed since it began. */
+  mustStillRead(objects: readonly CollectionInfo[]): void;
+  /** Removes the values that the principal may not read from an error. */
+  redact(error: unknown): unknown;
 }

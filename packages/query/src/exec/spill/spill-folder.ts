@@ -48,7 +48,7 @@ export class SpillFolder implements SpillFiles {
   async open(): Promise<DiskFile> {
     const { disk } = this.options;
     await disk.makeDirectory(folder);
-    return disk.open(`${folder}/${++this.#lastId}`, { create: true, isPrivate: true });
+    return disk.open(`${folder}/${++this.#lastId}`, { create: true });
   }
 
   /** Throws DISK_FULL if writing `bytes` would use up the reserve. */

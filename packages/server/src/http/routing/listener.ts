@@ -7,9 +7,8 @@ import { admit, recordEnd, type Operation } from '../../requests/pipeline.ts';
 import { sendStream, sendWhole, type HttpResponse } from '../transport/response.ts';
 import type { RequestTransport } from '../transport/request-transport.ts';
 import { clientMap } from './client-map.ts';
-import { principalVia } from './limited-node.ts';
 import { RequestContext } from './request-context.ts';
-import type { HostGuard } from '../transport/host-guard.ts';
+import { mustNotBeEmbedded, type HostGuard } from '../transport/host-guard.ts';
 import { problemType } from '../transport/media-type.ts';
 import type { OtlpTracer, ServedRequest } from '../../telemetry/otlp-tracer.ts';
 import { problemText } from '../../requests/problem.ts';
@@ -120,6 +119,8 @@ export class Listener {
       const found = this.#router.find(ctx.method, ctx.path);
       if (found.type !== 'route') throw notRouted(found, ctx);
       target = found.target;
+      if (forwardedBy === undefined && target.route.permission !== 'public')
+        mustNotBeEmbedded(headers);
       ctx.takesStream = target.route.body?.kind === 'stream';
       ctx.isLongRunning = target.route.isLongRunning === true;
       ctx.bodyBytesMax = target.bodyBytesMax;
@@ -128,7 +129,6 @@ export class Listener {
       const principal = transport.principal ?? this.#authenticate(transport, target.route);
       ctx.principal = principal instanceof Promise ? await principal : principal;
       if (transport.via !== undefined) ctx.principal = limitToRouter(transport.via, ctx.principal);
-      if (forwardedBy !== undefined) ctx.principal = principalVia(forwardedBy, target.route, ctx);
       admit(ctx);
       // Validates the header even for routes that never look at the deadline.
       if (headers['x-request-timeout'] !== undefined) ctx.remainingMs();

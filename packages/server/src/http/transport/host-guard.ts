@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { themisError } from '@themisdb/protocol';
 import { isLoopbackHost } from '../../config/loopback.ts';
 
@@ -39,6 +40,16 @@ export class HostGuard {
     if (this.#known.size < 1000) this.#known.add(host);
     return true;
   }
+}
+
+/** A link, an image or an object of a foreign page sends no Origin, but its browser still tells where it is from. @throws HOST_NOT_ALLOWED */
+export function mustNotBeEmbedded({ origin, 'sec-fetch-site': site }: IncomingHttpHeaders): void {
+  if (origin !== undefined || (site !== 'cross-site' && site !== 'same-site')) return;
+  throw themisError('HOST_NOT_ALLOWED', {
+    message:
+      'pages of other origins cannot link to the API or embed it; call it with fetch, from an origin in the setting origins',
+    details: { header: 'Sec-Fetch-Site' },
+  });
 }
 
 /** Puts an IPv6 address in brackets, as in a Host header. */

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -52,4 +52,15 @@ test.each([
   for (let attempt = 0; attempt < 2; attempt++)
     await expect(openData(folder, {})).rejects.toMatchObject({ code });
   rmSync(folder, { recursive: true });
+});
+
+test('no other user can read the data, even in a folder that is not private', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'themis-open-'));
+  const data = join(folder, 'data');
+  await (await openData(data, {})).close();
+  const shared = ['', ...readdirSync(data)].filter(
+    (name) => statSync(join(data, name)).mode & 0o077,
+  );
+  rmSync(folder, { recursive: true });
+  expect(shared).toEqual([]);
 });

@@ -405,6 +405,8 @@ async function openRocks(
 ): Promise<KvEngine> {
   // The memory engine must not need the native library.
   const { openRocksDB } = await import('@themisdb/kv-rocksdb');
+  // RocksDB would create a folder that other users can read.
+  await env.disk.makeDirectory('state');
   return await openRocksDB({
     path: env.disk.nativePath('state'),
     cacheBytes: memory.readCacheBytes,

@@ -1,6 +1,6 @@
 import { Listener } from '@themisdb/sql-session';
 import { z } from 'zod';
-import { mustNotHaveExpired } from '../../../requests/pipeline.ts';
+import { authorize, mustNotHaveExpired } from '../../../requests/pipeline.ts';
 import { problemText } from '../../../requests/problem.ts';
 import { dataRead } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -74,6 +74,7 @@ async function* streamNotifications(
     while (!pulse.isOver) {
       if (failure !== undefined) throw failure;
       mustNotHaveExpired(ctx);
+      await authorize(ctx, 'changes:read');
       if (listener.hasQueued)
         for (const each of listener.take()) yield pulse.sent(`data: ${JSON.stringify(each)}\n\n`);
       else if (pulse.isDue) yield pulse.sent(': still here\n\n');

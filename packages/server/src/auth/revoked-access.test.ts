@@ -1,0 +1,130 @@
+// History, streams and open transactions end with the grants on which they rest.
+import { ClusterClock } from '@themisdb/cluster';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
+import { expectDenied, startTenants } from '../testing/tenants.ts';
+
+const { server, root, ann, add, connect } = await startTenants({ 'cluster-shards': 3 });
+afterAll(() => server.stop());
+
+test('the change feed shows a table as its reader may see it today', async () => {
+  const editor = await add('ed', 'editor');
+  await root.sql(
+    `CREATE TABLE log (id int, v text); CREATE TABLE draft (v text); INSERT INTO log VALUES (41, 'dropped'); INSERT INTO draft VALUES ('protected')`,
+  );
+  await root.sql('TRUNCATE log; ALTER TABLE draft RENAME TO final');
+  await root.sql("INSERT INTO log VALUES (42, 'dropped')");
+  await root.sql(
+    'ALTER TABLE log DROP v; GRANT SELECT ON log TO ann; ALTER TABLE final ENABLE ROW LEVEL SECURITY',
+  );
+  const { text, json } = await ann.http('GET /changefeed');
+  expect(text).not.toContain('dropped');
+  expect(json.changes).toMatchObject([
+    { document: { id: 41 } },
+    { operation: 'truncate' },
+    { document: { id: 42 } },
+    { operation: 'alter' },
+  ]);
+  expect((await editor.http('GET /changefeed')).text.match(/dropped|protected/g)).toEqual([
+    'dropped',
+    'dropped',
+  ]);
+});
+
+test.each(['/changefeed/stream?after=now', '/notifications?channels=a'])(
+  '%s ends with the last grant',
+  async (path) => {
+    await root.sql('GRANT SELECT ON log TO ann');
+    const stream = await server.open('GET', path, { headers: ann.headers });
+    await root.sql('REVOKE SELECT ON log FROM ann');
+    await root.sql("INSERT INTO log VALUES (1); NOTIFY a, 'late'");
+    const text = (await stream.toArray()).join('');
+    expect(text.match(/PERMISSION_DENIED|"insert"|"late"/)![0]).toBe('PERMISSION_DENIED');
+  },
+);
+
+test.each([
+  ['many', 'REVOKE SELECT ON many FROM readers'],
+  ['many', 'REVOKE readers FROM ann'],
+  ['many', 'ALTER TABLE many ENABLE ROW LEVEL SECURITY'],
+  ['lent', 'REVOKE SELECT ON lent FROM readers'],
+])('a cursor on %s ends after %s', async (name, change) => {
+  await root.sql(`DROP TABLE IF EXISTS many CASCADE; DROP ROLE IF EXISTS readers; CREATE ROLE readers ROLE ann;
+      CREATE TABLE many AS SELECT generate_series(1, 9) AS n; CREATE VIEW lent AS TABLE many; GRANT SELECT ON many, lent TO readers`);
+  const { json } = await ann.http('POST /query/aql', {
+    query: `FOR d IN ${name} RETURN d`,
+    options: { batchSize: 1 },
+  });
+  await root.sql("COMMENT ON TABLE log IS 'unrelated'");
+  expect((await ann.http(`POST /cursor/${json.cursor}`, {})).status).toBe(200);
+  await root.sql(change);
+  expect((await ann.http(`POST /cursor/${json.cursor}`, {})).code).toBe('PERMISSION_DENIED');
+});
+
+test('an open transaction cannot hold off REVOKE', async () => {
+  await root.sql('CREATE TABLE held (n int); GRANT ALL ON held TO ann');
+  await ann.sql('BEGIN; INSERT INTO held VALUES (1)');
+  await root.sql('REVOKE ALL ON held FROM ann');
+  expect(await outcomeOf(ann.sql('COMMIT'))).toBe('40001');
+  await expectDenied(ann, 'TABLE held');
+});
+
+test('EXPLAIN needs the privileges of its statement', async () => {
+  await root.sql('CREATE TABLE pay (n int); GRANT INSERT, UPDATE ON pay TO ann');
+  await expectDenied(
+    ann,
+    'EXPLAIN TABLE pay',
+    'EXPLAIN UPDATE pay SET n = 1 WHERE n > 5',
+    'EXPLAIN DELETE FROM pay',
+  );
+  await ann.sql('EXPLAIN INSERT INTO pay VALUES (1); EXPLAIN UPDATE pay SET n = 1');
+});
+
+test('REVOKE CONNECT shuts a role out of every interface', async () => {
+  await root.sql(
+    'GRANT SELECT ON log TO ann; REVOKE CONNECT ON DATABASE postgres FROM PUBLIC, ann',
+  );
+  expect(await outcomeOf(connect('ann'))).toBe('42501');
+  expect((await ann.http('GET /collections/log/entities')).status).toBe(403);
+  await root.sql('GRANT CONNECT ON DATABASE postgres TO ann');
+  await (await connect('ann')).sql('TABLE log');
+});
+
+test('a foreign page cannot embed the API', async () => {
+  const statusFrom = async (site: string): Promise<number> =>
+    (
+      await server.send('GET', '/collections', {
+        headers: { ...root.headers, 'sec-fetch-site': site },
+      })
+    ).status;
+  expect(
+    await Promise.all(['cross-site', 'same-site', 'same-origin', 'none'].map(statusFrom)),
+  ).toEqual([403, 403, 200, 200]);
+});
+
+test('replication needs the whole database, and ends with its token', async () => {
+  const create = "SELECT pg_create_logical_replication_slot('s', 'pgoutput')";
+  await root.sql('GRANT SELECT ON log TO ann; ALTER ROLE ann BYPASSRLS; CREATE PUBLICATION p');
+  await expectDenied(ann, create);
+  await root.sql(create);
+  const { json } = await root.http('POST /api/admin/api-keys', {
+    user: 'root',
+    expires_in_ms: 3_600_000,
+  });
+  const client = await connectSql(server.running.port, {
+    user: 'token',
+    password: json.key,
+    ...{ replication: 'database' },
+  });
+  const clock = vi.spyOn(ClusterClock.prototype, 'nowMs');
+  onTestFinished(() => clock.mockRestore());
+  const outcome = new Promise((handleError) =>
+    client.query({
+      submit: () =>
+        client.connection.query("START_REPLICATION SLOT s LOGICAL 0/0 (publication_names 'p')"),
+      handleCopyData: () => void clock.mockReturnValue(Date.now() + 3_600_000),
+      handleError,
+    }),
+  );
+  expect(await outcome).toMatchObject({ code: '28000' });
+});

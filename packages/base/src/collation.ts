@@ -1,23 +1,18 @@
 // `Intl.Collator` has no sort keys. The key of a text under a collation is therefore an object that names the locale, and
 // `compareValues` compares two such objects with the collator. These keys are never stored.
 
+import { tryCollator, type Collator } from './unicode.ts';
+
 type Attributes = Readonly<Record<string, unknown>>;
 
 export const localeAttribute = '\0locale';
-const collators = new Map<string, Intl.Collator | undefined>();
+const collators = new Map<string, Collator | undefined>();
 
 /** Returns undefined for a malformed or unknown locale. */
-export function collatorOf(locale: string): Intl.Collator | undefined {
+export function collatorOf(locale: string): Collator | undefined {
   if (locale.length > 64 || collators.has(locale)) return collators.get(locale);
   if (collators.size >= 256) collators.clear();
-  try {
-    collators.set(
-      locale,
-      Intl.Collator.supportedLocalesOf(locale).length === 0 ? undefined : new Intl.Collator(locale),
-    );
-  } catch {
-    collators.set(locale, undefined);
-  }
+  collators.set(locale, tryCollator(locale));
   return collators.get(locale);
 }
 
@@ -33,5 +28,5 @@ export function compareCollated(
     typeof other['text'] !== 'string'
   )
     return 0;
-  return collatorOf(locale)?.compare(text, other['text']) ?? 0;
+  return collatorOf(locale)?.(text, other['text']) ?? 0;
 }

@@ -18,6 +18,7 @@ export type * from './network.ts';
 export * from './prng.ts';
 export * from './quota.ts';
 export * from './suggest.ts';
+export { isNormalizable, marksInRowMax, normalizeText } from './unicode.ts';
 export * from './value.ts';
 export * from './digits.ts';
 export * from './serial.ts';

@@ -1,3 +1,4 @@
+import { normalizeText } from '@themisdb/base';
 import { randomBytes, randomInt, scrypt, timingSafeEqual } from 'node:crypto';
 import { themisError } from '@themisdb/protocol';
 
@@ -104,7 +105,7 @@ async function derive(password: string, salt: Buffer, how: Work, rank = 0): Prom
       const N = 2 ** how.cost;
       const options = { N, r: how.blockSize, p: how.parallel, maxmem: 256 * N * how.blockSize };
       // Unicode normalization makes different encodings of one character equivalent (RFC 8265).
-      scrypt(password.normalize('NFC'), salt, hashBytes, options, (error, key) =>
+      scrypt(normalizeText(password, 'NFC'), salt, hashBytes, options, (error, key) =>
         error === null ? resolve(key) : reject(error),
       );
     });

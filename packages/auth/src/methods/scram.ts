@@ -7,6 +7,7 @@
  *
  * For a user without a verifier the exchange looks the same, and fails at step 2.
  */
+import { normalizeText } from '@themisdb/base';
 import { createHash, createHmac, pbkdf2, randomBytes, timingSafeEqual } from 'node:crypto';
 import { promisify } from 'node:util';
 import { themisError } from '@themisdb/protocol';
@@ -36,10 +37,10 @@ function verifierText(
 export async function makeVerifier(password: string, passwordCost: number): Promise<string> {
   const [salt, iterations] = [randomBytes(16), iterationsFor(passwordCost)];
   // The mapping and the normalization of SASLprep (RFC 4013).
-  const prepared = password
-    .replace(/\p{Zs}/gu, ' ')
-    .replace(/\u00ad|\u200b|\u200c|\u200d|\u2060|\ufeff/g, '')
-    .normalize('NFKC');
+  const prepared = normalizeText(
+    password.replace(/\p{Zs}/gu, ' ').replace(/\u00ad|\u200b|\u200c|\u200d|\u2060|\ufeff/g, ''),
+    'NFKC',
+  );
   const salted = await promisify(pbkdf2)(prepared, salt, iterations, 32, 'sha256');
   return verifierText(
     iterations,

@@ -1,3 +1,4 @@
+import { normalizeText } from '@themisdb/base';
 import { CharacterClass, classAt } from './characters.ts';
 
 export type LetterCase = 'lower' | 'upper' | 'none';
@@ -62,7 +63,7 @@ const specialCase: ReadonlySet<string> = new Set(['az', 'lt', 'tr']);
 export function normaliserOf(how: Normalisation): (text: string) => string {
   const convert = caseConverter(how);
   const normalise = onAssigned((text) => {
-    const out = text.normalize('NFKC');
+    const out = normalizeText(text, 'NFKC');
     if (!how.expandUmlauts) return convert(out);
     return convert(out.replaceAll(/[äöüÄÖÜßẞ]/g, (letter) => umlauts.get(letter)!));
   });
@@ -77,11 +78,10 @@ export function accentRemoverOf(locale: string): (text: string) => string {
   const own = ownLetters.get(languageOf(locale)) ?? '';
   const others = new RegExp(`[^${own}${own.toUpperCase()}]+`, 'g');
   const remove = onAssigned((text) =>
-    text
-      .normalize('NFD')
-      .replaceAll(accents, '')
-      .normalize('NFC')
-      .replaceAll(/[Æ-ς]|ẞ/g, (letter) => plainLetters.get(letter) ?? letter),
+    normalizeText(normalizeText(text, 'NFD').replaceAll(accents, ''), 'NFC').replaceAll(
+      /[Æ-ς]|ẞ/g,
+      (letter) => plainLetters.get(letter) ?? letter,
+    ),
   );
   return (text) => (ascii.test(text) ? text : text.replaceAll(others, remove));
 }

@@ -1,5 +1,5 @@
 /** Inexact comparisons of texts: the extensions citext, pg_trgm and unaccent. */
-import { compareStrings } from '@themisdb/base';
+import { compareStrings, normalizeText } from '@themisdb/base';
 import { spend } from '../budget.ts';
 import type { CallSteps, SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
@@ -104,7 +104,7 @@ function unaccent(text: string): string {
     (character) =>
       transliterations.get(character) ??
       (/[\p{Script=Latin}\p{Script=Greek}]/u.test(character)
-        ? character.normalize('NFKD')
+        ? normalizeText(character, 'NFKD')
         : character
       ).replace(/[\u0300-\u0362]/g, ''),
   );

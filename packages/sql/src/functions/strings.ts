@@ -1,5 +1,11 @@
 /** The string operators and functions (manual, section 9.4). */
-import { utf8Encode, type Value } from '@themisdb/base';
+import {
+  isNormalizable,
+  marksInRowMax,
+  normalizeText,
+  utf8Encode,
+  type Value,
+} from '@themisdb/base';
 import { elementUnits, spend } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
@@ -271,11 +277,11 @@ function normalize(text: string, form: string, context: SqlContext): string {
   if (!/^NFK?[CD]$/i.test(form))
     throw invalidParameter(`invalid normalization form: ${quoted(form)}`);
   if (!/[^\0-\x7f]/.test(text)) return text;
-  // One character can become eighteen, and ordering a run of combining marks takes quadratic time.
+  // One character can become eighteen.
   spend(context, 8 * text.length);
-  for (const [marks] of text.matchAll(/[\p{M}\uff9e\uff9f]{8,30000}/gu))
-    spend(context, marks.length ** 2);
-  return text.normalize(form.toUpperCase());
+  if (!isNormalizable(text))
+    throw sqlError('54000', `cannot normalize more than ${marksInRowMax} combining marks in a row`);
+  return normalizeText(text, form.toUpperCase() as 'NFC');
 }
 
 /** Evaluates the escapes of `unistr`. */

@@ -51,7 +51,7 @@ export class SortKeys {
   }
 
   /** Prepares for many comparisons with the keys of other batches. */
-  async normalize(run: Run): Promise<this> {
+  async encode(run: Run): Promise<this> {
     if (!this.#vectors.every(isCheapToCompare)) await this.#encode(this.#keys(), run);
     return this;
   }

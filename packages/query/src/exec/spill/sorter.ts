@@ -171,7 +171,7 @@ async function* merge(
     const { done, value } = await runs[rank]!.next();
     return done === true
       ? undefined
-      : { rank, keys: await new SortKeys(value, order).normalize(run), start: 0, row: 0 };
+      : { rank, keys: await new SortKeys(value, order).encode(run), start: 0, row: 0 };
   };
   try {
     const heap: Cursor[] = [];

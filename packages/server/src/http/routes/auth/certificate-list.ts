@@ -1,3 +1,4 @@
+import { collatorOf } from '@themisdb/base';
 import type { X509Certificate } from 'node:crypto';
 import { identityOf } from '@themisdb/pki';
 import { z } from 'zod';
@@ -65,7 +66,7 @@ function listOf({ current, peerCertificates: shown, isRevoked }: CertificateFold
       const identity = identityOf(certificate);
       return identity === undefined ? [] : describe(certificate, identity);
     })
-    .sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+    .sort((a, b) => collatorOf('en-u-kn')!(a.name, b.name));
   return [
     ...current.roots.map((root) => describe(root, { kind: 'root', name: 'root' })),
     ...Object.entries(current.authorities).flatMap(([kind, authorities]) => [

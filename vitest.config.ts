@@ -64,8 +64,11 @@ export default defineConfig({
     isolate: false,
     // Transformed sources are kept between runs, in node_modules.
     experimental: { fsModuleCache: !isBuilt && edits === undefined },
-    // The servers and commands that tests start share their compiled code.
-    env: { NODE_COMPILE_CACHE: resolve(import.meta.dirname, 'node_modules/.cache/compiled') },
+    // The servers and commands that tests start share their compiled code, and exit after any bug.
+    env: {
+      TEST_EXIT_ON_BUG: '1',
+      NODE_COMPILE_CACHE: resolve(import.meta.dirname, 'node_modules/.cache/compiled'),
+    },
     execArgv: [
       // The production server uses this flag too, because a database evaluates untrusted input.
       '--disallow-code-generation-from-strings',

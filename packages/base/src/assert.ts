@@ -1,10 +1,9 @@
 /**
- * A bug in the code, as opposed to bad input. Code must not recover from an `InvariantError`: it
- * propagates to the top of the process, which logs it and exits, because crashing is safer than
- * corrupting data.
+ * A bug in the code, as opposed to bad input. Code must not recover from an `InvariantError`: it ends the request, connection
+ * or job, with its transaction. State that outlives those uses the `assert` of `shared-state.ts` instead.
  */
 export class InvariantError extends Error {
-  override readonly name = 'InvariantError';
+  override readonly name: string = 'InvariantError';
 }
 
 /**

@@ -17,12 +17,27 @@ export interface Env {
   readonly log: Log;
   /** Encrypts temporary files with a key that is only in memory. A node of a cluster may handle data that it must not store. */
   readonly temporaryCipher?: Cipher | undefined;
+  /** Present if the server owns its process. */
+  readonly heap?: Heap | undefined;
   /** Absent unless tracing is configured. */
   readonly tracer?: Tracer | undefined;
   /** Read it with `mayUse`. */
   readonly clusterVersion?: ClusterVersion | undefined;
   /** Counts the requests that the node has answered and the log entries that it has applied, for `Pacer`. */
   readonly foreground?: { events: number } | undefined;
+}
+
+/** Measures the memory that statements really use, in case they have counted too little. */
+export interface Heap {
+  /** Reports that a consumer has been computing until now, a monotonic time. This can abort any consumer. */
+  sample(consumer: HeapConsumer, nowMs: number): void;
+  /** Called when a consumer holds nothing any more. */
+  forget(consumer: HeapConsumer): void;
+}
+
+export interface HeapConsumer {
+  /** Ends its work with an error. */
+  outOfMemory(error: Error): void;
 }
 
 /** Authenticated encryption. `decrypt` throws for damaged bytes. */

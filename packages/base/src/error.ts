@@ -47,7 +47,11 @@ export class ThemisError extends Error {
   readonly position: TextPosition | undefined;
 
   constructor(options: ThemisErrorOptions) {
-    super(options.message, options.cause === undefined ? undefined : { cause: options.cause });
+    // A message that quotes part of a value may have cut a character in two, and stored code can use it as data.
+    super(
+      options.message.toWellFormed(),
+      options.cause === undefined ? undefined : { cause: options.cause },
+    );
     this.code = options.code;
     this.kind = options.kind;
     this.retryable = options.retryable ?? false;

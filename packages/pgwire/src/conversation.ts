@@ -40,6 +40,7 @@ export class Conversation {
   #unanswered = 1;
   #isInRequest = false;
   #isInTransaction = false;
+  hasLoggedIn = false;
 
   /** Whether every request has been answered, and no transaction is open. */
   get isIdle(): boolean {
@@ -58,6 +59,7 @@ export class Conversation {
   fromServer(chunk: Uint8Array): void {
     this.#server.push(chunk, (type, status) => {
       if (type !== codeOf('Z')) return;
+      this.hasLoggedIn = true;
       this.#unanswered--;
       this.#isInTransaction = status !== codeOf('I');
     });

@@ -335,6 +335,7 @@ export class ActiveQuery implements QueryRun {
       namespace: request.namespace,
       user: request.user,
       session: request.sql?.context,
+      heapConsumer: request.heapConsumer,
       profiler: this.#profiler,
       owner: this,
     });

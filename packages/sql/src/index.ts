@@ -87,3 +87,4 @@ export { isSpatial, shapeKinds } from './types/shapes.ts';
 export { concreteTypes } from './routines/overloads.ts';
 export { type DeclaredType } from './routines/definition.ts';
 export { stopWordsOf } from './text-search/stop-words.ts';
+export { builtIns } from './functions/index.ts';

@@ -3,8 +3,8 @@ import {
   isThemisError,
   Quota,
   type Env,
-  type TimerHandle,
   type Lease,
+  type TimerHandle,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
@@ -323,6 +323,8 @@ export class OpenTransactions {
         entry.isAborted = entry.sql !== undefined;
         this.#end(entry, 'rolled-back');
       }
+      // A bug may have left half of a write behind.
+      if (!isThemisError(error) && entry.state === 'open') this.#end(entry, 'rolled-back');
       throw error;
     }
   }

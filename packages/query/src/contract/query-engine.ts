@@ -1,14 +1,15 @@
-import type {
-  Abortable,
-  Awaitable,
-  Cipher,
-  Disk,
-  Env,
-  Holder,
-  Log,
-  Quota,
-  TextPosition,
-  Value,
+import {
+  type Abortable,
+  type Awaitable,
+  type Cipher,
+  type Disk,
+  type Env,
+  type HeapConsumer,
+  type Holder,
+  type Log,
+  type Quota,
+  type TextPosition,
+  type Value,
 } from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
@@ -147,7 +148,7 @@ export interface QueryEngineOptions {
   /** For the views that AQL reads. Default: `loadSqlParser`. */
   readonly loadSqlParser?: () => Promise<SqlParser>;
   readonly store: Store;
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'heap'>;
   /** The index kinds that the store was opened with. Defaults to those of `@themisdb/models`. */
   readonly indexKinds?: readonly PlannedIndexKind[] | undefined;
   readonly limits?: Partial<QueryLimits> | undefined;
@@ -236,6 +237,8 @@ export interface QueryRequest {
   readonly sql?: SqlSource | undefined;
   /** Called if the query is killed while it works, to end the waits of its session's functions. */
   readonly onKill?: ((reason: Error) => void) | undefined;
+  /** The session that answers for the measured memory, because it can keep values after the query has ended. */
+  readonly heapConsumer?: HeapConsumer | undefined;
   /** Observes the waits of the query's own transaction. */
   readonly onLockWait?: LockWaitListener | undefined;
 }

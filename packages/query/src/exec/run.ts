@@ -1,4 +1,4 @@
-import type { Env, Value, Holder, Quota } from '@themisdb/base';
+import { type Env, type HeapConsumer, type Holder, type Quota, type Value } from '@themisdb/base';
 import { isErrorCode, errorSpec, themisError } from '@themisdb/protocol';
 import type { Transaction, CommandSnapshot } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
@@ -24,7 +24,7 @@ import { RunSpools, type Spool } from './spill/spool.ts';
 
 /** What all attempts of a query share. */
 export interface ExecutionSettings {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'heap'>;
   readonly scheduler: QueryScheduler;
   readonly name: QueryIdentity;
   readonly memoryLimit: number;
@@ -50,6 +50,7 @@ interface ExecutionOptions {
   readonly user?: string | null | undefined;
   readonly session?: EvaluationContext['session'];
   readonly profiler: Profiler | undefined;
+  readonly heapConsumer?: HeapConsumer | undefined;
   /** The value of DATE_NOW(). Defaults to the current time. */
   readonly nowMs?: number;
   readonly owner?: {
@@ -66,7 +67,7 @@ const sliceMs = 5;
 const sleepMsMax = 50;
 
 /** One attempt at running a query. */
-export class Execution implements Run, RunServices {
+export class Execution implements Run, RunServices, HeapConsumer {
   ringRanges: readonly TokenRange[] | undefined;
   transaction: Transaction;
   readonly isRowByRow: boolean;
@@ -96,6 +97,8 @@ export class Execution implements Run, RunServices {
   #invariantLists: RunServices['invariantLists'] | undefined;
   #context: EvaluationContext | undefined;
   #killed = false;
+  #failure: Error | undefined;
+  #isClosed = false;
   #files: QueryFiles | undefined;
   #spools: RunSpools | undefined;
   #suspended: EvaluationSuspended | undefined;
@@ -150,10 +153,16 @@ export class Execution implements Run, RunServices {
     }
   }
 
+  outOfMemory(error: Error): void {
+    this.#failure = error;
+  }
+
   /** Releases the memory and removes the temporary files, also those of operators that were not closed. */
   close(): void {
     this.#snapshot?.close();
+    this.#isClosed = true;
     this.memory.close();
+    this.#settings.env.heap?.forget(this);
     this.#files?.close();
   }
 
@@ -311,6 +320,8 @@ export class Execution implements Run, RunServices {
     if (this.#killed) throw themisError('QUERY_KILLED', { message: 'The query was killed.' });
     this.#settings.scheduler.begin(this.#settings.name);
     const now = this.#settings.env.clock.monotonicMs();
+    if (!this.#isClosed) this.#settings.env.heap?.sample(this.#options.heapConsumer ?? this, now);
+    if (this.#failure !== undefined) throw this.#failure;
     if (now < this.#settings.deadlineMs) return now;
     throw pastDeadline(this.#settings.maxRuntimeMs);
   }

@@ -250,6 +250,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: 1_000_000,
     summary: 'Maximum number of open connections. One remote address may use nine tenths of them.',
   },
+  'limits.pendingLoginsMax': {
+    type: 'integer',
+    default: 2000,
+    min: 1,
+    max: 1_000_000,
+    summary:
+      'Maximum number of connections and gRPC calls that have not logged in yet. Beyond it, the oldest of the busiest address is closed.',
+  },
   'limits.streamsMax': {
     type: 'integer',
     default: 2000,

@@ -73,6 +73,14 @@ export function planMemory(memoryBytes: number, heapBytes: number = oldSpaceByte
   return { ...parts, indexBytes: share(0.75) - assigned };
 }
 
+/** The live data, in V8's heap and together with buffers, beyond which something has escaped the budgets of `planMemory`. */
+export function liveBytesMax(memoryBytes: number): Record<'heapBytes' | 'totalBytes', number> {
+  return {
+    heapBytes: 0.75 * oldSpaceBytes(),
+    totalBytes: Math.max(0.55 * memoryBytes, 0.8 * (memoryBytes - runtimeBytes - blockCacheBytes)),
+  };
+}
+
 /** Without a container limit, Node.js reports 0 or a huge number, depending on its version. */
 function availableMemoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Infinity);

@@ -8,6 +8,7 @@ export interface ServerLimits {
   readonly requestTimeoutMs: number;
   readonly receiveTimeoutMs: number;
   readonly connectionsMax: number;
+  readonly pendingLoginsMax: number;
   readonly streamsMax: number;
   readonly liveQueriesMax: number;
   readonly liveRowsMax: number;

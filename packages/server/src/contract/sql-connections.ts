@@ -36,6 +36,8 @@ export function temporarySchemasInUse(connections: SqlConnections): string[] {
 }
 
 export interface PostgresSocket {
+  /** Called when the client has logged in. */
+  readonly onLogin?: (() => void) | undefined;
   /** It is paused, and may hold data already. */
   readonly socket: Socket;
   /** The holder of the client certificate. */

@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
+import { failShared } from '@themisdb/base/shared-state';
 import { lazyTimers, type TimerHandle, type Timers } from '@themisdb/base';
 import { nodeClock } from './node-clock.ts';
 import { scavengeBuffers } from './tune-gc.ts';
@@ -29,7 +30,7 @@ export const nodeTimers: Timers = {
     scavengeBuffers();
     return new Promise((resolve) => void setImmediate(resolve));
   },
-  defer: (run) => void setImmediate(run),
+  defer: (run) => void setImmediate(runShared, run),
 };
 
 function after(delayMs: number, run: () => void): TimerHandle {
@@ -38,11 +39,20 @@ function after(delayMs: number, run: () => void): TimerHandle {
   const arm = (): void => {
     const left = deadline - performance.now();
     // libuv's clock has whole milliseconds, so a timer may fire a fraction early: wait for the rest.
-    if (left <= 0) return run();
+    if (left <= 0) return runShared(run);
     timer = setTimeout(arm, Math.min(Math.ceil(left), delayMaxMs)).unref();
   };
   // For a long delay, one more millisecond matters less than waking the process a second time.
   const slackMs = delayMs >= 100 ? 1 : 0;
   timer = setTimeout(arm, Math.min(Math.max(Math.ceil(delayMs), 0) + slackMs, delayMaxMs)).unref();
   return { cancel: () => clearTimeout(timer) };
+}
+
+/** Timers drive elections, leases and periodic tasks, and one native timer serves many of them, so none may be lost. */
+function runShared(run: () => void): void {
+  try {
+    run();
+  } catch (error) {
+    failShared(error);
+  }
 }

@@ -21,9 +21,12 @@ import { clientGone } from '../http/routing/request-timeouts.ts';
 import { smallBodyBytesMax } from '../http/transport/body.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
 import { trailersOf } from './status.ts';
+import type { LoginBudget } from '../http/transport/login-budget.ts';
 
 /** A client's connection, and the server that it has reached. */
 export interface Peer {
+  readonly logins: LoginBudget;
+  readonly onLogin: (() => void) | undefined;
   readonly principal: Principal | undefined;
   readonly address: string;
   readonly env: Pick<Env, 'clock' | 'timers'>;
@@ -48,6 +51,8 @@ export class Call {
   readonly responseHeaders: OutgoingHttpHeaders = { 'content-type': 'application/grpc' };
   /** Set while the client has to read before more is written. */
   draining: Promise<void> | undefined;
+  /** Each call carries its own credential, so it counts as anonymous until that has been checked. */
+  readonly onLogin: () => void;
   #unread: Buffer = noBytes;
   #memory: Lease | undefined;
   #wake: (() => void) | undefined;
@@ -56,6 +61,15 @@ export class Call {
     this.peer = peer;
     this.stream = stream;
     this.metadata = metadata;
+    const free = peer.logins.take(peer.address, () => {
+      stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      stream.destroy();
+    });
+    stream.once('close', free);
+    this.onLogin = () => {
+      free();
+      peer.onLogin?.();
+    };
     const wake = (): void => this.#wake?.();
     stream
       .on('readable', wake)

@@ -15,6 +15,7 @@ export interface GrpcServerOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly limits: ServerConfig['limits'];
   readonly handle: Peer['handle'];
+  readonly logins: Peer['logins'];
   readonly count: (method: string, status: Status) => void;
 }
 
@@ -38,7 +39,7 @@ export class GrpcServer implements Http2Service {
     this.#largeMessages = new Quota(8 * options.limits.bodyBytesMax);
   }
 
-  accept(socket: Socket, principal: Principal | undefined): void {
+  accept(socket: Socket, principal: Principal | undefined, onLogin?: () => void): void {
     if (socket.destroyed) return;
     const peer = {
       ...this.#options,
@@ -46,6 +47,7 @@ export class GrpcServer implements Http2Service {
       address: socket.remoteAddress ?? '',
       largeMessages: this.#largeMessages,
       identify,
+      onLogin,
     };
     socket.allowHalfOpen = false;
     this.#server

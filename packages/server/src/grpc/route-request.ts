@@ -91,6 +91,7 @@ class RouteRequest implements RequestTransport {
   readonly holdsResponse = true;
   readonly principal: Principal | undefined;
   readonly address: string;
+  readonly onLogin: () => void;
   headersSent = false;
   isSent = false;
   error: unknown;
@@ -117,6 +118,7 @@ class RouteRequest implements RequestTransport {
     this.headers = headers;
     this.principal = peer.principal;
     this.address = peer.address;
+    this.onLogin = call.onLogin;
     this.#call = call;
     this.#options = options;
   }

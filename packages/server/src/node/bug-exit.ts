@@ -8,3 +8,8 @@ export const bugExitCode = 70;
 export function exitForBug(): never {
   process.exit(bugExitCode);
 }
+
+/** Under the test runner, also a bug that the server survives must not pass unnoticed. */
+export function exitIfTesting(): void {
+  if (process.env['TEST_EXIT_ON_BUG'] === '1') setImmediate(exitForBug);
+}

@@ -8,14 +8,14 @@ import {
   type StateStore,
 } from '@themisdb/database';
 import { metadataOf } from '@themisdb/storage';
-import { brokenInvariant } from '../requests/broken-invariant.ts';
+import { reportBug, type BugHandlers } from '../requests/broken-invariant.ts';
 import type { Services } from '../requests/services.ts';
 
 /** Starts the job registry of a node, with the types of jobs that the catalog declares. */
 export function openJobs(
   database: OpenDatabase,
   cluster: Cluster,
-  onBrokenInvariant: (error: NonNullable<ReturnType<typeof brokenInvariant>>) => void,
+  bugs: BugHandlers,
 ): Pick<Services, 'jobs' | 'keyChanges'> & { readonly stateStore: StateStore } {
   const stateStore: StateStore<Parameters<Cluster['embeddedMetadata']['put']>[2]> = {
     peek: async (name) => (await metadataOf(cluster.replica.store).get(name))?.text,
@@ -26,10 +26,7 @@ export function openJobs(
     env: database.env,
     store: stateStore,
     isLeading: () => cluster.leadership.isLeading,
-    onBug(error) {
-      const broken = brokenInvariant(error);
-      if (broken !== undefined) onBrokenInvariant(broken);
-    },
+    onBug: (error) => reportBug(error, bugs),
   });
   const keyChanges = new KeyManager(database);
   jobs.register(keyChanges, indexBuilds(database), migrations(database));

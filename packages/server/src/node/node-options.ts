@@ -23,6 +23,8 @@ export interface NodeOptions extends Pick<
    * keep serving. Default: exits the process with code 70.
    */
   readonly onBrokenInvariant?: ((error: InvariantError) => void) | undefined;
+  /** Called after a bug that has ended only a request, a connection or a job. */
+  readonly onBug?: ((error: unknown) => void) | undefined;
   /**
    * Called when a replica on a node with peers has failed permanently. Default: exits the process with
    * code 74. After a restart, the node recovers or fetches the damaged state from a peer.

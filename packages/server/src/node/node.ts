@@ -10,7 +10,7 @@ import {
   Users,
   UserTraffic,
 } from '@themisdb/auth';
-import { hasCode, Quota, type Env, type Log, type InvariantError } from '@themisdb/base';
+import { hasCode, Quota, type Env, type Log } from '@themisdb/base';
 import {
   briefStatuses,
   Cluster,
@@ -54,7 +54,7 @@ import { reportForPeer } from '../requests/node-reports.ts';
 import { openApiOf } from '../http/routes/admin/openapi.ts';
 import { ownStatus } from '../http/routes/admin/topology.ts';
 import { routes } from '../http/routes/index.ts';
-import { brokenInvariant, failedInBackground } from '../requests/broken-invariant.ts';
+import { failedInBackground, reportBug, type BugHandlers } from '../requests/broken-invariant.ts';
 import { Listener } from '../http/routing/listener.ts';
 import { withAvailableToken } from '../http/routing/record-placement.ts';
 import type { Services } from '../requests/services.ts';
@@ -69,7 +69,7 @@ import { SignedRequests } from '../signed-requests/signed-requests.ts';
 import { ServerMetrics } from '../telemetry/metrics.ts';
 import { RecentLog } from '../telemetry/recent-log.ts';
 import { StatementStatistics } from '../telemetry/statement-statistics.ts';
-import { exitForBug } from './bug-exit.ts';
+import { exitForBug, exitIfTesting } from './bug-exit.ts';
 import { watchCertificates } from './certificate-watch.ts';
 import { Growth, withGrownCluster } from './cluster/growth.ts';
 import { externalMetadata, type ShardedNodeDeps } from './cluster/sharded-node.ts';
@@ -85,6 +85,8 @@ import { LazyGraphql } from '../requests/lazy-graphql.ts';
 import { Incidents } from '../telemetry/incidents.ts';
 import { nodeHost } from '../postgres/node-host.ts';
 import { keepDroppingOrphanedSchemas } from '../postgres/orphaned-schemas.ts';
+import { monitorHeap } from '../env/heap-monitor.ts';
+import { processMemoryBytes } from '../config/memory.ts';
 
 interface NodeServices extends Services {
   readonly growth: Growth;
@@ -108,7 +110,8 @@ interface NodeDeps
   readonly nodes: ClusterNodes;
   readonly shards: ShardAccess;
   readonly isAllowed: Authorizer | undefined;
-  readonly onBrokenInvariant: (error: InvariantError) => void;
+  readonly bugs: BugHandlers;
+  readonly metrics: ServerMetrics;
   readonly watchdog: NodeWatchdog | undefined;
   readonly certificates: CertificateFolder | undefined;
   readonly audit: AuditLog;
@@ -193,7 +196,7 @@ export class DatabaseNode {
       this.#listener.endDenied(authorizer);
       this.#postgres.reauthorize(database.isAllowed, mayContinue);
       database.closeUnauthorized(authorizer).catch((error: unknown) => {
-        failedInBackground(env, error, deps.onBrokenInvariant);
+        this.reportFailure(error);
       });
     });
     deps.testing?.onOpened({ data, shards: deps.shards, database });
@@ -211,6 +214,7 @@ export class DatabaseNode {
   ): Promise<DatabaseNode> {
     const {
       onBrokenInvariant = exitForBug,
+      onBug: afterBug = exitIfTesting,
       onReplicaFailed = exitForFailedReplica,
       network: givenNetwork,
       diskGauge: givenGauge,
@@ -237,14 +241,20 @@ export class DatabaseNode {
     const tracer = await openTracer(settings, recentLog);
     const env = {
       ...machine,
+      heap: makeWatchdog && monitorHeap(processMemoryBytes(settings.memoryBytes)),
       log: tracer?.withTraceIds(recentLog) ?? recentLog,
       tracer,
       clusterVersion,
     };
-    const onBug = (error: unknown): void => {
-      const broken = brokenInvariant(error);
-      if (broken !== undefined) onBrokenInvariant(broken);
+    const metrics = new ServerMetrics();
+    const bugs: BugHandlers = {
+      onBrokenInvariant,
+      onBug(error) {
+        metrics.bugs.value++;
+        afterBug(error);
+      },
     };
+    const onBug = (error: unknown): void => reportBug(error, bugs);
     const external = externalMetadata(settings);
     // Refuse a mistyped target or a missing secret now, rather than at the first backup.
     if (settings.backup.target !== '') openRepository(settings.backup, { variables: process.env });
@@ -310,7 +320,8 @@ export class DatabaseNode {
         nodes,
         shards,
         isAllowed,
-        onBrokenInvariant,
+        bugs,
+        metrics,
         watchdog,
         certificates,
         audit,
@@ -341,6 +352,10 @@ export class DatabaseNode {
   get env(): Env {
     return this.#data.env;
   }
+
+  /** Reports an error that no caller has handled. */
+  readonly reportFailure = (error: unknown): void =>
+    failedInBackground(this.env.log, error, this.#services);
 
   /** Serves one request. Never rejects. */
   handle(transport: RequestTransport): Promise<void> {
@@ -533,7 +548,7 @@ function replicationOf(
 }
 
 function makeServices(
-  { config, data, audit, onBrokenInvariant, statements, recentLog, ...given }: NodeDeps,
+  { config, data, audit, bugs, metrics, statements, recentLog, ...given }: NodeDeps,
   cluster: Cluster,
   ends: Pick<Services, 'stopping' | 'stopNow'>,
 ): NodeServices {
@@ -545,7 +560,7 @@ function makeServices(
     makeId,
     makeTransactionId: () => withAvailableToken(makeId(), cluster, data.shardMap),
 
-    onFailure: (error) => failedInBackground(env, error, onBrokenInvariant),
+    onFailure: (error) => failedInBackground(env.log, error, bugs),
     isAllowed: (principal, accessRequest) => isAllowed(principal, accessRequest),
     roles: {
       roles: () => access.snapshot.sqlRoles,
@@ -586,7 +601,7 @@ function makeServices(
     given.certificates && new SignedRequests(database, given.certificates, env.clock);
   const growth = new Growth({ ...given, config, data, cluster, signedRequests, audit });
   if (given.testing === undefined) growth.resume();
-  const { jobs, stateStore, keyChanges } = openJobs(database, cluster, onBrokenInvariant);
+  const { jobs, stateStore, keyChanges } = openJobs(database, cluster, bugs);
   const backups = new BackupService({
     env,
     openRepository:
@@ -607,7 +622,6 @@ function makeServices(
     jobs,
     stateStore,
   });
-  const metrics = new ServerMetrics();
   if (given.certificates !== undefined) {
     metrics.watchCertificates({
       certificates: given.certificates,
@@ -699,7 +713,7 @@ function makeServices(
     tracer: given.tracer,
     disk,
     ...ends,
-    onBrokenInvariant,
+    ...bugs,
     openApi: () => (document ??= JSON.stringify(openApiOf(routes, version))),
   };
 }

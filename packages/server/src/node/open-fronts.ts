@@ -5,6 +5,7 @@ import type { CertificateFolder } from '../env/certificate-folder.ts';
 import { HttpFront, type Http2Service } from '../http/transport/http-front.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
 import type { ServerMetrics } from '../telemetry/metrics.ts';
+import { LoginBudget } from '../http/transport/login-budget.ts';
 
 /** A database node or a router. */
 export interface ClientServer {
@@ -27,11 +28,14 @@ export async function openFronts(
 ): Promise<readonly [HttpFront, ...HttpFront[]]> {
   const handle = (transport: RequestTransport): Promise<void> => server.handle(transport);
   const accept = (client: PostgresSocket): void => server.accept(client);
+  const logins = new LoginBudget(config.limits.pendingLoginsMax);
   const listen = (port: number, servesHttp: boolean): Promise<HttpFront> =>
     HttpFront.open(
       { ...config, port },
       server.env,
-      servesHttp ? { handle, accept, http2: lazyGrpc(config, server) } : { accept },
+      servesHttp
+        ? { handle, accept, logins, http2: lazyGrpc(config, server, logins) }
+        : { accept, logins },
       server.certificates,
     );
   const others: HttpFront[] = [];
@@ -46,21 +50,26 @@ export async function openFronts(
 }
 
 /** Loads gRPC with its first connection. */
-function lazyGrpc({ limits }: ServerConfig, server: ClientServer): Http2Service {
+function lazyGrpc(
+  { limits }: ServerConfig,
+  server: ClientServer,
+  logins: LoginBudget,
+): Http2Service {
   let loading: Promise<Http2Service> | undefined;
   const load = async (): Promise<Http2Service> => {
     const { GrpcServer } = await import('../grpc/grpc-server.ts');
     return new GrpcServer({
       env: server.env,
       limits,
+      logins,
       handle: (transport) => server.handle(transport),
       count: (method, status) => server.metrics?.countGrpcCall(method, status),
     });
   };
   return {
-    accept(socket, principal) {
+    accept(socket, principal, onLogin) {
       socket.on('error', () => undefined);
-      void (loading ??= load()).then((grpc) => grpc.accept(socket, principal));
+      void (loading ??= load()).then((grpc) => grpc.accept(socket, principal, onLogin));
     },
     drain: () => void loading?.then((grpc) => grpc.drain()),
     cut: () => void loading?.then((grpc) => grpc.cut()),

@@ -73,6 +73,7 @@ export async function openTunnel(
     responses.pipe(socket, { end: false });
     responses.on('data', (chunk: Uint8Array) => {
       conversation.fromServer(chunk);
+      if (conversation.hasLoggedIn) client.onLogin?.();
       closeIfStopping();
     });
     stopping.addEventListener('abort', closeIfStopping, { signal: gone.signal });

@@ -22,7 +22,7 @@ import {
   type SqlSessionOptions,
 } from '@themisdb/sql-session';
 import { cancelledByUser, shuttingDown, sqlOperation } from '../contract/sql-connections.ts';
-import { brokenInvariant } from '../requests/broken-invariant.ts';
+import { brokenInvariant, isBug } from '../requests/broken-invariant.ts';
 import type { RequestOrigin } from '../requests/pipeline.ts';
 import { problemOf } from '../requests/problem.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
@@ -442,8 +442,13 @@ export class Connection implements Batch<SqlServices> {
   }
 
   #fail(error: unknown): void {
-    if (brokenInvariant(error) !== undefined) throw error;
     const fields = toSqlError(error, this.#source);
+    if (brokenInvariant(error) !== undefined) throw error;
+    // After a bug, not even a savepoint can be trusted.
+    if (fields.sqlstate === 'XX000' && isBug(error))
+      this.session.abort(
+        sqlError('25P02', 'the transaction was rolled back after an internal error'),
+      );
     this.#sendDescription();
     this.#refusal = undefined;
     this.session.fail();

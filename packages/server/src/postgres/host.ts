@@ -21,6 +21,7 @@ export interface SqlServices extends Pick<
   | 'stopping'
   | 'stopNow'
   | 'onBrokenInvariant'
+  | 'onBug'
 > {
   readonly config: {
     readonly limits: Pick<ServerLimits, 'receiveTimeoutMs' | 'bodyBytesMax' | 'transactionIdleMs'>;

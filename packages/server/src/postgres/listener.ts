@@ -12,7 +12,7 @@ import {
   shuttingDown,
   type PostgresSocket,
 } from '../contract/sql-connections.ts';
-import { brokenInvariant } from '../requests/broken-invariant.ts';
+import { reportBug } from '../requests/broken-invariant.ts';
 import { Connection, type Login } from './connection.ts';
 import { namespaceOf } from './login.ts';
 import { loginTimeoutMs, readStartup, type ClientFacts } from './startup.ts';
@@ -40,8 +40,12 @@ export class PostgresListener {
   }
 
   /** Serves a client until its connection ends. Never rejects. */
-  accept(socket: Duplex, client: ClientFacts, tls: Pick<PostgresSocket, 'startTls'> = {}): void {
-    const { env, config, onBrokenInvariant } = this.#services;
+  accept(
+    socket: Duplex,
+    client: ClientFacts,
+    tls: Pick<PostgresSocket, 'startTls' | 'onLogin'> = {},
+  ): void {
+    const { env, config } = this.#services;
     const wire = new Wire(socket, env.timers, config.limits.receiveTimeoutMs);
     const serving = this.#serve(wire, client, tls)
       .catch((error: unknown) => {
@@ -50,8 +54,7 @@ export class PostgresListener {
         env.log.write('error', 'an SQL connection failed', {
           error: error instanceof Error ? (error.stack ?? error.message) : String(error),
         });
-        const broken = brokenInvariant(error);
-        if (broken !== undefined) onBrokenInvariant(broken);
+        reportBug(error, this.#services);
       })
       .finally(() => this.#serving.delete(serving));
     this.#serving.add(serving);
@@ -60,7 +63,7 @@ export class PostgresListener {
   async #serve(
     wire: Wire,
     client: ClientFacts,
-    tls: Pick<PostgresSocket, 'startTls'>,
+    tls: Pick<PostgresSocket, 'startTls' | 'onLogin'>,
   ): Promise<void> {
     const timer = this.#services.env.timers.after(loginTimeoutMs, () =>
       wire.close(sqlError('57014', 'canceling authentication due to timeout')),
@@ -72,6 +75,7 @@ export class PostgresListener {
       if (packet?.type === 'cancel') await this.#cancel(packet).finally(() => wire.close());
       if (packet?.type !== 'startup') return;
       login = await this.#logIn(wire, client, packet);
+      tls.onLogin?.();
     } finally {
       timer.cancel();
       this.#loggingIn.delete(wire);

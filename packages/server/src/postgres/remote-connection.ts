@@ -1,4 +1,5 @@
 // Connections that this process opens to a publisher, through the library `pg`.
+import type { Duplex } from 'node:stream';
 import type { Socket } from 'node:net';
 import { ByteWriter } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
@@ -84,6 +85,19 @@ export async function connectToPostgres(
   }
 }
 
+/** The library throws in its socket handlers for some messages, such as a request for Kerberos. That must fail only the connection. */
+function failOnThrow(socket: Duplex): void {
+  const emit = socket.emit.bind(socket);
+  socket.emit = (event: string, ...given: unknown[]): boolean => {
+    try {
+      return emit(event, ...given);
+    } catch (error) {
+      socket.destroy(error as Error);
+      return true;
+    }
+  };
+}
+
 class Remote implements RemoteConnection {
   readonly #client: Client;
   readonly #signal: AbortSignal;
@@ -93,6 +107,9 @@ class Remote implements RemoteConnection {
     // The running or the next call reports the error.
     this.#client = client.on('error', () => undefined);
     client.connection.on('replicationStart', () => (this.#isReplicating = true));
+    const { connection } = client;
+    failOnThrow(connection.stream);
+    connection.on('sslconnect', () => failOnThrow(connection.stream));
     (this.#signal = signal).addEventListener('abort', this.close);
   }
 

@@ -45,6 +45,8 @@ export async function startInThisProcess(
   const [front] = fronts;
   node.serveAt(front.url);
   const stopGuard = watchdog ? guardMemory(memoryBytes, node.env.log) : undefined;
+  // Shared state marks the errors of its timers and background work, so any other belongs to a request.
+  if (watchdog) process.on('uncaughtException', node.reportFailure);
   return {
     url: front.url,
     port: front.port,
@@ -59,6 +61,7 @@ export async function startInThisProcess(
       await node.close();
       timer.cancel();
       stopGuard?.();
+      process.off('uncaughtException', node.reportFailure);
     }),
   };
 }

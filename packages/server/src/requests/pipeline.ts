@@ -20,6 +20,7 @@ import type { RouteMetrics } from '../telemetry/metrics.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
 import { largeBytesMin } from './large-requests.ts';
 import type { Services } from './services.ts';
+import { brokenInvariant, isBug } from './broken-invariant.ts';
 
 /** The way by which a request has reached this node. */
 export interface RequestOrigin {
@@ -214,6 +215,8 @@ export function recordFailure(request: ClientRequest, error: unknown, problem: P
     method,
     error: error instanceof Error ? (error.stack ?? error.message) : String(error),
   });
+  // After a bug in shared state, the protocol first sends its response.
+  if (isBug(error) && brokenInvariant(error) === undefined) request.services.onBug(error);
 }
 
 /**

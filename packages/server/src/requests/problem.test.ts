@@ -101,6 +101,7 @@ test('a bug in a handler returns INTERNAL, is logged with the request id, and do
       },
     },
     logging: { level: 'info' },
+    onBug() {},
     metrics: new ServerMetrics(),
     access: { snapshot: { isOpen: true } },
     authenticator: { authenticate: () => unrestricted },

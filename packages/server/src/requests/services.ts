@@ -8,7 +8,7 @@ import type {
   Users,
   UserTraffic,
 } from '@themisdb/auth';
-import type { Env, InvariantError, LogLevel, Quota } from '@themisdb/base';
+import type { Env, LogLevel, Quota } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
 import type {
   Authorizer,
@@ -38,9 +38,10 @@ import type { LargeRequests } from './large-requests.ts';
 import type { LazyGraphql } from './lazy-graphql.ts';
 import type { Replication } from './replication.ts';
 import type { Incidents } from '../telemetry/incidents.ts';
+import type { BugHandlers } from './broken-invariant.ts';
 
 /** The components that handlers use. There is one set per server. */
-export interface Services {
+export interface Services extends BugHandlers {
   readonly config: ServerConfig;
   readonly env: Env;
   readonly jsonLimits: JsonLimits;
@@ -94,8 +95,6 @@ export interface Services {
   readonly stopping: AbortSignal;
   /** Aborts when the shutdown grace period ends. All remaining requests are cancelled. */
   readonly stopNow: AbortSignal;
-  /** Called with an invariant violation after its request has finished. Ends the process. */
-  readonly onBrokenInvariant: (error: InvariantError) => void;
   /** The OpenAPI document, serialised once. */
   readonly openApi: () => string;
 }

@@ -49,6 +49,13 @@ export class ServerMetrics {
   readonly #errors = this.registry.counter('themis_errors_total', 'Error responses, by code.', [
     'code',
   ]);
+  readonly bugs: { value: number } = this.registry
+    .counter(
+      'themis_bugs_total',
+      'Bugs that have ended a request, a connection or a job. The log has their stacks.',
+      [],
+    )
+    .series();
   readonly #grpcCalls = this.registry.counter(
     'themis_grpc_calls_total',
     'Completed gRPC calls, by method and status.',

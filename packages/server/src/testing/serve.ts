@@ -1,13 +1,17 @@
 // Runs a server like `themisdb start`, for tests that need a process. Arguments: the data folder, and
 // flags as JSON. It prints its URL and its log to standard output, and shuts down cleanly on SIGTERM.
-// Writing a document with `broken` fails an assertion, to simulate a bug; one with `endless` blocks the
-// event loop.
+// Writing a document with `broken` fails an assertion of shared state; one with `endless` blocks the
+// event loop. The SQL function `planted` has the bugs that must end only their request.
+import { builtIns } from '@themisdb/sql';
+import { assert as assertShared } from '@themisdb/base/shared-state';
 import { assert } from '@themisdb/base';
 import { collectionRules } from '@themisdb/models';
 import type { RulesFactory } from '@themisdb/storage';
 import { makeConfig } from '../config/config.ts';
 import { makeJsonLog } from '../env/index.ts';
 import { startServer } from '../server.ts';
+import { exitIfTesting } from '../node/bug-exit.ts';
+import { nodeTimers } from '../env/node-timers.ts';
 
 const [folder, flags] = process.argv.slice(2);
 assert(
@@ -20,16 +24,39 @@ const rules: RulesFactory = (collection, catalog) => [
   {
     kind: 'checks',
     prepare(document) {
-      assert(document['broken'] !== true, 'no document is ever broken');
+      assertShared(document['broken'] !== true, 'no document is ever broken');
       while (document['endless'] === true);
       return document;
     },
   },
 ];
 
+const fail = (): never => {
+  throw new TypeError('planted');
+};
+const bugs: Readonly<Record<string, () => unknown>> = {
+  assertion: () => assert(false, 'planted'),
+  exception: fail,
+  callback: () => setImmediate(fail),
+  rejection: () => Promise.resolve().then(fail),
+  'shared timer': () => nodeTimers.after(0, fail),
+};
+builtIns().define<[string]>(
+  'planted(text) → text',
+  ([name]) => {
+    if (name in bugs) return String(bugs[name]!());
+    // A substring keeps the whole string alive.
+    return `${name},${'x'.repeat(2 ** 19)}`.toUpperCase().slice(0, 20);
+  },
+  { volatility: 'volatile' },
+);
+
+const onBug = (error: unknown): void => {
+  if (!String(error).includes('planted')) exitIfTesting();
+};
 const given = JSON.parse(flags) as Record<string, string>;
 const log = makeJsonLog({ write: (line) => void process.stdout.write(line) });
 const config = makeConfig({ port: 0, data: folder, ...given });
-const server = await startServer(config, { watchdog: true, rules, log });
+const server = await startServer(config, { watchdog: true, rules, log, onBug });
 process.on('SIGTERM', () => void server.stop());
 process.stdout.write(`${server.url}\n`);

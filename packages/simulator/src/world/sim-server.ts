@@ -150,6 +150,7 @@ export class SimServer {
         },
         connectToPublisher: this.connectToPublisher,
         testing,
+        onBug: (error) => violations.report('invariants hold', stackOf(error)),
         onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
         onReplicaFailed: ({ failure }) => {
           // A process that was killed in mid-turn finds its files closed.

@@ -4,6 +4,7 @@ import {
   ThemisError,
   type Awaitable,
   type Env,
+  type HeapConsumer,
   type Task,
   type Value,
 } from '@themisdb/base';
@@ -66,10 +67,12 @@ export class CallStack {
   tenant: Value | undefined;
   #cursors = 0;
   readonly #env: Env;
+  readonly #session: HeapConsumer;
   #sliceEndMs = 0;
   #steps = 0;
 
-  constructor(env: Env) {
+  constructor(env: Env, session: HeapConsumer) {
+    this.#session = session;
     this.#env = env;
   }
 
@@ -81,6 +84,7 @@ export class CallStack {
   step(): Promise<void> | undefined {
     if (++this.#steps < sliceStepsMax && this.#env.clock.monotonicMs() < this.#sliceEndMs)
       return undefined;
+    this.#env.heap?.sample(this.#session, this.#env.clock.monotonicMs());
     return this.#env.timers.yield().then(() => this.#beginSlice());
   }
 

@@ -168,7 +168,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   }
 
   get calls(): CallStack {
-    return (this.#calls ??= new CallStack(this.engine.database.env));
+    return (this.#calls ??= new CallStack(this.engine.database.env, this));
   }
 
   get databaseName(): string {
@@ -637,6 +637,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.parameters.endTransaction(isCommitted);
     this.listener.endTransaction(isCommitted);
     this.executor.endTransaction();
+    this.engine.database.env.heap?.forget(this);
     this.#startMs = this.#transactionId = undefined;
   }
 
@@ -679,6 +680,14 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     if (this.block.isExplicit || this.block.hasBegun) this.block.abort(reason);
   }
 
+  /** An idle session holds its memory in its transaction and its cursors. */
+  outOfMemory(error: Error): void {
+    this.cancelAll(error);
+    if (this.#isBusy) return;
+    this.portals.close();
+    this.abort(error);
+  }
+
   /** Rolls back, and closes the connection. */
   terminate(reason: Error): void {
     this.abort(reason);
@@ -693,5 +702,6 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.advisoryLocks.close();
     this.memory.close();
     this.engine.sessions.delete(this);
+    this.engine.database.env.heap?.forget(this);
   }
 }

@@ -1,7 +1,14 @@
 // Prepares and executes the statements that read or change data or the schema. The session handles those that concern
 // only its own state, such as SET and BEGIN.
 
-import { andThen, isThemisError, type Abortable, type Awaitable, type Value } from '@themisdb/base';
+import {
+  andThen,
+  isThemisError,
+  type Abortable,
+  type Awaitable,
+  type HeapConsumer,
+  type Value,
+} from '@themisdb/base';
 import { holderOf, mustBeAllowed, withoutAuthorization } from '@themisdb/database';
 import {
   bindStatement,
@@ -52,7 +59,7 @@ import { forgetPartition } from '../ddl/tables/partitions.ts';
 /** The declared types of a statement's parameters. */
 export type Declared = readonly (SqlType | undefined)[];
 
-export interface StatementScope extends SqlScope {
+export interface StatementScope extends SqlScope, HeapConsumer {
   readonly catalog: SessionCatalog;
   readonly cancel: (reason: Error) => void;
   readonly engine: SqlScope['engine'] & { readonly cache: StatementCache };
@@ -429,6 +436,7 @@ class Query implements PreparedStatement {
       signal,
       authorize,
       onKill: scope.cancel,
+      heapConsumer: scope,
       onLockWait: scope.activity.setBlockers,
       visibleCatalog,
     };

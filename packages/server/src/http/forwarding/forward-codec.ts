@@ -14,6 +14,8 @@ export interface RequestHead {
 }
 
 export interface ResponseHead {
+  /** For a router, which cannot check credentials itself. */
+  readonly hasLoggedIn?: true | undefined;
   readonly status: number;
   /** Header names and values, alternating. */
   readonly head: readonly string[];

@@ -27,6 +27,7 @@ export class ForwardedTransport implements RequestTransport {
   #resolve!: (response: DuplexResponse) => void;
   #reject!: (reason: Error) => void;
   #pieces: Handover | undefined;
+  #hasLoggedIn: true | undefined;
   #hasBegun = false;
   #isSent = false;
   #failRead: ((error: Error) => void) | undefined;
@@ -113,18 +114,25 @@ export class ForwardedTransport implements RequestTransport {
     return false;
   }
 
+  onLogin(): void {
+    if (this.isRouted) this.#hasLoggedIn = true;
+  }
+
   send(status: number, head: string[], body: string | Uint8Array | undefined): void {
     const bytes = body === undefined ? noBytes : typeof body === 'string' ? utf8(body) : body;
     const { inline, chunks } = splitBody(bytes);
     this.#hasBegun = this.#isSent = true;
-    this.#resolve({ head: encodeHead({ status, head }, inline), chunks });
+    this.#resolve({
+      head: encodeHead({ status, head, hasLoggedIn: this.#hasLoggedIn }, inline),
+      chunks,
+    });
   }
 
   begin(status: number, head: string[]): void {
     this.#hasBegun = true;
     this.#pieces = new Handover(() => this.#closed());
     this.#resolve({
-      head: encodeHead({ status, head, isStream: true }, noBytes),
+      head: encodeHead({ status, head, hasLoggedIn: this.#hasLoggedIn, isStream: true }, noBytes),
       chunks: this.#pieces,
     });
   }

@@ -77,6 +77,7 @@ async function relayResponse(
 ): Promise<void> {
   const { head, body } = decodeHead<ResponseHead>(bytes);
   const fields = [...head.head];
+  if (head.hasLoggedIn === true) transport.onLogin?.();
   onHeaders?.(fields);
   if (transport.hasLargeUnreadBody(config.limits.bodyBytesMax)) fields.push('connection', 'close');
   if (head.isStream !== true) {

@@ -16,7 +16,7 @@ beforeAll(async () => {
       throw new TypeError('a bug of ours');
     },
   });
-  server = await startServer(makeConfig({ port: 0, engine: 'memory' }), { log, rules });
+  server = await startServer(makeConfig({ port: 0, engine: 'memory' }), { log, rules, onBug() {} });
   client = testClient(server.url);
   await client.send('POST', '/collections', { json: { name: 'c' } });
 });

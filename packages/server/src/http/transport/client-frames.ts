@@ -17,6 +17,7 @@ import { FrameIntake } from './frame-intake.ts';
 import { WebSockets } from './web-sockets.ts';
 
 export interface ClientFramesOptions {
+  readonly onLogin: (socket: Socket) => void;
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly handle: (transport: RequestTransport) => Promise<void>;
 }
@@ -92,6 +93,7 @@ export class ClientFrames {
     if (isAnonymous || status !== 200) {
       return refuseConnection(socket, `${isAnonymous ? 401 : status} Refused`, env.timers);
     }
+    this.#options.onLogin(socket);
     socket.write(switching);
     if (rest.length > 0) socket.unshift(rest);
     let channel: ShardChannel;

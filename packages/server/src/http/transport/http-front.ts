@@ -17,7 +17,8 @@ import { HttpTransport, type RequestTransport } from './request-transport.ts';
 import { principalOf } from './client-certificate.ts';
 import { refuseMalformed } from './malformed.ts';
 import { Pipelines } from './pipelines.ts';
-import { postgresAlpn, SharedPort } from './shared-port.ts';
+import { peerOf, postgresAlpn, SharedPort } from './shared-port.ts';
+import type { LoginBudget } from './login-budget.ts';
 
 const headersTimeoutMs = 20_000;
 const keepAliveTimeoutMs = 65_000;
@@ -30,7 +31,7 @@ const shortTurnMs = 1;
 
 /** Serves the connections that speak HTTP/2. */
 export interface Http2Service {
-  accept(socket: Socket, principal: Principal | undefined): void;
+  accept(socket: Socket, principal: Principal | undefined, onLogin?: () => void): void;
   /** Closes each connection once it has no calls. */
   drain(): void;
   cut(): void;
@@ -38,6 +39,7 @@ export interface Http2Service {
 
 /** Receives the clients of a port. */
 export interface FrontHandlers {
+  readonly logins: LoginBudget;
   /** Missing on a port that is only for PostgreSQL clients. */
   readonly handle?: ((transport: RequestTransport) => Promise<void>) | undefined;
   readonly accept: (client: PostgresSocket) => void;
@@ -88,7 +90,7 @@ export class HttpFront {
     handlers: FrontHandlers,
     certificates?: CertificateFolder,
   ): Promise<HttpFront> {
-    const { accept, http2, handle = () => Promise.resolve() } = handlers;
+    const { accept, http2, logins, handle = () => Promise.resolve() } = handlers;
     const principals = new WeakMap<Socket, Principal>();
     const server = makeServer(certificates, principals, {
       // Join duplicate headers, so that a request with two Authorization headers is rejected. By
@@ -100,16 +102,19 @@ export class HttpFront {
       keepAliveTimeout: keepAliveTimeoutMs,
       connectionsCheckingInterval: 5000,
     });
+    const loginOf = chargeUntilLogin(server, logins);
     const files = new StaticFiles();
     const policy = new BrowserPolicy(config);
     const pipelines = new Pipelines();
     const connections = new HttpConnections(server, env.timers);
     const take = (request: IncomingMessage, response: ServerResponse): void => {
       if (!connections.admit(request, response) || !pipelines.admit(request, response)) return;
+      const onLogin = loginOf(request.socket, response.socket === null);
       const head = policy.headFor(request.headers);
       if (policy.takePreflight(request, response) || files.take(request, response, head)) return;
       const principal = principals.get(request.socket);
-      const transport = new HttpTransport(request, response, principal, head);
+      const transport: RequestTransport = new HttpTransport(request, response, principal, head);
+      transport.onLogin = onLogin;
       pipelines.enter(request, response, () => void handle(transport));
     };
     // A client that waits for "100 Continue" gets it when a route begins to read the body.
@@ -126,15 +131,15 @@ export class HttpFront {
     dropStalled(server, config.limits.receiveTimeoutMs);
     const shared = new SharedPort(server, {
       timers: env.timers,
-      accept,
+      accept: (client) => accept({ ...client, onLogin: loginOf(client.socket) }),
       onHttp: (socket) => connections.add(socket),
       onHttp2: (socket) =>
-        http2 ? http2.accept(socket, principals.get(socket)) : socket.destroy(),
+        http2 ? http2.accept(socket, principals.get(socket), loginOf(socket)) : socket.destroy(),
       principalOf: (socket) => principals.get(socket),
       isPostgresOnly: handlers.handle === undefined,
     });
     await bind(server, config);
-    const frames = new ClientFrames({ env, handle });
+    const frames = new ClientFrames({ env, handle, onLogin: (socket) => loginOf(socket)?.() });
     frames.attach(server, (socket) => principals.get(socket));
     return new HttpFront(server, { frames, shared, connections, http2 }, config, env);
   }
@@ -272,6 +277,39 @@ function shareConnections(server: Server, connectionsMax: number): void {
     if (slot.tryAdd(1)) socket.once('close', () => slot.close());
     else socket.destroy();
   });
+}
+
+/**
+ * Charges each connection to the budget. The result returns the function that ends the charge, or undefined after the login.
+ * A pipelined request takes another slot until then.
+ */
+function chargeUntilLogin(
+  server: Server,
+  logins: LoginBudget,
+): (socket: Socket, isPipelined?: boolean) => (() => void) | undefined {
+  const pending = new Map<string, { take(): void; free(): void }>();
+  const counted = new WeakSet<Socket>();
+  server.on('connection', (socket: Socket) => {
+    if (counted.has(socket)) return;
+    counted.add(socket);
+    const peer = peerOf(socket);
+    const slots: (() => void)[] = [];
+    const charge = {
+      take: () => void slots.push(logins.take(socket.remoteAddress ?? '', () => socket.destroy())),
+      free() {
+        if (pending.get(peer) === charge) pending.delete(peer);
+        for (const free of slots.splice(0)) free();
+      },
+    };
+    pending.set(peer, charge);
+    socket.once('close', charge.free);
+    charge.take();
+  });
+  return (socket, isPipelined) => {
+    const charge = pending.size === 0 ? undefined : pending.get(peerOf(socket));
+    if (isPipelined === true) charge?.take();
+    return charge?.free;
+  };
 }
 
 /**

@@ -30,6 +30,8 @@ export interface RequestTransport {
   readonly principal: Principal | undefined;
   /** The capabilities in the certificate of the router that proxied the request, if any. */
   readonly via?: readonly string[] | undefined;
+  /** Called once the sender is known to have logged in. See `LoginBudget`. */
+  onLogin?: (() => void) | undefined;
   /** Network address of the client. */
   readonly address: string;
   /** Whether the client or forwarding node has disconnected. */

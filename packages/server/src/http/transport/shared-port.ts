@@ -129,6 +129,6 @@ export class SharedPort {
 }
 
 /** Identifies a connection, and is the same for a TCP socket and the TLS socket above it. */
-function peerOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+export function peerOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }

@@ -49,7 +49,7 @@ export class ThemisError extends Error {
   constructor(options: ThemisErrorOptions) {
     // A message that quotes part of a value may have cut a character in two, and stored code can use it as data.
     super(
-      options.message.toWellFormed(),
+      options.message.replace(/\p{Surrogate}/gu, '\ufffd'),
       options.cause === undefined ? undefined : { cause: options.cause },
     );
     this.code = options.code;

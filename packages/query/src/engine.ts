@@ -235,9 +235,9 @@ class Engine implements QueryEngine {
   /** As in PostgreSQL, EXPLAIN needs the privileges of its statement. */
   #mustBeAllowed(request: QueryRequest, prepared: Prepared): void {
     const used = eachNode(prepared.plan.root).flatMap((node) =>
-      'collection' in node && node.collection?.use !== undefined ? node.collection : [],
+      'collection' in node && 'namespace' in node.collection ? node.collection : [],
     );
-    if (used.length === 0) return;
+    if (prepared.plan.concealed === undefined) return;
     const transaction = this.#begin(request, prepared, undefined);
     try {
       for (const collection of used) transaction.guard?.mustUse(collection);

@@ -57,6 +57,7 @@ export class Connections {
         stopNow: closing,
         // The connection has been closed, together with its session.
         onBrokenInvariant() {},
+        onBug() {},
       },
       logIn: (wire, client, user) => this.#logIn(wire, client, user).then(() => unrestricted),
       sessionHooks: ({ namespace, principal }) => ({

@@ -1,3 +1,5 @@
+import { failShared } from '@themisdb/base/shared-state';
+
 /** The exit code after a broken invariant (EX_SOFTWARE in sysexits.h). */
 export const bugExitCode = 70;
 
@@ -10,6 +12,6 @@ export function exitForBug(): never {
 }
 
 /** Under the test runner, also a bug that the server survives must not pass unnoticed. */
-export function exitIfTesting(): void {
-  if (process.env['TEST_EXIT_ON_BUG'] === '1') setImmediate(exitForBug);
+export function exitIfTesting(error: unknown): void {
+  if (process.env['TEST_EXIT_ON_BUG'] === '1') setImmediate(failShared, error);
 }

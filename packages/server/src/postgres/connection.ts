@@ -370,6 +370,7 @@ export class Connection implements Batch<SqlServices> {
     for (let i = start; i < rows.length && columns !== undefined; i++) {
       wire.out.dataRow(rows[i]!, columns, formats, this.session.context);
       if (wire.out.length < flushBytes) continue;
+      if (this.#hasExpired) throw credentialExpired();
       const pause = wire.flush() ?? this.#yieldIfDue();
       if (pause !== undefined) return pause.then(this.#sendFrom.bind(this, i + 1, rows, portal));
     }
@@ -425,12 +426,14 @@ export class Connection implements Batch<SqlServices> {
   ): Promise<void> {
     const wire = this.#wire;
     wire.out.copyResponse('out', columns, asBinary);
-    for await (const lines of batches)
+    for await (const lines of batches) {
+      if (this.#hasExpired) throw credentialExpired();
       for (const line of lines) {
         wire.out.copyData(line);
         if (wire.out.length >= flushBytes) await (wire.flush() ?? this.#yieldIfDue());
         if (wire.isClosed) throw sqlError('57014', 'the client has closed the connection');
       }
+    }
     wire.out.empty('CopyDone');
   }
 

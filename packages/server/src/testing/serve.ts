@@ -46,13 +46,13 @@ builtIns().define<[string]>(
   ([name]) => {
     if (name in bugs) return String(bugs[name]!());
     // A substring keeps the whole string alive.
-    return `${name},${'x'.repeat(2 ** 19)}`.toUpperCase().slice(0, 20);
+    return `${name},${'x'.repeat(2 ** 17)}`.toUpperCase().slice(0, 20);
   },
   { volatility: 'volatile' },
 );
 
 const onBug = (error: unknown): void => {
-  if (!String(error).includes('planted')) exitIfTesting();
+  if (!String(error).includes('planted')) exitIfTesting(error);
 };
 const given = JSON.parse(flags) as Record<string, string>;
 const log = makeJsonLog({ write: (line) => void process.stdout.write(line) });

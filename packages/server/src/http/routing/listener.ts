@@ -9,7 +9,7 @@ import type { RequestTransport } from '../transport/request-transport.ts';
 import { clientMap } from './client-map.ts';
 import { RequestContext } from './request-context.ts';
 import { mustNotBeEmbedded, type HostGuard } from '../transport/host-guard.ts';
-import { problemType } from '../transport/media-type.ts';
+import { eventStreamType, problemType } from '../transport/media-type.ts';
 import type { OtlpTracer, ServedRequest } from '../../telemetry/otlp-tracer.ts';
 import { problemText } from '../../requests/problem.ts';
 import type { Route } from './route.ts';
@@ -252,7 +252,15 @@ export class Listener {
     }
     const stallMs = config.limits.receiveTimeoutMs;
     const after = env.timers.after.bind(env.timers);
-    return sendStream(transport, response, { ...options, stallMs, after });
+    const { principal } = ctx;
+    // A stream of events reports the expiry itself.
+    const expiry =
+      'endsMs' in principal && response.contentType !== eventStreamType
+        ? after(Math.max(0, principal.endsMs - env.clock.nowMs()), () => transport.abort())
+        : undefined;
+    return sendStream(transport, response, { ...options, stallMs, after }).finally(() =>
+      expiry?.cancel(),
+    );
   }
 
   async #fail(ctx: RequestContext, error: unknown): Promise<number> {

@@ -1,0 +1,160 @@
+// Hidden data makes no difference. A restricted role sends the same requests to two databases that differ only in values that
+// it may not read, and must get the same responses. `hidden-row.test.ts` varies the number of rows under a policy instead.
+import { ThemisClient } from '@themisdb/client';
+import { byEffort } from '@themisdb/testing/effort';
+import { expect, onTestFinished, test } from 'vitest';
+import { routes } from '../http/routes/index.ts';
+import { connectGrpc, problemOfCall, rowsOf } from '../testing/grpc-client.ts';
+import { startTenants, type Tenants } from '../testing/tenants.ts';
+import { firstLiveEvent } from '../testing/test-server.ts';
+
+const writes = 'INSERT, UPDATE, DELETE';
+/** The ways to hide the values of a table from `ann`. She may at most read the column `id`, and the first row. */
+const hidings: Readonly<Record<string, string>> = {
+  closed: '',
+  blind: `GRANT ${writes} ON blind TO ann`,
+  filtered: `GRANT SELECT, ${writes} ON filtered TO ann; ALTER TABLE filtered ENABLE ROW LEVEL SECURITY;
+    CREATE POLICY member ON filtered USING (id IN (TABLE members))`,
+  renamed: `ALTER TABLE renamed RENAME TO vault; CREATE VIEW renamed AS SELECT id, 0 AS n FROM vault; GRANT SELECT ON renamed TO ann`,
+  narrowed: `ALTER TABLE narrowed DROP n, DROP v, DROP e; GRANT SELECT ON narrowed TO ann`,
+  replaced: `DROP TABLE replaced; CREATE TABLE replaced (id int, n int); GRANT SELECT ON replaced TO ann`,
+  lent: `ALTER TABLE lent RENAME TO base; CREATE VIEW lent WITH (security_barrier) AS SELECT * FROM base WHERE id IN (TABLE members);
+    GRANT SELECT ON lent TO ann`,
+};
+
+/** Returns a time at which `ann` was still a member of the second row. */
+async function fill({ root }: Tenants, word: string, number: string): Promise<string> {
+  await root.sql(
+    'CREATE TABLE members (id int); INSERT INTO members VALUES (1), (2); GRANT SELECT ON members TO ann',
+  );
+  for (const [table, hide] of Object.entries(hidings)) {
+    await root.sql(`CREATE TABLE ${table} (id int PRIMARY KEY, flag int NOT NULL CHECK (flag < 900), n int, v text, e vector(1), UNIQUE (flag, v));
+      CREATE INDEX ON ${table} (n); INSERT INTO ${table} VALUES (1, 1, 1, 'open', '[1]');
+      INSERT INTO ${table} SELECT g, g, ${number}, '${word}', ARRAY[${number}] FROM generate_series(2, 150) g`);
+    await root.sql(hide);
+  }
+  await root.sql('INSERT INTO members VALUES (0)');
+  return await root.sql(
+    'DELETE FROM members WHERE id = 2; ANALYZE; SELECT _rev FROM members WHERE id = 0',
+  );
+}
+
+const statementsOn = (t: string): string[] => [
+  `SELECT * FROM ${t} WHERE id < 3 ORDER BY id`,
+  `SELECT sum(1 / (n - 5000)) FROM ${t}`,
+  `EXPLAIN SELECT * FROM ${t} WHERE n > 4000 OR id > 100`,
+  `EXPLAIN (ANALYZE, TIMING off, SUMMARY off) SELECT DISTINCT n FROM ${t}`,
+  ...['NULL', '999', '7'].map((flag) => `UPDATE ${t} SET flag = ${flag}`),
+  `INSERT INTO ${t} VALUES (2, 2) ON CONFLICT (id) DO UPDATE SET flag = NULL`,
+  `MERGE INTO ${t} USING (SELECT) s ON n = 5000 WHEN MATCHED THEN UPDATE SET flag = NULL`,
+  `DELETE FROM ${t} WHERE n = 5000`,
+  `DO $$DECLARE d text; BEGIN UPDATE ${t} SET flag = 7; EXCEPTION WHEN OTHERS THEN GET STACKED DIAGNOSTICS d = PG_EXCEPTION_DETAIL; RAISE '%', d; END$$`,
+];
+const queryOn = (t: string): string =>
+  `FOR d IN ${t} FILTER d.n > 4000 || d.id == 2 SORT d.id RETURN d`;
+
+/** The bodies for the routes that match a pattern. */
+function bodiesOn(t: string, asOf: string): [RegExp, (object | undefined)[]][] {
+  const query = queryOn(t);
+  const ref = `${t}/2`;
+  const entity = { id: 2, flag: null };
+  return [
+    [/^(GET|DELETE) /, [undefined]],
+    [
+      /aql$/,
+      [{ query }, { query, options: { asOf } }, { query: `UPDATE "2" WITH { flag: 999 } IN ${t}` }],
+    ],
+    [/aql\/\w+$/, [{ query }]],
+    [/execute$/, [{ shard_key: ref, query }]],
+    [/sql$/, statementsOn(t).map((text) => ({ query: text }))],
+    [
+      /graphql$/,
+      [
+        { query: `{ ${t}(where: { n: { _gt: 4000 } }) { id } }` },
+        { query: `mutation { update_${t}(where: {}, _set: { flag: 999 }) { affected_rows } }` },
+      ],
+    ],
+    [/\{urn\}$|import$/, [entity]],
+    [/batch\/put$/, [{ items: [{ ref, entity }] }]],
+    [/batch\/\w+$/, [{ items: [ref] }]],
+    [/fulltext$/, [{ collection: t, query: 'apple' }]],
+    [/vector\/search$/, [{ collection: t, embedding: [5000], k: 1 }]],
+    [/hybrid$/, [{ collection: t, query: 'apple', embedding: [5000], k: 1 }]],
+  ];
+}
+
+/** These concern other models, or only continue another request. `POST /live` and the stream of changes have no end. */
+const withoutTables =
+  /^\/(live|calls\/|cursor\/|transaction\/|ts\/|graph\/|v1\/shard-|notifications|analyzers|changefeed\/stream)/;
+
+/** Removes times, versions and generated ids. */
+const masked = (text: string): string =>
+  text
+    .replace(
+      /"(\w*(Ms|_ms)|ms|request_id|query_id|next|token|doc|planText)": ?("(\\.|[^"])*"|[^,}]*)/g,
+      '',
+    )
+    .replace(/\b[\da-f]{16}\b/g, '');
+
+async function observe(shards: number, word: string, number: string): Promise<Map<string, string>> {
+  const tenants = await startTenants({ 'cluster-shards': shards });
+  const { server, root, ann } = tenants;
+  onTestFinished(() => server.stop());
+  const asOf = await fill(tenants, word, number);
+  const { headers } = ann;
+  const grpc = connectGrpc(server.url);
+  const frames = new ThemisClient({
+    url: server.url,
+    auth: { token: (await root.http('POST /api/admin/api-keys', { user: 'ann' })).json.key },
+  });
+  const seen = new Map<string, string>();
+  const note = async (request: string, send: () => Promise<string>): Promise<void> => {
+    if (!seen.has(request))
+      seen.set(
+        request,
+        masked(await send().catch((error: Error) => error.message + JSON.stringify(error))),
+      );
+  };
+  for (const table of Object.keys(hidings)) {
+    const query = queryOn(table);
+    // The administrator fills the caches of plans and samples.
+    await root.http('POST /query/aql', { query });
+    for (const { method, path, permission } of routes) {
+      if (permission === 'public' || withoutTables.test(path)) continue;
+      const urn = method === 'POST' ? table : `${table}/2`;
+      const route = `${method} ${path.replace('{urn}', urn).replace(/\{\w+\}/g, path.startsWith('/collections') ? table : 'x')}`;
+      const bodies = bodiesOn(table, asOf).find(([pattern]) =>
+        pattern.test(`${method} ${path}`),
+      )?.[1];
+      for (const [i, body] of (bodies ?? [{}]).entries()) {
+        const request = `${route} ${bodies && body ? `${table} ${i}` : ''}`;
+        await note(request, async () => (await ann.http(route, body)).text);
+        if (bodies === undefined)
+          expect(seen.get(request), `${route} needs a body`).toContain('PERMISSION_DENIED');
+      }
+    }
+    for (const text of statementsOn(table)) await note(text, () => ann.sql(text));
+    await note(`live ${table}`, async () => (await firstLiveEvent(server, query, headers)).text);
+    await note(`frames ${table}`, () => frames.query(query).all().then(JSON.stringify, String));
+    await note(`gRPC ${table}`, () =>
+      rowsOf(grpc.query({ query }, { headers })).catch(problemOfCall).then(JSON.stringify),
+    );
+  }
+  for (const view of ['pg_stats', 'pg_statistic', 'pg_class', 'pg_attribute', 'pg_stat_statements'])
+    await note(view, () => ann.sql(`TABLE ${view}`));
+  await frames.close();
+  return seen;
+}
+
+test.each(byEffort([1], [1, 3]))(
+  'hidden values change no response on %i shards',
+  async (shards) => {
+    const first = await observe(shards, 'apple', '5000');
+    const second = await observe(shards, 'lemon', '1000 + g');
+    expect(second).toEqual(first);
+    // The requests do reach the data.
+    const all = [...first.values()].join();
+    for (const part of ['"open"', '23502', '23505', '23514', 'estimatedRows', '"insert"'])
+      expect(all).toContain(part);
+  },
+);

@@ -1,3 +1,4 @@
+import { Columns, fieldsOf, Values } from '@themisdb/columnar';
 import {
   andThen,
   Cancellation,
@@ -36,7 +37,7 @@ import type {
   QueryStats,
   RunningQuery,
 } from './contract/query-engine.ts';
-import { isSingleRow, openResults, singleResult } from './exec/chain.ts';
+import { isSingleRow, openColumns, openResults, singleResult, streamOf } from './exec/chain.ts';
 import { codeCallerOf } from './exec/let.ts';
 import { HeldMemory } from './exec/memory.ts';
 import { profileOf, Profiler } from './exec/profile.ts';
@@ -174,6 +175,30 @@ export class ActiveQuery implements QueryRun {
       });
     this.#hasBatches = false;
     return this.#stream ?? this.#deliverResult();
+  }
+
+  async *columns(): ReturnType<NonNullable<QueryRun['columns']>> {
+    const { chain, joinableSubqueries } = this.#prepared.program;
+    // Only `batches` can start again, which a large subquery may demand.
+    if (joinableSubqueries.length > 0) {
+      for await (const rows of this.batches())
+        yield { length: rows.length, vectors: fieldsOf(new Values(rows)) };
+      return;
+    }
+    const row = this.#firstRow();
+    this.#busy = true;
+    for await (const batch of openColumns(
+      chain,
+      streamOf([row]),
+      this.#execution!,
+      { row },
+      false,
+    )) {
+      if (batch.length === 0) continue;
+      const results = (batch instanceof Columns ? batch : Columns.of(batch)).column(chain.result!);
+      yield { length: batch.length, vectors: fieldsOf(results) };
+      this.#renewDeadline();
+    }
   }
 
   async all(): Promise<Value[]> {

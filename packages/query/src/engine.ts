@@ -235,7 +235,9 @@ class Engine implements QueryEngine {
   /** As in PostgreSQL, EXPLAIN needs the privileges of its statement. */
   #mustBeAllowed(request: QueryRequest, prepared: Prepared): void {
     const used = eachNode(prepared.plan.root).flatMap((node) =>
-      'collection' in node && 'namespace' in node.collection ? node.collection : [],
+      'collection' in node && node.collection && 'namespace' in node.collection
+        ? node.collection
+        : [],
     );
     if (prepared.plan.concealed === undefined) return;
     const transaction = this.#begin(request, prepared, undefined);

@@ -51,7 +51,7 @@ import { withoutHiddenNames, withoutHiddenValues } from './hidden-names.ts';
 import { denial, isOfOtherSession } from './permission.ts';
 import { actingAs, loginOf, type Owner, type Principal } from './principal.ts';
 import { type Privileges } from './privileges.ts';
-import { cannotFilter, RowFilter, type PolicyRunner } from './row-filter.ts';
+import { cannotFilter, RowFilter, type PolicyBatch, type PolicyRunner } from './row-filter.ts';
 import { visibleCatalog } from './visible-catalog.ts';
 import type { Caller } from './caller.ts';
 
@@ -99,7 +99,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
   readonly #frame: PolicyFrame | undefined;
   readonly #privilegesAtStart: Privileges;
   /** The last step of a policy's query that is running or waiting. */
-  #policyStep: Promise<IteratorResult<readonly string[]>> | undefined;
+  #policyStep: Promise<IteratorResult<PolicyBatch>> | undefined;
 
   constructor(inner: Transaction, authority: Authority, frame?: PolicyFrame) {
     this.inner = inner;
@@ -200,7 +200,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
       inner,
       collection,
       policies: privileges.policiesOn(principal, table)!,
-      matches: (condition, rows) => {
+      matches: (condition, rows, paths) => {
         const step = `${table.id} ${condition}`;
         if (conditions.includes(step))
           throw sqlError(
@@ -219,6 +219,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
             name: sqlNameOf(table),
             condition,
             rows,
+            paths,
             transaction,
           }),
         );
@@ -231,7 +232,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
     const iterator = batches[Symbol.asyncIterator]();
     try {
       for (;;) {
-        const step: Promise<IteratorResult<readonly string[]>> = (this.#policyStep =
+        const step: Promise<IteratorResult<PolicyBatch>> = (this.#policyStep =
           this.#policyStep?.then(() => iterator.next()) ?? iterator.next());
         const next = await step.finally(
           () => void (this.#policyStep === step && (this.#policyStep = undefined)),
@@ -351,10 +352,13 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
   scanColumns(
     collection: CollectionInfo,
     paths: readonly ColumnPath[],
+    readsRecords: boolean = true,
   ): ReturnType<Transaction['scanColumns']> {
+    const filter = this.#check(collection, 'r');
     // Decrypted values are never cached.
-    return this.#check(collection, 'r') || hasServerKeys(collection)
-      ? Promise.resolve(undefined)
+    if (hasServerKeys(collection)) return Promise.resolve(undefined);
+    return filter
+      ? Promise.resolve(filter.scanColumns(paths, readsRecords))
       : this.inner.scanColumns(entryOf(collection), paths);
   }
 

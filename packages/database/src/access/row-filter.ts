@@ -2,10 +2,11 @@
  * Row-level security. It is applied between the store and everything that reads it, so that no operator, index or
  * predicate of a query receives a hidden row:
  *
- * - A scan of a whole table asks the policy for its keys, with a query that can use indexes.
+ * - A scan of a whole table asks the policy for its keys or its columns, with a query that can use indexes.
  * - All other reads test the rows that they have found.
  * - A write tests the existing row first, and the new row just before the transaction buffers it.
  */
+import { valueBytes } from '@themisdb/expression';
 import { isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
 import { sqlNameOf, type CollectionInfo, type IndexInfo, type Policy } from '@themisdb/catalog';
 import { themisError, type Uuid } from '@themisdb/protocol';
@@ -14,6 +15,7 @@ import { sqlError, unsupported } from '@themisdb/sql';
 import {
   mustMatch,
   uuidIn,
+  type ColumnPath,
   type IndexEntry,
   type IndexRange,
   type InsertOptions,
@@ -21,6 +23,7 @@ import {
   type PutOptions,
   type RefusedRow,
   type RowLoader,
+  type ScannedColumns,
   type ScanRequest,
   type SearchHit,
   type SearchRequest,
@@ -41,11 +44,15 @@ export interface PolicyQuery {
   readonly condition: string;
   /** The rows to test. Default: those of the table. */
   readonly rows: readonly ValueObject[] | undefined;
+  /** The attributes to return. Default: `_key`. */
+  readonly paths: readonly ColumnPath[] | undefined;
   readonly transaction: Transaction;
 }
 
-/** Yields the `_key`s of the rows that satisfy a condition. */
-export type PolicyRunner = (query: PolicyQuery) => AsyncIterable<readonly string[]>;
+/** Yields attributes of the rows that satisfy a condition. */
+export type PolicyRunner = (query: PolicyQuery) => AsyncIterable<PolicyBatch>;
+
+export type PolicyBatch = Pick<ScannedColumns<never>, 'length' | 'vectors'>;
 
 /** Combines the policies for some commands. A command without a permissive policy allows no row. */
 function conditionOf(policies: readonly Policy[], commands: string, isNewRow: boolean): string {
@@ -71,7 +78,11 @@ export interface RowFilterDeps {
   readonly collection: CollectionInfo;
   /** Those that apply to the principal. */
   readonly policies: readonly Policy[];
-  matches(condition: string, rows?: readonly ValueObject[]): ReturnType<PolicyRunner>;
+  matches(
+    condition: string,
+    rows?: readonly ValueObject[],
+    paths?: PolicyQuery['paths'],
+  ): ReturnType<PolicyRunner>;
 }
 
 /** The reads and writes of one collection under its policies. */
@@ -90,18 +101,32 @@ export class RowFilter {
     this.#reading = use?.privileges.replace('a', '') || 'r';
   }
 
-  #matches(
-    commands: string,
-    rows?: readonly ValueObject[],
-    isNewRow = false,
-  ): ReturnType<PolicyRunner> {
-    return this.#deps.matches(conditionOf(this.#deps.policies, commands, isNewRow), rows);
+  /** Yields the keys of the rows that the policies for reading allow. */
+  async *#visibleKeys(rows?: readonly ValueObject[]): AsyncIterable<readonly string[]> {
+    for await (const { length, vectors } of this.#deps.matches(
+      conditionOf(this.#deps.policies, this.#reading, false),
+      rows,
+    ))
+      for (let from = 0; from < length; from += batchRowsMax)
+        yield Array.from(
+          { length: Math.min(batchRowsMax, length - from) },
+          (_, i) => vectors[0]!.at(from + i) as string,
+        );
+  }
+
+  async #count(commands: string, rows?: readonly ValueObject[], isNewRow = false): Promise<number> {
+    let count = 0;
+    for await (const { length } of this.#deps.matches(
+      conditionOf(this.#deps.policies, commands, isNewRow),
+      rows,
+      [],
+    ))
+      count += length;
+    return count;
   }
 
   async #satisfies(commands: string, row: ValueObject, isNewRow = false): Promise<boolean> {
-    let count = 0;
-    for await (const keys of this.#matches(commands, [row], isNewRow)) count += keys.length;
-    return count > 0;
+    return (await this.#count(commands, [row], isNewRow)) > 0;
   }
 
   /** Replaces the hidden records by undefined. */
@@ -111,10 +136,7 @@ export class RowFilter {
     const rows = records.map((record) => record?.document());
     const visible = new Set<unknown>();
     // The query runs even without rows, so that its errors do not reveal whether there are any.
-    for await (const keys of this.#matches(
-      this.#reading,
-      rows.filter((row) => row !== undefined),
-    ))
+    for await (const keys of this.#visibleKeys(rows.filter((row) => row !== undefined)))
       for (const key of keys) visible.add(key);
     return records.map((record, i) => (visible.has(rows[i]?.['_key']) ? record : undefined));
   }
@@ -136,7 +158,7 @@ export class RowFilter {
         request,
       );
     return kept(
-      this.#matches(this.#reading),
+      this.#visibleKeys(),
       (keys) =>
         inner.getMany(
           table,
@@ -144,6 +166,29 @@ export class RowFilter {
         ),
       request,
     );
+  }
+
+  async *scanColumns(
+    paths: readonly ColumnPath[],
+    readsRecords: boolean,
+  ): AsyncIterable<ScannedColumns<StoredRecord>> {
+    const table = this.#table;
+    const condition = conditionOf(this.#deps.policies, this.#reading, false);
+    for await (const { length, vectors } of this.#deps.matches(
+      condition,
+      undefined,
+      readsRecords ? [...paths, ['_key']] : paths,
+    ))
+      yield {
+        length,
+        vectors: vectors.slice(0, paths.length),
+        isSmall: length < batchRowsMax,
+        records: async (positions) =>
+          (await this.#inner.getMany(
+            table,
+            Array.from(positions, (i) => uuidOfKey(table, vectors[paths.length]!.at(i) as string)),
+          )) as StoredRecord[],
+      };
   }
 
   scanIndex(
@@ -184,10 +229,8 @@ export class RowFilter {
     return [count];
   }
 
-  async count(): Promise<number> {
-    let count = 0;
-    for await (const keys of this.#matches(this.#reading)) count += keys.length;
-    return count;
+  count(): Promise<number> {
+    return this.#count(this.#reading);
   }
 
   /** Outside SQL, every write but an insert reveals the row, and so must also satisfy the policies for SELECT. */
@@ -246,23 +289,34 @@ export class RowFilter {
     return await this.#inner.put(this.#table, document, await this.change('w', uuid, options));
   }
 
-  async insertMany(documents: readonly ValueObject[]): Promise<(WriteResult | RefusedRow)[]> {
-    const results: (WriteResult | RefusedRow)[] = [];
-    for (const document of documents) results.push(await this.insert(document).catch(asRefusal));
-    return results;
+  insertMany(documents: readonly ValueObject[]): Promise<(WriteResult | RefusedRow)[]> {
+    const admitsAll = async (rows: readonly ValueObject[]): Promise<boolean> =>
+      (await this.#count(this.#commandsFor('a'), rows, true).catch(asRefusal)) === rows.length;
+    return this.#inner.insertMany(this.#table, documents, {
+      ...this.#admitting('a', {}),
+      admitsAll,
+    });
   }
 
-  /** A load writes its rows one by one. */
+  /** A load writes its rows in small batches. */
   beginLoad({ refusal, columns }: LoadOptions = {}): RowLoader {
     if (columns !== undefined)
       throw unsupported('COPY FROM with row-level security', 'Use INSERT statements instead.');
-    const add = (document: ValueObject, line: number): Promise<void> =>
-      this.insert(document).then(
-        () => undefined,
-        async (error: unknown) => {
-          throw (await refusal?.(error, line, document)) ?? error;
-        },
-      );
+    const pending: { readonly document: ValueObject; readonly line: number }[] = [];
+    let pendingBytes = 0;
+    const flush = async (): Promise<void> => {
+      const rows = pending.splice(0);
+      pendingBytes = 0;
+      const results = await this.insertMany(rows.map(({ document }) => document));
+      for (const [i, result] of results.entries())
+        if ('error' in result)
+          throw (await refusal?.(result.error, rows[i]!.line, rows[i]!.document)) ?? result.error;
+    };
+    const add = (document: ValueObject, line: number): Promise<void> | undefined => {
+      pending.push({ document, line });
+      pendingBytes += valueBytes(document);
+      return pendingBytes < loadBatchBytes ? undefined : flush();
+    };
     const refuse = (): Promise<never> =>
       Promise.reject(cannotFilter(this.#table, 'a physical copy'));
     return {
@@ -274,7 +328,7 @@ export class RowFilter {
       addFields: refuse,
       addRun: refuse,
       addRecords: refuse,
-      finish: () => Promise.resolve(),
+      finish: flush,
       close: () => Promise.resolve(),
     };
   }
@@ -317,3 +371,4 @@ async function* kept<Given, Item>(
 }
 
 const batchRowsMax = 256;
+const loadBatchBytes = 256 * 1024;

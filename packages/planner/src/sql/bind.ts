@@ -117,7 +117,12 @@ export function bindStatement(
         : bindWrite(tree, scope, context);
   const outputs = given?.map(({ name, value }) => ({ name, value: resolved(value, context) }));
   const root = outputs
-    ? [...nodes, context.return(arrayOf(outputs.map(({ value }) => value.expression)))]
+    ? [
+        ...nodes,
+        context.return(
+          arrayOf(context.subjectValues ?? outputs.map(({ value }) => value.expression)),
+        ),
+      ]
     : nodes;
   restrictSystemScans(root, context);
   for (const numbers of context.parametersOfOneType)

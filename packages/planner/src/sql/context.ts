@@ -153,6 +153,8 @@ export interface PolicySubject {
   readonly table: CollectionInfo;
   /** Whether the rows are the elements of the first parameter. */
   readonly isGiven: boolean;
+  /** The paths of the stored attributes that the query returns instead of its own columns. */
+  readonly paths?: readonly (readonly string[])[] | undefined;
 }
 
 /** A WITH query. It is inlined at each reference, unless it has to be materialized. */
@@ -249,6 +251,8 @@ export class BindContext {
   /** See `BindOptions`. */
   joinsSubqueries = false;
   subject: PolicySubject | undefined;
+  /** The values of `subject.paths`. */
+  subjectValues: Expression[] | undefined;
   /** The tables in FROM to which a clause such as FOR UPDATE applies. */
   readonly lockedRanges: Set<pg.RangeVar> = new Set();
   /** For each table in FROM, the WHERE clause that can rule out partitions. */

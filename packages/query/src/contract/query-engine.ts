@@ -16,13 +16,14 @@ import type { PlannedIndexKind } from '@themisdb/models';
 import type { QueryAdvice } from '@themisdb/protocol';
 import type { SqlContext, SqlParser } from '@themisdb/sql';
 import type { Catalog } from '@themisdb/catalog';
-import type {
-  Consistency,
-  Isolation,
-  LockWaitListener,
-  Store,
-  Timestamp,
-  Transaction,
+import {
+  type Consistency,
+  type Isolation,
+  type LockWaitListener,
+  type ScannedColumns,
+  type Store,
+  type Timestamp,
+  type Transaction,
 } from '@themisdb/storage';
 import type { RoutingParameter, Explanation, QueryWarning, BoundPlan } from '@themisdb/planner';
 
@@ -295,6 +296,8 @@ export interface OptimizerOptions {
 /** One execution of a query. It holds its snapshot until it is read to the end or closed. */
 export interface QueryRun {
   readonly id: string;
+  /** Instead of `next`, for a read in the caller's transaction whose results are arrays: yields a vector for each element. */
+  columns?(): AsyncIterable<Pick<ScannedColumns<never>, 'length' | 'vectors'>>;
   /** Whether the query modifies data. */
   readonly modifies: boolean;
   /** Lets a client send the next execution of a read-only query directly to the node that has its data. */

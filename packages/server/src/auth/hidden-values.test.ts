@@ -25,7 +25,7 @@ const hidings: Readonly<Record<string, string>> = {
 /** Returns a time at which `ann` was still a member of the second row. */
 async function fill({ root }: Tenants, word: string, number: string): Promise<string> {
   await root.sql(
-    'CREATE TABLE members (id int); INSERT INTO members VALUES (1), (2); GRANT SELECT ON members TO ann',
+    'CREATE TABLE members (id int PRIMARY KEY); INSERT INTO members VALUES (1), (2); GRANT SELECT ON members TO ann',
   );
   for (const [table, hide] of Object.entries(hidings)) {
     await root.sql(`CREATE TABLE ${table} (id int PRIMARY KEY, flag int NOT NULL CHECK (flag < 900), n int, v text, e vector(1), UNIQUE (flag, v));
@@ -87,11 +87,11 @@ function bodiesOn(t: string, asOf: string): [RegExp, (object | undefined)[]][] {
 const withoutTables =
   /^\/(live|calls\/|cursor\/|transaction\/|ts\/|graph\/|v1\/shard-|notifications|analyzers|changefeed\/stream)/;
 
-/** Removes times, versions and generated ids. */
+/** Removes times, sizes, versions and generated ids. */
 const masked = (text: string): string =>
   text
     .replace(
-      /"(\w*(Ms|_ms)|ms|request_id|query_id|next|token|doc|planText)": ?("(\\.|[^"])*"|[^,}]*)/g,
+      /"(\w*(Ms|_ms)|ms|request_id|query_id|next|token|cursor|peakMemoryUsage|doc|planText)": ?("(\\.|[^"])*"|[^,}]*)/g,
       '',
     )
     .replace(/\b[\da-f]{16}\b/g, '');
@@ -151,7 +151,8 @@ test.each(byEffort([1], [1, 3]))(
   async (shards) => {
     const first = await observe(shards, 'apple', '5000');
     const second = await observe(shards, 'lemon', '1000 + g');
-    expect(second).toEqual(first);
+    for (const [request, text] of first)
+      expect.soft(second.get(request)!.split(','), request).toEqual(text.split(','));
     // The requests do reach the data.
     const all = [...first.values()].join();
     for (const part of ['"open"', '23502', '23505', '23514', 'estimatedRows', '"insert"'])

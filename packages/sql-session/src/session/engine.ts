@@ -1,4 +1,4 @@
-import type { OpenDatabase, PolicyQuery } from '@themisdb/database';
+import { type OpenDatabase, type PolicyQuery, type PolicyRunner } from '@themisdb/database';
 import { clusterRoleOf } from '@themisdb/catalog';
 import { Notifications } from '../notify/notifications.ts';
 import type { ConnectToPublisher } from '../replication/publisher.ts';
@@ -46,7 +46,7 @@ export class SqlEngine implements SharedState {
   }
 
   /** Evaluates a policy for a caller without an SQL session. */
-  async *#runPolicy(query: PolicyQuery): AsyncIterable<readonly string[]> {
+  async *#runPolicy(query: PolicyQuery): ReturnType<PolicyRunner> {
     const { principal, namespace } = query.caller;
     await this.cache.parse('');
     const user = 'name' in principal ? principal.name : 'postgres';

@@ -1,4 +1,4 @@
-import { holderOf, type PolicyQuery } from '@themisdb/database';
+import { holderOf, type PolicyQuery, type PolicyRunner } from '@themisdb/database';
 import { statementParams } from '@themisdb/planner';
 import { sqlError } from '@themisdb/sql';
 import { bindingSchema, contextOf } from '../system-catalog/names/binding-schema.ts';
@@ -8,8 +8,8 @@ import { settingsKey, type StatementScope } from './statement.ts';
 /** Implements `PolicyRunner` with the settings and functions of a session. */
 export async function* runPolicy(
   scope: StatementScope,
-  { caller: { principal }, table, name, condition, rows, transaction }: PolicyQuery,
-): AsyncIterable<readonly string[]> {
+  { caller: { principal }, table, name, condition, rows, paths, transaction }: PolicyQuery,
+): ReturnType<PolicyRunner> {
   if (scope.setting('row_security') === 'off')
     throw sqlError(
       '42501',
@@ -24,12 +24,13 @@ export async function* runPolicy(
     text: policyPrefix(table, name) + condition,
     params: statementParams(values, context),
     sql: {
-      variant: `${settingsKey(context)} policy ${table.id} ${values.length}`,
+      variant: `${settingsKey(context)} policy ${table.id} ${values.length} ${JSON.stringify(paths)}`,
       kept: {},
       bind: (catalog, joinsSubqueries) =>
         bindPolicy(table, condition, bindingSchema(running, catalog, context), {
           name,
           values,
+          paths,
           joinsSubqueries,
         }),
       context,
@@ -37,12 +38,12 @@ export async function* runPolicy(
     },
     namespace,
     holder: holderOf(principal),
+    heapConsumer: scope,
     transaction,
     signal,
   });
   try {
-    for (let batch = await run.next(); batch !== undefined; batch = await run.next())
-      yield (batch as [string][]).map(([key]) => key);
+    yield* run.columns!();
   } finally {
     await run.close();
   }

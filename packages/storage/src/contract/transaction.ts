@@ -341,6 +341,8 @@ export interface Transaction {
   scanColumns(
     collection: CollectionInfo,
     paths: readonly ColumnPath[],
+    /** Whether the caller is going to use `records`. */
+    readsRecords?: boolean,
   ): Promise<AsyncIterable<ScannedColumns<StoredRecord>> | 'remote' | undefined>;
   /** Entries of an index in index order. Not for `asOf` transactions (use `scan`). */
   scanIndex(
@@ -408,6 +410,7 @@ export interface Transaction {
   insertMany(
     collection: CollectionInfo,
     documents: readonly ValueObject[],
+    options?: BatchOptions,
   ): Promise<(WriteResult | { readonly error: unknown })[]>;
   /**
    * A much faster `insertMany` for rows from a `RowEncoder`. Use one transaction per batch. Returns
@@ -722,4 +725,9 @@ export interface AccessGuard {
   mustStillRead(objects: readonly CollectionInfo[]): void;
   /** Removes the values that the principal may not read from an error. */
   redact(error: unknown): unknown;
+}
+
+export interface BatchOptions extends Pick<InsertOptions, 'admit'> {
+  /** Whether `admit` would accept all these documents. It saves the single calls where no row can affect the next. */
+  readonly admitsAll?: ((documents: readonly ValueObject[]) => Promise<boolean>) | undefined;
 }

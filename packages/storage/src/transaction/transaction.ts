@@ -30,28 +30,29 @@ import type {
   SeriesWrite,
   SeriesWritten,
 } from '../contract/series.ts';
-import type {
-  EncodedRows,
-  FragmentReads,
-  IdempotencyRecord,
-  IndexEntry,
-  IndexRange,
-  InsertOptions,
-  NodeRows,
-  PutOptions,
-  RefusedRow,
-  RowLoader,
-  Savepoint,
-  ScanRequest,
-  StoredRecord,
-  Timestamp,
-  Transaction,
-  TransactionOptions,
-  WriteOptions,
-  Writer,
-  WriteResult,
-  StatementOptions,
-  CommandSnapshot,
+import {
+  type BatchOptions,
+  type CommandSnapshot,
+  type EncodedRows,
+  type FragmentReads,
+  type IdempotencyRecord,
+  type IndexEntry,
+  type IndexRange,
+  type InsertOptions,
+  type NodeRows,
+  type PutOptions,
+  type RefusedRow,
+  type RowLoader,
+  type Savepoint,
+  type ScanRequest,
+  type StatementOptions,
+  type StoredRecord,
+  type Timestamp,
+  type Transaction,
+  type TransactionOptions,
+  type WriteOptions,
+  type Writer,
+  type WriteResult,
 } from '../contract/transaction.ts';
 import { mustBeUnused, findIdempotencyRecord } from './idempotency.ts';
 import type { TransactionContext } from './context.ts';
@@ -288,8 +289,9 @@ export class StoreTransaction implements Transaction {
   insertMany(
     collection: CollectionInfo,
     documents: readonly ValueObject[],
+    options?: BatchOptions,
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
-    return this.writer.insertMany(collection, documents);
+    return this.writer.insertMany(collection, documents, options);
   }
 
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {

@@ -37,6 +37,7 @@ import {
   element,
   heldBy,
   literal,
+  member,
   truthOf,
   typed,
   variable,
@@ -355,8 +356,14 @@ function fromPartitions(
   );
 }
 
-function fromSubject({ range, table, isGiven }: PolicySubject, context: BindContext): Relation {
+function fromSubject(
+  { range, table, isGiven, paths }: PolicySubject,
+  context: BindContext,
+): Relation {
   const row = context.variable(range.relname);
+  context.subjectValues = paths?.map((path) =>
+    path.reduce((object, name) => member(object, name), variable(row)),
+  );
   context.reads.add(table);
   const nodes: PlanNode[] = isGiven
     ? [{ type: 'enumerate', id: context.id(), variable: row, list: variable('@1') }]

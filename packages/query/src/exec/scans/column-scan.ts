@@ -78,7 +78,7 @@ export function tryColumnScan(deps: ColumnScanDeps): ColumnOperator | undefined 
     async *open(input, run, origin) {
       for await (const outers of asRows(input, run))
         for (const [i, outer] of outers.entries()) {
-          const parts = await run.transaction.scanColumns(collection, paths);
+          const parts = await run.transaction.scanColumns(collection, paths, needsRecords);
           if (parts === undefined || parts === 'remote') {
             yield* openOperator(
               (parts && (remote ??= deps.remote?.())) ?? byRecords,

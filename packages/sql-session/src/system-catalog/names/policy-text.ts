@@ -1,3 +1,4 @@
+import type { PolicyQuery } from '@themisdb/database';
 import { sqlNameOf, type CollectionInfo } from '@themisdb/catalog';
 import {
   bindStatement,
@@ -18,13 +19,13 @@ export function bindPolicy(
   table: CollectionInfo,
   condition: string,
   schema: SqlSchema,
-  options: BindOptions & { readonly name?: string } = {},
+  options: BindOptions & { readonly name?: string; readonly paths?: PolicyQuery['paths'] } = {},
 ): BoundStatement {
   const tree = schema.parse(policyPrefix(table, options.name) + condition);
   const [range] = sqlTree.nodesAs(sqlTree.nodeAs(tree, 'SelectStmt')!.fromClause, 'RangeVar');
   const isGiven = options.values?.length === 1;
   return bindStatement(tree, schema, isGiven ? [types.jsonb] : [], {
     ...options,
-    subject: { range: range!, table, isGiven },
+    subject: { range: range!, table, isGiven, paths: options.paths },
   });
 }

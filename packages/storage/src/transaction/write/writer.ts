@@ -17,15 +17,16 @@ import { RowBatch } from '../../commit/encoded-rows.ts';
 import { insertRows, mayInsertRows } from '../bulk/insert-rows.ts';
 import type { SeriesWrite, SeriesWritten } from '../../contract/series.ts';
 import { type CollectionRules, allowsBatches, type PrepareContext } from '../../contract/rules.ts';
-import type {
-  EncodedRows,
-  InsertOptions,
-  PutOptions,
-  RefusedRow,
-  Transaction,
-  WriteOptions,
-  WriteResult,
-  StatementOptions,
+import {
+  type BatchOptions,
+  type EncodedRows,
+  type InsertOptions,
+  type PutOptions,
+  type RefusedRow,
+  type StatementOptions,
+  type Transaction,
+  type WriteOptions,
+  type WriteResult,
 } from '../../contract/transaction.ts';
 import { WriteStatement } from './write-statement.ts';
 import { keyText, type KeyText } from '../../format/keys.ts';
@@ -77,6 +78,7 @@ interface Draft {
   readonly before: AnyRecord | undefined;
   /** Undefined: remove. */
   readonly body: Uint8Array | undefined;
+  readonly document: ValueObject | undefined;
   readonly changes: readonly EntryChange[];
   /** Whether this is an insert with a user-supplied key, which must not exist yet. */
   readonly mustBeNew: boolean;
@@ -253,10 +255,13 @@ export class TransactionWriter {
   async #insertEach(
     collection: CollectionInfo,
     documents: readonly ValueObject[],
+    admit: BatchOptions['admit'],
   ): Promise<(WriteResult | RefusedRow)[]> {
     const results = [];
     for (const document of documents) {
-      const result = await attemptLater(async () => await this.insert(collection, document));
+      const result = await attemptLater(
+        async () => await this.insert(collection, document, { admit }),
+      );
       if ('error' in result && (!isThemisError(result.error) || result.error.retryable))
         throw result.error;
       results.push(result);
@@ -268,19 +273,22 @@ export class TransactionWriter {
   async insertMany(
     given: CollectionInfo,
     documents: readonly ValueObject[],
-    options: DraftOptions = {},
+    { admit, admitsAll, ...options }: DraftOptions & BatchOptions = {},
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
     const collection = this.current(given);
     if (collection.model === 'timeseries' && options.isSeries !== true)
       return insertPoints(this.#state, collection, documents, this.#createSeries);
     const rules = this.#state.rulesOf(collection);
     if (!allowsBatches(rules, options.isStored ?? this.#state.statement?.isSql))
-      return this.statement({ reportsRows: true }, () => this.#insertEach(collection, documents));
+      return this.statement({ reportsRows: true }, () =>
+        this.#insertEach(collection, documents, admit),
+      );
     const draftOf = (document: ValueObject): Awaitable<Attempted> => {
       const draft = attempt(() => this.#draftInsert(collection, rules, document, options));
       return draft instanceof Promise ? attemptLater(() => draft) : draft;
     };
     const drafts = await this.#draftAll(documents, draftOf);
+    if (admit !== undefined) await this.#admitAll(drafts, admit, admitsAll);
     if (this.#mustPause(collection, rules)) await this.#state.pause();
     const reading = this.#readStored(drafts);
     const stored = reading instanceof Promise ? await reading : reading;
@@ -296,6 +304,21 @@ export class TransactionWriter {
         );
     }
     return results;
+  }
+
+  /** Replaces the drafts that are not admitted by their errors. */
+  async #admitAll(
+    drafts: Attempted[],
+    admit: NonNullable<BatchOptions['admit']>,
+    admitsAll: BatchOptions['admitsAll'],
+  ): Promise<void> {
+    if (await admitsAll?.(drafts.flatMap((each) => ('error' in each ? [] : [each.document!]))))
+      return;
+    for (const [i, draft] of drafts.entries()) {
+      if (!('error' in draft))
+        drafts[i] = await attemptLater(() => admit(draft.document!).then(() => draft));
+      if (this.#state.isSliceOver()) await this.#state.pause();
+    }
   }
 
   /**
@@ -707,6 +730,7 @@ export class TransactionWriter {
       text: parts.isMade === true ? undefined : keyText(recordKey),
       before,
       body,
+      document,
       changes,
       mustBeNew: operation === 'insert' && parts.isMade !== true,
       isKnown: parts.isKnown ?? false,

@@ -1,0 +1,38 @@
+import { withDatabase } from '@themisdb/database/testing';
+import { expect, test, vi } from 'vitest';
+import { TestConnection } from '../testing/sql-connection.ts';
+
+const table = `CREATE ROLE ann; CREATE TABLE t (id int PRIMARY KEY, who text, price numeric(6, 2), at timestamptz, facts jsonb, word text);
+  GRANT ALL ON t TO ann; ALTER TABLE t ENABLE ROW LEVEL SECURITY`;
+const insert = (
+  who: string,
+): string => `INSERT INTO t SELECT g, ${who}, nullif(g % 7, 0) / 2.0, to_timestamp(g), jsonb_build_object('n', g % 5),
+  CASE WHEN g % 3 = 0 THEN 'hidden' ELSE (g % 4)::text END FROM generate_series(1, 600) g`;
+
+test.each(["who = 'ann'", 'id IN (SELECT g FROM generate_series(1, 600) g WHERE g % 3 > 0)'])(
+  'a scan under the policy %s has the results of that condition',
+  (condition) =>
+    withDatabase({ shards: 1 }, async ({ open }) => {
+      const sql = new TestConnection(open);
+      await sql.must(`${table}; ${insert("CASE WHEN g % 3 > 0 THEN 'ann' END")}; CREATE POLICY p ON t USING (${condition});
+        CREATE TABLE same AS SELECT * FROM t WHERE ${condition}; GRANT ALL ON same TO ann; SET ROLE ann`);
+      for (const query of [
+        'SELECT count(*) FROM t',
+        "SELECT facts -> 'n', sum(price), max(at) FROM t GROUP BY 1",
+        // A dictionary of the column still has the hidden value.
+        'SELECT sum(word::int) FROM t WHERE word::int > 0',
+        'UPDATE t SET price = 1 WHERE price > 2.5 RETURNING id, facts',
+      ])
+        expect(await sql.must(query)).toBe(await sql.must(query.replace(/\bt\b/, 'same')));
+    }),
+);
+
+test('an insert tests its rows together, and still refuses a single one', () =>
+  withDatabase({ shards: 1 }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`${table}; CREATE POLICY p ON t USING (who = current_user); SET ROLE ann`);
+    expect(await sql.query(insert("CASE WHEN g <> 555 THEN 'ann' END"))).toBe('ERROR 42501');
+    const start = vi.spyOn(open.queries, 'start');
+    expect(await sql.must(insert("'ann'"))).toBe('INSERT 0 600');
+    expect(start.mock.calls.length).toBeLessThan(10);
+  }));

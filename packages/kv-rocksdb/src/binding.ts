@@ -12,7 +12,8 @@ import {
   type KvBatch,
   type KvEntry,
 } from '@themisdb/kv';
-import { assert, emptyBytes } from '@themisdb/base';
+import { emptyBytes } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { lowerCompactionPriority } from './compaction-priority.ts';
 
 /** A view of the database: the live one, or a snapshot session of it. */

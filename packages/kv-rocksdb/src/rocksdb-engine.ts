@@ -1,5 +1,6 @@
 import { statfs } from 'node:fs/promises';
-import { assert, emptyBytes, type Awaitable, type ThemisError, hasCode } from '@themisdb/base';
+import { emptyBytes, type Awaitable, type ThemisError, hasCode } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import {
   operationCount,
   withReadCache,

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { isLocalTarget } from './message.ts';
 import {
   NO_LIMIT,

@@ -1,4 +1,5 @@
-import { assert, utf8Encode } from '@themisdb/base';
+import { utf8Encode } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { isConfChangeEntry } from './confchange/codec.ts';
 import { messageTypeName } from './describe.ts';
 import { makeMessage } from './message.ts';

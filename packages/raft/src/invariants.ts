@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { RaftState } from './state.ts';
 import { type HardState, NONE, StateType } from './contract/types.ts';
 

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { entriesSize, limitSize } from './size.ts';
 import type {
   Compacted,

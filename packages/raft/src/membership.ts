@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { Changer, type ChangeResult } from './confchange/changer.ts';
 import { confChangeKind } from './confchange/kind.ts';
 import { restoreMembership } from './confchange/restore.ts';

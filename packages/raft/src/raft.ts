@@ -1,4 +1,5 @@
-import { assert, invariants, unreachable } from '@themisdb/base';
+import { invariants, unreachable } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { stepCandidate } from './candidate.ts';
 import { becomeFollower, handleHup, handleVoteRequest } from './election.ts';
 import { stepFollower } from './follower.ts';

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { encodeConfChange } from './confchange/codec.ts';
 import { asConfChangeV2 } from './confchange/kind.ts';
 import { applyConfChange } from './membership.ts';

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { blankMessage, makeMessage } from './message.ts';
 import type { RaftState } from './state.ts';
 import { payloadsSize } from './size.ts';

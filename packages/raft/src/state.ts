@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { resolveConfig, type Settings } from './config.ts';
 import { RaftLog } from './log.ts';
 import { isPromise, isVoteMessage, type MessageDraft } from './message.ts';

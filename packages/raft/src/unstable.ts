@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { Entry, RaftLogger, Snapshot } from './contract/types.ts';
 
 /** Position and term of an entry: the pair that log matching compares (Raft paper section 5.3). */

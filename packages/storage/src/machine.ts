@@ -1,4 +1,5 @@
-import { assert, type Awaitable, Pacer, prefetch } from '@themisdb/base';
+import { type Awaitable, Pacer, prefetch } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { packEntries, prepareFiles, type PackedRun } from '@themisdb/kv';
 import { lastChange, type ChangeLog } from './changes/change-log.ts';
 import type {

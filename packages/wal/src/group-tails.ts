@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { WalRecord } from './contract.ts';
 import type { LogIndex } from './log-index.ts';
 

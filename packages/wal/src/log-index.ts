@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { frameType, type FrameHeader } from './format.ts';
 import { GroupIndex, type RecordLocation } from './group-index.ts';
 

@@ -1,4 +1,5 @@
-import { assert, joinPath, type Disk, type Env } from '@themisdb/base';
+import { joinPath, type Disk, type Env } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { frameHeaderBytes, headerBlockBytes, segmentName } from './format.ts';
 import { createSegment, type Segment } from './segment.ts';
 

@@ -1,4 +1,5 @@
-import { assert, emptyBytes, hasCode, type Env } from '@themisdb/base';
+import { emptyBytes, hasCode, type Env } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import { CommitQueue } from './commit-queue.ts';
 import type { Wal, WalRecord, WalStats } from './contract.ts';

@@ -369,7 +369,7 @@ const OUTCOMES: ReadonlyMap<StepOutcome, number> = new Map([
 ]);
 
 function isInvariantError(error: unknown): boolean {
-  return error instanceof Error && error.name === 'InvariantError';
+  return error instanceof Error && error.name === 'SharedStateError';
 }
 
 function isEqual(a: Uint8Array, b: Uint8Array): boolean {

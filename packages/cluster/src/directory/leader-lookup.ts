@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { isThemisError, type Env, type TimerHandle } from '@themisdb/base';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
@@ -97,7 +98,7 @@ export class LeaderLookup {
       }
     }
     for (const [node, shards] of questions)
-      if (node !== nodeId && !this.#asked.has(node)) void this.#ask(node, shards);
+      if (node !== nodeId && !this.#asked.has(node)) this.#ask(node, shards).catch(failShared);
     this.#timer = undefined;
     if (this.#unknown.size > 0) this.#schedule(retryMs);
   }

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { hasCode, isThemisError, Serial, type Env, type TimerHandle } from '@themisdb/base';
 import { metadataOf, type MetadataRecords, type Timestamp } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
@@ -76,7 +77,7 @@ export class LogFollower {
       env.clock.monotonicMs() < endMs;
     // Opening new shards can take long, so the refresh is not awaited.
     while (isDue() && !this.#isClosed) {
-      void this.refresh();
+      this.refresh().catch(failShared);
       await env.timers.sleep(awaitPollMs);
     }
   }

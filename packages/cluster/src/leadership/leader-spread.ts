@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { isThemisError, type Env, type TimerHandle } from '@themisdb/base';
 import type { MemberStatus } from '@themisdb/replication';
 import type { Leadership } from './leadership.ts';
@@ -100,7 +101,7 @@ export class LeaderSpread {
     if (this.#isStopped) return;
     const { env, everyMs } = this.#options;
     const delayMs = everyMs * (0.5 + env.random.float());
-    this.#timer = env.timers.after(delayMs, () => void this.#round());
+    this.#timer = env.timers.after(delayMs, () => void this.#round().catch(failShared));
   }
 
   async #round(): Promise<void> {

@@ -1,4 +1,5 @@
-import { andThen, assert, Cancellation, hasCode, type Awaitable, type Env } from '@themisdb/base';
+import { andThen, Cancellation, hasCode, type Awaitable, type Env } from '@themisdb/base';
+import { assert, failShared } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import type { ReadOptions, Replica, ReplicaStatus } from '@themisdb/replication';
 
@@ -225,7 +226,7 @@ export class Leadership {
     this.#leader = leader;
     this.#term = term;
     this.#isFailed = role === 'failed';
-    if (!this.#isCatchingUp) void this.#catchUp();
+    if (!this.#isCatchingUp) this.#catchUp().catch(failShared);
     this.#notify();
   }
 

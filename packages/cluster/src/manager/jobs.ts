@@ -1,4 +1,5 @@
-import { assert, hasCode } from '@themisdb/base';
+import { hasCode } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { RangeMove } from '@themisdb/coordinator';
 import { mustAllHold } from '../state/node-limits.ts';
 import { moveRefused } from '../state/errors.ts';

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { isThemisError, type TimerHandle } from '@themisdb/base';
 import type { ManagerContext } from './context.ts';
 
@@ -42,7 +43,10 @@ export class PeriodicTask {
   #schedule(delayMs: number): void {
     this.#timer?.cancel();
     if (this.#isClosed) return;
-    this.#timer = this.#context.env.timers.after(delayMs, () => void this.#round());
+    this.#timer = this.#context.env.timers.after(
+      delayMs,
+      () => void this.#round().catch(failShared),
+    );
   }
 
   async #round(): Promise<void> {

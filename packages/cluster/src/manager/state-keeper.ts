@@ -1,4 +1,5 @@
-import { assert, Serial, toHex, type Env } from '@themisdb/base';
+import { Serial, toHex, type Env } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { MetadataEntry, MetadataStore } from '@themisdb/metadata';
 import { themisError } from '@themisdb/protocol';
 import { tryClusterState, type ClusterState } from '../state/cluster-state.ts';

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import {
   isThemisError,
   maxClockOffsetMsDefault,
@@ -197,7 +198,10 @@ export class ClusterClock implements Clock, ClusterTime {
 
   #schedule(): void {
     const delayMs = this.isSet ? sampleEveryMs : firstSampleEveryMs;
-    this.#timer = this.#options.env.timers.after(delayMs, () => void this.#round());
+    this.#timer = this.#options.env.timers.after(
+      delayMs,
+      () => void this.#round().catch(failShared),
+    );
   }
 
   async #round(): Promise<void> {

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { isThemisError, type Timers } from '@themisdb/base';
 import type { Shard, Timestamp } from '@themisdb/storage';
 
@@ -40,7 +41,7 @@ export class ChangeWatch {
       const waiter = { after, wake: () => end(resolve) };
       this.#waiters.add(waiter);
       signal.addEventListener('abort', onAbort, { once: true });
-      for (const shard of this.#shards.values()) void this.#watch(shard);
+      for (const shard of this.#shards.values()) this.#watch(shard).catch(failShared);
     });
   }
 

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { isThemisError, type Env, type TimerHandle } from '@themisdb/base';
 import type { Shard } from '@themisdb/storage';
 import type { Decision, Prepared, ShardStore } from '@themisdb/storage/internal';
@@ -56,7 +57,7 @@ export class Resolver {
       if (prepared.isEmpty && prepared.decisions.size === 0) continue;
       const visit = (name: string, resolve: () => Promise<void>): void => {
         seen.add(name);
-        if (this.#seenBefore.has(name)) void this.#attempt(name, resolve);
+        if (this.#seenBefore.has(name)) this.#attempt(name, resolve).catch(failShared);
       };
       for (const entry of prepared.all) {
         const primary = this.#options.shards.get(entry.primaryShard);
@@ -70,7 +71,7 @@ export class Resolver {
         visit(`${shard} decided ${id}`, () => this.#complete(shard, id, decision));
     }
     if (this.#options.stores.get(1)?.context.pipeline.isLeading === true)
-      void this.#attempt('schema', () => this.#options.recoverSchema());
+      this.#attempt('schema', () => this.#options.recoverSchema()).catch(failShared);
     this.#seenBefore = seen;
   }
 

@@ -1,4 +1,5 @@
-import { assert, hasCode, type Env } from '@themisdb/base';
+import { hasCode, type Env } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import type { DecideRequest, Shard, ShardWriteSet, Timestamp } from '@themisdb/storage';
 import { wasRefused, writesAnything } from '@themisdb/storage/internal';

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { assert, hasCode, type Env, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { ShardMap, tokensEnd, type OwnedRange, type TokenRange } from '@themisdb/sharding';
@@ -160,7 +161,7 @@ export class SnapshotProvider {
   #next(atLeast: Timestamp, acceptsUnchanged = false): Promise<ClusterSnapshot> {
     return new Promise((resolve, reject) => {
       this.#waiters.push({ atLeast, acceptsUnchanged, resolve, reject });
-      if (!this.#isRunning) void this.#run();
+      if (!this.#isRunning) this.#run().catch(failShared);
     });
   }
 

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import type { Timers, TimerHandle } from '@themisdb/base';
 import {
   watchKeepAliveMs,
@@ -77,7 +78,7 @@ export class DistributedWatches implements Watches {
     for (const [shard, watcher] of this.#watchers) {
       if (watcher.isIdle) watcher.close();
       if (watcher.isLost) this.#watchers.delete(shard);
-      else void watcher.poll();
+      else watcher.poll().catch(failShared);
     }
     const isInUse = this.#watchers.size + this.#entries.size > 0;
     this.#keepAlive = isInUse ? this.#timers.after(watchKeepAliveMs, this.#pollAll) : undefined;

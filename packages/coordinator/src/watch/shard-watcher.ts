@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { isThemisError } from '@themisdb/base';
 import type { Registration, Shard, WatchRequest, WatchResult } from '@themisdb/storage';
 
@@ -19,7 +20,7 @@ export class ShardWatcher {
     this.#onInvalid = onInvalid;
     this.#opened = this.#send([], false).then((result) => {
       this.#watcher = result?.watcher;
-      void this.poll();
+      this.poll().catch(failShared);
     });
   }
 

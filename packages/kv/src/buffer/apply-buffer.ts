@@ -1,12 +1,12 @@
 import {
   andThen,
-  assert,
   hasCode,
   merge,
   type Awaitable,
   type TimerHandle,
   type Timers,
 } from '@themisdb/base';
+import { assert, failShared } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import type {
   KvBatch,
@@ -242,7 +242,7 @@ class ApplyBuffer implements KvEngine {
       return new Promise((resolve, reject) => this.#enqueue({ batch, resolve, reject }));
     this.#add(batch);
     // A table that is still sealed is either being written, or waits for disk space and the timer.
-    if (this.#holds(1) && this.layers.sealed === undefined) void this.#drain();
+    if (this.#holds(1) && this.layers.sealed === undefined) this.#drain().catch(failShared);
   }
 
   snapshot(): KvSnapshot {
@@ -351,13 +351,13 @@ class ApplyBuffer implements KvEngine {
 
   #enqueue(queued: Queued): void {
     this.#queue.push(queued);
-    void this.#drain();
+    this.#drain().catch(failShared);
   }
 
   #drainLater(): void {
     this.#timer ??= this.#timers.after(this.#drainMs, () => {
       this.#timer = undefined;
-      void this.#drain();
+      this.#drain().catch(failShared);
     });
   }
 

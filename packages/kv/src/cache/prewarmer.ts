@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { isThemisError, prefixEnd } from '@themisdb/base';
 import type { KvEngine, KvEntry, KvRange } from '../engine.ts';
 import { hashKey } from './point-map.ts';
@@ -58,7 +59,8 @@ export class Prewarmer {
       this.#regions.set(hash, (region = { misses: 0, missesDue: missesMin }));
     }
     region.misses += entries;
-    if (region.misses >= region.missesDue) void this.#consider(region, key.slice(0, prefixBytes));
+    if (region.misses >= region.missesDue)
+      this.#consider(region, key.slice(0, prefixBytes)).catch(failShared);
   }
 
   written(key: Uint8Array): void {

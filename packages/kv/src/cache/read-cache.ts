@@ -1,4 +1,5 @@
-import { andThen, assert, compareBytes, hasCode, merge, type Awaitable } from '@themisdb/base';
+import { andThen, compareBytes, hasCode, merge, type Awaitable } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type {
   KvBatch,
   KvEngine,

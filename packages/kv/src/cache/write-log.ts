@@ -1,4 +1,5 @@
-import { assert, compareBytes } from '@themisdb/base';
+import { compareBytes } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { KvBatch, KvPuts } from '../engine.ts';
 import { isBulkWrite, putCount, putKey } from '../puts.ts';
 

@@ -1,4 +1,5 @@
-import { assert, compareBytes, concatBytes, emptyBytes, equalBytes } from '@themisdb/base';
+import { compareBytes, concatBytes, emptyBytes, equalBytes } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { KvEngine, KvOperation, KvPuts } from '../engine.ts';
 import { filterHash, filterMayHave } from '../key-filter.ts';
 import { eachOperation } from '../puts.ts';

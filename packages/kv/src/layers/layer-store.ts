@@ -1,11 +1,5 @@
-import {
-  assert,
-  hasCode,
-  Serial,
-  type Awaitable,
-  type Env,
-  type TimerHandle,
-} from '@themisdb/base';
+import { hasCode, Serial, type Awaitable, type Env, type TimerHandle } from '@themisdb/base';
+import { assert, failShared } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import type { KvEngine, KvSnapshot, DamageListener } from '../engine.ts';
 import { Edit } from './edit.ts';
@@ -153,7 +147,10 @@ export class LayerStore {
 
   #sweepLater(): void {
     if (this.#dropped.size > 0 && !this.isClosed)
-      this.#timer ??= this.env.timers.after(sweep.everyMs, () => void this.#sweep());
+      this.#timer ??= this.env.timers.after(
+        sweep.everyMs,
+        () => void this.#sweep().catch(failShared),
+      );
   }
 
   async #sweep(): Promise<void> {

@@ -1,6 +1,5 @@
 import {
   andThen,
-  assert,
   emptyBytes,
   merge,
   rejecting,
@@ -8,6 +7,7 @@ import {
   type Awaitable,
   type Env,
 } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type {
   KvBatch,
   KvBlock,

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { ByteWriter, equalBytes, hasCode, type TimerHandle } from '@themisdb/base';
 import { filterHash } from '../key-filter.ts';
 import { keyAfter, keyAt, withoutTombstones } from '../runs/block.ts';
@@ -209,7 +210,7 @@ export class Maintenance {
       return;
     this.#timer ??= env.timers.after(delayMs, () => {
       this.#timer = undefined;
-      void this.#start();
+      this.#start().catch(failShared);
     });
   }
 

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import {
   andThen,
   hasCode,
@@ -300,7 +301,7 @@ export class RunFiles {
   #open(file: RunFile): Handle {
     for (const [other, { reads }] of this.#handles) {
       if (this.#handles.size < this.#openMax) break;
-      if (reads === 0) void this.#closeHandle(other);
+      if (reads === 0) this.#closeHandle(other).catch(failShared);
     }
     const handle = { file: this.#disk.open(this.pathOf(file.id), { readOnly: true }), reads: 0 };
     this.#handles.set(file, handle);

@@ -1,11 +1,5 @@
-import {
-  assert,
-  concatBytes,
-  emptyBytes,
-  prefixEnd,
-  type Awaitable,
-  type Prng,
-} from '@themisdb/base';
+import { concatBytes, emptyBytes, prefixEnd, type Awaitable, type Prng } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import type {
   KvBatch,

@@ -23,7 +23,8 @@
 // H2. A node has at most `m0` neighbours in layer 0, and `m0 / 2` in each higher layer.
 // H3. The entry point is a node of the top layer.
 
-import { assert, Prng } from '@themisdb/base';
+import { Prng } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { rowsMax } from './arena.ts';
 import type { CodeTable, Target } from './code-table.ts';
 import { ScoreHeap } from './score-heap.ts';

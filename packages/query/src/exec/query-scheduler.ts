@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import type { Timers } from '@themisdb/base';
 import type { QueryEngineOptions, QueryIdentity } from '../contract/query-engine.ts';
 
@@ -39,7 +40,7 @@ export class QueryScheduler {
     const queue = this.#waiting.get(user) ?? [];
     this.#waiting.set(user, queue);
     const turn = new Promise<void>((resolve) => queue.push(resolve));
-    if (!this.#isDispatching) void this.#dispatch();
+    if (!this.#isDispatching) this.#dispatch().catch(failShared);
     return turn;
   }
 

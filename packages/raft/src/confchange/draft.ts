@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { JointConfig } from '../quorum/joint.ts';
 import { MajorityConfig } from '../quorum/majority.ts';
 import type { TrackerConfig } from '../tracker/config.ts';

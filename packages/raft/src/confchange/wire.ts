@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 
 /**
  * The subset of the protobuf wire format that configuration changes need: varints below 2^53, and byte

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 
 /**
  * A sliding window of the append messages that were sent to one follower and are not yet acknowledged,

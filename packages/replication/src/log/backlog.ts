@@ -1,4 +1,5 @@
-import { assert, isThemisError, type Log } from '@themisdb/base';
+import { isThemisError, type Log } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { limitSize, type Entry } from '@themisdb/raft';
 import type { Wal, WalRecord } from '@themisdb/wal';
 import { bytesOf, type LogPosition } from './entry-cache.ts';

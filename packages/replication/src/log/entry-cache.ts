@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { limitSize, type Compacted, type Entry, type Unavailable } from '@themisdb/raft';
 
 export interface LogPosition {

@@ -1,4 +1,5 @@
-import { assert, ByteReader, ByteWriter, ShortBytes } from '@themisdb/base';
+import { ByteReader, ByteWriter, ShortBytes } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import type { ConfState } from '@themisdb/raft';
 import { votersOnly, readConfState, replicasOf, writeConfState } from '../contract/conf-state.ts';

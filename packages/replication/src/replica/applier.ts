@@ -1,4 +1,5 @@
-import { andThen, assert, probe, type Awaitable, type TimerHandle } from '@themisdb/base';
+import { andThen, probe, type Awaitable, type TimerHandle } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import {
   asConfChangeV2,
   decodeConfChange,

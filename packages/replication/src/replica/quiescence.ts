@@ -1,4 +1,5 @@
-import { assert, probe } from '@themisdb/base';
+import { probe } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { makeMessage, MessageType, type Message, type RawNode } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import type { RaftBatch } from '../contract/contract.ts';

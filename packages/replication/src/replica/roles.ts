@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { StateType, type Ready, type SoftState } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import type { Proposals } from './proposals.ts';

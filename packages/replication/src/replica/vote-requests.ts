@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { LOCAL_APPEND_THREAD, MessageType, type Message } from '@themisdb/raft';
 
 /** Whether the message asks for a vote or a pre-vote. */

@@ -1,4 +1,5 @@
-import { assert, hasCode, type Env } from '@themisdb/base';
+import { hasCode, type Env } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { StateMachine } from '@themisdb/storage';
 import { readSnapshotFile, removeSnapshotFiles } from './incoming-snapshot.ts';
 import type { ReplicaLog } from '../log/replica-log.ts';

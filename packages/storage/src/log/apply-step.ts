@@ -1,5 +1,5 @@
 import { type Timestamp } from '../contract/transaction.ts';
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { KvWrite } from '@themisdb/kv';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { LastChange } from '../changes/change-log.ts';

@@ -1,4 +1,5 @@
-import { assert, hasCode, type TimerHandle } from '@themisdb/base';
+import { hasCode, type TimerHandle } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { KvOperation } from '@themisdb/kv';
 import { ExpiredIdempotencyRecords } from '../changes/expired-idempotency-records.ts';
 import { metaName } from '../format/keys.ts';

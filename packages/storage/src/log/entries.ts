@@ -1,4 +1,5 @@
-import { assert, concatBytes } from '@themisdb/base';
+import { concatBytes } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 
 /**
  * The first byte of a log entry gives its form:

@@ -1,12 +1,5 @@
-import {
-  andThen,
-  assert,
-  hasCode,
-  orElse,
-  type Awaitable,
-  type Env,
-  type Log,
-} from '@themisdb/base';
+import { andThen, hasCode, orElse, type Awaitable, type Env, type Log } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { prepareFiles, type KvBatch } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { BuiltCommand, CommitPosition } from '../mvcc/shard-state.ts';
 import type { Waiting } from './pipeline.ts';
 

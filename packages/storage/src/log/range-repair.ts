@@ -1,4 +1,5 @@
-import { assert, compareBytes, hasCode, Pacer } from '@themisdb/base';
+import { compareBytes, hasCode, Pacer } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import {
   blockOf,
   entriesOfBlock,

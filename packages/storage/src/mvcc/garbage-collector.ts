@@ -1,5 +1,6 @@
 import type { KvRange } from '@themisdb/kv';
-import { assert, retentionNowMs } from '@themisdb/base';
+import { retentionNowMs } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { tokenOf } from '@themisdb/sharding';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeChanges, type ChangeRecord } from '../format/change-codec.ts';

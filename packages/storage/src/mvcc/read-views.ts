@@ -14,7 +14,7 @@
 // 2. Views are published in log order. Only installing a Raft snapshot can replace a view by an earlier
 // one.
 // 3. Each `hold` is matched by exactly one `release`.
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { KvEngine, KvSnapshot } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';

@@ -1,4 +1,5 @@
-import { assert, MemoryBudget, thresholds } from '@themisdb/base';
+import { MemoryBudget, thresholds } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { KeyText, TextRange } from '../format/keys.ts';
 import { SortedTexts } from './sorted-texts.ts';
 

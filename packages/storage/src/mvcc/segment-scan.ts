@@ -1,4 +1,5 @@
-import { assert, compareBytes, concatBytes, copyWords, viewOf } from '@themisdb/base';
+import { compareBytes, concatBytes, copyWords, viewOf } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { Encoded, type Vector } from '@themisdb/columnar';
 import { scanBlocks, type KvBlock, type KvSnapshot } from '@themisdb/kv';
 import { envelopeBytes } from '../format/envelope.ts';

@@ -1,4 +1,5 @@
-import { assert, equalBytes, type Awaitable } from '@themisdb/base';
+import { equalBytes, type Awaitable } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { KvRange } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';

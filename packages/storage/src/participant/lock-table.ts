@@ -1,4 +1,5 @@
-import { appended, assert, noItems, toHex, type Env, type TimerHandle } from '@themisdb/base';
+import { appended, noItems, toHex, type Env, type TimerHandle } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import { keyBytes, keyText, space, spaceOf, type KeySpace, type KeyText } from '../format/keys.ts';
 import { Footprint } from '../commit/footprint.ts';

@@ -1,13 +1,13 @@
 import {
   andFinally,
   andThen,
-  assert,
   Cancellation,
   hasCode,
   merge,
   settle,
   type Awaitable,
 } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import type { ChangeLog } from '../changes/change-log.ts';
 import type { OwnedRanges, OwnershipChange } from '../contract/shard.ts';

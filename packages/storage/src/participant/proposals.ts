@@ -1,4 +1,5 @@
-import { assert, ByteReader, ByteWriter, merge, pooledBytes } from '@themisdb/base';
+import { ByteReader, ByteWriter, merge, pooledBytes } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import {

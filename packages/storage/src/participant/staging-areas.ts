@@ -1,4 +1,5 @@
-import { assert, isThemisError, type TimerHandle } from '@themisdb/base';
+import { isThemisError, type TimerHandle } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import {
   describeRun,
   eachOperation,

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { noSlot } from './posting-list.ts';
 
 const pageCells = 0x10000;

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 
 /**
  * A forward index: for each slot (document number), the ids of the document's words in text order. It

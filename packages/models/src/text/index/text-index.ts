@@ -1,4 +1,5 @@
-import { assert, isArray, objectFrom, type Value } from '@themisdb/base';
+import { isArray, objectFrom, type Value } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
 import type {

@@ -53,7 +53,12 @@ export class ClientFrames {
   attach(server: Server, principalOf: (socket: Socket) => Principal | undefined): void {
     const event = 'setSecureContext' in server ? 'secureConnection' : 'connection';
     server.on('upgrade', (request: IncomingMessage, socket: Socket, rest: Buffer) => {
-      if (this.#webSockets.take(request, rest, principalOf(socket))) return;
+      if (
+        this.#webSockets.take(request, rest, principalOf(socket), () =>
+          this.#options.onLogin(socket),
+        )
+      )
+        return;
       const { upgrade } = request.headers;
       if (upgrade?.toLowerCase() !== framesProtocol || request.url !== framesPath) {
         socket.unshift(withoutUpgrade(request, rest));

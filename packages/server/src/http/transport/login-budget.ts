@@ -1,6 +1,6 @@
 /**
  * The budget for all that the server holds for callers who have not logged in: connections of any protocol, pipelined requests and
- * gRPC calls. Each takes one slot, and its headers and its body are limited to 16 KiB each.
+ * gRPC calls. Each takes one slot, which stands for its headers and a small body.
  *
  * When the slots run out, the address that has the most loses its oldest. Refusing the newest would let anyone prevent all logins.
  */

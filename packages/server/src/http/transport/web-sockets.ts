@@ -29,7 +29,12 @@ export class WebSockets {
   }
 
   /** Returns false for an upgrade to anything else. */
-  take(handshake: IncomingMessage, rest: Buffer, principal: Principal | undefined): boolean {
+  take(
+    handshake: IncomingMessage,
+    rest: Buffer,
+    principal: Principal | undefined,
+    onLogin: () => void,
+  ): boolean {
     const { socket, url, headers } = handshake;
     if (url !== socketPath || headers.upgrade?.toLowerCase() !== 'websocket') return false;
     const timer = this.#timers.after(requestMsMax, () => socket.destroy());
@@ -48,7 +53,14 @@ export class WebSockets {
           if (socket.destroyed) return;
           this.#sockets.set(socket, true);
           try {
-            void this.#handle(new SocketTransport(client, message, handshake, principal));
+            const transport: RequestTransport = new SocketTransport(
+              client,
+              message,
+              handshake,
+              principal,
+            );
+            transport.onLogin = onLogin;
+            void this.#handle(transport);
           } catch (error) {
             if (!isThemisError(error)) throw error;
             socket.destroy();

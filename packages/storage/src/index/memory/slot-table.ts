@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import { getU32 } from '../../format/codec/integers.ts';
 import type { SlotSet } from '../../contract/search-index.ts';

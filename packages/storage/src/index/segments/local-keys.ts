@@ -1,4 +1,5 @@
-import { assert, concatBytes } from '@themisdb/base';
+import { concatBytes } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { KvOperation } from '@themisdb/kv';
 import { getU32, setU32, setU53 } from '../../format/codec/integers.ts';
 import { KeySpace, metaName, ownedPrefixBytes, rangeOf, space } from '../../format/keys.ts';

@@ -1,4 +1,5 @@
-import { assert, type Value } from '@themisdb/base';
+import type { Value } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import { themisError, uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
 import { type IndexInfo, type CollectionInfo } from '@themisdb/catalog';

@@ -1,4 +1,5 @@
-import { assert, compareBytes, thresholds, type Env, MemoryBudget } from '@themisdb/base';
+import { compareBytes, thresholds, type Env, MemoryBudget } from '@themisdb/base';
+import { assert } from '@themisdb/base/shared-state';
 import type { Vector } from '@themisdb/columnar';
 import { keyText, type KeyText } from '../../format/keys.ts';
 import type { ColumnRows } from './column-rows.ts';

@@ -143,7 +143,7 @@ async function hasTarget(
   // A later write of the statement can have changed or removed the row, or given it another primary key.
   const now = await transaction.get(key.from, after.uuid);
   if (now !== undefined && equalValues(valuesAt(key, 'from', now), values)) return false;
-  const own = new Map(columnsAt(key, 'from').map((name, i) => [name, values[i]!]));
+  const own = new Map<string, Value>(columnsAt(key, 'from').map((name, i) => [name, values[i]!]));
   if (key.spec.includesShardKey === true)
     own.set(key.from.shardKey!, attribute(after.document(), key.from.shardKey!));
   return (await findMatching(transaction, key.from, own, 1)).length === 0;

@@ -159,13 +159,13 @@ export const rowRuleKinds: readonly RuleKind[] = [
   'encryption',
 ];
 
-const batchKinds: readonly RuleKind[] = [
+const loadKinds: readonly RuleKind[] = [
   ...rowRuleKinds,
   'key rotation',
   'edge removal',
   'foreign keys',
-  'publication',
 ];
+const batchKinds: readonly RuleKind[] = [...loadKinds, 'publication'];
 
 /**
  * Whether all rows of an insert can be computed before the first is written, as a batch or a load does.
@@ -176,6 +176,6 @@ export function allowsBatches(rules: CollectionRules | undefined, hasDefaults = 
 }
 
 /** A load is a batch that bypasses the write buffer, where events are recorded. */
-export function allowsLoads(rules: CollectionRules | undefined, hasDefaults?: boolean): boolean {
-  return allowsBatches(rules, hasDefaults) && rules?.kinds.includes('publication') !== true;
+export function allowsLoads(rules: CollectionRules | undefined, hasDefaults = false): boolean {
+  return hasOnly(rules, hasDefaults ? [...loadKinds, 'session defaults'] : loadKinds);
 }

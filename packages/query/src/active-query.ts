@@ -516,7 +516,7 @@ export class ActiveQuery implements QueryRun {
   /** Runs a read-only query. A conflict restarts the query, unless a batch has already been delivered. */
   async *#deliver(first: Execution): AsyncIterableIterator<Value[]> {
     const { request, settings } = this.#deps;
-    const { batchSize } = settings;
+    const batchSize = request.isLazy === true && first.isRowByRow ? 1 : settings.batchSize;
     // Unless the caller has chosen their size, batches of large rows end early.
     const batchBytes =
       request.options?.batchSize === undefined

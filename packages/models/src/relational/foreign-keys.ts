@@ -64,6 +64,8 @@ export function foreignKeyRule(collection: CollectionInfo, catalog: Catalog): Ru
     .filter(({ foreignKeys }) =>
       foreignKeys?.some(({ references }) => references.collection === collection.name),
     )
+    // The keys act in the order in which their tables were created.
+    .sort((a, b) => (a.originId ?? a.id) - (b.originId ?? b.id))
     .flatMap((other) => keysOf(other, catalog))
     .filter((key) => key.to.id === collection.id);
   if (outgoing.length === 0 && incoming.length === 0) return undefined;

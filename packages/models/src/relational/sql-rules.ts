@@ -161,14 +161,16 @@ export function* sqlRules(
         return row;
       },
     };
-  for (const { sql: own, generated } of columns) {
+  for (const { name, sql: own, generated } of columns) {
     if (typeof own?.domainCheck !== 'string') continue;
     const check = compile(own.domainCheck, columns);
     yield {
       // A generated column has no value until the BEFORE triggers have fired.
       kind: generated === undefined ? 'domains' : 'checks',
-      prepare(row, { origin }) {
-        check(row, { units: 0, bytes: 0 }, origin);
+      prepare(row, { origin, before }) {
+        // A value that stays can be older than a constraint that is NOT VALID.
+        if (before?.[name] === undefined || before[name] !== row[name])
+          check(row, { units: 0, bytes: 0 }, origin);
         return row;
       },
     };

@@ -92,3 +92,9 @@ export function hasEffect(node: PlanNode): boolean {
     )
   );
 }
+
+/** The position of the ordered calls with which a query ends. They belong to its select list. */
+export function startOfCalls(nodes: Pipeline): number {
+  const from = nodes.findLastIndex(({ type }) => type !== 'let') + 1;
+  return nodes.slice(from).some(hasEffect) ? from : nodes.length;
+}

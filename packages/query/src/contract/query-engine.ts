@@ -240,6 +240,8 @@ export interface QueryRequest {
   readonly onKill?: ((reason: Error) => void) | undefined;
   /** The session that answers for the measured memory, because it can keep values after the query has ended. */
   readonly heapConsumer?: HeapConsumer | undefined;
+  /** Whether the caller may stop early, so that no row must have its effects before it is asked for. */
+  readonly isLazy?: boolean | undefined;
   /** Observes the waits of the query's own transaction. */
   readonly onLockWait?: LockWaitListener | undefined;
 }

@@ -90,7 +90,7 @@ class FakeLeader {
   }
 
   #become(confState: ConfState, placements?: Uint8Array): void {
-    const placed = decodePlacements(placements, []);
+    const placed = decodePlacements(placements);
     this.#group.set(changedMembership(this.#group.membership, confState, placed));
   }
 }

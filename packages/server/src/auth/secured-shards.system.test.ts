@@ -98,11 +98,7 @@ async function until(
 
 test('a node stores only the shards and ranges in its certificate, and leaders verify each signed request', async () => {
   const limits = { shards: ['shard_002'], tokenRangeEnd: 'afffffffffffffff', datacenter: 'north' };
-  const { cluster, first, order, connect } = await start(
-    3,
-    { 'cluster-shards': 3 },
-    new Map([[3, limits]]),
-  );
+  const { cluster, first, order } = await start(3, { 'cluster-shards': 3 }, new Map([[3, limits]]));
   const { nodes } = await until(
     first,
     '/api/admin/cluster',

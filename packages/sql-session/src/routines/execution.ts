@@ -260,12 +260,14 @@ export class Execution {
         given.map(({ type }) => type),
         target,
       );
-    // Only a query fetches the newest catalog, or writes.
+    // Only a query fetches the newest catalog, writes, or hides its writes from its stable functions.
     if (
       expression !== undefined &&
       target?.part === undefined &&
       sql !== firstParameter &&
-      (readsCatalog(expression.sessionCalls) || expression.sessionCalls.has('pg_notify'))
+      (readsCatalog(expression.sessionCalls) ||
+        expression.sessionCalls.has('pg_notify') ||
+        (expression.readsSnapshot && expression.isVolatile))
     )
       expression = undefined;
     if (forms.push({ variant, types: given, target, expression }) > formsMax) forms.shift();
@@ -377,6 +379,7 @@ export class Execution {
         transaction: running.transaction,
         signal: running.signal!,
         mayCommit: mayCommit && this.subtransactions === 0,
+        isLazy: rowsMax > 0 && rowsMax < Infinity,
       };
       const run = (prepared: PreparedStatement): Awaitable<Rows> => {
         this.#mustBeAllowed(prepared, text);

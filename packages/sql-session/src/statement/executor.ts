@@ -387,9 +387,9 @@ const materializeStarted = (_: void, portal: Portal, lease: () => Lease): Awaita
   portal.materialize(lease);
 
 function startIn(transaction: Transaction | undefined, portal: Portal): Awaitable<void> {
-  const { statement, params, cancellation: signal, beforeFirstRead } = portal;
+  const { statement, params, cancellation: signal, beforeFirstRead, isCursor } = portal;
   return andThen(
-    statement.prepared.execute(params, { transaction, signal, beforeFirstRead }),
+    statement.prepared.execute(params, { transaction, signal, beforeFirstRead, isLazy: isCursor }),
     startPortal,
     portal,
   );
@@ -398,6 +398,6 @@ function startIn(transaction: Transaction | undefined, portal: Portal): Awaitabl
 /** A statement cannot be repeated once rows have been sent, so the later reads of a long result must not conflict. */
 function startReading(transaction: Transaction, portal: Portal): Awaitable<void> {
   const first = andThen(startIn(transaction, portal), fillPortal, portal);
-  const filling = andThen(first, fillPortal, portal);
+  const filling = portal.isCursor ? first : andThen(first, fillPortal, portal);
   return andThen(filling, () => (portal.isLive ? transaction.pin() : undefined));
 }

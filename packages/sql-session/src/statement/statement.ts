@@ -71,6 +71,8 @@ export interface ExecuteOptions {
   readonly signal: Abortable;
   /** Whether DO or CALL may end the transaction. */
   readonly mayCommit?: boolean;
+  /** See `QueryRequest.isLazy`. */
+  readonly isLazy?: boolean;
   readonly beforeFirstRead?: ((shard: number) => void) | undefined;
 }
 
@@ -401,7 +403,7 @@ class Query implements PreparedStatement {
 
   request(
     params: readonly Value[],
-    { transaction, signal, beforeFirstRead }: ExecuteOptions,
+    { transaction, signal, beforeFirstRead, isLazy }: ExecuteOptions,
     figures?: Figures,
   ): QueryRequest {
     const scope = this.#scope;
@@ -437,6 +439,7 @@ class Query implements PreparedStatement {
       authorize,
       onKill: scope.cancel,
       heapConsumer: scope,
+      isLazy,
       onLockWait: scope.activity.setBlockers,
       visibleCatalog,
     };

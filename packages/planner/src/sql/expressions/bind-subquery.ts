@@ -28,6 +28,7 @@ import {
 } from './typed.ts';
 import { fromBody, materialized, rowOf } from '../queries/value-lists.ts';
 import { attributeAs } from './attributes.ts';
+import { startOfCalls } from '../../plan/write-events.ts';
 
 function bindSubselect(
   { subselect, subLinkType }: pg.SubLink,
@@ -89,7 +90,11 @@ function emitSubquery(
 }
 
 function exists({ nodes }: BoundSelect, site: Site): Typed {
-  const rows = emitSubquery(nodes, literal(true), site, { rowsMax: 1 });
+  // As in PostgreSQL, the calls in the select list of a simple query do not run.
+  const end = nodes.some(({ type }) => type === 'collect' || type === 'analytic')
+    ? nodes.length
+    : startOfCalls(nodes);
+  const rows = emitSubquery(nodes.slice(0, end), literal(true), site, { rowsMax: 1 });
   return twoValued(
     (wanted) => binary(wanted ? '>' : '==', aqlCall('LENGTH', rows.expression), literal(0)),
     [rows],

@@ -43,6 +43,7 @@ import {
   variable,
   type Typed,
 } from '../expressions/typed.ts';
+import { startOfCalls } from '../../plan/write-events.ts';
 
 /** The place of an item in a FROM clause. */
 interface FromSite {
@@ -213,12 +214,16 @@ class Exports {
   }
 }
 
-/** Turns a query into a table. One that works row by row is merged into the outer query. */
+/**
+ * Turns a query into a table. One that works row by row is merged into the outer query. As in PostgreSQL, outer filters can
+ * precede the calls in its select list, unless it is a query of WITH.
+ */
 function fromSelect(
   select: BoundSelect,
   name: string,
   alias: pg.Alias | undefined,
   context: BindContext,
+  isCte = false,
 ): Relation {
   const values = select.outputs.map(({ value }) => resolved(value, context));
   if (select.isRowByRow && values.every((value) => value.dependence < dependence.volatile)) {
@@ -237,7 +242,12 @@ function fromSelect(
   const columns = select.outputs.map((each, i) =>
     exports.column([{ name: each.name, get: () => values[i]! }], false),
   );
-  const bodies = [[...select.nodes, context.return(exports.result(0))]];
+  const calls =
+    isCte || select.nodes.some(({ type }) => type === 'limit')
+      ? Infinity
+      : startOfCalls(select.nodes);
+  const nodes = select.nodes.map((node, i) => (i < calls ? node : { ...node, isCrossable: true }));
+  const bodies = [[...nodes, context.return(exports.result(0))]];
   return relationOf(
     [{ type: 'derived', id: context.id(), variable: exports.variable, bodies }],
     { name, columns, isDerived: true },
@@ -250,7 +260,7 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   const name = relname!;
   if (range === context.subject?.range) return fromSubject(context.subject, context);
   const cte = schemaname === undefined ? scope.findCte(name) : undefined;
-  if (cte !== undefined) return fromSelect(cte.use(location), name, alias, context);
+  if (cte !== undefined) return fromSelect(cte.use(location), name, alias, context, true);
   const transition =
     schemaname === undefined &&
     scope.variables &&

@@ -356,7 +356,7 @@ function finish(
   if (hasSetKey || order.length === 0 || distinctOn.length === 0)
     nodes.push(...expansion.splice(0));
   // A key that repeats the order of a window stays as it is, so that its sort is found to be redundant.
-  const sizeMax = hasWindowCall(select.targetList) ? Infinity : 3;
+  const sizeMax = hasWindow ? Infinity : 3;
   values = values.map((value, at) =>
     isKey(at) && (value.dependence === dependence.volatile || value.size > sizeMax)
       ? context.let(value, nodes)

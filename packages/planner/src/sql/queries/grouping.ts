@@ -398,6 +398,7 @@ export class Grouping implements Grouped {
     const known = this.#values.get(print);
     if (known !== undefined) return known;
     if (isHypothetical(call)) return this.#hypothetical(call);
+    const { volatileCalls } = this.#site.context;
     scope.grouped = undefined;
     const { name, argument, type, isNullable, countedKey, extreme, collation } = bindAggregate(
       call,
@@ -412,7 +413,7 @@ export class Grouping implements Grouped {
         ? this.collector.aggregate(name, argument, extreme)
         : this.#countDistinct(countedKey);
     const value = typed(expression, type, [], { isNullable, collation });
-    this.#values.set(print, value);
+    if (this.#site.context.volatileCalls === volatileCalls) this.#values.set(print, value);
     return value;
   }
 

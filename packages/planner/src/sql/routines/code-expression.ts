@@ -58,6 +58,7 @@ export interface CodeExpression {
   readonly definitions: readonly CollectionInfo[];
   /** Whether it calls stored code that reads the snapshot of its caller. */
   readonly readsSnapshot: boolean;
+  readonly isVolatile: boolean;
   readonly sessionCalls: ReadonlySet<string>;
   evaluate(params: readonly Value[], clock: Value, evaluation: CodeEvaluation): Awaitable<Value>;
 }
@@ -170,6 +171,7 @@ export function compileCodeExpression(
     type: value.type,
     definitions: [...context.definitions],
     sessionCalls: context.sessionCalls,
+    isVolatile: context.volatileCalls > 0,
     readsSnapshot: [...context.routines].some(({ sql }) => sql!.routine!.volatility === 'stable'),
     evaluate(params, clock, evaluation) {
       const row = hasParameterArray ? [params] : params.slice();

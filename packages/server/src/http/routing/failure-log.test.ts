@@ -11,11 +11,14 @@ const log: Log = {
 let server: RunningServer;
 let client: TestClient;
 beforeAll(async () => {
-  const rules = () => ({
-    prepare() {
-      throw new TypeError('a bug of ours');
+  const rules = () => [
+    {
+      kind: 'checks' as const,
+      prepare() {
+        throw new TypeError('a bug of ours');
+      },
     },
-  });
+  ];
   server = await startServer(makeConfig({ port: 0, engine: 'memory' }), { log, rules, onBug() {} });
   client = testClient(server.url);
   await client.send('POST', '/collections', { json: { name: 'c' } });

@@ -57,19 +57,14 @@ export class DeferredConstraints implements TransactionConstraints {
     const all = this.#all();
     const isDue = (each: PendingViolation): boolean =>
       which === 'all' || !this.modes.isDeferred(each);
-    await this.#host.runChecks(
-      all
-        .filter((each) => isDue(each) && each.isTrigger !== true)
-        .map(
-          (each) => () =>
-            each.recheck().catch((error: unknown) => {
-              throw this.redact?.(error, each.written) ?? error;
-            }),
-        ),
-    );
+    const due = all.filter(isDue);
+    const triggers = due.flatMap((each, i) => (each.isTrigger === true ? i : []));
+    await this.#recheck(due.slice(0, triggers[0]));
     this.pending = all.filter((each) => !isDue(each)).reduce(withViolation, undefined);
-    const triggers = all.filter((each) => isDue(each) && each.isTrigger === true);
-    for (const each of triggers) await each.recheck();
+    for (const [n, at] of triggers.entries()) {
+      await due[at]!.recheck();
+      await this.#recheck(due.slice(at + 1, triggers[n + 1]));
+    }
     // Their writes can have deferred more.
     if (triggers.length === 0) return;
     if (round === roundsMax)
@@ -78,6 +73,17 @@ export class DeferredConstraints implements TransactionConstraints {
         details: { sqlstate: '54001' },
       });
     await this.check(which, round + 1);
+  }
+
+  #recheck(violations: readonly PendingViolation[]): Promise<void> {
+    return this.#host.runChecks(
+      violations.map(
+        (each) => () =>
+          each.recheck().catch((error: unknown) => {
+            throw this.redact?.(error, each.written) ?? error;
+          }),
+      ),
+    );
   }
 
   #all(): PendingViolation[] {

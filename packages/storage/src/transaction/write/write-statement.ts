@@ -28,7 +28,8 @@ import type { WrittenRow } from '../../contract/rules.ts';
 
 /** The writes of one kind to one table, for which statement triggers fire. */
 interface OpenWrite {
-  readonly write: WriteEvent;
+  /** As in PostgreSQL, the columns of the last write decide which AFTER triggers fire. */
+  write: WriteEvent;
   /** The number of actions that precede its AFTER STATEMENT triggers. Undefined once they have fired. */
   end: number | undefined;
 }
@@ -162,7 +163,10 @@ export class WriteStatement {
       ({ write }) => write.collection.id === collection.id && write.event === event,
     );
     const end = this.options.reportsRows === true ? Infinity : this.queued;
-    if (known !== undefined) return void (known.end = end);
+    if (known !== undefined) {
+      if (known.write.columns !== columns) known.write = { ...known.write, columns };
+      return void (known.end = end);
+    }
     const write = { collection, event, columns, isCascaded };
     this.#writes = [...this.#writes, { write, end }];
     return this.withTriggers((triggers) => triggers.begin(write));

@@ -1,0 +1,199 @@
+-- Which calls, triggers and checks run, and in which order.
+CREATE TABLE log (n serial, what text);
+--> CREATE TABLE
+CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN INSERT INTO log (what) VALUES (concat_ws(' ', TG_NAME, TG_OP, OLD::text, NEW::text)); RETURN coalesce(NEW, OLD); END$$;
+--> CREATE FUNCTION
+CREATE FUNCTION noted() RETURNS text LANGUAGE sql AS $$WITH d AS (DELETE FROM log RETURNING *) SELECT string_agg(what, '; ' ORDER BY n) FROM d$$;
+--> CREATE FUNCTION
+CREATE FUNCTION run() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN EXECUTE TG_ARGV[0]; RETURN coalesce(NEW, OLD); END$$;
+--> CREATE FUNCTION
+CREATE FUNCTION act(q text) RETURNS int LANGUAGE plpgsql AS $$BEGIN EXECUTE q; RETURN 1; END$$;
+--> CREATE FUNCTION
+-- Foreign keys act in the order of their creation.
+CREATE TABLE cascade_t (id int PRIMARY KEY, v int);
+--> CREATE TABLE
+INSERT INTO cascade_t VALUES (1,1),(2,2),(3,3);
+--> INSERT 0 3
+CREATE TABLE cascade_z (r int REFERENCES cascade_t ON DELETE CASCADE);
+--> CREATE TABLE
+CREATE TABLE cascade_a (r int);
+--> CREATE TABLE
+ALTER TABLE cascade_a ADD FOREIGN KEY (r) REFERENCES cascade_t ON DELETE CASCADE;
+--> ALTER TABLE
+CREATE TRIGGER z BEFORE DELETE ON cascade_z FOR EACH ROW EXECUTE FUNCTION note();
+--> CREATE TRIGGER
+CREATE TRIGGER a BEFORE DELETE ON cascade_a FOR EACH ROW EXECUTE FUNCTION note();
+--> CREATE TRIGGER
+INSERT INTO cascade_a VALUES (1);
+--> INSERT 0 1
+INSERT INTO cascade_z VALUES (1);
+--> INSERT 0 1
+DELETE FROM cascade_t;
+--> DELETE 3
+SELECT noted();
+--> SELECT 1 (noted 25)
+--> ["z DELETE (1); a DELETE (1)"]
+-- An earlier cascade can satisfy a later key.
+CREATE TABLE kept_t (id int PRIMARY KEY, v int);
+--> CREATE TABLE
+INSERT INTO kept_t VALUES (1,1),(2,2),(3,3);
+--> INSERT 0 3
+CREATE TABLE kept_z (r int REFERENCES kept_t ON DELETE CASCADE);
+--> CREATE TABLE
+ALTER TABLE kept_z ADD UNIQUE (r);
+--> ALTER TABLE
+CREATE TABLE kept_a (r int REFERENCES kept_t);
+--> CREATE TABLE
+CREATE TRIGGER z BEFORE DELETE ON kept_z FOR EACH ROW EXECUTE FUNCTION run('DELETE FROM kept_a');
+--> CREATE TRIGGER
+INSERT INTO kept_z VALUES (1);
+--> INSERT 0 1
+INSERT INTO kept_a VALUES (1);
+--> INSERT 0 1
+DELETE FROM kept_t;
+--> DELETE 3
+-- The last write of a table decides which AFTER STATEMENT triggers fire.
+CREATE TABLE nulled_t (id int PRIMARY KEY, v int);
+--> CREATE TABLE
+INSERT INTO nulled_t VALUES (1,1),(2,2),(3,3);
+--> INSERT 0 3
+CREATE TABLE nulled_c (a int REFERENCES nulled_t ON DELETE SET NULL, b int REFERENCES nulled_t ON DELETE SET NULL);
+--> CREATE TABLE
+INSERT INTO nulled_c VALUES (1,1);
+--> INSERT 0 1
+CREATE TRIGGER b AFTER UPDATE OF b ON nulled_c EXECUTE FUNCTION note();
+--> CREATE TRIGGER
+DELETE FROM nulled_t WHERE id=1;
+--> DELETE 1
+SELECT noted();
+--> SELECT 1 (noted 25)
+--> ["b UPDATE"]
+-- Deferred triggers and checks run in one order.
+CREATE TABLE deferred_t (id int PRIMARY KEY, v int);
+--> CREATE TABLE
+INSERT INTO deferred_t VALUES (1,1),(2,2),(3,3);
+--> INSERT 0 3
+CREATE TABLE deferred_o (x int);
+--> CREATE TABLE
+CREATE TABLE deferred_c (r int REFERENCES deferred_t INITIALLY DEFERRED);
+--> CREATE TABLE
+CREATE CONSTRAINT TRIGGER a AFTER INSERT ON deferred_o INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION run('DELETE FROM deferred_c');
+--> CREATE TRIGGER
+BEGIN;
+--> BEGIN
+INSERT INTO deferred_o VALUES (1);
+--> INSERT 0 1
+INSERT INTO deferred_c VALUES (9);
+--> INSERT 0 1
+COMMIT;
+--> COMMIT
+TABLE deferred_o;
+--> SELECT 1 (x 23)
+--> ["1"]
+-- An update checks only the domains of new values.
+CREATE DOMAIN old_d int;
+--> CREATE DOMAIN
+CREATE TABLE old_t (a old_d,b int);
+--> CREATE TABLE
+INSERT INTO old_t VALUES (-1,1);
+--> INSERT 0 1
+ALTER DOMAIN old_d ADD CHECK (VALUE>0) NOT VALID;
+--> ALTER DOMAIN
+UPDATE old_t SET b=2;
+--> UPDATE 1
+TABLE old_t;
+--> SELECT 1 (a 23, b 23)
+--> ["-1","2"]
+-- An expression of stored code hides its writes from its stable functions.
+CREATE TABLE stable_t (id int PRIMARY KEY, v int);
+--> CREATE TABLE
+INSERT INTO stable_t VALUES (1,1),(2,2),(3,3);
+--> INSERT 0 3
+CREATE FUNCTION stable_f(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT sum(v)::int FROM stable_t';
+--> CREATE FUNCTION
+DO $$DECLARE x int; BEGIN x:=act('DELETE FROM stable_t')+stable_f(1); INSERT INTO stable_t VALUES (9,x); END$$;
+--> DO
+TABLE stable_t;
+--> SELECT 1 (id 23, v 23)
+--> ["9","7"]
+-- Code that wants one row has the effects of one row.
+CREATE TABLE first_t (id int PRIMARY KEY, v int);
+--> CREATE TABLE
+INSERT INTO first_t VALUES (1,1),(2,2),(3,3);
+--> INSERT 0 3
+CREATE TABLE first_c (x int);
+--> CREATE TABLE
+CREATE FUNCTION first_f() RETURNS int LANGUAGE sql AS $$SELECT act('INSERT INTO first_c VALUES (1)') FROM first_t$$;
+--> CREATE FUNCTION
+SELECT first_f();
+--> SELECT 1 (first_f 23)
+--> ["1"]
+TABLE first_c;
+--> SELECT 1 (x 23)
+--> ["1"]
+DO $$DECLARE x int; BEGIN SELECT act('INSERT INTO first_c VALUES (2)') INTO x FROM first_t; END$$;
+--> DO
+TABLE first_c;
+--> SELECT 2 (x 23)
+--> ["1"]
+--> ["2"]
+CREATE TABLE locked_t (id int PRIMARY KEY, v int);
+--> CREATE TABLE
+INSERT INTO locked_t VALUES (1,1),(2,2),(3,3);
+--> INSERT 0 3
+DO $$DECLARE x int; BEGIN SELECT id INTO x FROM locked_t WHERE pg_try_advisory_lock(id); END$$;
+--> DO
+SELECT count(*) FROM pg_locks WHERE locktype='advisory' AND pid=pg_backend_pid();
+--> SELECT 1 (count 20)
+--> ["1"]
+SELECT pg_advisory_unlock_all();
+--> SELECT 1 (pg_advisory_unlock_all 2278)
+--> [""]
+CREATE SEQUENCE cursor_s;
+--> CREATE SEQUENCE
+BEGIN;
+--> BEGIN
+DECLARE c CURSOR FOR SELECT nextval('cursor_s') FROM generate_series(1, 9);
+--> DECLARE CURSOR
+FETCH 1 FROM c;
+--> FETCH 1 (nextval 20)
+--> ["1"]
+SELECT nextval('cursor_s');
+--> SELECT 1 (nextval 20)
+--> ["2"]
+COMMIT;
+--> COMMIT
+-- Equal aggregates make their own volatile calls.
+CREATE TABLE drawn_t (id int PRIMARY KEY, v int);
+--> CREATE TABLE
+INSERT INTO drawn_t VALUES (1,1),(2,2),(3,3);
+--> INSERT 0 3
+SELECT a=b FROM (SELECT array_agg(gen_random_uuid()) a, array_agg(gen_random_uuid()) b FROM drawn_t) x;
+--> SELECT 1 (?column? 16)
+--> ["f"]
+SELECT sum(random())=sum(random()) FROM drawn_t;
+--> SELECT 1 (?column? 16)
+--> ["f"]
+SELECT sum(random()) OVER ()=sum(random()) OVER () FROM drawn_t;
+--> SELECT 3 (?column? 16)
+--> ["f"]
+--> ["f"]
+--> ["f"]
+-- A select list does not run for EXISTS, nor for the rows that an outer filter drops.
+CREATE TABLE unused_t (id int PRIMARY KEY, v int);
+--> CREATE TABLE
+INSERT INTO unused_t VALUES (1,1),(2,2),(3,3);
+--> INSERT 0 3
+CREATE TABLE unused_c (x int);
+--> CREATE TABLE
+SELECT EXISTS (SELECT act('INSERT INTO unused_c VALUES (1)') FROM unused_t);
+--> SELECT 1 (exists 16)
+--> ["t"]
+TABLE unused_c;
+--> SELECT 0 (x 23)
+SELECT count(*) FROM (SELECT id,act('INSERT INTO unused_c VALUES (2)') FROM unused_t) x WHERE id=2;
+--> SELECT 1 (count 20)
+--> ["1"]
+TABLE unused_c;
+--> SELECT 1 (x 23)
+--> ["2"]

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import process from 'node:process';
 import { isThemisError, objectFrom, type ValueObject } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 import {

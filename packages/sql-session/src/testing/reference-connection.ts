@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import pg from 'pg';
 
 /** The part of the driver's connection that its types leave out. */

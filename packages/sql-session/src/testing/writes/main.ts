@@ -1,6 +1,8 @@
 // `npm run conformance:writes [-- --statements 10000 --from SEED --shrink 5]`: compares random programs of writes with
 // PostgreSQL, from a new seed on. It continues after a difference, and shrinks the first few. `--seed N` runs one program.
+import console from 'node:console';
 import { randomInt } from 'node:crypto';
+import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { startReference } from '../postgres-reference.ts';
 import { compare, describeDifference, describeTrial, shrink, trialOf } from './compare.ts';

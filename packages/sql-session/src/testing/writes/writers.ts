@@ -197,7 +197,7 @@ function subscribed(like: OtherWriter['like'], type: RowMessage['type']): OtherW
         await applier.flush();
         await applier.query('COMMIT');
       } finally {
-        await session.close();
+        session.close();
       }
     },
   };

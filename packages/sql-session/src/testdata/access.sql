@@ -451,3 +451,24 @@ DROP OWNED BY guest;
 --> DROP OWNED
 DROP ROLE guest;
 --> DROP ROLE
+-- A conflict target needs SELECT, and so the policies for SELECT.
+CREATE ROLE voter;
+--> CREATE ROLE
+CREATE TABLE ballots (id int PRIMARY KEY);
+--> CREATE TABLE
+GRANT INSERT ON ballots TO voter;
+--> GRANT
+SET ROLE voter;
+--> SET
+INSERT INTO ballots VALUES (1) ON CONFLICT DO NOTHING;
+--> INSERT 0 1
+INSERT INTO ballots VALUES (1) ON CONFLICT (id) DO NOTHING;
+--> ERROR 42501
+INSERT INTO ballots VALUES (1) ON CONFLICT ON CONSTRAINT ballots_pkey DO NOTHING;
+--> ERROR 42501
+RESET ROLE;
+--> RESET
+DROP TABLE ballots;
+--> DROP TABLE
+DROP ROLE voter;
+--> DROP ROLE

@@ -9,7 +9,8 @@ export function privilegesOfWrite(
   const { onConflictClause, returningClause, whereClause, targetList, fromClause, usingClause } =
     statement;
   if (onConflictClause?.action === 'ONCONFLICT_UPDATE') return 'awr';
-  let reads = '';
+  // A conflict target names columns too.
+  let reads = onConflictClause?.infer === undefined ? '' : 'r';
   walk([returningClause, whereClause, targetList, fromClause, usingClause], (node) => {
     if ('ColumnRef' in node) reads = 'r';
   });

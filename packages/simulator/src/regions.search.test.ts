@@ -189,6 +189,19 @@ test('with --survive region, a write takes one round trip, and losing any region
     }
   }));
 
+test('a namespace that survives a region is scanned and followed without the shard of a tenant in that region', () =>
+  withRegions(async (cluster) => {
+    await cluster.place({ namespace, home: 'us', survive: 'region' });
+    await cluster.place({ shard_key: 7, home: 'eu' });
+    const client = cluster.clientAt(cluster.in('us')[0]!, { namespace });
+    const { next } = await client.readChanges({ after: 'now', waitMs: 0 });
+    for (const server of cluster.in('eu')) server.stop('power failure');
+    await cluster.sleep(8000);
+    await client.collection('notes').put('b', {});
+    expect(await client.query('FOR n IN notes RETURN n').all()).toHaveLength(2);
+    expect((await client.readChanges({ after: next, waitMs: 0 })).changes).toHaveLength(1);
+  }));
+
 test('with --only, a tenant moves during writes and a failover, and its marker is in no file of another region', () =>
   withRegions(async (cluster) => {
     const marker = 'zqvmarkerxjw';

@@ -5,7 +5,7 @@ test -s ./*.zip
 THEMIS=postgres://postgres@localhost:8080/postgres
 psql $THEMIS -c "CREATE TABLE orders AS SELECT n, repeat('x', 1000) AS v FROM generate_series(1, 5000) n"
 themisdb backup run
-rm data/state/runs/*
+grep -l xxxxxxxx data/state/runs/* | xargs rm
 fails 'table "orders"' 2
 run 3
 run 2

@@ -271,7 +271,7 @@ class Restore {
     const { store } = this.#database;
     const {
       collections,
-      named: { colocated = [] },
+      named: { colocated },
     } = this.#timeline;
     for (const from of new Set([...colocated, ...collections.map(({ last }) => last.namespace)])) {
       const to = restoredNamespace(this.#options.request ?? {}, from);
@@ -283,7 +283,7 @@ class Restore {
   async #createNamed(): Promise<void> {
     const { store } = this.#database;
     const { request = {} } = this.#options;
-    const { graphs, analyzers = [] } = this.#timeline.named;
+    const { graphs, analyzers } = this.#timeline.named;
     for (const { namespace, name, definition } of analyzers) {
       const to = restoredNamespace(request, namespace);
       if (to !== undefined) await store.createAnalyzer(to, name, definition);

@@ -16,7 +16,9 @@ test('the runbook DataDamaged brings back the damaged table of a single server',
   onTestFinished(() => cli.stop().then(() => rmSync(folder, { recursive: true })));
   const sql = (query: string): Promise<unknown> => {
     const client = new ThemisClient({ url: cli.url, timeoutMs: 120_000 });
-    return client.request('POST', '/query/sql', { json: { query } }).finally(() => client.close());
+    return client
+      .request('POST', '/query/sql', { json: { query } })
+      .finally(() => void client.close());
   };
   const succeed = async (command: string): Promise<string> => {
     const { code, out, err } = await cli.run(command.split(' '));

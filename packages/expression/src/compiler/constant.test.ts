@@ -109,3 +109,8 @@ function withoutSpans(node: unknown): unknown {
     JSON.stringify(node, (name, value: unknown) => (name === 'span' ? undefined : value)),
   );
 }
+
+test('a value with shared parts is not folded into a huge literal', () => {
+  expect(foldConstants(parseExpression('(1..20)[* RETURN 1..20]'), scope).type).toBe('Array');
+  expect(foldConstants(parseExpression('(1..300)[* RETURN 1..300]'), scope).type).toBe('Expansion');
+});

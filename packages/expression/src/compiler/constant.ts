@@ -7,6 +7,7 @@ import { subtract } from '../runtime/exact.ts';
 import type { CompileScope } from '../runtime/contract.ts';
 import { isPureTypedCall } from './typed-call.ts';
 import { mapOperands } from './map-node.ts';
+import { roomLeft } from '../runtime/large-value.ts';
 
 /** The part of the scope that constant expressions can use, which is only the bind parameters. */
 export type BindScope = Pick<CompileScope, 'bind'>;
@@ -89,11 +90,16 @@ export function constantValue(node: Expression, scope: BindScope): Value | undef
   return code.constant ?? tryEvaluateConstant(code.run);
 }
 
+const foldedGrowthMax = 500;
+
 /** Replaces constant subexpressions with literals. Plain bind parameters and literals are left unchanged. */
 export function foldConstants(node: Expression, scope: BindScope): Expression {
   if (isPlain(node)) return node;
   const value = constantValue(node, scope);
-  if (value !== undefined) return valueToExpression(value, node.span);
+  // A short text can stand for millions of elements, and every later rule would walk their literals.
+  const sizeMax = foldedGrowthMax + node.span.end - node.span.start;
+  if (value !== undefined && roomLeft(value, sizeMax) >= 0)
+    return valueToExpression(value, node.span);
   return asMember(mapOperands(node, (operand) => foldConstants(operand, scope)));
 }
 

@@ -31,7 +31,7 @@ export function countIfSmall(value: Value, context: EvaluationContext): boolean 
 }
 
 /** Subtracts the number of nested values from `room`. Stops once the result is negative. */
-function roomLeft(value: Value, room: number): number {
+export function roomLeft(value: Value, room: number): number {
   if (typeof value !== 'object' || value === null) return room - 1 - textUnits(value);
   const items = isArray(value) ? value : Object.values(value);
   let left = room - items.length;

@@ -101,6 +101,7 @@ test('a bug in a handler returns INTERNAL, is logged with the request id, and do
       },
     },
     logging: { level: 'info' },
+    incidents: { note() {} },
     onBug() {},
     metrics: new ServerMetrics(),
     access: { snapshot: { isOpen: true } },

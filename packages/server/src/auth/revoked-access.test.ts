@@ -90,6 +90,14 @@ test('REVOKE CONNECT shuts a role out of every interface', async () => {
   await (await connect('ann')).sql('TABLE log');
 });
 
+test('REVOKE USAGE on a type prevents new uses of it', async () => {
+  await root.sql("CREATE TYPE mood AS ENUM ('calm'); GRANT CREATE ON SCHEMA public TO ann");
+  await ann.sql('CREATE TABLE diary (m mood)');
+  await root.sql('REVOKE USAGE ON TYPE mood FROM PUBLIC');
+  await expectDenied(ann, 'CREATE TABLE later (m mood)', 'CREATE DOMAIN feeling AS mood');
+  await ann.sql('ALTER TABLE diary ADD n int');
+});
+
 test('a foreign page cannot embed the API', async () => {
   const statusFrom = async (site: string): Promise<number> =>
     (

@@ -1,7 +1,13 @@
 // Finds the objects that depend on another one, including those that the caller may not see.
 
 import { sequenceNamesOf } from '@themisdb/database';
-import { collectionNameOf, sqlSchemaOf, type CollectionInfo } from '@themisdb/catalog';
+import {
+  collectionNameOf,
+  sqlKindOf,
+  sqlNameOf,
+  sqlSchemaOf,
+  type CollectionInfo,
+} from '@themisdb/catalog';
 import { sqlError } from '@themisdb/sql';
 import { namesUsedBy, takes, withNames, type NameUse } from '../system-catalog/names/name-uses.ts';
 import { type Definition, type QualifiedName } from '../system-catalog/names/stored-text.ts';
@@ -84,6 +90,7 @@ export async function withDependenciesLocked<Result>(
   const all = ddl.everyCollection;
   const names = new Set<string>();
   for (const user of all.filter((each) => !before.has(each) && schema.hasChanged(each.id))) {
+    mustUseTypes(user, before, ddl);
     names.add(collectionNameOf('', sqlSchemaOf(user)));
     for (const source of user.sql?.view?.sources ?? []) names.add(source);
     for (const { kind, name, schema = 'public' } of namesUsedBy(user, ddl.names.parse))
@@ -92,6 +99,25 @@ export async function withDependenciesLocked<Result>(
   }
   await schema.dependOn(all.filter(({ name }) => names.has(name)));
   return result;
+}
+
+/** @throws 42501 if a definition has come to use a type on which the caller lacks USAGE. */
+function mustUseTypes(user: CollectionInfo, before: ReadonlySet<CollectionInfo>, ddl: Ddl): void {
+  const { caller, privileges } = ddl.session;
+  for (const type of before) {
+    if (
+      type.access?.grants === undefined ||
+      sqlKindOf(type) !== 'type' ||
+      privileges.has(caller.principal, type, 'U') ||
+      !usesObject(user, type, ddl)
+    )
+      continue;
+    const old = [...before].find(
+      ({ id, originId = id }) => originId === (user.originId ?? user.id),
+    );
+    if (old === undefined || !usesObject(old, type, ddl))
+      throw sqlError('42501', `permission denied for type ${sqlNameOf(type)}`);
+  }
 }
 
 /** Rewrites the stored texts of a table or view for the new name of an object. */

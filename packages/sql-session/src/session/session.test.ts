@@ -334,3 +334,16 @@ test('only its own connection reaches a temporary table, also without authentica
     );
     expect(await sql.must('TABLE t')).toBe('1');
   }));
+
+test('a session that runs out of memory loses its held cursors', () =>
+  withDatabase({ shards: 1 }, async ({ open, env }) => {
+    const sql = new TestConnection(open);
+    await sql.must('DECLARE old CURSOR WITH HOLD FOR SELECT 1');
+    const running = sql.query('DECLARE new CURSOR WITH HOLD FOR SELECT pg_sleep(60)');
+    await env.timers.sleep(100);
+    sql.session.outOfMemory(sqlError('53200', 'out of memory'));
+    expect([await running, await sql.query('SELECT count(*) FROM pg_cursors')]).toEqual([
+      'ERROR 53200',
+      '0',
+    ]);
+  }));

@@ -600,8 +600,8 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   /** Ends a batch after an error. */
   fail(): void {
     this.executor.endBatch();
-    if (this.block.isExplicit) this.portals.closeWhere((portal) => portal.cancellation.aborted);
-    else this.#endTransaction(false);
+    this.portals.closeWhere((portal) => portal.cancellation.aborted);
+    if (!this.block.isExplicit) this.#endTransaction(false);
     this.block.fail();
   }
 

@@ -4,6 +4,7 @@ import {
   hasCode,
   orElse,
   repeatWhile,
+  throwIfAborted,
   type Awaitable,
   type Lease,
 } from '@themisdb/base';
@@ -348,6 +349,9 @@ export class Executor {
     portal.cancellation.follow(session.caller.signal);
     try {
       await this.#continue(portal, () => portal.materialize(lease));
+    } catch (error) {
+      throwIfAborted(portal.cancellation);
+      throw error;
     } finally {
       portal.cancellation.end();
     }

@@ -121,7 +121,11 @@ function applied(
     if (isGrant && isOption && role === everyRole)
       throw sqlError('0LP01', 'grant options can only be granted to roles');
     // An owner always has all privileges.
-    if (role === owner) return list;
+    if (role === owner) {
+      if (!isGrant)
+        ddl.scope.notice('WARNING', '01006', 'no privileges could be revoked from the owner');
+      return list;
+    }
     return isGrant
       ? withGrant(list, { role, privileges: letters, grantable: isOption ? letters : '', grantor })
       : withoutGrant(list, {

@@ -110,7 +110,9 @@ describe('the task list', needsChromium, () => {
   });
 
   test('passes its tests without a server', async () => {
-    expect(await run('npm', 'test')).toContain('3 passed');
+    expect(
+      await run('npm', 'test', '--', `--testTimeout=${timeoutMs}`, `--hookTimeout=${timeoutMs}`),
+    ).toContain('3 passed');
   });
 
   test('serves its migrated folder to ten tabs', async () => {

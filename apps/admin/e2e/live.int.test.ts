@@ -41,7 +41,7 @@ describe('live queries and GraphQL in a browser', needsChromium, () => {
     await live.next();
     const page = await it.open('/activity');
     const row = page
-      .getByRole('table', { name: 'Live queries' })
+      .getByRole('region', { name: 'Live queries' })
       .getByRole('row', { name: /notes/ });
     expect(await row.textContent()).not.toContain('secret');
     await inspect(page, 'live-queries');

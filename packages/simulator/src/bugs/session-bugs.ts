@@ -18,13 +18,14 @@ export const sessionBugs: readonly PlantedBug[] = [
     'Infinity <=',
   ]),
   sqlBug(admission, 'statements are not rate-limited', [
-    connection,
-    'if (!isCounted) admit(this);',
+    'server/src/postgres/node-host.ts',
+    'if (!isCounted) admit(batch);',
     '',
   ]),
   sqlBug(cursors, 'an open cursor sees later statements of its transaction', [
     executor,
-    'andThen(this.materialize(usesTransaction)', 'andThen(undefined',
+    'andThen(this.materialize(usesTransaction)',
+    'andThen(undefined',
   ]),
   sqlBug(cursors, 'a statement sends rows before its snapshot is fixed', [
     executor,

@@ -174,7 +174,7 @@ export class TransactionBlock implements ConstraintModes {
 
   /**
    * Continues a transaction that a client has begun outside SQL, as the only block of the session. The lender applies
-   * the limits, and supplies the last step of the commit.
+   * the limits while it holds no locks, and supplies the last step of the commit.
    */
   borrow(transaction: Transaction, commit: () => Promise<unknown>): void {
     this.makeExplicit();
@@ -216,7 +216,7 @@ export class TransactionBlock implements ConstraintModes {
     const { env, limits } = this.#owner.session.database;
     const idleMs = Math.min(
       this.#owner.parameters.timeoutMs('idle_in_transaction_session_timeout') ?? Infinity,
-      this.#begun?.slot !== undefined ? limits.transactionIdleMs : Infinity,
+      (this.#begun?.slot ?? this.locks) !== undefined ? limits.transactionIdleMs : Infinity,
     );
     if (idleMs < Infinity)
       this.#idle.set(Math.min(env.clock.monotonicMs() + idleMs, this.#endOfLifeMs));

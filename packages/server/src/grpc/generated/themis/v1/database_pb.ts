@@ -1104,7 +1104,7 @@ export const DatabaseService: GenService<{
     output: typeof QueryResponseSchema;
   };
   /**
-   * Runs one SQL statement, other than BEGIN or COMMIT. Read the stream to its end.
+   * Runs an SQL statement or script. Read the stream to its end.
    *
    * @generated from rpc themis.v1.DatabaseService.Sql
    */

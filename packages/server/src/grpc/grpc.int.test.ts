@@ -45,7 +45,14 @@ test('entities, batches, transactions and import', async () => {
   await expect(db.get({ ref, transactionId })).rejects.toMatchObject({ code: Code.NotFound });
   await db.batchPut({ items: [{ ref, document: bytes('{"s":"]}\\","}') }] });
   await expect(db.commit({ transactionId })).rejects.toMatchObject({ code: Code.Aborted });
-  await db.rollback({ transactionId: (await db.begin({ readOnly: true })).transactionId });
+  const reader = { transactionId: (await db.begin({ readOnly: true })).transactionId };
+  await rowsOf(
+    db.sql({ ...reader, query: `SET app.n = 'kept'; SAVEPOINT s; SET app.n = 'undone'` }),
+  );
+  expect(await rowsOf(db.sql({ ...reader, query: 'ROLLBACK TO s; SHOW app.n' }))).toEqual([
+    '["kept"]',
+  ]);
+  await db.rollback(reader);
   expect((await db.batchGet({ refs: [ref, 'c/none'] })).results).toMatchObject([
     { key: 'a/ü?' },
     { error: { code: 'ENTITY_NOT_FOUND' } },

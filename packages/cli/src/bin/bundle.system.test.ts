@@ -12,6 +12,6 @@ test('a start loads no large library that it does not need', async () => {
   const main = new URL('../../dist/bundle/main.js', import.meta.url).href;
   const flags = ['--input-type=module', '--eval', script, main];
   const { stdout } = await promisify(execFile)(process.execPath, flags);
-  expect(stdout).toContain('rocksdb-native');
-  expect(stdout.match(/\b(yaml|undici)\b/g)).toBeNull();
+  expect(stdout).toContain('commander');
+  expect(stdout.match(/\b(yaml|undici|s2js|snowball-stemmers)\b/g)).toBeNull();
 });

@@ -30,8 +30,12 @@ const stemmedLengthMax = 255;
 
 /** The Snowball stemmer of a language. A stem takes about 8 µs, and a tenth of that in English. */
 export function snowballStemmer(language: string): (word: string) => string {
-  const stem = language === 'english' ? stemEnglish : snowballStemmers.newStemmer(language).stem;
-  return (word) => (word.length > stemmedLengthMax ? word : stem(word));
+  // The built-in analyzers are created at startup, which must not load the library.
+  let stem = language === 'english' ? stemEnglish : undefined;
+  return (word) =>
+    word.length > stemmedLengthMax
+      ? word
+      : (stem ??= snowballStemmers.newStemmer(language).stem)(word);
 }
 
 type Dictionary = (word: string, context: SqlContext) => string;

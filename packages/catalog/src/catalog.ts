@@ -1,4 +1,4 @@
-import type { columnTypeNames, EncryptionBody, Model, Uuid } from '@themisdb/protocol';
+import type { columnTypeNames, EncryptionBody, Model } from '@themisdb/protocol';
 import type { Value, ValueObject } from '@themisdb/base';
 import type { ObjectAccess } from './access.ts';
 import type { Deferrable, SqlColumn, SqlDefinition } from './sql-definition.ts';
@@ -407,12 +407,6 @@ export interface Catalog {
   findGraph(namespace: string, name: string): GraphInfo | undefined;
   analyzers(namespace: string): readonly AnalyzerInfo[];
   findAnalyzer(namespace: string, name: string): AnalyzerInfo | undefined;
-}
-
-/** Identifies an entity. Its shard follows from the uuid. */
-export interface EntityId {
-  readonly collection: CollectionInfo;
-  readonly uuid: Uuid;
 }
 
 /** The normalized declaration of an index, as stored in the catalog. */

@@ -28,7 +28,7 @@ export function makeDistinct(nodeId: number, register: number, value: Calculatio
 }
 
 /** Yields the first row for each value of a register, in input order. */
-export async function* firstOccurrences(
+async function* firstOccurrences(
   input: AsyncIterable<Columns>,
   register: number,
   run: Run,

@@ -34,6 +34,7 @@ export function collationNames(): readonly string[] {
   const codes = Array.from({ length: 26 * 26 }, (_, i) =>
     String.fromCharCode(97 + Math.floor(i / 26), 97 + (i % 26)),
   );
+  // eslint-disable-next-line no-restricted-properties -- It compares no text.
   const tags = Intl.Collator.supportedLocalesOf(codes).flatMap((language) => [
     language,
     `${language}-${new Intl.Locale(language).maximize().region}`,

@@ -21,8 +21,6 @@ export const tablespaceOid = 1663;
 /** The oids of schemas and types follow from their names. They lie above all blocks, and below 2³¹. */
 const firstHashedOid = 2_050_000_000;
 
-export { oidOfCollection } from '@themisdb/planner';
-
 /** Returns an even number, so that a type can give the next one to its array type. */
 export function oidOfName(name: string): number {
   return firstHashedOid + 2 * (crc32c(utf8Encode(name)) % 48_000_000);

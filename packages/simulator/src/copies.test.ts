@@ -33,16 +33,21 @@ async function withCopies(
     expect(await started.backUp()).toBe(true);
     return { copies: started, rows: await started.sql(started.sources[0]!, contents) };
   });
-  const env = makeSimEnv(options.seed);
-  await env.run(async () => {
+  expect(await restoredRows(copies.backups)).toBe(rows);
+  return copies;
+}
+
+function restoredRows(backups: readonly string[]): Promise<string> {
+  const env = makeSimEnv(1);
+  return env.run(async () => {
     const { open } = await restoreBackup(
       env,
-      copies.backups.map((part) => [part]),
+      backups.map((part) => [part]),
     );
-    expect(await new TestConnection(open).query(contents)).toBe(rows);
+    const rows = await new TestConnection(open).query(contents);
     await open.close();
+    return rows;
   });
-  return copies;
 }
 
 /** The writes of step `n`. Each is valid whatever has become of the earlier ones. */
@@ -111,6 +116,7 @@ test.each(seedsByEffort(0, 1, 30))(
 );
 
 test('all copies follow each kind of write and a rename, and notice that their source has gone back in time', async () => {
+  let firstChain = { backups: [] as string[], rows: '' };
   const { fullBackups } = await withCopies(
     { seed: 1, nodes: 1, shards: 2 },
     async (copies, cluster) => {
@@ -133,6 +139,9 @@ test('all copies follow each kind of write and a rename, and notice that their s
           `TABLE ${to}`,
         );
       }
+
+      await replicated('ALTER TABLE t ALTER n TYPE int USING n + 0');
+      firstChain = { backups: [...copies.backups], rows: await copies.sql(source, contents) };
 
       const client = copies.client(source);
       const kept = (await client.readChanges({ after: 'now', waitMs: 0 })).next;
@@ -160,4 +169,5 @@ test('all copies follow each kind of write and a rename, and notice that their s
     },
   );
   expect(fullBackups).toBe(2);
+  expect(await restoredRows(firstChain.backups)).toBe(firstChain.rows);
 });

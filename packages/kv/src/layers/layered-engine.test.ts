@@ -340,6 +340,21 @@ test.each(seeds(byEffort(6, 30, 1000)))(
   },
 );
 
+test('a repair brings back no older entry from beneath the damage', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const engine = await withLayers(makeMemoryEngine(), env, tiny);
+    await engine.write([ingest(first, seeds(200))]);
+    await engine.write([ingest(first, [7])]);
+    env.disk.flipBit(env.disk.files().at(-1)!.path, 0, 0);
+    await expect(engine.get(keyOf(1, 7))).rejects.toMatchObject({ code: 'DATA_CORRUPT' });
+    const [range] = engine.damage!.ranges();
+    await range!.replace(range!.lt, undefined);
+    expect(await engine.get(keyOf(1, 7))).toBeUndefined();
+    expect(await engine.get(keyOf(1, 8))).toBeDefined();
+  });
+});
+
 test('a merge that meets damage stops neither the writes nor the merges above it, and a restart remembers the damage', async () => {
   const env = makeSimEnv(1);
   await env.run(async () => {

@@ -5,7 +5,7 @@ test('text within the limit is normalized and ordered exactly', () => {
   const text = `a${'\u0301\u0316'.repeat(marksInRowMax / 2)}`.repeat(3);
   expect([isNormalizable(text), isNormalizable(`${text}\u0301`)]).toEqual([true, false]);
   expect(normalizeText(text, 'NFC')).toBe(text.normalize('NFC'));
-  const prefix = 'e\u0301'.repeat(1000);
+  const prefix = `e${'\u0301'.repeat(8)}`.repeat(300);
   expect(tryCollator('de')!(`${prefix}ä`, `${prefix}z`)).toBe(-1);
 });
 
@@ -19,6 +19,6 @@ test.each(['\u0301\u0316', '\u0f73', '\uff9e\u0301'])(
     expect(Math.max(...native.mock.contexts.map((each) => String(each).length))).toBe(
       marksInRowMax + 1,
     );
-    expect(tryCollator('en')!(`${text}a`, `${text}b`)).toBe(0);
+    expect(() => tryCollator('en')!(text, 'a')).toThrow('too many combining marks');
   },
 );

@@ -1,6 +1,7 @@
 // The only callers of ICU's normalization and collation, which the linter enforces. Both order a run of combining marks in
 // quadratic time, and no timeout can interrupt a native call. Real text has at most 30 marks in a row (UAX #15).
 /* eslint-disable no-restricted-properties */
+import { ThemisError } from './error.ts';
 
 export const marksInRowMax = 128;
 
@@ -29,17 +30,27 @@ export function normalizeText(text: string, form: 'NFC' | 'NFD' | 'NFKC' | 'NFKD
   return out + text.slice(from).normalize(form);
 }
 
-/** Cuts a text where its runs of marks have cost as much as one of the greatest length. */
-function collatedPart(text: string): string {
+/** The sum of the squared lengths of a text's runs. It takes ICU up to 15 ms. */
+const collationCostMax = 250_000;
+
+function mustBeCollatable(text: string): string {
   if (text.length <= marksInRowMax) return text;
-  let budget = marksInRowMax ** 2;
-  for (const { index, 0: marks } of text.matchAll(longRuns)) {
-    budget -= marks.length ** 2;
-    if (budget < 0) return text.slice(0, index);
+  let cost = isNormalizable(text) ? 0 : Infinity;
+  for (const [marks] of text.matchAll(longRuns)) {
+    cost += marks.length ** 2;
+    if (cost > collationCostMax)
+      throw new ThemisError({
+        code: 'LIMIT_EXCEEDED',
+        kind: 'invalid',
+        message:
+          'a text has too many combining marks in a row for a collation; compare it with COLLATE "C"',
+        details: { sqlstate: '54000' },
+      });
   }
   return text;
 }
 
+/** @throws LIMIT_EXCEEDED */
 export type Collator = (a: string, b: string) => number;
 
 /** Returns undefined for a malformed or unknown locale. */
@@ -50,5 +61,5 @@ export function tryCollator(locale: string): Collator | undefined {
     return undefined;
   }
   const { compare } = new Intl.Collator(locale);
-  return (a, b) => compare(collatedPart(a), collatedPart(b));
+  return (a, b) => compare(mustBeCollatable(a), mustBeCollatable(b));
 }

@@ -177,6 +177,11 @@ export class ActiveQuery implements QueryRun {
     return this.#stream ?? this.#deliverResult();
   }
 
+  get callsVolatileCode(): boolean {
+    const { definitions = [] } = this.#prepared.plan;
+    return definitions.some(({ sql }) => sql?.routine?.volatility === 'volatile');
+  }
+
   async *columns(): ReturnType<NonNullable<QueryRun['columns']>> {
     const { chain, joinableSubqueries } = this.#prepared.program;
     // Only `batches` can start again, which a large subquery may demand.

@@ -61,7 +61,7 @@ test("a mistake ends only its request, while another client's transactions all s
     "SELECT planted('callback'), planted('rejection')": 'ok',
     "DO $$BEGIN PERFORM set_config('role', 'a' || repeat('😀', 50), true); EXCEPTION WHEN OTHERS THEN PERFORM FROM t WHERE s = SQLERRM; END$$":
       'ok',
-    [String.raw`SELECT 'a' || repeat(U&'\0301\0316', 500000) < 'a' COLLATE "en-x-icu"`]: 'ok',
+    [String.raw`SELECT 'a' || repeat(U&'\0301\0316', 500000) < 'a' COLLATE "en-x-icu"`]: '54000',
     'SELECT cardinality(array_agg(planted(g::text))) FROM generate_series(1, 10000) g': '53200',
     [`SELECT cardinality(array_agg(${slice})) FROM generate_series(1, 1000) g`]: '53200',
     [`DO $$DECLARE a text[]; BEGIN FOR g IN 1..1000 LOOP a[g] := ${slice}; END LOOP; END$$`]:

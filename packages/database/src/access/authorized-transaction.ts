@@ -200,7 +200,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
       inner,
       collection,
       policies: privileges.policiesOn(principal, table)!,
-      matches: (condition, rows, paths) => {
+      matches: (condition, rows, paths, onVolatile) => {
         const step = `${table.id} ${condition}`;
         if (conditions.includes(step))
           throw sqlError(
@@ -220,6 +220,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
             condition,
             rows,
             paths,
+            onVolatile,
             transaction,
           }),
         );

@@ -46,6 +46,8 @@ export interface PolicyQuery {
   readonly rows: readonly ValueObject[] | undefined;
   /** The attributes to return. Default: `_key`. */
   readonly paths: readonly ColumnPath[] | undefined;
+  /** Called if the condition can depend on the rows that its statement has written. */
+  readonly onVolatile: (() => void) | undefined;
   readonly transaction: Transaction;
 }
 
@@ -82,6 +84,7 @@ export interface RowFilterDeps {
     condition: string,
     rows?: readonly ValueObject[],
     paths?: PolicyQuery['paths'],
+    onVolatile?: () => void,
   ): ReturnType<PolicyRunner>;
 }
 
@@ -289,10 +292,22 @@ export class RowFilter {
     return await this.#inner.put(this.#table, document, await this.change('w', uuid, options));
   }
 
-  insertMany(documents: readonly ValueObject[]): Promise<(WriteResult | RefusedRow)[]> {
+  async #isInsertVolatile(): Promise<boolean> {
+    const condition = conditionOf(this.#deps.policies, this.#commandsFor('a'), true);
+    let isVolatile = false;
+    for await (const _ of this.#deps.matches(condition, [], [], () => (isVolatile = true)));
+    return isVolatile;
+  }
+
+  async insertMany(documents: readonly ValueObject[]): Promise<(WriteResult | RefusedRow)[]> {
+    if (documents.length <= 1 || (await this.#isInsertVolatile())) {
+      const results: (WriteResult | RefusedRow)[] = [];
+      for (const document of documents) results.push(await this.insert(document).catch(asRefusal));
+      return results;
+    }
     const admitsAll = async (rows: readonly ValueObject[]): Promise<boolean> =>
       (await this.#count(this.#commandsFor('a'), rows, true).catch(asRefusal)) === rows.length;
-    return this.#inner.insertMany(this.#table, documents, {
+    return await this.#inner.insertMany(this.#table, documents, {
       ...this.#admitting('a', {}),
       admitsAll,
     });

@@ -1,6 +1,6 @@
-import { Cancellation, objectFrom, type ValueObject } from '@themisdb/base';
+import { Cancellation } from '@themisdb/base';
 import { externalRow, hasEncodings } from '@themisdb/models';
-import { isTemporary, type Catalog, type CollectionInfo } from '@themisdb/catalog';
+import { isTemporary, type Catalog } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import type {
   Change,
@@ -92,9 +92,9 @@ function visibleChanges(
     if (table !== undefined) {
       if (!feedPermissions.every((each) => privileges.readsAllOf(principal, table, each)))
         return [];
-      return followsSome && table.id !== definition!.id
-        ? withColumnsOf(table, definition!, change)
-        : change;
+      // The rows from before a truncation or a rewrite may have columns that are gone.
+      const isReplaced = table.id !== definition!.id && definition!.columns !== undefined;
+      return followsSome && isReplaced && change.uuid !== undefined ? [] : change;
     }
     const { collection, uuid, isProtected } = change;
     const isVisible = followsSome
@@ -107,25 +107,6 @@ function visibleChanges(
         privileges.ownsDatabase(caller);
     return isVisible ? change : [];
   });
-}
-
-/** Removes the columns that a table has lost since it replaced `old`. */
-function withColumnsOf(table: CollectionInfo, old: CollectionInfo, change: Change): Change {
-  const has = ({ columns = [] }: CollectionInfo, name: string): boolean =>
-    columns.some((each) => each.name === name);
-  const kept = (row: ValueObject | undefined): ValueObject | undefined =>
-    row &&
-    objectFrom(
-      Object.fromEntries(
-        Object.entries(row).filter(([name]) => has(table, name) || !has(old, name)),
-      ),
-    );
-  return {
-    ...change,
-    document: kept(change.document),
-    previous: kept(change.previous),
-    primaryKey: kept(change.primaryKey),
-  };
 }
 
 /** @throws INVALID_FIELD if the token is ahead of the change log. */

@@ -298,6 +298,8 @@ export interface OptimizerOptions {
 /** One execution of a query. It holds its snapshot until it is read to the end or closed. */
 export interface QueryRun {
   readonly id: string;
+  /** Whether it calls a volatile stored function, which sees the earlier writes of a statement. */
+  readonly callsVolatileCode?: boolean;
   /** Instead of `next`, for a read in the caller's transaction whose results are arrays: yields a vector for each element. */
   columns?(): AsyncIterable<Pick<ScannedColumns<never>, 'length' | 'vectors'>>;
   /** Whether the query modifies data. */

@@ -15,12 +15,11 @@ test('the change feed shows a table as its reader may see it today', async () =>
   await root.sql('TRUNCATE log; ALTER TABLE draft RENAME TO final');
   await root.sql("INSERT INTO log VALUES (42, 'dropped')");
   await root.sql(
-    'ALTER TABLE log DROP v; GRANT SELECT ON log TO ann; ALTER TABLE final ENABLE ROW LEVEL SECURITY',
+    'ALTER TABLE log DROP v; ALTER TABLE log ADD v text; GRANT SELECT ON log TO ann; ALTER TABLE final ENABLE ROW LEVEL SECURITY',
   );
   const { text, json } = await ann.http('GET /changefeed');
   expect(text).not.toContain('dropped');
   expect(json.changes).toMatchObject([
-    { document: { id: 41 } },
     { operation: 'truncate' },
     { document: { id: 42 } },
     { operation: 'alter' },

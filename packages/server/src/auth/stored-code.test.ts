@@ -100,9 +100,11 @@ test("forced policies apply to the owner's views and functions, but not to valid
   expect(await ann.sql(query)).toBe('1|1|2');
 });
 
-test('a cascade runs the checks of a table as its owner', async () => {
+test('a cascade runs the checks and trigger conditions of a table as its owner', async () => {
   await own.sql(`CREATE FUNCTION is_own(int) RETURNS bool LANGUAGE plpgsql AS $$BEGIN PERFORM 1; RETURN current_user = 'own'; END$$;
     CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int REFERENCES parent ON DELETE SET NULL CHECK (is_own(id)));
+    CREATE FUNCTION alarm() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE division_by_zero; END';
+    CREATE TRIGGER alarm AFTER UPDATE ON child FOR EACH ROW WHEN (NOT is_own(OLD.id)) EXECUTE FUNCTION alarm();
     INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1)`);
   expect(await root.sql('DELETE FROM parent; SELECT id IS NULL FROM child')).toBe('true');
 });

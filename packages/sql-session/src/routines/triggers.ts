@@ -242,7 +242,7 @@ export class Triggers implements StatementTriggers {
     const triggers = triggersFor(write, 'after', 'row');
     return triggers.length === 0
       ? triggers
-      : this.#run(write, (session) => this.#select(session, triggers, changeOf(row)));
+      : this.#runBefore(write, (session) => this.#select(session, triggers, changeOf(row)));
   }
 
   *#select(

@@ -36,3 +36,25 @@ test('an insert tests its rows together, and still refuses a single one', () =>
     expect(await sql.must(insert("'ann'"))).toBe('INSERT 0 600');
     expect(start.mock.calls.length).toBeLessThan(10);
   }));
+
+test('a volatile function in a policy sees the earlier rows of its statement', () =>
+  withDatabase({ shards: 1 }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`${table}; CREATE FUNCTION used() RETURNS int8 SECURITY DEFINER LANGUAGE sql AS 'SELECT count(*) FROM t';
+      CREATE POLICY p ON t USING (true) WITH CHECK (used() < 3); SET ROLE ann`);
+    expect(await sql.query('INSERT INTO t SELECT generate_series(1, 4)')).toBe('ERROR 42501');
+    expect(await sql.query('INSERT INTO t SELECT generate_series(1, 3)')).toBe('INSERT 0 3');
+  }));
+
+test('a domain is not validated against only the visible rows', () =>
+  withDatabase({ shards: 1 }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(
+      `${table}; CREATE DOMAIN d AS int; ALTER DOMAIN d OWNER TO ann; ALTER TABLE t ADD v d; INSERT INTO t (id, v) VALUES (1, 0)`,
+    );
+    const alter = 'ALTER DOMAIN d ADD CHECK (VALUE > 0)';
+    expect([await sql.query(alter), await sql.query(`SET ROLE ann; ${alter}`)]).toEqual([
+      'ERROR 23514',
+      'ERROR 42501',
+    ]);
+  }));

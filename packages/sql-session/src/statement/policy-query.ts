@@ -8,7 +8,16 @@ import { settingsKey, type StatementScope } from './statement.ts';
 /** Implements `PolicyRunner` with the settings and functions of a session. */
 export async function* runPolicy(
   scope: StatementScope,
-  { caller: { principal }, table, name, condition, rows, paths, transaction }: PolicyQuery,
+  {
+    caller: { principal },
+    table,
+    name,
+    condition,
+    rows,
+    paths,
+    onVolatile,
+    transaction,
+  }: PolicyQuery,
 ): ReturnType<PolicyRunner> {
   if (scope.setting('row_security') === 'off')
     throw sqlError(
@@ -43,6 +52,7 @@ export async function* runPolicy(
     signal,
   });
   try {
+    if (run.callsVolatileCode === true) onVolatile?.();
     yield* run.columns!();
   } finally {
     await run.close();

@@ -134,6 +134,11 @@ export async function alterDomain(
       if (isInArray(domainOf(column)) || isInRow(sqlColumnType(column).type))
         throw inUse(sqlNameOf(old), table, column, ddl);
       if (!isIt(domainOf(column))) continue;
+      const { caller, privileges } = ddl.session;
+      if (!(await ddl.scope.roles.unforced(() => privileges.readsAllOf(caller.principal, table))))
+        throw sqlError('42501', `permission denied to validate all rows of ${ddl.shown(table)}`, {
+          hint: 'Run the statement as the owner of that table or of the database.',
+        });
       const values = `SELECT ${quoteIdentifier(columnOfAttribute(column.name))} AS value FROM ${qualifiedName(sqlNameOf(table), sqlSchemaOf(table))}`;
       if (
         (await queryLockedTable(

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -64,5 +64,14 @@ test('another process holds the lock until it dies', async () => {
   await kill();
   const engine = await openRocksDB({ path });
   expect(await lastOfPrefix(engine)).toBeGreaterThanOrEqual(50);
+  await engine.close();
+});
+
+test.runIf(process.platform === 'linux')('the lock outlasts a copy of the folder', async () => {
+  await kill();
+  const engine = await openRocksDB({ path });
+  await readFile(join(path, 'LOCK'));
+  child = spawnSource(new URL('./testing/crash-writer.ts', import.meta.url), [path]);
+  await expect(untilWritten(1)).rejects.toThrow('ended early');
   await engine.close();
 });

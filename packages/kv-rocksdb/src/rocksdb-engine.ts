@@ -1,4 +1,4 @@
-import { statfs } from 'node:fs/promises';
+import { mkdir, realpath, statfs } from 'node:fs/promises';
 import { emptyBytes, type Awaitable, type ThemisError, hasCode } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import {
@@ -19,6 +19,7 @@ import { themisError } from '@themisdb/protocol';
 import { compactRange, Cursor, openNative, type NativeSession } from './binding.ts';
 import { Compactor } from './compactor.ts';
 import { native } from './errors.ts';
+import { lockFolder } from './folder-lock.ts';
 import { isGuard, type RegionBytes } from './guard-keys.ts';
 import { openMakingRoom } from './orphan-files.ts';
 import { Reader, type Values } from './reader.ts';
@@ -67,14 +68,23 @@ export interface RocksDBOptions {
  * await engine.close();
  */
 export async function openRocksDB(options: RocksDBOptions): Promise<KvEngine> {
-  const session = await openMakingRoom(options.path, () =>
-    openNative(options.path, {
+  // Within a process, RocksDB tells its folders apart by their paths.
+  const path = await native('opening', async () => {
+    await mkdir(options.path, { recursive: true });
+    return await realpath(options.path);
+  });
+  const unlock = await lockFolder(path);
+  const session = await openMakingRoom(path, () =>
+    openNative(path, {
       writeBufferBytes: options.writeBufferBytes ?? 64 * 1024 * 1024,
       blockBytes: options.blockBytes ?? 8192,
       backgroundJobs: options.backgroundJobs ?? 2,
     }),
-  );
-  const engine = new Engine(session, options);
+  ).catch((error: unknown) => {
+    unlock();
+    throw error;
+  });
+  const engine = new Engine(session, options, unlock);
   const cacheBytes = options.cacheBytes ?? 128 * 1024 * 1024;
   const { regionPrefixBytes, isRow } = options;
   return cacheBytes > 0
@@ -117,6 +127,7 @@ class Snapshot implements KvSnapshot {
 class Engine implements KvEngine {
   readonly #session: NativeSession;
   readonly #path: string;
+  readonly #unlock: () => void;
   readonly #onDamage: RocksDBOptions['onDamage'];
   readonly #reader: Reader;
   readonly #writer: Writer;
@@ -138,7 +149,9 @@ class Engine implements KvEngine {
   constructor(
     session: NativeSession,
     { path, regionBytes, compactorRoundMs = 1000, findsDeletedRanges, onDamage }: RocksDBOptions,
+    unlock: () => void,
   ) {
+    this.#unlock = unlock;
     this.#path = path;
     this.#session = session;
     this.#onDamage = onDamage;
@@ -342,7 +355,7 @@ class Engine implements KvEngine {
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#closing ??= this.#close().finally(this.#unlock);
     return this.#closing;
   }
 

@@ -1,5 +1,5 @@
 import { assert } from '@themisdb/base';
-import { mustName, sqlObjects, type SqlResponse } from '@themisdb/protocol';
+import { mustName, sqlObjects, type SqlResponse, themisError } from '@themisdb/protocol';
 import type { QueryOptions, QueryRequest, QueryRun } from '@themisdb/query';
 import { retryOnConflict, validatedError, type Transaction } from '@themisdb/storage';
 import type { CollectionSpec } from '@themisdb/catalog';
@@ -47,7 +47,7 @@ export function makeDatabase(
     inNamespace: (name) => makeDatabase(open, name, runSql, live),
     query: (query, params, options) =>
       makeQueryResult<never>(startQuery(session, query, params, options)),
-    sql: (text, params) => startSql(runSql, session, text, params),
+    sql: (...args) => startSql(runSql, session, ...args),
     explain(query, params) {
       open.mustBeOpen();
       return open.queries.explain({ ...textOf(query, params), namespace });
@@ -66,10 +66,11 @@ export function makeDatabase(
     tsPut: async (request) => (await new TimeSeries(session).put(request)).value,
     tsQuery: async (request) => (await new TimeSeries(session).query(request)).series,
     tsAggregate: async (request) => (await new TimeSeries(session).aggregate(request)).series,
-    transaction(work, { signal, ...given } = {}) {
+    async transaction(work, { signal, ...given } = {}) {
+      refuseRole(given);
       const check = (): void => signal?.throwIfAborted();
       const options = { check, signal: () => signal, mayEscalate: runSql !== undefined, ...given };
-      return retryOnConflict(session, options, async (begin) => {
+      return await retryOnConflict(session, options, async (begin) => {
         const { caller } = session;
         const client: ClientTransaction = {
           owner: caller,
@@ -145,10 +146,10 @@ function operationsIn(session: Session, runSql: SqlRunner | undefined): Database
           return buffered.run;
         }),
       ),
-    sql(text, params) {
+    sql(...args) {
       if (!hasSql) void session.inTurn(materialize);
       hasSql = true;
-      return startSql(runSql, session, text, params);
+      return startSql(runSql, session, ...args);
     },
   };
 }
@@ -162,6 +163,7 @@ async function startQuery(
 ): Promise<QueryRun> {
   const { database } = session;
   database.mustBeOpen();
+  refuseRole(options);
   const request = requestOf(session, { ...textOf(query, params), options });
   return await database.queries.execute({ ...request, transaction });
 }
@@ -171,12 +173,27 @@ async function startSql(
   session: Session,
   text: string,
   given: readonly unknown[] = [],
+  options?: object,
 ): Promise<SqlResponse<never>> {
+  refuseRole(options);
+  if (typeof text !== 'string' || !Array.isArray(given))
+    throw themisError('INVALID_FIELD', {
+      message: 'sql() takes a text, and an array with the values of $1, $2 and so on',
+    });
   assert(runSql !== undefined, 'the database was created without SQL');
   session.database.mustBeOpen();
   const params = given.map((value, i) => toValue(value, `$${i + 1}`));
   const response = await runSql.run(session, text, params);
   return { ...response, rows: sqlObjects(response) as never[] };
+}
+
+/** Only `live` takes a role. If the other calls ignored one, they would run with every permission. */
+function refuseRole(options: object | undefined): void {
+  if (options && 'role' in options)
+    throw themisError('INVALID_FIELD', {
+      message:
+        'this call has no option "role"; run SET ROLE in a transaction, or connect with pgConfig(role)',
+    });
 }
 
 function textOf(

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { once } from 'node:events';
@@ -84,7 +84,10 @@ describe('on disk', () => {
     const films = await first.createCollection({ name: 'films' });
     await films.createIndex({ type: 'persistent', fields: ['year'] });
     await films.put('alien', { year: 1979 });
-    await expect(open(folder, { log: silentLog })).rejects.toMatchObject({ code: 'DATA_LOCKED' });
+    symlinkSync(folder, `${folder}-link`);
+    onTestFinished(() => rmSync(`${folder}-link`));
+    for (const path of [folder, `${folder}-link`])
+      await expect(open(path, { log: silentLog })).rejects.toMatchObject({ code: 'DATA_LOCKED' });
     await first.close();
     await expect(films.get('alien')).rejects.toMatchObject({ code: 'SHUTTING_DOWN' });
     expect(() => first.collection('films').info()).toThrow(/closed/);
@@ -220,4 +223,18 @@ test('the copies of an image are complete and independent', async () => {
   await expect(openInMemory({ image: image.subarray(1) })).rejects.toMatchObject({
     code: 'FORMAT_UNKNOWN',
   });
+});
+
+test('arguments that would be ignored are refused', async () => {
+  const db = closing(await openInMemory());
+  const asAnn = { role: 'ann' } as never;
+  for (const call of [
+    () => db.query('RETURN 1', {}, asAnn).all(),
+    () => db.transaction(async () => 1, asAnn),
+    () => Reflect.apply(db.sql.bind(db), db, ['SELECT 1', [], asAnn]) as Promise<unknown>,
+    () => db.sql('SELECT 1', asAnn),
+    () => open(''),
+    async () => await openInMemory((await db.saveImage()) as never),
+  ])
+    await expect(call()).rejects.toMatchObject({ code: 'INVALID_FIELD' });
 });

@@ -29,7 +29,7 @@ import type { EmbeddedDatabase, InMemoryOptions } from './types.ts';
  */
 export async function open(path: string, options: OpenOptions = {}): Promise<EmbeddedDatabase> {
   if (options.engine === 'memory') return await openInMemory(options);
-  if (typeof path !== 'string' || 'image' in options)
+  if (typeof path !== 'string' || path === '' || 'image' in options)
     throw themisError('INVALID_FIELD', {
       message:
         'open() needs the path of a folder, and takes no image; for a database without files, use openInMemory()',
@@ -42,10 +42,12 @@ export async function open(path: string, options: OpenOptions = {}): Promise<Emb
  *
  * @throws FORMAT_UNKNOWN or DATA_CORRUPT if the image cannot be used.
  */
-export async function openInMemory({
-  image,
-  ...options
-}: InMemoryOptions = {}): Promise<EmbeddedDatabase> {
+export async function openInMemory(given: InMemoryOptions = {}): Promise<EmbeddedDatabase> {
+  if (ArrayBuffer.isView(given))
+    throw themisError('INVALID_FIELD', {
+      message: 'an image is an option: call openInMemory({ image })',
+    });
+  const { image, ...options } = given;
   const engine = image === undefined ? makeMemoryEngine() : await engineOf(image);
   return await start('', { ...options, engine: 'memory' }, engine);
 }

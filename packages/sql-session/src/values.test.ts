@@ -148,16 +148,15 @@ test('a unique index on the text of an attribute compares texts, and serves look
     );
   }));
 
-test('a writer outside SQL gets the default of a column, or is asked for a value', () =>
+test('a writer outside SQL gets the defaults that need a session', () =>
   withDatabase({ isAllowed: () => true }, async ({ open }) => {
     const sql = new TestConnection(open);
     await sql.must(
       "CREATE TABLE t (who text DEFAULT current_user, zone text DEFAULT current_setting('timezone'))",
     );
     const ada = new Session(open, embeddedCaller('default', { type: 'user', name: 'ada' }));
-    await expect(insertEntity(ada, 't', {})).rejects.toThrow('only SQL can compute its default');
-    await insertEntity(ada, 't', { zone: 'here' });
-    expect(await sql.must('SELECT * FROM t')).toBe('ada|here');
+    await insertEntity(ada, 't', {});
+    expect(await sql.must('SELECT * FROM t')).toBe('ada|UTC');
   }));
 
 test('the filter of a search compares as the SQL type does', () =>

@@ -80,7 +80,10 @@ export function columnRules(
           row[name] = stored(collection, column, value);
         } else if (isAwaited(column)) {
           // A replaced row keeps its value.
-          const value = before?.[name] ?? valueInKey(collection, column, document);
+          const value =
+            before === undefined
+              ? valueInKey(collection, column, document)
+              : attribute(before, name);
           if (value === undefined) throw sessionDefault(collection, column);
           row[name] = value;
         } else

@@ -175,3 +175,26 @@ test('every writer gets the defaults that call functions, and a query is one sta
     });
     expect(await sql.must('SELECT author, count(*) FROM entries GROUP BY 1')).toBe('default|3');
   }));
+
+test('AQL overwrites neither the work of a trigger nor the wrong row', () =>
+  withDatabase({}, async ({ open, database }) => {
+    const sql = new TestConnection(open);
+    const run = (text: string): Promise<unknown> => database.query(text).all();
+    await sql.must(`CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1), (2, 2);
+      CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN UPDATE t SET v = v + 100 WHERE id <> NEW.id; RETURN NEW; END';
+      CREATE TRIGGER b BEFORE UPDATE ON t FOR EACH ROW WHEN (NEW.v < 100) EXECUTE FUNCTION f();
+      CREATE TABLE p (id int, k int) PARTITION BY LIST (k);
+      CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1); ALTER TABLE p1 ADD PRIMARY KEY (id);
+      CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2); ALTER TABLE p2 ADD PRIMARY KEY (id);
+      INSERT INTO p VALUES (1, 1), (1, 2)`);
+    for (const ignoreErrors of [false, true])
+      await expect(
+        run(`FOR d IN t UPDATE d WITH {v: d.v + 1} IN t OPTIONS {ignoreErrors: ${ignoreErrors}}`),
+      ).rejects.toThrow('already modified');
+    await run('FOR v IN [3, 4] UPDATE "1" WITH {v} IN t');
+    await run('INSERT {id: 1, v: 5} INTO t OPTIONS {overwriteMode: "update"}');
+    expect(await sql.must('SELECT array_agg(v ORDER BY id) FROM t')).toBe('{5,302}');
+    await expect(run('FOR d IN p FILTER d.k == 2 REMOVE d._key IN p')).rejects.toThrow(
+      'both have the key',
+    );
+  }));

@@ -165,11 +165,12 @@ test('a value that all rows share is not written', () =>
     { spillThresholdBytes: 50_000 },
   ));
 
-test('the input of a write spills, and does not see the writes', () =>
+test('the input of a write needs no file, and does not see the writes', () =>
   withDocuments(
     async (database) => {
       const run = await database.start('FOR d IN docs INSERT { text: d.text } INTO docs');
-      expect(run.stats).toMatchObject({ writesExecuted: 600, spilledBytes: expect.any(Number) });
+      expect(run.stats.writesExecuted).toBe(600);
+      expect(run.stats.spilledBytes).toBeUndefined();
       await run.close();
       await expectNoFiles(database);
     },

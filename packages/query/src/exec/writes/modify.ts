@@ -18,6 +18,7 @@ import {
   type WriteOptions,
   type WriteResult,
   alreadyModified,
+  runsCode,
 } from '@themisdb/storage';
 import type { Evaluate } from '@themisdb/expression';
 import type { ModifyOptions, Expression, Effects } from '@themisdb/planner';
@@ -295,6 +296,7 @@ function isRefusal(error: unknown): boolean {
   return (
     isThemisError(error) &&
     ['invalid', 'conflict', 'not-found'].includes(error.kind) &&
+    error.details['sqlstate'] !== '27000' &&
     !['WRITE_CONFLICT', 'QUERY_KILLED', 'AQL_WARNING', 'TRANSACTION_TOO_LARGE'].includes(error.code)
   );
 }
@@ -354,13 +356,15 @@ function writeTarget(key: Value, document: Value, deps: ModifyDeps, run: Run): A
   const { collection, options } = deps;
   const target = mustTarget(key, collection, clauses[deps.operation]);
   const writer =
-    options.isStatement === true
+    options.isStatement === true || runsCode(collection)
       ? run.transaction.snapshot?.writerOf(collection, target.uuid)
       : undefined;
   if (writer === undefined) return writeFound(target, key, document, deps, run);
   return andThen(writer, (found): Awaitable<Outcome> => {
-    if (found === undefined) return writeFound(target, key, document, deps, run);
     if (found === 'nested') throw alreadyModified();
+    // AQL may write a document twice.
+    if (found === undefined || options.isStatement !== true)
+      return writeFound(target, key, document, deps, run);
     if (options.actions !== undefined) throw affectedTwice('MERGE');
     return { isSkipped: true };
   });
@@ -447,8 +451,13 @@ function insertOrOverwrite(document: ValueObject, deps: ModifyDeps, run: Run): A
         throw options.isStatement === true
           ? await asSqlViolation(error, { collection, written: document }, run)
           : error;
-      const target = mustTarget(document, collection, 'INSERT');
       if (options.overwriteMode === 'ignore') return { skipped: true, before: undefined };
+      // The key of a row can come from its primary key.
+      const target = mustTarget(
+        collection.sql === undefined ? document : (error.details['key'] as string),
+        collection,
+        'INSERT',
+      );
       return await writeChange(
         options.overwriteMode,
         target,

@@ -38,17 +38,22 @@ export async function inPartitionOf<Deps extends Routing>(
     ({ name }) => typeof id === 'string' && id.startsWith(`${name}/`),
   );
   if (named !== undefined) return inPartition(deps, named.name);
+  const holders: string[] = [];
   for (const partition of options.partitions!) {
-    if (
-      (await run.transaction
-        .at(undefined)
-        .get(partition, mustTarget(row, partition, clause).uuid)) !== undefined
-    )
-      return inPartition(deps, partition.name);
+    const { uuid } = mustTarget(row, partition, clause);
+    if ((await run.transaction.at(undefined).get(partition, uuid)) !== undefined)
+      holders.push(partition.name);
     if (run.checkpoint()) await run.pause();
   }
+  if (holders.length === 1) return inPartition(deps, holders[0]!);
+  const key = JSON.stringify(mustTarget(row, collection, clause).key?.slice(0, 100));
+  if (holders.length > 1)
+    throw themisError('INVALID_KEY', {
+      message: `the partitions ${holders[0]} and ${holders[1]} both have the key ${key}; give ${clause} the whole row, with its _id`,
+      details: { collection: collection.name },
+    });
   throw themisError('ENTITY_NOT_FOUND', {
-    message: `no partition of ${collection.name} has an entity with the key ${JSON.stringify(mustTarget(row, collection, clause).key?.slice(0, 100))}`,
+    message: `no partition of ${collection.name} has an entity with the key ${key}`,
     details: { collection: collection.name },
   });
 }

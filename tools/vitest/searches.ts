@@ -25,7 +25,6 @@ const longest = [
   '/sim.system.test.ts',
   '.search.test.ts',
   '/model.test.ts',
-  '/request-costs.test.ts',
   '/scripts.test.ts',
   '/sql-clients.test.ts',
   '/splits.test.ts',

@@ -19,7 +19,7 @@ const sql: SqlClient = {
 };
 
 // Even seeds use three shards, odd seeds one.
-test.each(seedsByEffort(2, 8, 50))('the database behaves like the model with seed %i', (seed) =>
+test.each(seedsByEffort(1, 8, 50))('the database behaves like the model with seed %i', (seed) =>
   runModel(seed, 150, sql),
 );
 

@@ -56,7 +56,10 @@ test('a backup keeps to its rate limit', async () => {
     bytesPerSecond: 1e6,
   });
   const version = formatTimestamp(timestampOfMs(1));
-  const writer = await repository.begin({ to: version, version } as BackupHead, undefined);
+  const writer = await repository.begin(
+    { to: version, version, timeMs: 1 } as BackupHead,
+    undefined,
+  );
   const startMs = performance.now();
   await writer.write('test', [...Array<string>(30).fill('\n'.repeat(10_000)), '{"$end":{}}\n']);
   expect(performance.now() - startMs).toBeGreaterThan(250);

@@ -74,7 +74,7 @@ test('a temporary table belongs to its session, and ends with it', async () => {
   );
   const read = async (): Promise<number> =>
     (await server.send('GET', `/collections/${rows[0]!.name}-last`)).status;
-  expect(await read()).toBe(200);
+  expect(await read()).toBe(403);
   await Promise.all([own.end(), other.end()]);
   await vi.waitFor(async () => expect(await read()).toBe(404), { timeout: 60_000 });
 });

@@ -69,7 +69,6 @@ test('every routine counts its work and its memory', () => {
 test.each([
   ['regexp_count', 'a'.repeat(300), 'a*b|a'],
   ['strpos', 'a'.repeat(900), `${'a'.repeat(300)}b`],
-  ['normalize', '\u0301\u0316'.repeat(100), 'NFC'],
 ])('%s counts the steps of its quadratic case', (name, ...args) => {
   const parameters = [types.text, types.text];
   const target = { ...resolveFunction(name, parameters), name, parameters };

@@ -118,11 +118,8 @@ test('replication needs the whole database, and ends with its token', async () =
     user: 'root',
     expires_in_ms: 3_600_000,
   });
-  const client = await connectSql(server.running.port, {
-    user: 'token',
-    password: json.key,
-    ...{ replication: 'database' },
-  });
+  const login = { user: 'token', password: json.key, replication: 'database' };
+  const client = await connectSql(server.running.port, login);
   const clock = vi.spyOn(ClusterClock.prototype, 'nowMs');
   onTestFinished(() => clock.mockRestore());
   const outcome = new Promise((handleError) =>

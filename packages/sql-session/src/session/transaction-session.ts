@@ -1,4 +1,4 @@
-import { isThemisError, type Awaitable } from '@themisdb/base';
+import { hasCode, isThemisError, orElse, type Awaitable } from '@themisdb/base';
 import {
   abortedTransaction,
   type Caller,
@@ -19,6 +19,8 @@ import { RequestSession, settingsOf, type SqlRequest } from './request-session.t
 export class TransactionSession extends RequestSession implements TransactionSql {
   #commit: (() => Promise<Timestamp>) | undefined;
   #committed: Promise<Timestamp> | undefined;
+  /** The conflict that has ended the transaction. If the caller catches it, the next call must still cause a retry. */
+  #conflict: Error | undefined;
 
   constructor(
     engine: SqlEngine,
@@ -67,7 +69,7 @@ export class TransactionSession extends RequestSession implements TransactionSql
         return await runScript(this, all, request);
       } catch (error) {
         session.fail();
-        throw asLostIfTransient(error);
+        return this.#rethrow(asLostIfTransient(error));
       }
     });
   }
@@ -85,7 +87,7 @@ export class TransactionSession extends RequestSession implements TransactionSql
       await executor.materialize(({ usesTransaction }) => usesTransaction);
       const transaction = block.transaction!;
       const { writes } = transaction;
-      const result = await block.run(work);
+      const result = await orElse(() => block.run(work), this.#rethrow);
       if (transaction.writes === writes || parameters.get('transaction_read_only') !== 'on')
         return result;
       session.fail();
@@ -101,10 +103,17 @@ export class TransactionSession extends RequestSession implements TransactionSql
     return await this.#committed!;
   }
 
+  readonly #rethrow = (error: unknown): never => {
+    if (hasCode(error, 'WRITE_CONFLICT') && this.session.block.transaction?.state !== 'open')
+      this.#conflict = error;
+    throw error;
+  };
+
   #mustBeOpen(): void {
     const { block, engine } = this.session;
     engine.database.mustBeOpen();
     if (block.state === 'closed') throw ended();
+    if (this.#conflict !== undefined) throw this.#conflict;
     block.mustNotBeAborted();
     if (!block.hasBegun) throw abortedTransaction();
   }

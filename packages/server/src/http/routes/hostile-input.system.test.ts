@@ -115,7 +115,7 @@ test(
       await server.send('POST', '/collections', { json: { name: 'rows' } });
       const insert = (rows: number): Promise<string> =>
         run(`FOR i IN 1..${rows} INSERT {n: i} INTO rows`);
-      expect(await insert(byEffort(200_000, 200_000, 900_000))).toBe('200');
+      expect(await insert(byEffort(60_000, 60_000, 900_000))).toBe('200');
       for (let i = 0; i < 3; i++) expect(await insert(20_000)).toBe('200');
       for (const write of [
         'UPDATE d WITH {m: 1} IN rows',

@@ -10,7 +10,7 @@ export {
 export { literalValue } from './compiler/literal-value.ts';
 export { mapOperands } from './compiler/map-node.ts';
 export { isMovable, needsSession } from './compiler/movable.ts';
-export { sqlForms } from './compiler/sql-forms.ts';
+export { sqlForms, storedPointTime } from './compiler/sql-forms.ts';
 export {
   attributeWithText,
   compileSetCall,

@@ -264,16 +264,7 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
       ms === null ? null : (tryFormatIso(ms as number)?.replace('Z', '000Z') ?? null),
     ),
   ],
-  [
-    'point time',
-    eager(([time]) => {
-      if (typeof time !== 'string' || time.endsWith('infinity'))
-        return time === null ? null : time === 'infinity' ? 1e18 : -1e18;
-      // Points lie in the years of four digits.
-      if (!/^\d/.test(time)) return time < '0' ? -1e18 : 1e18;
-      return pointTime(`${time.slice(0, 23)}Z`)! + Number(time.slice(23, 26)) / 1000;
-    }),
-  ],
+  ['point time', eager(([time]) => storedPointTime(time!))],
   // The operands are a call of `@@` or `<->`, and the search by which an index finds its matches or its order.
   ['searched', ([test]) => test!],
   // The keys of a GIN index. Each starts with the position of its column.
@@ -373,3 +364,12 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
     }),
   ],
 ]);
+
+/** Converts a `timestamptz` to the time of a point, in milliseconds. */
+export function storedPointTime(time: Value): Value {
+  if (typeof time !== 'string' || time.endsWith('infinity'))
+    return time === null ? null : time === 'infinity' ? 1e18 : -1e18;
+  // Points lie in the years of four digits.
+  if (!/^\d/.test(time)) return time < '0' ? -1e18 : 1e18;
+  return pointTime(`${time.slice(0, 23)}Z`)! + Number(time.slice(23, 26)) / 1000;
+}

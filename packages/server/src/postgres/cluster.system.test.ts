@@ -41,7 +41,7 @@ beforeAll(async () => {
     );
     orphans.push(rows[0]!.name);
     expect((await testClient(node.url).send('GET', `/collections/${rows[0]!.name}`)).status).toBe(
-      200,
+      403,
     );
     await lost.end();
   }

@@ -1,4 +1,5 @@
 import type { Loader, TextColumn, Transaction, StatementOptions } from '@themisdb/storage';
+import { storedPointTime } from '@themisdb/expression';
 import { type CollectionInfo, sqlNameOf } from '@themisdb/catalog';
 import {
   isThemisError,
@@ -257,6 +258,7 @@ export class CopyFrom {
 
   #storing({ type, typmod, storage, rest }: TableColumn): (value: Value) => Value {
     const id = (rest ? documentStorage : storage)?.storeId;
+    if (id === 'point time') return storedPointTime;
     const store = id === undefined ? undefined : routineById(id);
     return (value) => {
       const fitted = typmod === -1 ? value : (type.applyModifier?.(value, typmod, false) ?? value);

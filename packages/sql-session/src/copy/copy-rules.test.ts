@@ -75,3 +75,12 @@ test('COPY does not count the rows that a trigger skips, but checks their domain
     expect(await sql.query('COPY t FROM STDIN', ['10\n'])).toBe('ERROR 23514');
     expect(await sql.query('COPY t FROM STDIN', ['5\n'])).toBe('ERROR 23514');
   }));
+
+test('COPY writes the points of a series', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must('CREATE TABLE cpu () USING timeseries');
+    const fields = ['2026-01-02 03:04:05.678+00', '1.5', '{"host": "a"}'];
+    expect(await sql.query('COPY cpu FROM STDIN', [`${fields.join('\t')}\n`])).toBe('COPY 1');
+    expect(await sql.must('TABLE cpu')).toBe(fields.join('|'));
+  }));

@@ -68,7 +68,8 @@ impl Session {
         let SqlResult::<Vec<Value>> { columns, rows, row_count, command_tag } =
             if has(&["create", "alter", "drop", "truncate"]) {
                 self.call(&Call::write(Method::POST, "/query/sql").json(&body)).await
-            } else if has(&["insert", "update", "delete", "merge", "call", "do", "execute", "fetch", "move"]) {
+            } else if has(&["insert", "update", "delete", "merge", "call", "do", "execute", "fetch", "move"])
+            {
                 self.write(Call::write(Method::POST, "/query/sql").json(&body), None).await
             } else {
                 self.call(&Call::read(Method::POST, "/query/sql").json(&body)).await

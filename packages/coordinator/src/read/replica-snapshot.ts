@@ -95,7 +95,12 @@ async function takeWithReplicas(
     );
     if (replicas.size === 0) return leaders ?? (await snapshots.take(request));
     if (leaders !== undefined && leaders.timestamp < newestOf(replicas)) {
-      const newer = await snapshots.take({ atLeast: newestOf(replicas) });
+      const newer = await snapshots
+        .take({ atLeast: newestOf(replicas) })
+        .catch((error: unknown) => {
+          // The lost leader had a fast clock, so the others cannot reach its commits yet.
+          throw hasCode(error, 'SNAPSHOT_IN_FUTURE') ? behind(replicas) : error;
+        });
       leaders.release();
       leaders = newer;
       outages = new Map(newer.outages);

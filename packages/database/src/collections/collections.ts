@@ -65,12 +65,13 @@ export class Collections {
 
   /** @throws COLLECTION_NOT_FOUND or NAMESPACE_NOT_FOUND. */
   get(name: string): CollectionInfo {
+    const collection = mustCatalogEntry(this.#session.catalog, this.#session.namespace, name);
     // SQL checks the target of its statement, and can cascade to the temporary objects that depend on it.
     if (this.#handlesDependents && isOfOtherSession(this.#session.caller, name))
       throw themisError('PERMISSION_DENIED', {
         message: `"${name}" is a temporary table, which only its SQL session can use`,
       });
-    return mustCatalogEntry(this.#session.catalog, this.#session.namespace, name);
+    return collection;
   }
 
   /** Returns the exact number of entities. */

@@ -191,9 +191,11 @@ test('keys, relationships and pages compare as in SQL, through indexes', () =>
       await expect(run('{ posts_count(where: { span: { _eq: "soon" } }) }')).rejects.toThrow(
         /"span".*"soon"/,
       );
-      await expect(db.query('RETURN SQL::STORED([{}, "posts", "id"])').all()).rejects.toMatchObject({
-        code: 'AQL_UNKNOWN_FUNCTION',
-      });
+      await expect(db.query('RETURN SQL::STORED([{}, "posts", "id"])').all()).rejects.toMatchObject(
+        {
+          code: 'AQL_UNKNOWN_FUNCTION',
+        },
+      );
     },
   ));
 

@@ -194,7 +194,7 @@ describe('a runaway query fails alone and the engine lives on', () => {
     'FOR i IN 1..10 LET s = (FOR j IN 1..100000000 RETURN j) RETURN LENGTH(s)',
     'FOR d IN docs FOR e IN docs SORT d.n LIMIT 10000000 RETURN d',
     'FOR i IN 1..100000000 INSERT { i } INTO docs RETURN NEW',
-])('by memory, if it cannot spill: %s', async (text) => {
+  ])('by memory, if it cannot spill: %s', async (text) => {
     await TestDatabase.with(
       async (database) => {
         await database.load('docs', rows);

@@ -147,13 +147,10 @@ export const sqlRoutes: readonly Route[] = [
             description:
               'The values of `$1`, `$2` and so on. Each is converted to the type that the statement expects. A string is the text of a value, also for `json` and `jsonb`.',
           }),
-          notation: z
-            .literal('sql')
-            .optional()
-            .meta({
-              description:
-                'Returns decimals, times and intervals as SQL writes them, such as `"1.50"` and `"1 day"`, for display or for conversion by the types of the columns.',
-            }),
+          notation: z.literal('sql').optional().meta({
+            description:
+              'Returns decimals, times and intervals as SQL writes them, such as `"1.50"` and `"1 day"`, for display or for conversion by the types of the columns.',
+          }),
           time_zone: z
             .string()
             .max(100)

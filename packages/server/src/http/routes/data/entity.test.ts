@@ -361,7 +361,7 @@ test.each([
   ['document', { _urn: 'other' }, {}],
   ['document', { a: Array.from({ length: 500_001 }, () => 0) }, {}],
   ['document', {}, { 'if-none-match': 'no tag' }],
-  ['vector', { embedding: [0, 'x'] }, {}],
+  ['vector', { embedding: [1e300, 1] }, {}],
 ])('refused PUT %# does not create its %s collection', async (model, json, headers) => {
   const path = `/entity/urn:themis:${model}:default:roads:${uuid}`;
   expect((await server.send('PUT', path, { json, headers })).status).toBe(400);

@@ -175,7 +175,7 @@ test('a failure of the storage closes the database', async () => {
     ...real.disk,
     open: (...args) => real.disk.open(...args).then((file) => (files.push(file), file)),
   };
-  const db = await open('', { env: { ...real, disk } });
+  const db = await open(real.disk.nativePath(''), { env: { ...real, disk } });
   await db.sql('CREATE TABLE t AS SELECT 1 AS n');
   for (const file of files)
     file.write = file.writeDurably = () =>
@@ -183,7 +183,7 @@ test('a failure of the storage closes the database', async () => {
   await expect(db.sql('DELETE FROM t')).rejects.toThrow(/./);
   await expect(db.sql('TABLE t')).rejects.toThrow(/closed, because of a fault.*a failed write/);
   await db.close();
-  const again = closing(await open('', { env: real }));
+  const again = closing(await open(real.disk.nativePath(''), { env: real }));
   expect((await again.sql('TABLE t')).rows).toEqual([{ n: 1 }]);
 });
 

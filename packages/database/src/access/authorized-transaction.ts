@@ -253,7 +253,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
   }
 
   #redacted<Result>(collection: CollectionInfo, write: () => Result): Result {
-    // Deferred errors reach the client, whoever has written.
+    // Deferred errors reach the client, regardless of the writer.
     if (!isDefiner(this.principal)) this.constraints.redact = this.#redactWrite;
     try {
       const result = write();

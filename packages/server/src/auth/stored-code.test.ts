@@ -1,4 +1,4 @@
-// Whoever can write code, or choose its owner, gains no right by that.
+// Writing code or choosing its owner allows no privilege escalation.
 import { afterAll, expect, test } from 'vitest';
 import { expectDenied, startTenants } from '../testing/tenants.ts';
 

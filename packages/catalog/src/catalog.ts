@@ -387,6 +387,35 @@ export interface AnalyzerInfo {
   readonly definition: ValueObject;
 }
 
+export type CatalogKey = string | number | boolean;
+
+/**
+ * A secondary index of the catalog, which each version maintains from its difference to another. Declare it as a
+ * constant, with a function that depends only on the entry.
+ */
+export class CatalogIndex {
+  readonly #keysOf: (entry: CollectionInfo) => readonly CatalogKey[] | undefined;
+
+  constructor(keysOf: (entry: CollectionInfo) => readonly CatalogKey[] | undefined) {
+    this.#keysOf = keysOf;
+  }
+
+  /** Lists the entries that pass a test under the key `true`, which is the default of all lookups. */
+  static where(test: (entry: CollectionInfo) => boolean): CatalogIndex {
+    return new CatalogIndex((entry) => (test(entry) ? [true] : undefined));
+  }
+
+  keysOf(entry: CollectionInfo): readonly CatalogKey[] {
+    return this.#keysOf(entry) ?? [];
+  }
+}
+
+/** The definitions that an id has in two catalogs. */
+export interface CatalogChange {
+  readonly before: CollectionInfo | undefined;
+  readonly after: CollectionInfo | undefined;
+}
+
 /** An immutable snapshot of the schema. Every schema change creates a new one. */
 export interface Catalog {
   readonly version: number;
@@ -399,7 +428,23 @@ export interface Catalog {
   namespaces(): readonly string[];
   /** Whether the namespace is co-located, which means that all its data is stored on one shard. */
   isColocated(namespace: string): boolean;
+  /** Lists a whole namespace. Code that runs for each statement, after each schema change or periodically uses `lookup`. */
   collections(namespace: string): readonly CollectionInfo[];
+  /** The collections that have a key, in the order of their names. */
+  lookup(namespace: string, index: CatalogIndex, key?: CatalogKey): readonly CollectionInfo[];
+  /** Like `lookup`, in all namespaces. */
+  lookupEverywhere(index: CatalogIndex, key?: CatalogKey): readonly CollectionInfo[];
+  /** Whether a collection has a key, and passes the test if there is one. */
+  has(
+    namespace: string,
+    index: CatalogIndex,
+    key?: CatalogKey,
+    test?: (entry: CollectionInfo) => boolean,
+  ): boolean;
+  /** The keys that any collection has, in no particular order. */
+  keys(namespace: string, index: CatalogIndex): readonly CatalogKey[];
+  /** The collections of all namespaces that were created, changed or dropped, whether or not the reader sees them. */
+  changesSince(earlier: Catalog): readonly CatalogChange[];
   find(namespace: string, name: string): CollectionInfo | undefined;
   byId(id: number): CollectionInfo | undefined;
   /** Returns the named graphs of a namespace. */

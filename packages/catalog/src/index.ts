@@ -101,3 +101,7 @@ export {
   temporarySchemaName,
 } from './sql-names.ts';
 export { hasFullIdentity, isPublishable, publicationsOf } from './publications.ts';
+
+export { CatalogIndex, type CatalogChange, type CatalogKey } from './catalog.ts';
+export { byOid, bySchema, referrersOf } from './indexes.ts';
+export { oidBlocks, oidOfCollection } from './oids.ts';

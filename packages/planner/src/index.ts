@@ -154,8 +154,6 @@ export {
 export {
   defaultOfColumn,
   hasDomain,
-  oidBlocks,
-  oidOfCollection,
   rowTypeOf,
   typeDefinedBy,
   typeEntryNamed,

@@ -194,15 +194,10 @@ export class SchemaTransaction implements TransactionSchema {
     if (this.#last?.base === base && this.#last.changes === changes && this.#last.staged === staged)
       return this.#last.result;
     const own = this.#finalChanges();
-    // A collection that has taken one of the names meanwhile is left out. The commit is going to fail.
-    const rivals = [...own.values()].flatMap(({ entry: { info, isDropped } }) => {
-      const other = isDropped ? undefined : base.find(info.namespace, info.name);
-      return other === undefined || own.has(other.id)
-        ? []
-        : { ...base.entry(other.id)!, isDropped: true };
-    });
-    const entries = [...own.values()].map(({ entry }) => entry);
-    const result = base.with([...rivals, ...entries]).asVersion(--lastVersion);
+    const result = withOwnEntries(
+      base,
+      [...own.values()].map(({ entry }) => entry),
+    );
     this.#last = { base, changes, staged, result };
     return result;
   }
@@ -398,6 +393,12 @@ export class SchemaTransaction implements TransactionSchema {
         end: entry.isDropped ? step.change : undefined,
       });
     }
+    if (this.#last?.changes === this.#changes)
+      this.#last = {
+        ...this.#last,
+        changes,
+        result: withOwnEntries(this.#last.result, entriesOfStep(step)),
+      };
     this.#changes = changes;
     const committed = this.#deps.catalog();
     const stored = entriesOfStep(step).filter(({ info, isDropped }) => {
@@ -468,7 +469,13 @@ export class SchemaTransaction implements TransactionSchema {
     if (original === undefined || this.#rechecked.has(id)) return original;
     // A dependent object, such as a view, may have been committed before the lock was granted.
     this.#rechecked.add(id);
-    if (differ(seen, this.#deps.catalog().collections(namespace))) throw restart('schema');
+    const changed = this.#deps
+      .catalog()
+      .changesSince(seen)
+      .flatMap(({ after }) =>
+        after?.namespace === namespace && after.state !== 'hidden' ? after : [],
+      );
+    if (differ(seen, changed)) throw restart('schema');
     return original;
   }
 
@@ -541,6 +548,16 @@ export class SchemaTransaction implements TransactionSchema {
     );
     await this.refresh();
   }
+}
+
+/** Returns a private catalog. A collection that has taken one of the names meanwhile is left out, and the commit is going to fail. */
+function withOwnEntries(base: CatalogView, entries: readonly CatalogEntry[]): CatalogView {
+  const rivals = entries.flatMap(({ info, isDropped }) => {
+    const other =
+      isDropped || info.state === 'hidden' ? undefined : base.find(info.namespace, info.name);
+    return other === undefined ? [] : { ...base.entry(other.id)!, isDropped: true };
+  });
+  return base.with([...rivals, ...entries]).asVersion(--lastVersion);
 }
 
 /** Whether one of the collections is missing from a catalog, or has another definition there. */

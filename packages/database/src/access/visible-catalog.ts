@@ -4,6 +4,9 @@ import type {
   CatalogReader,
   CollectionInfo,
   GraphInfo,
+  CatalogIndex,
+  CatalogKey,
+  CatalogChange,
 } from '@themisdb/catalog';
 import { everyCollection, mustBeAllowed } from './permission.ts';
 import { actingAs, type Owner, type Principal } from './principal.ts';
@@ -129,6 +132,36 @@ class VisibleCatalog implements Catalog, CatalogReader {
 
   collections(namespace: string): readonly CollectionInfo[] {
     return this.#all.collections(namespace).filter((info) => this.#seen(info));
+  }
+
+  lookup(namespace: string, index: CatalogIndex, key?: CatalogKey): readonly CollectionInfo[] {
+    return this.#all.lookup(namespace, index, key).filter((info) => this.#seen(info));
+  }
+
+  lookupEverywhere(index: CatalogIndex, key?: CatalogKey): readonly CollectionInfo[] {
+    return this.#all.lookupEverywhere(index, key).filter((info) => this.#seen(info));
+  }
+
+  has(
+    namespace: string,
+    index: CatalogIndex,
+    key?: CatalogKey,
+    test?: (entry: CollectionInfo) => boolean,
+  ): boolean {
+    return this.#all.has(
+      namespace,
+      index,
+      key,
+      (info) => test?.(info) !== false && this.#seen(info) !== undefined,
+    );
+  }
+
+  keys(namespace: string, index: CatalogIndex): readonly CatalogKey[] {
+    return this.#all.keys(namespace, index).filter((key) => this.has(namespace, index, key));
+  }
+
+  changesSince(earlier: Catalog): readonly CatalogChange[] {
+    return this.#all.changesSince(earlier);
   }
 
   find(namespace: string, name: string): CollectionInfo | undefined {

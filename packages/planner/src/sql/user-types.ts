@@ -8,6 +8,8 @@ import {
   type CollectionInfo,
   type ColumnSpec,
   type SqlName,
+  oidOfCollection,
+  oidBlocks,
 } from '@themisdb/catalog';
 import { domainOf, sqlColumnType } from '@themisdb/models';
 import {
@@ -44,13 +46,6 @@ import {
   variable,
   type Typed,
 } from './expressions/typed.ts';
-
-/** Each collection has a block of oids. It begins with its own, and ends with those of its row type and of that type's arrays. */
-export const oidBlocks = { first: 16_384, size: 512, rowTypeAt: 510 } as const;
-
-export function oidOfCollection({ id, originId = id }: CollectionInfo): number {
-  return oidBlocks.first + (originId % 4_000_000) * oidBlocks.size;
-}
 
 const rowTypes = new WeakMap<CollectionInfo, SqlType>();
 

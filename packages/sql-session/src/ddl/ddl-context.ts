@@ -11,6 +11,8 @@ import {
   type CollectionSpec,
   type ObjectAccess,
   type SqlDefinition,
+  type CatalogIndex,
+  type CatalogKey,
 } from '@themisdb/catalog';
 import {
   findRelation,
@@ -118,6 +120,11 @@ export class Ddl {
   /** All collections of the namespace, also those that the caller may not see. They can depend on a visible one. */
   get everyCollection(): readonly CollectionInfo[] {
     return this.session.schema.catalog().collections(this.session.namespace);
+  }
+
+  /** Those of `everyCollection` that have a key. */
+  lookup(index: CatalogIndex, key?: CatalogKey): readonly CollectionInfo[] {
+    return this.session.schema.catalog().lookup(this.session.namespace, index, key);
   }
 
   parse(text: string): ParsedStatement {

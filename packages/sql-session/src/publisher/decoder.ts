@@ -15,10 +15,11 @@ import {
   type CollectionInfo,
   hasFullIdentity,
   publicationsOf,
+  oidOfCollection,
 } from '@themisdb/catalog';
 import type { LogicalMessage, Lsn, RelationMessage, Tuple } from '@themisdb/pgwire';
 import { stringifyJson } from '@themisdb/protocol';
-import { type TableColumn, oidOfCollection } from '@themisdb/planner';
+import { type TableColumn } from '@themisdb/planner';
 import { type SqlContext, types } from '@themisdb/sql';
 import {
   type Change,

@@ -10,9 +10,15 @@ import {
   thenReturn,
   assert,
 } from '@themisdb/base';
-import { sqlNameOf, sqlSchemaOf, type CollectionInfo, type SqlTrigger } from '@themisdb/catalog';
+import {
+  sqlNameOf,
+  sqlSchemaOf,
+  type CollectionInfo,
+  type SqlTrigger,
+  oidOfCollection,
+} from '@themisdb/catalog';
 import { sqlViolation } from '@themisdb/models';
-import { tableColumns, oidOfCollection, checkRowExpression } from '@themisdb/planner';
+import { tableColumns, checkRowExpression } from '@themisdb/planner';
 import { valueBytes } from '@themisdb/expression';
 import type { ValueList } from '@themisdb/query';
 import { triggerArguments, types } from '@themisdb/sql';

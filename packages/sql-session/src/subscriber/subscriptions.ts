@@ -13,7 +13,7 @@
 // S2. The publisher is told no LSN that is not recorded, so nothing is lost.
 import { Cancellation, isThemisError, toHex } from '@themisdb/base';
 import { backgroundWorker, type JobAttempt, type JobType } from '@themisdb/database';
-import { databaseEntryName, type Catalog, clusterRoleOf } from '@themisdb/catalog';
+import { databaseEntryName, type Catalog, clusterRoleOf, oidOfCollection } from '@themisdb/catalog';
 import {
   decodeLogical,
   encodeStatusUpdate,
@@ -24,7 +24,6 @@ import {
   type RelationMessage,
 } from '@themisdb/pgwire';
 import { qualifiedName, quoteIdentifier, quoteLiteral, sqlError, toSqlError } from '@themisdb/sql';
-import { oidOfCollection } from '@themisdb/planner';
 import { messagesOf, type RemoteConnection } from '../replication/publisher.ts';
 import {
   changeRecord,

@@ -5,6 +5,7 @@ import {
   type CollectionInfo,
   type SqlDatabase,
   type SqlTypeName,
+  oidOfCollection,
 } from '@themisdb/catalog';
 import { isThemisError, type Abortable } from '@themisdb/base';
 import {
@@ -26,7 +27,6 @@ import {
   sqlTree,
   typeDefinedBy,
   type SqlSchema,
-  oidOfCollection,
 } from '@themisdb/planner';
 import {
   formatType,

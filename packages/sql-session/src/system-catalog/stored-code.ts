@@ -9,8 +9,9 @@ import {
   type SqlTrigger,
   type SqlTypeName,
   type TriggerEvent,
+  oidOfCollection,
 } from '@themisdb/catalog';
-import { isInput, isOutput, oidOfCollection } from '@themisdb/planner';
+import { isInput, isOutput } from '@themisdb/planner';
 import { qualifiedName, quoteIdentifier, quoteLiteral, sqlError } from '@themisdb/sql';
 import { aclOf, ownerOidOf } from './tables/access-rows.ts';
 import { BoundText } from './names/bound-text.ts';

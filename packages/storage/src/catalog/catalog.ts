@@ -1,12 +1,15 @@
 import { defaultNamespace } from '@themisdb/protocol';
-import type {
-  AnalyzerInfo,
-  Catalog,
-  CollectionInfo,
-  GraphInfo,
-  IndexInfo,
-  RowLayout,
-  SqlDefinition,
+import {
+  type AnalyzerInfo,
+  type Catalog,
+  type CollectionInfo,
+  type GraphInfo,
+  type IndexInfo,
+  type RowLayout,
+  type SqlDefinition,
+  CatalogIndex,
+  type CatalogKey,
+  type CatalogChange,
 } from '@themisdb/catalog';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -52,14 +55,19 @@ export interface NamedEntries {
 
 const nothingNamed: NamedEntries = { graphs: [], analyzers: [], colocated: new Set() };
 
+const byNamespace = new CatalogIndex(({ namespace }) => [namespace]);
+const byIndexId = new CatalogIndex(({ indexes }) => indexes.map(({ id }) => id));
+const inMigration = CatalogIndex.where(({ state }) => state !== undefined);
+const declaringGraphs = CatalogIndex.where(({ sql }) => sql?.graphs !== undefined);
+
 /** An immutable set of collections and named graphs with look-ups by name and id. */
 export class CatalogView implements Catalog {
   readonly version: number;
   readonly #entries: EntrySet<CatalogEntry>;
   readonly #named: NamedEntries;
-  #migrating: readonly CollectionInfo[] | undefined;
+
   #graphs: readonly GraphInfo[] | undefined;
-  #indexes: ReadonlyMap<number, IndexInfo> | undefined;
+
   /**
    * The ranges of the hash ring that this shard owns. This is the only part of the catalog that differs
    * between shards.
@@ -81,14 +89,19 @@ export class CatalogView implements Catalog {
 
   /** The collections that are locked or hidden. */
   get migrating(): readonly CollectionInfo[] {
-    return (this.#migrating ??= this.all().filter(({ state }) => state !== undefined));
+    return this.lookupStored(inMigration);
   }
 
   namespaces(): readonly string[] {
     const { graphs, analyzers, colocated } = this.#named;
     const names = [...graphs, ...analyzers].map(({ namespace }) => namespace);
     return [
-      ...new Set([...this.#entries.listings.keys(), ...names, ...colocated, defaultNamespace]),
+      ...new Set([
+        ...(this.#entries.stored.groups(byNamespace).keys() as string[]),
+        ...names,
+        ...colocated,
+        defaultNamespace,
+      ]),
     ].sort();
   }
 
@@ -97,7 +110,43 @@ export class CatalogView implements Catalog {
   }
 
   collections(namespace: string): readonly CollectionInfo[] {
-    return this.#entries.listings.get(namespace)?.visible ?? [];
+    return this.#entries.listings.get(namespace)?.all ?? [];
+  }
+
+  lookup(
+    namespace: string,
+    index: CatalogIndex,
+    key: CatalogKey = true,
+  ): readonly CollectionInfo[] {
+    return this.#entries.listings.get(namespace)?.lookup(index, key) ?? [];
+  }
+
+  lookupEverywhere(index: CatalogIndex, key?: CatalogKey): readonly CollectionInfo[] {
+    return this.lookupStored(index, key).filter(({ state }) => state !== 'hidden');
+  }
+
+  /** Like `lookupEverywhere`, but includes hidden collections. */
+  lookupStored(index: CatalogIndex, key: CatalogKey = true): readonly CollectionInfo[] {
+    return this.#entries.stored.lookup(index, key);
+  }
+
+  has(
+    namespace: string,
+    index: CatalogIndex,
+    key: CatalogKey = true,
+    test?: (entry: CollectionInfo) => boolean,
+  ): boolean {
+    const group = this.#entries.listings.get(namespace)?.groups(index).get(key);
+    return group !== undefined && (test === undefined || group.some(test));
+  }
+
+  keys(namespace: string, index: CatalogIndex): readonly CatalogKey[] {
+    return this.#entries.listings.get(namespace)?.groups(index).keys() ?? [];
+  }
+
+  changesSince(earlier: Catalog): readonly CatalogChange[] {
+    const other = (earlier.reader?.whole ?? earlier) as CatalogView;
+    return this.#entries.stored.collections.changesSince(other.#entries.stored.collections);
   }
 
   find(namespace: string, name: string): CollectionInfo | undefined {
@@ -110,7 +159,7 @@ export class CatalogView implements Catalog {
   }
 
   graphs(namespace: string): readonly GraphInfo[] {
-    this.#graphs ??= withDeclaredGraphs(this.#named.graphs, this.#entries.sorted);
+    this.#graphs ??= withDeclaredGraphs(this.#named.graphs, this.lookupStored(declaringGraphs));
     return this.#graphs.filter((graph) => graph.namespace === namespace);
   }
 
@@ -132,10 +181,7 @@ export class CatalogView implements Catalog {
   }
 
   indexById(id: number): IndexInfo | undefined {
-    this.#indexes ??= new Map(
-      this.#entries.sorted.flatMap(({ indexes }) => indexes.map((index) => [index.id, index])),
-    );
-    return this.#indexes.get(id);
+    return this.lookupStored(byIndexId, id)[0]?.indexes.find((index) => index.id === id);
   }
 
   /** Like `byId`, but includes dropped collections. */
@@ -149,7 +195,7 @@ export class CatalogView implements Catalog {
   }
 
   all(): readonly CollectionInfo[] {
-    return this.#entries.sorted;
+    return this.#entries.stored.all;
   }
 
   /** Returns a copy with another version number. */

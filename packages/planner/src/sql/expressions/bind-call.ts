@@ -9,6 +9,7 @@ import {
   type pg,
   type ResolvedRoutine,
 } from '@themisdb/sql';
+import { oidOfCollection, oidBlocks } from '@themisdb/catalog';
 import {
   bindRoutineArguments,
   bindUserAggregate,
@@ -29,7 +30,7 @@ import { namesOf, nodeAs, walk } from '../tree.ts';
 import { arrayOf, constant, form, heldBy, literal, typed, variable, type Typed } from './typed.ts';
 import { attributeAs, overloadFor } from './attributes.ts';
 import { bindSpatialCall } from './spatial.ts';
-import { oidBlocks, oidOfCollection, typeEntryNamed } from '../user-types.ts';
+import { typeEntryNamed } from '../user-types.ts';
 
 export const windowFunctionNames: readonly string[] =
   'row_number rank dense_rank percent_rank cume_dist ntile lag lead first_value last_value nth_value'.split(

@@ -1,7 +1,7 @@
 // CREATE, ALTER and DROP SUBSCRIPTION. The job in subscriber/ follows the definitions in the catalog.
-import { databaseEntryName, type SqlSubscription } from '@themisdb/catalog';
+import { databaseEntryName, type SqlSubscription, oidOfCollection } from '@themisdb/catalog';
 import { formatLsn, parseLsn } from '@themisdb/pgwire';
-import { sqlTree, oidOfCollection } from '@themisdb/planner';
+import { sqlTree } from '@themisdb/planner';
 import {
   type pg,
   quoteLiteral,

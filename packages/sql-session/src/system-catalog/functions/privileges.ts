@@ -1,7 +1,7 @@
 import { everyRole, schemaEntryOf, type Principal, type Securable } from '@themisdb/database';
-import { findRelation, oidOfCollection } from '@themisdb/planner';
+import { findRelation } from '@themisdb/planner';
 import { parseQualifiedName, quoteIdentifier, sqlError } from '@themisdb/sql';
-import { namespaceOfDatabase, type CollectionInfo } from '@themisdb/catalog';
+import { namespaceOfDatabase, type CollectionInfo, oidOfCollection } from '@themisdb/catalog';
 import type { Value } from '@themisdb/base';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { databaseOid, oidOfSchema } from '../names/oids.ts';

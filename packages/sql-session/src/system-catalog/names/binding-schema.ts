@@ -1,6 +1,6 @@
-import { type SqlSchema, oidOfCollection } from '@themisdb/planner';
+import { type SqlSchema } from '@themisdb/planner';
 import type { SqlContext } from '@themisdb/sql';
-import type { Catalog } from '@themisdb/catalog';
+import { type Catalog, oidOfCollection } from '@themisdb/catalog';
 import { sessionFunctions } from '../functions/functions.ts';
 import { SessionCatalog, type RunningStatement } from '../session-catalog.ts';
 import { resolvedInPublic } from './stored-text.ts';

@@ -1,7 +1,6 @@
 import { crc32c, utf8Encode } from '@themisdb/base';
-import { oidBlocks } from '@themisdb/planner';
 import { collationNames } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { type CollectionInfo, oidBlocks } from '@themisdb/catalog';
 
 export const ownerOid = 10;
 

@@ -13,6 +13,7 @@ import {
   type ForeignKeySpec,
   type IndexInfo,
   type SqlIndex,
+  oidOfCollection,
 } from '@themisdb/catalog';
 import {
   ginKeysOfField,
@@ -22,7 +23,6 @@ import {
   textSearchConfigOf,
   typeDefinedBy,
   type TableColumn,
-  oidOfCollection,
 } from '@themisdb/planner';
 import { enumType, quoteIdentifier, quoteLiteral, type SqlType } from '@themisdb/sql';
 import { columnIndexes, columnPairsOf, hasDistinctNulls, isPersistent } from '@themisdb/storage';

@@ -1,7 +1,6 @@
 // The comments on objects.
 
-import { sqlSchemaOf } from '@themisdb/catalog';
-import { oidOfCollection } from '@themisdb/planner';
+import { sqlSchemaOf, oidOfCollection } from '@themisdb/catalog';
 import { oidOfPolicy, oidOfSchema, rowTypeAt, triggersAt } from '../names/oids.ts';
 import { columnNumber, type Relations } from '../names/relations.ts';
 import { extensionOid, installedExtensions } from '../extensions.ts';

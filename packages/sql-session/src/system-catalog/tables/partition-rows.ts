@@ -6,9 +6,9 @@ import {
   partitionsOf,
   type CollectionInfo,
   type SqlIndex,
+  oidOfCollection,
 } from '@themisdb/catalog';
 import { quoteLiteral } from '@themisdb/sql';
-import { oidOfCollection } from '@themisdb/planner';
 import { define } from '../functions/define-function.ts';
 import { expressionDefinition } from '../functions/definitions.ts';
 import { columnNumber, type Constraint, type Index, type Relation } from '../names/relations.ts';

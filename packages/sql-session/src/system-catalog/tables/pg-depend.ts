@@ -1,9 +1,8 @@
 import { sequenceNamesOf } from '@themisdb/database';
 import { domainOf } from '@themisdb/models';
-import { sqlSchemaOf } from '@themisdb/catalog';
+import { sqlSchemaOf, oidOfCollection } from '@themisdb/catalog';
 import { enumOf, userTypeOf } from '@themisdb/sql';
 import type { Value } from '@themisdb/base';
-import { oidOfCollection } from '@themisdb/planner';
 import { namesUsedBy, takes, type NameUse } from '../names/name-uses.ts';
 import { columnNumber, groupedBy, type Relation } from '../names/relations.ts';
 import { triggersOf } from '../stored-code.ts';

@@ -1,6 +1,6 @@
 import type { Session } from '@themisdb/database';
 import type { LockMode, Transaction } from '@themisdb/storage';
-import { oidOfCollection } from '@themisdb/planner';
+import { oidOfCollection } from '@themisdb/catalog';
 import type { SessionAdvisoryLocks } from '../functions/advisory-locks.ts';
 import { databaseOid } from '../names/oids.ts';
 import type { SystemRow } from './system-row.ts';

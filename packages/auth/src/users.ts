@@ -11,6 +11,7 @@ import {
   type RoleEdit,
   type SqlRole,
   systemNamespace,
+  nextRoleOid,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { Authenticator } from './authenticator.ts';
@@ -116,7 +117,7 @@ export class Users {
     if (chosen !== undefined) await mustBeUncommon(chosen, name);
     const password = chosen ?? makePassword();
     const lifeMs = oidc || chosen !== undefined ? 0 : this.#options.firstPasswordMs;
-    const user: UserRecord = {
+    const account: Omit<UserRecord, 'oid'> = {
       type: 'user',
       name,
       ...(oidc ? {} : await this.#storedForms(password)),
@@ -124,12 +125,14 @@ export class Users {
       grants,
       createdMs: this.#clock.nowMs(),
     };
-    await this.#changeFor(caller, async (change) => {
+    const user = await this.#changeFor(caller, async (change) => {
       if (change.user(name) !== undefined) {
         throw themisError('USER_EXISTS', { message: `there is a user ${name}` });
       }
       mustKnowRoles(change, grants);
-      await change.put(user);
+      const record = { ...account, oid: nextRoleOid(change.users()) };
+      await change.put(record);
+      return record;
     });
     return { user, password };
   }
@@ -214,13 +217,14 @@ export class Users {
   }
 
   async #recordOf(
-    { name, isSuperuser, password, passwordEndsMs, ...sql }: SqlRole,
+    { name, oid, isSuperuser, password, passwordEndsMs, ...sql }: SqlRole,
     old: UserRecord | undefined,
     leavesOpen: boolean,
   ): Promise<UserRecord> {
     const record = old ?? {
       type: 'user',
       name,
+      oid,
       grants: [],
       leavesOpen,
       createdMs: this.#clock.nowMs(),

@@ -36,6 +36,10 @@ export interface CollectionSpec {
   /** Set if the collection is a table, view or sequence that SQL has defined or altered. */
   readonly sql?: SqlDefinition | undefined;
   readonly access?: ObjectAccess | undefined;
+  /** Default: a new one. See `oidRanges`. */
+  readonly oid?: number | undefined;
+  /** The oids of indexes, constraints and the like; see `partsOf`. A part that is not listed gets a new one. */
+  readonly partOids?: Readonly<Record<string, number>> | undefined;
 }
 
 export interface EncryptionSpec extends EncryptionBody {
@@ -63,7 +67,7 @@ export interface Keyring {
 /** The properties of a collection that can be altered. */
 export type AlterableSpec = Pick<
   CollectionSpec,
-  'schema' | 'columns' | 'foreignKeys' | 'retention' | 'encryption' | 'sql' | 'access'
+  'schema' | 'columns' | 'foreignKeys' | 'retention' | 'encryption' | 'sql' | 'access' | 'partOids'
 >;
 
 /** A change of a collection's definition that may depend on its rows. See `Migrations`. */
@@ -171,6 +175,9 @@ export interface CollectionInfo {
   readonly id: number;
   /** A truncation or a rewrite replaces a collection by one with a new id. This is the id of the first. */
   readonly originId?: number | undefined;
+  /** The identity of the object in SQL. Unlike the ids, it is the same in a copy of the namespace. */
+  readonly oid: number;
+  readonly partOids?: CollectionSpec['partOids'];
   readonly namespace: string;
   readonly name: string;
   readonly model: Model;

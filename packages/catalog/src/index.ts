@@ -103,5 +103,26 @@ export {
 export { hasFullIdentity, isPublishable, publicationsOf } from './publications.ts';
 
 export { CatalogIndex, type CatalogChange, type CatalogKey } from './catalog.ts';
-export { byOid, bySchema, referrersOf } from './indexes.ts';
-export { oidBlocks, oidOfCollection } from './oids.ts';
+export {
+  byOid,
+  byOwnedOid,
+  ownersOfSequence,
+  sequenceNamesOf,
+  withServerKeys,
+  withUnfinishedIndexes,
+  temporaryObjects,
+  bySchema,
+  referrersOf,
+} from './indexes.ts';
+export {
+  catalogSchemaOid,
+  defaultPart,
+  foreignKeyPart,
+  oidOffsets,
+  oidOfPart,
+  oidRanges,
+  oidsOf,
+  partsOf,
+  type PartKind,
+  oidOfCollection,
+} from './oids.ts';

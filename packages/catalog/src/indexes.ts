@@ -1,10 +1,22 @@
 // The indexes of the catalog that several packages use.
 
 import { CatalogIndex, type Catalog, type CollectionInfo } from './catalog.ts';
-import { oidOfCollection } from './oids.ts';
-import { sqlSchemaOf } from './sql-names.ts';
+import { oidOfCollection, oidsOf } from './oids.ts';
+import { sqlSchemaOf, isTemporary, collectionNameOf } from './sql-names.ts';
+import { hasServerKeys } from './encryption.ts';
 
 export const byOid: CatalogIndex = new CatalogIndex((entry) => [oidOfCollection(entry)]);
+
+/** Also by the oids of the entry's types and parts. */
+export const byOwnedOid: CatalogIndex = new CatalogIndex(oidsOf);
+
+export const withServerKeys: CatalogIndex = CatalogIndex.where(hasServerKeys);
+
+export const withUnfinishedIndexes: CatalogIndex = CatalogIndex.where(({ indexes }) =>
+  indexes.some(({ state }) => state === 'building'),
+);
+
+export const temporaryObjects: CatalogIndex = CatalogIndex.where(({ name }) => isTemporary(name));
 
 export const bySchema: CatalogIndex = new CatalogIndex((entry) => [sqlSchemaOf(entry)]);
 
@@ -18,4 +30,24 @@ export function referrersOf(
   { namespace, name }: Pick<CollectionInfo, 'namespace' | 'name'>,
 ): readonly CollectionInfo[] {
   return catalog.lookup(namespace, byForeignKeyTarget, name);
+}
+
+/** Returns the names of the collections that hold the sequences of a table's columns. */
+export function sequenceNamesOf({
+  columns = [],
+  sql: table,
+}: Pick<CollectionInfo, 'columns' | 'sql'>): string[] {
+  return columns.flatMap(({ sql }) =>
+    sql?.sequence === undefined ? [] : collectionNameOf(sql.sequence, table?.schema),
+  );
+}
+
+const bySequence = new CatalogIndex(sequenceNamesOf);
+
+/** The tables with a column to which a sequence belongs. */
+export function ownersOfSequence(
+  catalog: Catalog,
+  { namespace, name }: Pick<CollectionInfo, 'namespace' | 'name'>,
+): readonly CollectionInfo[] {
+  return catalog.lookup(namespace, bySequence, name);
 }

@@ -141,6 +141,8 @@ export interface SqlEnum {
   readonly schema: string;
   readonly name: string;
   readonly labels: readonly string[];
+  /** In the order of `labels`. The copies in columns may lack them. */
+  readonly labelOids?: readonly number[] | undefined;
 }
 
 export interface SqlColumn {

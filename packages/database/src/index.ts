@@ -102,7 +102,6 @@ export { idempotencyRecordKey, redactResponse } from './idempotency/idempotency.
 
 export { verifyConstraints } from './collections/verify-constraints.ts';
 export { withoutAuthorization } from './access/authorized-transaction.ts';
-export { sequenceNamesOf } from './collections/dependents.ts';
 export { mustNotBeAheadOfLog } from './changes/changes.ts';
 export { indexSpecOf, specOf } from './collections/declarations.ts';
 export { inSmallBatches } from './lookup/small-batches.ts';
@@ -130,6 +129,7 @@ export {
 } from './access/privileges.ts';
 export {
   membershipsOf,
+  nextRoleOid,
   type RoleDirectory,
   type RoleEdit,
   type SqlRole,

@@ -73,7 +73,7 @@ export class Model {
         (info) =>
           /table|view/.test(sqlKindOf(info)) && info.sql?.schema?.startsWith('pg_') !== true,
       )
-      .sort((a, b) => (a.originId ?? a.id) - (b.originId ?? b.id));
+      .sort((a, b) => a.oid - b.oid);
     for (const info of validFirst(infos, nameOf)) {
       const name = graphqlName(nameOf(info));
       if (reservedTypes.has(name) || this.roots.has(name))

@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache';
 import { equalValues, isArray, thresholds, typeRank, type Clock, type Value } from '@themisdb/base';
 import { parse, type Query } from '@themisdb/aql';
-import { isReadByQuery, type Catalog, type CollectionInfo } from '@themisdb/catalog';
+import { isReadByQuery, type Catalog, type CollectionInfo, CatalogIndex } from '@themisdb/catalog';
 import type { PlannedIndexKind } from '@themisdb/models';
 import { stringifyJson, type QueryAdvice } from '@themisdb/protocol';
 import type { Store } from '@themisdb/storage';
@@ -40,6 +40,10 @@ import { lowerPlan, type Program } from './exec/lower.ts';
 import type { SyntaxTreeCache } from './parsed-query.ts';
 import { catalogKey } from './results/catalog-key.ts';
 import type { QueryLimits, QueryRequest } from './contract/query-engine.ts';
+
+const needingParser = CatalogIndex.where(
+  (each) => isReadByQuery(each) || each.sql?.routine !== undefined,
+);
 
 /** A compiled query together with its parameter values. */
 export interface Prepared {
@@ -155,13 +159,7 @@ export class Planner {
     load: () => Promise<SqlParser>,
   ): Promise<void> | undefined {
     if ((sql ?? this.#sqlParser) !== undefined) return undefined;
-    if (
-      !this.#store
-        .catalog()
-        .collections(namespace)
-        .some((each) => isReadByQuery(each) || each.sql?.routine)
-    )
-      return undefined;
+    if (!this.#store.catalog().has(namespace, needingParser)) return undefined;
     return load().then((parser) => void (this.#sqlParser = parser));
   }
 

@@ -132,3 +132,5 @@ export { syncAtHome } from './transaction/sync-at-home.ts';
 export type { Redaction } from './changes/redact-responses.ts';
 
 export * from './contract/rules.ts';
+
+export type { IdCounter } from './contract/id-source.ts';

@@ -5,6 +5,7 @@ import type { TokenKind } from './token.ts';
 export interface UserRecord {
   readonly type: 'user';
   readonly name: string;
+  readonly oid: number;
   /**
    * The result of `hashPassword`. It is absent for single sign-on users, and only users without a
    * password can log in through OIDC.
@@ -16,7 +17,7 @@ export interface UserRecord {
   readonly passwordEndsMs?: number | undefined;
   readonly grants: readonly Grant[];
   /** The attributes that SQL has set. */
-  readonly sql?: Omit<SqlRole, 'name' | 'isSuperuser' | 'password' | 'passwordEndsMs'>;
+  readonly sql?: Omit<SqlRole, 'name' | 'oid' | 'isSuperuser' | 'password' | 'passwordEndsMs'>;
   /** Whether SQL has created the user on a server without authentication, which that does not turn on. */
   readonly leavesOpen?: boolean;
   readonly createdMs: number;
@@ -83,7 +84,7 @@ export function isFullAdmin({ role, namespaces, collections }: Grant): boolean {
   return role === 'admin' && collections === undefined && namespaces.includes(allNamespaces);
 }
 
-export function sqlRoleOf({ name, grants, passwordEndsMs, sql }: UserRecord): SqlRole {
+export function sqlRoleOf({ name, oid, grants, passwordEndsMs, sql }: UserRecord): SqlRole {
   const plain = {
     canLogIn: true,
     inherits: true,
@@ -92,5 +93,5 @@ export function sqlRoleOf({ name, grants, passwordEndsMs, sql }: UserRecord): Sq
     settings: [],
     isFromSql: false,
   };
-  return { name, isSuperuser: grants.some(isFullAdmin), passwordEndsMs, ...(sql ?? plain) };
+  return { name, oid, isSuperuser: grants.some(isFullAdmin), passwordEndsMs, ...(sql ?? plain) };
 }

@@ -38,6 +38,7 @@ import { mustBeVacant, restoredNamespace, select, type Selected } from './select
 import { CollectionSink, UsersSink } from './sinks.ts';
 import { Timeline } from './timeline.ts';
 import { restoreForeignKey } from './foreign-keys.ts';
+import { withNewOids } from './restored-oids.ts';
 
 export interface RestoreOptions {
   /** The last version to restore. */
@@ -178,9 +179,11 @@ class Restore {
       );
     checkNames();
     return inSchemaTransaction(this.#database, { signal }, async (statement) => {
-      const targets = await statement((schema) =>
-        schema.stageCollections(selected.map((each) => this.#staged(each))),
-      );
+      const targets = await statement(async (schema) => {
+        const staged = selected.map((each) => this.#staged(each));
+        const isWhole = this.#options.request?.collection === undefined;
+        return await schema.stageCollections(isWhole ? staged : await withNewOids(staged, schema));
+      });
       const sinks = selected.map((each, n) => {
         assert(targets[n]!.state === 'hidden', 'R1: a restore fills only hidden collections');
         const sink = new CollectionSink(

@@ -1,13 +1,12 @@
 // The collections that a restore creates, and their new names.
 
-import { sequenceNamesOf } from '@themisdb/database';
 import {
   systemNamespace,
   themisError,
   tryFormatIso,
   type RestoreRequest,
 } from '@themisdb/protocol';
-import type { Catalog } from '@themisdb/catalog';
+import { type Catalog, collectionNameOf, sqlSchemaOf, sequenceNamesOf } from '@themisdb/catalog';
 import type { BackedUpCollection } from '../format/format.ts';
 import { type Neighbour, RestoredNames } from './restored-names.ts';
 import type { CollectionHistory, Timeline } from './timeline.ts';
@@ -81,7 +80,17 @@ export function select(timeline: Timeline, request: RestoreRequest, catalog: Cat
     throw themisError('INVALID_FIELD', {
       message: `clients have encrypted attributes of ${bound.history.last.spec.name} under its present name, so it can be restored only under that name`,
     });
-  return withoutKnownDatabases(selected, catalog);
+  if (collection === undefined) return withoutKnownDatabases(selected, catalog);
+  // A missing schema comes last, so that a resumed restore has the same order.
+  const schemas = new Set(selected.map(({ spec }) => collectionNameOf('', sqlSchemaOf(spec))));
+  const missing = inside.filter(
+    ({ spec }) =>
+      schemas.has(spec.name) &&
+      spec.sql?.schema !== undefined &&
+      spec.name !== collection &&
+      !catalog.find(namespace, spec.name),
+  );
+  return withoutKnownDatabases([...selected, ...missing], catalog);
 }
 
 /** A database that exists keeps its own properties. Their entries come last, so that a resumed restore has the same order. */

@@ -1,5 +1,6 @@
 import { isThemisError } from '@themisdb/base';
 import { shardName } from '@themisdb/sharding';
+import { CatalogIndex } from '@themisdb/catalog';
 import { covers, scatteredIndexOf, whyUnconfined } from '../placement/confinement.ts';
 import type { PlacedNode } from '../placement/next-move.ts';
 import {
@@ -27,6 +28,8 @@ import type { ManagerContext } from './context.ts';
 import { addShard, addShardMsMax } from './growth.ts';
 import type { Jobs } from './jobs.ts';
 import { PeriodicTask } from './periodic-task.ts';
+
+const withScatteredIndex = CatalogIndex.where((each) => scatteredIndexOf(each) !== undefined);
 
 export interface PolicyStatus extends Pick<Policy, 'subject' | 'rule'> {
   /** The shards that own the policy's tokens. */
@@ -152,7 +155,7 @@ export class Policies {
   #feasibilityOn(nodes: readonly PlacedNode[]): (policy: Policy) => string | undefined {
     const { ranges, settings } = this.#context;
     const catalog = ranges.catalog();
-    const scattering = catalog.all().filter((each) => scatteredIndexOf(each) !== undefined);
+    const scattering = catalog.lookupStored(withScatteredIndex);
     const byRule = new Map<string, string | undefined>();
     return (policy) => {
       const { subject, rule } = policy;

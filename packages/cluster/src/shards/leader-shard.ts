@@ -21,6 +21,7 @@ import {
   type SampleRequest,
   type ShardSample,
   type WaitReport,
+  type IdCounter,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import { pinLost } from './remote-state.ts';
@@ -208,7 +209,7 @@ export class LeaderShard implements Shard {
     return this.#participant.reportWait(report);
   }
 
-  takeIds(of: 'collection' | 'index', count: number): Promise<number> {
+  takeIds(of: IdCounter, count: number): Promise<number> {
     return this.#participant.takeIds(of, count);
   }
 

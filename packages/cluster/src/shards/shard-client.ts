@@ -24,6 +24,7 @@ import {
   type ShardWriteSet,
   type Timestamp,
   type WaitReport,
+  type IdCounter,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import { mayHaveTakenEffect, unknownOutcome } from '../requests/outcome.ts';
@@ -243,7 +244,7 @@ export class ShardClient implements Shard {
     return this.#call('reportWait', report, (shard) => shard.reportWait(report), same);
   }
 
-  takeIds(of: 'collection' | 'index', count: number): Promise<number> {
+  takeIds(of: IdCounter, count: number): Promise<number> {
     return this.#call('takeIds', { of, count }, (shard) => shard.takeIds(of, count), same);
   }
 

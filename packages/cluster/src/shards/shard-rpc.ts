@@ -40,6 +40,7 @@ import {
   type WaitReport,
   type WatchRequest,
   type WatchResult,
+  type IdCounter,
 } from '@themisdb/storage';
 import * as c from './codecs.ts';
 import { stagingRequest, type StagingRequest } from './staging-rpc.ts';
@@ -120,7 +121,7 @@ export interface ShardMethods {
   lock: [LockRequest, LockResult];
   unlock: [string, void];
   reportWait: [WaitReport, boolean];
-  takeIds: [{ readonly of: 'collection' | 'index'; readonly count: number }, number];
+  takeIds: [{ readonly of: IdCounter; readonly count: number }, number];
   sample: [SampleRequest, ShardSample];
   watch: [WatchRequest, WatchResult];
 }
@@ -297,7 +298,7 @@ export const methods: {
   ],
   unlock: [c.text, c.nothing],
   reportWait: [c.struct({ session: c.text, rank: c.text, blockers: texts }), c.flag],
-  takeIds: [c.struct({ of: c.text as c.Codec<'collection' | 'index'>, count: c.count }), c.count],
+  takeIds: [c.struct({ of: c.text as c.Codec<IdCounter>, count: c.count }), c.count],
   sample: [
     c.struct({ collection: c.count, rows: c.count, bytesMax: c.count }),
     c.struct({ count: c.count, entries: c.optional(entries) }),

@@ -1,6 +1,6 @@
 import { assert, awaited, merge, perform, type Awaitable, type Task } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { type CollectionInfo, referrersOf } from '@themisdb/catalog';
 import type { KeyLock, LockMode, LockWait, TransactionLocks, WaitPolicy } from '@themisdb/storage';
 import {
   keyBytes,
@@ -293,10 +293,8 @@ export class StatementLocks implements TableLocks {
       const copy = id !== undefined && schema.isPrivate(id) ? catalog.byId(id) : undefined;
       if (copy !== undefined) copies.add(copy);
     }
-    for (const { namespace, name } of copies)
-      for (const other of catalog.collections(namespace))
-        if (other.foreignKeys?.some(({ references }) => references.collection === name) === true)
-          await this.#owner.lockTable(other, 'share');
+    for (const copy of copies)
+      for (const other of referrersOf(catalog, copy)) await this.#owner.lockTable(other, 'share');
   }
 
   /** Returns whether one of the rows has changed since the snapshot. */

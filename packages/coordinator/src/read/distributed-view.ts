@@ -368,7 +368,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     // they were made.
     const isPinned = hasWrites || this.fixed !== undefined || this.#joined.size > 0;
     const ids = isPinned
-      ? this.committedCatalog.all().map(({ id }) => id)
+      ? newest.changesSince(this.committedCatalog).flatMap(({ before }) => before?.id ?? [])
       : [...this.schema.keys()];
     const versionIn = (catalog: CatalogView, id: number): unknown =>
       catalog.entry(id)?.info.schemaVersion;

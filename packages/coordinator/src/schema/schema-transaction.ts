@@ -19,6 +19,7 @@ import type {
   Transaction,
   TransactionSchema,
   WaitPolicy,
+  IdCounter,
 } from '@themisdb/storage';
 import {
   beingChanged,
@@ -220,6 +221,10 @@ export class SchemaTransaction implements TransactionSchema {
     return infos.map(({ id }) => this.#deps.catalog().entry(id)!.info);
   }
 
+  takeOids(...given: Parameters<TransactionSchema['takeOids']>): Promise<number> {
+    return this.#editor.takeOids(...given);
+  }
+
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo> {
     return this.#editor.alterCollection(collection, change);
   }
@@ -372,7 +377,7 @@ export class SchemaTransaction implements TransactionSchema {
     }));
   }
 
-  async #takeIds(of: 'collection' | 'index', count: number): Promise<number> {
+  async #takeIds(of: IdCounter, count: number): Promise<number> {
     await this.#host.lockKey(namedKey('ids'), 'key share');
     return await this.#deps.shards.get(1)!.takeIds(of, count);
   }
@@ -577,10 +582,16 @@ function isAnnotation(before: CollectionInfo, after: CollectionInfo): boolean {
     isDeepEqual(part(before), part(after));
   return (
     !agree(({ access, sql }) => [access, sql?.comment]) &&
-    agree(({ access: _access, schemaVersion: _version, publicVersion: _public, sql, ...rest }) => [
-      rest,
-      { ...sql, comment: undefined },
-    ])
+    agree(
+      ({
+        access: _access,
+        partOids: _oids,
+        schemaVersion: _version,
+        publicVersion: _public,
+        sql,
+        ...rest
+      }) => [rest, { ...sql, comment: undefined }],
+    )
   );
 }
 

@@ -92,7 +92,7 @@ const inner = new Proxy({} as Transaction, {
 
 const authority = (principal: Principal, authorizer: Authorizer): Authority => ({
   caller: { namespace: 'default', principal },
-  privileges: new Privileges(authorizer, noRoles, () => ({ collections: () => [] }) as never),
+  privileges: new Privileges(authorizer, noRoles, () => ({ has: () => false }) as never),
   runPolicy: () => expect.unreachable(),
 });
 

@@ -14,11 +14,13 @@ import {
   parentOf,
   sqlKindOf,
   sqlSchemaOf,
-  temporaryOwnerOf,
   type Catalog,
   type CollectionInfo,
   type ObjectGrant,
   type Policy,
+  CatalogIndex,
+  byOid,
+  temporaryObjects,
 } from '@themisdb/catalog';
 import {
   everyCollection,
@@ -112,43 +114,29 @@ function permissionFor(privilege: string, kind: string): Permission {
   return 'rUc'.includes(privilege) ? 'entity:read' : 'collection:manage';
 }
 
-interface Summary {
-  /** For each role, all privileges that it has on any object. */
-  readonly held: ReadonlyMap<string, string>;
-  readonly protectedTables: readonly CollectionInfo[];
-  readonly restrictsCode: boolean;
-  readonly hasTemporaryTables: boolean;
-  readonly byOrigin: ReadonlyMap<number | undefined, CollectionInfo>;
-}
+/** Under each role that has privileges on an object, and under each pair of a role and a privilege. */
+const byHolder = new CatalogIndex((object) => {
+  const { owner, grants = [] } = object.access ?? {};
+  const owned =
+    owner === undefined
+      ? []
+      : [{ role: owner, privileges: privilegesOfKind[privilegeKindOf(object)]![0] }];
+  return [...owned, ...grants].flatMap(({ role, privileges }) => [
+    role,
+    ...Array.from(privileges, (each) => `${role}\0${each}`),
+  ]);
+});
+const withRowSecurity = CatalogIndex.where(({ access }) => access?.hasRowSecurity === true);
+const restrictedRoutines = CatalogIndex.where(
+  (each) =>
+    each.sql?.routine !== undefined && grantsOf(each).every(({ role }) => role !== everyRole),
+);
 
-function summarize(objects: readonly CollectionInfo[]): Summary {
-  const held = new Map<string, string>();
-  const add = (role: string, privileges: string): unknown =>
-    held.set(role, [...new Set((held.get(role) ?? '') + privileges)].join(''));
-  for (const object of objects) {
-    const { owner, grants = [] } = object.access ?? {};
-    if (owner !== undefined) add(owner, privilegesOfKind[privilegeKindOf(object)]![0]);
-    for (const { role, privileges } of grants) add(role, privileges);
-  }
-  const restrictsCode = objects.some(
-    (each) => each.sql?.routine && grantsOf(each).every(({ role }) => role !== everyRole),
-  );
-  return {
-    held,
-    restrictsCode,
-    hasTemporaryTables: objects.some(({ name }) => temporaryOwnerOf(name) !== undefined),
-    byOrigin: new Map(objects.map((each) => [each.originId, each])),
-    protectedTables: objects.filter(({ access }) => access?.hasRowSecurity),
-  };
-}
-
-const summaries = new WeakMap<Catalog, Map<string, Summary>>();
 const memosMax = 1000;
 const decisiveFields =
   'type name token certificate passwordId via capabilities temporarySchema login definerIn isUnforced'.split(
     ' ',
   );
-const nothingGranted = summarize([]);
 
 const hasAny = (held: string, wanted: string): boolean =>
   Array.from(wanted).some((each) => held.includes(each));
@@ -303,22 +291,18 @@ export class Privileges {
     return this.directory.isWithinLimits(loginOf(principal), request);
   }
 
-  #summaryOf(namespace: string): Summary {
-    const catalog = this.#catalog();
-    let known = summaries.get(catalog);
-    if (known === undefined) summaries.set(catalog, (known = new Map<string, Summary>()));
-    if (!known.has(namespace) && catalog.collections(namespace).length > 0)
-      known.set(namespace, summarize(catalog.collections(namespace)));
-    return known.get(namespace) ?? nothingGranted;
+  /** Whether a principal owns an object of a namespace, or has received a privilege on one. */
+  #holdsAny(principal: Principal, namespace: string): boolean {
+    return this.rolesOf(principal).some((role) => this.#catalog().has(namespace, byHolder, role));
   }
 
   /** The roles under which a principal can hold privileges in a namespace. It includes PUBLIC, or is empty. */
   #granteesOf(principal: Principal, namespace: string): readonly string[] {
     const roles = this.rolesOf(principal);
-    const { held } = this.#summaryOf(namespace);
+
     const isAdmitted =
       'login' in principal ||
-      roles.some((role) => held.has(role)) ||
+      this.#holdsAny(principal, namespace) ||
       this.hasRight(principal, { permission: 'query:run', namespace });
     return isAdmitted ? [...roles, everyRole] : [];
   }
@@ -328,13 +312,12 @@ export class Privileges {
     if (namespace === allNamespaces || !this.isWithinLimits(principal, request)) return false;
     if (!('login' in principal) && !this.mayConnect({ principal, namespace })) return false;
     if (collection === undefined) {
-      const { held } = this.#summaryOf(namespace);
       if (
         permission === 'query:run' ||
         permission === 'transaction:use' ||
         permission === 'collection:read'
       )
-        return 'login' in principal || this.rolesOf(principal).some((role) => held.has(role));
+        return 'login' in principal || this.#holdsAny(principal, namespace);
       return this.holdsAnywhere({ principal, namespace }, privilege?.replace('U', '') ?? '');
     }
     const object = this.#catalog().find(namespace, collection);
@@ -349,9 +332,10 @@ export class Privileges {
 
   /** Whether a principal has received one of some privileges on any object. */
   holdsAnywhere({ principal, namespace }: Owner, privileges: string): boolean {
-    const { held } = this.#summaryOf(namespace);
     return this.#granteesOf(principal, namespace).some((role) =>
-      hasAny(held.get(role) ?? '', privileges),
+      Array.from(privileges).some((each) =>
+        this.#catalog().has(namespace, byHolder, `${role}\0${each}`),
+      ),
     );
   }
 
@@ -413,19 +397,22 @@ export class Privileges {
 
   /** Whether policies or EXECUTE can restrict a principal who may read all collections. */
   restricts({ principal, namespace }: Owner): boolean {
-    const { protectedTables, restrictsCode } = this.#summaryOf(namespace);
-    return (restrictsCode || protectedTables.length > 0) && !this.hasSuperuserRole(principal);
+    const catalog = this.#catalog();
+    return (
+      (catalog.has(namespace, restrictedRoutines) || catalog.has(namespace, withRowSecurity)) &&
+      !this.hasSuperuserRole(principal)
+    );
   }
 
   /** The tables of a namespace that have row-level security. */
   protectedTables(namespace: string): readonly CollectionInfo[] {
-    return this.#summaryOf(namespace).protectedTables;
+    return this.#catalog().lookup(namespace, withRowSecurity);
   }
 
   /** Returns the newest definition of a collection if its policies apply to a principal. */
   filtered(principal: Principal, collection: CollectionInfo): CollectionInfo | undefined {
     const { namespace, name } = collection;
-    if (collection.access === undefined && this.protectedTables(namespace).length === 0)
+    if (collection.access === undefined && !this.#catalog().has(namespace, withRowSecurity))
       return undefined;
     const known = this.#catalog().find(namespace, name) ?? collection;
     const table =
@@ -465,8 +452,13 @@ export class Privileges {
   }
 
   /** The present form of a table that may have been renamed, rewritten or truncated. Undefined if it has been dropped. */
-  successorOf({ id, originId = id, namespace }: CollectionInfo): CollectionInfo | undefined {
-    return this.#catalog().byId(id) ?? this.#summaryOf(namespace).byOrigin.get(originId);
+  successorOf({ id, oid, originId = id, namespace }: CollectionInfo): CollectionInfo | undefined {
+    return (
+      this.#catalog().byId(id) ??
+      this.#catalog()
+        .lookup(namespace, byOid, oid)
+        .find((each) => each.originId === originId)
+    );
   }
 
   get catalog(): Catalog {
@@ -484,7 +476,7 @@ export class Privileges {
   }
 
   hasTemporaryTables(namespace: string): boolean {
-    return this.#summaryOf(namespace).hasTemporaryTables;
+    return this.#catalog().has(namespace, temporaryObjects);
   }
 
   /** The present privileges, unaffected by later changes of objects or memberships. The result is the same until such a change. */

@@ -1,10 +1,12 @@
 import { unsupported } from '@themisdb/sql';
+import { oidRanges } from '@themisdb/catalog';
 import type { Authorizer } from './permission.ts';
 import type { Owner } from './principal.ts';
 
 /** A user as SQL sees it. One that cannot log in only holds privileges for its members. */
 export interface SqlRole {
   readonly name: string;
+  readonly oid: number;
   readonly canLogIn: boolean;
   /** Whether it has the role `admin` in all namespaces. */
   readonly isSuperuser: boolean;
@@ -63,4 +65,10 @@ export function membershipsOf(
       for (const group of role.memberOf) found.add(group);
   }
   return found;
+}
+
+export function nextRoleOid(roles: Iterable<Pick<SqlRole, 'oid'>>): number {
+  let next: number = oidRanges.role.first;
+  for (const { oid } of roles) next = Math.max(next, oid + 1);
+  return next;
 }

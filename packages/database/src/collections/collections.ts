@@ -9,6 +9,7 @@ import {
   type CollectionSpec,
   type IndexInfo,
   type IndexSpec,
+  sequenceNamesOf,
 } from '@themisdb/catalog';
 import { mustNotBeMaterialized } from '@themisdb/models';
 import { collectionUuidNamespace, parseUrn, themisError } from '@themisdb/protocol';
@@ -29,7 +30,7 @@ import { mustIndex } from '../lookup/must-index.ts';
 import { checkKeyOf } from '../lookup/reference.ts';
 import { Alteration } from './alter-collection.ts';
 import type { CollectionChange } from './collection-change.ts';
-import { mustHaveNoDependents, sequenceNamesOf } from './dependents.ts';
+import { mustHaveNoDependents } from './dependents.ts';
 import { impliedCollection } from './implied-collection.ts';
 
 export interface CreateOptions {

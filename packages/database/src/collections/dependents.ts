@@ -1,25 +1,15 @@
 // The dependencies that SQL creates between collections, for the callers that change collections without SQL.
 
 import {
-  collectionNameOf,
   sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
   type Catalog,
   type CollectionInfo,
   type SqlName,
+  sequenceNamesOf,
 } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
-
-/** Returns the names of the collections that hold the sequences of a table's columns. */
-export function sequenceNamesOf({
-  columns = [],
-  sql: table,
-}: Pick<CollectionInfo, 'columns' | 'sql'>): string[] {
-  return columns.flatMap(({ sql }) =>
-    sql?.sequence === undefined ? [] : collectionNameOf(sql.sequence, table?.schema),
-  );
-}
 
 function dependsOn(other: CollectionInfo, { id, name, sql }: CollectionInfo): boolean {
   if (other.id === id) return false;

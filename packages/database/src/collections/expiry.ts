@@ -7,8 +7,17 @@ import {
 } from '@themisdb/base';
 import { ttlIndex, ttlTimeMs } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
-import { clusterRoleOf, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
+import {
+  clusterRoleOf,
+  type CollectionInfo,
+  type IndexInfo,
+  CatalogIndex,
+} from '@themisdb/catalog';
 import { immediateConstraints, lockInTheWay, runTransaction, type Store } from '@themisdb/storage';
+
+const expiring = CatalogIndex.where(({ indexes }) =>
+  indexes.some(({ type }) => type === ttlIndex.type),
+);
 
 export interface ExpiryDeps {
   readonly store: Store;
@@ -68,7 +77,7 @@ export class Expiry {
     const { store, env } = this.#deps;
     const catalog = store.catalog();
     const unfinished = new Map<number, Set<Uuid>>();
-    for (const collection of catalog.namespaces().flatMap((name) => catalog.collections(name))) {
+    for (const collection of catalog.lookupEverywhere(expiring)) {
       for (const index of collection.indexes) {
         if (index.type !== ttlIndex.type || index.state !== 'ready') continue;
         const pass: Pass = {

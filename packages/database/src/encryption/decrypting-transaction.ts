@@ -6,6 +6,7 @@ import {
   type Catalog,
   type CollectionInfo,
   type IndexInfo,
+  withServerKeys,
 } from '@themisdb/catalog';
 import type {
   EncodedRows,
@@ -245,9 +246,7 @@ const encrypting = new WeakMap<Catalog, ReadonlySet<string>>();
 export function encryptedNamespaces(catalog: Catalog): ReadonlySet<string> {
   let known = encrypting.get(catalog);
   if (known === undefined) {
-    known = new Set(
-      catalog.namespaces().filter((name) => catalog.collections(name).some(hasServerKeys)),
-    );
+    known = new Set(catalog.lookupEverywhere(withServerKeys).map(({ namespace }) => namespace));
     encrypting.set(catalog, known);
   }
   return known;

@@ -21,7 +21,7 @@
 
 import { isThemisError } from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
-import { hasServerKeys, type CollectionInfo, type Keyring } from '@themisdb/catalog';
+import { type CollectionInfo, type Keyring, withServerKeys } from '@themisdb/catalog';
 import { keyringOf, tokenKeysOf } from './keyrings.ts';
 import { isUniqueByTokens } from './mixed-tokens.ts';
 import { rewriteStale, type ReencryptionDeps } from './rewrite-stale.ts';
@@ -46,8 +46,10 @@ export class KeyManager implements JobType<Rotation> {
 
   /** Returns the server-side encrypted collections of all namespaces. */
   collections(): readonly CollectionInfo[] {
-    const catalog = this.#database.store.catalog();
-    return catalog.namespaces().flatMap((name) => catalog.collections(name).filter(hasServerKeys));
+    const all = this.#database.store.catalog().lookupEverywhere(withServerKeys);
+    return all.toSorted((a, b) =>
+      a.namespace < b.namespace ? -1 : Number(a.namespace > b.namespace),
+    );
   }
 
   /**

@@ -3,7 +3,12 @@
 
 import type { Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { publicVersionOf, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
+import {
+  publicVersionOf,
+  type CollectionInfo,
+  type IndexInfo,
+  withUnfinishedIndexes,
+} from '@themisdb/catalog';
 import type { Store } from '@themisdb/storage';
 import type { CatalogView } from '@themisdb/storage/internal';
 import type { JobType } from './job-registry.ts';
@@ -20,8 +25,8 @@ interface Subject {
 
 const pollMs = 250;
 
-function collectionsOf(store: Store): readonly CollectionInfo[] {
-  return (store.catalog() as CatalogView).all();
+function migratingIn(store: Store): readonly CollectionInfo[] {
+  return (store.catalog() as CatalogView).migrating;
 }
 
 export function indexBuilds({ env, store }: SchemaJobDeps): JobType<Subject> {
@@ -32,11 +37,14 @@ export function indexBuilds({ env, store }: SchemaJobDeps): JobType<Subject> {
     isConcurrent: true,
     describe: ({ name }) => `build the index ${name}`,
     pending: () =>
-      collectionsOf(store).flatMap(({ namespace, name, state, indexes }) =>
-        indexes
-          .filter((index) => index.state === 'building' && state === undefined)
-          .map((index) => ({ id: index.id, name: `${index.name} of ${namespace}/${name}` })),
-      ),
+      store
+        .catalog()
+        .lookupEverywhere(withUnfinishedIndexes)
+        .flatMap(({ namespace, name, state, indexes }) =>
+          indexes
+            .filter((index) => index.state === 'building' && state === undefined)
+            .map((index) => ({ id: index.id, name: `${index.name} of ${namespace}/${name}` })),
+        ),
     async resume({ job: { request }, signal, report }) {
       for (let index = find(request); index?.state !== 'ready'; index = find(request)) {
         if (index === undefined)
@@ -61,7 +69,7 @@ export function migrations({
 }: SchemaJobDeps): JobType<Subject & { readonly originId: number; readonly version: number }> {
   /** Returns a table and its copies. */
   const familyOf = (originId: number): CollectionInfo[] =>
-    collectionsOf(store).filter((each) => (each.originId ?? each.id) === originId);
+    migratingIn(store).filter((each) => (each.originId ?? each.id) === originId);
   const isRunning = ({ id, version }: Subject & { readonly version: number }): boolean => {
     const table = store.catalog().byId(id);
     return table?.state === 'locked' && publicVersionOf(table) === version;
@@ -71,7 +79,7 @@ export function migrations({
     isConcurrent: true,
     describe: ({ name }) => `validate, index or rewrite ${name}, while its writers wait`,
     pending: () =>
-      collectionsOf(store)
+      migratingIn(store)
         .filter(({ state }) => state === 'locked')
         .map((table) => ({
           id: table.id,

@@ -28,6 +28,7 @@ import {
   type IndexInfo,
   sqlNameOf,
   parentOf,
+  referrersOf,
 } from '@themisdb/catalog';
 import { tryStored } from './column-types.ts';
 import { decimalSortKey } from './decimal.ts';
@@ -59,13 +60,9 @@ interface ForeignKey {
 export function foreignKeyRule(collection: CollectionInfo, catalog: Catalog): Rule | undefined {
   if (collection.sql?.skipsForeignKeys === true) return undefined;
   const outgoing = keysOf(collection, catalog);
-  const incoming = catalog
-    .collections(collection.namespace)
-    .filter(({ foreignKeys }) =>
-      foreignKeys?.some(({ references }) => references.collection === collection.name),
-    )
+  const incoming = referrersOf(catalog, collection)
     // The keys act in the order in which their tables were created.
-    .sort((a, b) => (a.originId ?? a.id) - (b.originId ?? b.id))
+    .toSorted((a, b) => a.oid - b.oid)
     .flatMap((other) => keysOf(other, catalog))
     .filter((key) => key.to.id === collection.id);
   if (outgoing.length === 0 && incoming.length === 0) return undefined;

@@ -9,7 +9,7 @@ import {
   type ColumnSpec,
   type SqlName,
   oidOfCollection,
-  oidBlocks,
+  oidOffsets,
 } from '@themisdb/catalog';
 import { domainOf, sqlColumnType } from '@themisdb/models';
 import {
@@ -53,7 +53,7 @@ export function rowTypeOf(collection: CollectionInfo): SqlType {
   let found = rowTypes.get(collection);
   if (found !== undefined) return found;
   found = compositeType({
-    oid: oidOfCollection(collection) + oidBlocks.rowTypeAt,
+    oid: oidOfCollection(collection) + oidOffsets.type,
     schema: sqlSchemaOf(collection),
     name: sqlNameOf(collection),
     fields: tableColumns(collection)

@@ -13,6 +13,9 @@ import {
   type SqlDefinition,
   type CatalogIndex,
   type CatalogKey,
+  type PartKind,
+  byOid,
+  oidOfPart,
 } from '@themisdb/catalog';
 import {
   findRelation,
@@ -340,7 +343,7 @@ export class Ddl {
 
   /** Makes a name for a part of a table as PostgreSQL does, such as `orders_customer_id_fkey`. */
   freeName(
-    { schema, name: table }: QualifiedName,
+    { schema, name: table, old }: QualifiedName & { readonly old?: CollectionInfo | undefined },
     parts: readonly string[],
     label: string,
     isTaken: (name: string) => boolean = () => false,
@@ -356,8 +359,13 @@ export class Ddl {
         halves.at(halves[0]!.length > halves.at(-1)!.length ? 0 : -1)!.pop();
       const name = joined();
       const isUsual = this.storageNames({ schema, name }).name === collectionNameOf(name, schema);
-      if (isUsual && !isTaken(name) && this.relations.named({ schema, name }) === undefined)
-        return name;
+      const found = this.relations.named({ schema, name });
+      // The statement may have dropped an index of its own table, which `isTaken` knows.
+      const isOwn =
+        label !== 'seq' &&
+        found !== undefined &&
+        old?.sql?.indexes?.some((each) => each.name === name) === true;
+      if (isUsual && !isTaken(name) && (found === undefined || isOwn)) return name;
     }
   }
 
@@ -381,6 +389,33 @@ export class Ddl {
         schema: schema === 'public' ? undefined : schema,
       },
     };
+  }
+
+  takeOids(object: QualifiedName, count: number): Promise<number> {
+    const { namespace, schemaTransaction } = this.session;
+    return schemaTransaction!.schema!.takeOids(
+      { namespace, name: this.storageNames(object).name },
+      count,
+    );
+  }
+
+  /** Gives a part that the statement has renamed the oid that it had in `old`. */
+  async keepOid(
+    old: CollectionInfo,
+    kinds: readonly PartKind[],
+    from: string,
+    to: string,
+  ): Promise<void> {
+    const table = this.lookup(byOid, old.oid)[0]!;
+    const partOids = { ...table.partOids };
+    const renamed = kinds.filter(
+      (kind) =>
+        old.partOids?.[`${kind}:${from}`] &&
+        partOids[`${kind}:${to}`] &&
+        !partOids[`${kind}:${from}`],
+    );
+    for (const kind of renamed) partOids[`${kind}:${to}`] = oidOfPart(old, `${kind}:${from}`);
+    if (renamed.length > 0) await this.session.schema.alterCollection(table, { partOids });
   }
 
   async create(object: QualifiedName, spec: Omit<CollectionSpec, 'name'>): Promise<CollectionInfo> {

@@ -1,12 +1,13 @@
 // Finds the objects that depend on another one, including those that the caller may not see.
 
-import { sequenceNamesOf } from '@themisdb/database';
 import {
   collectionNameOf,
   sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
   type CollectionInfo,
+  sequenceNamesOf,
+  ownersOfSequence,
 } from '@themisdb/catalog';
 import { sqlError } from '@themisdb/sql';
 import { namesUsedBy, takes, withNames, type NameUse } from '../system-catalog/names/name-uses.ts';
@@ -25,14 +26,14 @@ export function viewsOn({ name }: CollectionInfo, ddl: Ddl): CollectionInfo[] {
 }
 
 export function ownedSequences(table: Definition, ddl: Ddl): CollectionInfo[] {
-  const names = sequenceNamesOf(table);
-  return ddl.everyCollection.filter(
-    ({ name, sql }) => names.includes(name) && sql?.sequence !== undefined,
-  );
+  const { schema, namespace } = ddl.session;
+  return [...new Set(sequenceNamesOf(table))]
+    .flatMap((name) => schema.catalog().find(namespace, name) ?? [])
+    .filter(({ sql }) => sql?.sequence !== undefined);
 }
 
-export function ownersOf(sequence: CollectionInfo, ddl: Ddl): CollectionInfo[] {
-  return ddl.everyCollection.filter((table) => sequenceNamesOf(table).includes(sequence.name));
+export function ownersOf(sequence: CollectionInfo, ddl: Ddl): readonly CollectionInfo[] {
+  return ownersOfSequence(ddl.session.schema.catalog(), sequence);
 }
 
 /** Changes the sequence that a column of a table owns. Without a new name, the column no longer owns one. */

@@ -1,6 +1,6 @@
 // DROP of tables, views, sequences, types, functions and schemas.
 
-import { sqlKindOf, sqlNameOf, type CollectionInfo } from '@themisdb/catalog';
+import { sqlKindOf, sqlNameOf, type CollectionInfo, byOid } from '@themisdb/catalog';
 import { findRelation } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
 import { columnOfAttribute } from '@themisdb/protocol';
@@ -36,8 +36,7 @@ export async function dropObjects(
   const ofKind = (...kinds: readonly string[]): CollectionInfo[] =>
     given.filter((each) => kinds.includes(sqlKindOf(each)));
   const remains = (other: CollectionInfo): boolean => given.every(({ id }) => id !== other.id);
-  const current = ({ name }: CollectionInfo): CollectionInfo[] =>
-    ddl.everyCollection.filter((each) => each.name === name);
+  const current = ({ oid }: CollectionInfo): readonly CollectionInfo[] => ddl.lookup(byOid, oid);
   const relations = ofKind('table', 'view', 'materialized view');
   const releases: (readonly [table: CollectionInfo, used: CollectionInfo])[] = [];
   const owned = relations

@@ -4,6 +4,7 @@ import {
   sqlNameOf,
   type CollectionInfo,
   type ForeignKeySpec,
+  referrersOf,
 } from '@themisdb/catalog';
 import { sqlTree } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
@@ -34,6 +35,10 @@ export async function dropOrphans(sequences: readonly CollectionInfo[], ddl: Ddl
     if (ownersOf(sequence, ddl).length === 0) await ddl.session.schema.dropCollection(sequence);
 }
 
+function otherReferrers(table: CollectionInfo, ddl: Ddl): CollectionInfo[] {
+  return referrersOf(ddl.session.schema.catalog(), table).filter(({ name }) => name !== table.name);
+}
+
 export function withPartitions(tables: readonly CollectionInfo[], ddl: Ddl): CollectionInfo[] {
   return tables.flatMap((each) => partitionTree(each, ddl.session.schema.catalog()));
 }
@@ -47,17 +52,12 @@ export async function dropAll(
   const given = withPartitions(named, ddl);
   const order: CollectionInfo[] = [];
   const seen = new Set<string>();
-  const refersTo = (table: CollectionInfo, { name }: CollectionInfo): boolean =>
-    table.name !== name &&
-    table.foreignKeys?.some(({ references }) => references.collection === name) === true;
+
   const visit = (collection: CollectionInfo): void => {
     if (seen.has(collection.name)) return;
     seen.add(collection.name);
     const what = `${sqlKindOf(collection)} ${sqlNameOf(collection)}`;
-    for (const other of [
-      ...viewsOn(collection, ddl),
-      ...ddl.everyCollection.filter((table) => refersTo(table, collection)),
-    ]) {
+    for (const other of [...viewsOn(collection, ddl), ...otherReferrers(collection, ddl)]) {
       const isGiven = given.some(({ id }) => id === other.id);
       if (!isGiven && !cascades) throw dependedOn(what, other, ddl);
       ddl.mustManage(other.name);
@@ -67,7 +67,7 @@ export async function dropAll(
   };
   given.forEach(visit);
   for (const collection of order) {
-    for (const table of ddl.everyCollection.filter((each) => refersTo(each, collection)))
+    for (const table of otherReferrers(collection, ddl))
       await dropForeignKeys(
         table,
         ({ references }) => references.collection === collection.name,
@@ -92,17 +92,12 @@ export async function truncate(
   )
     throw sqlError('42809', 'cannot truncate only a partitioned table');
   const tables = withPartitions(named, ddl);
-  const referring = ({ name }: CollectionInfo): CollectionInfo[] =>
-    ddl.everyCollection.filter(
-      (other) =>
-        other.name !== name &&
-        other.foreignKeys?.some(({ references }) => references.collection === name),
-    );
+
   const order: CollectionInfo[] = [];
   const seen = new Set<number>();
   const visit = (table: CollectionInfo): void => {
     if (seen.size === seen.add(table.id).size) return;
-    for (const other of referring(table)) {
+    for (const other of otherReferrers(table, ddl)) {
       if (behavior !== 'DROP_CASCADE' && !tables.some(({ id }) => id === other.id))
         throw sqlError('0A000', 'cannot truncate a table referenced in a foreign key constraint', {
           detail: `${ddl.shown(other)} references "${sqlNameOf(table)}".`,

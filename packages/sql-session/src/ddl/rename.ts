@@ -177,6 +177,7 @@ function renameConstraint(
     throw sqlError('42710', `constraint "${to}" for relation "${draft.name}" already exists`);
   const renamed = <Item extends { readonly name?: string | undefined }>(item: Item): Item =>
     item.name === from ? { ...item, name: to } : item;
+  draft.renamedParts.set(from, to);
   draft.checks = draft.checks.map(renamed);
   draft.indexes = draft.indexes.map(renamed);
   draft.foreignKeys = draft.foreignKeys.map(renamed);

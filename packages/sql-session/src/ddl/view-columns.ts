@@ -24,6 +24,7 @@ function schemaWith(table: CollectionInfo, ddl: Ddl): SqlSchema {
   const catalog = {
     find: (_, name) => all.find((each) => each.name === name),
     collections: (_) => all,
+    lookup: (_, index, key) => ddl.lookup(index, key),
   } satisfies Partial<Catalog> as unknown as Catalog;
   return { ...ddl.schema, catalog };
 }

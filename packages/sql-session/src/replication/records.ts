@@ -34,8 +34,8 @@ export interface SubscribedTable {
 
 export interface SubscriptionSource {
   readonly connection: string;
-  /** The oid of the database's own entry. That of a restored or cloned database differs. */
-  readonly databaseOid: number;
+  /** The id of the database's own entry. That of a restored or cloned database differs. */
+  readonly entryId: number;
   readonly tables: readonly SubscribedTable[];
 }
 

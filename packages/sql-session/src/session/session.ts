@@ -19,7 +19,7 @@ import {
   type TimerHandle,
 } from '@themisdb/base';
 import { holderOf, Session, tryConsistencyLevel } from '@themisdb/database';
-import { databaseNameOf, temporarySchemaName, hasServerKeys } from '@themisdb/catalog';
+import { databaseNameOf, temporarySchemaName, withServerKeys } from '@themisdb/catalog';
 import { tryFormatIso, type SessionBody, type SqlResponse } from '@themisdb/protocol';
 import {
   normalizeSql,
@@ -267,7 +267,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     // A literal could be a password, or the plaintext of an encrypted column.
     const isSecret =
       /\b(SUBSCRIPTION|PASSWORD)\b/i.test(activity.query) ||
-      engine.database.store.catalog().collections(namespace).some(hasServerKeys);
+      engine.database.store.catalog().has(namespace, withServerKeys);
     return {
       pid: this.backendPid,
       node: engine.host.node ?? 1,

@@ -4,7 +4,7 @@
  * after a crash, the server finds the schema with `temporarySchemasOf` and drops it.
  */
 import type { OpenDatabase } from '@themisdb/database';
-import { sqlNameOf, temporaryOwnerOf } from '@themisdb/catalog';
+import { sqlNameOf, temporaryOwnerOf, bySchema, temporaryObjects } from '@themisdb/catalog';
 import { qualifiedName } from '@themisdb/sql';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 
@@ -13,9 +13,7 @@ export const discardTemporary = 'DROP SCHEMA IF EXISTS pg_temp CASCADE';
 /** Returns the statements that carry out the ON COMMIT clauses of a session's temporary tables. */
 export function commitActions({ whole, session, usedTemporarySchema }: SessionCatalog): string[] {
   if (usedTemporarySchema === undefined) return [];
-  const own = whole
-    .collections(session.namespace)
-    .filter(({ sql }) => sql?.schema === usedTemporarySchema);
+  const own = whole.lookup(session.namespace, bySchema, usedTemporarySchema);
   const namesWith = (action: string): string[] =>
     own
       .filter(({ sql }) => sql!.onCommit === action)
@@ -39,10 +37,9 @@ export interface TemporarySchema {
 export function temporarySchemasOf({ store }: OpenDatabase): TemporarySchema[] {
   const catalog = store.catalog();
   const found = new Map<string, TemporarySchema>();
-  for (const namespace of catalog.namespaces())
-    for (const { name } of catalog.collections(namespace)) {
-      const owner = temporaryOwnerOf(name);
-      if (owner !== undefined) found.set(`${namespace} ${owner.schema}`, { namespace, ...owner });
-    }
+  for (const { namespace, name } of catalog.lookupEverywhere(temporaryObjects)) {
+    const owner = temporaryOwnerOf(name);
+    if (owner !== undefined) found.set(`${namespace} ${owner.schema}`, { namespace, ...owner });
+  }
   return [...found.values()];
 }

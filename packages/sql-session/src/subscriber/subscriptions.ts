@@ -177,11 +177,7 @@ class Subscriber {
     const { id, name, namespace, slot, publications } = this.#subscription;
     const source = (await readRecords(database, 'source')).get(String(id));
     const entry = database.store.catalog().find(namespace, databaseEntryName);
-    if (
-      source === undefined ||
-      entry === undefined ||
-      source.databaseOid !== oidOfCollection(entry)
-    )
+    if (source === undefined || entry === undefined || source.entryId !== entry.id)
       throw detachedSubscription(name);
     this.#source = source;
     await this.#copyTables();

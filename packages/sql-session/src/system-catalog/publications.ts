@@ -10,6 +10,8 @@ import {
   type SqlSubscription,
   isPublishable,
   publicationsOf,
+  oidOfPart,
+  databaseEntryName,
 } from '@themisdb/catalog';
 import { formatLsn, parseLsn } from '@themisdb/pgwire';
 import { tryFormatIso } from '@themisdb/protocol';
@@ -27,7 +29,7 @@ import {
 } from '../replication/slots.ts';
 import { databaseOf } from './databases.ts';
 import { define, defineAwaited, scopeOf } from './functions/define-function.ts';
-import { databaseOid, oidOfName, oidOfSchema } from './names/oids.ts';
+import { databaseOid } from './names/oids.ts';
 import type { Relation } from './names/relations.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import type { RowSource, SystemRow } from './tables/system-row.ts';
@@ -75,6 +77,10 @@ function tablesOf(publication: SqlPublication, { relations, session }: SessionCa
   return relations.all.filter(({ collection }) =>
     publicationsOf(collection, session.schema.catalog()).some(({ id }) => id === publication.id),
   );
+}
+
+function publicationOid(id: number, { whole, session }: SessionCatalog): number {
+  return oidOfPart(whole.find(session.namespace, databaseEntryName)!, `publication:${id}`);
 }
 
 const superuserOid = 10;
@@ -173,29 +179,29 @@ export const replicationRows: Readonly<Record<string, RowSource>> = {
       ({ statement }) => statement?.figures?.replication?.[name] ?? [],
     ]),
   ),
-  pg_publication: perPublication(({ id, name, hasAllTables, operations }) => ({
-    oid: id,
+  pg_publication: perPublication(({ id, name, hasAllTables, operations }, catalog) => ({
+    oid: publicationOid(id, catalog),
     pubname: name,
     pubowner: superuserOid,
     puballtables: hasAllTables,
     ...Object.fromEntries(operations.map((each) => [`pub${each}`, true])),
   })),
-  pg_publication_rel: perPublication(({ id }, { relations }) =>
-    relations.all
+  pg_publication_rel: perPublication(({ id }, catalog) =>
+    catalog.relations.all
       .filter(({ collection }) => collection.access?.publications?.includes(id))
-      .map(({ oid }) => ({
-        oid: oidOfName(`publication ${id} ${oid}`),
-        prpubid: id,
+      .map(({ oid, collection }) => ({
+        oid: oidOfPart(collection, `membership:${id}`),
+        prpubid: publicationOid(id, catalog),
         prrelid: oid,
       })),
   ),
-  pg_publication_namespace: perPublication(({ id }, { relations }) =>
-    relations.others
+  pg_publication_namespace: perPublication(({ id }, catalog) =>
+    catalog.relations.others
       .filter(({ access }) => access?.publications?.includes(id))
       .map((each) => ({
-        oid: oidOfName(`publication ${id} ${each.name}`),
-        pnpubid: id,
-        pnnspid: oidOfSchema(sqlSchemaOf(each)),
+        oid: oidOfPart(each, `membership:${id}`),
+        pnpubid: publicationOid(id, catalog),
+        pnnspid: catalog.relations.schemaOid(sqlSchemaOf(each)),
       })),
   ),
   pg_publication_tables: perPublication((publication, catalog) =>

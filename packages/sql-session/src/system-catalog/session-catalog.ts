@@ -6,6 +6,7 @@ import {
   type SqlDatabase,
   type SqlTypeName,
   oidOfCollection,
+  CatalogIndex,
 } from '@themisdb/catalog';
 import { isThemisError, type Abortable } from '@themisdb/base';
 import {
@@ -19,7 +20,6 @@ import {
 } from '@themisdb/database';
 import { catalogKey } from '@themisdb/query';
 import {
-  findRelation,
   isInput,
   parseSqlExpression,
   routinesIn,
@@ -49,7 +49,7 @@ import {
 } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import type { Figures } from './monitor.ts';
-import { collationOids, firstOidOfBlock, oidOfSchema, ownerOid } from './names/oids.ts';
+import { collationOids, ownerOid } from './names/oids.ts';
 import { Relations, type Index, type Relation } from './names/relations.ts';
 import type { SqlScope } from './scope.ts';
 import { defaultSearchPath, searchPathOf, type SearchPath } from './names/search-path.ts';
@@ -69,6 +69,10 @@ import { routineByOid, routinesNamed } from './tables/listed-routines.ts';
 /** Callers who see the same collections share an entry. */
 const cached = new WeakMap<Catalog, Map<string, Relations>>();
 const cachedMax = 256;
+const byNamedRole = new CatalogIndex((entry) =>
+  rolesNamedBy(entry).concat(entry.access?.creator ?? []),
+);
+const definedTypes = new WeakMap<CollectionInfo, sqlTree.ModifiedType>();
 
 /** The statement that is running, for the functions that need more than the catalog. */
 export interface RunningStatement {
@@ -138,13 +142,7 @@ export class SessionCatalog implements SqlCatalog {
   /** The names of the roles that the session may know of. The users of other namespaces are not among them. */
   get roleNames(): readonly string[] {
     const { roles, session, whole } = this;
-    const named = this.relations.memo(rolesNamedBy, () => [
-      ...new Set(
-        whole
-          .collections(session.namespace)
-          .flatMap((each) => rolesNamedBy(each).concat(each.access?.creator ?? [])),
-      ),
-    ]);
+    const named = whole.keys(session.namespace, byNamedRole).map(String).sort();
     const listed = [...roles.all.values()]
       .filter(({ isFromSql }) => isFromSql || roles.isSuperuser)
       .map(({ name }) => name);
@@ -196,11 +194,6 @@ export class SessionCatalog implements SqlCatalog {
     return existing.has(temporarySchema ?? '') ? temporarySchema : undefined;
   }
 
-  /** Whether this version of the catalog has been listed. */
-  get hasRelations(): boolean {
-    return cached.has(this.whole);
-  }
-
   get relations(): Relations {
     const { session, whole } = this;
     if (this.#relations?.whole === whole) return this.#relations.value;
@@ -240,8 +233,11 @@ export class SessionCatalog implements SqlCatalog {
         relations.named({ schema: each, name }),
       ];
       if (type !== undefined) return { type, typmod: -1 };
-      if (relation !== undefined && 'kind' in relation && relation.kind !== 'S')
-        return relations.memo(relation.collection, () => typeDefinedBy(relation.collection));
+      if (relation !== undefined && 'kind' in relation && relation.kind !== 'S') {
+        const { collection } = relation;
+        if (!definedTypes.has(collection)) definedTypes.set(collection, typeDefinedBy(collection));
+        return definedTypes.get(collection);
+      }
     }
     const element = name.startsWith('_') ? this.userType(name.slice(1), schema) : undefined;
     return element && sqlTree.arrayOfType(element);
@@ -259,8 +255,7 @@ export class SessionCatalog implements SqlCatalog {
   oidOfType(name: SqlTypeName): number {
     const listed = name.schema === 'pg_catalog' ? builtInTypeNamed(name.name) : undefined;
     if (listed !== undefined) return name.isArray === true ? listed.arrayOid! : listed.oid;
-    const found =
-      this.relations.schemas.includes(name.schema) && this.userType(name.name, name.schema);
+    const found = this.relations.hasSchema(name.schema) && this.userType(name.name, name.schema);
     return found ? this.relations.typeOid(found) + Number(name.isArray === true) : types.record.oid;
   }
 
@@ -270,7 +265,7 @@ export class SessionCatalog implements SqlCatalog {
   }
 
   #mustSchema(schema: string): void {
-    if (schema !== 'pg_temp' && !this.relations.schemas.includes(schema))
+    if (schema !== 'pg_temp' && !this.relations.hasSchema(schema))
       throw sqlError('3F000', `schema "${schema}" does not exist`);
   }
 
@@ -361,27 +356,15 @@ export class SessionCatalog implements SqlCatalog {
     if (/^reg(proc|oper)/.test(kind)) return this.#routineOid(kind, text);
     const [name, schema] = parseQualifiedName(text).map(toName).reverse() as [string, string?];
     if (kind === 'regnamespace')
-      return this.relations.schemas.includes(name) ? oidOfSchema(name) : undefined;
+      return this.relations.hasSchema(name) ? this.relations.schemaOid(name) : undefined;
     if (kind === 'regrole')
       return this.roleNames.includes(name) ? this.roles.oidOf(name) : undefined;
     if (kind !== 'regclass')
       return (schema ?? 'pg_catalog') === 'pg_catalog' ? namedObjects(kind).get(name) : undefined;
     return (
       systemTables().get(`${schema ?? 'pg_catalog'}.${name}`)?.oid ??
-      this.#relationOid({ schema, name })
+      this.findRelation({ schema, name })?.oid
     );
-  }
-
-  /** Avoids listing all relations if it can, because each schema change looks up the sequences of its table. */
-  #relationOid({ schema, name }: WrittenName): number | undefined {
-    const { session, whole, path } = this;
-    const [schemaname] = schemasFor(schema, path);
-    const names = { ...path, namespace: session.namespace, catalog: session.visibleCatalog(whole) };
-    const found =
-      schemaname === undefined || isTemporary(schemaname)
-        ? undefined
-        : findRelation({ schemaname, relname: name }, names);
-    return found === undefined ? this.findRelation({ schema, name })?.oid : oidOfCollection(found);
   }
 
   #typeOid(text: string): number | undefined {
@@ -436,7 +419,7 @@ export class SessionCatalog implements SqlCatalog {
 
   /** Like `shownType`, for any type in `pg_type`. */
   typeName(oid: number, typmod?: number): string | undefined {
-    const type = this.relations.relation(firstOidOfBlock(oid)) ? undefined : this.typeByOid(oid);
+    const type = this.relations.containing(oid) ? undefined : this.typeByOid(oid);
     if (type !== undefined) return this.shownType(type, typmod);
     const listed = listedType(oid, this.relations);
     if (listed?.element !== undefined) return `${this.typeName(listed.element.oid)}[]`;
@@ -451,7 +434,7 @@ export class SessionCatalog implements SqlCatalog {
   nameOf(kind: ObjectKind, oid: number): string | undefined {
     if (kind === 'regtype') return this.typeName(oid);
     if (kind === 'regnamespace') {
-      const schema = this.relations.schemas.find((each) => oidOfSchema(each) === oid);
+      const schema = this.relations.schemaName(oid);
       return schema && quoteIdentifier(schema);
     }
     if (kind === 'regrole') return this.roleName(oid) && quoteIdentifier(this.roleName(oid)!);

@@ -325,7 +325,7 @@ export class SessionRoles implements SettingsGuard {
       ? 0
       : name === databaseOwner
         ? databaseOwnerOid
-        : oidOfName(`role ${name}`);
+        : (this.all.get(name)?.oid ?? oidOfName(`role ${name}`));
   }
 
   catchUp(): Promise<void> {

@@ -10,6 +10,7 @@ import {
   type SqlTypeName,
   type TriggerEvent,
   oidOfCollection,
+  oidOfPart,
 } from '@themisdb/catalog';
 import { isInput, isOutput } from '@themisdb/planner';
 import { qualifiedName, quoteIdentifier, quoteLiteral, sqlError } from '@themisdb/sql';
@@ -19,7 +20,6 @@ import { optionPair } from './databases.ts';
 import { define } from './functions/define-function.ts';
 import { expressionDefinition } from './functions/definitions.ts';
 import { routineByOid, routinesNamed, type ListedRoutine } from './tables/listed-routines.ts';
-import { firstOidOfBlock, oidOfSchema, triggersAt } from './names/oids.ts';
 import { parentRelation } from './tables/partition-rows.ts';
 import { columnNumber, type Relation } from './names/relations.ts';
 import { namesIn } from './names/search-path.ts';
@@ -76,7 +76,7 @@ export const userRoutineRows: RowSource = perRoutine((routine, entry, catalog) =
   return {
     oid: oidOfCollection(entry),
     proname: name,
-    pronamespace: oidOfSchema(sqlSchemaOf(entry)),
+    pronamespace: catalog.relations.schemaOid(sqlSchemaOf(entry)),
     proowner: ownerOidOf(entry, catalog),
     proacl: aclOf(entry, catalog),
     prolang: languageOids[language],
@@ -106,13 +106,10 @@ export const userRoutineRows: RowSource = perRoutine((routine, entry, catalog) =
   };
 });
 
-export function triggersOf({
-  oid,
-  collection,
-}: Relation): (SqlTrigger & { readonly oid: number })[] {
-  return (collection.sql?.triggers ?? []).map((trigger, i) => ({
+export function triggersOf({ collection }: Relation): (SqlTrigger & { readonly oid: number })[] {
+  return (collection.sql?.triggers ?? []).map((trigger) => ({
     ...trigger,
-    oid: oid + triggersAt + i,
+    oid: oidOfPart(collection, `trigger:${trigger.name}`),
   }));
 }
 
@@ -439,7 +436,7 @@ export function defineCodeFunctions(): void {
     'pg_get_triggerdef',
     '(oid, bool?) → text',
     ([oid, isPretty = false], catalog) => {
-      const table = catalog.relations.relation(firstOidOfBlock(oid));
+      const table = catalog.relations.containing(oid);
       const trigger = table && triggersOf(table).find((each) => each.oid === oid);
       return trigger && triggerDefinition(trigger, table, isPretty, catalog);
     },

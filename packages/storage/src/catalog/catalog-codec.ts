@@ -26,6 +26,8 @@ export function encodeEntry({
   const stored: Record<string, Value> = { namespace, name, model, type, schemaVersion };
   stored['historyStart'] = formatTimestamp(historyStart);
   stored['isDropped'] = isDropped;
+  stored['oid'] = info.oid;
+  if (info.partOids) stored['partOids'] = plain(info.partOids);
   if (publishedAt !== undefined) stored['publishedAt'] = formatTimestamp(publishedAt);
   if (alteredAt !== undefined) stored['alteredAt'] = formatTimestamp(alteredAt);
   if (layoutChanges !== undefined) stored['layoutChanges'] = plain(layoutChanges);
@@ -79,6 +81,8 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     schemaVersion: stored['schemaVersion'] as number,
     publicVersion: stored['publicVersion'] as number | undefined,
     state: stored['state'] as CollectionInfo['state'],
+    oid: stored['oid'] as number,
+    partOids: stored['partOids'] as CollectionInfo['partOids'],
     originId: stored['originId'] as number | undefined,
   };
   const historyStart = BigInt(`0x${stored['historyStart'] as string}`);

@@ -19,19 +19,24 @@ import {
   type SqlIndex,
   parseAttributePath,
   publicVersionOf,
+  databaseEntryName,
+  catalogSchemaOid,
+  oidOffsets,
 } from '@themisdb/catalog';
 import type { IdSource } from '../contract/id-source.ts';
 import { indexInfo, type IndexedCollection } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
 import { columnPairsOf, fieldOfColumn } from './keys.ts';
 import { firstLayout } from './row-layout.ts';
+import { type OidSource, takeOids } from './oid-assignment.ts';
 
 /** Validates the declaration of a collection and fills in the defaults. */
 export async function defineCollection(
   { namespace, colocatedIn }: Pick<CollectionInfo, 'namespace' | 'colocatedIn'>,
   spec: CollectionSpec,
-  { ids, kinds }: { readonly ids: IdSource; readonly kinds: IndexKinds },
+  deps: OidSource & { readonly indexKinds: IndexKinds },
 ): Promise<CollectionInfo> {
+  const { ids, indexKinds: kinds } = deps;
   mustName(namespace, 'namespace');
   mustName(spec.name, 'collection');
   const model = spec.model ?? 'document';
@@ -46,8 +51,15 @@ export async function defineCollection(
   const indexes = indexesOfCollection({ ...spec, type });
   const id = await ids.take('collection', 1);
   const firstIndexId = indexes.length === 0 ? 0 : await ids.take('index', indexes.length);
+  // A database that exists keeps its entry in a restore, so that must not have the oid of a restored object.
+  const oid =
+    spec.name === databaseEntryName
+      ? catalogSchemaOid
+      : (spec.oid ?? (await takeOids(deps, { namespace, name: spec.name }, oidOffsets.end)));
   return {
     id,
+    oid,
+    partOids: spec.partOids,
     namespace,
     name: spec.name,
     model,

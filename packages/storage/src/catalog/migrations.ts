@@ -40,6 +40,7 @@ import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { entriesOfStep, type SchemaStep } from './schema-step.ts';
 import { firstLayout, nextLayout } from './row-layout.ts';
 import { builtUnder, indexInfo } from './index-info.ts';
+import { withPartOids } from './oid-assignment.ts';
 
 export interface MigrationsDeps {
   readonly indexKinds: IndexKinds;
@@ -121,9 +122,10 @@ export class Migrations {
     const { spec, rewrites, prepare } = migration;
     const current = this.#deps.catalog().byId(collection.id);
     if (current?.schemaVersion !== collection.schemaVersion) throw beingChanged(collection);
-    const target = rewrites
+    const defined = rewrites
       ? await this.#defineCopy(collection, migration)
       : await this.#defineInPlace(collection, migration);
+    const target = await withPartOids(this.#deps, defined, collection);
     const added = rewrites
       ? []
       : target.indexes
@@ -154,8 +156,11 @@ export class Migrations {
     collection: CollectionInfo,
     { spec, indexes: wanted, keptColumns }: Migration,
   ): Promise<CollectionInfo> {
-    const { ids, indexKinds: kinds } = this.#deps;
-    const copy = await defineCollection(collection, spec, { ids, kinds });
+    const copy = await defineCollection(
+      collection,
+      { ...spec, oid: collection.oid, partOids: collection.partOids },
+      this.#deps,
+    );
     const indexes = await this.#indexesOf(copy, wanted);
     const publicVersion = publicVersionOf(collection);
     const layout = firstLayout(spec, nextLayout(collection.layout, spec.columns, { keptColumns }));
@@ -285,10 +290,10 @@ export class Migrations {
     keys: readonly ForeignKeySpec[] = [],
   ): CollectionInfo[] {
     const names = new Set(keys.map(({ references }) => references.collection));
-    return this.#deps
-      .catalog()
-      .collections(namespace)
-      .filter((each) => names.has(each.name) && each.id !== id);
+    return [...names]
+      .sort()
+      .flatMap((name) => this.#deps.catalog().find(namespace, name) ?? [])
+      .filter((each) => each.id !== id);
   }
 
   /** Returns the next version of a catalog entry, or the first if the collection is new. */

@@ -1,5 +1,10 @@
 import { themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, ForeignKeySpec } from '@themisdb/catalog';
+import {
+  type Catalog,
+  type CollectionInfo,
+  type ForeignKeySpec,
+  referrersOf,
+} from '@themisdb/catalog';
 import type { CatalogView } from './catalog.ts';
 import { columnPairsOf, isUniqueOn } from './keys.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
@@ -12,19 +17,13 @@ export interface Reference {
 
 /** Returns the foreign keys of other collections that refer to a collection. */
 export function referencesTo(catalog: Catalog, { namespace, name }: CollectionInfo): Reference[] {
-  return referencesIn(catalog, namespace, (from, to) => to === name && from !== name);
+  return referrersOf(catalog, { namespace, name })
+    .flatMap(referencesFrom)
+    .filter(({ from, key }) => key.references.collection === name && from.name !== name);
 }
 
-function referencesIn(
-  catalog: Catalog,
-  namespace: string,
-  isWanted: (from: string, to: string) => boolean,
-): Reference[] {
-  const found: Reference[] = [];
-  for (const from of catalog.collections(namespace))
-    for (const key of from.foreignKeys ?? [])
-      if (isWanted(from.name, key.references.collection)) found.push({ from, key });
-  return found;
+function referencesFrom(from: CollectionInfo | undefined): Reference[] {
+  return from?.foreignKeys?.map((key) => ({ from, key })) ?? [];
 }
 
 /** Whether the target of a foreign key exists and is unique. */
@@ -43,12 +42,12 @@ export function mustHaveTargets(
   step: Extract<SchemaStep, { type: 'collection' }>,
 ): void {
   const catalog = catalogAfter(before, step);
-  const names = new Set(entriesOfStep(step).map(({ info }) => info.name));
-  const broken = referencesIn(
-    catalog,
-    step.entry.info.namespace,
-    (from, to) => names.has(from) || names.has(to),
-  ).find((each) => !hasTarget(catalog, each));
+  const broken = entriesOfStep(step)
+    .flatMap(({ info }) => [
+      ...referencesFrom(catalog.find(info.namespace, info.name)),
+      ...referencesTo(catalog, info),
+    ])
+    .find((each) => !hasTarget(catalog, each));
   if (broken === undefined) return;
   const { collection, column } = broken.key.references;
   const needed =

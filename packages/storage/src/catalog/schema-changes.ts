@@ -1,5 +1,5 @@
 import { hasCode, isThemisError, type Env, type ValueObject } from '@themisdb/base';
-import { mustName, themisError } from '@themisdb/protocol';
+import { mustName, themisError, systemNamespace } from '@themisdb/protocol';
 import {
   type AlterableSpec,
   type AnalyzerInfo,
@@ -12,6 +12,9 @@ import {
   type IndexSpec,
   afterChange,
   afterInternalStep,
+  byOwnedOid,
+  databaseEntryName,
+  withUnfinishedIndexes,
 } from '@themisdb/catalog';
 import type { IdSource } from '../contract/id-source.ts';
 import { defineAnalyzer, isSameAnalyzer } from './analyzers.ts';
@@ -35,6 +38,7 @@ import { mustHaveTargets } from './references.ts';
 import { entriesOfStep, type SchemaStep } from './schema-step.ts';
 import { nextLayout } from './row-layout.ts';
 import type { StagedCollection } from '../contract/locks.ts';
+import { withPartOids, takeOids } from './oid-assignment.ts';
 
 /** The pause after a resumed index build has failed. */
 const resumePauseMs = 3000;
@@ -98,7 +102,7 @@ export class SchemaChanges {
     firstDocument?: ValueObject,
   ): Promise<CollectionInfo> {
     return this.#exclusive(async () => {
-      const info = await this.#define(namespace, spec);
+      const info = await withPartOids(this.#deps, await this.#define(namespace, spec));
       if (firstDocument !== undefined) this.#deps.checkInsert?.(info, firstDocument);
       await this.#put({ info, historyStart: 0n, isDropped: false });
       return info;
@@ -117,7 +121,9 @@ export class SchemaChanges {
           ...defineIndex(indexKinds, index, { id: first + n, collectionId: info.id }, info),
           state: 'ready',
         }));
-        infos.push({ ...info, layout: layout ?? info.layout, indexes });
+        infos.push(
+          await withPartOids(this.#deps, { ...info, layout: layout ?? info.layout, indexes }),
+        );
       }
       const [entry, ...related] = infos.map((info) => ({
         info,
@@ -134,9 +140,19 @@ export class SchemaChanges {
       throw themisError('COLLECTION_EXISTS', {
         message: `namespace "${namespace}" has a collection "${spec.name}" already`,
       });
-    const { ids, indexKinds: kinds } = this.#deps;
+    const rival =
+      spec.oid === undefined ? undefined : this.#catalog.lookup(namespace, byOwnedOid, spec.oid)[0];
+    if (rival !== undefined && rival.name !== databaseEntryName && namespace !== systemNamespace)
+      throw themisError('COLLECTION_EXISTS', {
+        message: `"${spec.name}" has the same oid as "${rival.name}"; restore it into an empty namespace`,
+      });
     const colocatedIn = this.#catalog.isColocated(namespace) ? namespace : undefined;
-    return await defineCollection({ namespace, colocatedIn }, spec, { ids, kinds });
+    return await defineCollection({ namespace, colocatedIn }, spec, this.#deps);
+  }
+
+  /** See `TransactionSchema.takeOids`. */
+  takeOids(owner: Pick<CollectionInfo, 'namespace' | 'name'>, count: number): Promise<number> {
+    return takeOids(this.#deps, owner, count);
   }
 
   async alterCollection(
@@ -173,6 +189,7 @@ export class SchemaChanges {
         encryption: undefined,
         sql: undefined,
         access: undefined,
+        partOids: undefined,
       };
       return {
         ...entry,
@@ -279,7 +296,7 @@ export class SchemaChanges {
   /** Resumes, in the background, the index builds that are in the catalog but not running. Call it on the leader. */
   resumeBuilds({ clock, log }: Pick<Env, 'clock' | 'log'>): void {
     if (clock.monotonicMs() < this.#resumeAfterMs) return;
-    for (const { name, state, indexes } of this.#catalog.all()) {
+    for (const { name, state, indexes } of this.#catalog.lookupEverywhere(withUnfinishedIndexes)) {
       // The unfinished indexes of a migration are removed by `Migrations.recover` instead.
       if (state !== undefined) continue;
       for (const index of indexes) {
@@ -523,7 +540,14 @@ export class SchemaChanges {
   async #put(given: CatalogEntry, effects: SideEffects = {}): Promise<void> {
     const { id, namespace } = given.info;
     const before = this.#catalog.entry(id);
-    const entry = before === undefined ? given : nextVersion(given, before);
+    // The primary decides which oids a standby forgets.
+    const info = await withPartOids(
+      this.#deps,
+      given.info,
+      this.#deps.isReplay === true ? undefined : before?.info,
+    );
+    const entry =
+      before === undefined ? { ...given, info } : nextVersion({ ...given, info }, before);
     // A foreign key constrains deletes from its target collection, so changing the key also increments
     // the target's version.
     const [old, now] = [before, entry].map((each) =>
@@ -531,7 +555,7 @@ export class SchemaChanges {
     );
     const isSame = JSON.stringify(old) === JSON.stringify(now);
     const targets = isSame ? [] : [...old!, ...now!].map(({ references }) => references.collection);
-    const related = this.#related(namespace, targets).filter(({ info }) => info.id !== id);
+    const related = this.#related(namespace, targets).filter((each) => each.info.id !== id);
     await this.#commit({ type: 'collection', entry, ...effects, related });
   }
 

@@ -1,12 +1,9 @@
 import { assert } from '@themisdb/base';
-import type { IdSource } from '../contract/id-source.ts';
+import { type CollectionInfo, oidsOf, oidRanges } from '@themisdb/catalog';
+import type { IdSource, IdCounter } from '../contract/id-source.ts';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 
-/** The next ids of collections and indexes. */
-export interface NextIds {
-  readonly collection: number;
-  readonly index: number;
-}
+export type NextIds = Readonly<Record<IdCounter, number>>;
 
 const idEnd: number = 2 ** 32;
 
@@ -25,13 +22,22 @@ export class StoredIds implements IdSource {
 
   take(of: keyof NextIds, count: number): Promise<number> {
     const first = this.#next[of];
-    this.noteTaken(of, first + count);
+    this.#noteTaken(of, first + count);
     return Promise.resolve(first);
   }
 
+  /** Marks the ids and oids of a definition as used. Another leader, or another cluster, may have handed them out. */
+  noteDefinition(info: CollectionInfo): void {
+    this.#noteTaken('collection', info.id + 1);
+    for (const { id } of info.indexes) this.#noteTaken('index', id + 1);
+    const last = Math.max(...oidsOf(info));
+    const range = last < oidRanges.temporary.first ? 'permanent' : 'temporary';
+    this.#noteTaken(range, last - oidRanges[range].first + 2);
+  }
+
   /** Marks all ids below `end` as used. */
-  noteTaken(of: keyof NextIds, end: number): void {
-    assert(end <= idEnd, `ids of ${of} are 32-bit numbers and have run out`);
+  #noteTaken(of: keyof NextIds, end: number): void {
+    assert(end <= idEnd || of === 'temporary', `ids of ${of} are 32-bit numbers and have run out`);
     if (end > this.#next[of]) this.#next = { ...this.#next, [of]: end };
   }
 
@@ -40,12 +46,12 @@ export class StoredIds implements IdSource {
   }
 }
 
-function encodeNextIds({ collection, index }: NextIds): Uint8Array {
-  return sealValue([collection, index]);
+function encodeNextIds({ collection, index, permanent, temporary }: NextIds): Uint8Array {
+  return sealValue([collection, index, permanent, temporary]);
 }
 
 export function decodeNextIds(bytes: Uint8Array): NextIds {
-  const [collection, index] = openValue(bytes, 'the next ids') as number[];
+  const [collection, index, permanent, temporary] = openValue(bytes, 'the next ids') as number[];
   assert(collection! >= 1 && index! >= 1, 'ids start at 1');
-  return { collection: collection!, index: index! };
+  return { collection: collection!, index: index!, permanent: permanent!, temporary: temporary! };
 }

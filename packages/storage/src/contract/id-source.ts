@@ -4,8 +4,11 @@
  */
 export interface IdSource {
   /**
-   * Allocates `count` consecutive, unique ids and resolves with the first. Ids start at 1 and stay below
-   * 2^32. Failed operations may leave gaps.
+   * Allocates `count` consecutive, unique ids and resolves with the first. Ids start at 1, and those
+   * of collections and indexes stay below 2^32. Failed operations may leave gaps.
    */
-  take(of: 'collection' | 'index', count: number): Promise<number>;
+  take(of: IdCounter, count: number): Promise<number>;
 }
+
+/** The last two count oids; see `takeOids`. */
+export type IdCounter = 'collection' | 'index' | 'permanent' | 'temporary';

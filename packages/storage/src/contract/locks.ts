@@ -111,6 +111,8 @@ export interface TransactionSchema extends SchemaEditor {
    * @throws WRITE_CONFLICT if the definition is no longer `collection`, or another change is running.
    */
   migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo>;
+  /** Allocates consecutive oids for a definition that has to contain them, and resolves with the first. */
+  takeOids(owner: Pick<CollectionInfo, 'namespace' | 'name'>, count: number): Promise<number>;
   /** Whether the transaction has created or changed the collection. */
   hasChanged(collectionId: number): boolean;
   /** Whether its changes keep other transactions from writing the collection. */

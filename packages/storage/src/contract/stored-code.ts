@@ -1,12 +1,13 @@
 // The interface through which a transaction runs functions and triggers. The package `sql-session` implements it.
 import type { Awaitable, Value, ValueObject } from '@themisdb/base';
-import type {
-  CollectionInfo,
-  ColumnSpec,
-  SqlCheck,
-  SqlTrigger,
-  TriggerEvent,
-  Catalog,
+import {
+  type CollectionInfo,
+  type ColumnSpec,
+  type SqlCheck,
+  type SqlTrigger,
+  type TriggerEvent,
+  type Catalog,
+  CatalogIndex,
 } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import type { StatementClock, Transaction, WriteOrigin, CommandSnapshot } from './transaction.ts';
@@ -120,15 +121,9 @@ export function alreadyModified(): Error {
   });
 }
 
-const triggered = new WeakMap<Catalog, Map<string, boolean>>();
+const withCode = CatalogIndex.where(({ sql }) => (sql?.routine ?? sql?.triggers) !== undefined);
 
 /** Whether a namespace has functions or triggers. */
 export function hasStoredCode(catalog: Catalog, namespace: string): boolean {
-  if (!triggered.has(catalog)) triggered.set(catalog, new Map());
-  const known = triggered.get(catalog)!;
-  if (!known.has(namespace) && catalog.collections(namespace).length > 0)
-    known.set(namespace, catalog.collections(namespace).some(isCode));
-  return known.get(namespace) === true;
+  return catalog.has(namespace, withCode);
 }
-
-const isCode = ({ sql }: CollectionInfo): boolean => (sql?.routine ?? sql?.triggers) !== undefined;

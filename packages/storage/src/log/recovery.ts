@@ -108,7 +108,10 @@ async function readCatalog(
       owned && decodeOwnership(owned).owned,
     ),
     counters,
-    ids: stored === undefined ? { collection: 1, index: 1 } : decodeNextIds(stored),
+    ids:
+      stored === undefined
+        ? { collection: 1, index: 1, permanent: 1, temporary: 1 }
+        : decodeNextIds(stored),
   };
 }
 

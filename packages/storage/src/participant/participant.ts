@@ -65,6 +65,7 @@ import { StateReader, type FragmentHost } from './state-reader.ts';
 import { headOfTransfer, rangeGivenBy, rangeSplitOffBy } from './transfer.ts';
 import { sinceWithoutReads, writesAnything, type ShardWriteSet } from './write-set.ts';
 import { ShardWatches } from '../watch/shard-watches.ts';
+import type { IdCounter } from '../contract/id-source.ts';
 
 /** The longest time that a schema change, or a refused one-phase commit, waits for locks. */
 const lockWaitMsMax = 1000;
@@ -464,7 +465,7 @@ export class Participant implements Shard {
     return await Promise.resolve(this.#deadlocks.report(report));
   }
 
-  async takeIds(of: 'collection' | 'index', count: number): Promise<number> {
+  async takeIds(of: IdCounter, count: number): Promise<number> {
     this.#mustLead();
     return await this.#context.ids.take(of, count);
   }

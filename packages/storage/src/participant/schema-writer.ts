@@ -99,11 +99,10 @@ export class SchemaWriter {
     if ('colocated' in step)
       command.put(keys.meta(metaName.colocated), encodeColocated(step.colocated));
     const written = entriesOfStep(step).map((entry) => {
-      const { id, indexes } = entry.info;
+      const { id } = entry.info;
       const key = keys.meta(metaName.collection, id);
       command.put(key, encodeEntry(entry));
-      ids.noteTaken('collection', id + 1);
-      for (const index of indexes) ids.noteTaken('index', index.id + 1);
+      ids.noteDefinition(entry.info);
       this.#startKeyFilters(entry);
       this.#endBuilds(command, entry);
       return { text: keyText(key) };

@@ -15,6 +15,7 @@ import type { ColumnRows } from '../mvcc/columns/column-rows.ts';
 import type { ColumnSource } from '../mvcc/columns/decode-columns.ts';
 import type { KeyRange } from '../index/range.ts';
 import type { WatchRequest, WatchResult } from '../watch/shard-watches.ts';
+import type { IdCounter } from '../contract/id-source.ts';
 
 /** The version of each collection's definition that a transaction was planned with, by collection id. */
 export type SchemaVersions = ReadonlyMap<number, number>;
@@ -108,7 +109,7 @@ export interface Shard extends Stager {
   /** On shard 1: records a wait for a lock, and returns whether the waiter is the victim of a deadlock. */
   reportWait(report: WaitReport): Promise<boolean>;
   /** On shard 1: returns the first of `count` unused ids. Only this leader knows that they are taken. */
-  takeIds(of: 'collection' | 'index', count: number): Promise<number>;
+  takeIds(of: IdCounter, count: number): Promise<number>;
   /** Reads a random sample of a collection with a shard key, outside any snapshot. */
   sample(request: SampleRequest): Promise<ShardSample>;
 }

@@ -1,11 +1,13 @@
 import { retentionNowMs } from '@themisdb/base';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { type CollectionInfo, CatalogIndex } from '@themisdb/catalog';
 import { CommandWriter } from '../format/command.ts';
 import { rangeOf, space } from '../format/keys.ts';
 import type { ShardState } from '../mvcc/shard-state.ts';
 import { chunkKey, dayOf, freshKey } from './keys.ts';
 import { oldestKept } from './retention.ts';
 import type { Sealer } from './sealer.ts';
+
+const withRetention = CatalogIndex.where(({ retention }) => retention !== undefined);
 
 /** The interval between runs. It can be long, because reads skip expired points, which only waste space. */
 const everyMs = 3_600_000;
@@ -30,10 +32,8 @@ export class ExpiredPoints {
     this.#nextMs = env.clock.monotonicMs() + everyMs;
     const nowMs = retentionNowMs(env.clock);
     const { catalog } = views.current;
-    for (const namespace of catalog.namespaces())
-      for (const collection of catalog.collections(namespace))
-        if (collection.retention !== undefined)
-          await this.#clean(collection, oldestKept(collection, nowMs));
+    for (const collection of catalog.lookupEverywhere(withRetention))
+      await this.#clean(collection, oldestKept(collection, nowMs));
   }
 
   async #clean({ id }: CollectionInfo, oldest: number): Promise<void> {

@@ -9,7 +9,7 @@ import {
   type pg,
   type ResolvedRoutine,
 } from '@themisdb/sql';
-import { oidOfCollection, oidBlocks } from '@themisdb/catalog';
+import { oidOfCollection, oidOffsets } from '@themisdb/catalog';
 import {
   bindRoutineArguments,
   bindUserAggregate,
@@ -201,7 +201,7 @@ export function bindFuncCall(
     const entry = declared && typeEntryNamed(declared, catalog, namespace);
     return constant(
       entry
-        ? oidOfCollection(entry) + oidBlocks.rowTypeAt + Number(declared.isArray === true)
+        ? oidOfCollection(entry) + oidOffsets.type + Number(declared.isArray === true)
         : type.oid,
       types.regtype,
       location,

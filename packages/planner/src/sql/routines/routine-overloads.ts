@@ -5,6 +5,7 @@ import {
   type CollectionInfo,
   type SqlParameter,
   type SqlTypeName,
+  CatalogIndex,
 } from '@themisdb/catalog';
 import {
   chooseOverload,
@@ -19,7 +20,7 @@ import type { SqlSchema } from '../context.ts';
 import { namesOf, nodeAs, resolveTypeName, walk, type ModifiedType } from '../tree.ts';
 import type { Typed } from '../expressions/typed.ts';
 
-const indexes = new WeakMap<Catalog, Map<string, Map<string, CollectionInfo[]>>>();
+const byRoutineName = new CatalogIndex(({ sql }) => sql?.routine && [sql.routine.name]);
 
 /** The overloads of a name, in the order of the schemas. */
 export function routinesIn(
@@ -28,20 +29,8 @@ export function routinesIn(
   name: string,
   schemas: readonly string[],
 ): CollectionInfo[] {
-  if (!indexes.has(catalog)) indexes.set(catalog, new Map());
-  let byName = indexes.get(catalog)!.get(namespace);
-  if (byName === undefined) {
-    indexes.get(catalog)!.set(namespace, (byName = new Map()));
-    for (const entry of catalog.collections(namespace)) {
-      const routine = entry.sql?.routine;
-      if (routine !== undefined)
-        byName.set(routine.name, [...(byName.get(routine.name) ?? []), entry]);
-    }
-  }
-  const all = byName.get(name);
-  return all === undefined
-    ? []
-    : schemas.flatMap((schema) => all.filter((each) => sqlSchemaOf(each) === schema));
+  const all = catalog.lookup(namespace, byRoutineName, name);
+  return schemas.flatMap((schema) => all.filter((each) => sqlSchemaOf(each) === schema));
 }
 
 /** A call with the marks that the parser does not make. */

@@ -174,14 +174,16 @@ export function alterPolicy(statement: pg.AlterPolicyStmt, ddl: Ddl): Promise<vo
   );
 }
 
-export function renamePolicy(
+export async function renamePolicy(
   { relation, subname, newname }: pg.RenameStmt,
   ddl: Ddl,
 ): Promise<void> {
-  return changePolicy([relation!, subname!], ddl, (policy, table) => ({
+  const old = ddl.target(relation!, ['table'])!;
+  await changePolicy([relation!, subname!], ddl, (policy, table) => ({
     ...policy,
     name: mustBeFree(newname!, table),
   }));
+  await ddl.keepOid(old, ['policy'], subname!, newname!);
 }
 
 export function dropPolicy({ objects, missing_ok }: pg.DropStmt, ddl: Ddl): Promise<void> {

@@ -7,6 +7,7 @@ import {
   type RoleEdit,
   type SqlRole,
   type SqlRoles,
+  nextRoleOid,
 } from '@themisdb/database';
 import {
   databaseEntryName,
@@ -180,7 +181,7 @@ export function createRole(
   ];
   edit(ddl, (roles) => {
     mustBeNew(roles, name, ddl);
-    roles.set(name, role);
+    roles.set(name, { ...role, oid: nextRoleOid(roles.values()) });
     for (const group of groups) setMembers(roles, group, [name], true);
     setMembers(roles, name, members, true);
   });

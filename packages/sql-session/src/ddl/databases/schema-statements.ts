@@ -4,8 +4,8 @@ import {
   collectionNameOf,
   isTemporary,
   sqlKindOf,
-  sqlSchemaOf,
   type CollectionInfo,
+  bySchema,
 } from '@themisdb/catalog';
 import { sqlTree } from '@themisdb/planner';
 import { quoteIdentifier, sqlError, sqlTokens, type ParsedStatement, type pg } from '@themisdb/sql';
@@ -17,8 +17,8 @@ import { changeOwner, tryOwner } from '../access/owners.ts';
 import { move } from '../rename.ts';
 import { moveExtensions } from './extension-statements.ts';
 
-function contentsOf(schema: string, ddl: Ddl): CollectionInfo[] {
-  return ddl.everyCollection.filter((each) => sqlSchemaOf(each) === schema);
+function contentsOf(schema: string, ddl: Ddl): readonly CollectionInfo[] {
+  return ddl.lookup(bySchema, schema);
 }
 
 /** Returns the collection that stands for a schema, which has its comment. It is created if necessary. */

@@ -114,8 +114,9 @@ function save(subscription: SqlSubscription, ddl: Ddl): Promise<void> {
   });
 }
 
-const entryOid = ({ session }: Ddl): number =>
-  oidOfCollection(session.schema.catalog().find(session.namespace, databaseEntryName)!);
+/** Unlike its oid, the id of the entry differs in every copy of the database. */
+const entryId = ({ session }: Ddl): number =>
+  session.schema.catalog().find(session.namespace, databaseEntryName)!.id;
 
 /** The record of another database, from which this one was restored or cloned, counts as absent and is left alone. */
 async function changeSource(
@@ -125,7 +126,7 @@ async function changeSource(
     same,
 ): Promise<SubscriptionSource | undefined> {
   const isForeign = (source: SubscriptionSource | undefined): boolean =>
-    source !== undefined && source.databaseOid !== entryOid(ddl);
+    source !== undefined && source.entryId !== entryId(ddl);
   const after = await changeRecord(
     ddl.session.database,
     ['source', id],
@@ -225,7 +226,7 @@ async function create(
     ddl,
   );
   const record = (tables: readonly SubscribedTable[]): Promise<unknown> =>
-    changeSource(id, ddl, () => ({ connection: conninfo, databaseOid: entryOid(ddl), tables }));
+    changeSource(id, ddl, () => ({ connection: conninfo, entryId: entryId(ddl), tables }));
   if (!connects) return void (await record([]));
   await withPublisher(conninfo, ddl, async (publisher) => {
     await record(await fetchTables(publisher, publications, options.flag('copy_data', true), ddl));

@@ -9,6 +9,7 @@ import {
   type SqlName,
   type SqlTrigger,
   type TriggerEvent,
+  partitionTree,
 } from '@themisdb/catalog';
 import {
   bindStatement,
@@ -220,11 +221,14 @@ export async function changeTrigger(
   ddl: Ddl,
 ): Promise<void> {
   const table = ddl.target(relation, anyRelation)!;
+  const before = ddl.session.schema.catalog();
   await setTriggers(
     table,
     mustHaveTrigger(table, name).map((each) => (each.name === name ? { ...each, ...patch } : each)),
     ddl,
   );
+  for (const each of partitionTree(table, before))
+    await ddl.keepOid(each, ['trigger'], name, patch.name ?? name);
 }
 
 export async function dropTrigger({ objects, missing_ok }: pg.DropStmt, ddl: Ddl): Promise<void> {

@@ -32,6 +32,7 @@ import { declareModel, entityTypeOf, withOptions } from './models.ts';
 import { tableMethods } from '../../system-catalog/models.ts';
 import { encryptionOption } from './json-options.ts';
 import { takeAuthorship } from '../access/owners.ts';
+import { withoutRepeatedKeys } from './draft-indexes.ts';
 
 const { namesOf, nodeAs } = sqlTree;
 
@@ -124,7 +125,8 @@ export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void
     addLike(draft, nodeAs(element, 'TableLikeClause')!);
     return [];
   });
-  for (const [constraint, column] of constraints) draft.addConstraint(constraint, column);
+  for (const [constraint, column] of withoutRepeatedKeys(constraints))
+    draft.addConstraint(constraint, column);
   if (partspec !== undefined) draft.properties = { partitioning: partitioningOf(partspec, draft) };
   const table = await createFrom(draft, {
     ...create,

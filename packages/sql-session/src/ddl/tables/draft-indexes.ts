@@ -5,6 +5,7 @@ import { collationFor, sqlTree } from '@themisdb/planner';
 import { quoteIdentifier, sqlError, type pg, type SqlType } from '@themisdb/sql';
 import type { SqlIndexKey } from '@themisdb/catalog';
 import { columnOfAttribute } from '@themisdb/protocol';
+import { type Value, equalValues } from '@themisdb/base';
 import {
   checkedOperatorClass,
   distinctNames,
@@ -96,6 +97,7 @@ function adoptIndex(
     index.keys.map(({ column }) => column!),
   );
   draft.indexes.push({ ...draft.indexes.pop()!, tuning: index.tuning });
+  draft.renamedParts.set(name, adopted.conname);
 }
 
 function includedColumns(
@@ -216,4 +218,27 @@ function signatureBytesOf(options: pg.Node[], method: string): number {
     '22023',
     'the only option of an operator class is siglen, from 1 to 2024, in a GiST index',
   );
+}
+
+type Declared = readonly [constraint: pg.Constraint, column: string | undefined];
+
+/** CREATE TABLE merges equal keys into the primary key, or else into the first, which takes the first name among them. */
+export function withoutRepeatedKeys(declared: readonly Declared[]): Declared[] {
+  const shapeOf = ([constraint, column]: Declared): Value => [
+    column === undefined ? namesOf(constraint.keys) : [column],
+    namesOf(constraint.including),
+    constraint.nulls_not_distinct === true,
+    deferrableOf(constraint) ?? null,
+  ];
+  const keys = ['CONSTR_PRIMARY', 'CONSTR_UNIQUE'].flatMap((kind) =>
+    declared.filter(([{ contype }]) => contype === kind),
+  );
+  return declared.flatMap((each): Declared[] => {
+    const [constraint, column] = each;
+    if (!keys.includes(each)) return [each];
+    const equal = keys.filter((other) => equalValues(shapeOf(other), shapeOf(each)));
+    if (equal[0] !== each) return constraint.contype === 'CONSTR_PRIMARY' ? [each] : [];
+    const conname = equal.map(([other]) => other.conname).find(Boolean);
+    return [[{ ...constraint, ...(conname && { conname }) }, column]];
+  });
 }

@@ -2,7 +2,7 @@
 
 import { mustRelation, sqlTree, tableColumns } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
-import type { SqlDefinition } from '@themisdb/catalog';
+import { type SqlDefinition, collectionNameOf } from '@themisdb/catalog';
 import { expressionPrefix } from '../../system-catalog/names/stored-text.ts';
 import { columnOfType, type DraftIndex, type TableDraft } from './table-draft.ts';
 import { distinctNames } from '../../system-catalog/tables/operator-classes.ts';
@@ -38,9 +38,7 @@ export function addLike(draft: TableDraft, { relation, options = 0 }: pg.TableLi
       draft.change(name, { generated, default: preset, defaultExpression }, { expression });
     if (identity === undefined || !includes('identity')) continue;
     const own = ddl.freeName(draft, [name], 'seq', (each) => draft.sequences.has(each));
-    const original = ddl.relations.all.find(
-      (each) => each.name === sequence && each.schema === (source.sql?.schema ?? 'public'),
-    );
+    const original = ddl.relations.ofCollection(collectionNameOf(sequence!, source.sql?.schema));
     draft.sequences.set(own, original!.collection.sql!.sequence!);
     draft.change(name, {}, { identity, sequence: own });
   }

@@ -6,6 +6,7 @@ import {
   type CollectionInfo,
   type ColumnSpec,
   type SqlDefinition,
+  referrersOf,
 } from '@themisdb/catalog';
 import { defaultOfColumn, nextvalText, sqlTree, declaredColumn } from '@themisdb/planner';
 import { rowExpressionCompiler } from '@themisdb/query';
@@ -340,6 +341,8 @@ export class TableChange {
       },
     });
     await altering.catch((error: unknown) => failBuild(error, { ...old, columns, sql }));
+    for (const [from, to] of draft.renamedParts)
+      await ddl.keepOid(old, ['index', 'constraint'], from, to);
     for (const table of referring)
       await ddl.collections.alter(table.name, {
         foreignKeys: table.foreignKeys!,
@@ -448,7 +451,7 @@ export class TableChange {
         old.shardKey,
       );
     };
-    const tables = ddl.everyCollection.filter(
+    const tables = referrersOf(ddl.session.schema.catalog(), old).filter(
       (other) => other.id !== old.id && other.foreignKeys?.some(isBroken),
     );
     const [dependent] = [...views, ...tables];

@@ -119,6 +119,8 @@ export class TableDraft {
   encryption: EncryptionSpec | undefined;
   /** The sequences that new columns need. */
   readonly sequences: Map<string, SqlSequence> = new Map();
+  /** The new names of indexes and constraints, by their old ones. */
+  readonly renamedParts: Map<string, string> = new Map();
   readonly ddl: Ddl;
   readonly old: CollectionInfo | undefined;
   /** Foreign keys wait for the end of the statement, because they can refer to keys that it declares later. */

@@ -10,12 +10,12 @@ import {
   type ColumnSpec,
   type ForeignKeySpec,
   type SqlEnum,
+  oidOffsets,
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
 import { sqlTree, typeEntryNamed, type RelationName } from '@themisdb/planner';
 import { enumOf, enumType, sqlError, type pg, type SqlType } from '@themisdb/sql';
 import { columnPairsOf } from '@themisdb/storage';
-import { oidOfName } from '../../system-catalog/names/oids.ts';
 import type { Definition, QualifiedName } from '../../system-catalog/names/stored-text.ts';
 import { objectNameOf, qualifiedNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
 import { usersOf, withNewName } from '../dependencies.ts';
@@ -40,7 +40,7 @@ export function targetType(
   if (sqlTree.builtInType(name, schemaname) !== undefined)
     throw sqlError('42809', `${name} is not an enum`);
   const isSkipped =
-    mayBeMissing && schemaname !== undefined && !ddl.relations.schemas.includes(schemaname);
+    mayBeMissing && schemaname !== undefined && !ddl.relations.hasSchema(schemaname);
   const schema = isSkipped ? undefined : ddl.names.schemaOf('type', { name, schema: schemaname });
   if (schema !== undefined) ddl.mustManage(collectionNameOf(name, schema));
   const found =
@@ -78,18 +78,13 @@ export async function createEnum({ typeName, vals }: pg.CreateEnumStmt, ddl: Ddl
   const name = ddl.place(relationNameOf(namesOf(typeName)));
   mustBeNewType(name, ddl);
   const labels = mustBeLabels(nodesAs(vals, 'String').map(({ sval = '' }) => sval));
-  const taken = new Set(
-    ddl.everyCollection
-      .flatMap((each) => [each, ...(each.columns ?? [])])
-      .map(({ sql }) => sql?.enum?.oid),
-  );
-  // A type that is dropped and created again gets the same oid, which clients may have cached.
-  let oid = oidOfName(`${name.schema}.${name.name}`);
-  while (taken.has(oid)) oid += 2;
+  const oid = await ddl.takeOids(name, oidOffsets.end + labels.length);
+  const labelOids = labels.map((_, i) => oid + oidOffsets.end + i);
   await ddl.create(name, {
     model: 'relational',
     columns: [],
-    sql: { enum: { oid, ...name, labels } },
+    oid,
+    sql: { enum: { oid: oid + oidOffsets.type, ...name, labels, labelOids } },
   });
 }
 
@@ -150,7 +145,11 @@ export async function alterEnum(
       : positionOf(newValNeighbor) + Number(newValIsAfter === true);
   return changeType(
     old,
-    { ...type, labels: mustBeLabels(type.labels.toSpliced(at, 0, newVal)) },
+    {
+      ...type,
+      labels: mustBeLabels(type.labels.toSpliced(at, 0, newVal)),
+      labelOids: type.labelOids!.toSpliced(at, 0, await ddl.takeOids(type, 1)),
+    },
     ddl,
     (user) => user,
   );

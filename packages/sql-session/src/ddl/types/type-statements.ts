@@ -8,6 +8,9 @@ import {
   type CollectionInfo,
   type ColumnSpec,
   type SqlDefinition,
+  CatalogIndex,
+  type Catalog,
+  byOid,
 } from '@themisdb/catalog';
 import { sqlTree, typeDefinedBy, typeEntryNamed, type RelationName } from '@themisdb/planner';
 import {
@@ -111,6 +114,7 @@ export async function alterDomain(
   { subtype, typeName, ...command }: pg.AlterDomainStmt,
   ddl: Ddl,
 ): Promise<void> {
+  const before = ddl.session.schema.catalog();
   const old = targetOfKind(relationNameOf(namesOf(typeName)), 'domain', ddl);
   const constraint = nodeAs(command.def, 'Constraint');
   const change = new TableChange(old, ddl);
@@ -118,7 +122,7 @@ export async function alterDomain(
   else change.apply({ name: 'value', ...command, subtype: domainCommands[subtype!]! });
   await change.commit();
   if (!'COV'.includes(subtype!) || constraint?.skip_validation === true) return;
-  await refreshTypes(ddl);
+  await refreshTypes(before, ddl);
   const check = constraint
     ? change.draft.checks.at(-1)
     : change.draft.checks.find(({ name }) => name === command.name);
@@ -218,11 +222,26 @@ function refreshed(column: ColumnSpec, owner: CollectionInfo, ddl: Ddl): ColumnS
   return result;
 }
 
-/** Brings the copies of domains and composite types up to date. */
-async function refreshTypes(ddl: Ddl): Promise<void> {
+const byCopiedType = new CatalogIndex(({ columns }) =>
+  columns?.flatMap(({ sql }) => (sql?.domain ?? sql?.composite)?.name ?? []),
+);
+
+/** Brings the copies of the domains and composite types up to date that have changed since a catalog. */
+async function refreshTypes(since: Catalog, ddl: Ddl): Promise<void> {
+  const { schema, namespace } = ddl.session;
   for (let isChanged = true; isChanged;) {
     isChanged = false;
-    for (const entry of ddl.everyCollection) {
+    const concerned = schema
+      .catalog()
+      .changesSince(since)
+      .flatMap(({ after }) =>
+        after?.namespace === namespace
+          ? [after, ...ddl.lookup(byCopiedType, sqlNameOf(after))]
+          : [],
+      );
+    for (const oid of new Set(concerned.map((each) => each.oid))) {
+      const [entry] = ddl.lookup(byOid, oid);
+      if (entry === undefined) continue;
       const columns = entry.columns?.map((column) => refreshed(column, entry, ddl));
       if (columns === undefined || columns.every((column, i) => column === entry.columns![i]))
         continue;
@@ -253,7 +272,8 @@ export async function withTypesRefreshed<Result>(
   ddl: Ddl,
   change: () => Promise<Result>,
 ): Promise<Result> {
+  const before = ddl.session.schema.catalog();
   const result = await change();
-  if (ddl.session.schemaTransaction !== undefined) await refreshTypes(ddl);
+  if (ddl.session.schemaTransaction !== undefined) await refreshTypes(before, ddl);
   return result;
 }

@@ -1,4 +1,4 @@
-import { sqlKindOf } from '@themisdb/catalog';
+import { sqlKindOf, oidOffsets } from '@themisdb/catalog';
 import {
   qualifiedName,
   quoteIdentifier,
@@ -11,7 +11,7 @@ import { definePartitionFunctions } from '../tables/partition-rows.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { defineCodeFunctions } from '../stored-code.ts';
 import { classOid, systemTables } from '../tables/system-tables.ts';
-import { columnAt, columnNumber } from '../names/relations.ts';
+import { columnAt, columnNumber, defaultOid } from '../names/relations.ts';
 import {
   constraintDefinition,
   expressionDefinition,
@@ -20,15 +20,8 @@ import {
   keysAndIncluded,
   viewDefinition,
 } from './definitions.ts';
-import {
-  collationOids,
-  constraintsAt,
-  firstOidOfBlock,
-  oidOfSchema,
-  tablespaceOid,
-} from '../names/oids.ts';
+import { collationOids, tablespaceOid } from '../names/oids.ts';
 import { define, mustOid } from './define-function.ts';
-import { descriptionsOf } from '../tables/descriptions.ts';
 import { extensionOid, installedExtensions } from '../extensions.ts';
 import { listedType } from '../tables/listed-types.ts';
 import { methodOids } from '../tables/operator-classes.ts';
@@ -36,6 +29,7 @@ import { routineByOid } from '../tables/listed-routines.ts';
 import { typeFacts } from '../tables/information-schema.ts';
 import { unlessInvalid } from '../names/bound-text.ts';
 import { visibleDatabases } from '../tables/server-rows.ts';
+import { descriptionsOn } from '../tables/descriptions.ts';
 
 // The functions that describe the objects of the catalog.
 
@@ -150,7 +144,7 @@ function identify([table, oid, number]: Address, catalog: SessionCatalog): Ident
           description: `${type} ${shown}`,
         };
   const ownerOf = (column: number = 0): Identified | undefined =>
-    identify([classOid('pg_class'), firstOidOfBlock(oid), column], catalog);
+    identify([classOid('pg_class'), relations.containing(oid)?.oid ?? 0, column], catalog);
   const partOf = (
     type: string,
     words: string,
@@ -206,10 +200,7 @@ function identify([table, oid, number]: Address, catalog: SessionCatalog): Ident
       return plain('collation', name, name && quoteIdentifier(name), 'pg_catalog');
     }
     case 'pg_namespace':
-      return plain(
-        'schema',
-        relations.schemas.find((each) => oidOfSchema(each) === oid),
-      );
+      return plain('schema', relations.schemaName(oid));
     case 'pg_extension':
       return plain(
         'extension',
@@ -229,13 +220,21 @@ function identify([table, oid, number]: Address, catalog: SessionCatalog): Ident
         )
       );
     }
-    case 'pg_attrdef':
-      return partOf(
-        'default value',
-        'default value for',
-        'for',
-        ownerOf(oid - firstOidOfBlock(oid)),
+    case 'pg_attrdef': {
+      const owner = relations.containing(oid);
+      const column = owner?.columns.find(
+        (each) => each.spec && defaultOid(owner, each.spec) === oid,
       );
+      return (
+        column &&
+        partOf(
+          'default value',
+          'default value for',
+          'for',
+          ownerOf(columnNumber(owner!, column.name)),
+        )
+      );
+    }
     case 'pg_rewrite':
       return partOf('rule', 'rule _RETURN on', '"_RETURN" on', ownerOf());
     default:
@@ -270,7 +269,7 @@ function defineDefinitions(): void {
     ([oid, isPretty], catalog) => {
       const constraint = catalog.relations.constraint(oid);
       const text = constraint && constraintDefinition(constraint, isPretty === true, catalog);
-      return catalog.relations.relation(firstOidOfBlock(oid))?.kind === 'd'
+      return catalog.relations.containing(oid)?.kind === 'd'
         ? text?.replace(/'[^']*'|\bvalue\b/g, (word) => (word === 'value' ? 'VALUE' : word))
         : text;
     },
@@ -291,7 +290,7 @@ function defineDefinitions(): void {
     'pg_get_ruledef',
     '(oid, bool?) → text',
     ([oid, isPretty = false], catalog) => {
-      const view = catalog.relations.relation(oid - constraintsAt);
+      const view = catalog.relations.relation(oid - oidOffsets.rule);
       const query = viewDefinition(view, isPretty, catalog);
       return (
         query &&
@@ -321,18 +320,16 @@ function defineComments(): void {
     'obj_description',
     '(oid, name?) → text',
     ([oid, table], { relations }) =>
-      descriptionsOf(relations)
-        .get(oid)
-        ?.find((each) => each.position === 0 && each.table === (table ?? each.table))?.text,
+      descriptionsOn(oid, relations).find(
+        (each) => each.position === 0 && each.table === (table ?? each.table),
+      )?.text,
   );
 
   define<[number, number]>(
     'col_description',
     '(oid, int4) → text',
     ([oid, number], { relations }) =>
-      descriptionsOf(relations)
-        .get(oid)
-        ?.find(({ position }) => position === number)?.text,
+      descriptionsOn(oid, relations).find(({ position }) => position === number)?.text,
   );
   define(
     'shobj_description',

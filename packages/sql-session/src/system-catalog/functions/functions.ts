@@ -8,7 +8,7 @@ import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError, types, unsupported, utcContext, type RoutineDefinition } from '@themisdb/sql';
 import type { LockMode, WaitPolicy } from '@themisdb/storage';
 import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
-import { oidOfSchema, tablespaceOid } from '../names/oids.ts';
+import { tablespaceOid, fixedSchemaOid } from '../names/oids.ts';
 import { availableExtensions } from '../extensions.ts';
 import { estimatedRows } from '../tables/pg-class.ts';
 import { sizeOfCollection, sizeOfRelation, type RelationSize } from '../tables/pg-stat.ts';
@@ -122,7 +122,7 @@ define<[string]>('pg_char_to_encoding', '(name) → int4', ([name]) =>
 );
 define('pg_encoding_max_length', '(int4) → int4', ([encoding]) => (encoding === 6 ? 4 : null));
 define('pg_my_temp_schema', '() → oid', (_, { usedTemporarySchema: schema }) =>
-  schema === undefined ? 0 : oidOfSchema(schema),
+  schema === undefined ? 0 : fixedSchemaOid(schema),
 );
 define('pg_is_other_temp_schema', '(oid) → bool', () => false);
 define('pg_client_encoding getdatabaseencoding', '() → name', () => 'UTF8');

@@ -1,10 +1,10 @@
 import { everyRole, schemaEntryOf, type Principal, type Securable } from '@themisdb/database';
 import { findRelation } from '@themisdb/planner';
 import { parseQualifiedName, quoteIdentifier, sqlError } from '@themisdb/sql';
-import { namespaceOfDatabase, type CollectionInfo, oidOfCollection } from '@themisdb/catalog';
+import { namespaceOfDatabase, type CollectionInfo, byOid } from '@themisdb/catalog';
 import type { Value } from '@themisdb/base';
 import type { SessionCatalog } from '../session-catalog.ts';
-import { databaseOid, oidOfSchema } from '../names/oids.ts';
+import { databaseOid } from '../names/oids.ts';
 import { define, mustOid } from './define-function.ts';
 
 // The privileges of PostgreSQL as its functions report them.
@@ -163,10 +163,13 @@ export function definePrivilegeFunctions(): void {
   );
   defineInquiry(
     'has_schema_privilege',
-    on((given, { whole, session, path }) => {
-      const schema = [...path.existing].find(
-        (each) => each === given || oidOfSchema(each) === given,
-      );
+    on((given, { whole, session, path, relations }) => {
+      const schema =
+        typeof given === 'string'
+          ? [given].find((each) => path.existing.has(each))
+          : (relations.schemaName(given) ??
+            whole.lookup(session.namespace, byOid, given).find(({ sql }) => sql?.isSchema)?.sql!
+              .schema);
       if (schema === undefined && typeof given === 'string')
         throw sqlError('3F000', `schema "${given}" does not exist`);
       return schema === 'pg_catalog' || schema === 'information_schema'
@@ -179,7 +182,7 @@ export function definePrivilegeFunctions(): void {
     on((given, catalog) => {
       const oid = typeof given === 'number' ? given : catalog.oidOf('regprocedure', given);
       if (oid === undefined) throw sqlError('42883', `function "${given}" does not exist`);
-      return catalog.relations.others.find((each) => oidOfCollection(each) === oid) ?? 'X';
+      return catalog.relations.routine(oid) ?? 'X';
     }),
   );
   for (const kind of 'type language tablespace parameter server foreign_data_wrapper'.split(' '))

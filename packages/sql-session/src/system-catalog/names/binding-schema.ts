@@ -51,15 +51,7 @@ export function bindingSchema(
         ? undefined
         : systemTables().get(`${schema}.${name}`)?.columns,
     oidOf: oidOfCollection,
-    // After a schema change, a search is cheaper than listing the relations again.
-    collectionOf(oid) {
-      const found = names.hasRelations
-        ? undefined
-        : catalog
-            .collections(statement.scope.session.namespace)
-            .find((each) => each.sql?.sequence !== undefined && oidOfCollection(each) === oid);
-      return found ?? names.relations.relation(oid)?.collection;
-    },
+    collectionOf: (oid) => names.relations.relation(oid)?.collection,
     parse: (text) => (names.hasPlainPath ? names.parse(text) : resolvedInPublic(names.parse(text))),
   };
 }

@@ -1,31 +1,24 @@
 import { crc32c, utf8Encode } from '@themisdb/base';
 import { collationNames } from '@themisdb/sql';
-import { type CollectionInfo, oidBlocks } from '@themisdb/catalog';
+import { type CollectionInfo, catalogSchemaOid, oidRanges } from '@themisdb/catalog';
 
 export const ownerOid = 10;
 
 const builtInSchemas: ReadonlyMap<string, number> = new Map([
-  ['pg_catalog', 11],
+  ['pg_catalog', catalogSchemaOid],
   ['public', 2200],
   ['information_schema', 13_209],
 ]);
 
-/** Each collection has a block of oids: its own, then those of its indexes, and then those of its constraints. */
-const { first: firstOid, size: blockOids } = oidBlocks;
-export const constraintsAt = 200;
-/** Its array type follows the row type. */
-export const rowTypeAt: number = oidBlocks.rowTypeAt;
-export const triggersAt = 300;
 export const tablespaceOid = 1663;
-/** The oids of schemas and types follow from their names. They lie above all blocks, and below 2³¹. */
-const firstHashedOid = 2_050_000_000;
 
-/** Returns an even number, so that a type can give the next one to its array type. */
+/** The oid of an object that has no record, such as a built-in collation. It lies above all stored oids, and below 2³¹. */
 export function oidOfName(name: string): number {
-  return firstHashedOid + 2 * (crc32c(utf8Encode(name)) % 48_000_000);
+  return oidRanges.role.end + 2 * (crc32c(utf8Encode(name)) % 48_000_000);
 }
 
-export function oidOfSchema(name: string): number {
+/** For the schemas that need no entry: the built-in and the temporary ones. See `Relations.schemaOid`. */
+export function fixedSchemaOid(name: string): number {
   return builtInSchemas.get(name) ?? oidOfName(name);
 }
 
@@ -54,13 +47,4 @@ export function collationOids(
     ].flatMap((each) => each?.collation ?? []),
   );
   return new Map([...collationNames(), ...used].map((name) => [name, collationOid(name)]));
-}
-
-/** The oid of the collection in whose block an oid lies. */
-export function firstOidOfBlock(oid: number): number {
-  return oid - ((oid - firstOid) % blockOids);
-}
-
-export function oidOfPolicy(tableOid: number, name: string): number {
-  return oidOfName(`policy ${tableOid} ${name}`);
 }

@@ -14,6 +14,20 @@ import {
   type IndexInfo,
   type SqlIndex,
   oidOfCollection,
+  oidOfPart,
+  defaultPart,
+  type SqlEnum,
+  type CatalogKey,
+  CatalogIndex,
+  bySchema,
+  collectionNamesOf,
+  ownersOfSequence,
+  byOid,
+  oidOffsets,
+  byOwnedOid,
+  referrersOf,
+  foreignKeyPart,
+  type ColumnSpec,
 } from '@themisdb/catalog';
 import {
   ginKeysOfField,
@@ -27,11 +41,11 @@ import {
 import { enumType, quoteIdentifier, quoteLiteral, type SqlType } from '@themisdb/sql';
 import { columnIndexes, columnPairsOf, hasDistinctNulls, isPersistent } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
-import { constraintsAt, firstOidOfBlock, oidOfSchema, rowTypeAt } from './oids.ts';
 import type { QualifiedName } from './stored-text.ts';
 import { pathOfTextField } from '../text-field.ts';
 import { metricOfOperatorClass } from '../tables/operator-classes.ts';
 import { indexDefinitionOption, isAqlField } from '../models.ts';
+import { fixedSchemaOid } from './oids.ts';
 
 export interface Relation extends QualifiedName {
   readonly oid: number;
@@ -106,8 +120,13 @@ export function columnAt(relation: Relation, number: number): TableColumn | unde
 }
 
 /** The name under which `information_schema` lists NOT NULL as a check constraint. */
-export function notNullName(table: Relation, column: string): string {
-  return `${oidOfSchema(table.schema)}_${table.oid}_${columnNumber(table, column)}_not_null`;
+export function notNullName(table: Relation, column: string, relations: Relations): string {
+  return `${relations.schemaOid(table.schema)}_${table.oid}_${columnNumber(table, column)}_not_null`;
+}
+
+/** `pg_attrdef.oid`, for a column that has a default. */
+export function defaultOid({ collection }: Relation, { name }: ColumnSpec): number {
+  return oidOfPart(collection, defaultPart(collection, name));
 }
 
 /** The key of an object in a map. */
@@ -115,18 +134,59 @@ function keyOf({ schema, name }: QualifiedName): string {
   return `${schema}\0${name}`;
 }
 
-/** The schemas, types, tables, views and sequences of a namespace that a catalog shows. */
+function isRelation(entry: CollectionInfo): boolean {
+  return entry.sql?.type !== undefined || !/type|schema|function/.test(sqlKindOf(entry));
+}
+
+/** The names that a relation and its indexes can have. `indexesOf` decides which of them exist. */
+function classNamesOf(entry: CollectionInfo): string[] {
+  const name = sqlNameOf(entry);
+  return [
+    name,
+    `${name}_pkey`,
+    ...(entry.sql?.indexes ?? []).map((each) => each.name),
+    ...entry.indexes.map((each) => storedIndexName(name, each)),
+  ];
+}
+
+/** The names that ThemisDB gives to indexes are unique only within a collection. */
+function storedIndexName(table: string, { name }: IndexInfo): string {
+  return /^(edge_|unique_|foreign_|vector$)/.test(name) ? `${table}_${name}` : name;
+}
+
+/** The enum type that an entry defines, or those of its columns. */
+function enumsOf(entry: CollectionInfo): SqlEnum[] {
+  return [entry, ...(entry.columns ?? [])].flatMap(({ sql }) => sql?.enum ?? []);
+}
+
+function enumKeysOf(type: SqlEnum): CatalogKey[] {
+  return [type.schema, keyOf(type), type.oid, type.oid + 1];
+}
+
+const byQualifiedName = new CatalogIndex((entry) =>
+  classNamesOf(entry).map((name) => keyOf({ schema: sqlSchemaOf(entry), name })),
+);
+const byPartName = new CatalogIndex((entry) => [
+  ...classNamesOf(entry),
+  ...(entry.sql?.checks ?? []).map(({ name }) => name),
+  ...(entry.foreignKeys ?? []).map((key) => foreignKeyName(sqlNameOf(entry), key)),
+  `_${sqlNameOf(entry)}`,
+]);
+const byDefinedEnum = new CatalogIndex(({ sql }) => sql?.enum && enumKeysOf(sql.enum));
+const byUsedEnum = new CatalogIndex((entry) => enumsOf(entry).flatMap(enumKeysOf));
+const nonRelations = CatalogIndex.where((entry) => !isRelation(entry));
+
+/**
+ * The schemas, types, tables, views and sequences of a namespace that a catalog shows. Its methods use the indexes of the
+ * catalog; only the lists are for scans.
+ */
 export class Relations {
-  readonly all: readonly Relation[];
-  readonly schemas: readonly string[];
-  /** The enum types. Those of the visible columns are included. */
-  readonly types: readonly SqlType[];
-  /** The collections that stand for schemas, enum types and functions. */
-  readonly others: readonly CollectionInfo[];
-  readonly #byName = new Map<string, Relation | Index>();
-  readonly #byOid = new Map<number, Relation | Index | Constraint>();
+  readonly #catalog: Catalog;
+  readonly #whole: Catalog;
+  readonly #namespace: string;
+  readonly #temporarySchema: string | undefined;
+  readonly #own = new Map<CollectionInfo, Relation>();
   readonly #memos = new Map<unknown, unknown>();
-  readonly #typesByName = new Map<string, SqlType>();
 
   /**
    * @param whole The catalog without restrictions, which has the sequences that belong to the visible tables.
@@ -138,54 +198,106 @@ export class Relations {
     namespace: string,
     temporarySchema: string | undefined,
   ) {
-    const visible = catalog
-      .collections(namespace)
-      .filter((each) => !isTemporary(each.name) || sqlSchemaOf(each) === temporarySchema);
-    const isOther = (each: CollectionInfo): boolean =>
-      each.sql?.type === undefined && /type|schema|function/.test(sqlKindOf(each));
-    const owned = new Set(
-      visible.flatMap(({ columns = [], sql: table }) =>
-        columns.flatMap(({ sql }) =>
-          sql?.sequence === undefined ? [] : collectionNameOf(sql.sequence, table?.schema),
-        ),
-      ),
+    this.#catalog = catalog;
+    this.#whole = whole;
+    this.#namespace = namespace;
+    this.#temporarySchema = temporarySchema;
+  }
+
+  get all(): readonly Relation[] {
+    return this.memo('all', () => this.#relationsAmong(this.#whole.collections(this.#namespace)));
+  }
+
+  /** The collections that stand for schemas, enum types and functions. */
+  get others(): readonly CollectionInfo[] {
+    return this.memo('others', () => this.#entries(nonRelations, true));
+  }
+
+  /** The enum types. Those of the visible columns are included. */
+  get types(): readonly SqlType[] {
+    return this.memo('types', () =>
+      this.#whole
+        .keys(this.#namespace, byUsedEnum)
+        .flatMap((key) =>
+          typeof key === 'string' && key.includes('\0') ? (this.#enum(key) ?? []) : [],
+        )
+        .sort((a, b) => a.oid - b.oid),
     );
-    const sequences = whole
-      .collections(namespace)
-      .filter(
-        (each) =>
-          each.sql?.sequence !== undefined &&
-          owned.has(each.name) &&
-          catalog.byId(each.id) === undefined,
+  }
+
+  get schemas(): readonly string[] {
+    return this.memo('schemas', () => {
+      const stored = [
+        ...this.#whole.keys(this.#namespace, bySchema).map(String),
+        ...this.types.map((type) => type.enum!.schema),
+      ];
+      return [...new Set([...sqlTree.schemaNames, ...stored.sort()])].filter((name) =>
+        this.hasSchema(name),
       );
-    this.others = visible.filter(isOther);
-    this.all = [...visible.filter((each) => !isOther(each)), ...sequences]
+    });
+  }
+
+  hasSchema(name: string): boolean {
+    return (
+      sqlTree.schemaNames.includes(name) ||
+      [bySchema, byUsedEnum].some((index) =>
+        this.#whole.has(this.#namespace, index, name, this.#isShown),
+      )
+    );
+  }
+
+  schemaOid(name: string): number {
+    if (sqlTree.schemaNames.includes(name) || isTemporary(name)) return fixedSchemaOid(name);
+    const entries = collectionNamesOf('', name).map((each) =>
+      this.#whole.find(this.#namespace, each),
+    );
+    return entries.find((each) => each?.sql?.isSchema)?.oid ?? fixedSchemaOid(name);
+  }
+
+  schemaName(oid: Value): string | undefined {
+    return this.memo(
+      'schema names',
+      () => new Map<Value, string>(this.schemas.map((name) => [this.schemaOid(name), name])),
+    ).get(oid);
+  }
+
+  readonly #isShown = (entry: CollectionInfo): boolean =>
+    (!isTemporary(entry.name) || sqlSchemaOf(entry) === this.#temporarySchema) &&
+    (this.#catalog === this.#whole ||
+      this.#catalog.byId(entry.id) !== undefined ||
+      (entry.sql?.sequence !== undefined && ownersOfSequence(this.#catalog, entry).length > 0));
+
+  #entries(index: CatalogIndex, key: CatalogKey): CollectionInfo[] {
+    return this.#whole.lookup(this.#namespace, index, key).filter(this.#isShown);
+  }
+
+  #lookup(index: CatalogIndex, key: CatalogKey): Relation[] {
+    return this.#relationsAmong(this.#whole.lookup(this.#namespace, index, key));
+  }
+
+  #relationsAmong(entries: readonly CollectionInfo[]): Relation[] {
+    return entries
+      .filter((each) => isRelation(each) && this.#isShown(each))
       .map((each) => {
         // A text index shows the names of its analyzer, which are not part of the collection.
-        if (catalog.isPartial === true || each.indexes.some(({ type }) => type === 'text'))
-          return relationOf(each, catalog);
-        if (!known.has(each)) known.set(each, relationOf(each, catalog));
-        return known.get(each)!;
+        const cache =
+          this.#catalog.isPartial === true || each.indexes.some(({ type }) => type === 'text')
+            ? this.#own
+            : known;
+        if (!cache.has(each)) cache.set(each, relationOf(each, this.#catalog));
+        return cache.get(each)!;
       })
       .sort((a, b) => a.oid - b.oid);
-    for (const relation of this.all) {
-      for (const each of [relation, ...relation.indexes, ...relation.constraints])
-        this.#byOid.set(each.oid, each);
-      for (const index of relation.indexes) this.#byName.set(keyOf(index), index);
-    }
-    for (const relation of this.all) this.#byName.set(keyOf(relation), relation);
-    const enums = [...visible.flatMap(({ columns = [] }) => columns), ...this.others].flatMap(
-      ({ sql }) => sql?.enum ?? [],
-    );
-    for (const each of enums) this.#typesByName.set(keyOf(each), enumType(each));
-    this.types = [...this.#typesByName.values()];
-    this.schemas = [
-      ...new Set([
-        ...sqlTree.schemaNames,
-        ...visible.map(sqlSchemaOf),
-        ...enums.map(({ schema }) => schema),
-      ]),
-    ];
+  }
+
+  #enum(key: CatalogKey): SqlType | undefined {
+    const entry = this.#entries(byDefinedEnum, key)[0] ?? this.#entries(byUsedEnum, key)[0];
+    return entry && enumType(enumsOf(entry).find((each) => enumKeysOf(each).includes(key))!);
+  }
+
+  /** The oids of the labels of an enum type, unless a table was restored without it. */
+  labelOids({ oid }: SqlType): readonly number[] | undefined {
+    return this.#whole.lookup(this.#namespace, byDefinedEnum, oid)[0]?.sql!.enum!.labelOids;
   }
 
   /** Computes a value once for this version of the catalog. */
@@ -195,23 +307,18 @@ export class Relations {
   }
 
   named(name: QualifiedName): Relation | Index | undefined {
-    return this.#byName.get(keyOf(name));
+    const found = this.#lookup(byQualifiedName, keyOf(name));
+    return [...found, ...found.flatMap(({ indexes }) => indexes).reverse()].find(
+      (each) => each.name === name.name,
+    );
   }
 
   typeNamed(name: QualifiedName): SqlType | undefined {
-    return this.#typesByName.get(keyOf(name));
+    return this.#enum(keyOf(name));
   }
 
   routine(oid: number): CollectionInfo | undefined {
-    return this.memo(
-      'routines',
-      () =>
-        new Map(
-          this.others
-            .filter(({ sql }) => sql!.routine)
-            .map((each) => [oidOfCollection(each), each]),
-        ),
-    ).get(oid);
+    return this.#entries(byOid, oid).find(({ sql }) => sql?.routine);
   }
 
   /** The oid of a declared type. The copy of a definition in a column has an outdated one after a restore. */
@@ -221,83 +328,69 @@ export class Relations {
     return found === undefined
       ? type.oid
       : found.oid +
-          rowTypeAt +
+          oidOffsets.type +
           Number(domain ? domain.isArray === true : type.element !== undefined);
   }
 
   /** Finds a type that is not built in. A domain stands for its base type. */
   type(oid: number): SqlType | undefined {
-    const relation = this.relation(firstOidOfBlock(oid));
-    if (relation !== undefined && oid >= relation.oid + rowTypeAt) {
+    const relation = this.containing(oid);
+    if (
+      relation !== undefined &&
+      (oid === relation.oid + oidOffsets.type || oid === relation.oid + oidOffsets.arrayType)
+    ) {
       const { type } = typeDefinedBy(relation.collection);
-      return oid === relation.oid + rowTypeAt ? type : type.array;
+      return oid === relation.oid + oidOffsets.type ? type : type.array;
     }
-    const found = this.types.find((type) => type.oid === oid || type.array!.oid === oid);
+    const found = this.#enum(oid);
     return found?.oid === oid ? found : found?.array;
   }
 
   ofCollection(name: string): Relation | undefined {
-    return this.#grouped('collection', ({ collection }) => [collection.name], name)[0];
+    const entry = this.#whole.find(this.#namespace, name);
+    return entry && this.#relationsAmong([entry])[0];
   }
 
-  /** The relations that have an oid or a name, or whose row type, index or constraint has it. */
+  /** Includes the relations that have an oid or a name, or whose row type, index or constraint has it. */
   having(key: Value): readonly Relation[] {
-    return this.#grouped(
-      'part',
-      (each) => [
-        ...[each, ...each.indexes, ...each.constraints].flatMap(({ oid, name }) => [oid, name]),
-        ...each.columns
-          .filter(({ isNotNull }) => isNotNull)
-          .map(({ name }) => notNullName(each, name)),
-        each.oid + rowTypeAt,
-        each.oid + rowTypeAt + 1,
-        `_${each.name}`,
-      ],
-      key,
-    );
+    if (typeof key === 'number') return this.#lookup(byOwnedOid, key);
+    if (typeof key !== 'string') return [];
+    const table = /^\d+_(\d+)_\d+_not_null$/.exec(key)?.[1];
+    return [
+      ...this.#lookup(byPartName, key),
+      ...(table === undefined ? [] : this.#lookup(byOid, Number(table))),
+    ];
   }
 
   /** The tables with a foreign key to a table. */
   referrersOf({ collection }: Relation): readonly Relation[] {
-    return this.#grouped(
-      'target',
-      ({ constraints }) =>
-        constraints.flatMap(({ foreignKey }) => foreignKey?.references.collection ?? []),
-      collection.name,
-    );
-  }
-
-  #grouped(
-    name: string,
-    keysOf: (relation: Relation) => readonly Value[],
-    key: Value,
-  ): readonly Relation[] {
-    return this.memo(name, () => groupedBy(this.all, keysOf)).get(key) ?? [];
+    return this.#relationsAmong(referrersOf(this.#whole, collection));
   }
 
   relation(oid: number): Relation | undefined {
-    const found = this.#byOid.get(oid);
-    return found !== undefined && 'collection' in found ? found : undefined;
+    return this.#lookup(byOid, oid)[0];
+  }
+
+  /** The relation that has an oid, or whose type or part has it. */
+  containing(oid: number): Relation | undefined {
+    return this.#lookup(byOwnedOid, oid)[0];
   }
 
   index(oid: number): Index | undefined {
-    const found = this.#byOid.get(oid);
-    return found !== undefined && 'table' in found ? found : undefined;
+    return this.containing(oid)?.indexes.find((each) => each.oid === oid);
   }
 
   constraint(oid: number): Constraint | undefined {
-    const found = this.#byOid.get(oid);
-    return found !== undefined && 'kind' in found && !('collection' in found) ? found : undefined;
+    return this.containing(oid)?.constraints.find((each) => each.oid === oid);
   }
 
   /** The table and column to which a sequence belongs. */
   ownerOf(
     sequence: QualifiedName,
   ): { readonly table: Relation; readonly column: TableColumn } | undefined {
-    for (const table of this.#grouped(
-      'sequence',
-      ({ columns }) => columns.flatMap(({ spec }) => spec?.sql?.sequence ?? []),
-      sequence.name,
+    const name = collectionNameOf(sequence.name, sequence.schema);
+    for (const table of this.#relationsAmong(
+      ownersOfSequence(this.#whole, { namespace: this.#namespace, name }),
     )) {
       if ((table.collection.sql?.schema ?? 'public') !== sequence.schema) continue;
       const column = table.columns.find(({ spec }) => spec?.sql?.sequence === sequence.name);
@@ -328,12 +421,7 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
     kind === 'S' ? [] : tableColumns(collection).filter(({ isHidden }) => isHidden !== true);
   const indexes =
     kind === 'r' || kind === 'm'
-      ? indexesOf(table, columns, catalog).map((each, i) => ({
-          ...each,
-          table,
-          schema: table.schema,
-          oid: table.oid + 1 + i,
-        }))
+      ? indexesOf(table, columns, catalog).map((each) => ({ ...each, table, schema: table.schema }))
       : [];
   const constraints = [
     ...indexes.flatMap(keyConstraint),
@@ -344,15 +432,21 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
         isNotValid,
         isNoInherit,
         kind: 'c' as const,
+        oid: oidOfPart(collection, `constraint:${name}`),
         columns: [],
         check: text,
       })),
     // A foreign key to a hidden table would reveal its name.
-    ...(collection.foreignKeys ?? []).flatMap((key) => {
+    ...(collection.foreignKeys ?? []).flatMap((key, position) => {
       const target = catalog.find(collection.namespace, key.references.collection);
-      return target === undefined ? [] : [foreignConstraint(table.name, key)];
+      return target === undefined
+        ? []
+        : {
+            ...foreignConstraint(table.name, key),
+            oid: oidOfPart(collection, foreignKeyPart(collection, position)),
+          };
     }),
-  ].map((each, i) => ({ ...each, oid: table.oid + constraintsAt + i }));
+  ];
   return { ...table, kind, columns, indexes, constraints };
 }
 
@@ -360,7 +454,7 @@ function indexesOf(
   { name, collection }: Index['table'],
   columns: readonly TableColumn[],
   catalog: Catalog,
-): Omit<Index, 'oid' | 'schema' | 'table'>[] {
+): Omit<Index, 'schema' | 'table'>[] {
   const { sql, indexes, foreignKeys, shardKey } = collection;
   const implied = [...columnIndexes({ foreignKeys, shardKey }), ...columnIndexes({ sql })];
   const rest = columns.find((column) => column.rest !== undefined)?.name;
@@ -395,6 +489,7 @@ function indexesOf(
       : { options: [option] };
   };
   const byKey = {
+    oid: collection.oid + oidOffsets.keyIndex,
     name: `${name}_pkey`,
     keys: [indexKeyOf('_key')],
     isUnique: true,
@@ -403,7 +498,11 @@ function indexesOf(
   };
   return [
     ...(columns.some((column) => column.attribute === '_key') ? [byKey] : []),
-    ...(sql?.indexes ?? []).map((index) => ({ ...index, method: index.method ?? 'btree' })),
+    ...(sql?.indexes ?? []).map((index) => ({
+      ...index,
+      oid: oidOfPart(collection, `index:${index.name}`),
+      method: index.method ?? 'btree',
+    })),
     ...indexes
       // These belong to a transaction that is open, or was rolled back.
       .filter(({ state }) => state === 'ready' || collection.state === undefined)
@@ -416,10 +515,8 @@ function indexesOf(
           ),
       )
       .map((stored) => ({
-        // The names that ThemisDB gives to indexes are unique only within a collection.
-        name: /^(edge_|unique_|foreign_|vector$)/.test(stored.name)
-          ? `${name}_${stored.name}`
-          : stored.name,
+        oid: oidOfPart(collection, `stored index:${stored.name}`),
+        name: storedIndexName(name, stored),
         keys:
           stored.type === 'text'
             ? [searchKeyOf(stored)]
@@ -462,12 +559,16 @@ function indexesOf(
   ];
 }
 
-function keyConstraint(index: Index): Omit<Constraint, 'oid'>[] {
-  const { name, constraint, keys } = index;
+function keyConstraint(index: Index): Constraint[] {
+  const { name, constraint, keys, table } = index;
   if (constraint === undefined) return [];
   return [
     {
       name,
+      oid:
+        index.oid === table.oid + oidOffsets.keyIndex
+          ? table.oid + oidOffsets.keyConstraint
+          : oidOfPart(table.collection, `constraint:${name}`),
       kind: constraint === 'primary' ? 'p' : 'u',
       columns: keys.map(({ column }) => column!),
       index,

@@ -1,6 +1,6 @@
 // The schemas of a namespace, and the order in which a session searches them.
 
-import { sqlSchemaOf, type Catalog } from '@themisdb/catalog';
+import { type Catalog, bySchema } from '@themisdb/catalog';
 import { sqlTree } from '@themisdb/planner';
 
 export interface SearchPath {
@@ -12,23 +12,16 @@ export interface SearchPath {
   readonly fallbacks: readonly string[];
   readonly temporarySchema: string | undefined;
   /** The schemas that exist, also those that the caller may not see. */
-  readonly existing: ReadonlySet<string>;
+  readonly existing: Pick<ReadonlySet<string>, 'has'>;
 }
 
 export const defaultSearchPath = '"$user", public';
 
-const cached = new WeakMap<Catalog, Map<string, ReadonlySet<string>>>();
-
 /** A schema exists as long as it has a collection, which can be the one that stands for the schema itself. */
-function schemasOf(catalog: Catalog, namespace: string): ReadonlySet<string> {
-  if (!cached.has(catalog)) cached.set(catalog, new Map());
-  const byNamespace = cached.get(catalog)!;
-  if (!byNamespace.has(namespace))
-    byNamespace.set(
-      namespace,
-      new Set([...sqlTree.schemaNames, ...catalog.collections(namespace).map(sqlSchemaOf)]),
-    );
-  return byNamespace.get(namespace)!;
+function schemasOf(catalog: Catalog, namespace: string): SearchPath['existing'] {
+  return {
+    has: (name) => sqlTree.schemaNames.includes(name) || catalog.has(namespace, bySchema, name),
+  };
 }
 
 export function namesIn(setting: string): readonly string[] {

@@ -10,11 +10,11 @@ import {
   privilegesOfKind,
   type Securable,
 } from '@themisdb/database';
-import { sqlSchemaOf, type ObjectGrant } from '@themisdb/catalog';
+import { sqlSchemaOf, type ObjectGrant, oidOfPart } from '@themisdb/catalog';
 import { tryFormatIso } from '@themisdb/protocol';
 import { types, utcContext } from '@themisdb/sql';
 import { expressionDefinition } from '../functions/definitions.ts';
-import { oidOfName, oidOfPolicy, oidOfSchema, ownerOid } from '../names/oids.ts';
+import { ownerOid } from '../names/oids.ts';
 import { aclItem, privilegeNames } from '../functions/privileges.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { perRelation, type RowSource, type SystemRow } from './system-row.ts';
@@ -156,9 +156,9 @@ export const accessRows: Readonly<Record<string, RowSource>> = {
       (entry.access?.defaults ?? []).map(({ owner, kind, grants }) => {
         const isGeneral = privilegeKindOf(entry) === 'd';
         return {
-          oid: oidOfName(`${entry.name} ${owner} ${kind}`),
+          oid: oidOfPart(entry, `default grants:${kind} ${owner}`),
           defaclrole: catalog.roles.oidOf(owner),
-          defaclnamespace: isGeneral ? 0 : oidOfSchema(sqlSchemaOf(entry)),
+          defaclnamespace: isGeneral ? 0 : catalog.relations.schemaOid(sqlSchemaOf(entry)),
           defaclobjtype: kind,
           defaclacl: itemsOf(isGeneral ? withOwner(grants, owner, kind) : grants, owner, catalog),
         };
@@ -167,7 +167,7 @@ export const accessRows: Readonly<Record<string, RowSource>> = {
   pg_policy: perRelation('r', ({ oid, collection }, catalog) =>
     (collection.access?.policies ?? []).map(
       ({ name, command, isPermissive, roles, using, check }) => ({
-        oid: oidOfPolicy(oid, name),
+        oid: oidOfPart(collection, `policy:${name}`),
         polname: name,
         polrelid: oid,
         polcmd: command,

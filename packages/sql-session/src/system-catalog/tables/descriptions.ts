@@ -1,9 +1,9 @@
 // The comments on objects.
 
-import { sqlSchemaOf, oidOfCollection } from '@themisdb/catalog';
-import { oidOfPolicy, oidOfSchema, rowTypeAt, triggersAt } from '../names/oids.ts';
-import { columnNumber, type Relations } from '../names/relations.ts';
+import { sqlSchemaOf, oidOfCollection, oidOffsets, oidOfPart } from '@themisdb/catalog';
+import { columnNumber, type Relations, type Relation } from '../names/relations.ts';
 import { extensionOid, installedExtensions } from '../extensions.ts';
+import { fixedSchemaOid } from '../names/oids.ts';
 
 export interface Description {
   /** The system table that lists the object. */
@@ -20,7 +20,17 @@ export function descriptionsOf(relations: Relations): ReadonlyMap<number, readon
   return relations.memo(findDescriptions, () => findDescriptions(relations));
 }
 
-function findDescriptions(relations: Relations): Map<number, Description[]> {
+/** Returns the comments on one object and its columns. */
+export function descriptionsOn(oid: number, relations: Relations): readonly Description[] {
+  const table = relations.containing(oid);
+  const all =
+    table === undefined
+      ? descriptionsOf(relations)
+      : relations.memo(`comments ${table.oid}`, () => findDescriptions(relations, table));
+  return all.get(oid) ?? [];
+}
+
+function findDescriptions(relations: Relations, only?: Relation): Map<number, Description[]> {
   const all = new Map<number, Description[]>();
   const add = (
     table: string,
@@ -30,15 +40,15 @@ function findDescriptions(relations: Relations): Map<number, Description[]> {
   ): void => {
     if (text !== undefined) all.set(oid, [...(all.get(oid) ?? []), { table, position, text }]);
   };
-  for (const relation of relations.all) {
+  for (const relation of only ? [only] : relations.all) {
     const { oid, collection, columns, indexes, constraints } = relation;
     const { comment, indexComments, constraintComments } = collection.sql ?? {};
     if (collection.sql?.type === undefined) add('pg_class', oid, comment);
-    else add('pg_type', oid + rowTypeAt, comment);
-    for (const [i, each] of (collection.sql?.triggers ?? []).entries())
-      add('pg_trigger', oid + triggersAt + i, each.comment);
+    else add('pg_type', oid + oidOffsets.type, comment);
+    for (const each of collection.sql?.triggers ?? [])
+      add('pg_trigger', oidOfPart(collection, `trigger:${each.name}`), each.comment);
     for (const each of collection.access?.policies ?? [])
-      add('pg_policy', oidOfPolicy(oid, each.name), each.comment);
+      add('pg_policy', oidOfPart(collection, `policy:${each.name}`), each.comment);
     for (const { name, spec } of columns)
       add('pg_class', oid, spec?.sql?.comment, columnNumber(relation, name));
     for (const each of indexes)
@@ -50,16 +60,17 @@ function findDescriptions(relations: Relations): Map<number, Description[]> {
         constraintComments?.find(({ name }) => name === each.name)?.text,
       );
   }
+  if (only !== undefined) return all;
   for (const { sql } of relations.others)
     if (sql!.enum !== undefined) add('pg_type', sql!.enum.oid, sql!.comment);
   for (const each of relations.others)
     if (each.sql!.routine !== undefined) add('pg_proc', oidOfCollection(each), each.sql!.comment);
   const schemas = relations.others.filter(({ sql }) => sql!.isSchema);
   for (const each of schemas)
-    add('pg_namespace', oidOfSchema(sqlSchemaOf(each)), each.sql!.comment);
+    add('pg_namespace', relations.schemaOid(sqlSchemaOf(each)), each.sql!.comment);
   if (schemas.every((each) => sqlSchemaOf(each) !== 'public'))
-    add('pg_namespace', oidOfSchema('public'), publicSchemaComment);
-  add('pg_namespace', oidOfSchema('pg_catalog'), 'system catalog schema');
+    add('pg_namespace', fixedSchemaOid('public'), publicSchemaComment);
+  add('pg_namespace', fixedSchemaOid('pg_catalog'), 'system catalog schema');
   const database = schemas.find(({ sql }) => sql!.database)?.sql!.database ?? {};
   for (const { name, comment } of installedExtensions({ database, relations }))
     add('pg_extension', extensionOid(name), comment);

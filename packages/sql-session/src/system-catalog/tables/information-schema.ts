@@ -177,7 +177,10 @@ const notNullRows = perRelation('r', (table, catalog) =>
   table.columns
     .filter(({ isNotNull }) => isNotNull)
     .map(({ name }) => ({
-      ...named('constraint', catalog, { schema: table.schema, name: notNullName(table, name) }),
+      ...named('constraint', catalog, {
+        schema: table.schema,
+        name: notNullName(table, name, catalog.relations),
+      }),
       ...named('table', catalog, table),
       constraint_type: 'CHECK',
       is_deferrable: 'NO',

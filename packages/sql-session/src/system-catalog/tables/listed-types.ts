@@ -1,6 +1,6 @@
 import { allTypes, typeByOid, types, type SqlType } from '@themisdb/sql';
+import { oidOffsets } from '@themisdb/catalog';
 import type { Relation, Relations } from '../names/relations.ts';
-import { rowTypeAt } from '../names/oids.ts';
 import { systemTables } from './system-tables.ts';
 
 // The types that `pg_type` lists and `regtype` names. They include those whose values ThemisDB does not have, because
@@ -95,11 +95,11 @@ export function rowTypesOf({ oid, name, schema, kind, columns }: Relation): List
   return kind === 'S'
     ? []
     : withArray({
-        oid: oid + rowTypeAt,
+        oid: oid + oidOffsets.type,
         name,
         schema,
         ...rowLayout,
-        arrayOid: oid + rowTypeAt + 1,
+        arrayOid: oid + oidOffsets.arrayType,
         relationOid: oid,
         ...(base && {
           length: base.length,
@@ -152,14 +152,19 @@ export function builtInTypeNamed(name: string): ListedType | undefined {
   return [...builtInTypes().values()].find((type) => type.name === name);
 }
 
+function userTypesWith(oid: number, relations: Relations): readonly ListedType[] {
+  const relation = relations.containing(oid);
+  if (relation !== undefined) return rowTypesOf(relation);
+  const type = relations.type(oid);
+  return type === undefined ? [] : listedTypesOf(type.element ?? type);
+}
+
 export function listedType(oid: number, relations: Relations): ListedType | undefined {
   return (
     builtInTypes().get(oid) ??
-    [
-      ...relations.types.flatMap(listedTypesOf),
-      ...relations.having(oid).flatMap(rowTypesOf),
-      ...systemRowTypes().values(),
-    ].find((type) => type.oid === oid)
+    [...userTypesWith(oid, relations), ...systemRowTypes().values()].find(
+      (type) => type.oid === oid,
+    )
   );
 }
 

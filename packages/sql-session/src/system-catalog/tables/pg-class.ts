@@ -1,5 +1,5 @@
 import { domainOf } from '@themisdb/models';
-import { isTemporary, type ReferentialAction } from '@themisdb/catalog';
+import { isTemporary, type ReferentialAction, oidOffsets } from '@themisdb/catalog';
 import { typeByName, types, type SqlType } from '@themisdb/sql';
 import { fromInteger } from '@themisdb/base';
 import { aclOf, ownerNameOf, ownerOidOf } from './access-rows.ts';
@@ -15,6 +15,7 @@ import {
   type Constraint,
   type Index,
   type Relation,
+  defaultOid,
 } from '../names/relations.ts';
 import {
   perRelation,
@@ -41,7 +42,7 @@ import {
   storedKeyOid,
 } from './operator-classes.ts';
 import { listedType, systemRowTypes } from './listed-types.ts';
-import { oidOfSchema, ownerOid, rowTypeAt } from '../names/oids.ts';
+import { ownerOid, fixedSchemaOid } from '../names/oids.ts';
 import { tableMethodOf, tableOptions } from '../models.ts';
 
 // The rows of the tables in `pg_catalog` that describe relations and their parts.
@@ -189,7 +190,7 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
   const common = {
     ...anyClass,
     relowner: ownerOidOf(collection, catalog),
-    relnamespace: oidOfSchema(schema),
+    relnamespace: catalog.relations.schemaOid(schema),
     relpersistence: isTemporary(schema)
       ? 't'
       : persistent.collection.sql?.tuning?.isUnlogged
@@ -205,7 +206,7 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       relhassubclass: Boolean(partitioning?.partitions.length),
       relispartition: parentRelation(table, catalog) !== undefined,
       relpartbound: boundDefinition(table, catalog),
-      reltype: kind === 'S' ? 0 : oid + rowTypeAt,
+      reltype: kind === 'S' ? 0 : oid + oidOffsets.type,
       relfilenode: kind === 'v' ? 0 : collection.id,
       relnatts: kind === 'S' ? 3 : attributesOf(table).length,
       relhasindex: indexes.length > 0,
@@ -263,7 +264,7 @@ function constraintRow(
   return {
     oid,
     conname: name,
-    connamespace: oidOfSchema(table.schema),
+    connamespace: catalog.relations.schemaOid(table.schema),
     contype: kind,
     convalidated: isNotValid !== true,
     condeferrable: deferrable !== undefined,
@@ -282,7 +283,7 @@ function constraintRow(
     confdeltype: code(key?.onDelete),
     confmatchtype: key === undefined ? ' ' : key.isMatchFull === true ? 'f' : 's',
     confdelsetcols: key?.deleteSets?.map((i) => numbers[i]!),
-    ...(table.kind === 'd' && { conrelid: 0, conkey: null, contypid: table.oid + rowTypeAt }),
+    ...(table.kind === 'd' && { conrelid: 0, conkey: null, contypid: table.oid + oidOffsets.type }),
   };
 }
 
@@ -392,7 +393,7 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
       ...anyClass,
       oid,
       relname: name,
-      relnamespace: oidOfSchema(schema),
+      relnamespace: fixedSchemaOid(schema),
       relkind: isView ? 'v' : 'r',
       reltype: systemRowTypes().get(oid)!.oid,
       relnatts: columns.length,
@@ -413,7 +414,7 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
       const [adbin, adnum] = [defaultText(column), columnNumber(table, column.name)];
       return adbin === undefined
         ? []
-        : { oid: table.oid + adnum, adrelid: table.oid, adnum, adbin };
+        : { oid: defaultOid(table, column.spec!), adrelid: table.oid, adnum, adbin };
     }),
   ),
   pg_index: perRelation('rm', (table, catalog) =>

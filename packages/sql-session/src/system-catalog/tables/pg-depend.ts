@@ -1,10 +1,9 @@
-import { sequenceNamesOf } from '@themisdb/database';
 import { domainOf } from '@themisdb/models';
-import { sqlSchemaOf, oidOfCollection } from '@themisdb/catalog';
+import { sqlSchemaOf, oidOfCollection, oidOffsets, sequenceNamesOf } from '@themisdb/catalog';
 import { enumOf, userTypeOf } from '@themisdb/sql';
 import type { Value } from '@themisdb/base';
 import { namesUsedBy, takes, type NameUse } from '../names/name-uses.ts';
-import { columnNumber, groupedBy, type Relation } from '../names/relations.ts';
+import { columnNumber, groupedBy, type Relation, defaultOid } from '../names/relations.ts';
 import { triggersOf } from '../stored-code.ts';
 import { indexed, perRelation, type RowSource, type SystemRow } from './system-row.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
@@ -16,13 +15,7 @@ import {
   referencedBy,
   sourcesOf,
 } from '../functions/definitions.ts';
-import {
-  collationOid,
-  constraintsAt,
-  firstOidOfBlock,
-  oidOfSchema,
-  rowTypeAt,
-} from '../names/oids.ts';
+import { collationOid } from '../names/oids.ts';
 import { descriptionsOf } from './descriptions.ts';
 import { expressionPrefix, referencesIn, type Definition } from '../names/stored-text.ts';
 import { extensionOid, installedExtensions } from '../extensions.ts';
@@ -35,7 +28,7 @@ type Address = readonly [table: string, oid: number, column?: number];
 
 /** PostgreSQL stores the query of a view as a rule. */
 function ruleOid(view: Relation): number {
-  return view.oid + constraintsAt;
+  return view.oid + oidOffsets.rule;
 }
 
 function dependencies(
@@ -121,7 +114,7 @@ function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generat
     yield* dependencies(column, 'n', ...collationsAmong([spec?.sql?.collation]));
     const text = spec?.sql?.expression;
     if (text === undefined) continue;
-    const preset: Address = ['pg_attrdef', table.oid + column[2]!];
+    const preset: Address = ['pg_attrdef', defaultOid(table, spec!)];
     yield* dependencies(preset, spec!.generated === undefined ? 'a' : 'i', column);
     yield* dependencies(
       preset,
@@ -188,8 +181,8 @@ function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generat
 function* dependenciesOf(relation: Relation, catalog: SessionCatalog): Generator<SystemRow> {
   const { oid, kind, schema } = relation;
   const isType = kind === 'c' || kind === 'd';
-  const own: Address = isType ? ['pg_type', oid + rowTypeAt] : ['pg_class', oid];
-  yield* dependencies(own, 'n', ['pg_namespace', oidOfSchema(schema)]);
+  const own: Address = isType ? ['pg_type', oid + oidOffsets.type] : ['pg_class', oid];
+  yield* dependencies(own, 'n', ['pg_namespace', catalog.relations.schemaOid(schema)]);
   if (isType) {
     yield* dependencies(own, 'n', ...usedBy(relation.collection, catalog));
     if (kind === 'c') yield* dependencies(['pg_class', oid], 'i', own);
@@ -213,8 +206,8 @@ function* dependenciesOf(relation: Relation, catalog: SessionCatalog): Generator
       );
     return;
   }
-  yield* dependencies(['pg_type', oid + rowTypeAt], 'i', own);
-  yield* typeDependencies(oid + rowTypeAt);
+  yield* dependencies(['pg_type', oid + oidOffsets.type], 'i', own);
+  yield* typeDependencies(oid + oidOffsets.type);
   yield* dependenciesOfParts(relation, catalog);
   if (kind === 'r') return;
   const rule: Address = ['pg_rewrite', ruleOid(relation)];
@@ -239,7 +232,7 @@ function possibleDependents(oid: Value, { relations }: SessionCatalog): readonly
   if (found.length === 0)
     return relations.type(oid as number) ||
       relations.routine(oid as number) ||
-      relations.schemas.some((each) => oidOfSchema(each) === oid)
+      relations.schemaName(oid) !== undefined
       ? relations.all
       : [];
   // Any expression can name a sequence.
@@ -266,7 +259,7 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
       [...key.values].flatMap((oid) =>
         key.column === 'refobjid'
           ? possibleDependents(oid, catalog)
-          : (relations.relation(firstOidOfBlock(oid as number)) ?? []),
+          : (relations.containing(oid as number) ?? []),
       );
     for (const each of new Set(concerned ?? relations.all))
       yield* relations.memo(each, () => [...dependenciesOf(each, catalog)]);
@@ -275,19 +268,22 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
         dependencies(
           ['pg_proc', oidOfCollection(entry)],
           'n',
-          ['pg_namespace', oidOfSchema(sqlSchemaOf(entry))],
+          ['pg_namespace', catalog.relations.schemaOid(sqlSchemaOf(entry))],
           ...usedBy(entry, catalog),
         ),
       );
     for (const { oid, enum: definition } of relations.types) {
-      yield* dependencies(['pg_type', oid], 'n', ['pg_namespace', oidOfSchema(definition!.schema)]);
+      yield* dependencies(['pg_type', oid], 'n', [
+        'pg_namespace',
+        catalog.relations.schemaOid(definition!.schema),
+      ]);
       yield* typeDependencies(oid);
     }
     for (const { name, schema } of installedExtensions(catalog))
       if (schema !== 'pg_catalog')
         yield* dependencies(['pg_extension', extensionOid(name)], 'n', [
           'pg_namespace',
-          oidOfSchema(schema),
+          catalog.relations.schemaOid(schema),
         ]);
   },
   pg_rewrite: perRelation('vm', (view, catalog) => ({

@@ -8,12 +8,12 @@ import {
   operatorClassOid,
 } from './operator-classes.ts';
 import { listedRoutines } from './listed-routines.ts';
-import { oidOfSchema, ownerOid } from '../names/oids.ts';
+import { ownerOid, fixedSchemaOid } from '../names/oids.ts';
 import { tableMethods } from '../models.ts';
 
 // The rows of the system tables about functions, operators and access methods.
 
-const schemaOid = oidOfSchema('pg_catalog');
+const schemaOid = fixedSchemaOid('pg_catalog');
 
 export const routineRows: Readonly<Record<string, RowSource>> = {
   ...codeRows,

@@ -16,9 +16,9 @@ import {
   systemRowTypes,
   type ListedType,
 } from './listed-types.ts';
-import { collationOid, oidOfSchema, ownerOid } from '../names/oids.ts';
+import { collationOid, ownerOid, fixedSchemaOid, oidOfName } from '../names/oids.ts';
 import { operatorClassOid } from './operator-classes.ts';
-import type { Relation } from '../names/relations.ts';
+import type { Relation, Relations } from '../names/relations.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { indexed, perRelation, unionOf, type RowSource, type SystemRow } from './system-row.ts';
 
@@ -44,14 +44,14 @@ export function layoutOf({ length, codes }: ListedType): {
   };
 }
 
-function typeRow(listed: ListedType): SystemRow {
+function typeRow(listed: ListedType, relations?: Relations): SystemRow {
   const { oid, name, schema, length, codes, arrayOid, element, relationOid } = listed;
   const { byValue, align, storage } = layoutOf(listed);
   const type = typeByOid(oid);
   return {
     oid,
     typname: name,
-    typnamespace: oidOfSchema(schema),
+    typnamespace: relations?.schemaOid(schema) ?? fixedSchemaOid(schema),
     typowner: ownerOid,
     typlen: length,
     typbyval: byValue,
@@ -109,13 +109,15 @@ export const typeRows: Readonly<Record<string, RowSource>> = {
   pg_type: unionOf(
     indexed(
       () =>
-        (builtInRows ??= [...builtInTypes().values(), ...systemRowTypes().values()].map(typeRow)),
+        (builtInRows ??= [...builtInTypes().values(), ...systemRowTypes().values()].map((type) =>
+          typeRow(type),
+        )),
     ),
     (catalog) =>
       catalog.relations.types.flatMap((type) => {
         const entry = catalog.relations.others.find(({ sql }) => sql!.enum?.oid === type.oid);
         return listedTypesOf(type).map((each, i) => ({
-          ...typeRow(each),
+          ...typeRow(each, catalog.relations),
           ...(entry && {
             typowner: ownerOidOf(entry, catalog),
             typacl: i === 0 ? aclOf(entry, catalog) : null,
@@ -124,7 +126,7 @@ export const typeRows: Readonly<Record<string, RowSource>> = {
       }),
     perRelation('rvmcd', (relation, catalog) => {
       const [own, array] = rowTypesOf(relation).map((each) => ({
-        ...typeRow(each),
+        ...typeRow(each, catalog.relations),
         typowner: ownerOidOf(relation.collection, catalog),
       }));
       return [
@@ -170,10 +172,10 @@ export const typeRows: Readonly<Record<string, RowSource>> = {
       };
     }),
   pg_enum: ({ relations }) =>
-    relations.types.flatMap(({ oid, enum: definition }) =>
-      definition!.labels.map((enumlabel, i) => ({
-        oid: oid + 2 + i,
-        enumtypid: oid,
+    relations.types.flatMap((type) =>
+      type.enum!.labels.map((enumlabel, i) => ({
+        oid: relations.labelOids(type)?.[i] ?? oidOfName(`label ${type.oid} ${enumlabel}`),
+        enumtypid: type.oid,
         enumsortorder: i + 1,
         enumlabel,
       })),

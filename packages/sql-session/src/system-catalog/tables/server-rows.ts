@@ -6,7 +6,13 @@ import { offsetText, textSearchConfigs, tryTimeZone, zoneAbbreviations } from '@
 import { amountOf } from '../../settings/setting-definitions.ts';
 import { builtInTemplates, databaseOf } from '../databases.ts';
 import { availableExtensions, extensionOid, installedExtensions } from '../extensions.ts';
-import { collationOids, databaseOid, oidOfSchema, ownerOid, tablespaceOid } from '../names/oids.ts';
+import {
+  collationOids,
+  databaseOid,
+  ownerOid,
+  tablespaceOid,
+  fixedSchemaOid,
+} from '../names/oids.ts';
 import { activityRows, statementRows } from './pg-stat.ts';
 import { aclOf, ownerOidOf } from './access-rows.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
@@ -85,7 +91,7 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
       const entry = schemaEntryOf(catalog.whole, catalog.session.namespace, nspname);
       const isOwn = nspname !== 'pg_catalog';
       return {
-        oid: oidOfSchema(nspname),
+        oid: catalog.relations.schemaOid(nspname),
         nspname,
         nspowner: isOwn ? ownerOidOf(entry, catalog) : ownerOid,
         nspacl: isOwn ? aclOf(entry, catalog, nspname === 'public') : null,
@@ -97,7 +103,7 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
       extname: name,
       extversion: availableExtensions.get(name)!.version,
       extowner: ownerOid,
-      extnamespace: oidOfSchema(schema),
+      extnamespace: catalog.relations.schemaOid(schema),
       extrelocatable: name !== 'plpgsql',
     })),
 
@@ -108,7 +114,7 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
       ([collname, oid]) => ({
         oid,
         collname,
-        collnamespace: oidOfSchema('pg_catalog'),
+        collnamespace: fixedSchemaOid('pg_catalog'),
         collowner: ownerOid,
         collprovider: oid === 100 ? 'd' : collname.endsWith('-x-icu') ? 'i' : 'c',
         colliculocale: /(.*)-x-icu$/.exec(collname)?.[1],
@@ -120,7 +126,7 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
     [...textSearchConfigs].map(([cfgname, oid]) => ({
       oid,
       cfgname,
-      cfgnamespace: oidOfSchema('pg_catalog'),
+      cfgnamespace: fixedSchemaOid('pg_catalog'),
       cfgowner: ownerOid,
       cfgparser: 3722,
     })),

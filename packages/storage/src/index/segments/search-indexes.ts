@@ -8,7 +8,12 @@ import {
 } from '@themisdb/base';
 import type { KvEngine, KvOperation, KvWrite } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo, IndexInfo, InMemoryStatistics } from '@themisdb/catalog';
+import {
+  type CollectionInfo,
+  type IndexInfo,
+  type InMemoryStatistics,
+  CatalogIndex,
+} from '@themisdb/catalog';
 import type { CatalogView } from '../../catalog/catalog.ts';
 import type { IndexKinds } from '../../catalog/index-kinds.ts';
 import { closingError } from '../../contract/errors.ts';
@@ -63,6 +68,9 @@ export class SearchIndexes implements MemoryHolder {
   readonly #deps: SearchIndexesDeps;
   readonly #local: LocalKeys;
   readonly #node: NodeResources;
+  readonly #searched = CatalogIndex.where(({ indexes }) =>
+    indexes.some((index) => this.#deps.indexKinds.isSearched(index)),
+  );
   readonly #byId = new Map<number, Declared & { readonly segmented: SegmentedIndex }>();
   #catalog: CatalogView | undefined;
   /** Set while stale keys are being deleted. Batches wait for it, because it would delete their journal entries. */
@@ -287,7 +295,7 @@ export class SearchIndexes implements MemoryHolder {
 
   #declaredIn(catalog: CatalogView): Map<number, Declared> {
     const declared = new Map<number, Declared>();
-    for (const collection of catalog.all())
+    for (const collection of catalog.lookupStored(this.#searched))
       for (const index of collection.indexes)
         if (this.#deps.indexKinds.isSearched(index)) declared.set(index.id, { index, collection });
     return declared;

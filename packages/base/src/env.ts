@@ -29,7 +29,7 @@ export interface Env {
 
 /** Measures the memory that statements really use, in case they have counted too little. */
 export interface Heap {
-  /** Reports that a consumer has been computing until now, a monotonic time. This can abort any consumer. */
+  /** Called when a consumer begins to compute, and regularly while it does, with a monotonic time. This can abort any consumer. */
   sample(consumer: HeapConsumer, nowMs: number): void;
   /** Called when a consumer holds nothing any more. */
   forget(consumer: HeapConsumer): void;

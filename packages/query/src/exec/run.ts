@@ -117,7 +117,9 @@ export class Execution implements Run, RunServices, HeapConsumer {
     this.memory = new Meter(settings.memoryLimit, lease, settings.spill?.thresholdBytes);
     this.batchRows = settings.batchRows;
     this.profiler = options.profiler;
-    this.#sliceEndMs = env.clock.monotonicMs() + sliceMs;
+    const startMs = env.clock.monotonicMs();
+    if (options.heapConsumer !== undefined) env.heap?.sample(options.heapConsumer, startMs);
+    this.#sliceEndMs = startMs + sliceMs;
     this.pausable = new RunContext(this, options, options.nowMs ?? env.clock.nowMs(), true);
   }
 

@@ -9,72 +9,126 @@ const sampleMs = 2;
 const collectionStep = 1 / 16;
 /** Less growth is noise. */
 const blamedLoadMin = 1 / 128;
+/** The most that one sample charges if other work may have run since the last. */
+const uncertainLoadMax = blamedLoadMin / 16;
 /** Above this, ending the largest consumer has not helped, so none may grow. */
 const exhaustedLoad = 1.2;
 const recheckMs = 1000;
 
-export interface HeapRuntime {
+interface Loads {
   /** The old generation and all buffers, as a share of their limit. */
-  load(): number;
+  readonly old: number;
+  /** The same with the young generation, so that promotion does not change it. */
+  readonly total: number;
+}
+
+export interface HeapRuntime {
+  loads(): Loads;
   collectGarbage(): void;
+  /** Calls back before the event loop runs its next task. */
+  afterTask(callback: () => void): void;
+}
+
+interface Account {
+  allocated: number;
+  growth: number;
 }
 
 /**
  * The last defence against memory that no budget has counted. Like a sampling profiler, it attributes the growth since the last
  * sample to the consumer that is running. If too much survives a full collection, the one that has grown most is aborted.
+ *
+ * That growth can stem from other work, which ran in between or whose young objects were promoted. So a consumer's growth is
+ * limited to its own allocations, which count fully only between two of its samples in one task of the event loop.
  */
 export class HeapMonitor implements Heap {
   readonly #runtime: HeapRuntime;
-  readonly #growth = new Map<HeapConsumer, number>();
+  readonly #accounts = new Map<HeapConsumer, Account>();
+  readonly #aborted = new WeakSet<HeapConsumer>();
+  /** The consumer that has been running alone since the last measurement. */
+  #running: HeapConsumer | undefined;
+  /** The last aborted consumer, until the load is back under the limit. */
+  #victim: { growth: number; abortedMs: number } | undefined;
   #sampledMs = -Infinity;
   #collectedMs = -Infinity;
-  #load: number;
+  #loads: Loads;
   /** The lowest load since the last full collection. */
   #survived = 0;
 
   constructor(runtime: HeapRuntime) {
     this.#runtime = runtime;
-    this.#load = runtime.load();
+    this.#loads = runtime.loads();
   }
 
   sample(consumer: HeapConsumer, nowMs: number): void {
-    if (nowMs - this.#sampledMs < sampleMs) return;
+    const resumes = this.#running !== consumer;
+    if (resumes) this.#running = undefined;
+    const isDue = nowMs - this.#sampledMs >= sampleMs;
+    // A consumer that grows is also measured at the start of each time slice.
+    if (!isDue && !(resumes && this.#growthOf(consumer) >= uncertainLoadMax)) return;
     this.#sampledMs = nowMs;
-    const grown = this.#measure();
-    if (grown > 0) this.#growth.set(consumer, (this.#growth.get(consumer) ?? 0) + grown);
-    if (this.#load <= 1) return;
-    const isExhausted = this.#survived > exhaustedLoad;
-    if (isExhausted && nowMs - this.#collectedMs < recheckMs) return this.#blame(consumer);
-    if (!isExhausted && this.#load < this.#survived + collectionStep) return;
-    // Buffers are freed in the background, which only the next collection awaits.
-    for (let i = 0; i < 2 && this.#load > 1; i++) {
-      this.#runtime.collectGarbage();
-      this.#measure();
-    }
-    this.#survived = this.#load;
-    this.#collectedMs = nowMs;
-    const [largest] = [...this.#growth].sort((a, b) => b[1] - a[1]);
-    if (this.#load > 1 && largest !== undefined) this.#blame(largest[0]);
+    this.#charge(consumer, resumes ? uncertainLoadMax : Infinity);
+    this.#running = consumer;
+    if (resumes) this.#runtime.afterTask(() => (this.#running = undefined));
+    if (this.#loads.old > 1) this.#relieve(consumer, nowMs);
   }
 
   forget(consumer: HeapConsumer): void {
-    if (this.#growth.size > 0) this.#growth.delete(consumer);
+    if (this.#accounts.size > 0) this.#accounts.delete(consumer);
+    if (this.#running === consumer) this.#running = undefined;
+    // The result of the last collection is out of date.
+    if (this.#victim !== undefined && this.#aborted.delete(consumer)) this.#collectedMs = -Infinity;
   }
 
-  /** Returns the growth. Nobody knows whose garbage was freed, so all consumers shrink in proportion. */
-  #measure(): number {
-    const before = this.#load;
-    this.#load = this.#runtime.load();
-    this.#survived = Math.min(this.#survived, this.#load);
-    if (this.#load < before)
-      for (const [consumer, growth] of this.#growth)
-        this.#growth.set(consumer, (growth * this.#load) / before);
-    return this.#load - before;
+  #growthOf(consumer: HeapConsumer): number {
+    return this.#accounts.get(consumer)?.growth ?? 0;
   }
 
-  #blame(consumer: HeapConsumer): void {
-    if ((this.#growth.get(consumer) ?? 0) < blamedLoadMin) return;
-    this.#growth.delete(consumer);
+  #charge(consumer: HeapConsumer, allocatedMax: number): void {
+    const before = this.#loads;
+    this.#measure();
+    const { old, total } = this.#loads;
+    const account = this.#accounts.get(consumer) ?? { allocated: 0, growth: 0 };
+    account.allocated += Math.min(Math.max(0, total - before.total), allocatedMax);
+    account.growth = Math.min(account.growth + Math.max(0, old - before.old), account.allocated);
+    this.#accounts.set(consumer, account);
+  }
+
+  /** Nobody knows whose garbage was freed, so all consumers shrink in proportion. */
+  #measure(): void {
+    const before = this.#loads.old;
+    this.#loads = this.#runtime.loads();
+    const { old } = this.#loads;
+    this.#survived = Math.min(this.#survived, old);
+    if (old <= 1) this.#victim = undefined;
+    if (old < before) for (const account of this.#accounts.values()) account.growth *= old / before;
+  }
+
+  #relieve(running: HeapConsumer, nowMs: number): void {
+    const isExhausted = this.#survived > exhaustedLoad;
+    if (isExhausted && nowMs - this.#collectedMs < recheckMs) return this.#blame(running, nowMs);
+    if (!isExhausted && this.#loads.old < this.#survived + collectionStep) return;
+    // Buffers are freed in the background, which only the next collection awaits.
+    for (let i = 0; i < 2 && this.#loads.old > 1; i++) {
+      this.#runtime.collectGarbage();
+      this.#measure();
+    }
+    this.#survived = this.#loads.old;
+    this.#collectedMs = nowMs;
+    // An aborted consumer needs a moment to release its memory.
+    const victim = this.#victim;
+    const pending = victim && nowMs - victim.abortedMs < recheckMs ? victim.growth : 0;
+    if (this.#survived <= Math.min(1 + pending, exhaustedLoad)) return;
+    const [largest] = [...this.#accounts].sort((a, b) => b[1].growth - a[1].growth);
+    this.#blame(largest![0], nowMs);
+  }
+
+  #blame(consumer: HeapConsumer, nowMs: number): void {
+    const growth = this.#growthOf(consumer);
+    if (growth < blamedLoadMin) return;
+    this.#accounts.delete(consumer);
+    this.#victim = { growth, abortedMs: nowMs };
+    this.#aborted.add(consumer);
     consumer.outOfMemory(
       themisError('QUERY_MEMORY', {
         message:
@@ -88,10 +142,15 @@ export function monitorHeap(memoryBytes: number): Heap {
   const { heapBytes, totalBytes } = liveBytesMax(memoryBytes);
   return new HeapMonitor({
     collectGarbage,
-    load() {
+    afterTask: (callback) => process.nextTick(callback),
+    loads() {
       const { used_heap_size, external_memory } = getHeapStatistics();
-      const oldBytes = used_heap_size - youngGeneration().usedBytes;
-      return Math.max(oldBytes / heapBytes, (oldBytes + external_memory) / totalBytes);
+      const loadOf = (bytes: number): number =>
+        Math.max(bytes / heapBytes, (bytes + external_memory) / totalBytes);
+      return {
+        old: loadOf(used_heap_size - youngGeneration().usedBytes),
+        total: loadOf(used_heap_size),
+      };
     },
   });
 }

@@ -90,7 +90,9 @@ export class CallStack {
 
   #beginSlice(): void {
     this.#steps = 0;
-    this.#sliceEndMs = this.#env.clock.monotonicMs() + sliceMs;
+    const nowMs = this.#env.clock.monotonicMs();
+    this.#env.heap?.sample(this.#session, nowMs);
+    this.#sliceEndMs = nowMs + sliceMs;
   }
 
   /** Runs the body of a function. @throws 54001 */

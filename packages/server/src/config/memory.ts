@@ -87,7 +87,7 @@ function availableMemoryBytes(): number {
 }
 
 /** The heap limit also includes up to 192 MiB for the young generation. */
-function oldSpaceBytes(): number {
+export function oldSpaceBytes(): number {
   const limit = getHeapStatistics().heap_size_limit;
   return Math.max(limit / 3, limit - 192 * MiB);
 }

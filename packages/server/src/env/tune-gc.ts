@@ -1,6 +1,7 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { constants, createContext } from 'node:vm';
+import { oldSpaceBytes } from '../config/memory.ts';
 
 /** A semi-space of V8's young generation stops doubling when it exceeds this share of `memoryBytes`. */
 const semiSpaceShare = 1 / 64;
@@ -47,7 +48,9 @@ export function scavengeBuffers(): void {
  *
  * @returns A function that ends the limit.
  */
-export function limitYoungGeneration(memoryBytes: number): () => void {
+export function limitYoungGeneration(processBytes: number): () => void {
+  // V8 runs only full collections once the old generation has no room for the whole young one, so a small heap is a limit too.
+  const memoryBytes = Math.min(processBytes, 2 * oldSpaceBytes());
   // V8 ignores the flow of large buffers when it chooses how far the heap may grow, and then collects seven times as often
   // during a load. This is the most that it would choose, and `guardMemory` collects earlier near the limit.
   if (isNode24()) setFlagsFromString('--heap-growing-percent=300');

@@ -11,7 +11,7 @@ const compiled = (name, path) => join(root, 'packages', name, 'dist', path);
 const supervisor = compiled('server', 'process/supervised-process.js');
 
 /** Modules locate workers and other files relative to their own URL, so they keep the URL that they had before. */
-const originalUrls = (dir) => ({
+const originalUrls = {
   name: 'original-urls',
   transform: {
     filter: { code: 'import.meta' },
@@ -19,11 +19,15 @@ const originalUrls = (dir) => ({
       if (path === supervisor || !isAbsolute(path)) return null;
       const other = /import\.meta(?!\.url\b)\S*/.exec(code);
       if (other !== null) this.error(`${path} uses ${other[0]}; use import.meta.url instead`);
-      const original = JSON.stringify(relative(dir, path).replaceAll(sep, '/'));
-      return code.replaceAll('import.meta.url', `new URL(${original}, import.meta.url).href`);
+      // The packages are siblings in the workspace, but nested in an installation, so Node.js has to find them.
+      const [name, , ...inDist] = relative(join(root, 'packages'), path).split(sep);
+      const main = `$pathToFileURL($createRequire(import.meta.url).resolve('@themisdb/${name}'))`;
+      return `${code.replaceAll('import.meta.url', () => `new URL('${inDist.join('/')}', ${main}).href`)}
+        import { createRequire as $createRequire } from 'node:module';
+        import { pathToFileURL as $pathToFileURL } from 'node:url';`;
     },
   },
-});
+};
 
 /** Leaves libraries out, and checks that the bundle will load the same version as the importing package. */
 const externalLibraries = (dir) => ({
@@ -62,7 +66,7 @@ async function bundle(dir, input, treeshake = true) {
     write: false,
     input,
     platform: 'node',
-    plugins: [lazyLibraries, originalUrls(dir), externalLibraries(dir)],
+    plugins: [lazyLibraries, originalUrls, externalLibraries(dir)],
     treeshake,
     checks: { pluginTimings: false },
     output: { dir, chunkFileNames: '[name].js', comments: false, keepNames: true },

@@ -7,7 +7,6 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
@@ -81,15 +80,6 @@ function writeManifest({ name, version, license, type, exports, imports }, targe
   writeFileSync(join(target, 'package.json'), JSON.stringify(manifest, withoutSources, 2));
 }
 
-/** The bundle refers to the files of the other packages, which are its siblings only in the workspace. */
-function relocateBundle(folder) {
-  for (const name of existsSync(folder) ? readdirSync(folder) : []) {
-    const code = readFileSync(join(folder, name), 'utf8');
-    const moved = code.replaceAll('new URL("../../../', 'new URL("../../node_modules/@themisdb/');
-    writeFileSync(join(folder, name), moved);
-  }
-}
-
 function pack(main, readme) {
   const stage = mkdtempSync(join(tmpdir(), 'themis-pack-'));
   try {
@@ -101,7 +91,7 @@ function pack(main, readme) {
       writeManifest(manifest, target);
     }
     copyBuilt(main.name, stage);
-    relocateBundle(join(stage, 'dist/bundle'));
+
     if (main.bin) cpSync(join(folderOf(main.name), 'bin'), join(stage, 'bin'), { recursive: true });
     for (const file of [readme, 'LICENSE']) cpSync(join(root, file), join(stage, basename(file)));
     writeManifest(main, stage, {

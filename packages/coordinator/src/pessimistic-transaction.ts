@@ -63,7 +63,7 @@ import { restart, restartOf } from './locks/restart.ts';
 import { mustBeUnchanged } from './schema/unchanged-tables.ts';
 import { SchemaTransaction, type SchemaTransactionDeps } from './schema/schema-transaction.ts';
 import { StatementLocks } from './locks/statement-locks.ts';
-import { tryLockAtHome } from './locks/table-locks.ts';
+import { OptimisticTableLocks, tryLockAtHome } from './locks/table-locks.ts';
 
 export interface PessimisticDeps extends LockHolderDeps, SchemaTransactionDeps {
   readonly committer: TransactionCommitter;
@@ -109,7 +109,7 @@ const migrationPollMs = 20;
  * A function or trigger runs nested statements. The enclosing statement first locks its work so far. The nested one then
  * takes steps 1 to 4 on its own, after which the enclosing one returns to its snapshot. Repeating that one undoes both.
  *
- * Without a `lockSession`, the transaction is optimistic until `escalate`. Its earlier work takes no locks even then, so
+ * Without a `lockSession`, the transaction is optimistic until `escalate`. Its earlier work locks no rows even then, so
  * P1 holds only for later writes, and the shards check its commit against the locks of others, like an optimistic one.
  *
  * Invariants:
@@ -132,9 +132,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   override locks: TransactionLocks | undefined = undefined;
   override readonly schema: SchemaTransaction;
   readonly #deps: PessimisticDeps;
-  readonly #holder: LockHolder;
+  #holder: LockHolder;
   readonly #isReadCommitted: boolean;
-  readonly #rows: StatementLocks;
+  #rows: StatementLocks;
   /** The catalog with which those versions were last compared. */
   #checkedCatalog: unknown;
   /** The shards whose rows a blind write has read without a leadership check. */
@@ -148,6 +148,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
 
   /** The reads from before `escalate` that the commit validates at any isolation level. */
   declare private unlockedReads?: Pick<TransactionState, 'guards' | 'constraintReads'>;
+
+  /** The number of locks from before `escalate`, which no savepoint releases. */
+  declare private adoptedLocks?: number;
 
   /** @param context Supplies the first view. Later ones come from `deps.context`. */
   constructor(deps: PessimisticDeps, context: TransactionContext, options: TransactionOptions) {
@@ -197,14 +200,15 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     if (this.locks !== undefined) return;
     const state = this.transactionState;
     state.mustBeOpen();
-    if (state.heldTables !== undefined || state.hasLayers)
-      throw themisError('NOT_IMPLEMENTED', {
-        message:
-          'this transaction has written too many rows to begin changing the schema or locking tables; run LOCK TABLE or the schema change before the large write',
-        details: { sqlstate: '0A000' },
-      });
-    // Those locks only give priority, and would block the new ones.
-    this.#deps.queuedLocksOf(state)?.close();
+    if (state.heldTables instanceof OptimisticTableLocks) {
+      // Staged writes rely on these locks until the commit.
+      this.#holder = state.heldTables.holder;
+      this.#rows = new StatementLocks(this.#deps, this, this.#holder);
+      this.adoptedLocks = this.#holder.mark;
+    } else {
+      // Those locks only give priority, and would block the new ones.
+      this.#deps.queuedLocksOf(state)?.close();
+    }
     this.#holder.joinSession(lockSession);
     // Each statement clears these, and a rollback to a savepoint would release their locks.
     this.unlockedReads = { guards: new Set(state.guards), constraintReads: state.constraintReads };
@@ -417,7 +421,10 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
         this.#rows.onEvicted(writes.writes.buffer);
         // Staged definitions stay in the catalog until the transaction ends, and so do their locks.
         const { hasStaged } = this.schema;
-        this.#holder.releaseTo(mark, (key) => hasStaged && spaceOf(keyBytes(key)) === space.meta);
+        this.#holder.releaseTo(
+          Math.max(mark, this.adoptedLocks ?? 0),
+          (key) => hasStaged && spaceOf(keyBytes(key)) === space.meta,
+        );
       },
     };
   }

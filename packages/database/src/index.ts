@@ -76,6 +76,7 @@ export {
 } from './session/open-database.ts';
 export type { Cursors, Page } from './session/cursors.ts';
 export {
+  explainQuery,
   joinedBatches,
   runQuery,
   type ResultFormat,

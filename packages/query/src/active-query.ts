@@ -41,7 +41,7 @@ import { isSingleRow, openColumns, openResults, singleResult, streamOf } from '.
 import { codeCallerOf } from './exec/let.ts';
 import { HeldMemory } from './exec/memory.ts';
 import { profileOf, Profiler } from './exec/profile.ts';
-import { Execution, asQueryError } from './exec/run.ts';
+import { Execution, asQueryError, killed } from './exec/run.ts';
 import { withhold } from './exec/spill/spool.ts';
 import { SubqueryTooLarge } from './exec/subquery.ts';
 import { finalRevisions } from './final-revisions.ts';
@@ -142,7 +142,7 @@ export class ActiveQuery implements QueryRun {
   }
 
   #readSingleRow(): Awaitable<Value[] | undefined> {
-    if (this.#killed) throw killed();
+    if (this.#killed) throw killed(this.#abortReason);
     const own = this.#deps.request.transaction === undefined ? this.#transaction : undefined;
     this.#busy = true;
     let values: Awaitable<Value[]>;
@@ -280,15 +280,20 @@ export class ActiveQuery implements QueryRun {
     return this.#commitTimestamp;
   }
 
+  get #abortReason(): unknown {
+    return this.#deps.request.signal?.reason;
+  }
+
   kill(): void {
     if (this.#state !== 'running' || this.#commitTimestamp !== undefined) return;
     this.#killed = true;
-    this.#execution?.kill();
-    this.#waiting?.abort(killed());
+    this.#execution?.kill(this.#abortReason);
+    this.#waiting?.abort(killed(this.#abortReason));
     // A running query notices the kill at its next periodic check. This query is idle and makes no
     // checks, so end it here.
-    if (!this.#busy) this.#end('failed', killed());
-    else if (this.#deps.request.signal?.aborted !== true) this.#deps.request.onKill?.(killed());
+    if (!this.#busy) this.#end('failed', killed(this.#abortReason));
+    else if (this.#deps.request.signal?.aborted !== true)
+      this.#deps.request.onKill?.(killed(this.#abortReason));
   }
 
   async close(): Promise<void> {
@@ -370,7 +375,7 @@ export class ActiveQuery implements QueryRun {
       owner: this,
     });
     this.#execution = execution;
-    if (this.#killed) execution.kill();
+    if (this.#killed) execution.kill(this.#abortReason);
     for (const { code, message } of prepared.plan.warnings) execution.warn(code, message);
     return execution;
   }
@@ -488,7 +493,7 @@ export class ActiveQuery implements QueryRun {
           details: { maxRuntimeMs },
         }),
       );
-      if (this.#killed) this.#waiting.abort(killed());
+      if (this.#killed) this.#waiting.abort(killed(this.#abortReason));
     }
     return this.#waiting.signal;
   }
@@ -661,7 +666,7 @@ export class ActiveQuery implements QueryRun {
     this.#idleSinceMs = undefined;
     scheduler.begin(name);
     this.#busy = true;
-    if (this.#killed) throw killed();
+    if (this.#killed) throw killed(this.#abortReason);
   }
 
   /** A result that keeps flowing has no deadline, so that a table of any size can be exported. */
@@ -729,10 +734,6 @@ export class ActiveQuery implements QueryRun {
       advice: this.#advice(),
     };
   }
-}
-
-function killed(): Error {
-  return themisError('QUERY_KILLED', { message: 'The query was killed.' });
 }
 
 function bytesOf(values: readonly Value[]): number {

@@ -248,6 +248,23 @@ describe.each(Object.keys(subjects))('%s', (name) => {
     expect(seen).toEqual([null, null]);
   });
 
+  test('statement_timeout ends an AQL query', async () => {
+    const endless = transaction(async (tx) => {
+      await tx.sql('SET statement_timeout = 50');
+      await tx.query('FOR i IN 1..1000000 FOR j IN 1..1000000 FILTER i + j < 0 RETURN 1').all();
+    });
+    await expect(endless).rejects.toThrow('statement timeout');
+  });
+
+  if (name === 'HTTP')
+    test('a plan has the schema and the role of its transaction', () =>
+      (db as unknown as ThemisClient).transaction(async (tx) => {
+        await tx.sql('CREATE TABLE made (id int)');
+        await tx.explain('FOR m IN made RETURN m');
+        await tx.sql('SET ROLE ann');
+        await expect(tx.explain('FOR m IN made RETURN m')).rejects.toThrow('made');
+      }));
+
   test('SQL cannot outlive or end its session', async () => {
     expect(await sqlstate(db.sql('SET ROLE ann'))).toBe('0A000');
     expect(await sqlstate(db.sql('BEGIN; DELETE FROM notes'))).toBe('25001');

@@ -108,7 +108,7 @@ export class LockHolder {
     this.#session = options.session ?? this.#id;
   }
 
-  /** Sets the option `session`, before the first lock is requested. */
+  /** Sets the option `session`. Each shard learns it with the next request or heartbeat. */
   joinSession(session: string): void {
     this.#session = session;
   }

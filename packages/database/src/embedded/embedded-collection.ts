@@ -12,6 +12,7 @@ import type { Session } from '../session/session.ts';
 import type { Collection, EntityOperations, PatchOptions, VersionOptions } from './types.ts';
 import { toDocument } from './values.ts';
 import type { CollectionChange } from '../collections/collection-change.ts';
+import { mustSupport } from './options.ts';
 
 /**
  * The operations on the entities of one collection. Nothing checks that the documents have the type
@@ -28,22 +29,28 @@ export function makeEntityOperations<T extends object>(
     mode: WriteMode,
     options: (VersionOptions & PatchOptions) | undefined,
   ): Promise<Entity<T>> => {
+    if (mode === 'update')
+      mustSupport(options, { ifRev: true, removeNulls: true, mergeObjects: true });
+    else mustSupport<VersionOptions>(options, { ifRev: true });
     const how = { mode, returns: { new: true }, ...writeOptions(options) };
     const written = await writeEntity(session, { collection, key }, toDocument(document), how);
     return written.value.new as Entity<T>;
   };
   return {
-    async get(key) {
+    async get(key, options?: object) {
+      mustSupport(options, {});
       return entityOf<T>(await findEntity(session, { collection, key }));
     },
-    async getMany(keys) {
+    async getMany(keys, options?: object) {
+      mustSupport(options, {});
       return session.read(async (transaction) => {
         const info = mustCollection(transaction.catalog, namespace, collection);
         const uuids = keys.map((key) => targetOfKey(info, key).uuid);
         return (await transaction.getMany(info, uuids)).map(entityOf<T>);
       });
     },
-    async insert(document) {
+    async insert(document, options?: object) {
+      mustSupport(options, {});
       const written = await insertEntity(session, collection, toDocument(document), { new: true });
       return written.value.new as Entity<T>;
     },
@@ -51,6 +58,7 @@ export function makeEntityOperations<T extends object>(
     replace: async (key, document, options) => write(key, document, 'replace', options),
     patch: async (key, patch, options) => write(key, patch, 'update', options),
     async delete(key, options) {
+      mustSupport(options, { ifRev: true });
       const how = { returns: { old: true }, ...writeOptions(options) };
       return (await removeEntity(session, { collection, key }, how)).value.old as Entity<T>;
     },

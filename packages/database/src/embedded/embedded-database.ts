@@ -23,6 +23,24 @@ import { followLive } from './embedded-live.ts';
 import { requestOf } from '../queries/run-query.ts';
 import type { ClientTransaction } from '../session/client-transaction.ts';
 import { bufferedRun, type BufferedRun } from './buffered-run.ts';
+import { mustSupport } from './options.ts';
+
+const queryOptions = {
+  fullCount: true,
+  maxRuntime: true,
+  maxRuntimeMs: true,
+  memoryLimit: true,
+  maxRows: true,
+  failOnWarning: true,
+  signedZeros: true,
+  maxWarningCount: true,
+  batchSize: true,
+  profile: true,
+  cache: true,
+  asOf: true,
+  isolation: true,
+  optimizer: true,
+} as const;
 
 export interface SqlRunner {
   readonly run: RunSql;
@@ -55,6 +73,7 @@ export function makeDatabase(
     collection: <T extends object>(name: string) => makeCollection<T>(session, name, runSql?.alter),
     collections: () => new Collections(session).list(),
     async createCollection<T extends object>(spec: CollectionSpec, options?: CreateOptions) {
+      mustSupport(options, { ifNotExists: true });
       await new Collections(session).create(spec, options);
       return makeCollection<T>(session, spec.name, runSql?.alter);
     },
@@ -66,12 +85,13 @@ export function makeDatabase(
     tsPut: async (request) => (await new TimeSeries(session).put(request)).value,
     tsQuery: async (request) => (await new TimeSeries(session).query(request)).series,
     tsAggregate: async (request) => (await new TimeSeries(session).aggregate(request)).series,
-    async transaction(work, { signal, ...given } = {}) {
-      refuseRole(given);
+    async transaction(work, given = {}) {
+      mustSupport(given, { isolation: true, readOnly: true, attemptsMax: true, signal: true });
+      const { signal } = given;
+      const caller = embeddedCaller(namespace, unrestricted, signal);
       const check = (): void => signal?.throwIfAborted();
-      const options = { check, signal: () => signal, mayEscalate: runSql !== undefined, ...given };
+      const options = { ...given, check, signal: () => signal, mayEscalate: runSql !== undefined };
       return await retryOnConflict(session, options, async (begin) => {
-        const { caller } = session;
         const client: ClientTransaction = {
           owner: caller,
           isolation: given.isolation,
@@ -79,7 +99,7 @@ export function makeDatabase(
         };
         const inside = new Session(open, caller, begin(options), client);
         try {
-          const result = await work(operationsIn(inside, runSql));
+          const result = await unlessAborted(work(operationsIn(inside, runSql)), signal);
           await inside.inTurn((transaction, { sql }) => {
             check();
             return sql?.commit(caller, () => transaction.commit()) ?? transaction.commit();
@@ -93,11 +113,15 @@ export function makeDatabase(
         }
       });
     },
-    changes({ after, collection, previous, signal } = {}) {
+    changes(options = {}) {
+      mustSupport(options, { after: true, collection: true, previous: true, signal: true });
+      const { after, collection, previous, signal } = options;
       open.mustBeOpen();
       return followChanges(session, { after, collection, previous, signal });
     },
-    live(given, more, { language, signal, role } = {}) {
+    live(given, more, options = {}) {
+      mustSupport(options, { language: true, signal: true, role: true });
+      const { language, signal, role } = options;
       const source = (): LiveSource => {
         if (role !== undefined && !open.privileges.directory.roles().has(role))
           throw sqlError('22023', `role "${role}" does not exist`);
@@ -163,7 +187,7 @@ async function startQuery(
 ): Promise<QueryRun> {
   const { database } = session;
   database.mustBeOpen();
-  refuseRole(options);
+  mustSupport(options, queryOptions);
   const request = requestOf(session, { ...textOf(query, params), options });
   return await database.queries.execute({ ...request, transaction });
 }
@@ -175,7 +199,7 @@ async function startSql(
   given: readonly unknown[] = [],
   options?: object,
 ): Promise<SqlResponse<never>> {
-  refuseRole(options);
+  mustSupport(options, {});
   if (typeof text !== 'string' || !Array.isArray(given))
     throw themisError('INVALID_FIELD', {
       message: 'sql() takes a text, and an array with the values of $1, $2 and so on',
@@ -187,13 +211,18 @@ async function startSql(
   return { ...response, rows: sqlObjects(response) as never[] };
 }
 
-/** Only `live` takes a role. If the other calls ignored one, they would run with every permission. */
-function refuseRole(options: object | undefined): void {
-  if (options && 'role' in options)
-    throw themisError('INVALID_FIELD', {
-      message:
-        'this call has no option "role"; run SET ROLE in a transaction, or connect with pgConfig(role)',
-    });
+/** The callback of a transaction can wait for anything, and must not keep its locks once the signal has aborted. */
+function unlessAborted<Result>(
+  work: Promise<Result>,
+  signal: AbortSignal | undefined,
+): Promise<Result> {
+  if (signal === undefined) return work;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason as Error);
+    signal.addEventListener('abort', abort);
+    if (signal.aborted) abort();
+    void work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
+  });
 }
 
 function textOf(

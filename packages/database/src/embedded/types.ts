@@ -139,7 +139,7 @@ export interface TransactOptions {
   readonly readOnly?: boolean | undefined;
   /** The maximum number of times `work` runs before WRITE_CONFLICT is thrown. Default 20. */
   readonly attemptsMax?: number | undefined;
-  /** Once this signal aborts, the transaction neither retries nor commits. */
+  /** Rolls the transaction back at once, unless its commit has begun. The call then rejects with the reason. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -1,6 +1,12 @@
 import { merge, type Value } from '@themisdb/base';
 import { isBatchedInTransaction, type QueryRequest, type QueryRun } from '@themisdb/query';
-import { formatTimestamp, runTransaction, type Timestamp } from '@themisdb/storage';
+import {
+  formatTimestamp,
+  runTransaction,
+  type Timestamp,
+  type Transaction,
+} from '@themisdb/storage';
+import type { Explanation } from '@themisdb/planner';
 import type { IdempotentWrite } from '../idempotency/idempotency.ts';
 import { refuseIdempotencyKey, type Session, type Written } from '../session/session.ts';
 import { holderOf } from '../access/principal.ts';
@@ -30,13 +36,11 @@ export type SessionQuery = Omit<
 /** Completes a query with the identity, permissions and deadline of the caller. */
 export function requestOf(session: Session, query: SessionQuery): QueryRequest {
   const { caller, namespace } = session;
-  const {
-    authorize,
-    visibleCatalog: see,
-    caller: { principal },
-  } = session.acting;
+  const { authorize, visibleCatalog: see, caller: acting } = session.acting;
+  const { principal } = acting;
   const { consistency } = caller;
-  const signal = caller.cancellation ?? caller.signal;
+  // An SQL session passes on the cancellation of its request, and adds `statement_timeout`.
+  const signal = acting.cancellation ?? acting.signal;
   const user = 'name' in principal ? principal.name : null;
   return merge(query, {
     namespace,
@@ -47,6 +51,13 @@ export function requestOf(session: Session, query: SessionQuery): QueryRequest {
     authorize,
     visibleCatalog: see,
   });
+}
+
+/** Plans a query with the role and the schema of the caller's open transaction, if there is one. */
+export function explainQuery(session: Session, query: SessionQuery): Promise<Explanation> {
+  const plan = (transaction?: Transaction): Promise<Explanation> =>
+    session.database.queries.plan(merge(requestOf(session, query), { transaction }));
+  return session.isInClientTransaction ? session.read(plan) : plan();
 }
 
 /** Yields the rows of an AQL query that runs in the transaction which the session has joined. */

@@ -1,4 +1,11 @@
-import { type Env, type HeapConsumer, type Holder, type Quota, type Value } from '@themisdb/base';
+import {
+  type Env,
+  type HeapConsumer,
+  type Holder,
+  type Quota,
+  type Value,
+  isThemisError,
+} from '@themisdb/base';
 import { isErrorCode, errorSpec, themisError } from '@themisdb/protocol';
 import type { Transaction, CommandSnapshot } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
@@ -96,7 +103,7 @@ export class Execution implements Run, RunServices, HeapConsumer {
   #listIndexes: RunServices['listIndexes'] | undefined;
   #invariantLists: RunServices['invariantLists'] | undefined;
   #context: EvaluationContext | undefined;
-  #killed = false;
+
   #failure: Error | undefined;
   #isClosed = false;
   #files: QueryFiles | undefined;
@@ -141,8 +148,8 @@ export class Execution implements Run, RunServices, HeapConsumer {
     this.#check();
   }
 
-  kill(): void {
-    this.#killed = true;
+  kill(reason?: unknown): void {
+    this.#failure = killed(reason);
   }
 
   async withNewestWrites<T>(work: () => Promise<T>): Promise<T> {
@@ -319,7 +326,6 @@ export class Execution implements Run, RunServices, HeapConsumer {
   }
 
   #check(): number {
-    if (this.#killed) throw themisError('QUERY_KILLED', { message: 'The query was killed.' });
     this.#settings.scheduler.begin(this.#settings.name);
     const now = this.#settings.env.clock.monotonicMs();
     if (!this.#isClosed) this.#settings.env.heap?.sample(this.#options.heapConsumer ?? this, now);
@@ -355,3 +361,9 @@ export function asQueryError(error: unknown): unknown {
 }
 
 const warningNumbers: Readonly<Record<string, number>> = { AQL_INVALID_ARGUMENT_TYPE: 1542 };
+
+/** @param reason That of the signal, if one has aborted the query. */
+export function killed(reason: unknown): Error {
+  const why = isThemisError(reason) ? `: ${reason.message}` : '.';
+  return themisError('QUERY_KILLED', { message: `The query was killed${why}` });
+}

@@ -23,6 +23,8 @@ import type { ListenOptions, PgConfig, SqlListener } from './types.ts';
 
 const superuser = 'postgres';
 const host = '127.0.0.1';
+/** How long `close` waits for a statement, whose client may have stopped reading. */
+const drainMsMax = 5000;
 
 /** The PostgreSQL connections of an embedded database. */
 export class Connections {
@@ -30,18 +32,18 @@ export class Connections {
   readonly #lifetime: Lifetime;
   readonly #listener: PostgresListener;
   readonly #sockets = new Set<LocalSocket>();
+  readonly #stopping = new AbortController();
   readonly #ports = new Set<SqlListener>();
   /** The password that each client of a port has to give. */
   readonly #passwords = new WeakMap<ClientFacts, string>();
 
   constructor(sql: SqlEngine, lifetime: Lifetime) {
     const { database } = sql;
-    const { env, isAllowed, closing } = database;
+    const { env, isAllowed } = database;
     const { transactionIdleMs } = database.limits;
     this.#sql = sql;
     this.#lifetime = lifetime;
-    // This precedes the listener, which terminates the connections.
-    closing.addEventListener('abort', () => this.#sockets.forEach((socket) => socket.detach()));
+
     this.#listener = new PostgresListener({
       services: {
         env,
@@ -53,8 +55,8 @@ export class Connections {
         },
         sqlConnections: new Map(),
         tracer: undefined,
-        stopping: closing,
-        stopNow: closing,
+        stopping: this.#stopping.signal,
+        stopNow: this.#stopping.signal,
         // The connection has been closed, together with its session.
         onBrokenInvariant() {},
         onBug() {},
@@ -132,7 +134,23 @@ export class Connections {
     return listener;
   }
 
+  /** Cancels the running statements, and lets each report its own outcome, which can be a commit. */
+  async #drain(): Promise<void> {
+    const { sessions, database } = this.#sql;
+    const { clock, timers } = database.env;
+    const endMs = clock.monotonicMs() + drainMsMax;
+    for (let isBusy = sessions.size > 0; isBusy && clock.monotonicMs() < endMs;) {
+      isBusy = [...sessions].some((session) => session.isBusy);
+      for (const session of sessions) session.abort(sqlError('57P01', 'the database is closed'));
+      if (isBusy) await timers.sleep(1);
+    }
+  }
+
   async close(): Promise<void> {
+    for (const socket of this.#sockets) socket.holdInput();
+    await this.#drain();
+    await Promise.all([...this.#sockets].map((socket) => socket.detach()));
+    this.#stopping.abort();
     await this.#listener.close();
     for (const port of this.#ports) await port.close();
   }

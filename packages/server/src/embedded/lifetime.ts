@@ -16,6 +16,8 @@ const hourMs = 3_600_000;
 export class Lifetime {
   /** Called with the error of a timer. */
   onFault: (error: unknown) => void = () => undefined;
+  /** Called with the error of a call. It can throw a better one. */
+  onError: (error: unknown) => void = () => undefined;
   readonly #timers = new Set<TimerHandle>();
   readonly #keepAlive = setInterval(() => undefined, hourMs).unref();
   #holds = 0;
@@ -64,7 +66,12 @@ export class Lifetime {
 
   during<Result>(work: Promise<Result>): Promise<Result> {
     this.hold();
-    return work.finally(this.release);
+    return work
+      .catch((error: unknown) => {
+        this.onError(error);
+        throw error;
+      })
+      .finally(this.release);
   }
 
   /** Applies `during` to the asynchronous methods of a plain object. */

@@ -45,6 +45,7 @@ export class LocalSocket extends PipeEnd {
   #isHolding = false;
   #isAwaiting = false;
   #isDetached = false;
+  #held: (() => void)[] | undefined;
   /** Whether the current batch of messages has had its error. */
   #hasFailed = false;
 
@@ -71,12 +72,20 @@ export class LocalSocket extends PipeEnd {
     return this.ref();
   }
 
+  /** Keeps further messages from a database that is closing. `detach` answers them. */
+  holdInput(): void {
+    this.#held ??= [];
+  }
+
   /**
    * Takes the place of a database that is closing, and refuses every statement. If the connection ended instead,
    * node-postgres would emit an `error` event, which ends a process that does not listen for it.
    */
-  detach(): void {
+  async detach(): Promise<void> {
     const peer = this.peer!;
+    // The last response may still be under way.
+    do await new Promise((resolve) => setImmediate(resolve));
+    while (peer.writableLength > 0 && !peer.destroyed && !this.destroyed && !this.isPaused());
     this.peer = peer.peer = undefined;
     this.#isDetached = true;
     peer.destroy();
@@ -84,6 +93,7 @@ export class LocalSocket extends PipeEnd {
     if (this.writableFinished) this.push(null);
     else if (this.#isAwaiting) this.#refuse('S');
     this.once('finish', () => this.push(null));
+    for (const deliver of this.#held ?? []) deliver();
   }
 
   override push(bytes: Buffer | null): boolean {
@@ -98,6 +108,7 @@ export class LocalSocket extends PipeEnd {
 
   protected override deliver(bytes: Buffer, done: () => void): void {
     if (!this.#isDetached) {
+      if (this.#held !== undefined) return void this.#held.push(() => this.deliver(bytes, done));
       this.#isAwaiting = bytes.toString('latin1', 0, 1) !== 'X';
       return super.deliver(bytes, done);
     }

@@ -234,7 +234,50 @@ test('arguments that would be ignored are refused', async () => {
     () => Reflect.apply(db.sql.bind(db), db, ['SELECT 1', [], asAnn]) as Promise<unknown>,
     () => db.sql('SELECT 1', asAnn),
     () => open(''),
+    () => db.transaction(async () => 1, { readonly: true } as never),
+    () => db.collection('c').put('k', {}, { ifMatch: '1' } as never),
+    async () => db.changes(asAnn),
     async () => await openInMemory((await db.saveImage()) as never),
   ])
     await expect(call()).rejects.toMatchObject({ code: 'INVALID_FIELD' });
+});
+
+test('a write during close() either succeeds, or is refused and leaves nothing', async () => {
+  const path = mkdtempSync(join(tmpdir(), 'themis-closing-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  let db = await open(path);
+  await db.sql('CREATE TABLE t (n int)');
+  const acknowledged: number[] = [];
+  let next = 0;
+  for (const turns of [0, 1, 2, 3, 5, 8]) {
+    const simple = await connect(db.pgConfig());
+    const extended = await connect(db.pgConfig());
+    const writers: ((n: number) => Promise<unknown>)[] = [
+      (n) => simple.query(`BEGIN; INSERT INTO t VALUES (${n}); COMMIT`),
+      (n) => extended.query('INSERT INTO t VALUES ($1)', [n]),
+      (n) => db.sql('INSERT INTO t VALUES ($1)', [n]),
+      (n) => db.sql(`CREATE TABLE t${n} (); INSERT INTO t VALUES (${n})`),
+      (n) =>
+        db.sql(`SELECT pg_sleep(0.02); INSERT INTO t SELECT ${n} FROM (SELECT sum(n) FROM t) s`),
+      () => db.sql('SELECT pg_sleep(1000)'),
+      () => db.query('FOR i IN 1..1000000 FILTER DOCUMENT("t", TO_STRING(i)) RETURN 1').all(),
+      (n) => db.query(`INSERT { n: ${n} } INTO t`).all(),
+      (n) => db.transaction((tx) => tx.collection('t').insert({ n })),
+    ];
+    const writing = Promise.allSettled(
+      writers.map(async (write) => {
+        const n = next++;
+        await write(n);
+        acknowledged.push(n);
+      }),
+    );
+    for (let i = 0; i < turns; i++) await new Promise(setImmediate);
+    await db.close();
+    for (const outcome of await writing)
+      if (outcome.status === 'rejected') expect(outcome.reason.code).toMatch(/SHUTTING_DOWN|57P01/);
+    db = await open(path);
+  }
+  const { rows } = await closing(db).sql('SELECT n FROM t ORDER BY n');
+  expect(rows.map(({ n }) => n)).toEqual(acknowledged.sort((a, b) => a - b));
+  await db.close();
 });

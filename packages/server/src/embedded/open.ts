@@ -8,6 +8,7 @@ import {
   SqlEngine,
   temporarySchemasOf,
 } from '@themisdb/sql-session';
+import { hasCode } from '@themisdb/base';
 import { processMemoryBytes } from '../config/memory.ts';
 import { limitEmbeddingProcess } from '../env/memory-guard.ts';
 import { envOf, openData, openReserve, type OpenOptions } from '../node/storage/open.ts';
@@ -100,9 +101,16 @@ async function assemble(
     access.close();
     endLimit?.();
     await connections.close();
+    for (const { id } of database.queries.running()) database.queries.kill(id);
     await closeData().finally(() => lifetime.end());
   };
+  // A call that `close` has interrupted says so.
+  lifetime.onError = (error) => {
+    if (hasCode(error, 'STORE_FAILED', 'QUERY_KILLED')) database.mustBeOpen();
+  };
   lifetime.onFault = (error) => {
+    // The outcome of a write is now uncertain.
+    lifetime.onError = () => undefined;
     env.log.write('error', 'the database is closed after a fault', { error });
     lifetime
       .during(database.close(`of a fault (${String(error)}); open it again`))

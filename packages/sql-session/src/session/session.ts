@@ -183,6 +183,10 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     return this.#options.connection?.address;
   }
 
+  get isBusy(): boolean {
+    return this.#isBusy;
+  }
+
   get isConnection(): boolean {
     return this.#options.connection !== undefined;
   }

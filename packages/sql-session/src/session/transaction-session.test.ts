@@ -23,3 +23,54 @@ test.each([1, 3])(
       expect((await db.sql('TABLE t')).rows).toEqual([{ a: 1, b: 2 }]);
     }),
 );
+
+test('an aborted signal releases the locks of a transaction whose callback never returns', () =>
+  withDatabase({}, async ({ open }) => {
+    const db = makeDatabase(open, 'default', embeddedSql(new SqlEngine(open)));
+    await db.sql('CREATE TABLE t (a int)');
+    const controller = new AbortController();
+    const aborted = db.transaction(
+      async (tx) => {
+        await tx.sql('LOCK t; INSERT INTO t VALUES (1)');
+        open.env.timers.after(1, () => controller.abort(new Error('given up')));
+        await new Promise(() => undefined);
+      },
+      { signal: controller.signal },
+    );
+    await expect(aborted).rejects.toThrow('given up');
+    expect((await db.sql(`SET lock_timeout = '1s'; LOCK t; TABLE t`)).rows).toEqual([]);
+  }));
+
+test.each([1, 3])('a schema change can follow a staged write (%i shards)', (shards) =>
+  withDatabase(
+    {
+      shards,
+      thresholds: {},
+      limits: { bulkBytesMin: 512, sortBytes: 16_384, transactionWritesMax: 1200 },
+    },
+    async ({ open }) => {
+      const db = makeDatabase(open, 'default', embeddedSql(new SqlEngine(open)));
+      const write = (): Promise<unknown> =>
+        db.sql(`SET lock_timeout = '100ms'; LOCK t IN ROW EXCLUSIVE MODE`);
+      await db.sql(
+        'CREATE TABLE t (id int PRIMARY KEY, a int); INSERT INTO t SELECT generate_series(1, 700)',
+      );
+      await db.transaction(async (tx) => {
+        await tx.sql('UPDATE t SET a = id; SAVEPOINT s; DELETE FROM t WHERE id = 1');
+        await tx.sql('CREATE TABLE u (); ROLLBACK TO s');
+        await expect(write()).rejects.toMatchObject({ details: { sqlstate: '55P03' } });
+        await tx.sql('CREATE UNIQUE INDEX ON t (a); UPDATE t SET a = 0 WHERE id = 2');
+      });
+      expect((await db.sql('SELECT id FROM t WHERE a < 4 ORDER BY a')).rows).toEqual([
+        { id: 2 },
+        { id: 1 },
+        { id: 3 },
+      ]);
+      await db.transaction((tx) =>
+        tx.sql('UPDATE t SET a = -id; ALTER TABLE t ALTER a TYPE bigint USING 2 * a'),
+      );
+      expect((await db.sql('SELECT sum(a)::int FROM t')).rows).toEqual([{ sum: -700 * 701 }]);
+      await write();
+    },
+  ),
+);

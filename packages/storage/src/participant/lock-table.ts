@@ -34,7 +34,7 @@ const earlyLocksMax = 256;
 /** A transaction or session that holds or awaits locks on this shard. */
 export interface Holder {
   readonly id: string;
-  readonly session: string;
+  session: string;
   /** Identifies this entry. A holder that loses its locks gets another grant. */
   readonly grant: number;
   readonly held: Map<KeyText, LockModes>;
@@ -119,6 +119,8 @@ export class LockTable {
       this.#grants.set(holder.grant, holder);
       this.#sweep ??= timers.after(lockLeaseMs / 8, this.#expire.bind(this));
     }
+    // See `LockHolder.joinSession`.
+    holder.session = session;
     holder.expiresMs = clock.monotonicMs() + lockLeaseMs;
     return holder;
   }

@@ -1,5 +1,6 @@
 import type { Value, ValueObject } from '@themisdb/base';
 import type { QueryWarningBody } from '@themisdb/protocol';
+import { explainQuery } from '@themisdb/database';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
@@ -28,12 +29,7 @@ export async function runGeneratedQuery(
 ): Promise<HttpResponse> {
   const request = requestOf({ query: text, params });
   if (explain === true) {
-    const { queries } = ctx.services.database;
-    const { planText } = await queries.plan({
-      ...request,
-      namespace: ctx.namespace,
-      visibleCatalog: ctx.session.visibleCatalog,
-    });
+    const { planText } = await explainQuery(ctx.session, request);
     return json(200, { query: text, params, plan: planText });
   }
   const whole = wholeFormat(async (run) => {

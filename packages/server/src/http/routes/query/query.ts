@@ -4,6 +4,7 @@ import { themisError } from '@themisdb/protocol';
 import { normalizeSql } from '@themisdb/sql';
 import { pidsOf } from '@themisdb/sql-session';
 import { hasServerKeys } from '@themisdb/catalog';
+import { explainQuery } from '@themisdb/database';
 import { planningCatalog, here, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -83,21 +84,11 @@ export const queryRoutes: readonly Route[] = [
     path: '/query/aql/explain',
     runs: planningCatalog,
     summary: 'Plan a query without running it.',
+    headers: ['X-Themis-Transaction'],
     body: { schema: queryRequest, heapBytes: planBytes },
     responses: { 200: { description: 'The plan, as data and as text.', schema: anyJson } },
     errors: queryErrors,
-    async handle(ctx, { body }) {
-      const { database } = ctx.services;
-      const { namespace } = ctx;
-      return json(
-        200,
-        await database.queries.plan({
-          ...requestOf(body),
-          namespace,
-          visibleCatalog: ctx.session.visibleCatalog,
-        }),
-      );
-    },
+    handle: async (ctx, { body }) => json(200, await explainQuery(ctx.session, requestOf(body))),
   }),
   defineRoute({
     ...place,

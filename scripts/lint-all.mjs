@@ -82,6 +82,13 @@ function lintWorkflows() {
 
 const checks = {
   prettier: { run: () => runIn('.', 'npm', 'run', '-s', values.write ? 'format' : 'format:check') },
+  types: {
+    run() {
+      // The build checks the sources, and writes the declarations that the tests import.
+      runIn('.', 'npx', 'tsc', '-b');
+      runIn('.', 'npx', 'tsc', '-p', 'tsconfig.tests.json');
+    },
+  },
   oxlint: { run: () => runIn('.', 'npm', 'run', '-s', 'lint') },
   knip: { run: () => runIn('.', 'npx', 'knip', '--no-progress', '--no-config-hints') },
   python: {

@@ -42,13 +42,6 @@ function vitest(projects, effort, workers = Math.min(4, availableParallelism()))
   );
 }
 
-/** The build has already checked the types of the sources. */
-async function checkTypesAndLint() {
-  await node('types of tests', ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.tests.json']);
-  const options = ['--type-aware', '--tsconfig', 'tsconfig.check.json', '--deny-warnings'];
-  await node('lint', ['node_modules/oxlint/bin/oxlint', ...options]);
-}
-
 function searchNewSeeds() {
   const options = [
     '--minutes',
@@ -62,7 +55,7 @@ function searchNewSeeds() {
 }
 
 const tiers = {
-  quick: () => Promise.all([vitest(['quick'], 'quick'), args.length === 0 && checkTypesAndLint()]),
+  quick: () => vitest(['quick'], 'quick'),
   // These tests spend much of their time waiting for servers.
   system: () => vitest(['system'], 'standard', 3),
   search: () => (minutes === undefined ? vitest(['search'], 'standard') : searchNewSeeds()),
@@ -79,7 +72,7 @@ const tiers = {
         failures.push(`Failed: the installation in ${folder}.`);
     await vitest(['unit', 'search', 'system', 'browser'], 'full', 2);
     if (args.length > 0) return;
-    await checkTypesAndLint();
+    npm('lint:all', 'types', 'oxlint');
     for (const script of [
       'test:sdks',
       'conformance:raft',

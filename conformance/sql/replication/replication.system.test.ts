@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { effort } from '@themisdb/testing/effort';
+import { byEffort, effort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
 import { PostgresProcess } from '@themisdb/testing/postgres-process';
 import { findShardLeader, makeServerCluster } from '@themisdb/testing/server-cluster';
@@ -272,6 +272,10 @@ describe('with PostgreSQL', needs('PostgreSQL', postgres !== undefined), () => {
     const migrate = (...flags: string[]): Promise<string> =>
       run(process.execPath, commandPath, 'migrate', '--from', theirs, '--to', ours, ...flags);
     await run('pgbench', '-iq', theirs);
+    await sql(
+      theirs,
+      `DELETE FROM pgbench_accounts WHERE aid > ${byEffort(20_000, 20_000, 100_000)}`,
+    );
     await sql(theirs, schema, insertItems(9), 'CREATE TABLE odd (m money)');
     await expect(migrate()).rejects.toThrow(/pgbench_history.*TABLE odd: .*money/s);
     expect(await sql(theirs, 'TABLE pg_publication', 'DROP TABLE odd')).toBe('');

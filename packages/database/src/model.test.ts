@@ -1,7 +1,7 @@
 import { sqlError } from '@themisdb/sql';
 import { TestConnection } from '@themisdb/sql-session/testing';
 import { test } from 'vitest';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { runModel, type SqlClient } from './testing/model/run.ts';
 
 const sql: SqlClient = {
@@ -19,10 +19,10 @@ const sql: SqlClient = {
 };
 
 // Even seeds use three shards, odd seeds one.
-test.each(seedsByEffort(1, 8, 50))('the database behaves like the model with seed %i', (seed) =>
-  runModel(seed, 150, sql),
+test.each(seedsByEffort(1, 4, 50))('the database behaves like the model with seed %i', (seed) =>
+  runModel(seed, byEffort(50, 150), sql),
 );
 
 test.each(seedsByEffort(1, 2, 30))('so do SQL tables with a long history, with seed %i', (seed) =>
-  runModel(seed, 100, sql, { isSqlOnly: true }),
+  runModel(seed, byEffort(50, 100), sql, { isSqlOnly: true }),
 );

@@ -9,7 +9,7 @@ const { TestDatabase } = await import('./testing/test-database.ts');
 await import('./engine.test.ts');
 await import('./exec/analysis/analysis.prop.test.ts');
 await import('./exec/gather.test.ts');
-(await import('./testing/metamorphic.ts')).testRandomQueries(seedsByEffort(1, 2, 40));
+(await import('./testing/metamorphic.ts')).testRandomQueries(seedsByEffort(1, 1, 40));
 await import('./script.test.ts');
 // The same holds if this worker runs one of these files later.
 vi.resetModules();

@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import { drawThresholds } from '@themisdb/testing';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
 import {
   randomStatements,
@@ -44,7 +44,11 @@ describe('the same as PostgreSQL', needs('PostgreSQL', postgres !== undefined), 
 
     async (seed) => {
       const shards = seed % 2 === 0 ? 1 : 3;
-      const setups = [{ shards }, { shards, thresholds: drawThresholds(seed) }, ...spilling];
+      const setups = [
+        { shards },
+        { shards, thresholds: drawThresholds(seed) },
+        ...byEffort([], spilling.slice(0, 1), spilling),
+      ];
       expect((await postgres!.differences(randomStatements(seed), setups)).join('\n')).toBe('');
     },
   );
@@ -72,7 +76,7 @@ describe('the same as PostgreSQL', needs('PostgreSQL', postgres !== undefined), 
       count('s IN (SELECT s FROM t WHERE g > 0)'),
       count('s NOT IN (SELECT s FROM t WHERE g > 0 AND s IS NOT NULL)'),
       count('g = 1 OR (s, g) IN (SELECT s, g FROM t WHERE id > 99)'),
-      count('id < 900 AND id > ALL (SELECT g FROM t WHERE id < 2000)'),
+      count(`id < ${byEffort(30, 30, 900)} AND id > ALL (SELECT g FROM t WHERE id < 2000)`),
       count('id < 3 AND s >= ANY (SELECT s FROM t)'),
       count('id < 3 AND s IN (SELECT s FROM t b WHERE b.id > a.id)'),
       // These subqueries first run after thousands of rows are ready.

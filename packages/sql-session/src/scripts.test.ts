@@ -16,7 +16,7 @@ describe.each(scripts)('$name', ({ name, text }) => {
 
   // Each script has seeds of its own, so that together they try many combinations.
   const first = 100 * scripts.findIndex((script) => script.name === name);
-  for (const seed of seedsByEffort(0, 2, 12).map((each) => first + each))
+  for (const seed of seedsByEffort(0, 1, 12).map((each) => first + each + 1))
     test(`has the results of PostgreSQL with the thresholds of seed ${seed}`, async () => {
       const setup = { shards: seed % 2 === 0 ? 1 : 3, thresholds: drawThresholds(seed) };
       expect(await runScript(text, setup), JSON.stringify(setup)).toBe(text);

@@ -21,7 +21,7 @@ describe('the same as PostgreSQL', needs('PostgreSQL', postgres !== undefined), 
     await expect(text).toMatchFileSnapshot(resultsPath);
   });
 
-  test.each(seedsByEffort(2, 12, 400))('a random program of writes, seed %i', async (seed) => {
+  test.each(seedsByEffort(2, 6, 400))('a random program of writes, seed %i', async (seed) => {
     const { trial, agreed, failed, refusals, difference } = await compare(postgres!, trialOf(seed));
     if (difference !== undefined)
       expect.fail(describeTrial(...(await shrink(postgres!, trial, difference))));

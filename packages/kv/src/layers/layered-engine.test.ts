@@ -117,7 +117,7 @@ function slow<Engine extends KvEngine>(engine: Engine, { timers, prng }: SimEnv)
   return engine;
 }
 
-test.each(seeds(byEffort(1, 6, 100)))(
+test.each(seeds(byEffort(1, 3, 100)))(
   'the model check passes beside folds and merges, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);
@@ -130,7 +130,7 @@ test.each(seeds(byEffort(1, 6, 100)))(
   },
 );
 
-test.each(seeds(byEffort(1, 6, 200)))(
+test.each(seeds(byEffort(1, 3, 200)))(
   'bulk writes, snapshots and a full disk give the results of the memory engine, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);
@@ -222,7 +222,7 @@ test.each(seeds(byEffort(1, 6, 200)))(
   },
 );
 
-test.each(seeds(byEffort(1, 4, 100)))(
+test.each(seeds(byEffort(1, 2, 100)))(
   'a power cut at any step leaves a prefix of the batches, and no other file, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);

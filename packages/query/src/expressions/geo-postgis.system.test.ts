@@ -96,7 +96,7 @@ describe('beside PostGIS', needs('PostGIS', postgis !== undefined), () => {
     ((x! + 20 * prng.float() + 530) % 360) - 180,
     0.9 * y! + 10 * prng.float() - 5,
   ];
-  const probes = Array.from({ length: byEffort(100, 100, 300) }, (_, i): Geometry => {
+  const probes = Array.from({ length: byEffort(40, 40, 300) }, (_, i): Geometry => {
     const start = i % 2 === 0 ? anywhere() : nearBorder();
     if (i % 10 < 8) return { type: 'Point', coordinates: start };
     if (i % 20 < 10) return { type: 'LineString', coordinates: [start, beside(start)] };

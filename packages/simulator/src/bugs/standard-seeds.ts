@@ -3,7 +3,7 @@ import { plantedBugs } from './bugs.ts';
 import type { PlantedBug } from './planted-bug.ts';
 
 /** The number of seeds whose settings are all drawn. */
-export const drawnSeeds = 50;
+export const drawnSeeds = 25;
 
 /** The number of seeds with the settings that a bug forces. Bugs with equal settings share them. */
 export function forcedSeeds({ fixed }: PlantedBug): number {

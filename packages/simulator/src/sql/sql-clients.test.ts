@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort } from '@themisdb/testing/effort';
 import { drawSettings } from '../config/settings.ts';
 import { runSeed } from '../run/run-seed.ts';
 import { advisoryLocks, explicitLocks, isolationLevels } from './lists.ts';
 
-const seeds = seedsByEffort(1, 6, 60);
+const seeds = byEffort(1, 3, 60);
 const sessions = {
   sqlLists: 3,
   sqlLocks: 2,
@@ -35,11 +35,12 @@ const important = [
 
 test('all kinds of SQL session keep their guarantees under faults', async () => {
   const reached = new Set<string>();
-  for (const seed of seeds) {
+  const unreached = (): string[] =>
+    seeds === 1 ? [] : important.filter((mark) => !reached.has(`SQL: ${mark}`));
+  for (let seed = 1; seed <= seeds || (seed <= 6 && unreached().length > 0); seed++) {
     const { failure, marks } = await runSeed(drawSettings(seed, fixed));
     expect(failure?.text, `seed ${seed} with ${JSON.stringify(fixed)}`).toBeUndefined();
     for (const mark of marks) reached.add(mark);
   }
-  if (seeds.length > 1)
-    expect(important.filter((mark) => !reached.has(`SQL: ${mark}`))).toEqual([]);
+  expect(unreached()).toEqual([]);
 });

@@ -39,12 +39,12 @@ import type { Sql, Target } from '../plpgsql/syntax.ts';
 import type { SettingValues } from '../settings/settings.ts';
 import {
   prepareStatement,
-  readsCatalog,
   settingsKey,
   type PreparedStatement,
   type SqlRow,
   type StatementResult,
 } from '../statement/statement.ts';
+import { readsCatalog } from '../system-catalog/functions/define-function.ts';
 import {
   bindingSchema,
   contextOf,

@@ -14,7 +14,8 @@ import {
   type ShippedResult,
   type ShippedStatement,
 } from '../statement/shipping.ts';
-import { isPortableFunction, type SqlRow } from '../statement/statement.ts';
+import type { SqlRow } from '../statement/statement.ts';
+import { isPortableFunction } from '../system-catalog/functions/define-function.ts';
 import type { SqlEngine } from './engine.ts';
 import { SqlSession } from './session.ts';
 

@@ -23,7 +23,8 @@ import { valueBytes } from '@themisdb/expression';
 import { decodeVectors, encodeVectors } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Portal } from './portal.ts';
-import { fixedRows, isPortableFunction, type SqlRow } from './statement.ts';
+import { fixedRows, type SqlRow } from './statement.ts';
+import { isPortableFunction } from '../system-catalog/functions/define-function.ts';
 import type { BlockOwner } from './transaction-block.ts';
 
 export interface ShippedStatement<Bytes = Uint8Array> {

@@ -55,6 +55,7 @@ import { lockTables, takesTableLock } from './lock-table.ts';
 import { absentDropOf, refusalOf } from './refusals.ts';
 import type { Description, StatementCache } from './statement-cache.ts';
 import { forgetPartition } from '../ddl/tables/partitions.ts';
+import { isPortableFunction, readsCatalog } from '../system-catalog/functions/define-function.ts';
 
 /** The declared types of a statement's parameters. */
 export type Declared = readonly (SqlType | undefined)[];
@@ -202,20 +203,6 @@ interface UnusedPlan {
   readonly bound: BoundStatement;
   readonly catalog: Catalog;
   readonly settings: string;
-}
-
-/** The functions of the session that read no definitions, or only those that their arguments name. */
-const withoutCatalog =
-  /^(lock_row|is_row_available|(next|set|curr|last)val|sequence_state|set_config|version|txid_current|(current|session)_(user|setting|database)|pg_(sleep|notify|trigger_depth|backend_pid|(cancel|terminate)_backend|(try_)?advisory_.*))$/;
-
-/** Whether some of these functions and system tables need the newest catalog. */
-export function readsCatalog(sessionCalls: ReadonlySet<string>): boolean {
-  return [...sessionCalls].some((name) => !withoutCatalog.test(name));
-}
-
-/** Whether a function of the session needs only the state that is shipped with a statement. */
-export function isPortableFunction(name: string): boolean {
-  return /^(nextval|version|(current|session)_(user|setting|database))$/.test(name);
 }
 
 function columnsKey(columns: readonly ResultColumn[] | undefined): string {

@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { type Value, assert } from '@themisdb/base';
 import {
   defineFunction,
   parseQualifiedName,
@@ -18,6 +18,27 @@ export const awaitedFunctions: Set<string> = new Set();
 /** See `SqlSchema.orderedFunctions`. */
 export const orderedFunctions: Set<string> = new Set();
 
+interface SessionFlags extends RoutineFlags {
+  /**
+   * - `catalog`, the default: the session and the newest catalog.
+   * - `session`: the session, and no definitions but those that the arguments name.
+   * - `shipped state`: only the part of the session that is shipped with a statement.
+   */
+  readonly needs?: 'catalog' | 'session' | 'shipped state';
+}
+
+const needsByName = new Map<string, SessionFlags['needs']>();
+
+/** Whether some of these functions and system tables need the newest catalog. */
+export function readsCatalog(sessionCalls: ReadonlySet<string>): boolean {
+  return [...sessionCalls].some((name) => (needsByName.get(name) ?? 'catalog') === 'catalog');
+}
+
+/** Whether a function can run on the node to which its statement is shipped. */
+export function isPortableFunction(name: string): boolean {
+  return needsByName.get(name) === 'shipped state';
+}
+
 type Body<Args> = (args: Args, catalog: SessionCatalog) => Value | Iterable<Value> | undefined;
 
 /** `names` are separated by spaces. A result of undefined is NULL. */
@@ -25,11 +46,13 @@ export function define<Args = readonly Value[]>(
   names: string,
   signature: string,
   body: Body<Args>,
-  flags?: RoutineFlags,
+  flags?: SessionFlags,
 ): void {
-  if (flags?.volatility === 'volatile')
-    for (const name of names.split(' ')) orderedFunctions.add(name);
-  for (const name of names.split(' '))
+  const { needs = 'catalog', volatility } = flags ?? {};
+  for (const name of names.split(' ')) {
+    assert((needsByName.get(name) ?? needs) === needs, `the overloads of ${name} have equal needs`);
+    needsByName.set(name, needs);
+    if (volatility === 'volatile') orderedFunctions.add(name);
     definitions.push(
       defineFunction<Args>(
         name + signature,
@@ -41,13 +64,14 @@ export function define<Args = readonly Value[]>(
         { volatility: 'stable', passes: 8, ...flags },
       ),
     );
+  }
 }
 
 export function defineAwaited<Args>(
   name: string,
   signature: string,
   body: (args: Args, catalog: SessionCatalog) => Promise<Value>,
-  flags?: RoutineFlags,
+  flags?: SessionFlags,
 ): void {
   awaitedFunctions.add(name);
   define(name, signature, body as unknown as Body<Args>, { volatility: 'volatile', ...flags });

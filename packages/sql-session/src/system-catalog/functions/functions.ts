@@ -69,8 +69,12 @@ define<[string, boolean]>('system_names', '(text, bool) → jsonb', ([pattern, i
 );
 
 // The session.
-define('version', '() → text', () => `PostgreSQL 15.0 (ThemisDB ${version})`);
-define('current_database', '() → name', (_, { databaseName }) => databaseName);
+define('version', '() → text', () => `PostgreSQL 15.0 (ThemisDB ${version})`, {
+  needs: 'shipped state',
+});
+define('current_database', '() → name', (_, { databaseName }) => databaseName, {
+  needs: 'shipped state',
+});
 define('current_schema', '() → name', (_, { path }) => path.listed[0]);
 define(
   'current_schemas',
@@ -81,11 +85,16 @@ define(
     return [...new Set([...implicit.filter((schema) => !listed.includes(schema)), ...listed])];
   },
 );
-define('session_user', '() → name', (_, catalog) =>
-  scopeOf(catalog).setting('session_authorization'),
+define(
+  'session_user',
+  '() → name',
+  (_, catalog) => scopeOf(catalog).setting('session_authorization'),
+  { needs: 'shipped state' },
 );
-define('current_user', '() → name', (_, { userName }) => userName);
-define('pg_backend_pid', '() → int4', (_, catalog) => scopeOf(catalog).backendPid);
+define('current_user', '() → name', (_, { userName }) => userName, { needs: 'shipped state' });
+define('pg_backend_pid', '() → int4', (_, catalog) => scopeOf(catalog).backendPid, {
+  needs: 'session',
+});
 define('current_query', '() → text', (_, catalog) => scopeOf(catalog).activity.query);
 define('pg_postmaster_start_time pg_conf_load_time', '() → timestamptz', (_, catalog) =>
   types.timestamptz.input(tryFormatIso(scopeOf(catalog).engine.startedMs)!, utcContext),
@@ -94,8 +103,11 @@ for (const [name, type] of [
   ['txid_current', 'int8'],
   ['pg_current_xact_id', 'xid8'],
 ])
-  define(`${name} ${name}_if_assigned`, `() → ${type}`, (_, catalog) =>
-    fromInteger(scopeOf(catalog).transactionId),
+  define(
+    `${name} ${name}_if_assigned`,
+    `() → ${type}`,
+    (_, catalog) => fromInteger(scopeOf(catalog).transactionId),
+    { needs: 'session' },
   );
 define('inet_client_addr', '() → inet', (_, catalog) =>
   unlessInvalid(() =>
@@ -112,7 +124,9 @@ define(
 );
 // These report on mechanisms that do not exist here.
 define('pg_jit_available', '() → bool', () => false);
-define('pg_trigger_depth', '() → int4', (_, catalog) => scopeOf(catalog).calls.triggerDepth);
+define('pg_trigger_depth', '() → int4', (_, catalog) => scopeOf(catalog).calls.triggerDepth, {
+  needs: 'session',
+});
 define('pg_current_logfile', '(text?) → text', () => null);
 define('pg_last_xact_replay_timestamp', '() → timestamptz', () => null);
 define('pg_safe_snapshot_blocking_pids', '(int4) → int4[]', () => []);
@@ -136,6 +150,7 @@ define<[string, boolean?]>(
       throw sqlError('42704', `unrecognized configuration parameter "${name}"`);
     return value;
   },
+  { needs: 'shipped state' },
 );
 define<[string | null, string | null, boolean | null]>(
   'set_config',
@@ -145,7 +160,7 @@ define<[string | null, string | null, boolean | null]>(
     scopeOf(catalog).changeSetting(name, value ?? undefined, isLocal === true);
     return scopeOf(catalog).setting(name);
   },
-  { volatility: 'volatile', isStrict: false },
+  { volatility: 'volatile', isStrict: false, needs: 'session' },
 );
 
 async function sleep(ms: number, { session, statement }: SessionCatalog): Promise<Value> {
@@ -159,14 +174,18 @@ async function sleep(ms: number, { session, statement }: SessionCatalog): Promis
   return '';
 }
 
-defineAwaited<[number | string]>('pg_sleep', '(float8) → void', ([seconds], catalog) =>
-  sleep(1000 * Number(seconds), catalog),
+defineAwaited<[number | string]>(
+  'pg_sleep',
+  '(float8) → void',
+  ([seconds], catalog) => sleep(1000 * Number(seconds), catalog),
+  { needs: 'session' },
 );
 defineAwaited<[[number, number, Numeric]]>(
   'pg_sleep_for',
   '(interval) → void',
   ([[months, days, micros]], catalog) =>
     sleep((30 * months + days) * 86_400_000 + Number(micros) / 1000, catalog),
+  { needs: 'session' },
 );
 
 // Locks. The binder calls the first two for FOR UPDATE and SKIP LOCKED.
@@ -186,7 +205,7 @@ define<[number, string, LockMode, WaitPolicy]>(
       );
     return true;
   },
-  { volatility: 'volatile' },
+  { volatility: 'volatile', needs: 'session' },
 );
 define<[number, string]>(
   'is_row_available',
@@ -195,7 +214,7 @@ define<[number, string]>(
     const table = statement!.transaction && whole.byId(id);
     return table === undefined || !statement!.transaction!.isSkipped(table, uuidOfKey(table, key));
   },
-  { volatility: 'volatile' },
+  { volatility: 'volatile', needs: 'session' },
 );
 
 /** The rows of a partition can also be locked with the privileges on its ancestors. */
@@ -234,13 +253,21 @@ for (const keys of ['int8', 'int4, int4'])
     };
     for (const level of ['', '_xact']) {
       const name = `advisory${level}_lock${suffix}`;
-      defineAwaited<Numeric[]>(`pg_${name}`, `(${keys}) → void`, async (key, catalog) => {
-        const wait = scopeOf(catalog).lockWait();
-        await advisoryLocksOf(catalog).acquire(lockOf(key, catalog, level), wait);
-        return '';
-      });
-      defineAwaited<Numeric[]>(`pg_try_${name}`, `(${keys}) → bool`, (key, catalog) =>
-        advisoryLocksOf(catalog).acquire(lockOf(key, catalog, level), undefined),
+      defineAwaited<Numeric[]>(
+        `pg_${name}`,
+        `(${keys}) → void`,
+        async (key, catalog) => {
+          const wait = scopeOf(catalog).lockWait();
+          await advisoryLocksOf(catalog).acquire(lockOf(key, catalog, level), wait);
+          return '';
+        },
+        { needs: 'session' },
+      );
+      defineAwaited<Numeric[]>(
+        `pg_try_${name}`,
+        `(${keys}) → bool`,
+        (key, catalog) => advisoryLocksOf(catalog).acquire(lockOf(key, catalog, level), undefined),
+        { needs: 'session' },
       );
     }
     define<Numeric[]>(
@@ -252,7 +279,7 @@ for (const keys of ['int8', 'int4, int4'])
         scopeOf(catalog).notice('WARNING', '01000', `you don't own a lock of type ${type}`);
         return false;
       },
-      { volatility: 'volatile' },
+      { volatility: 'volatile', needs: 'session' },
     );
   }
 define(
@@ -262,7 +289,7 @@ define(
     scopeOf(catalog).advisoryLocks.releaseSessionLocks();
     return '';
   },
-  { volatility: 'volatile' },
+  { volatility: 'volatile', needs: 'session' },
 );
 
 // Monitoring.
@@ -276,12 +303,21 @@ for (const [signal, signature] of [
   ['cancel', '(int4) → bool'],
   ['terminate', '(int4, int8?) → bool'],
 ] as const)
-  defineAwaited<[number]>(`pg_${signal}_backend`, signature, async ([pid], catalog) => {
-    const isFound = await scopeOf(catalog).monitor.signal(pid, signal);
-    if (!isFound)
-      scopeOf(catalog).notice('WARNING', '01000', `PID ${pid} is not a PostgreSQL backend process`);
-    return isFound;
-  });
+  defineAwaited<[number]>(
+    `pg_${signal}_backend`,
+    signature,
+    async ([pid], catalog) => {
+      const isFound = await scopeOf(catalog).monitor.signal(pid, signal);
+      if (!isFound)
+        scopeOf(catalog).notice(
+          'WARNING',
+          '01000',
+          `PID ${pid} is not a PostgreSQL backend process`,
+        );
+      return isFound;
+    },
+    { needs: 'session' },
+  );
 define<[number]>('pg_stat_get_live_tuples', '(oid) → int8', ([oid], catalog) => {
   const table = catalog.relations.relation(oid);
   return table === undefined ? 0 : estimatedRows(table.collection, catalog);
@@ -394,12 +430,17 @@ function mustWritableSequence(oid: number, catalog: SessionCatalog, isSet = fals
   return relation.collection;
 }
 
-defineAwaited<[number]>('nextval', '(regclass) → int8', async ([oid], catalog) => {
-  const sequence = mustWritableSequence(oid, catalog);
-  const value = await scopeOf(catalog).sequences.next(sequence);
-  drawnIn(catalog).byName.set(sequence.name, (drawnIn(catalog).last = value));
-  return value;
-});
+defineAwaited<[number]>(
+  'nextval',
+  '(regclass) → int8',
+  async ([oid], catalog) => {
+    const sequence = mustWritableSequence(oid, catalog);
+    const value = await scopeOf(catalog).sequences.next(sequence);
+    drawnIn(catalog).byName.set(sequence.name, (drawnIn(catalog).last = value));
+    return value;
+  },
+  { needs: 'shipped state' },
+);
 defineAwaited<[number, Numeric, boolean?]>(
   'setval',
   '(regclass, int8, bool?) → int8',
@@ -415,6 +456,7 @@ defineAwaited<[number, Numeric, boolean?]>(
     if (isCalled) drawnIn(catalog).byName.set(sequence.name, value);
     return value;
   },
+  { needs: 'session' },
 );
 defineAwaited<[number]>('pg_sequence_last_value', '(regclass) → int8', async ([oid], catalog) => {
   const { last, isCalled } = await scopeOf(catalog).sequences.state(
@@ -423,12 +465,17 @@ defineAwaited<[number]>('pg_sequence_last_value', '(regclass) → int8', async (
   return isCalled ? fromInteger(last) : null;
 });
 // The row of a sequence: its last value, and 1 if that value was used.
-defineAwaited<[number]>('sequence_state', '(oid) → int8[]', async ([oid], catalog) => {
-  const { last, isCalled } = await scopeOf(catalog).sequences.state(
-    mustSequence(oid, catalog).collection,
-  );
-  return [fromInteger(last), Number(isCalled)];
-});
+defineAwaited<[number]>(
+  'sequence_state',
+  '(oid) → int8[]',
+  async ([oid], catalog) => {
+    const { last, isCalled } = await scopeOf(catalog).sequences.state(
+      mustSequence(oid, catalog).collection,
+    );
+    return [fromInteger(last), Number(isCalled)];
+  },
+  { needs: 'session' },
+);
 define<[number]>(
   'currval',
   '(regclass) → int8',
@@ -442,7 +489,7 @@ define<[number]>(
       );
     return value;
   },
-  { volatility: 'volatile' },
+  { volatility: 'volatile', needs: 'session' },
 );
 define(
   'lastval',
@@ -452,7 +499,7 @@ define(
       throw sqlError('55000', 'lastval is not yet defined in this session');
     return drawnIn(catalog).last;
   },
-  { volatility: 'volatile' },
+  { volatility: 'volatile', needs: 'session' },
 );
 
 defineAwaited<[string | null, string | null]>(
@@ -466,7 +513,7 @@ defineAwaited<[string | null, string | null]>(
     });
     return sending.then(() => '');
   },
-  { isStrict: false },
+  { isStrict: false, needs: 'session' },
 );
 define(
   'pg_notification_queue_usage',

@@ -324,27 +324,29 @@ export interface Upsert extends NodeBase {
 
 // Expressions.
 
-export type Expression =
+/** `X` stands for the kinds of nodes that a binder adds. The parser produces none. */
+export type Expression<X = never> =
   | Literal
-  | ArrayLiteral
-  | ObjectLiteral
+  | ArrayLiteral<X>
+  | ObjectLiteral<X>
   | Reference
   | BindParameter
   | CollectionParameter
-  | Member
-  | BoundMember
-  | Index
-  | Expansion
+  | Member<X>
+  | BoundMember<X>
+  | Index<X>
+  | Expansion<X>
   | ExpansionItem
-  | ArrayTest
-  | Unary
-  | Binary
-  | ArrayComparison
-  | Ternary
-  | Range
-  | FunctionCall
+  | ArrayTest<X>
+  | Unary<X>
+  | Binary<X>
+  | ArrayComparison<X>
+  | Ternary<X>
+  | Range<X>
+  | FunctionCall<X>
   | Subquery
-  | Satisfies;
+  | Satisfies<X>
+  | X;
 
 export type Literal = NullLiteral | BooleanLiteral | NumberLiteral | StringLiteral;
 
@@ -366,36 +368,36 @@ export interface StringLiteral extends NodeBase {
   readonly value: string;
 }
 
-export interface ArrayLiteral extends NodeBase {
+export interface ArrayLiteral<X = never> extends NodeBase {
   readonly type: 'Array';
-  readonly elements: readonly Expression[];
+  readonly elements: readonly Expression<X>[];
 }
 
-export interface ObjectLiteral extends NodeBase {
+export interface ObjectLiteral<X = never> extends NodeBase {
   readonly type: 'Object';
-  readonly properties: readonly Property[];
+  readonly properties: readonly Property<X>[];
 }
 
-export type Property = NamedProperty | BoundProperty | ComputedProperty;
+export type Property<X = never> = NamedProperty<X> | BoundProperty<X> | ComputedProperty<X>;
 
 /** `name: value`, `"name": value`, or the shorthand `{name}` whose value is a `Reference`. */
-export interface NamedProperty extends NodeBase {
+export interface NamedProperty<X = never> extends NodeBase {
   readonly type: 'NamedProperty';
   readonly name: string;
-  readonly value: Expression;
+  readonly value: Expression<X>;
   readonly shorthand: boolean;
 }
 /** `@name: value`. */
-export interface BoundProperty extends NodeBase {
+export interface BoundProperty<X = never> extends NodeBase {
   readonly type: 'BoundProperty';
   readonly key: BindParameter;
-  readonly value: Expression;
+  readonly value: Expression<X>;
 }
 /** `[key]: value`; the key is turned into a string. */
-export interface ComputedProperty extends NodeBase {
+export interface ComputedProperty<X = never> extends NodeBase {
   readonly type: 'ComputedProperty';
-  readonly key: Expression;
-  readonly value: Expression;
+  readonly key: Expression<X>;
+  readonly value: Expression<X>;
 }
 
 /** A bare name: variable, collection, view, or NEW, OLD, CURRENT. */
@@ -411,16 +413,16 @@ export interface BindParameter extends NodeBase {
 }
 
 /** `object.name`. `object["name"]` is parsed as this node too, unless the name starts with a digit. */
-export interface Member extends NodeBase {
+export interface Member<X = never> extends NodeBase {
   readonly type: 'Member';
-  readonly object: Expression;
+  readonly object: Expression<X>;
   readonly name: string;
 }
 
 /** `object.@name`: the parameter is a string, or an array of strings for a path. */
-export interface BoundMember extends NodeBase {
+export interface BoundMember<X = never> extends NodeBase {
   readonly type: 'BoundMember';
-  readonly object: Expression;
+  readonly object: Expression<X>;
   readonly attribute: BindParameter;
 }
 
@@ -428,10 +430,10 @@ export interface BoundMember extends NodeBase {
  * `object[index]`. The index is an attribute name or an array position; a negative position counts from
  * the end.
  */
-export interface Index extends NodeBase {
+export interface Index<X = never> extends NodeBase {
   readonly type: 'Index';
-  readonly object: Expression;
-  readonly index: Expression;
+  readonly object: Expression<X>;
+  readonly index: Expression<X>;
 }
 
 /**
@@ -446,25 +448,25 @@ export interface Index extends NodeBase {
  * A `[**]` or a closing parenthesis ends the chain, and the whole preceding expression becomes the next
  * `source`.
  */
-export interface Expansion extends NodeBase {
+export interface Expansion<X = never> extends NodeBase {
   readonly type: 'Expansion';
-  readonly source: Expression;
+  readonly source: Expression<X>;
   /** The number of stars, at least 1. */
   readonly levels: number;
-  readonly filter: Expression | undefined;
-  readonly limit: InlineLimit | undefined;
-  readonly projection: Expression | undefined;
+  readonly filter: Expression<X> | undefined;
+  readonly limit: InlineLimit<X> | undefined;
+  readonly projection: Expression<X> | undefined;
   /**
    * The accesses that follow the `]`, such as `.a.b`, applied to an `ExpansionItem`. If there are none,
    * the body is the `ExpansionItem` alone.
    */
-  readonly body: Expression;
+  readonly body: Expression<X>;
 }
 
-export interface InlineLimit extends NodeBase {
+export interface InlineLimit<X = never> extends NodeBase {
   readonly type: 'InlineLimit';
-  readonly offset: Expression | undefined;
-  readonly count: Expression;
+  readonly offset: Expression<X> | undefined;
+  readonly count: Expression<X>;
 }
 
 /** The current element of the innermost `Expansion` whose body contains this node. */
@@ -477,31 +479,31 @@ export interface ExpansionItem extends NodeBase {
  * which `CURRENT` is the element. Without a quantifier, one element is enough. `[?]` tests for a
  * non-empty array.
  */
-export interface ArrayTest extends NodeBase {
+export interface ArrayTest<X = never> extends NodeBase {
   readonly type: 'ArrayTest';
-  readonly source: Expression;
+  readonly source: Expression<X>;
   /** The number of question marks, at least 1; `levels - 1` levels are flattened first. */
   readonly levels: number;
-  readonly quantifier: Quantifier | undefined;
-  readonly filter: Expression | undefined;
+  readonly quantifier: Quantifier<X> | undefined;
+  readonly filter: Expression<X> | undefined;
 }
 
 /** How many elements must match: `COUNT` holds a number (`[? 2 FILTER …]`) or a `Range` (`[? 2..4 FILTER …]`). */
-export interface Quantifier extends NodeBase {
+export interface Quantifier<X = never> extends NodeBase {
   readonly type: 'Quantifier';
   readonly kind: QuantifierKind;
   /** The count for AT LEAST and COUNT. */
-  readonly count: Expression | undefined;
+  readonly count: Expression<X> | undefined;
 }
 export type QuantifierKind = 'ALL' | 'ANY' | 'NONE' | 'AT LEAST' | 'COUNT';
 
 export type UnaryOperator = '!' | '-' | '+';
 
-export interface Unary extends NodeBase {
+export interface Unary<X = never> extends NodeBase {
   readonly type: 'Unary';
   /** The operator. The keyword `NOT` is stored as `!`. */
   readonly operator: UnaryOperator;
-  readonly operand: Expression;
+  readonly operand: Expression<X>;
 }
 
 export type ComparisonOperator = '==' | '!=' | '<' | '<=' | '>' | '>=' | 'IN' | 'NOT IN';
@@ -520,44 +522,44 @@ export type BinaryOperator =
   | '!~';
 
 /** A binary operation. The keywords `AND` and `OR` are stored as `&&` and `||`. */
-export interface Binary extends NodeBase {
+export interface Binary<X = never> extends NodeBase {
   readonly type: 'Binary';
   readonly operator: BinaryOperator;
-  readonly left: Expression;
-  readonly right: Expression;
+  readonly left: Expression<X>;
+  readonly right: Expression<X>;
 }
 
 /** `left ALL|ANY|NONE|AT LEAST (n) operator right`. */
-export interface ArrayComparison extends NodeBase {
+export interface ArrayComparison<X = never> extends NodeBase {
   readonly type: 'ArrayComparison';
-  readonly quantifier: Quantifier;
+  readonly quantifier: Quantifier<X>;
   readonly operator: ComparisonOperator;
-  readonly left: Expression;
-  readonly right: Expression;
+  readonly left: Expression<X>;
+  readonly right: Expression<X>;
 }
 
 /**
  * `condition ? then : otherwise`. In the short form `a ?: b`, `then` is absent and the condition's value
  * is used.
  */
-export interface Ternary extends NodeBase {
+export interface Ternary<X = never> extends NodeBase {
   readonly type: 'Ternary';
-  readonly condition: Expression;
-  readonly then: Expression | undefined;
-  readonly otherwise: Expression;
+  readonly condition: Expression<X>;
+  readonly then: Expression<X> | undefined;
+  readonly otherwise: Expression<X>;
 }
 
-export interface Range extends NodeBase {
+export interface Range<X = never> extends NodeBase {
   readonly type: 'Range';
-  readonly from: Expression;
-  readonly to: Expression;
+  readonly from: Expression<X>;
+  readonly to: Expression<X>;
 }
 
-export interface FunctionCall extends NodeBase {
+export interface FunctionCall<X = never> extends NodeBase {
   readonly type: 'FunctionCall';
   /** The function name in upper case, including any namespaces, such as `LENGTH` or `MYAPP::SCORE`. */
   readonly name: string;
-  readonly arguments: readonly Expression[];
+  readonly arguments: readonly Expression<X>[];
 }
 
 /** A query in parentheses or as a function argument. Its value is the array of its results. */
@@ -567,12 +569,12 @@ export interface Subquery extends NodeBase {
 }
 
 /** `ANY|ALL|NONE variable IN source SATISFIES condition`. */
-export interface Satisfies extends NodeBase {
+export interface Satisfies<X = never> extends NodeBase {
   readonly type: 'Satisfies';
   readonly quantifier: 'ALL' | 'ANY' | 'NONE';
   readonly variable: Variable;
-  readonly source: Expression;
-  readonly condition: Expression;
+  readonly source: Expression<X>;
+  readonly condition: Expression<X>;
 }
 
 /** Nodes that are only parts of a query, clause or expression. */

@@ -1,11 +1,21 @@
 import { themisError } from '@themisdb/protocol';
 import type { AttributePath } from './catalog.ts';
 
+/** Starts a row expression that was compiled from SQL. No attribute path or expression of AQL can start like this. */
+export const compiledMark = '[sql]:';
+
+/** Whether a row expression or the field of an index was compiled from SQL. Users neither write nor see these. */
+export function isCompiled(text: string): boolean {
+  return text.startsWith(compiledMark);
+}
+
 /** Parses a path such as `a.b`, `tags[*]` or `items[*].sku`, or recognizes an expression. @throws INVALID_INDEX */
 export function parseAttributePath(text: string): AttributePath {
   if (/^\w*\(.*\)$/s.test(text)) return { steps: [], expression: text };
-  if (/^\(PG\(.*\)\[\*\]$/s.test(text))
-    return { steps: [], expression: text.slice(0, -3), expandAfter: 0 };
+  if (isCompiled(text))
+    return text.endsWith('[*]')
+      ? { steps: [], expression: text.slice(0, -3), expandAfter: 0 }
+      : { steps: [], expression: text };
   const parts = text.split('.');
   const steps: string[] = [];
   let expandAfter: number | undefined;

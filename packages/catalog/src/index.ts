@@ -1,5 +1,5 @@
 export type { ObjectAccess, ObjectGrant, Policy } from './access.ts';
-export { parseAttributePath } from './attribute-path.ts';
+export { compiledMark, isCompiled, parseAttributePath } from './attribute-path.ts';
 export type {
   AlterableSpec,
   AnalyzerInfo,

@@ -8,22 +8,13 @@ export {
   valueToExpression,
 } from './compiler/constant.ts';
 export { literalValue } from './compiler/literal-value.ts';
-export { mapOperands } from './compiler/map-node.ts';
 export { isMovable, needsSession } from './compiler/movable.ts';
-export { sqlForms, storedPointTime } from './compiler/sql-forms.ts';
+export { decodeExpression, encodeExpression } from './compiler/codec.ts';
 export {
   attributeWithText,
   compileSetCall,
-  identityId,
-  isPureTypedCall,
-  isTypedCall,
-  mustHaveRoutine,
-  nonStrictMark,
   objectWithOnly,
-  operandsOf,
   relativeTime,
-  routineOf,
-  typedCallNames,
 } from './compiler/typed-call.ts';
 export {
   type Accumulator,
@@ -37,15 +28,15 @@ export type { Encodings } from './functions/external.ts';
 export { type Analysis, isAnalysis } from './functions/graph-analyses.ts';
 export { nearnessMetrics } from './functions/nearness.ts';
 export {
-  parseSqlAggregate,
   type SortedInput,
   SortingAccumulator,
   sqlAggregate,
-  sqlAggregateName,
+  type SqlAggregate,
 } from './functions/sql-aggregates.ts';
 export { findFunction, functionTable } from './functions/table.ts';
+export { loadPointTime, storePointTime } from './functions/point-times.ts';
 export { phraseArguments } from './functions/text.ts';
-export { kernelOf, quotientKernelOf, signatureOf } from './kernels/index.ts';
+export { kernelOf, quotientKernelOf } from './kernels/index.ts';
 export { doublesOf, isText, type Kernel, plainNumbers } from './kernels/kernel.ts';
 export { decimalKernel, keepingKernel, unitsOf } from './kernels/numbers.ts';
 export type {
@@ -67,3 +58,31 @@ export { EvaluationSuspended, ReplayLog, resume, settle, type Steps } from './ru
 export { type PatternSyntax, prefixOf, textAfter } from './runtime/text-prefix.ts';
 export { valueBytes } from './runtime/value-bytes.ts';
 export { keyOf, valueKey } from './runtime/value-key.ts';
+export {
+  asStrictCall,
+  form,
+  hasArguments,
+  immutableCall,
+  isCallOf,
+  isPure,
+  isSqlNode,
+  noSpan,
+  operandsOf,
+  type ArrayComparison,
+  type Binary,
+  type BoundMember,
+  type BoundProperty,
+  type Expansion,
+  type Ternary,
+  type Call,
+  type Callee,
+  type Expression,
+  type Form,
+  type FormName,
+  type FunctionCall,
+  type ObjectLiteral,
+  type Property,
+  type Satisfies,
+} from './tree/expression.ts';
+export { childrenOf, hasPart, mapOperands } from './tree/map-node.ts';
+export { arrayElements, jsonbField, jsonbFieldText } from './tree/signatures.ts';

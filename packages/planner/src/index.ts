@@ -12,7 +12,8 @@ export {
   isColocatedJoin,
   isEachMovable,
 } from './optimizer/rules/gather-from-shards.ts';
-export { sqlTextOfField } from './optimizer/sql/sql-text.ts';
+export { claimField, pathOfTextField, shownField, textField } from './optimizer/index-fields.ts';
+export { shownExpression, sqlTextOfField } from './optimizer/sql/sql-text.ts';
 export { Distribution } from './optimizer/statistics/distribution.ts';
 export { type Assumption, Parameters, type Params } from './optimizer/statistics/parameters.ts';
 export {
@@ -86,7 +87,7 @@ export {
   splitIndexKey,
   wholeDocument,
 } from './plan/row-expression.ts';
-export { routineName } from './plan/show.ts';
+export {} from './plan/show.ts';
 export {
   readsOneValue,
   type RoutingParameter,
@@ -160,4 +161,4 @@ export {
 } from './sql/user-types.ts';
 export { defaultText, nextvalText } from './sql/writes/write-target.ts';
 export * as sqlTree from './sql/tree.ts';
-export type { Expression, FunctionCall } from './plan/expression.ts';
+export type { Expression } from './plan/expression.ts';

@@ -1,14 +1,7 @@
 import type { Value } from '@themisdb/base';
 import { stringifyJson, themisError } from '@themisdb/protocol';
-import { findCast, types, type SqlContext } from '@themisdb/sql';
-import {
-  mapOperands,
-  identityId,
-  relativeTime,
-  routineOf,
-  typedCallNames,
-  findFunction,
-} from '@themisdb/expression';
+import { types, type SqlContext, builtInOverloads, castRoutine, conversions } from '@themisdb/sql';
+import { relativeTime, findFunction, childrenOf, type Call } from '@themisdb/expression';
 import {
   type Pipeline,
   type Plan,
@@ -19,12 +12,18 @@ import {
 
 /** The optimizer treats these as nondeterministic, but they depend only on the snapshot and the caller. */
 const repeatable = /^(CURRENT_\w+|FAIL|ASSERT|WARN|NOOPT|NOEVAL)$/;
-/** The stable SQL routines that read the clock, unless they have two operands, as `age` can. */
-const clockRoutine = /^(now|transaction_timestamp|current_(timestamp|date)|localtime(stamp)?|age)$/;
+/** The stable SQL routines that read the clock. */
+const clockRoutines = new Set([
+  ...builtInOverloads(
+    'now transaction_timestamp current_timestamp current_date localtime localtimestamp',
+    '',
+  ),
+  ...builtInOverloads('age', 'timestamp', 'timestamptz'),
+]);
 const castsToTime = new Set(
   [types.date, types.time, types.timetz, types.timestamp, types.timestamptz]
     .flatMap((type) => [type, type.array!])
-    .flatMap((to) => [types.unknown, types.text].map((from) => findCast(from, to, 'explicit')?.id)),
+    .flatMap((to) => [types.unknown, types.text].map((from) => castRoutine(from, to))),
 );
 
 /** @throws INVALID_LIVE_QUERY if the plan writes, or if its result can change without a commit. */
@@ -65,32 +64,35 @@ function checkPipeline(pipeline: Pipeline): void {
   }
 }
 
-function checkExpression(node: Expression): Expression {
-  if (node.type === 'FunctionCall') {
-    const routine = routineOf(node);
-    const name = /"(\w+)/.exec(routine ?? '')?.[1] ?? node.name;
-    // A volatile identity marks the call of a stored function, whose statements are checked when they run.
-    const isRefused =
-      routine === undefined
-        ? findFunction(node.name)?.deterministic === false && !repeatable.test(node.name)
-        : (node.name === typedCallNames.volatile && routine !== identityId) ||
-          (node.name === typedCallNames.stable &&
-            node.arguments.length < 4 &&
-            clockRoutine.test(name));
-    if (isRefused) {
-      throw themisError('INVALID_LIVE_QUERY', {
-        message: `a live query cannot call ${name}(), whose result can change without a commit; pass the value as a parameter`,
-        details: { function: name },
-      });
-    }
-    const text = node.arguments[2];
-    if (text?.type === 'String' && castsToTime.has(routine ?? '') && relativeTime.test(text.value))
-      throw notFixedTime(text.value);
-    if (routine !== undefined && node.name !== typedCallNames.immutable) {
-      // The id is followed by the clock, of which these routines use only the time zone.
-      node.arguments.slice(2).forEach(checkExpression);
-      return node;
-    }
-  }
-  return mapOperands(node, checkExpression);
+function checkExpression(node: Expression): void {
+  if (node.type === 'Call') return checkCall(node);
+  if (
+    node.type === 'FunctionCall' &&
+    findFunction(node.name)?.deterministic === false &&
+    !repeatable.test(node.name)
+  )
+    throw notRepeatable(node.name);
+  childrenOf(node).forEach(checkExpression);
+}
+
+function checkCall({ routine, volatility, arguments: operands }: Call): void {
+  const { signature } = routine;
+  // A volatile identity marks the call of a stored function, whose statements are checked when they run.
+  if (
+    clockRoutines.has(signature) ||
+    (volatility === 'volatile' && signature !== conversions.identity)
+  )
+    throw notRepeatable(signature.name);
+  const [text] = operands;
+  if (text?.type === 'String' && castsToTime.has(routine) && relativeTime.test(text.value))
+    throw notFixedTime(text.value);
+  // The other routines use only the time zone of their clock.
+  operands.forEach(checkExpression);
+}
+
+function notRepeatable(name: string): Error {
+  return themisError('INVALID_LIVE_QUERY', {
+    message: `a live query cannot call ${name}(), whose result can change without a commit; pass the value as a parameter`,
+    details: { function: name },
+  });
 }

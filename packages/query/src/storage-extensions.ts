@@ -1,7 +1,12 @@
 // The packages `storage` and `models` do not depend on AQL. This file supplies the extensions with
 // which they evaluate indexed expressions, column defaults and generated columns.
 
-import type { Expression } from '@themisdb/aql';
+import {
+  type Expression,
+  compileExpression,
+  type EvaluationContext,
+  QueryLocalCache,
+} from '@themisdb/expression';
 import { isThemisError, type Env, type Value } from '@themisdb/base';
 import {
   collectionRules,
@@ -18,8 +23,8 @@ import {
   type RulesFactory,
   type WriteOrigin,
 } from '@themisdb/storage';
-import { bindRowExpression, splitIndexKey } from '@themisdb/planner';
-import { compileExpression, type EvaluationContext, QueryLocalCache } from '@themisdb/expression';
+import { bindRowExpression, splitIndexKey, shownExpression } from '@themisdb/planner';
+import { isCompiled } from '@themisdb/catalog';
 
 type Sources = Pick<Env, 'clock' | 'random'>;
 
@@ -55,10 +60,6 @@ export function rowExpressionCompiler(env: Sources): CompileRowExpression {
     evaluator(text, bindRowExpression(text, rowVariable, columns).value, env);
 }
 
-function isCompiledSql(text: string): boolean {
-  return /\bPG\w*\(/.test(text);
-}
-
 function evaluator(
   text: string,
   node: Expression,
@@ -76,10 +77,10 @@ function evaluator(
     try {
       return run([row], new RowContext(text, env, spent, origin));
     } catch (error) {
-      // A routine of SQL trusts the types of its operands, which a hand-written expression can get wrong.
-      if (isThemisError(error) || !isCompiledSql(text)) throw error;
+      // A routine of SQL trusts the types of its operands, and a row may not have been validated yet.
+      if (isThemisError(error) || !isCompiled(text)) throw error;
       throw themisError('SCHEMA_VIOLATION', {
-        message: `the expression ${text.slice(0, 200)} received a value of the wrong type`,
+        message: `the expression ${shownExpression(text)} received a value of the wrong type`,
         cause: error,
       });
     }
@@ -135,14 +136,15 @@ class RowContext implements EvaluationContext {
   }
   work(units: number): boolean {
     const spent = (this.#spent.units += units);
-    if (spent <= workUnitsMax || (spent <= callUnitsMax && isCompiledSql(this.#text))) return false;
+    if (spent <= workUnitsMax || (spent <= callUnitsMax && isCompiled(this.#text))) return false;
     throw this.#tooExpensive();
   }
 
   #tooExpensive(): Error {
+    const expression = shownExpression(this.#text);
     return themisError('LIMIT_EXCEEDED', {
-      message: `the expression ${this.#text} takes too much time or memory for this entity; simplify it, or store a smaller value`,
-      details: { limit: 'row expression', expression: this.#text },
+      message: `the expression ${expression} takes too much time or memory for this entity; simplify it, or store a smaller value`,
+      details: { limit: 'row expression', expression },
     });
   }
 }

@@ -207,9 +207,9 @@ export interface ColumnStorage {
   readonly column: StoredColumn;
   /** Expects a value to which the type modifier has been applied. */
   readonly store?: (value: Value, context?: SqlContext) => Value;
-  readonly storeId?: string;
+  readonly storeRoutine?: Routine;
   readonly load?: (stored: Value) => Value;
-  readonly loadId?: string | undefined;
+  readonly loadRoutine?: Routine | undefined;
   /** Whether `compareValues` on stored values is the order of the type, so that an index serves it. */
   readonly isOrdered: boolean;
   /**
@@ -217,7 +217,7 @@ export interface ColumnStorage {
    * `compareValues` compares it correctly with stored values. It never throws.
    */
   readonly comparable?: (value: Value) => Value;
-  readonly comparableId?: string;
+  readonly comparableRoutine?: Routine;
 }
 
 /** A column of a relational collection, seen from SQL. */
@@ -232,8 +232,8 @@ export type CastContext = 'implicit' | 'assignment' | 'explicit';
 export interface Cast {
   /** Missing if the value is unchanged. */
   readonly convert?: (value: Value, context: SqlContext) => Value;
-  /** The id of `convert` as a strict scalar routine of one argument. */
-  readonly id?: string;
+  /** `convert`, for a call in a plan. */
+  readonly routine?: Routine;
   readonly volatility: Volatility;
   readonly canFail: boolean;
 }
@@ -296,12 +296,30 @@ export interface RoutineFlags {
   readonly isInterruptible?: boolean;
 }
 
-/** The outcome of overload resolution. */
-export interface ResolvedRoutine extends Required<
+/** One overload of a function or an operator, or one kind of conversion. Each is one object. */
+export interface Signature {
+  readonly name: string;
+  /** The name and the declared parameters, as in `lpad(text, int4, text?)`. A conversion has only its name. */
+  readonly text: string;
+}
+
+/** A routine as plain data, which means the same in every process. */
+export type RoutineKey = readonly [
+  signature: string,
+  parameters: readonly TypeKey[],
+  result: TypeKey,
+  typmod?: number,
+];
+
+/** A function, operator, aggregate or conversion with concrete types. Equal routines are one object. */
+export interface Routine extends Required<
   Omit<RoutineFlags, 'passes' | 'isShaped' | 'isInterruptible'>
 > {
-  /** Identifies the implementation in every process; see `routineById`. */
-  readonly id: string;
+  readonly signature: Signature;
+  /** Its `RoutineKey` as JSON. */
+  readonly key: string;
+  /** The type modifier that a conversion applies, or that of its column. */
+  readonly typmod?: number;
   readonly kind: RoutineKind;
   /** The types to which the arguments must be cast, one for each argument. */
   readonly parameterTypes: readonly SqlType[];

@@ -17,21 +17,19 @@ export {
   builtInRoutines,
   defineFunction,
   externalRoutines,
-  modifierId,
   resolveFunction,
   resolveOperator,
-  routineById,
+  implementationOf,
   routineKindOf,
-  sortKeyId,
-  stackId,
-  signatureOf,
+  routineByKey,
+  routineOf,
 } from './functions/resolve.ts';
 export type { RoutineDefinition } from './routines/definition.ts';
 export { innerArray, shapeOf } from './dimensions.ts';
 export * as calendar from './types/calendar.ts';
 export * as decimals from './types/decimal.ts';
 export { numericLimits } from './types/numeric.ts';
-export { commonType, findCast, listedCasts } from './types/casts.ts';
+export { castRoutine, commonType, findCast, listedCasts } from './types/casts.ts';
 export { decodeText } from './types/define.ts';
 export { enumOf, enumType } from './types/enums.ts';
 export { tryParseBoolean } from './types/integers.ts';
@@ -87,4 +85,11 @@ export { isSpatial, shapeKinds } from './types/shapes.ts';
 export { concreteTypes } from './routines/overloads.ts';
 export { type DeclaredType } from './routines/definition.ts';
 export { stopWordsOf } from './text-search/stop-words.ts';
-export { builtIns } from './functions/index.ts';
+export {
+  conversion,
+  conversions,
+  isConversion,
+  modifierRoutine,
+  sortKeyRoutine,
+} from './types/conversions.ts';
+export { builtIn, builtInOverloads, builtIns } from './functions/index.ts';

@@ -14,6 +14,7 @@ import {
   type IndexSpec,
   type SchemaSpec,
   type SqlDefinition,
+  isCompiled,
 } from '@themisdb/catalog';
 import { attributesOfField } from '../lookup/check-expressions.ts';
 import { indexSpecOf, specOf } from './declarations.ts';
@@ -171,7 +172,7 @@ function withRenamedColumns(index: IndexInfo, renamed: (column: string) => strin
     if (column !== undefined) return path.replace(column, () => renamed(column));
     if (path.endsWith('[*]')) return `${inNewNames(path.slice(0, -3))}[*]`;
     const text = renameAttributes(path, renamed);
-    return text === path || /^\w+\([^()]*\)$/.test(text) ? text : `(${text})`;
+    return text === path || isCompiled(text) || /^\w+\([^()]*\)$/.test(text) ? text : `(${text})`;
   };
   return {
     ...indexSpecOf(index),

@@ -14,6 +14,7 @@ import {
 import { indexOfSql, vectorSpecOf, type Store } from '@themisdb/storage';
 import { domainOf, encodingOf, externalValue, sqlColumnType } from '@themisdb/models';
 import { formatType } from '@themisdb/sql';
+import { shownExpression, shownField } from '@themisdb/planner';
 
 /**
  * The API representation of a collection: its declaration, its indexes, and an approximate count of its
@@ -25,10 +26,12 @@ export function describeCollection(
   visible: Catalog,
 ): CollectionBody {
   const { id, namespace, name, model, type, schema, columns } = collection;
-  const foreignKeys = collection.foreignKeys?.filter(
-    ({ references }) =>
-      visible.isPartial !== true || visible.find(namespace, references.collection) !== undefined,
-  );
+  const foreignKeys = collection.foreignKeys
+    ?.filter(
+      ({ references }) =>
+        visible.isPartial !== true || visible.find(namespace, references.collection) !== undefined,
+    )
+    .map(({ fields: _fields, ...key }) => key);
   const { retention, encryption, shardKey, disjoint } = collection;
   const { keyring: _keyring, ...declared } = encryption ?? {};
   const { partitioning } = collection.sql ?? {};
@@ -81,7 +84,7 @@ function describeColumn(column: ColumnSpec): object {
   if (sql === undefined) return column;
   const { type, typmod } = sqlColumnType(column);
   const shown = (compiled: string): string =>
-    sql.expression ?? domainOf(column)?.default ?? compiled;
+    sql.expression ?? domainOf(column)?.default ?? shownExpression(compiled);
   const encoding = encodingOf(column);
   const [{ domainCheck: _check, domain: _domain, composite: _composite, ...declared }, domain] = [
     sql,
@@ -109,7 +112,7 @@ export function describeIndex(
   index: IndexInfo,
   visible: Catalog,
 ): IndexBody {
-  const fields = declaredFields(collection, index);
+  const fields = declaredFields(collection, index).map((field) => shownField(field, collection));
   const { id, name, type, unique, sparse, deduplicate, storedValues, state } = index;
   const { entries, selectivity, inMemory } =
     visible.reader?.readsAllOf(collection) === false

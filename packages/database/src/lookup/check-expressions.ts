@@ -1,6 +1,6 @@
 import { mustHaveColumn, ttlIndex } from '@themisdb/models';
 import { doubleDigits, isWideDecimal, themisError } from '@themisdb/protocol';
-import { checkRowExpression, wholeDocument } from '@themisdb/planner';
+import { checkRowExpression, wholeDocument, shownField } from '@themisdb/planner';
 import {
   encryptionOf,
   parseAttributePath,
@@ -53,7 +53,7 @@ export function checkIndexFields(collection: CollectionInfo, spec: IndexSpec): v
     if (parseAttributePath(field).expression === undefined) continue;
     const invalid = (why: string): Error =>
       themisError('INVALID_INDEX', {
-        message: `the expression ${field} cannot be indexed: ${why}`,
+        message: `the expression ${shownField(field, collection)} cannot be indexed: ${why}`,
       });
     if (!isPersistent(spec)) throw invalid('only persistent indexes accept expressions');
     if (attributes.length === 0) throw invalid('it reads no attribute');

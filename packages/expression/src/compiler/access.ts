@@ -1,6 +1,6 @@
 import { isNumber, isObject, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { BoundMember, Expression, Index, Member } from '@themisdb/aql';
+import type { BoundMember, Expression, Index, Member } from '../tree/expression.ts';
 import { dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { toInteger } from '../runtime/convert.ts';
 import type { Evaluate } from '../runtime/contract.ts';

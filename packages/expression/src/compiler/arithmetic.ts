@@ -1,5 +1,5 @@
 import type { Numeric, Value } from '@themisdb/base';
-import type { Unary } from '@themisdb/aql';
+import type { Unary } from '../tree/expression.ts';
 import { foldedCode, type Code, type Compiler } from './code.ts';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { countedNumeric, truthy } from '../runtime/convert.ts';

@@ -1,6 +1,6 @@
 import { isArray, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { FunctionCall } from '@themisdb/aql';
+import type { FunctionCall } from '../tree/expression.ts';
 import { findFunction } from '../functions/table.ts';
 import { unimplementedFunctions, nearestFunction } from '../functions/names.ts';
 import type { AqlFunction } from '../functions/contract.ts';

@@ -1,6 +1,6 @@
 import { isThemisError } from '@themisdb/base';
 import type { Value } from '@themisdb/base';
-import type { Expression } from '@themisdb/aql';
+import type { Expression } from '../tree/expression.ts';
 import type { CompileScope, Evaluate, EvaluationContext } from '../runtime/contract.ts';
 
 /** A compiled expression, and its value if that is known at compile time. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Binary, Expression, NumberLiteral } from '@themisdb/aql';
+import type { NumberLiteral } from '@themisdb/aql';
+import type { Binary, Expression } from '../tree/expression.ts';
 import { compileExpression } from './compile.ts';
 import type { CompileScope, EvaluationContext } from '../runtime/contract.ts';
 

@@ -1,14 +1,6 @@
 import { themisError } from '@themisdb/protocol';
-import {
-  children,
-  type Binary,
-  type BindParameter,
-  type Expression,
-  type Node,
-  type Range,
-  type Reference,
-  type Ternary,
-} from '@themisdb/aql';
+import type { BindParameter, Reference } from '@themisdb/aql';
+import type { Binary, Expression, Range, Ternary } from '../tree/expression.ts';
 import { assert } from '@themisdb/base';
 import { bindMissing, compileIndex, compileMember, readRegister } from './access.ts';
 import { compileArithmetic, compileUnary } from './arithmetic.ts';
@@ -25,7 +17,8 @@ import { compileArrayComparison, compileSatisfies } from './quantifier.ts';
 import { evaluateRange } from '../runtime/range.ts';
 import { compileInvariantList } from './invariant-list.ts';
 import { compileLikeOperator, compileRegexOperator } from './text-match.ts';
-import { compileTypedCall, isTypedCall } from './typed-call.ts';
+import { compileTypedCall, compileForm } from './typed-call.ts';
+import { childrenOf } from '../tree/map-node.ts';
 
 /**
  * Compiles an expression for repeated evaluation. Names, bind parameters and constant parts are resolved
@@ -49,8 +42,10 @@ export function compileCode(node: Expression, scope: CompileScope): Code {
  * slice has ended.
  */
 const unpausedMax = 16;
-const operations: ReadonlySet<Node['type']> = new Set([
+const operations: ReadonlySet<Expression['type']> = new Set([
   'FunctionCall',
+  'Call',
+  'Form',
   'Binary',
   'ArrayComparison',
   'Unary',
@@ -58,9 +53,10 @@ const operations: ReadonlySet<Node['type']> = new Set([
 ]);
 
 /** Counts calls and operators, and stops soon after `unpausedMax`. */
-function operationsIn(node: Node, before = 0): number {
+function operationsIn(node: Expression, before = 0): number {
   let count = before + (operations.has(node.type) ? 1 : 0);
-  for (const child of children(node)) if (count <= unpausedMax) count = operationsIn(child, count);
+  for (const child of childrenOf(node))
+    if (count <= unpausedMax) count = operationsIn(child, count);
   return count;
 }
 
@@ -153,7 +149,11 @@ function compileNode(node: Expression, compiler: Compiler): Code {
     case 'Range':
       return compileRange(node, compiler);
     case 'FunctionCall':
-      return isTypedCall(node) ? compileTypedCall(node, compiler) : compileCall(node, compiler);
+      return compileCall(node, compiler);
+    case 'Call':
+      return compileTypedCall(node, compiler);
+    case 'Form':
+      return compileForm(node, compiler);
     case 'Satisfies':
       return compileSatisfies(node, compiler);
     case 'Subquery':

@@ -1,12 +1,12 @@
 import { isArray, type Value } from '@themisdb/base';
-import type { Expression, Span } from '@themisdb/aql';
+import type { Expression as Syntax, Span } from '@themisdb/aql';
+import { type Expression, isPure } from '../tree/expression.ts';
 import { findFunction } from '../functions/table.ts';
 import { tryEvaluateConstant } from './code.ts';
 import { compileCode } from './compile.ts';
 import { subtract } from '../runtime/exact.ts';
 import type { CompileScope } from '../runtime/contract.ts';
-import { isPureTypedCall } from './typed-call.ts';
-import { mapOperands } from './map-node.ts';
+import { mapOperands } from '../tree/map-node.ts';
 import { roomLeft } from '../runtime/large-value.ts';
 
 /** The part of the scope that constant expressions can use, which is only the bind parameters. */
@@ -42,8 +42,10 @@ function findFreeNames(node: Expression): ReadonlySet<string> | undefined {
     case 'Subquery':
     case 'CollectionParameter':
       return undefined;
+    case 'Call':
+      return isPure(node) ? namesOfOperands(node, none) : undefined;
     case 'FunctionCall':
-      return (findFunction(node.name)?.deterministic ?? isPureTypedCall(node))
+      return findFunction(node.name)?.deterministic === true
         ? namesOfOperands(node, none)
         : undefined;
     case 'Expansion':
@@ -131,7 +133,7 @@ function isPlain(node: Expression): boolean {
 }
 
 /** The literal that evaluates to `value`. */
-export function valueToExpression(value: Value, span: Span): Expression {
+export function valueToExpression(value: Value, span: Span): Syntax {
   switch (typeof value) {
     case 'boolean':
       return { type: 'Boolean', span, value };

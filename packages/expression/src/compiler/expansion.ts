@@ -1,12 +1,11 @@
 import { isArray, thresholds, type Value } from '@themisdb/base';
 import {
-  children,
   type ArrayTest,
   type Expansion,
   type Expression,
   type InlineLimit,
-  type Node,
-} from '@themisdb/aql';
+  hasArguments,
+} from '../tree/expression.ts';
 import { dynamicCode, type Code, type Compiler } from './code.ts';
 import type { Evaluate, EvaluationContext, Row } from '../runtime/contract.ts';
 import { toInteger, truthy } from '../runtime/convert.ts';
@@ -14,6 +13,7 @@ import { flatten } from '../runtime/flatten.ts';
 import { compileQuantifier } from './quantifier.ts';
 import { resume, settle, type Steps } from '../runtime/steps.ts';
 import { numberedBytes, valueBytes } from '../runtime/value-bytes.ts';
+import { hasPart } from '../tree/map-node.ts';
 
 /** Compiles the array expansion `[*]`, with its inline FILTER, LIMIT and RETURN. */
 export function compileExpansion(node: Expansion, compiler: Compiler): Code {
@@ -50,16 +50,12 @@ export function compileExpansion(node: Expansion, compiler: Compiler): Code {
  */
 function compileProjection(node: Expression, compiler: Compiler): Evaluate {
   const { run, constant } = compiler.compile(node);
-  if (constant !== undefined || !hasCall(node)) return run;
+  if (constant !== undefined || !hasPart(node, hasArguments)) return run;
   return (row, context) => {
     const value = run(row, context);
     context.charge(smallBytes(value, 2, context));
     return value;
   };
-}
-
-function hasCall(node: Node): boolean {
-  return node.type === 'FunctionCall' || children(node).some(hasCall);
 }
 
 /** Estimates the size of a value's top levels, excluding long strings and arrays. */

@@ -1,5 +1,5 @@
 import { isArray, type Value } from '@themisdb/base';
-import type { Expression } from '@themisdb/aql';
+import { type Expression, hasArguments } from '../tree/expression.ts';
 import { dynamicCode, type Code, type Compiler } from './code.ts';
 import type { CompileScope, EvaluationContext, Row } from '../runtime/contract.ts';
 import { isMovable } from './movable.ts';
@@ -10,7 +10,7 @@ import { valueBytes } from '../runtime/value-bytes.ts';
  * for many rows, in which case it and its hash index are reused.
  */
 export function compileInvariantList(node: Expression, compiler: Compiler): Code {
-  const isMade = node.type === 'FunctionCall' || node.type === 'Expansion';
+  const isMade = hasArguments(node) || node.type === 'Expansion';
   if (!isMade || !isMovable(node)) return compiler.compile(node);
   const registers = new Set<number>();
   if (compiler.itemRegister !== undefined) registers.add(compiler.itemRegister);

@@ -1,5 +1,5 @@
 import { makeObject, type Value } from '@themisdb/base';
-import type { Expression } from '@themisdb/aql';
+import type { Expression } from '../tree/expression.ts';
 import { subtract } from '../runtime/exact.ts';
 
 /** The value of an expression that consists only of literals, or undefined for other expressions. */

@@ -1,5 +1,5 @@
 import { makeObject } from '@themisdb/base';
-import type { ArrayLiteral, ObjectLiteral, Property } from '@themisdb/aql';
+import type { ArrayLiteral, ObjectLiteral, Property } from '../tree/expression.ts';
 import { bindMissing } from './access.ts';
 import { constantCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { countedText } from '../runtime/convert.ts';

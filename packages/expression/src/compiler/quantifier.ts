@@ -1,5 +1,5 @@
 import { isArray, thresholds, type Value } from '@themisdb/base';
-import type { ArrayComparison, Quantifier, Satisfies } from '@themisdb/aql';
+import type { ArrayComparison, Quantifier, Satisfies } from '../tree/expression.ts';
 import { dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { comparisonTest } from './compare.ts';
 import type { EvaluationContext, Row } from '../runtime/contract.ts';

@@ -17,19 +17,20 @@ import {
   type Value,
   type ValueObject,
 } from '@themisdb/base';
-import { parseJson, stringifyJson, tryFormatIso } from '@themisdb/protocol';
+import { parseJson, stringifyJson } from '@themisdb/protocol';
 import { isJsonObject, sqlError, type KeyQuery } from '@themisdb/sql';
-import { keyOfPrimaryKey, pointTime } from '@themisdb/storage';
+import { keyOfPrimaryKey } from '@themisdb/storage';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { compare, equal } from '../runtime/large-value.ts';
 import { includesValue } from '../runtime/list-search.ts';
 import { prefixOf, textAfter, type PatternSyntax } from '../runtime/text-prefix.ts';
+import type { FormName } from '../tree/expression.ts';
 
-type Form = (operands: readonly Evaluate[]) => Evaluate;
+type CompileForm = (operands: readonly Evaluate[]) => Evaluate;
 type List = readonly Value[];
 
 /** AND, whose decisive value is false, and OR. */
-function connective(decisive: boolean): Form {
+function connective(decisive: boolean): CompileForm {
   return (operands) => (row, context) => {
     let result: boolean | null = !decisive;
     for (const operand of operands) {
@@ -41,7 +42,9 @@ function connective(decisive: boolean): Form {
   };
 }
 
-function comparison(test: (a: Value, b: Value, context: EvaluationContext) => boolean): Form {
+function comparison(
+  test: (a: Value, b: Value, context: EvaluationContext) => boolean,
+): CompileForm {
   return ([left, right]) =>
     (row, context) => {
       const a = left!(row, context);
@@ -51,7 +54,7 @@ function comparison(test: (a: Value, b: Value, context: EvaluationContext) => bo
 }
 
 /** A form that evaluates all its operands first. */
-function eager(compute: (values: List, context: EvaluationContext) => Value): Form {
+function eager(compute: (values: List, context: EvaluationContext) => Value): CompileForm {
   return (operands) => (row, context) => {
     const values = new Array<Value>(operands.length);
     for (let i = 0; i < values.length; i++) values[i] = operands[i]!(row, context);
@@ -60,7 +63,7 @@ function eager(compute: (values: List, context: EvaluationContext) => Value): Fo
 }
 
 /** The operands alternate between values and their sort keys. Nulls are ignored. */
-function extreme(sign: 1 | -1): Form {
+function extreme(sign: 1 | -1): CompileForm {
   return eager((values, context) => {
     let best = -1;
     for (let i = 0; i < values.length; i += 2)
@@ -74,7 +77,7 @@ function extreme(sign: 1 | -1): Form {
 }
 
 /** Combines an array of truth values as ANY does if `decisive` is true, and otherwise as ALL does. */
-function quantifier(decisive: boolean): Form {
+function quantifier(decisive: boolean): CompileForm {
   return eager(([list], context) => {
     if (!isArray(list)) return null;
     // The array was built for this row alone, so those of a batch must not add up.
@@ -83,7 +86,7 @@ function quantifier(decisive: boolean): Form {
   });
 }
 
-function nonNegative(clause: string, sqlstate: string, otherwise: number): Form {
+function nonNegative(clause: string, sqlstate: string, otherwise: number): CompileForm {
   return eager(([count]) => {
     if (count === null) return otherwise;
     if ((count as number) >= 0) return Math.min(Number(count), rowsMax);
@@ -92,7 +95,7 @@ function nonNegative(clause: string, sqlstate: string, otherwise: number): Form 
 }
 
 /** Copies an entity without the attributes that have columns of their own. */
-function without(...names: readonly string[]): Form {
+function without(...names: readonly string[]): CompileForm {
   return eager(([entity]) => {
     if (!isObject(entity)) return null;
     const rest = makeObject();
@@ -136,240 +139,165 @@ function compareKeys([a, b, descending]: List, context: EvaluationContext): numb
   return 0;
 }
 
-export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
-  ['and', connective(false)],
-  ['or', connective(true)],
-  [
-    'domain',
-    eager(([isViolated, schema, name, constraint]) => {
-      if (isViolated !== true) return null;
-      const facts = { schema: schema as string, dataType: name as string };
-      throw typeof constraint === 'string'
-        ? sqlError(
-            '23514',
-            `value for domain ${facts.dataType} violates check constraint "${constraint}"`,
-            { ...facts, constraint },
-          )
-        : sqlError('23502', `domain ${facts.dataType} does not allow null values`, facts);
-    }),
-  ],
+export const sqlForms: Readonly<Record<FormName, CompileForm>> = {
+  and: connective(false),
+  or: connective(true),
+  domain: eager(([isViolated, schema, name, constraint]) => {
+    if (isViolated !== true) return null;
+    const facts = { schema: schema as string, dataType: name as string };
+    throw typeof constraint === 'string'
+      ? sqlError(
+          '23514',
+          `value for domain ${facts.dataType} violates check constraint "${constraint}"`,
+          { ...facts, constraint },
+        )
+      : sqlError('23502', `domain ${facts.dataType} does not allow null values`, facts);
+  }),
   // Evaluates the later operands only for their errors.
-  ['first', eager(([value]) => value!)],
-  [
-    'not',
+  first: eager(([value]) => value!),
+  not:
     ([operand]) =>
-      (row, context) => {
-        const value = operand!(row, context);
-        return value === null ? null : value === false;
-      },
-  ],
-  ['=', comparison(equal)],
-  ['<>', comparison((a, b, context) => !equal(a, b, context))],
-  ['<', comparison((a, b, context) => compare(a, b, context) < 0)],
-  ['<=', comparison((a, b, context) => compare(a, b, context) <= 0)],
-  ['>', comparison((a, b, context) => compare(a, b, context) > 0)],
-  ['>=', comparison((a, b, context) => compare(a, b, context) >= 0)],
-  ['distinct', eager(([a, b], context) => !equal(a!, b!, context))],
-  [
-    'coalesce',
-    (operands) => (row, context) => {
-      for (const operand of operands) {
-        const value = operand(row, context);
-        if (value !== null) return value;
-      }
-      return null;
+    (row, context) => {
+      const value = operand!(row, context);
+      return value === null ? null : value === false;
     },
-  ],
-  [
-    // The operands alternate between conditions and results, and end with the ELSE result.
-    'case',
-    (operands) => (row, context) => {
-      for (let i = 0; i + 1 < operands.length; i += 2)
-        if (operands[i]!(row, context) === true) return operands[i + 1]!(row, context);
-      return operands.at(-1)!(row, context);
-    },
-  ],
-  [
-    // The key of a partial index. The operands are its predicate and the indexed value.
-    'where',
+  '=': comparison(equal),
+  '<>': comparison((a, b, context) => !equal(a, b, context)),
+  '<': comparison((a, b, context) => compare(a, b, context) < 0),
+  '<=': comparison((a, b, context) => compare(a, b, context) <= 0),
+  '>': comparison((a, b, context) => compare(a, b, context) > 0),
+  '>=': comparison((a, b, context) => compare(a, b, context) >= 0),
+  distinct: eager(([a, b], context) => !equal(a!, b!, context)),
+  coalesce: (operands) => (row, context) => {
+    for (const operand of operands) {
+      const value = operand(row, context);
+      if (value !== null) return value;
+    }
+    return null;
+  },
+  // The operands alternate between conditions and results, and end with the ELSE result.
+  case: (operands) => (row, context) => {
+    for (let i = 0; i + 1 < operands.length; i += 2)
+      if (operands[i]!(row, context) === true) return operands[i + 1]!(row, context);
+    return operands.at(-1)!(row, context);
+  },
+  // The key of a partial index. The operands are its predicate and the indexed value.
+  where:
     ([predicate, value]) =>
-      (row, context) =>
-        predicate!(row, context) === true ? value!(row, context) : null,
-  ],
+    (row, context) =>
+      predicate!(row, context) === true ? value!(row, context) : null,
   // The bounds of the texts that can match a pattern. An array follows all texts.
-  ['prefix', eager(([pattern, syntax]) => prefixOf(pattern as string, syntax as PatternSyntax))],
-  ['after prefix', eager(([prefix]) => textAfter(prefix as string) ?? [])],
-  [
-    'in',
-    eager(([value, list], context) => {
-      if (!isArray(list)) return null;
-      if (value === null) return list.length === 0 ? false : null;
-      if (includesValue(list, value!, context)) return true;
-      return includesValue(list, null, context) ? null : false;
-    }),
-  ],
-  ['any', quantifier(true)],
-  ['all', quantifier(false)],
-  ['greatest', extreme(1)],
-  ['least', extreme(-1)],
-  [
-    'single',
-    eager(([rows]) => {
-      if ((rows as List).length <= 1) return (rows as List)[0] ?? null;
-      throw sqlError('21000', 'more than one row returned by a subquery used as an expression');
-    }),
-  ],
-  [
-    'unpack',
-    eager(([chunk], context) => {
-      context.work((chunk as string).length);
-      return JSON.parse(chunk as string) as Value;
-    }),
-  ],
+  prefix: eager(([pattern, syntax]) => prefixOf(pattern as string, syntax as PatternSyntax)),
+  'after prefix': eager(([prefix]) => textAfter(prefix as string) ?? []),
+  in: eager(([value, list], context) => {
+    if (!isArray(list)) return null;
+    if (value === null) return list.length === 0 ? false : null;
+    if (includesValue(list, value!, context)) return true;
+    return includesValue(list, null, context) ? null : false;
+  }),
+  any: quantifier(true),
+  all: quantifier(false),
+  greatest: extreme(1),
+  least: extreme(-1),
+  single: eager(([rows]) => {
+    if ((rows as List).length <= 1) return (rows as List)[0] ?? null;
+    throw sqlError('21000', 'more than one row returned by a subquery used as an expression');
+  }),
+  unpack: eager(([chunk], context) => {
+    context.work((chunk as string).length);
+    return JSON.parse(chunk as string) as Value;
+  }),
   // The second operand is the length of the array, for the optimizer.
-  ['sized', ([list]) => list!],
-  ['limit', nonNegative('LIMIT', '2201W', rowsMax)],
-  ['offset', nonNegative('OFFSET', '2201X', 0)],
+  sized: ([list]) => list!,
+  limit: nonNegative('LIMIT', '2201W', rowsMax),
+  offset: nonNegative('OFFSET', '2201X', 0),
   // The operands are the position of the shard key, and the values of the primary key.
-  ['key', eager((values) => keyOfPrimaryKey(values.slice(1), values[0] as number))],
-  [
-    'keys',
-    eager(([shardKeyAt, list], context) => {
-      if (!isArray(list)) return [];
-      context.work(10 * list.length);
-      return list.map((value) => keyOfPrimaryKey([value], shardKeyAt as number));
-    }),
-  ],
+  key: eager((values) => keyOfPrimaryKey(values.slice(1), values[0] as number)),
+  keys: eager(([shardKeyAt, list], context) => {
+    if (!isArray(list)) return [];
+    context.work(10 * list.length);
+    return list.map((value) => keyOfPrimaryKey([value], shardKeyAt as number));
+  }),
   // The operands are an array, the subscript of its first element, and the wanted subscripts.
-  [
-    'subscript',
-    eager(([list, first, at]) =>
-      isArray(list) && at !== null ? (list[(at as number) - (first as number)] ?? null) : null,
-    ),
-  ],
-  [
-    'slice',
-    eager(([list, first, from, to]) => {
-      if (!isArray(list) || from === null || to === null) return null;
-      const [start, last] = [from, to].map((at) => (at as number) - (first as number)) as [
-        number,
-        number,
-      ];
-      return list.slice(Math.max(0, start), Math.max(0, last + 1));
-    }),
-  ],
-  [
-    'time of point',
-    eager(([ms]) =>
-      ms === null ? null : (tryFormatIso(ms as number)?.replace('Z', '000Z') ?? null),
-    ),
-  ],
-  ['point time', eager(([time]) => storedPointTime(time!))],
+  subscript: eager(([list, first, at]) =>
+    isArray(list) && at !== null ? (list[(at as number) - (first as number)] ?? null) : null,
+  ),
+  slice: eager(([list, first, from, to]) => {
+    if (!isArray(list) || from === null || to === null) return null;
+    const [start, last] = [from, to].map((at) => (at as number) - (first as number)) as [
+      number,
+      number,
+    ];
+    return list.slice(Math.max(0, start), Math.max(0, last + 1));
+  }),
+
   // The operands are a call of `@@` or `<->`, and the search by which an index finds its matches or its order.
-  ['searched', ([test]) => test!],
+  searched: ([test]) => test!,
   // The keys of a GIN index. Each starts with the position of its column.
-  [
-    'gin',
-    eager((lists) =>
-      lists.flatMap((keys, i) => ((keys ?? []) as string[]).map((key) => `${i} ${key}`)),
-    ),
-  ],
-  [
-    'gin query',
-    eager(([query, position]) => inColumn((query ?? [1, []]) as KeyQuery, position as number)),
-  ],
-  ['collated', eager(([text, locale]) => collated(text!, locale!))],
-  ['compare keys', eager(compareKeys)],
-  [
-    // A number from 0 to 1 that depends only on a seed and a key.
-    'repeatable draw',
-    eager(([seed, key]) => {
-      if (seed === null) throw sqlError('2202G', 'TABLESAMPLE REPEATABLE parameter cannot be null');
-      return new Prng(crc32c(utf8Encode(stringifyJson([seed!, key!])))).float();
-    }),
-  ],
-  [
-    'sampled',
-    eager(([percentage, draw]) => {
-      if (percentage === null) throw sqlError('2202H', 'TABLESAMPLE parameter cannot be null');
-      if (Number(percentage) >= 0 && Number(percentage) <= 100)
-        return 100 * (draw as number) < Number(percentage);
-      throw sqlError('2202H', 'sample percentage must be between 0 and 100');
-    }),
-  ],
-  [
-    'of same type',
-    eager(([value, other]) => (typeRank(value!) === typeRank(other!) ? value! : null)),
-  ],
-  [
-    // Reads a text as a value of the same JSON type as the second operand.
-    'read like',
-    eager(([text, other]) => {
-      if (typeof text !== 'string' || typeof other === 'string') return text!;
-      if (!isNumber(other) || text.trim() === '' || !Number.isFinite(Number(text))) return null;
-      return (/^-?\d+$/.test(text) ? tryParseInteger(text) : undefined) ?? fromDouble(Number(text));
-    }),
-  ],
-  [
-    'finite',
-    eager(([float]) =>
-      typeof float !== 'string'
-        ? float!
-        : float === '-Infinity'
-          ? -Number.MAX_VALUE
-          : Number.MAX_VALUE,
-    ),
-  ],
-  [
-    'without nulls',
-    eager(([object]) =>
-      objectFrom(
-        Object.fromEntries(
-          Object.entries(object as ValueObject).filter(([, value]) => value !== null),
-        ),
+  gin: eager((lists) =>
+    lists.flatMap((keys, i) => ((keys ?? []) as string[]).map((key) => `${i} ${key}`)),
+  ),
+  'gin query': eager(([query, position]) =>
+    inColumn((query ?? [1, []]) as KeyQuery, position as number),
+  ),
+  collated: eager(([text, locale]) => collated(text!, locale!)),
+  'compare keys': eager(compareKeys),
+  // A number from 0 to 1 that depends only on a seed and a key.
+  'repeatable draw': eager(([seed, key]) => {
+    if (seed === null) throw sqlError('2202G', 'TABLESAMPLE REPEATABLE parameter cannot be null');
+    return new Prng(crc32c(utf8Encode(stringifyJson([seed!, key!])))).float();
+  }),
+  sampled: eager(([percentage, draw]) => {
+    if (percentage === null) throw sqlError('2202H', 'TABLESAMPLE parameter cannot be null');
+    if (Number(percentage) >= 0 && Number(percentage) <= 100)
+      return 100 * (draw as number) < Number(percentage);
+    throw sqlError('2202H', 'sample percentage must be between 0 and 100');
+  }),
+  'of same type': eager(([value, other]) =>
+    typeRank(value!) === typeRank(other!) ? value! : null,
+  ),
+  // Reads a text as a value of the same JSON type as the second operand.
+  'read like': eager(([text, other]) => {
+    if (typeof text !== 'string' || typeof other === 'string') return text!;
+    if (!isNumber(other) || text.trim() === '' || !Number.isFinite(Number(text))) return null;
+    return (/^-?\d+$/.test(text) ? tryParseInteger(text) : undefined) ?? fromDouble(Number(text));
+  }),
+  finite: eager(([float]) =>
+    typeof float !== 'string'
+      ? float!
+      : float === '-Infinity'
+        ? -Number.MAX_VALUE
+        : Number.MAX_VALUE,
+  ),
+  'without nulls': eager(([object]) =>
+    objectFrom(
+      Object.fromEntries(
+        Object.entries(object as ValueObject).filter(([, value]) => value !== null),
       ),
     ),
-  ],
-  [
-    // The geo functions of AQL return null for an invalid shape.
-    'valid shapes',
-    eager(([result, name]) => {
-      if (result !== null) return result!;
-      throw sqlError('22023', `an argument of ${name as string}() is not valid`, {
-        hint: 'A shape is GeoJSON with longitudes and latitudes, and the rings of a polygon must not cross.',
-      });
-    }),
-  ],
-  ['scaled', eager(([size, factor]) => (size === null ? null : Number(size) * Number(factor)))],
-  ['tags', without('time', 'value')],
-  [
-    'attributes',
-    eager(([value]) => {
-      if (value === null || isJsonObject(value)) return value ?? makeObject();
-      throw sqlError('22023', 'the attributes of an entity must be a JSON object');
-    }),
-  ],
-  ['values with text', eager(([text]) => valuesWithText(text!))],
-  ['document', without('_key', '_id', '_rev', '_urn', '_from', '_to')],
-  [
-    // Converts a value of a document to a column type that its JSON Schema promises, but that it may not have.
-    'typed',
-    eager(([value, type]) => {
-      if (type === 'string')
-        return value === null || typeof value === 'string' ? value : stringifyJson(value!);
-      if (type === 'integer')
-        return typeof value === 'bigint' || Number.isSafeInteger(value) ? value! : null;
-      if (type === 'number' && typeof value === 'bigint') return Number(value);
-      return typeof value === type ? value! : null;
-    }),
-  ],
-]);
-
-/** Converts a `timestamptz` to the time of a point, in milliseconds. */
-export function storedPointTime(time: Value): Value {
-  if (typeof time !== 'string' || time.endsWith('infinity'))
-    return time === null ? null : time === 'infinity' ? 1e18 : -1e18;
-  // Points lie in the years of four digits.
-  if (!/^\d/.test(time)) return time < '0' ? -1e18 : 1e18;
-  return pointTime(`${time.slice(0, 23)}Z`)! + Number(time.slice(23, 26)) / 1000;
-}
+  ),
+  // The geo functions of AQL return null for an invalid shape.
+  'valid shapes': eager(([result, name]) => {
+    if (result !== null) return result!;
+    throw sqlError('22023', `an argument of ${name as string}() is not valid`, {
+      hint: 'A shape is GeoJSON with longitudes and latitudes, and the rings of a polygon must not cross.',
+    });
+  }),
+  scaled: eager(([size, factor]) => (size === null ? null : Number(size) * Number(factor))),
+  tags: without('time', 'value'),
+  attributes: eager(([value]) => {
+    if (value === null || isJsonObject(value)) return value ?? makeObject();
+    throw sqlError('22023', 'the attributes of an entity must be a JSON object');
+  }),
+  'values with text': eager(([text]) => valuesWithText(text!)),
+  document: without('_key', '_id', '_rev', '_urn', '_from', '_to'),
+  // Converts a value of a document to a column type that its JSON Schema promises, but that it may not have.
+  typed: eager(([value, type]) => {
+    if (type === 'string')
+      return value === null || typeof value === 'string' ? value : stringifyJson(value!);
+    if (type === 'integer')
+      return typeof value === 'bigint' || Number.isSafeInteger(value) ? value! : null;
+    if (type === 'number' && typeof value === 'bigint') return Number(value);
+    return typeof value === type ? value! : null;
+  }),
+};

@@ -1,68 +1,47 @@
-// A typed call is the plan's form of an SQL operator, function or cast: `PG("routine", operands…)`. The binder has
-// chosen the routine by the static types of the operands, so the call itself does no dispatch. Typed calls are also
-// stored in the catalog, as the text of row expressions, so the ids of routines must stay valid.
+// Compiles the calls and forms of SQL.
 
-import type { Expression, FunctionCall } from '@themisdb/aql';
+import {
+  type Expression,
+  type Form,
+  type Call,
+  isPure,
+  operandsOf,
+  isCallOf,
+} from '../tree/expression.ts';
 import { digitsAttribute, isArray, type Value } from '@themisdb/base';
 import {
-  routineById,
-  sqlError,
+  implementationOf,
   utcContext,
   type CallSteps,
-  type ScalarRoutine,
-  type SetRoutine,
   type SqlCatalog,
   type SqlContext,
+  type Routine,
 } from '@themisdb/sql';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { once, pauseIfDue, settle, type Steps } from '../runtime/steps.ts';
 import { dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { sqlForms } from './sql-forms.ts';
-
-/**
- * The function name of a typed call tells the optimizer what the result depends on. All calls except immutable ones
- * have the clock as their first operand, which is the array of the time zone and the start of the transaction.
- */
-export const typedCallNames = {
-  immutable: 'PG',
-  stable: 'PG_STABLE',
-  /** Stable, but reads the catalog or the settings, which only the node of the session has. */
-  session: 'PG_SESSION',
-  volatile: 'PG_VOLATILE',
-} as const;
+import { jsonbFieldText, jsonbField } from '../tree/signatures.ts';
 
 /** The words with which the text of a date or a time refers to the clock. */
 export const relativeTime: RegExp = /now|today|tomorrow|yesterday/i;
 
-/** Precedes the id of a routine that is called even if an argument is null. */
-export const nonStrictMark = '?';
-
-const names: ReadonlySet<string> = new Set(Object.values(typedCallNames));
-
-export function isTypedCall(node: Expression): boolean {
-  return node.type === 'FunctionCall' && names.has(node.name);
+export function compileForm(node: Form, compiler: Compiler): Code {
+  const operands = node.arguments.map((operand) => compiler.compile(operand));
+  return foldedCode(operands, sqlForms[node.name](operands.map(({ run }) => run)));
 }
 
-/** Whether a call is a typed one whose result depends only on its operands. */
-export function isPureTypedCall({ name }: FunctionCall): boolean {
-  return name === typedCallNames.immutable || name === typedCallNames.stable;
-}
-
-/** The id of the routine of a typed call, or undefined for any other expression. */
-export function routineOf(node: Expression): string | undefined {
-  if (!isTypedCall(node)) return undefined;
-  const [id] = (node as FunctionCall).arguments;
-  return id?.type === 'String' ? id.value : undefined;
-}
-
-export function compileTypedCall(node: FunctionCall, compiler: Compiler): Code {
-  const operands = node.arguments.slice(1).map((operand) => compiler.compile(operand));
-  const runs = operands.map(({ run }) => run);
-  const form = node.name === typedCallNames.immutable ? sqlForms.get(routineOf(node)!) : undefined;
-  let run = form?.(runs) ?? invocation<Value>(node, runs);
-  const attribute = form === undefined ? attributeWithText(node) : undefined;
+export function compileTypedCall(node: Call, compiler: Compiler): Code {
+  const clock = node.clock && compiler.compile(node.clock);
+  const operands = node.arguments.map((operand) => compiler.compile(operand));
+  let run = invocation<Value>(
+    node.routine,
+    clock?.run,
+    operands.map((operand) => operand.run),
+  );
+  const attribute = attributeWithText(node);
   if (attribute?.type === 'Member') run = unlessText(compiler.compile(attribute).run, run);
-  return isPureTypedCall(node) ? foldedCode(operands, run) : dynamicCode(run);
+  return isPure(node) ? foldedCode(clock ? [clock, ...operands] : operands, run) : dynamicCode(run);
 }
 
 /** Most attributes that `->>` reads are their own text. */
@@ -75,24 +54,26 @@ function unlessText(attribute: Evaluate, convert: Evaluate): Evaluate {
 
 /** Compiles the call of a set-returning routine. The result is null if the routine is strict and an argument is null. */
 export function compileSetCall(
-  node: FunctionCall,
+  node: Call,
   compile: (operand: Expression) => Evaluate,
 ): (row: Value[], context: EvaluationContext) => Iterable<Value> | null {
-  return invocation<Iterable<Value>>(node, node.arguments.slice(1).map(compile));
+  return invocation<Iterable<Value>>(
+    node.routine,
+    node.clock && compile(node.clock),
+    node.arguments.map(compile),
+  );
 }
 
 function invocation<Result>(
-  node: FunctionCall,
-  all: readonly Evaluate[],
+  callee: Routine,
+  clock: Evaluate | undefined,
+  operands: readonly Evaluate[],
 ): (row: Value[], context: EvaluationContext) => Result | null {
-  const id = routineOf(node) ?? '';
-  const isStrict = !id.startsWith(nonStrictMark);
-  const routine = mustRoutine(isStrict ? id : id.slice(1)) as (
+  const { isStrict } = callee;
+  const routine = implementationOf(callee) as (
     values: readonly Value[],
     context: SqlContext,
   ) => Result;
-  const clock = node.name === typedCallNames.immutable ? undefined : all[0]!;
-  const operands = clock === undefined ? all : all.slice(1);
   const [first, second] = operands;
   const call = (values: readonly Value[], context: EvaluationContext, time: Value): Result => {
     const inner = new CallContext(context, time);
@@ -130,20 +111,6 @@ function* inTimeSlices<T>(steps: CallSteps<T>, context: EvaluationContext): Step
     if (next.done === true) return next.value;
     if (context.work(0)) yield;
   }
-}
-
-/** The id of the routine that returns its operand. As a set-returning routine, it turns a list into rows. */
-export const identityId = 'identity';
-
-function mustRoutine(id: string): ScalarRoutine | SetRoutine {
-  if (id === identityId) return (args: readonly Value[]) => args[0]!;
-  try {
-    const routine = routineById(id);
-    if (typeof routine === 'function') return routine;
-  } catch {
-    // Only a hand-written row expression can have an invalid id.
-  }
-  throw sqlError('42883', `routine ${JSON.stringify(id.slice(0, 80))} does not exist`);
 }
 
 /** Presents the context of an execution to a routine. */
@@ -191,21 +158,9 @@ class CallContext implements SqlContext {
   }
 }
 
-/** @throws 42883 unless a typed call names a form or a routine. */
-export function mustHaveRoutine(node: Expression): void {
-  const id = routineOf(node) ?? '';
-  if (!sqlForms.has(id)) mustRoutine(id.startsWith(nonStrictMark) ? id.slice(1) : id);
-}
-
-/** The operands of an immutable typed call whose routine's id starts with `id`. Other expressions have none. */
-export function operandsOf(node: Expression, id: string): readonly Expression[] {
-  const isCall = node.type === 'FunctionCall' && node.name === typedCallNames.immutable;
-  return isCall && routineOf(node)?.startsWith(id) === true ? node.arguments.slice(1) : [];
-}
-
 /** The attribute of a document whose text an expression of SQL is, as in `doc->>'city'`. */
 export function attributeWithText(expression: Expression): Expression | undefined {
-  const [object, key] = operandsOf(expression, 'call ["->>(jsonb, text)');
+  const [object, key] = operandsOf(expression, jsonbFieldText);
   const [typed, type] = operandsOf(expression, 'typed');
   if (type?.type === 'String' && type.value === 'string') return typed;
   const [property] = object?.type === 'Object' ? object.properties : [];
@@ -236,7 +191,7 @@ export function objectWithOnly(
 
 /** Whether a jsonb value can come from a column that keeps the digits of its numbers. */
 function hasDigits(value: Expression): boolean {
-  const [parent] = operandsOf(value, 'call ["->(jsonb, text)');
+  const [parent] = operandsOf(value, jsonbField);
   if (parent !== undefined) return hasDigits(parent);
-  return value.type !== 'Member' && !/^(document|tags)$/.test(routineOf(value) ?? '');
+  return value.type !== 'Member' && !isCallOf(value, 'document', 'tags');
 }

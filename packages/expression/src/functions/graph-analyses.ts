@@ -1,4 +1,4 @@
-import type { Expression, FunctionCall } from '@themisdb/aql';
+import type { Expression, FunctionCall } from '../tree/expression.ts';
 
 /**
  * Algorithms over a whole named graph. They are used as the source of a loop, as in `FOR r IN PAGERANK("social")`, and

@@ -1,10 +1,11 @@
 import { compareValues, type Value } from '@themisdb/base';
 import {
   mustFitBudget,
-  routineById,
+  implementationOf,
   utcContext,
   type AggregateRoutine,
   type SqlContext,
+  type Routine,
 } from '@themisdb/sql';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { KeySet } from '../runtime/key-table.ts';
@@ -14,7 +15,7 @@ import type { Accumulator, AggregateFunction } from './aggregates.ts';
 
 /** An aggregate call of SQL. Its input is the array of the arguments, or null for a row that FILTER rejects. */
 export interface SqlAggregate {
-  readonly id: string;
+  readonly routine: Routine;
   readonly timeZone?: string;
   /** Set if the input is the only argument itself, and the aggregate ignores nulls and has a state of fixed size. */
   readonly isPlain?: boolean;
@@ -22,27 +23,11 @@ export interface SqlAggregate {
   readonly order?: { readonly isDistinct: boolean; readonly descending: readonly boolean[] };
 }
 
-const prefix = 'PG ';
-
-/** Returns the name by which a plan refers to an aggregate of SQL. */
-export function sqlAggregateName(aggregate: SqlAggregate): string {
-  return prefix + JSON.stringify(aggregate);
-}
-
-/** Reverses `sqlAggregateName`. Returns undefined for the name of an aggregate of AQL. */
-export function parseSqlAggregate(name: string): SqlAggregate | undefined {
-  return name.startsWith(prefix)
-    ? (JSON.parse(name.slice(prefix.length)) as SqlAggregate)
-    : undefined;
-}
-
-export function sqlAggregate(name: string): AggregateFunction | undefined {
-  const spec = parseSqlAggregate(name);
-  if (spec === undefined) return undefined;
-  const routine = routineById<'aggregate'>(spec.id);
+export function sqlAggregate(spec: SqlAggregate): AggregateFunction {
+  const routine = implementationOf<'aggregate'>(spec.routine);
   const create = (): Accumulator =>
     spec.order === undefined ? new Streaming(routine, spec) : new SortingAccumulator(routine, spec);
-  return { name, needsValue: true, summary: '', create };
+  return { name: spec.routine.signature.name, needsValue: true, summary: '', create };
 }
 
 function contextOf(context: EvaluationContext, { timeZone = 'UTC' }: SqlAggregate): SqlContext {

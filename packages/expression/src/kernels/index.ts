@@ -1,7 +1,17 @@
-import type { Value } from '@themisdb/base';
+import { type Value, assert } from '@themisdb/base';
 import { Constant, nullNumber, Struct } from '@themisdb/columnar';
-import { types } from '@themisdb/sql';
-import type { Expression } from '@themisdb/aql';
+import {
+  types,
+  type Routine,
+  builtInOverloads,
+  castRoutine,
+  columnStorage,
+  sortKeyRoutine,
+  builtIn,
+  conversions,
+  numericLimits,
+} from '@themisdb/sql';
+import { type Expression, type Callee, operandsOf } from '../tree/expression.ts';
 import { sharedValueOf, type Kernel } from './kernel.ts';
 import { comparisonKernel, membershipKernel } from './comparison.ts';
 import {
@@ -43,32 +53,40 @@ import {
   truncateKernel,
   zoneKernel,
 } from './times.ts';
-import { routineOf, typedCallNames } from '../compiler/typed-call.ts';
 
-/** Finds the kernel of an operation. The operands of a typed call exclude the id of its routine. */
+/** Finds the kernel of an operation. Its operands are the `childrenOf` the node. */
 export function kernelOf(node: Expression): Kernel | undefined {
-  if (node.type === 'Array')
-    return (fields) => new Struct(fields, new Constant(true, fields[0]!.length));
-  if (node.type === 'Index') return elementKernel;
-  if (node.type === 'Binary')
-    return comparisonKernel(node.operator, false) ?? ofAql.get(node.operator);
-  if (node.type !== 'FunctionCall') return undefined;
-  const id = routineOf(node);
-  if (id === undefined) return ofAql.get(node.name);
-  const signature = signatureOf(id);
-  const isFormat = signature.startsWith('to_char(timestamp');
-  const kernel = isFormat ? formatKernel : ofRoutine(id);
-  if (kernel === undefined) return undefined;
-  if (node.name === typedCallNames.immutable)
-    return isFormat ? (operands) => kernel(operands.toReversed()) : kernel;
-  const takesInstants = /^\w+\((text, )?timestamptz(, (date|timestamp|text))?\)/.test(signature);
+  switch (node.type) {
+    case 'Array':
+      return (fields) => new Struct(fields, new Constant(true, fields[0]!.length));
+    case 'Index':
+      return elementKernel;
+    case 'Binary':
+      return comparisonKernel(node.operator, false) ?? ofAql.get(node.operator);
+    case 'FunctionCall':
+      return ofAql.get(node.name);
+    case 'Form':
+      return comparisonKernel(node.name, true) ?? ofSql.get(node.name);
+    case 'Call': {
+      const { routine, clock } = node;
+      const kernel = ofSql.get(routine.signature) ?? ofSql.get(routine) ?? ofDecimalColumn(routine);
+      return kernel && clock ? withClock(kernel, routine) : kernel;
+    }
+    default:
+      return undefined;
+  }
+}
+
+/** Adapts a kernel that computes in UTC to the time zone of a call. */
+function withClock(kernel: Kernel, routine: Routine): Kernel {
+  const takesInstants = ofLocalTime.has(routine.signature) || ofLocalTime.has(routine);
+  const position = routine.parameterTypes.indexOf(types.timestamptz);
   return ([clock, ...operands]) => {
-    if (isFormat) operands.reverse();
     const zone = (sharedValueOf(clock) as readonly Value[] | undefined)?.[0];
     // In UTC, the two kinds of timestamp are the same. The epoch does not depend on the zone.
     if (zone === 'UTC' || sharedValueOf(operands[0]) === 'epoch') return kernel(operands);
     return takesInstants && typeof zone === 'string'
-      ? inZone(kernel, zone, operands, signature.startsWith('date_trunc'))
+      ? inZone(kernel, zone, operands, position, routine.resultType === types.timestamptz)
       : undefined;
   };
 }
@@ -100,81 +118,121 @@ const ofAql = new Map<string, Kernel>([
   ['CEIL', roundingKernel(Math.ceil)],
 ]);
 
-const typeNames = new Map(Object.values(types).map(({ oid, name }) => [oid, name]));
+const { int2, int4, int8, float8, numeric, bpchar, date, timestamp, timestamptz } = types;
 
-/** Writes the id of a routine as a signature, such as `cast(int4, int8)` or `length(text)`. */
-export function signatureOf(id: string): string {
-  const [, word, first, second] = /^(\w+) \[(\d+)(?:,(-?\d+))?\]$/.exec(id) ?? [];
-  if (word === undefined) return /^call \["(.+?\))"/.exec(id)?.[1] ?? id;
-  return `${word}(${[typeNames.get(Number(first)), ...(word === 'cast' ? [typeNames.get(Number(second))] : [])].join(', ')})`;
+const ofSql = new Map<Callee, Kernel>();
+
+/** Registers the kernel of some forms or conversions. */
+function register(callees: readonly (Callee | undefined)[], kernel: Kernel): void {
+  for (const callee of callees) {
+    assert(callee !== undefined && !ofSql.has(callee), 'a kernel has a routine of its own');
+    ofSql.set(callee, kernel);
+  }
 }
 
-const decimalRounding = /^(round|trunc|floor|ceil)(?:ing)?\(numeric/;
+/** Registers a kernel for each of the functions and operators in `names`. */
+function define(names: string, parameters: string, make: (name: string) => Kernel): void {
+  for (const signature of builtInOverloads(names, parameters))
+    register([signature], make(signature.name));
+}
 
-/** If a call rounds a quotient of decimals: the kernel for both operations, and its operands. */
-export function quotientKernelOf(
-  node: Expression,
-  [first, ...places]: readonly Expression[],
-): [Kernel, ...Expression[]] | undefined {
-  const name = decimalRounding.exec(signatureOf(routineOf(node) ?? ''))?.[1];
-  return name !== undefined &&
-    first?.type === 'FunctionCall' &&
-    signatureOf(routineOf(first) ?? '') === '/(numeric, numeric)'
-    ? [roundedQuotientKernel(name), ...first.arguments.slice(1), ...places]
+register(['in'], membershipKernel('in'));
+for (const name of ['greatest', 'least'] as const) register([name], extremeKernel(name));
+
+for (const type of ['int2', 'int4', 'int8']) {
+  define('+ - * / %', `${type}, ${type}`, (name) => arithmeticKernel(name, type));
+  define('- abs', type, (name) => signKernel(name, type));
+}
+register(
+  [int4, int8, float8, numeric].map((from) => castRoutine(from, int2)),
+  keepingKernel('int2'),
+);
+register(
+  [int8, float8, numeric].map((from) => castRoutine(from, int4)),
+  keepingKernel('int4'),
+);
+register(
+  [float8, numeric].map((from) => castRoutine(from, int8)),
+  keepingKernel('int8'),
+);
+
+const { loadRoutine, comparableRoutine } = columnStorage(float8, -1);
+define('+ - * /', 'float8, float8', (name) => arithmeticKernel(name, 'float8'));
+define('floor ceil trunc abs sqrt ln sin cos', 'float8', floatKernel);
+register(
+  [castRoutine(int8, float8), sortKeyRoutine(float8), loadRoutine, comparableRoutine],
+  keepingKernel('float8'),
+);
+
+const decimalDivision = builtIn('/(numeric, numeric)');
+const decimalRoundings = new Map([
+  [builtIn('round(numeric, int4?)'), 'round'],
+  [builtIn('trunc(numeric, int4?)'), 'trunc'],
+  [builtIn('floor(numeric)'), 'floor'],
+  [builtIn('ceil(numeric)'), 'ceil'],
+  [builtIn('ceiling(numeric)'), 'ceil'],
+]);
+for (const [signature, name] of decimalRoundings) register([signature], roundedDecimalKernel(name));
+define('+ - *', 'numeric, numeric', decimalKernel);
+define('- abs', 'numeric', (name) => signKernel(name, 'numeric'));
+register([castRoutine(numeric, float8)], nearestKernel('number'));
+register([sortKeyRoutine(numeric)], nearestKernel('decimal key'));
+
+define('~~ !~~', 'text, text', (name) => matchKernel('like', true, name === '!~~'));
+define('~~* !~~*', 'text, text', (name) => foldedMatchKernel(name === '!~~*'));
+define('starts_with', 'text, text', () => matchKernel('prefix', true));
+define('length char_length character_length', 'text', () => lengthKernel(nullNumber));
+define('substr substring', 'text, int4, int4?', () => substringKernel(1, true));
+define('left', 'text, int4', () => substringKernel(undefined, true));
+define('right', 'text, int4', () => suffixKernel);
+define('split_part', 'text, text, int4', () => splitPartKernel);
+define('strpos position', 'text, text', () => positionKernel);
+define('lower upper', 'text', (name) => caseKernel(name, true));
+register([sortKeyRoutine(bpchar), castRoutine(bpchar, types.text)], unpadKernel);
+
+for (const own of [timestamp, timestamptz]) {
+  const type = own.name;
+  const other = own === timestamp ? timestamptz : timestamp;
+  define('extract date_part', `text, ${type}`, (name) => extractKernel(name, type));
+  define('date_bin', `interval, ${type}, ${type}`, () => binKernel);
+  define('time_bucket', `interval, ${type}, ${type}?`, () => binKernel);
+  define('date_trunc', `text, ${type}`, () => truncateKernel);
+  define('timezone', `text, ${type}`, () => zoneKernel(type));
+  define('to_char', `${type}, text`, () => formatKernel);
+  define('+ -', `${type}, interval`, shiftKernel);
+  define('-', `${type}, ${type}`, () => timestampDifferenceKernel);
+  register([castRoutine(own, date)], toDateKernel);
+  register([castRoutine(date, own), castRoutine(other, own)], toTimestampKernel);
+}
+define('extract date_part', 'text, date', (name) => extractKernel(name, 'date'));
+define('+ -', 'date, int4', shiftKernel);
+define('-', 'date, date', () => dateDifferenceKernel);
+define('extract date_part', 'text, interval', intervalFieldKernel);
+register([sortKeyRoutine(types.interval)], intervalKeyKernel);
+
+/** The routines that compute with the local time of an instant. */
+const ofLocalTime = new Set<Callee>([
+  ...builtInOverloads('extract date_part date_trunc', 'text, timestamptz'),
+  builtIn('to_char(timestamptz, text)'),
+  castRoutine(timestamptz, date),
+  castRoutine(timestamptz, timestamp),
+]);
+
+/** The conversions of a `numeric` column are separate routines for each precision and scale. */
+function ofDecimalColumn({ signature, resultType, typmod = -1 }: Routine): Kernel | undefined {
+  if (resultType !== numeric) return undefined;
+  if (signature === conversions.comparable) return nearestKernel('number');
+  return signature === conversions.load && columnStorage(numeric, typmod).isOrdered
+    ? loadDecimalKernel(numericLimits(typmod).scale)
     : undefined;
 }
 
-const ofSql: readonly (readonly [RegExp, (...groups: string[]) => Kernel])[] = [
-  [/^in$/, () => membershipKernel('in')],
-  [/^([-+*/%])\((int[248]|float8), \2\)/, arithmeticKernel],
-  [/^([-+*])\(numeric, numeric\)/, decimalKernel],
-  [/^cast\((?:int[248]|float8|numeric), (int[248])\)/, keepingKernel],
-  [
-    /^cast\(int[248], float8\)|^(?:load|sortKey|comparable)\(float8\)/,
-    () => keepingKernel('float8'),
-  ],
-  [/^cast\(numeric, float8\)|^comparable\(numeric\)/, () => nearestKernel('number')],
-  [/^sortKey\(numeric\)/, () => nearestKernel('decimal key')],
-  [/^(!?)~~\(text, text\)/, (not) => matchKernel('like', true, not === '!')],
-  [/^starts_with\(text, text\)/, () => matchKernel('prefix', true)],
-  [/^(char_|character_)?length\(text\)/, () => lengthKernel(nullNumber)],
-  [/^substr(ing)?\(text, int4/, () => substringKernel(1, true)],
-  [/^split_part\(text/, () => splitPartKernel],
-  [/^(strpos|position)\(text, text\)/, () => positionKernel],
-  [/^(lower|upper)\(text\)/, (name) => caseKernel(name, true)],
-  [/^left\(text, int4\)/, () => substringKernel(undefined, true)],
-  [/^sortKey\(bpchar\)|^cast\(bpchar, text\)/, () => unpadKernel],
-  [/^(extract|date_part)\(text, (date|timestamp|timestamptz)\)/, extractKernel],
-  [/^(date_bin|time_bucket)\(interval, (timestamp|timestamptz), \2/, () => binKernel],
-  [/^date_trunc\(text, timestamp(tz)?\)/, () => truncateKernel],
-  [/^cast\(timestamp(tz)?, date\)/, () => toDateKernel],
-  [/^cast\((date|timestamp|timestamptz), timestamp(tz)?\)/, () => toTimestampKernel],
-  [/^timezone\(text, (timestamp|timestamptz)\)/, zoneKernel],
-  [/^([-+])\((?:date, int4|timestamp(?:tz)?, interval)\)/, shiftKernel],
-  [/^-\(date, date\)/, () => dateDifferenceKernel],
-  [/^(floor|ceil|trunc|abs|sqrt|ln|sin|cos)\(float8\)/, floatKernel],
-  [decimalRounding, roundedDecimalKernel],
-  [/^(-|abs)\((int[248]|numeric)\)/, signKernel],
-  [/^(greatest|least)$/, extremeKernel],
-  [/^(!?)~~\*\(text, text\)/, (not) => foldedMatchKernel(not === '!')],
-  [/^right\(text, int4\)/, () => suffixKernel],
-  [/^-\((timestamp|timestamptz), \1\)/, () => timestampDifferenceKernel],
-  [/^sortKey\(interval\)/, () => intervalKeyKernel],
-  [/^(extract|date_part)\(text, interval\)/, intervalFieldKernel],
-];
-
-function ofRoutine(id: string): Kernel | undefined {
-  const signature = signatureOf(id);
-  if (signature === 'load(numeric)') {
-    const limits = Number(/,(-?\d+)/.exec(id)![1]) - 4;
-    const [precision, scale] = [limits >> 16, limits & 0xffff];
-    return limits >= 0 && precision <= 15 && scale <= precision
-      ? loadDecimalKernel(scale)
-      : undefined;
-  }
-  for (const [pattern, make] of ofSql) {
-    const match = pattern.exec(signature);
-    if (match !== null) return make(...match.slice(1));
-  }
-  return comparisonKernel(id, true);
+/** If a call rounds a quotient of decimals: the kernel for both operations, and its operands. */
+export function quotientKernelOf(node: Expression): [Kernel, ...Expression[]] | undefined {
+  if (node.type !== 'Call') return undefined;
+  const name = decimalRoundings.get(node.routine.signature);
+  if (name === undefined) return undefined;
+  const [quotient, ...places] = node.arguments;
+  const operands = operandsOf(quotient!, decimalDivision);
+  return operands.length === 0 ? undefined : [roundedQuotientKernel(name), ...operands, ...places];
 }

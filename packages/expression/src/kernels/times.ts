@@ -15,7 +15,7 @@ import { civilFromDays, dayOfYear, daysFromCivil, isoWeek, millisPerDay } from '
 import {
   calendar,
   resolveFunction,
-  routineById,
+  implementationOf,
   tryTimeZone,
   types,
   utcContext,
@@ -153,21 +153,22 @@ export const toDateKernel: Kernel = ([times]) => mapTimes(times, (date) => date,
 export const toTimestampKernel: Kernel = ([times]) => mapTimes(times, timestampOf, 'timestamp');
 
 /**
- * Adapts a kernel for local times to instants, which are its last operand.
+ * Adapts a kernel for local times to instants, which are the operand at `position`.
  * @param isTruncation Whether the results are local times that have to become instants again.
  */
 export function inZone(
   kernel: Kernel,
   name: string,
   operands: readonly Vector[],
+  position: number,
   isTruncation: boolean,
 ): Vector | undefined {
   const zone = tryTimeZone(name);
-  const instants = operands.at(-1);
+  const instants = operands[position];
   if (zone === undefined || !(instants instanceof Numbers) || instants.kind !== 'timestamp')
     return undefined;
   const local = shifted(instants, (time) => calendar.toLocal(time, zone));
-  const result = local && kernel(operands.with(-1, local));
+  const result = local && kernel(operands.with(position, local));
   if (!isTruncation || result === undefined) return result;
   // Below a day, a time keeps its offset.
   if (!['hour', 'minute', 'second'].includes(sharedValueOf(operands[0]) as string))
@@ -326,7 +327,7 @@ export function intervalFieldKernel(routine: string): Kernel {
 const dayTemplate = /^(YYYY|IYYY|MM|DD|Mon(th)?|Da?y|Q|IW|WW|HH24|FM|[-/ .,:0]){1,20}$/;
 
 /** `to_char` with a template that shows nothing finer than days or hours. Each of these is formatted once. */
-export const formatKernel: Kernel = ([given, times]) => {
+export const formatKernel: Kernel = ([times, given]) => {
   const template = sharedValueOf(given);
   if (typeof template !== 'string' || !dayTemplate.test(template)) return undefined;
   const unit = template.includes('HH') ? 'hour' : /[DIW]/.test(template) ? 'day' : 'month';
@@ -336,7 +337,7 @@ export const formatKernel: Kernel = ([given, times]) => {
   const codes = new Uint16Array(table.ids([starts.data], true, new Int32Array(starts.length)));
   if (table.size > shiftedDaysMax) return undefined;
   const [format, distinct] = [
-    routineById(resolveFunction('to_char', [types.timestamp, types.text]).id),
+    implementationOf(resolveFunction('to_char', [types.timestamp, types.text])),
     starts.with(table.keys),
   ];
   return new Coded(

@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { ErrorCode } from '@themisdb/protocol';
-import type { Expression } from '@themisdb/aql';
+import type { Expression } from '../tree/expression.ts';
 import type { SqlContext } from '@themisdb/sql';
 import type { KeyTable } from './key-table.ts';
 import type { QueryLocalCache } from './query-local-cache.ts';

@@ -1,9 +1,10 @@
 import { Prng, type Value } from '@themisdb/base';
-import { parseExpression, type Expression } from '@themisdb/aql';
+import { parseExpression } from '@themisdb/aql';
+import type { Expression } from '../tree/expression.ts';
 import { compileExpression } from '../compiler/compile.ts';
 import type { CompileScope, EvaluationContext, Row } from '../runtime/contract.ts';
 import { toEngineValue } from '../runtime/engine-value.ts';
-import { mapOperands } from '../compiler/map-node.ts';
+import { mapOperands } from '../tree/map-node.ts';
 import { QueryLocalCache } from '../runtime/query-local-cache.ts';
 import type { Steps } from '../runtime/steps.ts';
 

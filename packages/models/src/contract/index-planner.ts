@@ -1,4 +1,4 @@
-import type { Expression } from '@themisdb/aql';
+import type { Expression as Syntax, Span } from '@themisdb/aql';
 import type { Value } from '@themisdb/base';
 import type {
   IndexEntry,
@@ -10,6 +10,9 @@ import type {
 } from '@themisdb/storage';
 import type { IndexInfo } from '@themisdb/catalog';
 import type { Meter, Steps } from './meter.ts';
+
+/** A bound expression. An index planner can pass on the calls and forms of SQL, but does not look into them. */
+export type PlanExpression = Syntax<{ readonly type: 'Call' | 'Form'; readonly span: Span }>;
 
 /** An index type with both its storage format and its query planner. */
 export interface PlannedIndexKind extends IndexKind {
@@ -26,7 +29,7 @@ export interface IndexPlanner {
    * Returns a plan that finds at least the rows that satisfy a condition. The engine still rechecks the
    * condition.
    */
-  forFilter?(condition: Expression, scope: IndexScope): IndexPlan | undefined;
+  forFilter?(condition: PlanExpression, scope: IndexScope): IndexPlan | undefined;
   /**
    * Plans a SORT with LIMIT. The plan must produce rows in exactly the sort order, so that the SORT can
    * be removed.
@@ -40,7 +43,7 @@ export interface IndexPlanner {
 }
 
 export interface SortKey {
-  readonly expression: Expression;
+  readonly expression: PlanExpression;
   readonly descending: boolean;
   /** Set for SQL's order. In that of AQL, null is the smallest value. A plan must honour it. */
   readonly isNullLargest: boolean;
@@ -50,19 +53,19 @@ export interface SortKey {
 export interface IndexScope {
   readonly index: IndexInfo;
   /** Whether the expressions are the indexed attributes of the row, in their order. */
-  areFields(expressions: readonly Expression[]): boolean;
+  areFields(expressions: readonly PlanExpression[]): boolean;
   /**
    * Whether an expression can be evaluated before the scan begins. Only such expressions can be plan
    * inputs.
    */
-  isKnown(expression: Expression): boolean;
+  isKnown(expression: PlanExpression): boolean;
   /** The expression as EXPLAIN prints it. */
-  show(expression: Expression): string;
+  show(expression: PlanExpression): string;
 }
 
 /** A plan for an index scan. It is plain data, so that it can be sent to other shards. */
 export interface IndexPlan {
-  readonly inputs: Readonly<Record<string, Expression>>;
+  readonly inputs: Readonly<Record<string, PlanExpression>>;
   /** The estimated share of the collection that is read, from 0 to 1. */
   readonly share: number;
   /** What EXPLAIN prints after the name of the index. */

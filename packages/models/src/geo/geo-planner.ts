@@ -1,5 +1,9 @@
-import type { Expression } from '@themisdb/aql';
-import type { IndexPlan, IndexPlanner, IndexScope } from '../contract/index-planner.ts';
+import type {
+  IndexPlan,
+  IndexPlanner,
+  IndexScope,
+  PlanExpression,
+} from '../contract/index-planner.ts';
 import { geoScan } from './geo-scan.ts';
 
 /** Functions such as `GEO_DISTANCE(shape, d.location)`, on a sphere. */
@@ -38,7 +42,7 @@ export const geoPlanner: IndexPlanner = {
     const nearest = descending ? undefined : centreOf(expression, scope);
     if (nearest === undefined) return undefined;
     const text = `nearest to ${scope.show(nearest)} first`;
-    const nullsLast: Expression = { type: 'Boolean', span: expression.span, value: true };
+    const nullsLast: PlanExpression = { type: 'Boolean', span: expression.span, value: true };
     const measure: IndexPlan['inputs'] = {
       ...measureOf(expression),
       ...(isNullLargest && { nullsLast }),
@@ -61,12 +65,12 @@ export const geoPlanner: IndexPlanner = {
  * is less than any number.
  */
 function nearerThan(
-  distance: Expression,
-  metres: Expression,
+  distance: PlanExpression,
+  metres: PlanExpression,
   scope: IndexScope,
 ): IndexPlan | undefined {
   const plan = circle(centreOf(distance, scope), metres, measureOf(distance), scope);
-  const withNull: Expression = { type: 'Boolean', span: metres.span, value: true };
+  const withNull: PlanExpression = { type: 'Boolean', span: metres.span, value: true };
   return plan && { ...plan, inputs: { ...plan.inputs, withNull } };
 }
 
@@ -74,14 +78,14 @@ function nearerThan(
  * Returns the plan input that says how a distance is measured. An `ST_` function measures between the
  * nearest points of two shapes, and sets `byOutline`. Other functions measure between centroids.
  */
-function measureOf(call: Expression): IndexPlan['inputs'] {
+function measureOf(call: PlanExpression): IndexPlan['inputs'] {
   const isByOutline = call.type === 'FunctionCall' && call.name.startsWith('ST_');
   return isByOutline ? { byOutline: { type: 'Boolean', span: call.span, value: true } } : {};
 }
 
 function circle(
-  shape: Expression | undefined,
-  metres: Expression | undefined,
+  shape: PlanExpression | undefined,
+  metres: PlanExpression | undefined,
   measure: IndexPlan['inputs'],
   scope: IndexScope,
 ): IndexPlan | undefined {
@@ -97,13 +101,13 @@ const earthArea = 5.1e14;
  * Estimates the fraction of all locations that lie within a given radius. Real locations are clustered,
  * so the estimate assumes a hundred times the density of an even spread over the earth.
  */
-function selectivityOfRadius(metres: Expression): number {
+function selectivityOfRadius(metres: PlanExpression): number {
   if (metres.type !== 'Number') return shareDefault;
   return Math.min(1, (100 * Math.PI * Number(metres.value) ** 2) / earthArea);
 }
 
 /** Returns the centre of a distance expression on the indexed attribute. */
-function centreOf(node: Expression, scope: IndexScope): Expression | undefined {
+function centreOf(node: PlanExpression, scope: IndexScope): PlanExpression | undefined {
   if (node.type !== 'FunctionCall') return undefined;
   const { name, arguments: given } = node;
   if (name === 'DISTANCE') return otherPoint(given, scope);
@@ -111,7 +115,10 @@ function centreOf(node: Expression, scope: IndexScope): Expression | undefined {
 }
 
 /** The argument that the indexed attribute is compared with. */
-function otherShape([a, b]: readonly Expression[], scope: IndexScope): Expression | undefined {
+function otherShape(
+  [a, b]: readonly PlanExpression[],
+  scope: IndexScope,
+): PlanExpression | undefined {
   if (a === undefined || b === undefined) return undefined;
   if (scope.areFields([a]) && scope.isKnown(b)) return b;
   return scope.areFields([b]) && scope.isKnown(a) ? a : undefined;
@@ -121,11 +128,14 @@ function otherShape([a, b]: readonly Expression[], scope: IndexScope): Expressio
  * Like `otherShape`, for `DISTANCE(d.latitude, d.longitude, latitude, longitude)` in either argument
  * order.
  */
-function otherPoint(given: readonly Expression[], scope: IndexScope): Expression | undefined {
+function otherPoint(
+  given: readonly PlanExpression[],
+  scope: IndexScope,
+): PlanExpression | undefined {
   const pairs = [given.slice(0, 2), given.slice(2)];
   const own = pairs.findIndex((pair) => scope.areFields(pair));
   if (own < 0) return undefined;
   const elements = pairs[1 - own]!.toReversed();
-  const point: Expression = { type: 'Array', span: given[0]!.span, elements };
+  const point: PlanExpression = { type: 'Array', span: given[0]!.span, elements };
   return scope.isKnown(point) ? point : undefined;
 }

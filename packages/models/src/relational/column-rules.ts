@@ -160,7 +160,11 @@ function mustNotOverride(
   if (given === null) return;
   if (given !== undefined && rows.some((row) => equalValues(attribute(row, column.name), given)))
     return;
-  throw columnError(collection, column, `is generated as ${column.generated}; leave it out`);
+  throw columnError(
+    collection,
+    column,
+    `is generated${column.sql ? '' : ` as ${column.generated}`}; leave it out`,
+  );
 }
 
 function columnError(collection: CollectionInfo, column: ColumnSpec, requirement: string): Error {

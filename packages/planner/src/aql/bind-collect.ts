@@ -1,4 +1,5 @@
-import type { Aggregate, Collect, Expression, Property, Reference, Span } from '@themisdb/aql';
+import type { Aggregate, Collect, Reference, Span } from '@themisdb/aql';
+import type { Expression, Property } from '@themisdb/expression';
 import { suggest } from '@themisdb/base';
 import { aggregateTable } from '@themisdb/expression';
 import { bindExpression } from './bind-expression.ts';

@@ -1,4 +1,5 @@
-import type { Expression, Span } from '@themisdb/aql';
+import type { Span } from '@themisdb/aql';
+import type { Expression } from '@themisdb/expression';
 import { mustHaveColumn } from '@themisdb/models';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { BindContext } from './bind-context.ts';

@@ -1,11 +1,6 @@
 import { isThemisError, suggest, ThemisError, type TextPosition, type Value } from '@themisdb/base';
-import {
-  positionAt,
-  type CollectionRef,
-  type Expression,
-  type FunctionCall,
-  type Span,
-} from '@themisdb/aql';
+import { positionAt, type CollectionRef, type Span } from '@themisdb/aql';
+import type { Expression, FunctionCall } from '@themisdb/expression';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import {
   type Catalog,

@@ -1,20 +1,12 @@
 import { isArray, objectFrom, suggest, type Value } from '@themisdb/base';
-import type {
-  Binary,
-  BoundMember,
-  BoundProperty,
-  CollectionParameter,
-  Expansion,
-  Expression,
-  FunctionCall,
-  Property,
-  Reference,
-  Satisfies,
-  Subquery,
-  Ternary,
-} from '@themisdb/aql';
-import { type CollectionInfo, type SchemaSpec, isListed } from '@themisdb/catalog';
+import type { CollectionParameter, Reference, Subquery } from '@themisdb/aql';
+import type { BoundMember, BoundProperty, Expansion, Ternary } from '@themisdb/expression';
 import {
+  type Binary,
+  type Expression,
+  type FunctionCall,
+  type Property,
+  type Satisfies,
   mustFindFunction,
   literalValue,
   mapOperands,
@@ -22,6 +14,7 @@ import {
   isAnalysis,
   findFunction,
 } from '@themisdb/expression';
+import { type CollectionInfo, type SchemaSpec, isListed } from '@themisdb/catalog';
 
 import { tryBindRoutine } from './bind-routine-call.ts';
 import { misplacedFuse } from './fusion/misplaced-fuse.ts';

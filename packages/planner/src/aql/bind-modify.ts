@@ -1,12 +1,6 @@
 import { isObject, type Value } from '@themisdb/base';
-import type {
-  CollectionRef,
-  Expression,
-  Modification,
-  ObjectLiteral,
-  Span,
-  Upsert,
-} from '@themisdb/aql';
+import type { CollectionRef, Modification, Span, Upsert } from '@themisdb/aql';
+import type { Expression, ObjectLiteral } from '@themisdb/expression';
 import { partitionLeaves, throughParent, type CollectionInfo } from '@themisdb/catalog';
 import { valueToExpression } from '@themisdb/expression';
 import { checkedColumn, noteRows } from './bind-columns.ts';

@@ -1,5 +1,6 @@
 import { isNumber, isObject, suggest, type Value } from '@themisdb/base';
-import type { For, ObjectLiteral } from '@themisdb/aql';
+import type { For } from '@themisdb/aql';
+import type { ObjectLiteral } from '@themisdb/expression';
 import { constantValue } from '@themisdb/expression';
 import type { BindContext } from './bind-context.ts';
 import type { IndexHint, ModifyOptions } from '../plan/node.ts';

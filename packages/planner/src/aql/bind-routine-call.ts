@@ -1,4 +1,4 @@
-import type { Expression, FunctionCall } from '@themisdb/aql';
+import type { Expression, FunctionCall } from '@themisdb/expression';
 import { findFunction } from '@themisdb/expression';
 import { reference } from '../plan/build.ts';
 import type { BindSite } from './bind-site.ts';

@@ -1,4 +1,5 @@
-import type { Clause, Expression, FunctionCall, Span } from '@themisdb/aql';
+import type { Clause, Span } from '@themisdb/aql';
+import type { Expression, FunctionCall } from '@themisdb/expression';
 import type { BindContext } from './bind-context.ts';
 import type { Pipeline, PlanNode } from '../plan/node.ts';
 import type { Scope } from './scope.ts';

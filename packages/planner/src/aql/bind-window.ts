@@ -1,4 +1,5 @@
-import type { Expression, Span, Window } from '@themisdb/aql';
+import type { Span, Window } from '@themisdb/aql';
+import type { Expression } from '@themisdb/expression';
 import { bindAggregate, declareAggregates } from './bind-collect.ts';
 import { bindExpression } from './bind-expression.ts';
 import { type BindSite } from './bind-site.ts';

@@ -1,6 +1,5 @@
 import type {
   Clause,
-  Expression,
   Filter,
   For,
   Let,
@@ -13,6 +12,7 @@ import type {
   Span,
   Target,
 } from '@themisdb/aql';
+import type { Expression } from '@themisdb/expression';
 import { isNumber, type Value } from '@themisdb/base';
 import { isReadByQuery } from '@themisdb/catalog';
 import { isAnalysis, isMovable } from '@themisdb/expression';

@@ -2,7 +2,7 @@
 // them where the difference would show: in its result, in the documents that it writes, and in the arguments of functions
 // that inspect or combine values. JSON is decoded when its column is read. `external-values.ts` in `models` lists the encodings.
 
-import type { Expression } from '@themisdb/aql';
+import type { Expression } from '@themisdb/expression';
 import { objectFrom, type Value } from '@themisdb/base';
 import { valueToExpression, mapOperands, type Encodings } from '@themisdb/expression';
 import {

@@ -1,6 +1,6 @@
 import type { QueryAdvice } from '@themisdb/protocol';
 import { isPersistent } from '@themisdb/storage';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { type CollectionInfo, isCompiled } from '@themisdb/catalog';
 import type { Pipeline, Plan } from '../plan/node.ts';
 import { routeOf, usesGlobalIndex } from '../plan/route.ts';
 import { eachNode } from '../plan/strategy.ts';
@@ -113,8 +113,7 @@ function isUsed({ index }: Candidate, pipeline: Pipeline): boolean {
 /** Whether a collection has an index for all rows that starts with the fields of some advice. */
 export function hasIndexOn(collection: CollectionInfo, fields: readonly string[]): boolean {
   const isSame = (stored: string, advised: string): boolean =>
-    stored === advised ||
-    (stored.startsWith('(PG') && sqlTextOfField(stored, collection) === advised);
+    stored === advised || (isCompiled(stored) && sqlTextOfField(stored, collection) === advised);
   return collection.indexes.some(
     (index) =>
       isPersistent(index) &&

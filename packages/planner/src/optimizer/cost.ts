@@ -1,6 +1,6 @@
-import { isTypedCall, routineOf } from '@themisdb/expression';
+import { isSqlNode, isCallOf, arrayElements } from '@themisdb/expression';
 import { asAccess } from '../plan/attribute-access.ts';
-import type { Expression, FunctionCall } from '../plan/expression.ts';
+import type { Expression } from '../plan/expression.ts';
 import { costs, shares, sortCost, type Estimate } from './cost-factors.ts';
 import { estimateWalk } from './graph/cost.ts';
 import type {
@@ -127,7 +127,7 @@ function estimateScan(node: ScanNode, input: Estimate, statistics: Statistics): 
 function isImplied(filter: Expression, { access }: ScanNode): boolean {
   if (access.type !== 'primary' || filter.type !== 'Binary') return false;
   const { value } = access;
-  const values = isTypedCall(value) ? (value as FunctionCall).arguments : [value];
+  const values = isSqlNode(value) ? value.arguments : [value];
   return values.includes(filter.left) || values.includes(filter.right);
 }
 
@@ -238,10 +238,9 @@ export function listLengthOf(list: Expression, statistics?: Statistics): number 
   if (list.type === 'Reference' && list.name.startsWith('@')) {
     return statistics?.listLength(list.name.slice(1)) ?? listLength;
   }
-  const last = list.type === 'FunctionCall' ? list.arguments.at(-1) : undefined;
-  if (routineOf(list) === 'sized') return limitOf(last!);
-  if (/^(keys$|call \["array_elements)/.test(routineOf(list) ?? ''))
-    return listLengthOf(last!, statistics);
+  const last = isSqlNode(list) ? list.arguments.at(-1) : undefined;
+  if (isCallOf(list, 'sized')) return limitOf(last!);
+  if (isCallOf(list, 'keys', arrayElements)) return listLengthOf(last!, statistics);
   if (list.type === 'Array') return list.elements.length;
   if (list.type === 'Range' && list.from.type === 'Number' && list.to.type === 'Number') {
     return Math.abs(Number(list.to.value) - Number(list.from.value)) + 1;

@@ -1,7 +1,6 @@
 import { makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
-import { printExpression } from '@themisdb/aql';
 import { parseJson } from '@themisdb/protocol';
-import { parseSqlAggregate } from '@themisdb/expression';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { ExplainedNode, Explanation, QueryWarning } from '../plan/explanation.ts';
 import { estimateNode } from './cost.ts';
 import type { Estimate } from './cost-factors.ts';
@@ -20,10 +19,11 @@ import {
 } from '../plan/node.ts';
 import { planTreeOf } from './sql/plan-tree.ts';
 import { concealing, type Statistics } from './rule.ts';
-import { routineName, show } from '../plan/show.ts';
+import { show, aqlText } from '../plan/show.ts';
 import { strategyOf, type Strategy } from '../plan/strategy.ts';
 import { nestedOf } from '../plan/variables.ts';
 import { routeOf, usesGlobalIndex } from '../plan/route.ts';
+import { shownField } from './index-fields.ts';
 
 /** Builds the EXPLAIN output, as text and as structured data. */
 export function explainPlan(
@@ -98,10 +98,10 @@ function keyHint(node: PlanNode, pipeline: Pipeline): string {
     (filter) =>
       filter.type === 'Binary' &&
       /^[<>]/.test(filter.operator) &&
-      [filter.left, filter.right].some((side) => printExpression(side) === key),
+      [filter.left, filter.right].some((side) => aqlText(side) === key),
   );
   const sort = pipeline.slice(pipeline.indexOf(node)).find(({ type }) => type === 'sort');
-  const isSorted = sort?.type === 'sort' && printExpression(sort.keys[0]!.expression) === key;
+  const isSorted = sort?.type === 'sort' && aqlText(sort.keys[0]!.expression) === key;
   return isRange || isSorted ? ' (an index on _key would read only what is needed, in order)' : '';
 }
 
@@ -166,8 +166,7 @@ function nodeText(node: PlanNode): string {
       return `FOR ${node.variable} IN ${node.calls.map(show).join(', ')}`;
     case 'analytic': {
       const calls = node.functions.map(
-        ({ variable, name, argument }) =>
-          `${variable} = ${aggregateName(name)}(${show(node.inputs[argument]!)})`,
+        ({ variable, name, argument }) => `${variable} = ${name}(${show(node.inputs[argument]!)})`,
       );
       return `WINDOW ${calls.join(', ')}`;
     }
@@ -230,17 +229,15 @@ function collectText(node: Extract<PlanNode, { type: 'collect' }>): string {
 function aggregatesText(aggregates: Extract<PlanNode, { type: 'collect' }>['aggregates']): string {
   if (aggregates.length === 0) return '';
   const parts = aggregates.map(
-    (entry) => `${entry.variable} = ${aggregateName(entry.function)}(${show(entry.argument)})`,
+    (entry) => `${entry.variable} = ${entry.function}(${show(entry.argument)})`,
   );
   return ` AGGREGATE ${parts.join(', ')}`;
 }
 
-function aggregateName(name: string): string {
-  return routineName(parseSqlAggregate(name)?.id ?? name);
-}
-
 function scanText(node: ScanNode): string {
-  const parts = [`FOR ${node.variable} IN ${node.collection.name} ${accessText(node.access)}`];
+  const parts = [
+    `FOR ${node.variable} IN ${node.collection.name} ${accessText(node.access, node.collection)}`,
+  ];
   const route = routeOf(node);
   if (route !== undefined) parts.push(`routed by ${routeText(route)}`);
   else if (usesGlobalIndex(node.access)) parts.push('routed by global index');
@@ -260,14 +257,16 @@ function routeText({ attribute, many, value }: Route): string {
   return `${attribute} ${many ? 'IN' : '=='} ${show(value)}`;
 }
 
-function accessText(access: Access): string {
+function accessText(access: Access, collection: CollectionInfo): string {
   switch (access.type) {
     case 'full':
       return 'full scan';
     case 'primary':
       return `by ${access.attribute} ${access.many ? 'IN' : '=='} ${show(access.value)}`;
     case 'index': {
-      const words = [`index ${access.ranges.map(rangeText).join(' or ')}`];
+      const words = [
+        `index ${access.ranges.map((range) => rangeText(range, collection)).join(' or ')}`,
+      ];
       if (isReverse(access)) words.push('reverse');
       if (access.covering) words.push('covering');
       return words.join(' ');
@@ -275,16 +274,16 @@ function accessText(access: Access): string {
     case 'kind':
       return `index ${access.index.name} ${access.text}`;
     case 'search':
-      return searchText(access);
+      return searchText(access, collection);
     case 'points':
-      return pointsText(access);
+      return pointsText(access, collection);
     case 'hash': {
       const keys = access.keys.map(({ inner, outer }) => `${show(inner)} == ${show(outer)}`);
       const filters =
         access.buildFilters.length === 0
           ? ''
           : ` where ${access.buildFilters.map(show).join(' && ')}`;
-      return `hash join on ${keys.join(' && ')} over ${accessText(access.build)}${filters}`;
+      return `hash join on ${keys.join(' && ')} over ${accessText(access.build, collection)}${filters}`;
     }
   }
 }
@@ -293,21 +292,27 @@ function isReverse({ order }: IndexAccess): boolean {
   return order?.[0]?.descending === true;
 }
 
-function searchText({ index, text, score, rest, within }: SearchAccess): string {
+function searchText(
+  { index, text, score, rest, within }: SearchAccess,
+  collection: CollectionInfo,
+): string {
   const words = [`index ${index.name} ${text}`];
   if (score !== undefined) words.push(`as ${score}`);
   if (within !== undefined) {
-    const limits = accessText(within.access);
+    const limits = accessText(within.access, collection);
     words.push(within.isNarrow ? `within ${limits}` : `within ${limits} if few pass`);
   }
   if (rest === true) words.push(', then all others');
   return words.join(' ').replace(' ,', ',');
 }
 
-function pointsText({ series, seriesFilters, times, ends }: PointsAccess): string {
+function pointsText(
+  { series, seriesFilters, times, ends }: PointsAccess,
+  collection: CollectionInfo,
+): string {
   const where = seriesFilters.map(show).join(' && ');
   const words = [`points of ${where === '' ? 'all series' : `series where ${where}`}`];
-  if (series.type === 'index') words.push(`by ${accessText(series)}`);
+  if (series.type === 'index') words.push(`by ${accessText(series, collection)}`);
   for (const { kind, inclusive, value } of times) {
     const sign = { lower: '>', upper: '<', equal: '==' }[kind];
     words.push(`time ${sign}${inclusive && kind !== 'equal' ? '=' : ''} ${show(value)}`);
@@ -317,13 +322,15 @@ function pointsText({ series, seriesFilters, times, ends }: PointsAccess): strin
   return words.join(', ');
 }
 
-function rangeText({ index, equal, skipped, lower, upper }: IndexRangePlan): string {
+function rangeText(
+  { index, equal, skipped, lower, upper }: IndexRangePlan,
+  collection: CollectionInfo,
+): string {
+  const fields = index.fields.map((field) => shownField(field, collection));
   const conditions = equal.map(({ value, many }, i) =>
-    i === skipped
-      ? `each ${index.fields[i]!}`
-      : `${index.fields[i]!} ${many ? 'IN' : '=='} ${show(value)}`,
+    i === skipped ? `each ${fields[i]!}` : `${fields[i]!} ${many ? 'IN' : '=='} ${show(value)}`,
   );
-  const field = index.fields[equal.length] ?? '';
+  const field = fields[equal.length] ?? '';
   if (lower !== undefined) {
     conditions.push(`${field} ${lower.inclusive ? '>=' : '>'} ${show(lower.value)}`);
   }

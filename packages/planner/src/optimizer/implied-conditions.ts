@@ -1,20 +1,33 @@
 // The conditions that follow from a filter which is not a plain comparison. The filter is still rechecked.
 
 import type { Value } from '@themisdb/base';
-import { resolveFunction, sortKeyId, types as sqlTypes } from '@themisdb/sql';
+import {
+  resolveFunction,
+  sortKeyRoutine,
+  types as sqlTypes,
+  builtInOverloads,
+  conversions,
+  type Signature,
+  builtIn,
+  castRoutine,
+  columnStorage,
+} from '@themisdb/sql';
 import { encryptionOf, hasServerKeys } from '@themisdb/catalog';
 import {
+  form,
   foldConstants,
   valueToExpression,
   isMovable,
   attributeWithText,
   operandsOf,
-  routineOf,
   prefixOf,
   type PatternSyntax,
+  immutableCall,
+  isSqlNode,
+  jsonbField,
 } from '@themisdb/expression';
 import { asAccess } from '../plan/attribute-access.ts';
-import { attribute, binary, form } from '../plan/build.ts';
+import { attribute, binary } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { ScanNode } from '../plan/node.ts';
 import { rowVariablesOf } from '../plan/variables.ts';
@@ -87,7 +100,7 @@ function onLowerCase(
   return [
     {
       ...condition,
-      subject: form(resolveFunction('lower', [sqlTypes.text]).id, subject.arguments),
+      subject: immutableCall(resolveFunction('lower', [sqlTypes.text]), subject.arguments),
       exact: false,
     },
   ];
@@ -100,27 +113,31 @@ function isPlainLowerCase(values: readonly unknown[]): boolean {
   );
 }
 
+const containedBy = builtInOverloads('<< <<=', 'inet, inet');
+const contains = builtInOverloads('>> >>=', 'inet, inet');
+
 /** The addresses within a network lie between its first and its last one. */
 function onSubnet(filter: Expression, variable: string): Condition[] {
-  const [, operator] = /^call \["(<<|>>)=?\(inet, inet\)/.exec(routineOf(filter) ?? '') ?? [];
-  if (operator === undefined) return [];
-  const operands = operandsOf(filter, 'call');
-  const [address, network] = operator === '<<' ? operands : operands.toReversed();
+  const [address, network] = [
+    ...operandsOf(filter, ...containedBy),
+    ...operandsOf(filter, ...contains).toReversed(),
+  ];
+  if (address === undefined || network === undefined) return [];
   const { inet, int4 } = sqlTypes;
   const call = (name: string, ...values: Expression[]): Expression =>
-    form(resolveFunction(name, [inet, int4].slice(0, values.length)).id, values);
-  const keyOf = (value: Expression): Expression => form(sortKeyId(inet)!, [value]);
-  const last = call('set_masklen', call('broadcast', network!), valueToExpression(-1, filter.span));
+    immutableCall(resolveFunction(name, [inet, int4].slice(0, values.length)), values);
+  const keyOf = (value: Expression): Expression => immutableCall(sortKeyRoutine(inet)!, [value]);
+  const last = call('set_masklen', call('broadcast', network), valueToExpression(-1, filter.span));
   return [
     ...compare(
       'lower',
       true,
-      keyOf(address!),
-      folded(keyOf(call('network', network!))),
+      keyOf(address),
+      folded(keyOf(call('network', network))),
       filter,
       variable,
     ),
-    ...compare('upper', true, keyOf(address!), folded(keyOf(last)), filter, variable),
+    ...compare('upper', true, keyOf(address), folded(keyOf(last)), filter, variable),
   ].map((each) => ({ ...each, exact: false }));
 }
 
@@ -130,11 +147,9 @@ const labelsMax = 100;
 export function enumKeyOf(
   key: Expression,
 ): { readonly column: Expression; readonly labels: readonly string[] } | undefined {
-  const [column] = operandsOf(key, 'sortKey [{');
-  if (column === undefined) return undefined;
-  const [{ labels }] = JSON.parse(routineOf(key)!.slice('sortKey '.length)) as [
-    { labels?: string[] },
-  ];
+  const [column] = operandsOf(key, conversions.sortKey);
+  if (key.type !== 'Call' || column === undefined) return undefined;
+  const labels = key.routine.resultType.enum?.labels;
   return labels !== undefined && labels.length <= labelsMax ? { column, labels } : undefined;
 }
 
@@ -164,7 +179,12 @@ interface PatternMatch {
   readonly syntax: PatternSyntax;
 }
 
-const sqlMatches = { '~~': 'like', '~': 'regex', '^@': 'prefix', starts_with: 'prefix' } as const;
+const sqlMatches = new Map<Signature, PatternSyntax>([
+  [builtIn('~~(text, text)'), 'like'],
+  [builtIn('~(text, text)'), 'regex'],
+  [builtIn('^@(text, text)'), 'prefix'],
+  [builtIn('starts_with(text, text)'), 'prefix'],
+]);
 
 function patternMatchOf(filter: Expression): PatternMatch | undefined {
   if (filter.type === 'Binary' && filter.operator === 'LIKE')
@@ -177,8 +197,8 @@ function patternMatchOf(filter: Expression): PatternMatch | undefined {
     const [text, pattern] = filter.arguments as [Expression, Expression];
     return { text, pattern, syntax: filter.name === 'LIKE' ? 'like' : 'prefix' };
   }
-  for (const [name, syntax] of Object.entries(sqlMatches)) {
-    const [text, pattern] = operandsOf(filter, `call ["${name}(text, text)`);
+  for (const [signature, syntax] of sqlMatches) {
+    const [text, pattern] = operandsOf(filter, signature);
     if (pattern !== undefined) return { text: text!, pattern, syntax };
   }
   return undefined;
@@ -198,8 +218,7 @@ function prefixRange(
   );
   if (kind === undefined) return [];
   // AQL converts other values to texts before it matches them.
-  const types = kind === 'json' &&
-    routineOf(source) === undefined && { onlyFor: 'string' as const };
+  const types = kind === 'json' && !isSqlNode(source) && { onlyFor: 'string' as const };
   const start = form('prefix', [pattern, valueToExpression(syntax, pattern.span)]);
   return [
     ...compare('lower', true, text, folded(start), source, variable),
@@ -228,16 +247,16 @@ function folded(expression: Expression): Expression {
   return foldConstants(expression, { bind: () => undefined });
 }
 
+const castsToInteger = [sqlTypes.int2, sqlTypes.int4, sqlTypes.int8].map((type) =>
+  castRoutine(sqlTypes.text, type),
+);
+
 /** Like `attributeWithText`, for `(doc->>'age')::int`. */
 export function attributeWithInteger(subject: Expression): Expression | undefined {
   const [typed, type] = operandsOf(subject, 'typed');
-  const isCast = /^cast \[25,2[013]\]$/.test(routineOf(subject) ?? '');
-  const isInteger = type?.type === 'String' && type.value === 'integer';
-  return isCast
-    ? attributeWithText(operandsOf(subject, 'cast')[0]!)
-    : isInteger
-      ? typed
-      : undefined;
+  if (type?.type === 'String' && type.value === 'integer') return typed;
+  const [text] = operandsOf(subject, ...castsToInteger);
+  return text && attributeWithText(text);
 }
 
 /** Translates a condition on the text of an attribute, or on its cast to an integer, to the attribute itself. */
@@ -275,16 +294,18 @@ function onAttribute(condition: Condition, variable: string): Condition[] {
   );
 }
 
+const loadJsonb = columnStorage(sqlTypes.jsonb, -1).loadRoutine!;
+
 /** The attribute, or the row, that holds a value of type jsonb. */
 export function storedPathOf(value: Expression): Expression | undefined {
-  const [object, key] = operandsOf(value, 'call ["->(jsonb, text)');
+  const [object, key] = operandsOf(value, jsonbField);
   if (key?.type === 'String' && !key.value.startsWith('_')) {
     const path = storedPathOf(object!);
     return path && attribute(path, [key.value]);
   }
-  const [column] = operandsOf(value, `load [${sqlTypes.jsonb.oid},`);
+  const [column] = operandsOf(value, loadJsonb);
   if (column !== undefined) return storedPathOf(column);
-  const [row] = [...operandsOf(value, 'document'), ...operandsOf(value, 'tags')];
+  const [row] = operandsOf(value, 'document', 'tags');
   return (
     row ??
     (asAccess(value)?.steps.length === 1 && rowVariablesOf(value).length > 0 ? value : undefined)

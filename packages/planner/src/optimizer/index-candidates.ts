@@ -6,8 +6,7 @@ import { sqlNameOf, sqlSchemaOf, type AttributePath, type IndexInfo } from '@the
 import type { QueryAdvice } from '@themisdb/protocol';
 import { quoteIdentifier, quoteLiteral } from '@themisdb/sql';
 import { fieldOfColumn } from '@themisdb/storage';
-import { attributeWithText, isTypedCall, operandsOf } from '@themisdb/expression';
-import { rowExpressionText } from '../plan/row-expression.ts';
+import { attributeWithText, hasPart, isSqlNode, hasArguments } from '@themisdb/expression';
 import { asAccess } from '../plan/attribute-access.ts';
 import { isNotNull } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
@@ -16,6 +15,8 @@ import type { Condition } from './condition.ts';
 import { attributeWithInteger } from './implied-conditions.ts';
 import type { PathRequest } from './paths/access-path.ts';
 import { SqlText } from './sql/sql-text.ts';
+import { unbindRowExpression, encodeRowExpression } from '../plan/row-expression.ts';
+import { aqlText } from '../plan/show.ts';
 
 export interface Candidate {
   /** It exists only for planning. */
@@ -150,7 +151,9 @@ function fieldOf(
     collection.columns?.some(({ name }) => name === access.steps[0]) === true;
   if (!isQuotable && !isPlain(access.steps)) return undefined;
   const { steps } = access;
-  const expression = attribute === subject ? undefined : rowExpressionText(subject, variable);
+  const computed = attribute === subject ? undefined : unbindRowExpression(subject, variable);
+  const expression = computed && (isSql ? encodeRowExpression(computed) : aqlText(computed));
+  if (!isSql && hasPart(subject, isSqlNode)) return undefined;
   const path = expression === undefined ? { steps } : { steps: [], expression };
   if (!isSql)
     return expression === undefined || /^[A-Z_]+\([\w.()]+\)$/.test(expression)
@@ -191,12 +194,8 @@ function fieldOf(
 }
 
 function attributeIn(subject: Expression): Expression {
-  const operands =
-    subject.type !== 'FunctionCall'
-      ? []
-      : isTypedCall(subject)
-        ? operandsOf(subject, '')
-        : subject.arguments;
+  const isImmutable = subject.type !== 'Call' || subject.volatility === 'immutable';
+  const operands = hasArguments(subject) && isImmutable ? subject.arguments : [];
   const inner = attributeWithText(subject) ?? (operands.length === 1 ? operands[0] : undefined);
   return inner === undefined ? subject : attributeIn(inner);
 }

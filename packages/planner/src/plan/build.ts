@@ -1,4 +1,3 @@
-import { typedCallNames } from '@themisdb/expression';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Binary, Expression, Reference, Span } from './expression.ts';
 import type { PointsAccess, ScanNode } from './node.ts';
@@ -50,16 +49,4 @@ export function attribute(object: Expression, steps: readonly string[]): Express
     (part, name): Expression => ({ type: 'Member', span, object: part, name }),
     object,
   );
-}
-
-/** Calls one of `sqlForms`, or a strict and immutable routine. */
-export function form(id: string, operands: readonly Expression[]): Expression {
-  const span = operands[0]?.span ?? { start: 0, end: 0 };
-  const name = typedCallNames.immutable;
-  return {
-    type: 'FunctionCall',
-    span,
-    name,
-    arguments: [{ type: 'String', span, value: id }, ...operands],
-  };
 }

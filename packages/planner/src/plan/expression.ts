@@ -1,8 +1,5 @@
-/**
- * The expression types of the logical plan. The plan, the optimizer and the executor import them from this file, not
- * from a parser. They currently have the same shape as AQL's syntax tree; `node.ts` lists the additional guarantees
- * that hold after binding.
- */
+/** The expression types of the logical plan. `node.ts` lists the guarantees that hold after binding. */
+export type { Reference, Span } from '@themisdb/aql';
 export type {
   ArrayComparison,
   Binary,
@@ -10,7 +7,5 @@ export type {
   FunctionCall,
   ObjectLiteral,
   Property,
-  Reference,
   Satisfies,
-  Span,
-} from '@themisdb/aql';
+} from '@themisdb/expression';

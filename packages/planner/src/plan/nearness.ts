@@ -1,5 +1,6 @@
 import { metrics, type Metric } from '@themisdb/models';
 import { nearnessMetrics, operandsOf } from '@themisdb/expression';
+import { conversions, type Signature, builtIn } from '@themisdb/sql';
 import type { Expression, FunctionCall } from './expression.ts';
 import { asAccess } from './attribute-access.ts';
 import type { Pipeline, PlanNode } from './node.ts';
@@ -23,21 +24,21 @@ export function vectorDistanceCallOf(node: Expression): VectorDistanceCall | und
 
 /** The value whose sort key in SQL an expression is. `nodes` has the LET that may compute it. */
 export function sortedValueOf(key: Expression, nodes: Pipeline): Expression {
-  return resolveVariable(operandsOf(key, 'sortKey ')[0] ?? key, nodes);
+  return resolveVariable(operandsOf(key, conversions.sortKey)[0] ?? key, nodes);
 }
 
-const sqlOperators: Readonly<Record<Metric['name'], string>> = {
-  cosine: '<=>',
-  l2: '<->',
-  innerProduct: '<#>',
+const sqlOperators: Readonly<Record<Metric['name'], Signature>> = {
+  cosine: builtIn('<=>(vector, vector)'),
+  l2: builtIn('<->(vector, vector)'),
+  innerProduct: builtIn('<#>(vector, vector)'),
 };
 
 /** Recognizes an operator of pgvector, one of whose operands is a column of `row`. */
 export function sqlDistanceOf(node: Expression, row: string): VectorDistanceCall | undefined {
   for (const metric of metrics) {
-    const operands = operandsOf(node, `call ["${sqlOperators[metric.name]}(vector, vector)`);
+    const operands = operandsOf(node, sqlOperators[metric.name]);
     for (const [i, operand] of operands.entries()) {
-      const [stored] = operandsOf(operand, 'load ');
+      const [stored] = operandsOf(operand, conversions.load);
       if (stored !== undefined && asAccess(stored)?.variable === row)
         return { metric, stored, target: operands[1 - i]!, options: undefined };
     }

@@ -2,6 +2,7 @@ import type { Awaitable, Value } from '@themisdb/base';
 import type { IndexPlan } from '@themisdb/models';
 import type { CodeCaller, Transaction } from '@themisdb/storage';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import type { SqlAggregate } from '@themisdb/expression';
 import type { Expression } from './expression.ts';
 import type { AnalysisNode } from './graph/analysis.ts';
 import type { PathSearchNode, TraversalNode } from './graph/graph-node.ts';
@@ -197,6 +198,7 @@ export interface RangeBound {
  * filters from which it was derived are still evaluated on each row.
  */
 export interface KindAccess extends IndexPlan {
+  readonly inputs: Readonly<Record<string, Expression>>;
   readonly type: 'kind';
   readonly index: IndexInfo;
 }
@@ -401,8 +403,10 @@ export interface NamedExpression {
 }
 export interface PlanAggregate {
   readonly variable: string;
-  /** The name of the aggregate function, in upper case. */
+  /** The name of the aggregate function. Those of AQL are in upper case. */
   readonly function: string;
+  /** Set for an aggregate of SQL. */
+  readonly sql?: SqlAggregate | undefined;
   readonly argument: Expression;
   /** For `min` and `max` of SQL: the order in which the deciding row is the first whose key is not null. */
   readonly extreme?: PlanSortKey | undefined;

@@ -1,6 +1,7 @@
 // The plan nodes for the parts of relational algebra that AQL's clauses cannot express. An inner join needs no node:
 // it is one loop after another, followed by filters.
 
+import type { SqlAggregate } from '@themisdb/expression';
 import type { Expression } from './expression.ts';
 
 /** The rows of subqueries, streamed one subquery after another: a derived table, a view, or the operands of a union. */
@@ -57,6 +58,8 @@ export interface AnalyticFunction {
   readonly variable: string;
   /** The name of a window function, such as `rank`, or the name of an aggregate in a plan. */
   readonly name: string;
+  /** Set for an aggregate of SQL. */
+  readonly sql?: SqlAggregate | undefined;
   /** The array of the arguments, or the input of the aggregate. */
   readonly argument: number;
   readonly frame: Frame;

@@ -1,31 +1,32 @@
 // Row expressions are the expressions in a schema: indexed expressions, column defaults and generated
-// columns. They are written in AQL, but a bare name refers to an attribute of the row, as in
-// `LOWER(email)`.
+// columns. A bare name refers to an attribute of the row. They are written in AQL, as in `LOWER(email)`, or
+// compiled from SQL and stored in the form of `encodeExpression`.
 
+import { parseExpression } from '@themisdb/aql';
 import {
-  parseExpression,
-  printExpression,
+  form,
   type Expression,
-  type FunctionCall,
-} from '@themisdb/aql';
-import { isThemisError } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
-import type { ColumnSpec } from '@themisdb/catalog';
-import {
   mustFindFunction,
   foldConstants,
   mapOperands,
-  isPureTypedCall,
-  isTypedCall,
-  mustHaveRoutine,
-  routineOf,
+  decodeExpression,
+  encodeExpression,
+  operandsOf,
+  isCallOf,
+  compileExpression,
+  type CompileScope,
 } from '@themisdb/expression';
-import { form, reference } from './build.ts';
+import { isThemisError } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import { type ColumnSpec, isCompiled, compiledMark } from '@themisdb/catalog';
+import { sqlError } from '@themisdb/sql';
+import { reference } from './build.ts';
 import { rowType, StaticTypes } from './static-types.ts';
+import { aqlText } from './show.ts';
 
 const textLengthMax = 1_000;
-/** The typed calls to which SQL is compiled are much longer than their source. */
-const compiledLengthMax = 50_000;
+/** A compiled expression is much longer than its source. */
+const compiledLengthMax = 1_000_000;
 /** The nondeterministic functions that a default may call. */
 const functionsAllowedInDefaults: ReadonlySet<string> = new Set([
   'NOW',
@@ -55,16 +56,28 @@ function transform(
     if (node.type === 'Reference') return inline.includes(node.name) ? node : attribute(node);
     if (!('source' in node)) return operation(mapOperands(node, (each) => visit(each, inline)));
     const inner = [...inline, node.type === 'Satisfies' ? node.variable.name : 'CURRENT'];
+    // SQL can read a column named CURRENT in the body of an expansion.
+    const outside = [node.source, isCompiled(text) && 'body' in node && node.body];
     return operation(
-      mapOperands(node, (each) => visit(each, each === node.source ? inline : inner)),
+      mapOperands(node, (each) => visit(each, outside.includes(each) ? inline : inner)),
     );
   };
-  return visit(
-    parseExpression(text, {
-      textLengthMax: /\bPG\w*\(/.test(text) ? compiledLengthMax : textLengthMax,
-    }),
-    [],
-  );
+  return visit(readRowExpression(text), []);
+}
+
+export function readRowExpression(text: string): Expression {
+  return isCompiled(text)
+    ? decodeExpression(text.slice(compiledMark.length))
+    : parseExpression(text, { textLengthMax });
+}
+
+/** The stored form of an expression that was compiled from SQL. @throws 54001 */
+export function encodeRowExpression(expression: Expression): string {
+  const text = encodeExpression(expression);
+  if (text.length <= compiledLengthMax) return compiledMark + text;
+  throw sqlError('54001', 'expression is too complex for the definition of a table', {
+    hint: 'Simplify it, or keep long lists of values in a table of their own.',
+  });
 }
 
 /**
@@ -78,27 +91,36 @@ export function checkRowExpression(
 ): string[] {
   const refuse = (why: string): Error =>
     themisError(use === 'index' ? 'INVALID_INDEX' : 'INVALID_FIELD', {
-      message: `${JSON.stringify(text.slice(0, 200))} cannot be the expression of ${use === 'index' ? 'an' : 'a'} ${use}: ${why}`,
+      message: `${isCompiled(text) ? 'this' : JSON.stringify(text.slice(0, 200))} cannot be the expression of ${use === 'index' ? 'an' : 'a'} ${use}: ${why}`,
     });
   const attributes = new Set<string>();
   const check = (node: Expression): Expression => {
     if (/^(Subquery|BoundMember|.*Parameter)$/.test(node.type) || hasBoundProperty(node))
       throw new Refusal('it must not contain subqueries or bind parameters');
-    if (isTypedCall(node) && (use === 'default' || isPureTypedCall(node as FunctionCall))) {
-      mustHaveRoutine(node);
-      return node;
-    }
+    if (node.type === 'Call' && use !== 'default' && node.routine.volatility === 'volatile')
+      throw new Refusal(`${node.routine.signature.name}() is volatile`);
     if (node.type !== 'FunctionCall' || mustFindFunction(node).deterministic) return node;
     if (use === 'default' && functionsAllowedInDefaults.has(node.name)) return node;
     throw new Refusal(`the result of ${node.name}() does not depend on its arguments alone`);
   };
   try {
     transform(text, (node) => (attributes.add(node.name), node), check);
+    // Only compiling shows whether an encoded expression is well-formed.
+    if (isCompiled(text)) compileExpression(readRowExpression(text), anyScope);
   } catch (error) {
-    throw error instanceof Refusal || isThemisError(error) ? refuse(error.message) : error;
+    if (error instanceof Refusal || isThemisError(error)) throw refuse(error.message);
+    throw isCompiled(text) ? refuse('it is not valid AQL') : error;
   }
   return [...attributes];
 }
+
+const anyScope: CompileScope = {
+  register: () => 0,
+  projection: () => undefined,
+  hoisted: () => undefined,
+  allocate: () => 0,
+  bind: () => undefined,
+};
 
 class Refusal extends Error {
   override readonly name = 'Refusal';
@@ -115,7 +137,8 @@ export function renameAttributes(text: string, rename: (name: string) => string)
     isChanged ||= rename(node.name) !== node.name;
     return { ...node, name: rename(node.name) };
   });
-  return isChanged ? printExpression(renamed) : text;
+  if (!isChanged) return text;
+  return isCompiled(text) ? encodeRowExpression(renamed) : aqlText(renamed);
 }
 
 /**
@@ -145,20 +168,23 @@ export function splitIndexKey(key: Expression): {
   readonly predicate: Expression | undefined;
   readonly value: Expression;
 } {
-  const [, predicate, value] = routineOf(key) === 'where' ? (key as FunctionCall).arguments : [];
+  const [predicate, value] = operandsOf(key, 'where');
   return value === undefined ? { predicate: undefined, value: key } : { predicate, value };
 }
 
 /** The reverse of `bindRowExpression`. Returns undefined if the expression uses more than attributes of `variable`. */
-export function rowExpressionText(expression: Expression, variable: string): string | undefined {
+export function unbindRowExpression(
+  expression: Expression,
+  variable: string,
+): Expression | undefined {
   let isValid = true;
   const unbound = (node: Expression): Expression => {
     if (node.type === 'Member' && node.object.type === 'Reference' && node.object.name === variable)
       return reference(node.name, node.span);
-    if (routineOf(node) === 'document') return reference(wholeDocument, node.span);
+    if (isCallOf(node, 'document')) return reference(wholeDocument, node.span);
     isValid &&= node.type !== 'Reference';
     return mapOperands(node, unbound);
   };
-  const text = printExpression(unbound(expression));
-  return isValid ? text : undefined;
+  const result = unbound(expression);
+  return isValid ? result : undefined;
 }

@@ -1,24 +1,21 @@
-import { printExpression } from '@themisdb/aql';
-import { mapOperands, routineOf, typedCallNames } from '@themisdb/expression';
+import { printExpression, type Expression as Syntax } from '@themisdb/aql';
+import { mapOperands, isSqlNode, encodeExpression } from '@themisdb/expression';
 import type { Expression } from './expression.ts';
 
 /** Prints an expression, without quoting the planner's internal names. */
 export function show(node: Expression): string {
-  return printExpression(withRoutineNames(node)).replace(/`([@#][\w.]+|[^`]+~\d+)`/g, '$1');
+  return aqlText(node).replace(/`([@#][\w.]+|[^`]+~\d+)`/g, '$1');
 }
 
-/** Shortens the id of a routine to its name. */
-export function routineName(id: string): string {
-  return /^\??call \["(.+?)\(/.exec(id)?.[1] ?? id.replace(/ \[.*/s, '');
+/** Prints an expression as AQL. The calls and forms of SQL appear as functions, which AQL does not have. */
+export function aqlText(node: Expression): string {
+  return printExpression(asSyntax(node));
 }
 
-/** Turns each typed call into a call of its routine. */
-function withRoutineNames(node: Expression): Expression {
-  const mapped = mapOperands(node, withRoutineNames);
-  const id = routineOf(mapped);
-  if (id === undefined || mapped.type !== 'FunctionCall') return mapped;
-  const operands = mapped.arguments.slice(mapped.name === typedCallNames.immutable ? 1 : 2);
-  return { ...mapped, name: routineName(id), arguments: operands };
+function asSyntax(node: Expression): Syntax {
+  if (!isSqlNode(node)) return mapOperands(node, asSyntax) as Syntax;
+  const name = node.type === 'Call' ? node.routine.signature.name : node.name;
+  return { type: 'FunctionCall', span: node.span, name, arguments: node.arguments.map(asSyntax) };
 }
 
 const prints = new WeakMap<Expression, string>();
@@ -26,7 +23,7 @@ const prints = new WeakMap<Expression, string>();
 /** A text that is equal exactly for equal expressions. */
 export function printOf(node: Expression): string {
   let print = prints.get(node);
-  if (print === undefined) prints.set(node, (print = printExpression(node)));
+  if (print === undefined) prints.set(node, (print = encodeExpression(node)));
   return print;
 }
 

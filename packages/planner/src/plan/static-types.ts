@@ -1,7 +1,8 @@
 // AQL values are JSON, so a timestamp, a decimal or a byte string looks like any string or number at run time. The
 // binder therefore infers which expressions hold the values of such columns, and rewrites the operations on them.
 
-import type { Expression, FunctionCall, Span } from '@themisdb/aql';
+import type { Span } from '@themisdb/aql';
+import type { Expression, FunctionCall } from '@themisdb/expression';
 import { isWideDecimal } from '@themisdb/protocol';
 import type { CollectionInfo, ColumnSpec } from '@themisdb/catalog';
 import { encodingOf, type Encoding } from '@themisdb/models';

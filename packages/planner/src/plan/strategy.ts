@@ -1,8 +1,8 @@
 import { determinesPrefix, type CollectionInfo } from '@themisdb/catalog';
-import { printExpression } from '@themisdb/aql';
 import type { Pipeline, Plan, PlanNode } from './node.ts';
 import { nestedOf } from './variables.ts';
 import { isFixed, routeOf, usesGlobalIndex } from './route.ts';
+import { printOf } from './show.ts';
 
 /** How a query is distributed over the shards. */
 export type Strategy =
@@ -47,7 +47,7 @@ export function readsOneValue(root: Pipeline): boolean {
     reads.map((node) => {
       const route = node.type === 'scan' ? routeOf(node) : undefined;
       if (route === undefined || route.many || !isFixed(route)) return undefined;
-      return `${route.attribute.startsWith('_') ? route.attribute : ''} ${printExpression(route.value)}`;
+      return `${route.attribute.startsWith('_') ? route.attribute : ''} ${printOf(route.value)}`;
     }),
   );
   return values.size === 1 && !values.has(undefined);

@@ -1,4 +1,3 @@
-import { printExpression } from '@themisdb/aql';
 import { makeObject, thresholds, type Value } from '@themisdb/base';
 import { sqlNameOf, type CollectionInfo, type ColumnSpec, type SqlIndex } from '@themisdb/catalog';
 import {
@@ -8,11 +7,11 @@ import {
   type DomainDefinition,
   type pg,
   type SqlType,
+  type ColumnStorage,
 } from '@themisdb/sql';
 import { findColumn } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
-import { engineValue } from '@themisdb/expression';
-import { rowExpressionText } from '../plan/row-expression.ts';
+import { engineValue, immutableCall, needsSession } from '@themisdb/expression';
 import type { BoundPlan } from '../plan/bound-plan.ts';
 import { asAccess } from '../plan/attribute-access.ts';
 import { callFunction } from './expressions/bind-call.ts';
@@ -49,6 +48,7 @@ import {
 import { inDomain } from './user-types.ts';
 import { withWriteQueries } from './writes/write-queries.ts';
 import { restrictSystemScans } from './expressions/system-lookups.ts';
+import { unbindRowExpression, encodeRowExpression } from '../plan/row-expression.ts';
 
 export const binders: Binders = {
   expression: bindExpression,
@@ -280,13 +280,13 @@ export function compileGinIndex(
       fields: [...new Set(paths.map((steps) => steps.join('.')))],
       textConfig: searched[0]!.config,
     };
-  const text = rowExpressionText(whole.expression, 'row');
-  if (text === undefined)
+  const indexed = unbindRowExpression(whole.expression, 'row');
+  if (indexed === undefined)
     throw unsupported(
       'a GIN index on all tags of a time series',
       "Index single tags, as in (tags->>'host').",
     );
-  return { fields: [`(${text})[*]`] };
+  return { fields: [`${encodeRowExpression(indexed)}[*]`] };
 }
 
 function indexSite(collection: CollectionInfo, schema: SqlSchema): Site {
@@ -310,8 +310,8 @@ export function indexedExpression(
   const key = ownKey(resolved(bindExpression(node, site), site.context), 'equality', site.context);
   if (key.dependence !== dependence.immutable)
     throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
-  const text = rowExpressionText(key.expression, 'row');
-  return text && `(${text})`;
+  const indexed = unbindRowExpression(key.expression, 'row');
+  return indexed && encodeRowExpression(indexed);
 }
 
 /** A table can have 1,600 columns and as many expressions, so each expression sees only those that it needs. */
@@ -366,15 +366,13 @@ export function compileRowExpression(
   if ('column' in use) {
     const column = declaredColumn(use.column);
     value = assigned(column, given, context, isDefault ? 'default expression' : 'expression');
-    const { store, storeId } = column.storage as {
-      store?: (value: Value) => Value;
-      storeId?: string;
-    };
+    const { store, storeRoutine } = column.storage as ColumnStorage;
     stored =
       value.constant === undefined || value.constant === null || !store
         ? value.constant
         : store(value.constant);
-    if (storeId !== undefined) value = { ...value, expression: form(storeId, [value.expression]) };
+    if (storeRoutine !== undefined)
+      value = { ...value, expression: immutableCall(storeRoutine, [value.expression]) };
   } else if (use.kind === 'domain') value = inDomain(given, given.declared, site);
   else if (use.kind === 'check constraint') value = mustBe(types.bool, given, 'CHECK', context);
   else {
@@ -388,14 +386,13 @@ export function compileRowExpression(
       value = { ...value, expression, dependence: Math.max(value.dependence, test.dependence) };
     }
   }
-  const text = printExpression(value.expression);
-  const needsSession = (site.nodes?.length ?? 0) > 0 || text.includes('PG_SESSION(');
+  const isOfSession = (site.nodes?.length ?? 0) > 0 || needsSession(value.expression);
   return {
-    text: needsSession ? undefined : text,
+    text: isOfSession ? undefined : encodeRowExpression(value.expression),
     constant: stored,
     type: given.type,
     isVolatile: value.dependence === dependence.volatile,
-    isImmutable: value.dependence === dependence.immutable && !needsSession,
+    isImmutable: value.dependence === dependence.immutable && !isOfSession,
     columns: [...read],
   };
 }

@@ -25,13 +25,12 @@ import {
 } from '@themisdb/sql';
 import { vectorSpecOf } from '@themisdb/storage';
 import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
-import { typedCallNames } from '@themisdb/expression';
+import { loadPointTime, storePointTime, immutableCall, type Call } from '@themisdb/expression';
 import type { Expression } from '../plan/expression.ts';
 import type { SqlSchema } from './context.ts';
 import type { Column, Table } from './scope.ts';
 import type { ModifiedType } from './tree.ts';
 import {
-  aqlCall,
   constant,
   dependence,
   form,
@@ -52,7 +51,10 @@ export interface TableColumn extends ModifiedType {
   readonly isProperty?: boolean;
   /** For a column of a relational collection. */
   readonly spec?: ColumnSpec;
-  readonly storage?: Pick<ColumnStorage, 'storeId' | 'loadId' | 'comparableId' | 'isOrdered'>;
+  readonly storage?: Pick<
+    ColumnStorage,
+    'storeRoutine' | 'loadRoutine' | 'comparableRoutine' | 'isOrdered'
+  >;
   /** Set for the column that holds all attributes without a column of their own: the form that extracts them. */
   readonly rest?: 'document' | 'tags';
   /** For a property of a JSON Schema, which a document can violate: its type in that schema. */
@@ -86,16 +88,16 @@ function findColumns(collection: CollectionInfo): TableColumn[] {
   const { model, columns, sql } = collection;
   if (model === 'timeseries') {
     const storage = {
-      loadId: 'time of point',
-      storeId: 'point time',
-      comparableId: 'point time',
+      loadRoutine: loadPointTime,
+      storeRoutine: storePointTime,
+      comparableRoutine: storePointTime,
       isOrdered: true,
     };
     return [
       system('time', { type: types.timestamptz, storage }),
       system('value', {
         type: types.float8,
-        storage: { ...columnStorage(types.float8, -1), loadId: undefined },
+        storage: { ...columnStorage(types.float8, -1), loadRoutine: undefined },
       }),
       system('tags', { type: types.jsonb, rest: 'tags' }),
     ];
@@ -170,15 +172,15 @@ function documentColumns(collection: CollectionInfo): TableColumn[] {
 /** Computes a column from its stored attribute. */
 export function readAttribute(column: TableColumn, attribute: Expression): Typed {
   const { type, typmod, isNotNull, storage, jsonType } = column;
-  const { loadId, comparableId, isOrdered } = storage ?? {};
+  const { loadRoutine, comparableRoutine, isOrdered } = storage ?? {};
   const expression = jsonType
     ? form('typed', [attribute, literal(jsonType)])
-    : loadId
-      ? form(loadId, [attribute])
+    : loadRoutine
+      ? immutableCall(loadRoutine, [attribute])
       : attribute;
   const stored =
-    isOrdered === true && comparableId !== undefined
-      ? { expression: attribute, comparableId }
+    isOrdered === true && comparableRoutine !== undefined
+      ? { expression: attribute, comparableRoutine }
       : undefined;
   const collation = column.spec?.sql?.collation;
   const path = type === types.jsonb ? attribute : undefined;
@@ -269,15 +271,12 @@ export function hasAttributes({ columns, schema }: CollectionInfo): boolean {
 }
 
 function rowIdCall(name: string, tableOid: number, value: Typed, { functions }: SqlSchema): Typed {
-  const { id, resultType } = resolveFunction(name, [types.oid, value.type], functions);
-  const call = aqlCall(
-    typedCallNames.session,
-    literal(id),
-    literal(null),
-    literal(tableOid),
-    value.expression,
-  );
-  return typed(call, resultType, [value], {
+  const routine = resolveFunction(name, [types.oid, value.type], functions);
+  const call: Call = {
+    ...immutableCall(routine, [literal(tableOid), value.expression]),
+    volatility: 'session',
+  };
+  return typed(call, routine.resultType, [value], {
     dependence: dependence.session,
     isNullable: value.isNullable,
   });

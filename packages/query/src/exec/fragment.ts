@@ -1,13 +1,20 @@
 import { isArray, makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, IndexInfo } from '@themisdb/catalog';
-import type { EvaluationContext, Row } from '@themisdb/expression';
+import {
+  type EvaluationContext,
+  type Row,
+  encodeExpression,
+  type Expression,
+  decodeExpression,
+} from '@themisdb/expression';
 import type { Pipeline } from '@themisdb/planner';
+import { type Routine, routineByKey, type RoutineKey } from '@themisdb/sql';
 import type { Chain } from './chain.ts';
 
 /**
  * A serializable part of a query that a node executes for the coordinating node. Plans are plain data, except for
- * collections and indexes, which are replaced by their ids.
+ * collections and indexes, which are replaced by their ids, and for expressions and routines, which are encoded.
  */
 export interface Fragment {
   /** The plan nodes to execute, serialized by `pipelineValue`. */
@@ -80,12 +87,17 @@ export function pipelineOf(value: Value, catalog: Catalog): Pipeline {
 
 type Info = CollectionInfo | IndexInfo;
 
-/** The marker attribute of a serialized collection or index reference. No plan node uses this name. */
+/** The attributes that mark the parts which are not plain data. No plan node uses these names. */
 const infoKey = '$info';
+const expressionKey = '$expression';
+const routineKey = '$routine';
 
 function plain(part: unknown): unknown {
   if (isArray(part as Value)) return (part as readonly unknown[]).map(plain);
   if (typeof part !== 'object' || part === null) return part;
+  if ('span' in part && 'type' in part)
+    return objectFrom({ [expressionKey]: encodeExpression(part as Expression) });
+  if ('signature' in part) return objectFrom({ [routineKey]: (part as Routine).key });
   const id = infoId(part as Info);
   if (id !== undefined) return objectFrom({ [infoKey]: id });
   const out = makeObject();
@@ -105,7 +117,13 @@ function infoId(part: Info): number[] | undefined {
 function resolved(value: Value, catalog: Catalog): unknown {
   if (isArray(value)) return value.map((each) => resolved(each, catalog));
   if (typeof value !== 'object' || value === null) return value;
-  const id = (value as ValueObject)[infoKey];
+  const {
+    [infoKey]: id,
+    [expressionKey]: expression,
+    [routineKey]: routine,
+  } = value as ValueObject;
+  if (typeof expression === 'string') return decodeExpression(expression);
+  if (typeof routine === 'string') return routineByKey(JSON.parse(routine) as RoutineKey);
   if (id !== undefined) return mustFind(catalog, id as number[]);
   const out: Record<string, unknown> = {};
   for (const [name, each] of Object.entries(value)) out[name] = resolved(each, catalog);

@@ -21,14 +21,13 @@ import {
   type WriteByKey,
   reference,
   type Expression,
-  type FunctionCall,
   type Effects,
   effectsOf,
   triggeredTables,
   writeEventsOf,
   hasEffect,
 } from '@themisdb/planner';
-import { compileCode, type Evaluate, compileSetCall } from '@themisdb/expression';
+import { compileCode, type Evaluate, compileSetCall, type Call } from '@themisdb/expression';
 import { growthOf, mustAggregate } from './grouping/aggregate-code.ts';
 import { makeAnalysis } from './analysis/analyse.ts';
 import { type Chain, rowByRow } from './chain.ts';
@@ -296,7 +295,7 @@ class Lowering implements LoweringTools {
       }
       case 'function-scan': {
         const compile = (operand: Expression): Evaluate => this.compile(operand);
-        const calls = node.calls.map((call) => compileSetCall(call as FunctionCall, compile));
+        const calls = node.calls.map((call) => compileSetCall(call as Call, compile));
         return makeFunctionScan(node.id, layout.declare(node.variable), calls);
       }
       case 'analytic': {
@@ -585,8 +584,9 @@ class Lowering implements LoweringTools {
     return node.aggregates.map((entry, i) => ({
       register: this.layout.declare(entry.variable),
       input: values[i]!,
-      aggregate: mustAggregate(entry.function),
-      ...growthOf(entry.function),
+      aggregate: mustAggregate(entry.function, entry.sql),
+      sql: entry.sql,
+      ...growthOf(entry.function, entry.sql),
     }));
   }
 }
@@ -643,8 +643,8 @@ function unorderedIn(pipeline: Pipeline): PlanNode[] {
         node.method !== 'sorted' &&
         node.into === undefined &&
         node.aggregates.every(
-          ({ function: name }) =>
-            /^(COUNT\w*|SUM|AVG|MIN|MAX)$/.test(name) || growthOf(name).isPlain,
+          ({ function: name, sql }) =>
+            /^(COUNT\w*|SUM|AVG|MIN|MAX)$/.test(name) || sql?.isPlain === true,
         );
     else isIgnored &&= ['filter', 'let', 'scan', 'join', 'enumerate'].includes(node.type);
     return own;

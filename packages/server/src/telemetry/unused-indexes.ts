@@ -1,5 +1,6 @@
 import type { UnusedIndex } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import { shownField } from '@themisdb/planner';
 import type { StatementTotals } from './statement-totals.ts';
 
 /**
@@ -27,7 +28,7 @@ export function unusedIndexes(
         namespace,
         collection: name,
         index: index.name,
-        fields: [...index.fields],
+        fields: index.fields.map((field) => shownField(field, collection)),
       }));
   });
 }

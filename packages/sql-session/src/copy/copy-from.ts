@@ -1,5 +1,4 @@
 import type { Loader, TextColumn, Transaction, StatementOptions } from '@themisdb/storage';
-import { storedPointTime } from '@themisdb/expression';
 import { type CollectionInfo, sqlNameOf } from '@themisdb/catalog';
 import {
   isThemisError,
@@ -22,7 +21,7 @@ import {
   type SqlContext,
   isJsonObject,
   documentStorage,
-  routineById,
+  implementationOf,
 } from '@themisdb/sql';
 import type { SqlRow } from '../statement/statement.ts';
 import { BinaryReader } from './copy-binary.ts';
@@ -257,9 +256,8 @@ export class CopyFrom {
   }
 
   #storing({ type, typmod, storage, rest }: TableColumn): (value: Value) => Value {
-    const id = (rest ? documentStorage : storage)?.storeId;
-    if (id === 'point time') return storedPointTime;
-    const store = id === undefined ? undefined : routineById(id);
+    const routine = (rest ? documentStorage : storage)?.storeRoutine;
+    const store = routine && implementationOf(routine);
     return (value) => {
       const fitted = typmod === -1 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
       return store === undefined

@@ -427,8 +427,8 @@ export abstract class ExpressionPrinter {
       ? undefined
       : resolveFunction(name, given, this.context.schema.functions);
     const hasSyntax = funcformat === 'COERCE_SQL_SYNTAX';
-    // The id has the declared parameters, of which `any` leaves a literal without a type.
-    const declared = /\((.*?)\)/.exec(routine?.id ?? '(any)')![1]!.split(', ');
+    // The signature has the declared parameters, of which `any` leaves a literal without a type.
+    const declared = /\((.*?)\)/.exec(routine?.signature.text ?? '(any)')![1]!.split(', ');
     const operands = args.map((each, i) => {
       const isKept =
         /\bany\??$/.test(declared[i] ?? declared.at(-1)!) ||

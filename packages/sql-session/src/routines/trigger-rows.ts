@@ -3,10 +3,11 @@ import { isObject, objectFrom, type Value, type ValueObject } from '@themisdb/ba
 import { rowTypeOf, type sqlTree, tableColumns, type TableColumn } from '@themisdb/planner';
 import {
   documentStorage,
-  routineById,
+  implementationOf,
   sqlError,
   utcContext,
   type ScalarRoutine,
+  type Routine,
 } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { SqlRow } from '../statement/statement.ts';
@@ -23,16 +24,16 @@ export class TriggerRows {
   })[];
 
   constructor(table: CollectionInfo) {
-    const routine = (id: string | undefined): ScalarRoutine | undefined =>
-      id === undefined ? undefined : routineById(id);
+    const routine = (conversion: Routine | undefined): ScalarRoutine | undefined =>
+      conversion && implementationOf(conversion);
     this.type = plain(rowTypeOf(table));
     this.#shardKey = table.shardKey;
     this.#columns = tableColumns(table)
       .filter(({ isHidden }) => isHidden !== true)
       .map((column) => ({
         ...column,
-        load: routine(column.storage?.loadId),
-        store: routine((column.rest ? documentStorage : column.storage)?.storeId),
+        load: routine(column.storage?.loadRoutine),
+        store: routine((column.rest ? documentStorage : column.storage)?.storeRoutine),
       }));
   }
 

@@ -9,6 +9,7 @@ import {
   type CollectionInfo,
   type GraphInfo,
   type IndexInfo,
+  isCompiled,
 } from '@themisdb/catalog';
 import { equalValues } from '@themisdb/base';
 
@@ -51,7 +52,7 @@ export function tableOptions(
 
 /** Whether the field of an index is an expression of AQL, or expands an array. */
 export function isAqlField(field: string): boolean {
-  return /[([]/.test(field) && !/\bPG\w*\(/.test(field);
+  return /[([]/.test(field) && !isCompiled(field);
 }
 
 /** The parameter `definition` of an index that SQL cannot express otherwise. */
@@ -63,12 +64,11 @@ export function indexDefinitionOption(
   const { type, unique, sparse, global = false, deduplicate, storedValues, params } = index;
   const fields = declaredFields(collection, index);
   const isNeeded =
-    type === 'text'
-      ? !fields.some((field) => field.includes('PG('))
-      : isPersistent(index) &&
-        (fields.some(isAqlField) ||
-          storedValues.length > 0 ||
-          fields.join() !== index.fields.join());
+    type === 'text' ||
+    (isPersistent(index) &&
+      (fields.some(isAqlField) ||
+        storedValues.length > 0 ||
+        fields.join() !== index.fields.join()));
   if (!isNeeded || belongsToCollection(collection, index)) return undefined;
   const analyzerNames = catalog
     .analyzers(collection.namespace)

@@ -1,4 +1,5 @@
-import { Library } from '../routines/definition.ts';
+import { assert } from '@themisdb/base';
+import { Library, internedSignature } from '../routines/definition.ts';
 import { defineAggregates } from './aggregates.ts';
 import { defineArrayShapes } from './array-shapes.ts';
 import { defineArrays } from './arrays.ts';
@@ -26,13 +27,37 @@ import { defineStrings } from './strings.ts';
 import { defineTextSearch } from './text-search.ts';
 import { defineVariadicCalls } from './variadic.ts';
 import { defineShapes } from './shapes.ts';
+import type { Signature } from '../contract.ts';
 
 let library: Library | undefined;
+/** The signatures that other modules named before the library was loaded. */
+const expected: string[] = [];
+
+/**
+ * Names one overload of a built-in routine exactly as its definition does, such as `round(numeric, int4?)`. If there
+ * is no such overload, loading the library fails.
+ */
+export function builtIn(text: string): Signature {
+  if (library === undefined) expected.push(text);
+  else mustDefine(library, text);
+  return internedSignature(text);
+}
+
+/** Like `builtIn`, for each combination of a name and a list of parameters. `names` are separated by spaces. */
+export function builtInOverloads(names: string, ...parameterLists: readonly string[]): Signature[] {
+  return names
+    .split(' ')
+    .flatMap((name) => parameterLists.map((list) => builtIn(`${name}(${list})`)));
+}
+
+function mustDefine(routines: Library, text: string): void {
+  assert(routines.withSignature(text) !== undefined, `no routine has the signature ${text}`);
+}
 
 /** The built-in routines, which are defined at first use. */
 export function builtIns(): Library {
   if (library !== undefined) return library;
-  library = new Library();
+  const routines = new Library();
   const parts = [
     defineComparisons,
     defineMath,
@@ -62,6 +87,8 @@ export function builtIns(): Library {
     defineOperatorClasses,
     defineVariadicCalls,
   ];
-  for (const define of parts) define(library);
+  for (const define of parts) define(routines);
+  for (const text of expected) mustDefine(routines, text);
+  library = routines;
   return library;
 }

@@ -1,16 +1,16 @@
-/** Resolves calls to routines, and finds the implementation that an id names. */
-import { assert, isArray, type Value } from '@themisdb/base';
+/** Resolves calls to routines, and finds their implementations. */
+import { isArray, type Value } from '@themisdb/base';
 import { LRUCache } from 'lru-cache';
 import { callUnitsMax, documentUnits, measureOf, spend } from '../budget.ts';
 import type {
   Implementations,
-  ResolvedRoutine,
+  Routine,
   RoutineFlags,
   RoutineKind,
   ScalarRoutine,
-  SqlContext,
   SqlType,
-  TypeKey,
+  RoutineKey,
+  Cast,
 } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import {
@@ -32,17 +32,25 @@ import { findCast } from '../types/casts.ts';
 import type { List } from '../types/containers.ts';
 import { elementsOf, innerArray, stacked } from '../dimensions.ts';
 import { numericLimits } from '../types/numeric.ts';
-import { typeByKey, typeKey, types, userTypeOf } from '../types/registry.ts';
+import { typeByKey, types, userTypeOf } from '../types/registry.ts';
 import { columnStorage } from '../types/storage.ts';
 import { comparisonOperators } from './comparison.ts';
 import { builtIns } from './index.ts';
 import { isOnlyInPostgres } from './postgres-names.ts';
+import {
+  internedRoutine,
+  conversions,
+  conversion,
+  type ConversionName,
+  isConversion,
+} from '../types/conversions.ts';
+import { quoted } from '../types/define.ts';
 
 const external = new Library();
-const operators = new LRUCache<string, ResolvedRoutine>({ max: 2_048 });
+const operators = new LRUCache<string, Routine>({ max: 2_048 });
 
 /**
- * Defines a function of another package. Call it while the module loads, so that `routineById` knows the
+ * Defines a function of another package. Call it while the module loads, so that `routineByKey` knows the
  * function in every process, and pass the result to `resolveFunction`.
  *
  * @param signature Such as `pg_get_indexdef(oid, int4?, bool?) → text`; see routines/definition.ts.
@@ -71,11 +79,18 @@ export function routineKindOf(name: string): RoutineKind | undefined {
 }
 
 /** Determines the concrete types of a call of the chosen overload. */
-export function resolved(candidate: Candidate, args: readonly SqlType[]): ResolvedRoutine {
-  const { key, kind, columns, isStrict, volatility, canFail } = candidate.definition;
-  const { parameters, result } = callTypes(candidate, args);
-  return {
-    id: `call ${JSON.stringify([key, parameters.map(typeKey), typeKey(result)])}`,
+export function resolved(candidate: Candidate, args: readonly SqlType[]): Routine {
+  return routineOf(candidate.definition, callTypes(candidate, args));
+}
+
+/** The routine of a definition, for the types of a call. */
+export function routineOf(
+  definition: RoutineDefinition,
+  { parameters, result }: CallTypes,
+): Routine {
+  const { signature, kind, columns, isStrict, volatility, canFail } = definition;
+  return internedRoutine({
+    signature,
     kind,
     parameterTypes: parameters,
     resultType: result,
@@ -84,7 +99,7 @@ export function resolved(candidate: Candidate, args: readonly SqlType[]): Resolv
     isStrict,
     volatility,
     canFail,
-  };
+  });
 }
 
 /**
@@ -99,11 +114,11 @@ export function resolveFunction(
   argumentTypes: readonly SqlType[],
   extraRoutines: readonly RoutineDefinition[] = [],
   location?: number,
-): ResolvedRoutine {
+): Routine {
   const extra = extraRoutines.filter((routine) => routine.name === name);
   const own = builtIns()
     .named(name)
-    .filter(({ key }) => !extra.some((routine) => routine.key === key));
+    .filter(({ signature }) => !extra.some((routine) => routine.signature === signature));
   const candidates = candidatesOf([...extra, ...own], argumentTypes.length);
   const exact = exactCandidate(candidates, argumentTypes);
   const best = exact === undefined ? bestCandidates(candidates, argumentTypes) : [exact];
@@ -199,7 +214,7 @@ export function resolveOperator(
   left: SqlType | undefined,
   right: SqlType,
   location?: number,
-): ResolvedRoutine {
+): Routine {
   const args = left === undefined ? [right] : [left, right];
   const cacheKey = args.some((type) => type.category === 'P' || userTypeOf(type) !== undefined)
     ? undefined
@@ -216,7 +231,7 @@ function chooseOperator(
   name: string,
   given: readonly SqlType[],
   location: number | undefined,
-): ResolvedRoutine {
+): Routine {
   const isComparison = comparisonOperators.includes(name);
   const known = given.find((type) => type !== types.unknown) ?? types.unknown;
   const assumed = given.map((type) => (type === types.unknown ? known : type));
@@ -263,69 +278,78 @@ function chooseOperator(
       });
 }
 
-/** The id of `type.sortKey` as a strict scalar routine, if the type has a sort key. */
-export function sortKeyId(type: SqlType): string | undefined {
-  return type.sortKey && `sortKey ${JSON.stringify([typeKey(type)])}`;
+function definitionOf(signature: string): RoutineDefinition | undefined {
+  return external.withSignature(signature) ?? builtIns().withSignature(signature);
 }
 
-/** The id of `type.applyModifier` as a strict scalar routine, unless it would change nothing. */
-export function modifierId(type: SqlType, typmod: number, isExplicit: boolean): string | undefined {
-  return typmod < 0
-    ? undefined
-    : type.applyModifier && `modifier [${type.oid},${typmod},${isExplicit}]`;
+/** Reverses `Routine.key`. @throws 42883 */
+export function routineByKey([
+  signature,
+  parameterKeys,
+  resultKey,
+  typmod = -1,
+]: RoutineKey): Routine {
+  const parameters = parameterKeys.map(typeByKey);
+  const result = typeByKey(resultKey);
+  const definition = definitionOf(signature);
+  if (definition !== undefined) return routineOf(definition, { parameters, result });
+  if (Object.hasOwn(conversions, signature)) {
+    const routine =
+      signature === 'cast'
+        ? findCast(parameters[0]!, result, 'explicit')?.routine
+        : conversion(signature as ConversionName, result, { typmod });
+    if (routine !== undefined && converterOf(routine) !== undefined) return routine;
+  }
+  throw sqlError('42883', `routine ${quoted(signature)} does not exist`);
 }
 
-/** The id of the conversion from a list of arrays of this type to one with a further dimension. */
-export function stackId(type: SqlType): string {
-  return `stack ${JSON.stringify([typeKey(type)])}`;
-}
+const implementations = new WeakMap<Routine, Implementations[RoutineKind]>();
 
-const implementations = new LRUCache<string, Implementations[RoutineKind]>({ max: 4_096 });
-
-/** The implementation of a routine, cast, sort key, modifier or storage conversion. */
-export function routineById<K extends RoutineKind = 'scalar'>(id: string): Implementations[K] {
-  let implementation = implementations.get(id);
-  if (implementation === undefined) implementations.set(id, (implementation = instantiate(id)));
+export function implementationOf<K extends RoutineKind = 'scalar'>(
+  routine: Routine,
+): Implementations[K] {
+  let implementation = implementations.get(routine);
+  if (implementation === undefined) {
+    implementation = isConversion(routine) ? instantiateConversion(routine) : instantiate(routine);
+    implementations.set(routine, implementation);
+  }
   return implementation as Implementations[K];
 }
 
-/** An id is a word, a space and a JSON array. */
-function instantiate(id: string): Implementations[RoutineKind] {
-  const space = id.indexOf(' ');
-  const word = id.slice(0, space);
-  const [first, second, third] = JSON.parse(id.slice(space)) as unknown[];
-  if (word === 'call') {
-    const definition = external.byKey(first as string) ?? builtIns().byKey(first as string);
-    assert(definition !== undefined, `no routine has the id ${id}`);
-    const call = {
-      parameters: (second as TypeKey[]).map(typeByKey),
-      result: typeByKey(third as TypeKey),
-    };
-    const implementation = definition.instantiate(call);
-    if (typeof implementation === 'function')
-      return metered(
-        flattening(implementation as ScalarRoutine, definition, call),
-        call,
-        definition.passes,
-        definition.isInterruptible,
-      );
-    return meteredAggregate(implementation, call);
-  }
-  const type = typeByKey(first as TypeKey);
-  const convert = conversionOf(word, type, second, third === true);
-  assert(convert !== undefined, `no conversion has the id ${id}`);
+function instantiate({
+  signature,
+  parameterTypes,
+  resultType,
+}: Routine): Implementations[RoutineKind] {
+  const definition = definitionOf(signature.text)!;
+  const call = { parameters: parameterTypes, result: resultType };
+  const implementation = definition.instantiate(call);
+  if (typeof implementation === 'function')
+    return metered(
+      flattening(implementation as ScalarRoutine, definition, call),
+      call,
+      definition.passes,
+      definition.isInterruptible,
+    );
+  return meteredAggregate(implementation, call);
+}
+
+function instantiateConversion(converting: Routine): ScalarRoutine {
+  const name = converting.signature.name as ConversionName;
+  const type = converting.parameterTypes[0]!;
+  const convert = converterOf(converting)!;
   const routine: ScalarRoutine = (args, context) => convert(args[0]!, context);
   // The size of a stored value is limited already, and stacking counts its own work.
-  if (word === 'load' || word === 'stack') return routine;
-  const result = word === 'cast' ? typeByKey(second as TypeKey) : type;
+  if (name === 'load' || name === 'stack' || name === 'identity') return routine;
+  const result = converting.resultType;
   // The texts of times and object names are parsed word by word.
   const isParsed = type.category === 'S' && /^_?(date|time|interval|reg)/.test(result.name);
   const counted = metered(
     routine,
     { parameters: [type], result },
-    isParsed ? 16 : word === 'sortKey' ? 2 : 1,
+    isParsed ? 16 : name === 'sortKey' ? 2 : 1,
   );
-  if (word !== 'sortKey' || type.category !== 'S') return counted;
+  if (name !== 'sortKey' || type.category !== 'S') return counted;
   // Scans compare short texts too often for a budget per call.
   return (args, context) => ((args[0] as string).length < 256 ? routine : counted)(args, context);
 }
@@ -352,15 +376,19 @@ function flattening(
     );
 }
 
-function conversionOf(
-  word: string,
-  type: SqlType,
-  detail: unknown,
-  isExplicit: boolean,
-): ((value: Value, context: SqlContext) => Value) | undefined {
-  switch (word) {
+function converterOf({
+  signature,
+  parameterTypes,
+  resultType,
+  typmod = -1,
+}: Routine): Cast['convert'] {
+  const name = signature.name as ConversionName;
+  const type = parameterTypes[0]!;
+  switch (name) {
+    case 'identity':
+      return (value) => value;
     case 'cast':
-      return findCast(type, typeByKey(detail as TypeKey), 'explicit')?.convert;
+      return findCast(type, resultType, 'explicit')?.convert;
     case 'stack':
       return (arrays, context) => {
         spend(context, documentUnits(arrays, callUnitsMax));
@@ -369,17 +397,17 @@ function conversionOf(
     case 'sortKey':
       return type.sortKey;
     case 'modifier':
+    case 'explicitModifier':
       return (value, context) => {
         if (type.element !== undefined)
           spend(
             context,
-            elementsOf(type.element, value as List).length *
-              paddingUnits(type.element, detail as number),
+            elementsOf(type.element, value as List).length * paddingUnits(type.element, typmod),
           );
-        return type.applyModifier!(value, detail as number, isExplicit);
+        return type.applyModifier!(value, typmod, name === 'explicitModifier');
       };
     default:
-      return columnStorage(type, detail as number)[word as 'store' | 'load' | 'comparable'];
+      return columnStorage(type, typmod)[name];
   }
 }
 
@@ -390,10 +418,4 @@ function paddingUnits(type: SqlType, typmod: number): number {
     : type === types.numeric
       ? Math.abs(numericLimits(typmod).scale)
       : 0;
-}
-
-/** The name and the parameter types of the routine with an id that `resolved` has made. */
-export function signatureOf(id: string): { name: string; parameters: SqlType[] } {
-  const [key, parameters] = JSON.parse(id.slice(id.indexOf(' '))) as [string, TypeKey[]];
-  return { name: key.slice(0, key.indexOf('(')), parameters: parameters.map(typeByKey) };
 }

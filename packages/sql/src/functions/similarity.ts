@@ -113,7 +113,7 @@ function unaccent(text: string): string {
 /** The routines of citext call those of text, with the option to ignore case. */
 function defineCitext(library: Library): void {
   const bodyOf = (key: string): Body<List> =>
-    library.byKey(key)!.instantiate({ parameters: [], result: types.text }) as Body<List>;
+    library.withSignature(key)!.instantiate({ parameters: [], result: types.text }) as Body<List>;
   for (const symbol of ['~', '~~', '!~', '!~~'])
     for (const type of ['citext', 'text'])
       library.define(

@@ -5,7 +5,7 @@ import { isThemisError, type Value } from '@themisdb/base';
 import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { callUnitsMax } from '../budget.ts';
-import { resolveFunction, routineById, sqlError, sqlstateOf, types } from '../index.ts';
+import { resolveFunction, implementationOf, sqlError, sqlstateOf, types } from '../index.ts';
 import { Adversary, allTargets, callOnce, type Target } from '../testing/adversary.ts';
 import { testContext } from '../testing/evaluate.ts';
 
@@ -83,7 +83,7 @@ test.each([
   ['regexp_match', '(a{9})\\1b'],
 ])('%s with %j can be interrupted throughout', (name, pattern) => {
   let [units, longest, total] = [0, 0, 0];
-  routineById(resolveFunction(name, [types.text, types.text]).id)(['a'.repeat(20_000), pattern], {
+  implementationOf(resolveFunction(name, [types.text, types.text]))(['a'.repeat(20_000), pattern], {
     ...testContext(),
     work(more) {
       longest = Math.max(longest, (units += more));

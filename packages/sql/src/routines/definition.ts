@@ -15,6 +15,7 @@ import type {
   RoutineKind,
   SqlContext,
   SqlType,
+  Signature,
 } from '../contract.ts';
 import { recordType, typeByName } from '../types/registry.ts';
 
@@ -39,8 +40,7 @@ export interface CallTypes {
 /** One overload of a function, operator or aggregate. */
 export interface RoutineDefinition extends Required<RoutineFlags> {
   readonly name: string;
-  /** The name and the declared parameters, which identify the definition. */
-  readonly key: string;
+  readonly signature: Signature;
   readonly kind: RoutineKind;
   readonly parameters: readonly DeclaredType[];
   readonly requiredCount: number;
@@ -52,6 +52,17 @@ export interface RoutineDefinition extends Required<RoutineFlags> {
 
 /** A scalar or set-returning implementation, whose arguments have the types `A`. */
 export type Body<A> = (args: A, context: SqlContext) => Value | Iterable<Value>;
+
+const signatures = new Map<string, Signature>();
+
+export function internedSignature(text: string): Signature {
+  let signature = signatures.get(text);
+  if (signature === undefined) {
+    signature = { name: text.slice(0, text.indexOf('(')), text };
+    signatures.set(text, signature);
+  }
+  return signature;
+}
 
 function parseType(text: string): DeclaredType {
   const type =
@@ -76,7 +87,7 @@ function parseDefinition(
   });
   return {
     name: name!,
-    key: key!,
+    signature: internedSignature(key!),
     kind: isAggregate ? 'aggregate' : setof === undefined ? 'scalar' : 'set',
     parameters: parameters.map((parameter) => parseType(parameter.replace(/^variadic |\?$/g, ''))),
     requiredCount: parameters.filter((parameter) => !parameter.endsWith('?')).length,
@@ -101,7 +112,7 @@ function parseDefinition(
 /** Collects definitions. */
 export class Library {
   readonly #byName = new Map<string, RoutineDefinition[]>();
-  readonly #byKey = new Map<string, RoutineDefinition>();
+  readonly #bySignature = new Map<string, RoutineDefinition>();
 
   /** Defines a function or operator. Several names for it are separated by spaces. */
   define<A = readonly Value[]>(
@@ -141,12 +152,12 @@ export class Library {
     return this.#byName.get(name) ?? [];
   }
 
-  byKey(key: string): RoutineDefinition | undefined {
-    return this.#byKey.get(key);
+  withSignature(text: string): RoutineDefinition | undefined {
+    return this.#bySignature.get(text);
   }
 
   all(): Iterable<RoutineDefinition> {
-    return this.#byKey.values();
+    return this.#bySignature.values();
   }
 
   #add(
@@ -163,8 +174,11 @@ export class Library {
         parseDefinition(name + signature.slice(open), instantiate, flags, isAggregate),
       );
     for (const definition of definitions) {
-      assert(!this.#byKey.has(definition.key), `${definition.key} is defined twice`);
-      this.#byKey.set(definition.key, definition);
+      assert(
+        !this.#bySignature.has(definition.signature.text),
+        `${definition.signature.text} is defined twice`,
+      );
+      this.#bySignature.set(definition.signature.text, definition);
       this.#byName.set(definition.name, [...this.named(definition.name), definition]);
     }
     return definitions[0]!;

@@ -7,10 +7,10 @@ import {
   columnStorage,
   enumType,
   findCast,
-  modifierId,
+  modifierRoutine,
   recordType,
-  routineById,
-  sortKeyId,
+  implementationOf,
+  sortKeyRoutine,
   typeModifier,
   types,
   type RoutineDefinition,
@@ -23,11 +23,12 @@ import { objectOf } from '../types/json.ts';
 import { geography, geometry } from '../types/shapes.ts';
 import { testContext } from './evaluate.ts';
 import { stacked } from '../dimensions.ts';
+import type { Routine } from '../contract.ts';
 
 /** A routine with concrete types. */
 export interface Target {
   readonly name: string;
-  readonly id: string;
+  readonly routine: Routine;
   readonly kind: RoutineKind;
   readonly parameters: readonly SqlType[];
 }
@@ -56,27 +57,27 @@ function* overloadsOf(definition: RoutineDefinition): Generator<Target> {
         return type === 'anyrecord' ? row : /(?<!non)array$/.test(type) ? element.array! : element;
       });
       const [candidate] = candidatesOf([definition], count);
-      const { id, parameterTypes } = resolved(candidate!, given);
-      yield { name, id, kind, parameters: parameterTypes };
+      const routine = resolved(candidate!, given);
+      yield { name, routine, kind, parameters: routine.parameterTypes };
     }
 }
 
 function* conversionsOf(from: SqlType): Generator<Target> {
-  const ids = new Map([['sort key', sortKeyId(from)]]);
+  const routines = new Map([['sort key', sortKeyRoutine(from)]]);
   const isStorable = !/record|unknown|void/.test(from.name);
-  if (isStorable) ids.set('store', columnStorage(from, -1).storeId);
+  if (isStorable) routines.set('store', columnStorage(from, -1).storeRoutine);
   const modifier = { bpchar: [10_000_000], bit: [10_000_000], numeric: [1000, 999] }[
     (from.element ?? from).name
   ];
   if (modifier !== undefined)
-    ids.set('modifier', modifierId(from, typeModifier(from, modifier), true));
+    routines.set('modifier', modifierRoutine(from, typeModifier(from, modifier), true));
   // The other character types share the casts of text.
   const isLikeText = (type: SqlType): boolean => /varchar|bpchar|name$|unknown/.test(type.name);
   for (const to of isLikeText(from) ? [types.text] : allTypes)
     if (from === types.text || !isLikeText(to))
-      ids.set(`cast to ${to.name}`, findCast(from, to, 'explicit')?.id);
-  for (const [name, id] of ids)
-    if (id !== undefined) yield { name, id, kind: 'scalar', parameters: [from] };
+      routines.set(`cast to ${to.name}`, findCast(from, to, 'explicit')?.routine);
+  for (const [name, routine] of routines)
+    if (routine !== undefined) yield { name, routine, kind: 'scalar', parameters: [from] };
 }
 
 /** All built-in functions, operators, aggregates, casts, sort keys and storage conversions. */
@@ -86,7 +87,7 @@ export function allTargets(): Target[] {
     ...[...builtInRoutines()].flatMap((definition) => [...overloadsOf(definition)]),
     ...sources.flatMap((type) => [...conversionsOf(type)]),
   ];
-  return [...new Map(targets.map((target) => [target.id, target])).values()];
+  return [...new Map(targets.map((target) => [target.routine, target])).values()];
 }
 
 /** Makes arguments of about `size` characters or elements. */
@@ -341,13 +342,17 @@ export class Adversary {
 }
 
 /** Calls a routine. An aggregate receives two rows, and only the first rows of a set are read. */
-export function callOnce({ id, kind }: Target, args: readonly Value[], context: SqlContext): Value {
-  if (kind === 'scalar') return routineById(id)(args, context);
+export function callOnce(
+  { routine, kind }: Target,
+  args: readonly Value[],
+  context: SqlContext,
+): Value {
+  if (kind === 'scalar') return implementationOf(routine)(args, context);
   if (kind === 'set') {
-    const [first = null, second = null] = routineById<'set'>(id)(args, context);
+    const [first = null, second = null] = implementationOf<'set'>(routine)(args, context);
     return [first, second];
   }
-  const accumulator = routineById<'aggregate'>(id).create();
+  const accumulator = implementationOf<'aggregate'>(routine).create();
   accumulator.expect?.(2);
   accumulator.add(args, context);
   accumulator.add(args, context);

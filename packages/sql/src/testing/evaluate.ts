@@ -7,13 +7,13 @@ import {
   recordType,
   resolveFunction,
   resolveOperator,
-  routineById,
+  implementationOf,
   sqlError,
   typeByName,
   typeModifier,
   types,
   type pg,
-  type ResolvedRoutine,
+  type Routine,
   type SqlContext,
   type SqlType,
 } from '../index.ts';
@@ -119,7 +119,7 @@ export class Evaluator {
   #cast({ type: from, values }: Column, type: SqlType): Column {
     const cast = findCast(from, type, 'explicit');
     if (cast === undefined) throw sqlError('42846', 'cannot cast');
-    const convert = cast.id === undefined ? undefined : routineById(cast.id);
+    const convert = cast.routine === undefined ? undefined : implementationOf(cast.routine);
     return {
       type,
       values: values.map((value) =>
@@ -128,10 +128,8 @@ export class Evaluator {
     };
   }
 
-  #call(
-    { id, kind, parameterTypes, resultType, isStrict }: ResolvedRoutine,
-    given: readonly Column[],
-  ): Column {
+  #call(routine: Routine, given: readonly Column[]): Column {
+    const { kind, parameterTypes, resultType, isStrict } = routine;
     const args = given.map((column, i) => this.#cast(column, parameterTypes[i]!).values);
     const length = args.find((values) => values.length !== 1)?.length ?? 1;
     const rows = Array.from({ length }, (_, i) =>
@@ -139,7 +137,7 @@ export class Evaluator {
     );
     if (kind === 'aggregate') {
       // The rows pass through a partial state, as they do between shards.
-      const [part, whole] = [0, 1].map(() => routineById<'aggregate'>(id).create());
+      const [part, whole] = [0, 1].map(() => implementationOf<'aggregate'>(routine).create());
       for (const row of rows) part!.add(row);
       whole!.merge(part!.partial());
       return one(resultType, whole!.result(this.#context));
@@ -147,8 +145,8 @@ export class Evaluator {
     const values = rows.flatMap((row) => {
       if (isStrict && row.some((value) => value === null)) return kind === 'set' ? [] : [null];
       return kind === 'set'
-        ? [...routineById<'set'>(id)(row, this.#context)]
-        : [routineById(id)(row, this.#context)];
+        ? [...implementationOf<'set'>(routine)(row, this.#context)]
+        : [implementationOf(routine)(row, this.#context)];
     });
     return { type: resultType, values };
   }

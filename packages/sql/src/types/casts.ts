@@ -1,7 +1,7 @@
 /** The casts between types, as in `pg_cast`, and the choice of a common type. */
-import { isArray, isObject, type Numeric, type Value } from '@themisdb/base';
+import { isArray, isObject, type Numeric, type Value, assert } from '@themisdb/base';
 import { itemUnits, spend } from '../budget.ts';
-import type { Cast, CastContext, SqlContext, SqlType } from '../contract.ts';
+import type { Cast, CastContext, SqlContext, SqlType, Routine } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import {
   datePart,
@@ -33,7 +33,7 @@ import { toInt2, toInt4, toInt8 } from './integers.ts';
 import type { Interval } from './interval.ts';
 import { decimalOf, documentText, documentType, fromJsonb, storedDocument } from './json.ts';
 import { cidrText, inetText, networkOf, parseAddress } from './network.ts';
-import { allTypes, recordType, typeByName, typeKey, types as t } from './registry.ts';
+import { allTypes, recordType, typeByName, types as t } from './registry.ts';
 import { toName, trimPadding } from './strings.ts';
 import { timeZoneOf } from './time-zones.ts';
 import { zonedTimeOf } from './timetz.ts';
@@ -41,6 +41,7 @@ import { configNamed, textSearchConfigs } from './tsvector.ts';
 import { untyped } from './untyped.ts';
 import { toDocument } from './json-forms.ts';
 import { isSpatial, shapeOfJson } from './shapes.ts';
+import { conversion } from './conversions.ts';
 
 type Convert = (value: Value, context: SqlContext) => Value;
 
@@ -482,10 +483,17 @@ export function findCast(from: SqlType, to: SqlType, context: CastContext): Cast
   if (convert === undefined) return { volatility, canFail };
   return {
     convert,
-    id: `cast ${JSON.stringify([typeKey(from), typeKey(to)])}`,
+    routine: conversion('cast', from, { resultType: to, volatility, canFail }),
     volatility,
     canFail,
   };
+}
+
+/** The routine of a cast that is known to exist and to change the value. */
+export function castRoutine(from: SqlType, to: SqlType): Routine {
+  const routine = findCast(from, to, 'explicit')?.routine;
+  assert(routine !== undefined, () => `no routine casts ${from.name} to ${to.name}`);
+  return routine;
 }
 
 /**

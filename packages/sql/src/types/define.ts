@@ -107,21 +107,29 @@ export function roundHalfEven(value: number): number {
   return rounded - value === 0.5 && rounded % 2 !== 0 ? rounded - 1 : rounded;
 }
 
-const inUse = new Map<string, WeakRef<SqlType>>();
-const unused = new FinalizationRegistry<string>((key) => {
-  if (inUse.get(key)?.deref() === undefined) inUse.delete(key);
-});
+/** Returns a function that makes the object for a key, unless one with that key is still in use. */
+export function interner<T extends object>(): (key: string, make: () => T) => T {
+  const inUse = new Map<string, WeakRef<T>>();
+  const unused = new FinalizationRegistry<string>((key) => {
+    if (inUse.get(key)?.deref() === undefined) inUse.delete(key);
+  });
+  return (key, make) => {
+    let object = inUse.get(key)?.deref();
+    if (object === undefined) {
+      object = make();
+      inUse.set(key, new WeakRef(object));
+      unused.register(object, key);
+    }
+    return object;
+  };
+}
+
+const internType = interner<SqlType>();
 
 /** Makes a user-defined type, unless one with an equal definition is in use. */
 export function interned<Definition>(
   definition: Definition,
   make: (definition: Definition) => SqlType,
 ): SqlType {
-  const key = JSON.stringify(definition);
-  let type = inUse.get(key)?.deref();
-  if (type === undefined) {
-    inUse.set(key, new WeakRef((type = make(definition))));
-    unused.register(type, key);
-  }
-  return type;
+  return internType(JSON.stringify(definition), () => make(definition));
 }

@@ -2,7 +2,7 @@ import { compareValues } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import {
   columnStorage,
-  routineById,
+  implementationOf,
   sqlTypeOfColumn,
   typeModifier,
   types,
@@ -23,10 +23,10 @@ test.each<[SqlType, number[], string, unknown]>([
   [types.interval, [], '00:00:00', 'PT0S'],
   [types.vector, [2], '[0.1,2]', [0.1, 2]],
 ])('a value survives its column (%#)', (type, args, text, stored) => {
-  const { storeId, loadId } = columnStorage(type, typeModifier(type, args));
-  const written = routineById(storeId!)([type.input(text, context)], context);
+  const { storeRoutine, loadRoutine } = columnStorage(type, typeModifier(type, args));
+  const written = implementationOf(storeRoutine!)([type.input(text, context)], context);
   expect(written).toEqual(stored);
-  expect(type.output(routineById(loadId!)([written], context), context)).toBe(text);
+  expect(type.output(implementationOf(loadRoutine!)([written], context), context)).toBe(text);
 });
 
 test('any numeric compares correctly with the values of a narrow column', () => {

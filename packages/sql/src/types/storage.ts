@@ -30,10 +30,11 @@ import { isoIntervalText, parseInterval, type Interval } from './interval.ts';
 import { hasDigits, loadedWithDigits, storedDocument, storedWithDigits } from './json.ts';
 import { typeModifier } from './modifiers.ts';
 import { numericLimits } from './numeric.ts';
-import { typeKey, types } from './registry.ts';
+import { types } from './registry.ts';
+import { conversion } from './conversions.ts';
 
 type Conversion = (value: Value, context?: SqlContext) => Value;
-type Conversions = Omit<ColumnStorage, `${string}Id`>;
+type Conversions = Omit<ColumnStorage, `${string}Routine`>;
 
 /** In the place of a type modifier, selects the conversion of jsonb for documents and for AQL. */
 const withoutDigits = 0;
@@ -200,12 +201,14 @@ function conversionsOf(type: SqlType, typmod: number): Conversions {
  */
 export function columnStorage(type: SqlType, typmod: number): ColumnStorage {
   const conversions = conversionsOf(type, typmod);
-  const id = (method: string): string => `${method} ${JSON.stringify([typeKey(type), typmod])}`;
+
   return {
     ...conversions,
-    ...(conversions.store && { storeId: id('store') }),
-    ...(conversions.load && { loadId: id('load') }),
-    ...(conversions.comparable && { comparableId: id('comparable') }),
+    ...(conversions.store && { storeRoutine: conversion('store', type, { typmod }) }),
+    ...(conversions.load && { loadRoutine: conversion('load', type, { typmod }) }),
+    ...(conversions.comparable && {
+      comparableRoutine: conversion('comparable', type, { typmod }),
+    }),
   };
 }
 

@@ -22,6 +22,7 @@ import {
   databaseEntryName,
   catalogSchemaOid,
   oidOffsets,
+  compiledMark,
 } from '@themisdb/catalog';
 import type { IdSource } from '../contract/id-source.ts';
 import { indexInfo, type IndexedCollection } from './index-info.ts';
@@ -274,7 +275,9 @@ export function checkIndexCount(collection: string, indexes: readonly IndexInfo[
   const expressions = indexes
     .flatMap(({ fields, storedValues }) => [...fields, ...storedValues])
     .filter((field) => parseAttributePath(field).expression !== undefined);
-  const partialKeys = expressions.filter((field) => field.startsWith('(PG("where"')).length;
+  const partialKeys = expressions.filter((field) =>
+    field.startsWith(`${compiledMark}["Form","where"`),
+  ).length;
   for (const [limit, count, max] of [
     ['indexes', indexes.length, indexesMax],
     ['indexed expressions', expressions.length - partialKeys, indexedExpressionsMax],

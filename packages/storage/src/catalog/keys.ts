@@ -1,10 +1,12 @@
 import { attributeOfColumn } from '@themisdb/protocol';
-import type {
-  CollectionInfo,
-  ColumnSpec,
-  ForeignKeySpec,
-  IndexInfo,
-  SqlIndex,
+import {
+  type CollectionInfo,
+  type ColumnSpec,
+  type ForeignKeySpec,
+  type IndexInfo,
+  type SqlIndex,
+  declaredFields,
+  isCompiled,
 } from '@themisdb/catalog';
 import { isPersistent } from './persistent-index.ts';
 
@@ -61,4 +63,14 @@ export function deferrableOn({ sql }: CollectionInfo, { fields }: IndexInfo): Sq
   return sql?.indexes?.find(
     ({ claimFields }) => claimFields !== undefined && claimFields.join() === fields.join(),
   );
+}
+
+/** Returns the keys of an index as the user wrote them, for messages. */
+export function keyNamesOf(collection: CollectionInfo, index: IndexInfo): readonly string[] {
+  const keys = collection.sql?.indexes?.find(
+    ({ fields, claimFields = fields }) => claimFields.join() === index.fields.join(),
+  )?.keys;
+  return keys?.length === index.fields.length
+    ? keys.map(({ column, text }) => column ?? text)
+    : declaredFields(collection, index).map((field) => (isCompiled(field) ? 'expression' : field));
 }

@@ -20,6 +20,7 @@ import { getU64 } from '../format/codec/integers.ts';
 import { IndexStatisticsCache } from '../index/statistics.ts';
 import { sentFileBytes } from '../format/regions.ts';
 import { OffendingRow } from '../contract/errors.ts';
+import { keyNamesOf } from '../catalog/keys.ts';
 
 /**
  * Reads the first records of a ring range on this replica, and passes their sorted index entries on as run files. Returns
@@ -121,12 +122,13 @@ export function notUnique(
     const text = shown(document, steps.slice(0, expandAfter));
     return text !== 'null' && encryptionOf(collection, steps[0]!) ? 'encrypted' : text;
   });
+  const keys = keyNamesOf(collection, index);
   const hint = values.includes('null')
     ? '; a sparse index leaves out entities without a value'
     : '';
   return themisError('UNIQUE_VIOLATION', {
-    message: `unique index "${name}" cannot be built: the entity with the key ${shown(document, ['_key'])} shares its ${fields.join(', ')} (${values.join(', ')}) with another${hint}`,
-    details: { index: name, fields },
+    message: `unique index "${name}" cannot be built: the entity with the key ${shown(document, ['_key'])} shares its ${keys.join(', ')} (${values.join(', ')}) with another${hint}`,
+    details: { index: name, fields: keys },
     cause: new OffendingRow(document),
   });
 }

@@ -1,7 +1,7 @@
 import { assert, isObject, type Value, ByteWriter } from '@themisdb/base';
 import { TupleReader, TupleWriter } from '@themisdb/kv';
 import { themisError, uuidFromBytes, type Uuid } from '@themisdb/protocol';
-import type { IndexInfo } from '@themisdb/catalog';
+import { type IndexInfo, isCompiled } from '@themisdb/catalog';
 import { hasDistinctNulls, isPersistent } from '../catalog/persistent-index.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
 import type { IndexEntry } from '../contract/transaction.ts';
@@ -179,7 +179,7 @@ function withoutDuplicateEntries(entries: readonly RawEntry[], index: IndexInfo)
   if (index.unique && !index.deduplicate && byKey.size < entries.length)
     throw themisError('UNIQUE_VIOLATION', {
       message: `an array holds equal elements, which unique index "${index.name}" without deduplicate forbids`,
-      details: { index: index.name, fields: index.fields },
+      details: { index: index.name, fields: index.fields.filter((field) => !isCompiled(field)) },
     });
   return [...byKey.values()];
 }

@@ -176,7 +176,7 @@ function withSemiJoin(
     (isLoop(clause) || dependsOn(clause, inner) ? inner : outer).push(clause);
   if (dependsOn(fuse, inner)) throw misplacedFuse(fuse, context);
   inner.push({ type: 'Return', span, distinct: false, value: literal(1, span) });
-  const left = call('LENGTH', span, [{ type: 'Subquery', span, clauses: inner }]);
+  const left = call<never>('LENGTH', span, [{ type: 'Subquery', span, clauses: inner }]);
   return [
     ...outer,
     {

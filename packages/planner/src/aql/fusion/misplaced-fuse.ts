@@ -1,4 +1,4 @@
-import type { FunctionCall } from '@themisdb/aql';
+import type { FunctionCall } from '@themisdb/expression';
 import type { BindContext } from '../bind-context.ts';
 
 /** The error for a FUSE() call in an unsupported position. */

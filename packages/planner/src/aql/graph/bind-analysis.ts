@@ -1,4 +1,4 @@
-import type { Expression, FunctionCall } from '@themisdb/aql';
+import type { Expression, FunctionCall } from '@themisdb/expression';
 import { mayHoldEdges } from '@themisdb/storage';
 import type { CollectionInfo, GraphInfo } from '@themisdb/catalog';
 import type { Analysis } from '@themisdb/expression';

@@ -1,5 +1,6 @@
 import { isArray, isNumber, isObject, type Value } from '@themisdb/base';
-import type { ObjectLiteral, PathKind } from '@themisdb/aql';
+import type { PathKind } from '@themisdb/aql';
+import type { ObjectLiteral } from '@themisdb/expression';
 import type { BindContext } from '../bind-context.ts';
 import { readOptions } from '../bind-options.ts';
 import type { TraversalNode, WeightPlan } from '../../plan/graph/graph-node.ts';

@@ -1,12 +1,12 @@
 import type {
   CollectionRef,
-  Expression,
   GraphSource,
   NamedGraph,
   PathSearch,
   Span,
   Traversal,
 } from '@themisdb/aql';
+import type { Expression } from '@themisdb/expression';
 import { isNumber, type Numeric } from '@themisdb/base';
 import type { CollectionInfo, GraphInfo } from '@themisdb/catalog';
 import type { BindContext } from '../bind-context.ts';

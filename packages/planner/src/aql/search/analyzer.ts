@@ -1,4 +1,5 @@
-import type { Expression, Span } from '@themisdb/aql';
+import type { Span } from '@themisdb/aql';
+import type { Expression } from '@themisdb/expression';
 import type { Value } from '@themisdb/base';
 import { analyzerOf } from '@themisdb/models';
 import type { CollectionInfo } from '@themisdb/catalog';

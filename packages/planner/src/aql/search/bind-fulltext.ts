@@ -1,4 +1,4 @@
-import type { Expression, FunctionCall } from '@themisdb/aql';
+import type { Expression, FunctionCall } from '@themisdb/expression';
 import { isArray, isObject, type Value } from '@themisdb/base';
 import { defaultTextAnalyzer, isFuzziness } from '@themisdb/models';
 import { asAccess } from '../../plan/attribute-access.ts';

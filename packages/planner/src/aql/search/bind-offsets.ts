@@ -1,4 +1,4 @@
-import type { Expression, FunctionCall } from '@themisdb/aql';
+import type { Expression, FunctionCall } from '@themisdb/expression';
 import { isArray } from '@themisdb/base';
 import { bindExpression } from '../bind-expression.ts';
 import type { BindSite } from '../bind-site.ts';

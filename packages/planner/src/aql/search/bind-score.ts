@@ -1,4 +1,4 @@
-import type { Expression, FunctionCall } from '@themisdb/aql';
+import type { Expression, FunctionCall } from '@themisdb/expression';
 import { bindExpression } from '../bind-expression.ts';
 import type { CountedWords } from '../../plan/node.ts';
 import { type BindSite } from '../bind-site.ts';

@@ -1,4 +1,4 @@
-import type { ArrayComparison, Binary, Expression, FunctionCall } from '@themisdb/aql';
+import type { ArrayComparison, Binary, Expression, FunctionCall } from '@themisdb/expression';
 import { isNumber, type Value } from '@themisdb/base';
 import { defaultTextAnalyzer } from '@themisdb/models';
 import { phraseArguments } from '@themisdb/expression';

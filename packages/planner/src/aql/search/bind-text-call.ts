@@ -1,4 +1,4 @@
-import type { Expression, FunctionCall } from '@themisdb/aql';
+import type { Expression, FunctionCall } from '@themisdb/expression';
 import { objectFrom } from '@themisdb/base';
 import { bindExpression, inlineNames } from '../bind-expression.ts';
 import { asAccess } from '../../plan/attribute-access.ts';

@@ -1,7 +1,7 @@
 // Rewrites that are better for some data and worse for other data. The pipeline is planned in both forms.
 
 import type { Value } from '@themisdb/base';
-import { valueToExpression, isMovable, attributeWithText, routineOf } from '@themisdb/expression';
+import { valueToExpression, isMovable, attributeWithText, isCallOf } from '@themisdb/expression';
 import { asAccess } from '../../plan/attribute-access.ts';
 import { binary, isNotNull, reference } from '../../plan/build.ts';
 import type { Binary, Expression } from '../../plan/expression.ts';
@@ -261,9 +261,7 @@ function sortByAttribute(
   // A typed column is null for a fraction, whereas a cast fails.
   const attribute =
     text ??
-    (routineOf(first!.expression) === 'typed'
-      ? undefined
-      : attributeWithInteger(first!.expression));
+    (isCallOf(first!.expression, 'typed') ? undefined : attributeWithInteger(first!.expression));
   const rest = sort.keys.slice(first!.isNullLargest ? 2 : 1);
   const row = attribute && asAccess(attribute)?.variable;
   const isOwn = rest.every(({ expression }) => rowVariablesOf(expression).join() === row);

@@ -1,4 +1,4 @@
-import { isMovable } from '@themisdb/expression';
+import { isMovable, hasArguments } from '@themisdb/expression';
 import { asAccess } from '../../plan/attribute-access.ts';
 import { binary } from '../../plan/build.ts';
 import type { Expression } from '../../plan/expression.ts';
@@ -138,7 +138,7 @@ export class JoinGraph {
       test.type !== 'Binary' ||
       test.operator !== '!=' ||
       test.right.type !== 'Null' ||
-      test.left.type !== 'FunctionCall'
+      !hasArguments(test.left)
     )
       return false;
     const key = printOf(test.left);

@@ -1,6 +1,7 @@
 // The ways to run the steps of a join that are not scans. The pipelines inside them are planned for their use.
 
 import { operandsOf } from '@themisdb/expression';
+import { builtIn } from '@themisdb/sql';
 import type { DerivedNode, JoinNode, PlanNode, SubqueryNode } from '../../plan/node.ts';
 import { isUncorrelated } from '../../plan/variables.ts';
 import { buildCost, costs, shares } from '../cost-factors.ts';
@@ -17,6 +18,8 @@ import {
   type SearchContext,
 } from './method.ts';
 import { keyOf } from '../../plan/join-keys.ts';
+
+const unnest = builtIn('unnest(anyarray)');
 
 const assumedRounds = 10;
 export const once: Demand = { runs: 1, isOnce: true, wanted: Infinity };
@@ -171,7 +174,7 @@ function planPlain(node: PlanNode, { statistics, estimator }: SearchContext): Pl
   const sized =
     node.type === 'enumerate' ? { ...node, fanOut: estimator.listLength(node.list) } : node;
   const { rows, cost } = estimateNode(sized, { rows: 1, cost: 0 }, statistics);
-  const [list] = node.type === 'function-scan' ? operandsOf(node.calls[0]!, 'call ["unnest(') : [];
+  const [list] = node.type === 'function-scan' ? operandsOf(node.calls[0]!, unnest) : [];
   const isSingle = ['let', 'lookup', 'count'].includes(node.type);
   return {
     nodes: [sized],

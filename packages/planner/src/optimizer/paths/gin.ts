@@ -1,19 +1,25 @@
 // GIN indexes, which are array indexes on the keys that an operator class extracts. See functions/gin.ts in `sql`.
-import type { Expression } from '@themisdb/aql';
+import {
+  form,
+  type Expression,
+  valueToExpression,
+  isMovable,
+  operandsOf,
+  immutableCall,
+  asStrictCall,
+} from '@themisdb/expression';
 import type { Value } from '@themisdb/base';
 import {
   resolveFunction,
   routineKindOf,
-  signatureOf,
   types,
   type KeyQuery,
   type SqlType,
+  conversions,
 } from '@themisdb/sql';
 import { parseAttributePath, type CollectionInfo, type SqlIndexKey } from '@themisdb/catalog';
-import { valueToExpression, isMovable, operandsOf, routineOf } from '@themisdb/expression';
-import { bindRowExpression } from '../../plan/row-expression.ts';
+import { bindRowExpression, splitIndexKey } from '../../plan/row-expression.ts';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
-import { form } from '../../plan/build.ts';
 import { conjuncts, disjuncts } from '../../plan/rewrite.ts';
 import { sameExpression } from '../../plan/show.ts';
 import { costs } from '../cost-factors.ts';
@@ -47,12 +53,20 @@ const conjunctsMax = 16;
 
 function columnsOf(keys: Expression): GinColumn[] {
   return operandsOf(keys, 'gin').flatMap((list, position) => {
-    const [id, [subject]] = [routineOf(list) ?? '', operandsOf(list, 'call')];
-    const operatorClass = /^call \["(\w+):keys\(/.exec(id)?.[1];
-    return operatorClass && subject
-      ? { position, operatorClass, subject, hasEnum: id.includes('"labels"') }
-      : [];
+    if (list.type !== 'Call') return [];
+    const { signature, parameterTypes } = list.routine;
+    return {
+      position,
+      operatorClass: signature.name.replace(':keys', ''),
+      subject: list.arguments[0]!,
+      hasEnum: containsEnum(parameterTypes[0]!),
+    };
   });
+}
+
+function containsEnum(type: SqlType): boolean {
+  const own = type.element ?? type;
+  return own.enum !== undefined || (own.fields ?? []).some((field) => containsEnum(field.type));
 }
 
 /** The keys of a GIN index on a collection that has no definition in SQL. Another field has none. */
@@ -61,7 +75,9 @@ export function ginKeysOfField(field: string, collection: CollectionInfo): SqlIn
   return (
     expression === undefined
       ? []
-      : columnsOf(bindRowExpression(expression, 'row', collection.columns).value)
+      : columnsOf(
+          splitIndexKey(bindRowExpression(expression, 'row', collection.columns).value).value,
+        )
   ).map(({ subject, operatorClass }) => {
     const text = new SqlText(false).ofRow(subject, 'row', collection);
     return {
@@ -86,18 +102,21 @@ function queriesFor(
   ): Expression[] => {
     const name = `${operatorClass}:${operator}`;
     return routineKindOf(name) !== undefined && operands.every((each) => isKnown(each, request))
-      ? [form(resolveFunction(name, parameters).id, operands)]
+      ? [immutableCall(resolveFunction(name, parameters), operands)]
       : [];
   };
-  const [call = filter] = operandsOf(filter, 'searched');
-  const operands = operandsOf(call, 'call ');
+  const call = asStrictCall(operandsOf(filter, 'searched')[0] ?? filter);
+  const operands = call?.arguments ?? [];
   const at =
     operands.length === 2 ? operands.findIndex((each) => sameExpression(each, subject)) : -1;
   if (at >= 0) {
-    const { name, parameters } = signatureOf(routineOf(call)!);
+    const {
+      signature: { name },
+      parameterTypes,
+    } = call!.routine;
     return query(
       at === 0 ? name : (commutators[name] ?? ''),
-      [parameters[1 - at]!],
+      [parameterTypes[1 - at]!],
       operands[1 - at]!,
     );
   }
@@ -108,7 +127,7 @@ function queriesFor(
     if (kind === 'lower' || kind === 'upper' || value.type === 'Null') return [];
     const [compared] =
       operatorClass === 'array_ops'
-        ? operandsOf(condition.subject, 'sortKey')
+        ? operandsOf(condition.subject, conversions.sortKey)
         : [condition.subject];
     if (
       kind === 'equal' &&
@@ -165,7 +184,7 @@ function searchesFor(
   const [tests] = operandsOf(filter, 'any');
   const each = tests && (operandsOf(tests, 'case')[2] ?? tests);
   if (each?.type === 'Expansion' && isKnown(each.source, request)) {
-    const [left, right] = operandsOf(each.body, 'call ');
+    const [left, right] = asStrictCall(each.body)?.arguments ?? [];
     const tested = columns.filter(
       ({ subject }) => right?.type === 'ExpansionItem' && sameExpression(subject, left!),
     );

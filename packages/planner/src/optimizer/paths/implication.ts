@@ -1,10 +1,16 @@
 // Proves that the filters of a query imply the predicate of a partial index.
 
 import { compareValues, equalValues, isArray, type Value } from '@themisdb/base';
-import { valueToExpression, attributeWithText, operandsOf, routineOf } from '@themisdb/expression';
+import {
+  valueToExpression,
+  attributeWithText,
+  operandsOf,
+  type FormName,
+} from '@themisdb/expression';
+import { conversions } from '@themisdb/sql';
 import { asAccess } from '../../plan/attribute-access.ts';
 import { binary, isNotNull } from '../../plan/build.ts';
-import type { Binary, Expression, FunctionCall } from '../../plan/expression.ts';
+import type { Binary, Expression } from '../../plan/expression.ts';
 import type { ScanNode } from '../../plan/node.ts';
 import { conjuncts, disjuncts } from '../../plan/rewrite.ts';
 import { printOf, sameExpression } from '../../plan/show.ts';
@@ -20,7 +26,10 @@ import type { Known, Parameters } from '../statistics/parameters.ts';
 import type { PathRequest } from './access-path.ts';
 
 /** The operator of each comparison of SQL, and that of its negation. */
-const comparisons = new Map<string | undefined, readonly [Binary['operator'], Binary['operator']]>([
+const comparisons = new Map<
+  FormName | undefined,
+  readonly [Binary['operator'], Binary['operator']]
+>([
   ['=', ['==', '!=']],
   ['<>', ['!=', '==']],
   ['<', ['<', '>=']],
@@ -31,16 +40,16 @@ const comparisons = new Map<string | undefined, readonly [Binary['operator'], Bi
 
 /** Turns a predicate in SQL's three-valued logic into the filter that passes the rows for which it is `wanted`. */
 export function asFilter(predicate: Expression, wanted = true): Expression {
-  const id = routineOf(predicate);
-  const operands = operandsOf(predicate, '');
+  const name = predicate.type === 'Form' ? predicate.name : undefined;
+  const operands = predicate.type === 'Form' ? predicate.arguments : [];
   const [left, right] = operands as [Expression, Expression];
-  if (id === 'not') return asFilter(left, !wanted);
-  if (id === 'and' || id === 'or')
+  if (name === 'not') return asFilter(left, !wanted);
+  if (name === 'and' || name === 'or')
     return operands
       .map((each) => asFilter(each, wanted))
-      .reduce((a, b) => binary((id === 'and') === wanted ? '&&' : '||', a, b));
-  if (id === 'distinct') return binary(wanted ? '!=' : '==', left, right);
-  const operator = id === 'in' && wanted ? 'IN' : comparisons.get(id)?.[wanted ? 0 : 1];
+      .reduce((a, b) => binary((name === 'and') === wanted ? '&&' : '||', a, b));
+  if (name === 'distinct') return binary(wanted ? '!=' : '==', left, right);
+  const operator = name === 'in' && wanted ? 'IN' : comparisons.get(name)?.[wanted ? 0 : 1];
   if (operator !== undefined)
     return operands
       .filter((each) => each.type === 'Null' || variablesOf(each).size > 0)
@@ -53,7 +62,7 @@ export function asFilter(predicate: Expression, wanted = true): Expression {
 
 /** Whether an expression is a column that is declared NOT NULL, or a conversion of one. */
 export function isNotNullColumn(subject: Expression, scan: ScanNode): boolean {
-  const [converted] = [...operandsOf(subject, 'sortKey '), ...operandsOf(subject, 'load ')];
+  const [converted] = operandsOf(subject, conversions.sortKey, conversions.load);
   if (converted !== undefined) return isNotNullColumn(converted, scan);
   const [name, ...more] = asAccess(subject)?.steps ?? [];
   return (
@@ -137,10 +146,10 @@ function isNullWith(expression: Expression, subject: Expression): boolean {
     return isNullWith(expression.object, subject);
   const attribute = attributeWithText(expression);
   if (attribute !== undefined) return isNullWith(attribute, subject);
-  // The id of a strict routine is a word and an array.
-  const isStrict = /^\w+ \[/.test(routineOf(expression) ?? '');
   return (
-    isStrict && (expression as FunctionCall).arguments.some((each) => isNullWith(each, subject))
+    expression.type === 'Call' &&
+    expression.routine.isStrict &&
+    expression.arguments.some((each) => isNullWith(each, subject))
   );
 }
 

@@ -7,6 +7,8 @@ import { show } from '../../plan/show.ts';
 import { costs } from '../cost-factors.ts';
 import { estimateAccess } from '../cost.ts';
 import { isKnown, type AccessPath, type PathRequest } from './access-path.ts';
+import type { KindAccess } from '../../plan/node.ts';
+import type { Expression } from '../../plan/expression.ts';
 
 /** The paths of the indexes whose kind brings an `IndexPlanner`, such as geo indexes. Filters are still rechecked. */
 export function kindPaths(request: PathRequest): AccessPath[] {
@@ -23,7 +25,7 @@ export function kindPaths(request: PathRequest): AccessPath[] {
       uses: readonly string[],
     ): AccessPath[] => {
       if (plan === undefined) return [];
-      const access = { type: 'kind', index, ...plan } as const;
+      const access = { type: 'kind', index, ...plan } as KindAccess;
       const { rows, cost } = estimateAccess(access, scan, context.statistics);
       const totalCost = sorted === 0 ? cost : costs.search + rows * costs.rankedHit;
       return [{ access, covered: [], sorted, rows, startupCost: costs.search, totalCost, uses }];
@@ -46,8 +48,8 @@ function scopeOf(index: IndexInfo, request: PathRequest): IndexScope {
   return {
     index,
     show,
-    isKnown: (expression) => isMovable(expression) && isKnown(expression, request),
-    areFields: (expressions) =>
+    isKnown: (expression: Expression) => isMovable(expression) && isKnown(expression, request),
+    areFields: (expressions: readonly Expression[]) =>
       expressions.length === index.paths.length &&
       expressions
         .map(asAccess)

@@ -1,6 +1,6 @@
+import { form } from '@themisdb/expression';
 import { shardKeyPosition } from '@themisdb/storage';
 import { sameSteps } from '../../plan/attribute-access.ts';
-import { form } from '../../plan/build.ts';
 import type { Expression } from '../../plan/expression.ts';
 import type { ScanNode } from '../../plan/node.ts';
 import { conditionsOf, type Condition } from '../condition.ts';

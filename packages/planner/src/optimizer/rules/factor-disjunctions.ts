@@ -1,10 +1,10 @@
-import { printExpression } from '@themisdb/aql';
 import { isMovable } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
 import type { PlanNode } from '../../plan/node.ts';
 import { conjuncts, disjuncts } from '../../plan/rewrite.ts';
 import { rowVariablesOf } from '../../plan/variables.ts';
 import type { Rule } from '../rule.ts';
+import { printOf } from '../../plan/show.ts';
 
 const alternativesMax = 50;
 
@@ -48,9 +48,8 @@ function factored(condition: Expression): Expression[] | undefined {
     return undefined;
   const variables = rowVariablesOf(condition);
   if (variables.length < 2 || !isMovable(condition)) return undefined;
-  const prints = alternatives.map((parts) => new Set(parts.map((part) => printExpression(part))));
-  const isCommon = (part: Expression): boolean =>
-    prints.every((each) => each.has(printExpression(part)));
+  const prints = alternatives.map((parts) => new Set(parts.map((part) => printOf(part))));
+  const isCommon = (part: Expression): boolean => prints.every((each) => each.has(printOf(part)));
   const rests = alternatives.map((parts) => parts.filter((part) => !isCommon(part)));
   const common = alternatives[0]!.filter(isCommon);
   const rest = disjunctionOf(rests);

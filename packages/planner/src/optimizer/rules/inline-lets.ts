@@ -1,5 +1,4 @@
-import { children, type Node } from '@themisdb/aql';
-import { isConstant, mapOperands } from '@themisdb/expression';
+import { isConstant, mapOperands, childrenOf } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
 import type { Pipeline } from '../../plan/node.ts';
@@ -61,9 +60,9 @@ export function isPlain(value: Expression): boolean {
 /** Larger constants are not inlined, because repeated inlining could make them grow exponentially. */
 const partsMax = 200;
 
-function countNodes(node: Node, most: number): number {
+function countNodes(node: Expression, most: number): number {
   let count = 1;
-  for (const part of children(node)) {
+  for (const part of childrenOf(node)) {
     if (count >= most) break;
     count += countNodes(part, most - count);
   }

@@ -6,7 +6,12 @@ import {
   attributeWithText,
   objectWithOnly,
   operandsOf,
+  hasArguments,
+  isCallOf,
+  jsonbFieldText,
+  jsonbField,
 } from '@themisdb/expression';
+import { conversions } from '@themisdb/sql';
 import type { Expression } from '../../plan/expression.ts';
 import { mapExpressions } from '../../plan/rewrite.ts';
 import { printOf, sameExpression } from '../../plan/show.ts';
@@ -17,8 +22,6 @@ import type { Known, Parameters } from '../statistics/parameters.ts';
 
 /** The parts of an expression that consist of parameters, and the values with which it equals an indexed one. */
 type Bindings = (readonly [Expression, Value])[];
-
-const textOperator = 'call ["->>(jsonb, text)';
 
 /**
  * Writes an expression as its index does. Drivers send every constant as a parameter, as in `meta ->> $1` or
@@ -34,8 +37,7 @@ export const matchIndexedExpressions: Rule = {
     );
     let matches = 0;
     const matched = (part: Expression): Expression => {
-      const candidates =
-        part.type === 'FunctionCall' ? fields.get(rowVariablesOf(part).join()) : undefined;
+      const candidates = hasArguments(part) ? fields.get(rowVariablesOf(part).join()) : undefined;
       for (const { subject } of candidates ?? []) {
         const indexed = subject.type === 'Member' ? textOf(subject, part) : subject;
         if (
@@ -66,10 +68,10 @@ function textOf(
   value: Extract<Expression, { type: 'Member' }>,
   call: Expression,
 ): Expression | undefined {
-  if (call.type !== 'FunctionCall' || operandsOf(call, textOperator).length === 0) return undefined;
+  if (call.type !== 'Call' || !isCallOf(call, jsonbFieldText)) return undefined;
   const { span, name } = value;
-  const object = objectWithOnly(value, call.arguments[1]!);
-  return { ...call, arguments: [call.arguments[0]!, object, valueToExpression(name, span)] };
+  const object = objectWithOnly(value, call.arguments[0]!);
+  return { ...call, arguments: [object, valueToExpression(name, span)] };
 }
 
 function isEquivalent(given: Expression, indexed: Expression, parameters: Parameters): boolean {
@@ -97,10 +99,10 @@ function unify(given: Expression, indexed: Expression, bindings: Bindings): bool
   }
   const attribute = attributeWithText(indexed);
   if (attribute !== undefined)
-    return unifyPath(operandsOf(given, textOperator), attribute, bindings);
-  if (given.type !== 'FunctionCall' || indexed.type !== 'FunctionCall') return false;
+    return unifyPath(operandsOf(given, jsonbFieldText), attribute, bindings);
+  if (!hasArguments(given) || !hasArguments(indexed)) return false;
   return (
-    given.name === indexed.name &&
+    sameExpression({ ...given, arguments: [] }, { ...indexed, arguments: [] }) &&
     given.arguments.length === indexed.arguments.length &&
     given.arguments.every((each, i) => unify(each, indexed.arguments[i]!, bindings))
   );
@@ -114,9 +116,9 @@ function unifyPath(
 ): boolean {
   if (key === undefined || path.type !== 'Member' || path.name.startsWith('_')) return false;
   if (!unify(key, valueToExpression(path.name, key.span), bindings)) return false;
-  const [row = object!] = [...operandsOf(object!, 'document'), ...operandsOf(object!, 'load ')];
+  const [row = object!] = operandsOf(object!, 'document', conversions.load);
   return (
     sameExpression(row, path.object) ||
-    unifyPath(operandsOf(object!, 'call ["->(jsonb, text)'), path.object, bindings)
+    unifyPath(operandsOf(object!, jsonbField), path.object, bindings)
   );
 }

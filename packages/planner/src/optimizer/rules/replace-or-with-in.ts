@@ -1,9 +1,9 @@
-import { printExpression } from '@themisdb/aql';
 import { isConstant } from '@themisdb/expression';
 import { disjuncts } from '../../plan/rewrite.ts';
 import type { Binary, Expression } from '../../plan/expression.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
 import type { Rule } from '../rule.ts';
+import { printOf } from '../../plan/show.ts';
 
 /** Rewrites `x == 1 || x == 2` and `x == 1 || x IN [2, 3]` to a single IN, which can use an index. */
 export const replaceOrWithIn: Rule = {
@@ -27,10 +27,10 @@ function merged(condition: Expression): Expression | undefined {
   const choices = parts.map(choiceOf);
   const [first] = choices;
   if (first === undefined) return undefined;
-  const subject = printExpression(first.subject);
+  const subject = printOf(first.subject);
   const elements: Expression[] = [];
   for (const choice of choices) {
-    if (choice === undefined || printExpression(choice.subject) !== subject) return undefined;
+    if (choice === undefined || printOf(choice.subject) !== subject) return undefined;
     for (const value of choice.values) elements.push(value);
   }
   const { span } = condition;

@@ -1,18 +1,22 @@
 import { isArray, isObject, type Value } from '@themisdb/base';
 import {
+  form,
   foldConstants,
   truthy,
   valueToExpression,
   isMovable,
   operandsOf,
 } from '@themisdb/expression';
-import { attribute, binary, form } from '../../plan/build.ts';
+import { builtIn } from '@themisdb/sql';
+import { attribute, binary } from '../../plan/build.ts';
 import type { Expression } from '../../plan/expression.ts';
 import { rowVariablesOf } from '../../plan/variables.ts';
 import { storedPathOf } from '../implied-conditions.ts';
 import { asFilter } from '../paths/implication.ts';
 import type { Rule } from '../rule.ts';
 import type { Known, Parameters } from '../statistics/parameters.ts';
+
+const containment = builtIn('@>(jsonb, jsonb)');
 
 /**
  * Rewrites filters for the values of their parameters. An optional filter such as `@city == null || d.city == @city`
@@ -78,7 +82,7 @@ function withoutDefaults(condition: Expression, parameters: Parameters): Express
 
 /** Adds the conditions on single attributes that follow from `path @> document`, for indexes to serve. */
 function withContainedValues(condition: Expression, parameters: Parameters): Expression {
-  const [container, document] = operandsOf(condition, 'call ["@>(jsonb, jsonb)');
+  const [container, document] = operandsOf(condition, containment);
   const path = container && storedPathOf(container);
   if (path === undefined) return condition;
   const { span } = condition;

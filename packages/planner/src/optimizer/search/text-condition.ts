@@ -1,16 +1,16 @@
-import { printExpression } from '@themisdb/aql';
 import { isArray, type Value } from '@themisdb/base';
 import { textIndex } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import { clausesOfQuery, positionalTestOf } from '@themisdb/sql';
 import type { IndexInfo } from '@themisdb/catalog';
-import { literalValue, operandsOf } from '@themisdb/expression';
+import { literalValue, operandsOf, asStrictCall } from '@themisdb/expression';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
 import type { Expression, FunctionCall } from '../../plan/expression.ts';
 import type { ScanNode } from '../../plan/node.ts';
 import { list, literal, patternExpression } from '../../plan/search/search-term.ts';
 import { variablesOf } from '../../plan/variables.ts';
 import type { RuleContext } from '../rule.ts';
+import { aqlText } from '../../plan/show.ts';
 
 /** A condition that a text index can evaluate. */
 export interface TextCondition {
@@ -58,7 +58,7 @@ export function textConditionOf(
   if (search !== undefined) {
     const found = textConditionOf(search, scan, index, context);
     if (found === undefined) return undefined;
-    const [vector] = operandsOf(test!, 'call ');
+    const [vector] = asStrictCall(test!)?.arguments ?? [];
     const isStored = vector !== undefined && asAccess(vector) !== undefined;
     const { parameters } = context;
     const isExact =
@@ -172,7 +172,7 @@ function patternText(pattern: Expression): string {
   if (pattern.type !== 'Object') return 'words';
   const named = pattern.properties.filter((property) => property.type === 'NamedProperty');
   const [first, second] = named;
-  const shown = first === undefined ? '' : printExpression(first.value).replaceAll('`', '');
+  const shown = first === undefined ? '' : aqlText(first.value).replaceAll('`', '');
   const what = shown.length > 60 ? `${shown.slice(0, 60)}…` : shown.replace(/^\[([^,]*)\]$/, '$1');
   const min = second?.value.type === 'String' ? ` (${second.value.value})` : '';
   const fuzzy = named.some(({ name }) => name === 'FUZZY') ? ' fuzzy' : '';

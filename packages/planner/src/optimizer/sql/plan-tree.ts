@@ -335,7 +335,7 @@ function keyConditions(
   { attribute: name, value, many }: PrimaryAccess,
   { collection, variable }: ScanNode,
 ): Expression[] {
-  const values = operandsOf(value, 'key').slice(1);
+  const values = operandsOf(value, 'key', 'keys').slice(1);
   const columns = values.length === 0 ? [name] : collection.sql!.primaryKey!.columns;
   return columns.map((column, i) =>
     binary(many ? 'IN' : '==', attribute(reference(variable, span), [column]), values[i] ?? value),

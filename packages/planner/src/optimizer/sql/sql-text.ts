@@ -1,19 +1,24 @@
 import { columnOfAttribute, stringifyJson } from '@themisdb/protocol';
-import { quoteIdentifier, quoteLiteral, sortKeyId, typeByOid, types } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { quoteIdentifier, quoteLiteral, sortKeyRoutine, types, conversions } from '@themisdb/sql';
+import { type CollectionInfo, parseAttributePath, isCompiled } from '@themisdb/catalog';
 import {
   literalValue,
   attributeWithText,
-  routineOf,
-  typedCallNames,
-  parseSqlAggregate,
+  type Callee,
+  arrayElements,
+  loadPointTime,
+  storePointTime,
+  type SqlAggregate,
+  isCallOf,
+  type Call,
+  type Form,
 } from '@themisdb/expression';
-import { bindRowExpression } from '../../plan/row-expression.ts';
+import { bindRowExpression, readRowExpression } from '../../plan/row-expression.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
-import type { Binary, Expression, FunctionCall } from '../../plan/expression.ts';
+import type { Binary, Expression } from '../../plan/expression.ts';
 import type { Pipeline, PlanNode } from '../../plan/node.ts';
 import { conjuncts } from '../../plan/rewrite.ts';
-import { routineName, sameExpression, show } from '../../plan/show.ts';
+import { sameExpression, show } from '../../plan/show.ts';
 
 const lengthMax = 1000;
 const operators: Readonly<Record<string, string>> = {
@@ -27,9 +32,30 @@ const infixForms: ReadonlyMap<string, string> = new Map([
   ['or', 'OR'],
   ['distinct', 'IS DISTINCT FROM'],
 ]);
-/** The routines that only change the representation of their first operand. */
-const conversions =
-  /^((sortKey|load|store|comparable|modifier) |call \["array_elements|(searched|collated|single|sized|limit|offset|typed|point time|time of point|values with text)$)/;
+/** The routines and forms that only change the representation of their first operand. */
+const invisible: readonly Callee[] = [
+  conversions.sortKey,
+  conversions.load,
+  conversions.store,
+  conversions.comparable,
+  conversions.modifier,
+  conversions.explicitModifier,
+  arrayElements,
+  loadPointTime,
+  storePointTime,
+  'searched',
+  'first',
+  'collated',
+  'single',
+  'sized',
+  'limit',
+  'offset',
+  'typed',
+  'values with text',
+  'document',
+  'tags',
+];
+const numericKey = sortKeyRoutine(types.numeric)!;
 
 /** Replaces the sort keys of numeric constants by the numbers with which they start. */
 function withoutKeys(node: Expression): Expression {
@@ -46,10 +72,15 @@ export function aliasOf(variable: string): string | undefined {
 /** The SQL text of an index's field that is a compiled expression. */
 export function sqlTextOfField(field: string, collection: CollectionInfo): string {
   return new SqlText(false).ofRow(
-    bindRowExpression(field, 'row', collection.columns).value,
+    bindRowExpression(parseAttributePath(field).expression!, 'row', collection.columns).value,
     'row',
     collection,
   );
+}
+
+/** A row expression as users see it, in the language in which it was declared. */
+export function shownExpression(text: string): string {
+  return isCompiled(text) ? new SqlText(false).of(readRowExpression(text)) : text;
 }
 
 /** Prints the expressions of a plan as SQL. A variable of the plan appears as the expression that it stands for. */
@@ -82,12 +113,12 @@ export class SqlText {
       for (const [i, call] of node.calls.entries())
         values.set(`${node.variable}[${i}]`, this.of(call));
     else if (node.type === 'analytic')
-      for (const { variable, name, argument } of node.functions)
-        values.set(variable, `${this.#aggregate(name, node.inputs[argument]!)} OVER (?)`);
+      for (const { variable, name, sql, argument } of node.functions)
+        values.set(variable, `${this.#aggregate(name, sql, node.inputs[argument]!)} OVER (?)`);
     else if (node.type === 'collect' && node.stage !== 'whole') {
       for (const { variable, value } of node.groups) values.set(variable, this.of(value));
       for (const each of node.aggregates)
-        values.set(each.variable, this.#aggregate(each.function, each.argument));
+        values.set(each.variable, this.#aggregate(each.function, each.sql, each.argument));
       if (node.count !== undefined) values.set(node.count, 'count(*)');
     }
   }
@@ -132,13 +163,12 @@ export class SqlText {
       this.#values.set(`${variable}[${i}]`, this.of(column));
   }
 
-  #aggregate(name: string, argument: Expression): string {
-    const spec = parseSqlAggregate(name);
+  #aggregate(name: string, spec: SqlAggregate | undefined, argument: Expression): string {
     if (name === 'COUNT' || name === 'MIN') return name === 'MIN' ? this.of(argument) : 'count(*)';
     if (name === 'COUNT_DISTINCT') return `count(DISTINCT ${this.of(argument)})`;
     const input =
       spec?.order !== undefined && argument.type === 'Array' ? argument.elements[0]! : argument;
-    return `${routineName(spec?.id ?? name.toLowerCase())}(${this.#list(input.type === 'Array' ? input.elements : [input])})`;
+    return `${name.toLowerCase()}(${this.#list(input.type === 'Array' ? input.elements : [input])})`;
   }
 
   #list(items: readonly Expression[]): string {
@@ -176,6 +206,9 @@ export class SqlText {
       case 'Binary':
         return this.#binary(node);
       case 'FunctionCall':
+        return `${node.name.toLowerCase()}(${this.#list(node.arguments)})`;
+      case 'Call':
+      case 'Form':
         return this.#call(node);
       default: {
         const value = node.type === 'Object' ? literalValue(node) : undefined;
@@ -204,8 +237,7 @@ export class SqlText {
 
   #binary(node: Binary): string {
     const { operator, left } = node;
-    const right =
-      routineOf(left) === sortKeyId(types.numeric) ? withoutKeys(node.right) : node.right;
+    const right = isCallOf(left, numericKey) ? withoutKeys(node.right) : node.right;
     if (operator === '&&') return this.all([node])!;
     if (operator === 'IN') return `(${this.of(left)} = ANY (${this.of(right)}))`;
     if (right.type === 'Null' && /^([=!]=|>)$/.test(operator))
@@ -222,25 +254,22 @@ export class SqlText {
     return `(${this.of(left)} ${operators[operator] ?? operator} ${this.of(right)})`;
   }
 
-  #call(node: FunctionCall): string {
-    const id = routineOf(node);
-    if (id === undefined) return `${node.name.toLowerCase()}(${this.#list(node.arguments)})`;
+  #call(node: Call | Form): string {
     const attribute = attributeWithText(node);
     if (attribute?.type === 'Member')
       return `(${this.of(attribute.object)} ->> ${quoteLiteral(attribute.name)})`;
-    const texts = node.arguments
-      .slice(node.name === typedCallNames.immutable ? 1 : 2)
-      .map((each) => this.of(each));
+    const texts = node.arguments.map((each) => this.of(each));
     const [first, second] = texts;
-    if (conversions.test(id) || id === 'document' || id === 'tags') return first!;
-    const cast = /^\??cast \[.*,(\d+)\]$/.exec(id);
-    if (cast !== null) return `(${first})::${typeByOid(Number(cast[1]))?.displayName ?? 'unknown'}`;
-    if (id === 'not' || id === 'in')
-      return id === 'not' ? `(NOT ${first})` : `(${first} = ANY (${second}))`;
-    if (id === 'case')
+    if (isCallOf(node, ...invisible)) return first!;
+    if (node.type === 'Call' && node.routine.signature === conversions.cast)
+      return `(${first})::${node.routine.resultType.displayName}`;
+    if (isCallOf(node, 'not')) return `(NOT ${first})`;
+    if (isCallOf(node, 'in')) return `(${first} = ANY (${second}))`;
+    if (isCallOf(node, 'where')) return `${second} WHERE ${first}`;
+    if (isCallOf(node, 'case'))
       return `CASE ${texts.map((text, i) => `${i % 2 === 1 ? 'THEN' : i + 1 < texts.length ? 'WHEN' : 'ELSE'} ${text}`).join(' ')} END`;
-    const name = routineName(id);
-    const infix = infixForms.get(id) ?? (/^\W+$/.test(name) ? name : undefined);
+    const name = node.type === 'Call' ? node.routine.signature.name : node.name;
+    const infix = infixForms.get(name) ?? (/^\W+$/.test(name) ? name : undefined);
     if (infix === undefined) return `${name.replaceAll(' ', '_')}(${texts.join(', ')})`;
     return second === undefined ? `(${infix} ${first})` : `(${texts.join(` ${infix} `)})`;
   }

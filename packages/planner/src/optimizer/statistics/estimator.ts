@@ -1,5 +1,5 @@
 import { isArray, isObject, thresholds, type Value } from '@themisdb/base';
-import { truthy, isMovable, operandsOf } from '@themisdb/expression';
+import { truthy, isMovable, operandsOf, arrayElements } from '@themisdb/expression';
 import { asAccess } from '../../plan/attribute-access.ts';
 import { reference } from '../../plan/build.ts';
 import type { Expression } from '../../plan/expression.ts';
@@ -146,7 +146,7 @@ export class Estimator {
   listLength(list: Expression): number {
     const inner =
       operandsOf(list, 'keys')[1] ??
-      operandsOf(list, 'call ["array_elements(')[0] ??
+      operandsOf(list, arrayElements)[0] ??
       (list.type === 'Expansion' ? list.source : undefined);
     if (inner !== undefined) return this.listLength(inner);
     const [texts] = operandsOf(list, 'values with text');

@@ -1,7 +1,8 @@
+import type * as aql from '@themisdb/aql';
 import type { Value } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
-import { valueToExpression } from '@themisdb/expression';
-import type { Expression, FunctionCall, ObjectLiteral, Span } from '../expression.ts';
+import { valueToExpression, type Call, type Form } from '@themisdb/expression';
+import type { Expression, ObjectLiteral, Span } from '../expression.ts';
 
 /** The information about `FOR variable IN collection` that BM25() and FULLTEXT() need. */
 export interface Loop {
@@ -21,15 +22,22 @@ export interface SearchTerm {
   readonly boost: Expression;
 }
 
-export function literal(value: Value, span: Span): Expression {
+export function literal(value: Value, span: Span): aql.Expression {
   return valueToExpression(value, span);
 }
 
-export function call(name: string, span: Span, given: readonly Expression[]): FunctionCall {
+export function call<X extends Call | Form = never>(
+  name: string,
+  span: Span,
+  given: readonly aql.Expression<X>[],
+): aql.FunctionCall<X> {
   return { type: 'FunctionCall', span, name, arguments: given };
 }
 
-export function list(span: Span, elements: readonly Expression[]): Expression {
+export function list<X extends Call | Form = never>(
+  span: Span,
+  elements: readonly aql.Expression<X>[],
+): aql.ArrayLiteral<X> {
   return { type: 'Array', span, elements };
 }
 

@@ -7,7 +7,7 @@ import {
   types,
   unsupported,
   type pg,
-  type ResolvedRoutine,
+  type Routine,
 } from '@themisdb/sql';
 import { oidOfCollection, oidOffsets } from '@themisdb/catalog';
 import {
@@ -38,7 +38,7 @@ export const windowFunctionNames: readonly string[] =
   );
 
 export interface ResolvedCall {
-  readonly routine: ResolvedRoutine;
+  readonly routine: Routine;
   /** They have the types of the routine's parameters. */
   readonly operands: readonly Typed[];
   readonly isOfSession: boolean;
@@ -67,7 +67,7 @@ export function invokeCall(
   context: BindContext,
 ): Typed {
   const volatility = isOfSession ? 'session' : routine.volatility;
-  return invoke({ ...routine, volatility }, operands, context, routine.kind === 'scalar');
+  return invoke(routine, operands, context, { volatility });
 }
 
 /** Calls a scalar function by name. */

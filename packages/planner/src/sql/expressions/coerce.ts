@@ -5,27 +5,20 @@ import {
   documentStorage,
   findCast,
   isCollatable,
-  modifierId,
+  modifierRoutine,
   resolveFunction,
-  routineById,
+  implementationOf,
   sqlError,
   sqlstateOf,
-  stackId,
   types,
   untyped,
   utcContext,
   type CastContext,
   type SqlType,
-  type Volatility,
+  type Routine,
+  conversion,
 } from '@themisdb/sql';
-import {
-  tryEvaluateConstant,
-  sqlForms,
-  nonStrictMark,
-  relativeTime,
-  typedCallNames,
-  valueBytes,
-} from '@themisdb/expression';
+import { relativeTime, valueBytes, type Call } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
 import type { BindContext } from '../context.ts';
 import type { ModifiedType } from '../tree.ts';
@@ -40,11 +33,9 @@ import {
   type Typed,
 } from './typed.ts';
 
-export interface Routine {
-  readonly id: string;
-  readonly resultType: SqlType;
-  readonly isStrict: boolean;
-  readonly volatility: Volatility | 'session';
+export interface CallOptions {
+  /** By default, that of the routine. */
+  readonly volatility?: Call['volatility'];
   /** Whether the result is null only if an operand is. */
   readonly keepsValues?: boolean;
 }
@@ -58,15 +49,14 @@ export function invoke(
   routine: Routine,
   operands: readonly Typed[],
   context: BindContext,
-  isScalar: boolean = true,
+  { volatility: declared = routine.volatility, keepsValues = false }: CallOptions = {},
 ): Typed {
-  const { id, resultType, isStrict } = routine;
+  const { resultType } = routine;
   const readsCatalog =
-    routine.volatility === 'stable' &&
-    [resultType, ...operands.map(({ type }) => type)].some(namesObjects);
-  const volatility = readsCatalog ? 'session' : routine.volatility;
+    declared === 'stable' && [resultType, ...operands.map(({ type }) => type)].some(namesObjects);
+  const volatility = readsCatalog ? 'session' : declared;
   if (
-    isScalar &&
+    routine.kind === 'scalar' &&
     volatility === 'immutable' &&
     operands.every((each) => each.constant !== undefined)
   ) {
@@ -83,16 +73,14 @@ export function invoke(
   }
   if (volatility === 'volatile') context.volatileCalls++;
   const expression: Expression = {
-    type: 'FunctionCall',
+    type: 'Call',
     span,
-    name: typedCallNames[volatility],
-    arguments: [
-      literal(isStrict ? id : nonStrictMark + id),
-      ...(volatility === 'immutable' ? [] : [context.clock]),
-      ...operands.map((each) => each.expression),
-    ],
+    routine,
+    volatility,
+    clock: volatility === 'immutable' ? undefined : context.clock,
+    arguments: operands.map((each) => each.expression),
   };
-  const isNullable = routine.keepsValues !== true || operands.some((each) => each.isNullable);
+  const isNullable = !keepsValues || operands.some((each) => each.isNullable);
   return typed(expression, resultType, operands, {
     dependence: dependence[volatility],
     isNullable,
@@ -110,17 +98,15 @@ function namesObjects(type: SqlType): boolean {
 
 /** Returns undefined after an error, which must be raised only if the expression is evaluated. */
 function tryEvaluate(
-  { id, isStrict }: Routine,
+  routine: Routine,
   values: readonly Value[],
   context: BindContext,
 ): Value | undefined {
-  if (isStrict && values.includes(null)) return null;
-  const form = sqlForms.get(id);
+  if (routine.isStrict && values.includes(null)) return null;
   if (context.foldedUnits > foldedUnitsMax) return undefined;
-  if (form !== undefined) return tryEvaluateConstant(form(values.map((value) => () => value)));
   const postpone = (): Error => sqlError('54000', 'the value is computed later');
   try {
-    return routineById(id)(values, {
+    return implementationOf(routine)(values, {
       ...utcContext,
       charge(bytes) {
         if (bytes > foldedBytesMax + 4 * valueBytes(values)) throw postpone();
@@ -153,25 +139,23 @@ export function constantOf(
   });
 }
 
-/** Calls a strict conversion of one value, such as a sort key. Without an id the value stays as it is. */
+/** Calls a strict conversion of one value, such as a sort key. Without a routine the value stays as it is. */
 export function converted(
-  id: string | undefined,
+  routine: Routine | undefined,
   value: Typed,
   type: SqlType,
   context: BindContext,
 ): Typed {
-  if (id === undefined) return value;
-  return invoke(
-    { id, resultType: type, isStrict: true, volatility: 'immutable', keepsValues: true },
-    [value],
-    context,
-  );
+  if (routine === undefined) return value;
+  return { ...invoke(routine, [value], context, { keepsValues: true }), type };
 }
 
 /** Converts a jsonb value to the form that storage and AQL have. Values of other types stay as they are. */
 export function asDocument(value: Typed, context: BindContext): Typed {
   const { type } = value;
-  return type === types.jsonb ? converted(documentStorage.storeId, value, type, context) : value;
+  return type === types.jsonb
+    ? converted(documentStorage.storeRoutine, value, type, context)
+    : value;
 }
 
 /** Converts a value to a type, or returns undefined if no cast is allowed in this context. */
@@ -203,13 +187,9 @@ export function tryCoerce(
   }
   const cast = findCast(value.type, type, kind);
   if (cast === undefined) return undefined;
-  if (cast.id !== undefined) {
+  if (cast.routine !== undefined) {
     const keepsValues = type !== types.time && type !== types.timetz && type !== untyped;
-    return invoke(
-      { ...cast, id: cast.id, resultType: type, isStrict: true, keepsValues },
-      [value],
-      context,
-    );
+    return { ...invoke(cast.routine, [value], context, { keepsValues }), type };
   }
   if (type === types.record) return value;
   return {
@@ -303,7 +283,12 @@ export function tryFit(
       : value;
   const result = tryCoerce(given, type, kind, context);
   if (result === undefined || result.typmod === typmod) return result;
-  const fitted = converted(modifierId(type, typmod, kind === 'explicit'), result, type, context);
+  const fitted = converted(
+    modifierRoutine(type, typmod, kind === 'explicit'),
+    result,
+    type,
+    context,
+  );
   return { ...fitted, typmod };
 }
 
@@ -350,5 +335,5 @@ export function unified(
 
 /** Converts a list of arrays, which has their type, to one array with a further dimension. */
 export function stackedArrays(list: Typed, context: BindContext): Typed {
-  return converted(stackId(list.type), list, list.type, context);
+  return converted(conversion('stack', list.type), list, list.type, context);
 }

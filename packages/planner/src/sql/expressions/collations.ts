@@ -10,11 +10,10 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import { form } from '../../plan/build.ts';
+import { form, commonCollation, constant, literal, typed, type Typed } from './typed.ts';
 import { coerce, invoke } from './coerce.ts';
 import type { BindContext } from '../context.ts';
 import { namesOf } from '../tree.ts';
-import { commonCollation, constant, literal, typed, type Typed } from './typed.ts';
 
 /** Returns the name that COLLATE gives for a type, or undefined for the default. @throws 42704, 42804 */
 export function collationFor(

@@ -6,13 +6,13 @@ import {
   arrayTypeOf,
   resolveFunction,
   resolveOperator,
-  sortKeyId,
+  sortKeyRoutine,
   sqlError,
   types,
   untyped,
   type SqlType,
 } from '@themisdb/sql';
-import { objectWithOnly } from '@themisdb/expression';
+import { objectWithOnly, type FormName } from '@themisdb/expression';
 import type { Binary, Expression } from '../../plan/expression.ts';
 import { coerce, constantOf, converted, invoke, tryCoerce } from './coerce.ts';
 import { collatedKey, foldedOperands, localeOf } from './collations.ts';
@@ -56,7 +56,7 @@ function isComparison(name: string): boolean {
 
 /** The expression by which the values of one type are compared, sorted and grouped. */
 export function sortKey(value: Typed, context: BindContext): Typed {
-  return converted(sortKeyId(value.type), value, value.type, context);
+  return converted(sortKeyRoutine(value.type), value, value.type, context);
 }
 
 /** Like `sortKey`, for comparing a value only with its own values in other rows. @throws 42883 */
@@ -89,9 +89,9 @@ function keysFor(
   if (isEquality && type.enum !== undefined) return [value, (other) => other];
   if (stored === undefined) return [sortKey(value, context), (other) => sortKey(other, context)];
   const keyOfOther = (other: Typed): Typed =>
-    other.stored?.comparableId === stored.comparableId
+    other.stored?.comparableRoutine === stored.comparableRoutine
       ? ownKey(other, 'equality', context)
-      : converted(stored.comparableId, other, type, context);
+      : converted(stored.comparableRoutine, other, type, context);
   return [ownKey(value, 'equality', context), keyOfOther];
 }
 
@@ -171,7 +171,10 @@ export function compare(
       ...guards,
     ]);
   };
-  return typedForm(name, types.bool, [a, b], { truth, isNullable: a.isNullable || b.isNullable });
+  return typedForm(name as FormName, types.bool, [a, b], {
+    truth,
+    isNullable: a.isNullable || b.isNullable,
+  });
 }
 
 function mirrored(operator: Binary['operator']): string {
@@ -286,7 +289,7 @@ export function applyOperator(
     name === '||' &&
     operands.every(({ type }) => /[SNB]/.test(type.category) && !type.name.startsWith('reg'));
   const volatility = isFixed ? 'immutable' : routine.volatility;
-  return invoke({ ...routine, volatility, keepsValues: /^[-+*/%]$/.test(name) }, operands, context);
+  return invoke(routine, operands, context, { volatility, keepsValues: /^[-+*/%]$/.test(name) });
 }
 
 /** Compares two row constructors, field by field. */
@@ -409,7 +412,7 @@ function flattened(array: Typed, context: BindContext): Typed {
       : !isArray(array.constant) || typeof array.constant[0] !== 'object';
   return isFlat
     ? array
-    : converted(resolveFunction('array_elements', [array.type]).id, array, array.type, context);
+    : converted(resolveFunction('array_elements', [array.type]), array, array.type, context);
 }
 
 /** `left operator ANY (array)`, or the same with ALL. */

@@ -1,9 +1,8 @@
 // The rows of system tables are computed on demand, so looking up one table must not compute those of all others. This
 // pass gives each scan the values of one key column that the query's conditions allow: constants, or the values that
 // another restricted scan has (a semi-join reduction). The conditions stay in the plan, and the scans stay uncorrelated.
-import { types } from '@themisdb/sql';
-import { printExpression, type Expression } from '@themisdb/aql';
-import { operandsOf, typedCallNames } from '@themisdb/expression';
+import { types, builtInOverloads } from '@themisdb/sql';
+import { type Expression, operandsOf, isMovable } from '@themisdb/expression';
 import type { BindContext, SystemScan } from '../context.ts';
 import type { Pipeline } from '../../plan/node.ts';
 import { arrayOf, binary, constant, typed, type Typed } from './typed.ts';
@@ -15,6 +14,7 @@ import { nestedOf, variablesOf } from '../../plan/variables.ts';
 const rowByRow = /^(derived|filter|join|let|subquery|scan|enumerate|function-scan)$/;
 /** Each step of a reduction repeats the lookups before it. */
 const stepsMax = 8;
+const patternMatches = builtInOverloads('~~ ~', 'name, text', 'text, text');
 
 interface Values {
   /** An array with all values that an expression can have, except for null. */
@@ -88,8 +88,8 @@ class Reduction {
 
   /** JDBC looks a table up with LIKE, and psql with a regular expression. */
   #asMembership(condition: Expression): Expression {
-    for (const operator of ['~~', '~']) {
-      const [name, pattern] = operandsOf(condition, `call ["${operator}(`);
+    for (const operator of patternMatches) {
+      const [name, pattern] = operandsOf(condition, operator);
       const [row, column] = (name && elementOf(name)) ?? ['', 0];
       if (
         /^(rel|table_?)name$/.test(this.#context.systemScans.get(row)?.columns[column]!.name ?? '')
@@ -99,7 +99,7 @@ class Reduction {
           name!,
           this.#call('system_names', [
             typed(pattern!, types.text),
-            constant(operator === '~~', types.bool),
+            constant(operator.name === '~~', types.bool),
           ]),
         );
     }
@@ -108,10 +108,9 @@ class Reduction {
 
   #valuesOf(value: Expression, isList: boolean): Values | undefined {
     const isFixed =
-      [...variablesOf(value)].every((name) => /^@[\w#]+$/.test(name)) &&
-      !printExpression(value).includes(typedCallNames.volatile);
+      [...variablesOf(value)].every((name) => /^@[\w#]+$/.test(name)) && isMovable(value);
     if (isFixed) return { list: isList ? value : arrayOf([value]), steps: 0 };
-    const subquery = isList ? value : onlyRowOf(value);
+    const subquery = isList ? value : operandsOf(value, 'single')[0];
     if (subquery !== undefined) {
       const result = subquery.type === 'Reference' ? this.#results.get(subquery.name) : undefined;
       return result && this.#valuesOf(result, false);
@@ -143,10 +142,4 @@ function elementOf(value: Expression): readonly [variable: string, position: num
     value.index.type === 'Number'
     ? [value.object.name, Number(value.index.value)]
     : undefined;
-}
-
-/** Returns the results of the subquery whose only value an expression takes. */
-function onlyRowOf(value: Expression): Expression | undefined {
-  const [id, results] = value.type === 'FunctionCall' ? value.arguments : [];
-  return id?.type === 'String' && id.value === 'single' ? results : undefined;
 }

@@ -6,6 +6,7 @@ import {
   textSearchConfigs,
   types,
   unsupported,
+  builtIn,
 } from '@themisdb/sql';
 import { attributeWithText, operandsOf } from '@themisdb/expression';
 import { asAccess } from '../../plan/attribute-access.ts';
@@ -71,6 +72,11 @@ function call(name: string, given: readonly Typed[], context: BindContext): Type
   );
 }
 
+const concatenateTexts = builtIn('||(text, text)');
+const concatenateVectors = builtIn('||(tsvector, tsvector)');
+const setWeight = builtIn('setweight(tsvector, char, text[]?)');
+const toVector = builtIn('to_tsvector(regconfig, text)');
+
 /** The attribute that holds a text, unless the text is empty. */
 function attributeOf(text: Expression): Expression | undefined {
   const [first, second, third] = operandsOf(text, 'coalesce');
@@ -81,7 +87,7 @@ function attributeOf(text: Expression): Expression | undefined {
 }
 
 function concatenatedParts(text: Expression): readonly Expression[] {
-  const parts = operandsOf(text, 'call ["||(text, text)');
+  const parts = operandsOf(text, concatenateTexts);
   return parts.length === 0 ? [text] : parts.flatMap(concatenatedParts);
 }
 
@@ -93,12 +99,12 @@ export interface SearchedText {
 
 /** The attributes whose lexemes make up a vector. None if it is computed in another way. */
 export function searchedTexts(vector: Expression, boost: number = 1): SearchedText[] {
-  const halves = operandsOf(vector, 'call ["||(tsvector').map((half) => searchedTexts(half, boost));
+  const halves = operandsOf(vector, concatenateVectors).map((half) => searchedTexts(half, boost));
   if (halves.length > 0) return halves.some(({ length }) => length === 0) ? [] : halves.flat();
-  const [weighted, weight] = operandsOf(vector, 'call ["setweight(');
+  const [weighted, weight] = operandsOf(vector, setWeight);
   if (weight?.type === 'String')
     return searchedTexts(weighted!, weights[weight.value.toUpperCase()]);
-  const [config, whole = vector] = operandsOf(vector, 'call ["to_tsvector(regconfig, text)');
+  const [config, whole = vector] = operandsOf(vector, toVector);
   const parts = concatenatedParts(whole);
   const texts = parts.filter((_, i) => i % 2 === 0).map(attributeOf);
   // Without a space between them, two parts could form one word.
@@ -117,8 +123,7 @@ export function searchedTexts(vector: Expression, boost: number = 1): SearchedTe
 /** Concatenation and `setweight` change the positions and weights that the index has. */
 function patternOf({ expression }: Typed, query: Typed, context: BindContext): Expression {
   const isAsIndexed =
-    searchedTexts(expression).length === 1 &&
-    operandsOf(expression, 'call ["setweight(').length === 0;
+    searchedTexts(expression).length === 1 && operandsOf(expression, setWeight).length === 0;
   return objectOf([
     [isAsIndexed ? 'TSQUERY' : 'LEXEMES', coerce(query, types.tsquery, context).expression],
   ]);

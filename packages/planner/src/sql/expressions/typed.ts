@@ -1,12 +1,19 @@
 import type { Value } from '@themisdb/base';
-import { isCollatable, sqlError, types, type DomainDefinition, type SqlType } from '@themisdb/sql';
-import { valueToExpression } from '@themisdb/expression';
-import { binary, form } from '../../plan/build.ts';
+import {
+  isCollatable,
+  sqlError,
+  types,
+  type DomainDefinition,
+  type SqlType,
+  type Routine,
+} from '@themisdb/sql';
+import { form, valueToExpression, noSpan, type FormName } from '@themisdb/expression';
+import { binary } from '../../plan/build.ts';
 import type { Expression, Span } from '../../plan/expression.ts';
 
 export { binary, form };
 
-/** What the value of an expression depends on, in ascending order. See `typedCallNames`. */
+/** What the value of an expression depends on, in ascending order. See `Call.volatility`. */
 export const dependence = { immutable: 0, stable: 1, session: 2, volatile: 3 } as const;
 
 /** A bound expression with its static type. */
@@ -75,11 +82,11 @@ export function commonCollation(
 export interface StoredForm {
   readonly expression: Expression;
   /** The routine that converts any value of the type for a comparison with the stored values. */
-  readonly comparableId: string;
+  readonly comparableRoutine: Routine;
 }
 
 /** Errors in SQL have locations of their own, so the expressions of a plan need none. */
-export const span: Span = { start: 0, end: 0 };
+export const span: Span = noSpan;
 
 const sizeMax = 300_000;
 
@@ -168,14 +175,14 @@ export function aqlCall(name: string, ...operands: readonly Expression[]): Expre
 
 /** Like `form`, for typed operands. */
 export function typedForm(
-  id: string,
+  name: FormName,
   type: SqlType,
   operands: readonly Typed[],
   more?: Partial<Typed>,
 ): Typed {
   return typed(
     form(
-      id,
+      name,
       operands.map(({ expression }) => expression),
     ),
     type,

@@ -162,15 +162,15 @@ class Exports {
     const add = (): Typed => {
       const inner = sources.map((source) => source?.get());
       const held = heldBy(this.#add(inner.map((each) => each?.expression)), first.get());
-      const { comparableId } = first.get().stored ?? {};
+      const { comparableRoutine } = first.get().stored ?? {};
       let key: Expression | undefined;
       const addKey = (): Expression => this.#add(inner.map((each) => each?.stored!.expression));
       // A condition on the stored form can move into the bodies, and use an index there.
       const stored =
-        comparableId === undefined
+        comparableRoutine === undefined
           ? undefined
           : {
-              comparableId,
+              comparableRoutine,
               get expression() {
                 return (key ??= addKey());
               },

@@ -425,7 +425,9 @@ function bindLimits(
   if ((limitCount ?? limitOffset) === undefined) return undefined;
   const bound = (node: pg.Node | undefined, clause: 'LIMIT' | 'OFFSET'): Expression => {
     const given = node === undefined ? constant(null, types.int8) : bind(node, { ...site, clause });
-    return form(clause.toLowerCase(), [mustBe(types.int8, given, clause, site.context).expression]);
+    return form(clause === 'LIMIT' ? 'limit' : 'offset', [
+      mustBe(types.int8, given, clause, site.context).expression,
+    ]);
   };
   return [bound(limitCount, 'LIMIT'), limitOffset && bound(limitOffset, 'OFFSET')];
 }

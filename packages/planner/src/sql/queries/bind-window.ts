@@ -1,4 +1,5 @@
 import { sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
+import type { SqlAggregate } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
 import type { PlanNode, PlanSortKey } from '../../plan/node.ts';
 import type { AnalyticFunction, Frame, FrameBound } from '../../plan/relational.ts';
@@ -72,9 +73,10 @@ export class Analytic {
     argument: Expression,
     context: BindContext,
     frame: Frame = wholeFrame,
+    sql?: SqlAggregate,
   ): Expression {
     const result = context.variable();
-    this.#functions.push({ variable: result, name, argument: this.input(argument), frame });
+    this.#functions.push({ variable: result, name, sql, argument: this.input(argument), frame });
     return variable(result);
   }
 }
@@ -122,7 +124,7 @@ export function windowBinder({
       value: value(item.node!),
     }));
     const order = items.flatMap((each) => sortKeysOf(each.value, each.item, context));
-    const { name, argument, type, collation } = bindWindowFunction(call, site);
+    const { name, argument, sql, type, collation } = bindWindowFunction(call, site);
     const print = fingerprint([over.partitionClause, over.orderClause], scope);
     // The previous node can take this function too, unless its inputs needed nodes of their own.
     const isShared = last?.print === print && nodes.at(-1) === last.analytic.nodes.at(-1);
@@ -134,7 +136,7 @@ export function windowBinder({
     const frame = bindFrame(over, sortedBy, analytic, { ...site, nodes: undefined });
     if (!isShared) nodes.push(...analytic.nodes);
     last = { print, analytic };
-    return typed(analytic.add(name, argument, context, frame), type, [], { collation });
+    return typed(analytic.add(name, argument, context, frame, sql), type, [], { collation });
   };
 }
 
@@ -169,7 +171,7 @@ function inherited(own: pg.WindowDef, named: ReadonlyMap<string, pg.WindowDef>):
 function bindWindowFunction(
   call: pg.FuncCall,
   site: Site,
-): Pick<BoundAggregate, 'name' | 'argument' | 'type' | 'collation'> {
+): Pick<BoundAggregate, 'name' | 'sql' | 'argument' | 'type' | 'collation'> {
   const { context } = site;
   const { location } = call;
   const name = unqualified(call.funcname, location);

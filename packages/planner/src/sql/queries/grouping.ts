@@ -2,13 +2,13 @@ import type { Value } from '@themisdb/base';
 import {
   isCollatable,
   resolveFunction,
-  sortKeyId,
+  sortKeyRoutine,
   sqlError,
   types,
   untyped,
   type pg,
 } from '@themisdb/sql';
-import { sqlAggregateName } from '@themisdb/expression';
+import type { SqlAggregate } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
 import type {
   CollectNode,
@@ -107,8 +107,8 @@ export class Collector {
     this.#groups.push({ variable: name, value: key });
     if (key === value.expression) return heldBy(variable(name), value);
     // Conditions and sorts use the key, so that an index can serve them.
-    const comparableId = value.stored?.comparableId ?? sortKeyId(value.type)!;
-    return { ...this.any(value), stored: { expression: variable(name), comparableId } };
+    const comparableRoutine = value.stored?.comparableRoutine ?? sortKeyRoutine(value.type)!;
+    return { ...this.any(value), stored: { expression: variable(name), comparableRoutine } };
   }
 
   /** Returns a value that is the same in all rows of a group, or differs only in its representation. */
@@ -116,9 +116,13 @@ export class Collector {
     return heldBy(this.aggregate('MIN', value.expression), value);
   }
 
-  aggregate(name: string, argument: Expression, extreme?: PlanSortKey): Expression {
+  aggregate(
+    name: string,
+    argument: Expression,
+    more?: Pick<PlanAggregate, 'sql' | 'extreme'>,
+  ): Expression {
     const result = this.#context.variable();
-    this.#aggregates.push({ variable: result, function: name, argument, extreme });
+    this.#aggregates.push({ variable: result, function: name, argument, ...more });
     return variable(result);
   }
 
@@ -139,6 +143,7 @@ export class Collector {
 
 export interface BoundAggregate {
   readonly name: string;
+  readonly sql?: SqlAggregate | undefined;
   readonly argument: Expression;
   readonly type: Typed['type'];
   readonly collation?: Typed['collation'];
@@ -251,7 +256,7 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
           arrayOf(order.map((key) => key.expression)),
         ]);
   const spec = {
-    id: routine.id,
+    routine,
     ...(isPlain && { isPlain }),
     ...(routine.volatility !== 'immutable' && { timeZone: context.schema.context.timeZone }),
     ...(order.length > 0 && {
@@ -278,7 +283,7 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
         descending: name === 'max',
       }
     : undefined;
-  return { ...result, name: sqlAggregateName(spec), argument, countedKey, extreme };
+  return { ...result, name: routine.signature.name, sql: spec, argument, countedKey, extreme };
 }
 
 /** The groups and aggregates of one query level. `site` is that of its input rows. */
@@ -400,7 +405,7 @@ export class Grouping implements Grouped {
     if (isHypothetical(call)) return this.#hypothetical(call);
     const { volatileCalls } = this.#site.context;
     scope.grouped = undefined;
-    const { name, argument, type, isNullable, countedKey, extreme, collation } = bindAggregate(
+    const { name, sql, argument, type, isNullable, countedKey, extreme, collation } = bindAggregate(
       call,
       {
         ...this.#site,
@@ -410,7 +415,7 @@ export class Grouping implements Grouped {
     scope.grouped = this;
     const expression =
       countedKey === undefined
-        ? this.collector.aggregate(name, argument, extreme)
+        ? this.collector.aggregate(name, argument, { sql, extreme })
         : this.#countDistinct(countedKey);
     const value = typed(expression, type, [], { isNullable, collation });
     if (this.#site.context.volatileCalls === volatileCalls) this.#values.set(print, value);

@@ -80,7 +80,8 @@ export function bindSetOperation(
   const stored = columns.filter(({ values }) =>
     values.every(
       (each) =>
-        each.stored !== undefined && each.stored.comparableId === values[0]!.stored?.comparableId,
+        each.stored !== undefined &&
+        each.stored.comparableRoutine === values[0]!.stored?.comparableRoutine,
     ),
   );
   const bodies = operands.map(({ nodes }, n) => [
@@ -101,12 +102,12 @@ export function bindSetOperation(
   const all = outputsOf(row, like).map((output, i) => {
     const at = stored.indexOf(columns[i]!);
     if (at < 0) return output;
-    const { comparableId } = like[i]!.value.stored!;
+    const { comparableRoutine } = like[i]!.value.stored!;
     return {
       ...output,
       value: {
         ...output.value,
-        stored: { comparableId, expression: element(variable(row), columns.length + at) },
+        stored: { comparableRoutine, expression: element(variable(row), columns.length + at) },
       },
     };
   });

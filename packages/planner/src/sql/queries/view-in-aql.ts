@@ -114,10 +114,10 @@ export function viewBinder(parser: SqlParser): BindInput['bindView'] {
     const { nodes, outputs } = bindView(view, context);
     for (const collection of [view, ...context.reads]) host.noteRead(collection, span);
     const columns = outputs.map(({ value }, i) => {
-      const { storeId, type } = sqlColumnType(view.columns![i]!);
+      const { storeRoutine, type } = sqlColumnType(view.columns![i]!);
       return [
         view.columns![i]!.name,
-        converted(storeId, resolved(value, context), type, context).expression,
+        converted(storeRoutine, resolved(value, context), type, context).expression,
       ] as const;
     });
     return [...context.prelude, ...nodes, context.return(objectOf(columns))];

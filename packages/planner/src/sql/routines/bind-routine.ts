@@ -11,14 +11,15 @@ import {
   types,
   unsupported,
   untyped,
+  conversion,
 } from '@themisdb/sql';
 import { runsCode } from '@themisdb/storage';
 import type { CollectionInfo, SqlRoutine, SqlTypeName } from '@themisdb/catalog';
-import { isMovable, identityId, typedCallNames } from '@themisdb/expression';
+import { isMovable, immutableCall } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
 import type { PlanNode } from '../../plan/node.ts';
 import { variablesOf } from '../../plan/variables.ts';
-import { coerce, invoke, mustBe, tryFit } from '../expressions/coerce.ts';
+import { coerce, mustBe, tryFit } from '../expressions/coerce.ts';
 import { deniedUse } from '../collection-table.ts';
 import {
   bind,
@@ -43,7 +44,6 @@ import {
 import { Scope as NameScope, variablesAt } from '../scope.ts';
 import { namesOf, nodeAs, nodesAs, walk, type ModifiedType } from '../tree.ts';
 import {
-  aqlCall,
   arrayOf,
   constant,
   dependence,
@@ -185,23 +185,20 @@ function mustBeCallable({ kind, name, result }: SqlRoutine, call: MarkedCall): v
     throw sqlError('42809', `${name} is not an aggregate function`, { location });
 }
 
+const identity = conversion('identity', types.unknown);
+
 /** Returns the value of a call. For a set, that is a call for a function scan. */
 export function invokeRoutine(bound: BoundRoutine, site: Site, location?: number): Typed {
   const inlined = tryInline(bound, site);
   if (inlined !== undefined) return inlined;
   const value = emitCall(bound, bound.operands, site, location);
   if (bound.entry.sql!.routine!.returnsSet !== true) return value;
-  return invoke(
-    { id: identityId, resultType: value.type, isStrict: true, volatility: 'immutable' },
-    [value],
-    site.context,
-    false,
-  );
+  return typed(immutableCall(identity, [value.expression]), value.type, [value]);
 }
 
 /** An expression that the optimizer neither moves, repeats nor sends to another node. */
 function pinned(value: Expression, context: BindContext): Expression {
-  return aqlCall(typedCallNames.volatile, literal(identityId), context.clock, value);
+  return { ...immutableCall(identity, [value]), volatility: 'volatile', clock: context.clock };
 }
 
 function emitCall(

@@ -1,7 +1,7 @@
 // MERGE joins its source to its target, and chooses an action for each row of the join. One `modify` carries them out.
 import { sqlSchemaOf } from '@themisdb/catalog';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
-import type { Expression } from '@themisdb/aql';
+import type { Expression } from '@themisdb/expression';
 import type { Names } from '../scope.ts';
 import {
   arrayOf,

@@ -8,6 +8,7 @@ import {
   untyped,
   type pg,
 } from '@themisdb/sql';
+import { immutableCall } from '@themisdb/expression';
 import { scanAll } from '../../plan/build.ts';
 import type { Expression } from '../../plan/expression.ts';
 import type { ModifyOptions, PlanNode } from '../../plan/node.ts';
@@ -184,7 +185,7 @@ export class Target {
     }
     if (defaultExpression !== undefined || column.spec === undefined) return undefined;
     const loaded = converted(
-      column.storage?.loadId,
+      column.storage?.loadRoutine,
       constant(preset ?? null, column.type),
       column.type,
       this.context,
@@ -200,7 +201,9 @@ export class Target {
           .filter(([column]) => column.rest === undefined && isWanted(column))
           .map(([{ attribute, storage }, { expression }]) => [
             attribute,
-            storage?.storeId === undefined ? expression : form(storage.storeId, [expression]),
+            storage?.storeRoutine === undefined
+              ? expression
+              : immutableCall(storage.storeRoutine, [expression]),
           ]),
       );
     // A new document lacks the attributes that are NULL. A dump has the properties in `doc` too, where they are exact.

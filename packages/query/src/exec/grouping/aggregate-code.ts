@@ -1,19 +1,19 @@
 import { assert } from '@themisdb/base';
 import {
-  signatureOf,
   decimalAggregates,
-  parseSqlAggregate,
   sqlAggregate,
   aggregateTable,
   type AggregateFunction,
+  type SqlAggregate,
 } from '@themisdb/expression';
-import { routineName } from '@themisdb/planner';
+import { builtInOverloads, builtIn } from '@themisdb/sql';
 import type { Calculation } from '../vectors/calculation.ts';
 
 export interface AggregateCode {
   readonly register: number;
   readonly input: Calculation;
   readonly aggregate: AggregateFunction;
+  readonly sql: SqlAggregate | undefined;
   /** Whether the accumulator's memory must be tracked. */
   readonly grows: boolean;
   /** Whether the result is an array of the values. */
@@ -27,26 +27,40 @@ export interface AggregateCode {
   readonly ignoresRepeats: boolean;
 }
 
+const exactNumbers = ['int2', 'int4', 'int8', 'numeric'];
+const times = ['date', 'time', 'timetz', 'timestamp', 'timestamptz', 'interval'];
+const logical = builtInOverloads('bool_and bool_or every', 'bool');
+const idempotent = new Set([...logical, ...builtInOverloads('min max', 'text')]);
+const associative = new Set([
+  builtIn('count(any?)'),
+  ...logical,
+  ...builtInOverloads('sum avg', ...exactNumbers),
+  ...builtInOverloads('min max', ...exactNumbers, 'float4', 'float8', ...times),
+]);
+
 /** Whether an aggregate keeps its inputs although its result need not contain them. */
 export function keepsInputs({ countsDistinct, sortsBy }: AggregateCode): boolean {
   return countsDistinct || sortsBy !== undefined;
 }
 
 /** Looks up an aggregate function that the binder has already validated. */
-export function mustAggregate(name: string): AggregateFunction {
-  const found = aggregateTable.get(name) ?? decimalAggregates.get(name) ?? sqlAggregate(name);
+export function mustAggregate(name: string, sql: SqlAggregate | undefined): AggregateFunction {
+  if (sql !== undefined) return sqlAggregate(sql);
+  const found = aggregateTable.get(name) ?? decimalAggregates.get(name);
   assert(found !== undefined, () => `the binder lets only known aggregates pass, not ${name}`);
   return found;
 }
 
 /** Describes how an accumulator's memory grows with its values. See `AggregateCode`. */
-export function growthOf(name: string): Omit<AggregateCode, 'register' | 'input' | 'aggregate'> {
-  const sql = parseSqlAggregate(name);
+export function growthOf(
+  name: string,
+  sql: SqlAggregate | undefined,
+): Omit<AggregateCode, 'register' | 'input' | 'aggregate' | 'sql'> {
   const isPlain = sql?.isPlain === true;
   const collects =
     sql === undefined
       ? /^(PUSH|UNIQUE|SORTED_UNIQUE)$/.test(name)
-      : sql.order === undefined && routineName(sql.id).endsWith('_agg');
+      : sql.order === undefined && name.endsWith('_agg');
   const countsDistinct = /^COUNT_(DISTINCT|UNIQUE)$/.test(name);
   return {
     grows:
@@ -56,17 +70,11 @@ export function growthOf(name: string): Omit<AggregateCode, 'register' | 'input'
     countsDistinct,
     sortsBy: sql?.order?.descending,
     ignoresRepeats:
-      sql !== undefined &&
-      (sql.order?.isDistinct ?? /^(bool_|every|(min|max)\(text)/.test(signatureOf(sql.id))),
+      sql !== undefined && (sql.order?.isDistinct ?? idempotent.has(sql.routine.signature)),
   };
 }
 
 /** Whether an aggregate has a small state, and the same result however its rows are divided and merged. */
-export function isAssociative(name: string): boolean {
-  const sql = parseSqlAggregate(name);
-  return sql === undefined
-    ? /^(COUNT|LENGTH)$/.test(name)
-    : /^(count\(|bool_|(sum|avg)\((int\d|numeric)|(min|max)\((int|float|numeric|date|time))/.test(
-        signatureOf(sql.id),
-      );
+export function isAssociative(name: string, sql: SqlAggregate | undefined): boolean {
+  return sql === undefined ? /^(COUNT|LENGTH)$/.test(name) : associative.has(sql.routine.signature);
 }

@@ -243,7 +243,7 @@ class Accumulators implements AggregateStates {
   #tryTotals(inputs: Vector, ids: Int32Array, groups: number): boolean {
     if (this.#totals === undefined) {
       if (inputs instanceof Values) return false;
-      this.#totals = totalsOf(this.#code.aggregate.name) ?? null;
+      this.#totals = totalsOf(this.#code.aggregate.name, this.#code.sql) ?? null;
     }
     if (this.#totals === null || (this.#hasAccumulators && this.#totals.dependsOnOrder))
       return false;

@@ -202,8 +202,8 @@ export function windowFunction(
 ): (spool: Spool) => ForRows<Vector> {
   if (Object.hasOwn(windowFunctions, own.name))
     return (spool) => windowFunctions[own.name]!(own, spool, run);
-  const aggregate = mustAggregate(own.name);
-  const slides = isAssociative(own.name);
+  const aggregate = mustAggregate(own.name, own.sql);
+  const slides = isAssociative(own.name, own.sql);
   return (spool) => aggregated(aggregate, own, spool, { run, held, slides });
 }
 

@@ -137,7 +137,7 @@ async function* numberedRows(
 async function* spooledRows(input: Started, deps: AnalyticDeps, run: Run): AsyncIterable<Columns> {
   const held = deps.functions.map(() => new HeldMemory(run.memory));
   const prepared = deps.functions.map((each, f) => windowFunction(each, run, held[f]!));
-  const step = deps.functions.some(({ name }) => growthOf(name).collects)
+  const step = deps.functions.some(({ name, sql }) => growthOf(name, sql).collects)
     ? run.batchRows
     : thresholds.columnRowsMax;
   let [spool, marker] = [new Spool(run, deps.nodeId), new Marker()];

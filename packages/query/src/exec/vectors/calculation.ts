@@ -13,19 +13,21 @@ import {
   truthy,
   compileCode,
   isMovable,
-  mapOperands,
   attributeWithText,
-  routineOf,
   kernelOf,
   quotientKernelOf,
-  signatureOf,
   keepingKernel,
   isText,
   type Kernel,
   type CompileScope,
   type Evaluate,
+  childrenOf,
+  isCallOf,
+  hasArguments,
+  operandsOf,
 } from '@themisdb/expression';
 import { asAccess, eachAccess, type Expression } from '@themisdb/planner';
+import { types, castRoutine } from '@themisdb/sql';
 import { rowsOf } from '../batches.ts';
 import type { AnyBatch, Run } from '../operator.ts';
 import { applyClosure, Declined, positionsWhere, type Closure } from './apply-closure.ts';
@@ -158,6 +160,8 @@ const deciders: Readonly<Record<string, (value: Value) => boolean>> = {
 const eagerTypes = new Set<Expression['type']>([
   'Array',
   'Binary',
+  'Call',
+  'Form',
   'FunctionCall',
   'Index',
   'Unary',
@@ -208,20 +212,10 @@ class VectorCompiler {
   }
 
   #inParts(expression: Expression, byClosure: Node['evaluate']): Node | undefined {
-    const id = routineOf(expression);
-    const operands: Expression[] = [];
-    mapOperands(expression, (operand) => (operands.push(operand), operand));
-    if (id !== undefined) operands.shift();
+    const operands = childrenOf(expression);
     if ((this.#operations += operands.length) > thresholds.kernelOperationsMax) return undefined;
-    const name =
-      id ??
-      ('operator' in expression
-        ? expression.operator
-        : expression.type === 'FunctionCall'
-          ? expression.name
-          : expression.type);
-    const [fused, ...inner] =
-      attributeKernel(expression, operands) ?? quotientKernelOf(expression, operands) ?? [];
+    const name = operationOf(expression);
+    const [fused, ...inner] = attributeKernel(expression) ?? quotientKernelOf(expression) ?? [];
     if (fused !== undefined) {
       const nodes = inner.map((operand) => this.compile(operand));
       return {
@@ -231,15 +225,16 @@ class VectorCompiler {
       };
     }
     const isChoice =
-      id === 'case' || (expression.type === 'Ternary' && expression.then !== undefined);
+      isCallOf(expression, 'case') ||
+      (expression.type === 'Ternary' && expression.then !== undefined);
     if (
       (!isChoice && !eagerTypes.has(expression.type)) ||
-      ['where', 'sized', 'searched'].includes(name)
+      isCallOf(expression, 'where', 'sized', 'searched')
     )
       return undefined;
     const nodes = operands.map((operand) => this.compile(operand));
     const key = nodes.every((each) => each.key !== undefined)
-      ? `${name}(${nodes.map((each) => each.key).join()})`
+      ? `${expression.type} ${name}(${nodes.map((each) => each.key).join()})`
       : undefined;
     if (isChoice) return { key, evaluate: (columns, run) => choose(nodes, columns, run) };
     if (Object.hasOwn(deciders, name))
@@ -306,23 +301,31 @@ async function evaluateAll(nodes: readonly Node[], columns: Columns, run: Run): 
   return vectors;
 }
 
+/** Distinguishes the operations among the nodes of one type. */
+function operationOf(node: Expression): string {
+  if (node.type === 'Call') return node.routine.key;
+  if (hasArguments(node)) return node.name;
+  return 'operator' in node ? node.operator : '';
+}
+
+const castsToNumber = [types.int2, types.int4, types.int8, types.float8].map((type) =>
+  castRoutine(types.text, type),
+);
+
 /** Most attributes are already what `doc->>'name'` or its cast to a number would make of them. */
-function attributeKernel(
-  expression: Expression,
-  [operand]: readonly Expression[],
-): [Kernel, Expression] | undefined {
+function attributeKernel(expression: Expression): [Kernel, Expression] | undefined {
   const text = attributeWithText(expression);
   if (text !== undefined) return [([values]) => (isText(values) ? values : undefined), text];
-  const type = /^cast\(text, (int[248]|float8)\)/.exec(
-    signatureOf(routineOf(expression) ?? ''),
-  )?.[1];
-  const number = type === undefined ? undefined : attributeWithText(operand!);
+  const [operand] = operandsOf(expression, ...castsToNumber);
+  if (expression.type !== 'Call' || operand === undefined) return undefined;
+  const type = expression.routine.resultType.name;
+  const number = attributeWithText(operand);
   // A column of jsonb has a second attribute, which can spell an integer as 1.0.
   let attributes = 0;
-  if (number !== undefined) eachAccess(operand!, () => attributes++);
+  if (number !== undefined) eachAccess(operand, () => attributes++);
   return number === undefined || (attributes > 1 && type !== 'float8')
     ? undefined
-    : [keepingKernel(type!), number];
+    : [keepingKernel(type), number];
 }
 
 /** Collects the results of a lazy form, whose rows are decided one group after another. */

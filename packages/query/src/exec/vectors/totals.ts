@@ -9,15 +9,15 @@ import {
 } from '@themisdb/columnar';
 import type { Value } from '@themisdb/base';
 import {
-  parseSqlAggregate,
-  signatureOf,
   doublesOf,
   plainNumbers,
   decimalKernel,
   unitsOf,
   type Accumulator,
   type EvaluationContext,
+  type SqlAggregate,
 } from '@themisdb/expression';
+import { builtIn, builtInOverloads, types } from '@themisdb/sql';
 
 /** The part of one aggregate that is kept in typed arrays, until it is merged into the accumulators of the groups. */
 export interface Totals {
@@ -35,22 +35,37 @@ export interface Totals {
   tryPartials(ids: Int32Array): Vector | undefined;
 }
 
+const exactNumbers = ['int2', 'int4', 'int8', 'numeric'];
+const sqlCount = builtIn('count(any?)');
+const sqlSums = new Set(builtInOverloads('sum avg', ...exactNumbers, 'float8'));
+const sqlSpreads = new Set(
+  builtInOverloads('variance var_samp var_pop stddev stddev_samp stddev_pop', ...exactNumbers),
+);
+const sqlExtremes = new Set(
+  builtInOverloads('min max', ...exactNumbers, 'float8', 'date', 'timestamp', 'timestamptz'),
+);
+
 /** Returns undefined for an aggregate that needs its accumulators. */
-export function totalsOf(name: string): Totals | undefined {
-  const rule = totalRuleOf(name);
-  if (rule !== undefined) return new Sums(rule);
-  const sql = parseSqlAggregate(name);
-  if (sql && !sql.order && /^(var|stddev)\w*\((int|numeric)/.test(signatureOf(sql.id)))
-    return new Spreads();
-  const word = /^(min|max)($|\((int[248]|float8|numeric|date|timestamp|timestamptz)\))/i.exec(
-    sql === undefined || sql.order !== undefined ? name : signatureOf(sql.id),
-  )?.[1];
-  return word === undefined
-    ? undefined
-    : new Extremes(
-        word.toLowerCase() === 'max' ? 1 : -1,
-        sql !== undefined && sql.isPlain !== true,
-      );
+export function totalsOf(name: string, sql: SqlAggregate | undefined): Totals | undefined {
+  if (sql !== undefined) return sqlTotalsOf(sql);
+  if (name === 'MIN' || name === 'MAX') return new Extremes(name === 'MAX' ? 1 : -1, false);
+  if (/^(COUNT|LENGTH)$/.test(name))
+    return new Sums({ sums: 'nothing', countsNulls: true, isFinal: true });
+  if (!/^(SUM|AVG|AVERAGE)$/.test(name)) return undefined;
+  return new Sums({ sums: 'doubles', countsNulls: name === 'SUM', isFinal: name === 'SUM' });
+}
+
+function sqlTotalsOf({ routine, order, isPlain = false }: SqlAggregate): Totals | undefined {
+  const { signature, resultType } = routine;
+  if (order !== undefined) return undefined;
+  if (sqlSpreads.has(signature)) return new Spreads();
+  if (sqlExtremes.has(signature)) return new Extremes(signature.name === 'max' ? 1 : -1, !isPlain);
+  if (!isPlain || (signature !== sqlCount && !sqlSums.has(signature))) return undefined;
+  return new Sums({
+    sums: signature === sqlCount ? 'nothing' : resultType === types.float8 ? 'doubles' : 'decimals',
+    countsNulls: false,
+    isFinal: signature.name !== 'avg',
+  });
 }
 
 /** How an aggregate is computed from a running sum and a count for each group. */
@@ -60,21 +75,6 @@ interface TotalRule {
   readonly countsNulls: boolean;
   /** Whether the result is the sum itself, or else the count. */
   readonly isFinal: boolean;
-}
-
-function totalRuleOf(name: string): TotalRule | undefined {
-  if (/^(COUNT|LENGTH)$/.test(name)) return { sums: 'nothing', countsNulls: true, isFinal: true };
-  if (/^(SUM|AVG|AVERAGE)$/.test(name))
-    return { sums: 'doubles', countsNulls: name === 'SUM', isFinal: name === 'SUM' };
-  const sql = parseSqlAggregate(name);
-  const [, word, type] =
-    (sql?.isPlain === true && /^(\w+)\((any|int|numeric|float8)/.exec(signatureOf(sql.id))) || [];
-  if (word === undefined) return undefined;
-  return {
-    sums: word === 'count' ? 'nothing' : type === 'float8' ? 'doubles' : 'decimals',
-    countsNulls: false,
-    isFinal: word !== 'avg',
-  };
 }
 
 class Sums implements Totals {

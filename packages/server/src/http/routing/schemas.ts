@@ -7,9 +7,12 @@ import {
   type ForeignKeyBody,
   type IndexSpecBody,
   type SchemaBody,
+  columnTypeNames,
 } from '@themisdb/protocol';
-import { columnTypeNames } from '@themisdb/protocol';
 import { z } from 'zod';
+import { isCompiled } from '@themisdb/catalog';
+
+const rowExpression = z.string().refine((text) => !isCompiled(text), 'must be written in AQL');
 
 /** Casts the output of a schema to a protocol type. The route table's test checks that the two match. */
 function typed<Output>(schema: z.ZodType): z.ZodType<Output> {
@@ -103,7 +106,7 @@ export const problem: z.ZodObject = z
 const index = {
   name: z.string().optional(),
   type: z.enum(indexKinds.map(({ type }) => type)).optional(),
-  fields: z.array(z.string()).min(1).max(32).meta({
+  fields: z.array(rowExpression).min(1).max(32).meta({
     description:
       'Attribute paths or, in a persistent index, expressions such as `LOWER(email)` and `(a + b)`.',
   }),
@@ -185,11 +188,11 @@ const column = z.strictObject({
       'For `decimal`: the total number of digits. Up to 15 the values are numbers; above, or without a precision, strings.',
   }),
   scale: z.int().optional().meta({ description: 'For `decimal`: the digits after the point.' }),
-  defaultExpression: z.string().optional().meta({
+  defaultExpression: rowExpression.optional().meta({
     description:
       'An AQL expression that computes the default of each row, such as `NOW()` or `UUID()`.',
   }),
-  generated: z.string().optional().meta({
+  generated: rowExpression.optional().meta({
     description:
       'An AQL expression that computes the value from other columns at every write, such as `price * quantity`.',
   }),
@@ -202,8 +205,8 @@ export const columnChanges: z.ZodType = z.array(
     name: z.string(),
     precision: z.int().nullish(),
     scale: z.int().nullish(),
-    defaultExpression: z.string().nullish(),
-    generated: z.string().nullish(),
+    defaultExpression: rowExpression.nullish(),
+    generated: rowExpression.nullish(),
   }),
 );
 

@@ -15,12 +15,12 @@ import {
   type RelationName,
   sqlTree,
   tableColumns,
+  textField,
 } from '@themisdb/planner';
 import { isSpatial, sqlError, toSqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { belongsToCollection, indexOfSql } from '@themisdb/storage';
 import { Analyzers, everyCollection } from '@themisdb/database';
 import type { Index } from '../../system-catalog/names/relations.ts';
-import { textField } from '../../system-catalog/text-field.ts';
 import {
   anyRelation,
   isOn,

@@ -1,7 +1,13 @@
 // Turns the SQL text in a table's draft into the expressions and fields that storage evaluates.
 
 import { domainOf, sqlColumnType } from '@themisdb/models';
-import { compileGinIndex, defaultOfColumn, hasDomain, parseSqlExpression } from '@themisdb/planner';
+import {
+  compileGinIndex,
+  defaultOfColumn,
+  hasDomain,
+  parseSqlExpression,
+  claimField,
+} from '@themisdb/planner';
 import { quoteIdentifier, sqlError, unsupported } from '@themisdb/sql';
 import {
   encryptionOf,
@@ -119,14 +125,14 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
     const partial = draft.compile(key, { kind: 'index expression', predicate });
     if (!partial.isImmutable)
       throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
-    if (predicate !== undefined) return `(${partial.text})`;
+    if (predicate !== undefined) return partial.text!;
     return column !== undefined && isIndexedAsStored(draft.column(column))
       ? fieldOfColumn(draft.column(column).name)
-      : `(${partial.text})`;
+      : partial.text!;
   });
   if (index.deferrable !== undefined) {
-    const claimFields = keys.map(
-      ({ text }) => `(NOT_NULL(${draft.compile(text, { kind: 'index expression' }).text}))`,
+    const claimFields = keys.map(({ text }) =>
+      claimField(draft.compile(text, { kind: 'index expression' }).text!),
     );
     return { ...index, fields, claimFields, isEnforcing: false };
   }
@@ -152,6 +158,8 @@ export function compileForeignKey(draft: TableDraft, key: ForeignKeySpec): Forei
   const fieldOf = (column: ColumnSpec | undefined): string =>
     isPlain(column)
       ? fieldOfColumn(column!.name)
-      : `(${draft.compile(quoteIdentifier(columnOfAttribute(column!.name)), { kind: 'index expression' }).text})`;
+      : draft.compile(quoteIdentifier(columnOfAttribute(column!.name)), {
+          kind: 'index expression',
+        }).text!;
   return { ...key, fields: columns.every(isPlain) ? undefined : columns.map(fieldOf) };
 }

@@ -1,7 +1,7 @@
-import { hasCode } from '@themisdb/base';
+import { hasCode, equalValues } from '@themisdb/base';
 import { duplicateKey } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import { OffendingRow } from '@themisdb/storage';
+import { OffendingRow, indexOfSql } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 
 /**
@@ -21,13 +21,19 @@ export function failBuild(error: unknown, table: CollectionInfo): never {
   }
   if (!hasCode(error, 'KEY_EXISTS', 'UNIQUE_VIOLATION') || !(error.cause instanceof OffendingRow))
     throw error;
-  const stored = error.details['fields'] as readonly string[] | undefined;
-  const index = table.sql?.indexes?.find(
-    ({ isUnique, constraint, fields, claimFields = fields }) =>
-      stored === undefined
-        ? constraint === 'primary'
-        : isUnique && claimFields.join() === stored.join(),
-  );
+  const { index: violated, fields } = error.details as { index?: string; fields?: string[] };
+  const unique = table.sql?.indexes?.filter(({ isUnique }) => isUnique) ?? [];
+  // A stored index can still have the name from before a rename.
+  const index =
+    fields === undefined
+      ? unique.find(({ constraint }) => constraint === 'primary')
+      : (unique.find((each) => indexOfSql(each).name === violated) ??
+        unique.find(({ keys }) =>
+          equalValues(
+            keys.map(({ column }) => column ?? null),
+            fields,
+          ),
+        ));
   if (index === undefined) throw error;
   const columns = index.keys.map(({ column }) => column);
   throw duplicateKey(table, index.name, columns, error.cause.row, 'build');

@@ -28,6 +28,7 @@ import {
   referrersOf,
   foreignKeyPart,
   type ColumnSpec,
+  isCompiled,
 } from '@themisdb/catalog';
 import {
   ginKeysOfField,
@@ -37,12 +38,12 @@ import {
   textSearchConfigOf,
   typeDefinedBy,
   type TableColumn,
+  pathOfTextField,
 } from '@themisdb/planner';
 import { enumType, quoteIdentifier, quoteLiteral, type SqlType } from '@themisdb/sql';
 import { columnIndexes, columnPairsOf, hasDistinctNulls, isPersistent } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
 import type { QualifiedName } from './stored-text.ts';
-import { pathOfTextField } from '../text-field.ts';
 import { metricOfOperatorClass } from '../tables/operator-classes.ts';
 import { indexDefinitionOption, isAqlField } from '../models.ts';
 import { fixedSchemaOid } from './oids.ts';
@@ -463,7 +464,7 @@ function indexesOf(
       (each) => each.attribute === field && each.rest === undefined,
     )?.name;
     if (column !== undefined) return { column, text: quoteIdentifier(column) };
-    if (field.startsWith('(PG(')) return { text: sqlTextOfField(field, collection) };
+    if (isCompiled(field)) return { text: sqlTextOfField(field, collection) };
     if (isAqlField(field)) return { text: quoteLiteral(field) };
     const steps = field.split('.').map(quoteLiteral);
     return {

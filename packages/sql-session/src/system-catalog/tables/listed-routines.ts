@@ -30,7 +30,7 @@ const fixedOids = new Map([
 const firstOid = 7000;
 /** Only the binder calls these. */
 const internal =
-  /_(variadic|set_element)$|^(system_(rows|values|names)|lock_row|is_row_available|sequence_state|single_row)$/;
+  /:|_(variadic|set_element)$|^(system_(rows|values|names)|lock_row|is_row_available|sequence_state|single_row)$/;
 
 let cached: Map<Value, ListedRoutine[]> | undefined;
 

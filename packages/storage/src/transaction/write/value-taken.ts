@@ -1,15 +1,11 @@
 import { concatBytes, type Value } from '@themisdb/base';
 import { TupleReader } from '@themisdb/kv';
 import { stringifyJson, themisError } from '@themisdb/protocol';
-import {
-  type CollectionInfo,
-  type IndexInfo,
-  declaredFields,
-  encryptionOf,
-} from '@themisdb/catalog';
+import { type CollectionInfo, type IndexInfo, encryptionOf } from '@themisdb/catalog';
 import { claimPrefixBytes, keyText, space, type KeyText } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import type { TransactionState } from '../state.ts';
+import { keyNamesOf } from '../../catalog/keys.ts';
 
 const shownCharacters = 100;
 
@@ -50,9 +46,9 @@ export function valueTaken(
   holder: string | undefined,
 ): Error {
   const { name } = claim.index;
-  const fields = declaredFields(collection, claim.index);
+  const fields = keyNamesOf(collection, claim.index);
   const values = valuesOfClaim(claim.key);
-  const shown = keyNamesOf(collection, claim.index)
+  const shown = fields
     .map((field, i) =>
       encryptionOf(collection, field) || claim.index.paths[i]!.expression !== undefined
         ? `this ${field}`
@@ -64,16 +60,6 @@ export function valueTaken(
     message: `the entity with the key ${show(key)} cannot have ${shown}: ${other} has it already, and index "${name}" is unique`,
     details: { index: name, fields, key, ...(holder === undefined ? {} : { holder }) },
   });
-}
-
-/** Returns the keys of an index as the user wrote them. The fields of an SQL index can be sort keys instead. */
-function keyNamesOf(collection: CollectionInfo, index: IndexInfo): readonly string[] {
-  const keys = collection.sql?.indexes?.find(
-    ({ fields, claimFields = fields }) => claimFields.join() === index.fields.join(),
-  )?.keys;
-  return keys?.length === index.fields.length
-    ? keys.map(({ column, text }) => column ?? text)
-    : declaredFields(collection, index);
 }
 
 function valuesOfClaim(key: Uint8Array): Value[] {

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { compiledMark } from '@themisdb/catalog';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 
 let server: TestServer;
@@ -250,4 +251,35 @@ test('the progress of a text index counts the entities that it has loaded', asyn
   expect((await build).status).toBe(201);
   expect(loading.some(({ progress }) => progress.done > 0)).toBe(true);
   for (const { progress, inMemory } of loading) expect(progress.done).toBe(inMemory.entities);
+});
+
+test('expressions of SQL appear as SQL, and their compiled form is not accepted', async () => {
+  for (const query of [
+    'CREATE TABLE rates (price numeric PRIMARY KEY)',
+    'CREATE TABLE offers (mail text, tags int[], price numeric REFERENCES rates, twice numeric GENERATED ALWAYS AS (price * 2) STORED)',
+    'CREATE UNIQUE INDEX by_mail ON offers (lower(mail))',
+    'CREATE INDEX ON offers (mail) WHERE tags IS NULL',
+    'CREATE INDEX ON offers USING gin (tags)',
+    "INSERT INTO offers VALUES ('a')",
+  ])
+    expect((await server.send('POST', '/query/sql', { json: { query } })).status).toBe(200);
+  const described = await server.send('GET', '/collections/offers');
+  expect(described.text).not.toContain(compiledMark);
+  expect(
+    described.json.indexes.flatMap(({ fields }: { fields: string[] }) => fields).sort(),
+  ).toEqual(['lower(mail)', 'mail WHERE (tags IS NULL)', 'price', 'tags']);
+
+  for (const [query, shown] of [
+    ['EXPLAIN FOR o IN offers FILTER LOWER(o.mail) == "a" RETURN o', 'by_mail (lower(mail) =='],
+    ['INSERT { mail: "A" } INTO offers', 'UNIQUE_VIOLATION'],
+    ['INSERT { twice: 1 } INTO offers', 'is generated'],
+  ]) {
+    const { text } = await server.send('POST', '/query/aql', { json: { query } });
+    expect(text).toContain(shown);
+    expect(text).not.toContain(compiledMark);
+  }
+  const json = { fields: [`${compiledMark}["Reference","mail"]`] };
+  expect((await server.send('POST', '/collections/offers/indexes', { json })).text).toContain(
+    'must be written in AQL',
+  );
 });

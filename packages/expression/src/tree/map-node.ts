@@ -1,4 +1,4 @@
-import type { Expression, Property, Quantifier } from '@themisdb/aql';
+import type { Expression, Property, Quantifier } from './expression.ts';
 
 type Change = (node: Expression) => Expression;
 
@@ -61,6 +61,9 @@ export function mapOperands(node: Expression, change: Change): Expression {
       };
     case 'Range':
       return { ...node, from: change(node.from), to: change(node.to) };
+    case 'Call':
+      return { ...node, clock: maybe(node.clock), arguments: node.arguments.map(change) };
+    case 'Form':
     case 'FunctionCall':
       return { ...node, arguments: node.arguments.map(change) };
     case 'Satisfies':
@@ -68,6 +71,21 @@ export function mapOperands(node: Expression, change: Change): Expression {
     default:
       return node;
   }
+}
+
+/** The direct operands of a node. The clock of a call comes first. */
+export function childrenOf(node: Expression): Expression[] {
+  const children: Expression[] = [];
+  mapOperands(node, (child) => {
+    children.push(child);
+    return child;
+  });
+  return children;
+}
+
+/** Whether an expression or any part of it passes a test. */
+export function hasPart(node: Expression, test: (part: Expression) => boolean): boolean {
+  return test(node) || childrenOf(node).some((child) => hasPart(child, test));
 }
 
 /**

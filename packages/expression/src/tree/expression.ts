@@ -1,0 +1,158 @@
+// A bound expression consists of the nodes of AQL, and of the calls and forms to which SQL is bound.
+
+import type * as aql from '@themisdb/aql';
+import { type Routine, type Signature, type Volatility, isConversion } from '@themisdb/sql';
+
+export type Expression = aql.Expression<Call | Form>;
+export type ArrayLiteral = aql.ArrayLiteral<Call | Form>;
+export type ObjectLiteral = aql.ObjectLiteral<Call | Form>;
+export type Property = aql.Property<Call | Form>;
+export type BoundProperty = aql.BoundProperty<Call | Form>;
+export type Member = aql.Member<Call | Form>;
+export type BoundMember = aql.BoundMember<Call | Form>;
+export type Index = aql.Index<Call | Form>;
+export type Expansion = aql.Expansion<Call | Form>;
+export type InlineLimit = aql.InlineLimit<Call | Form>;
+export type ArrayTest = aql.ArrayTest<Call | Form>;
+export type Quantifier = aql.Quantifier<Call | Form>;
+export type Unary = aql.Unary<Call | Form>;
+export type Binary = aql.Binary<Call | Form>;
+export type ArrayComparison = aql.ArrayComparison<Call | Form>;
+export type Ternary = aql.Ternary<Call | Form>;
+export type Range = aql.Range<Call | Form>;
+export type FunctionCall = aql.FunctionCall<Call | Form>;
+export type Satisfies = aql.Satisfies<Call | Form>;
+
+/**
+ * A call of a function, operator, cast or other conversion of SQL. The binder has chosen the routine by the static types
+ * of the arguments, so the call does no dispatch.
+ */
+export interface Call {
+  readonly type: 'Call';
+  readonly span: aql.Span;
+  readonly routine: Routine;
+  /**
+   * What the result of this call depends on. `session` is stable, but reads the catalog or the settings, which only
+   * the node of the session has.
+   */
+  readonly volatility: Volatility | 'session';
+  /** The array of the time zone and the start of the transaction. An immutable call has none. */
+  readonly clock: Expression | undefined;
+  readonly arguments: readonly Expression[];
+}
+
+/** A construct of SQL that accepts any type or evaluates its arguments lazily. See compiler/sql-forms.ts. */
+export interface Form {
+  readonly type: 'Form';
+  readonly span: aql.Span;
+  readonly name: FormName;
+  readonly arguments: readonly Expression[];
+}
+
+export type FormName =
+  | 'and'
+  | 'or'
+  | 'domain'
+  | 'first'
+  | 'not'
+  | '='
+  | '<>'
+  | '<'
+  | '<='
+  | '>'
+  | '>='
+  | 'distinct'
+  | 'coalesce'
+  | 'case'
+  | 'where'
+  | 'prefix'
+  | 'after prefix'
+  | 'in'
+  | 'any'
+  | 'all'
+  | 'greatest'
+  | 'least'
+  | 'single'
+  | 'unpack'
+  | 'sized'
+  | 'limit'
+  | 'offset'
+  | 'key'
+  | 'keys'
+  | 'subscript'
+  | 'slice'
+  | 'searched'
+  | 'gin'
+  | 'gin query'
+  | 'collated'
+  | 'compare keys'
+  | 'repeatable draw'
+  | 'sampled'
+  | 'of same type'
+  | 'read like'
+  | 'finite'
+  | 'without nulls'
+  | 'valid shapes'
+  | 'scaled'
+  | 'tags'
+  | 'attributes'
+  | 'values with text'
+  | 'document'
+  | 'typed';
+
+/** For nodes that come from no AQL text. */
+export const noSpan: aql.Span = { start: 0, end: 0 };
+
+export function form(name: FormName, operands: readonly Expression[]): Form {
+  return { type: 'Form', span: operands[0]?.span ?? noSpan, name, arguments: operands };
+}
+
+export function immutableCall(routine: Routine, operands: readonly Expression[]): Call {
+  const span = operands[0]?.span ?? noSpan;
+  return {
+    type: 'Call',
+    span,
+    routine,
+    volatility: 'immutable',
+    clock: undefined,
+    arguments: operands,
+  };
+}
+
+export function isSqlNode(node: Expression): node is Call | Form {
+  return node.type === 'Call' || node.type === 'Form';
+}
+
+/** Whether a node is a call in either language, or a form. */
+export function hasArguments(node: Expression): node is Call | Form | FunctionCall {
+  return node.type === 'FunctionCall' || isSqlNode(node);
+}
+
+/** Whether the result of a call depends only on its arguments and its clock. */
+export function isPure({ volatility }: Call): boolean {
+  return volatility === 'immutable' || volatility === 'stable';
+}
+
+/** A signature stands for all routines that have it, whatever their types are. */
+export type Callee = FormName | Signature | Routine;
+
+/** Whether a node is one of these forms, or an immutable call of one of these routines. */
+export function isCallOf(node: Expression, ...callees: readonly Callee[]): boolean {
+  if (node.type === 'Form') return callees.includes(node.name);
+  return (
+    node.type === 'Call' &&
+    node.volatility === 'immutable' &&
+    (callees.includes(node.routine.signature) || callees.includes(node.routine))
+  );
+}
+
+/** The arguments of a node for which `isCallOf` holds. Other nodes have none. */
+export function operandsOf(node: Expression, ...callees: readonly Callee[]): readonly Expression[] {
+  return isCallOf(node, ...callees) ? (node as Call | Form).arguments : [];
+}
+
+/** Returns a node if it is an immutable call of a strict function or operator. */
+export function asStrictCall(node: Expression): Call | undefined {
+  if (node.type !== 'Call' || node.volatility !== 'immutable') return undefined;
+  return node.routine.isStrict && !isConversion(node.routine) ? node : undefined;
+}

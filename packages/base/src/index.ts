@@ -35,3 +35,5 @@ export * from './lists.ts';
 export * from './retry.ts';
 export { collatorOf, compareCollated, localeAttribute } from './collation.ts';
 export { thresholds, type Thresholds } from './thresholds.ts';
+
+export { countWhile } from './lists.ts';

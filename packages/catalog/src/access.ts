@@ -1,3 +1,5 @@
+import type { StoredSql } from './stored-sql.ts';
+
 /**
  * The owner, privileges and policies of a catalog entry. Storage only keeps them; the package `database` enforces them.
  * Privileges are strings of the letters of PostgreSQL's `aclitem`, such as `r` for SELECT and `w` for UPDATE.
@@ -43,8 +45,8 @@ export interface Policy {
   readonly command: string;
   readonly isPermissive: boolean;
   readonly roles: readonly string[];
-  /** The conditions on existing and on new rows, as SQL text. */
-  readonly using?: string | undefined;
-  readonly check?: string | undefined;
+  /** The conditions on existing and on new rows. */
+  readonly using?: StoredSql | undefined;
+  readonly check?: StoredSql | undefined;
   readonly comment?: string | undefined;
 }

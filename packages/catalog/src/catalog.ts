@@ -255,6 +255,8 @@ export interface RowLayout {
   /** A slot is never reused. That of a dropped column has no name. */
   readonly slots: readonly {
     readonly name?: string | undefined;
+    /** The id of the column, unless it is one more than that of the previous slot. See `columnIdsOf`. */
+    readonly id?: number | undefined;
     /** The value of the rows that were written before the column was added. */
     readonly missing?: Value | undefined;
   }[];

@@ -126,3 +126,35 @@ export {
   type PartKind,
   oidOfCollection,
 } from './oids.ts';
+
+export {
+  brokenBy,
+  columnIdsOf,
+  copiersOf,
+  dependentsOf,
+  entryWithOid,
+  isSameColumnType,
+  dependentPartsOf,
+  usedBy,
+  withAllStoredSql,
+  withStoredSql,
+  type NewColumns,
+  type Definition,
+  type DefinitionPart,
+  type Dependent,
+} from './dependencies.ts';
+export {
+  bindingsOf,
+  keyOfStored,
+  mapBindings,
+  oidsIn,
+  ownColumn,
+  ownColumnsIn,
+  rangesOf,
+  writtenText,
+  type Binding,
+  type BoundSql,
+  type ColumnId,
+  type StoredRange,
+  type StoredSql,
+} from './stored-sql.ts';

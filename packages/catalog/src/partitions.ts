@@ -3,6 +3,7 @@
 
 import type { Catalog, CollectionInfo } from './catalog.ts';
 import type { PartitionBound } from './sql-definition.ts';
+import type { StoredSql } from './stored-sql.ts';
 
 export interface Partition {
   readonly table: CollectionInfo;
@@ -35,8 +36,8 @@ export function partitionTree(table: CollectionInfo, catalog: Catalog): Collecti
   ];
 }
 
-/** The SQL text of the condition that the rows of a partition satisfy, including that of its ancestors. */
-export function boundCheckOf({ sql }: CollectionInfo): string | undefined {
+/** The condition that the rows of a partition satisfy, including that of its ancestors. */
+export function boundCheckOf({ sql }: CollectionInfo): StoredSql | undefined {
   return sql?.checks?.find(({ isBound }) => isBound)?.text;
 }
 

@@ -1,3 +1,5 @@
+import type { StoredSql } from './stored-sql.ts';
+
 /**
  * The parts of a collection's definition that only SQL can declare. An expression is stored twice: as SQL, for display
  * and for later schema changes, and as a row expression, which every writer evaluates without an SQL parser.
@@ -157,8 +159,8 @@ export interface SqlColumn {
   readonly domain?: SqlName | undefined;
   /** A row expression that throws if the value violates a domain. It is `true` if only stored code can check that. */
   readonly domainCheck?: string | true | undefined;
-  /** The SQL text of the default, or of the generation expression. */
-  readonly expression?: string | undefined;
+  /** The default, or the generation expression. */
+  readonly expression?: StoredSql | undefined;
   /** Whether the default needs an SQL session. Unless it is a plain `nextval`, other writers must supply a value. */
   readonly needsSession?: true | undefined;
   readonly identity?: 'always' | 'by default' | undefined;
@@ -170,7 +172,7 @@ export interface SqlColumn {
 
 export interface SqlCheck {
   readonly name: string;
-  readonly text: string;
+  readonly text: StoredSql;
   /** A row expression. A row is refused if it evaluates to false. */
   readonly expression: string;
   /** NOT VALID: the rows that are older than the constraint may violate it. */
@@ -186,8 +188,8 @@ export interface SqlCheck {
 export interface SqlIndex {
   readonly name: string;
   readonly keys: readonly SqlIndexKey[];
-  /** The SQL text of the condition of a partial index. */
-  readonly predicate?: string | undefined;
+  /** The condition of a partial index. */
+  readonly predicate?: StoredSql | undefined;
   readonly isUnique: boolean;
   readonly isGlobal?: boolean | undefined;
   readonly nullsNotDistinct?: boolean | undefined;
@@ -214,7 +216,7 @@ export interface SqlIndex {
 export interface SqlIndexKey {
   /** Undefined if the key is an expression. */
   readonly column?: string | undefined;
-  readonly text: string;
+  readonly text: StoredSql;
   /** Undefined for the default of the key's type. */
   readonly operatorClass?: string | undefined;
   /** The `siglen` of a GiST class, which only tunes PostgreSQL's storage. */
@@ -225,11 +227,9 @@ export interface SqlIndexKey {
 }
 
 export interface SqlView {
-  readonly text: string;
-  /** The names that the query gave its columns when the view was created, which fixes the meaning of `*`. */
+  readonly text: StoredSql;
+  /** The names that the query gives its columns, which can differ from those of the view. */
   readonly outputs: readonly string[];
-  /** The collections that the query names. */
-  readonly sources: readonly string[];
   /** Set if the rows are stored. An `empty` view cannot be read until it is refreshed. */
   readonly materialized?: 'populated' | 'empty' | undefined;
 }
@@ -260,7 +260,7 @@ export interface SqlParameter {
   readonly name?: string | undefined;
   readonly mode: 'in' | 'out' | 'inout' | 'variadic' | 'table';
   readonly type: SqlTypeName;
-  readonly default?: string | undefined;
+  readonly default?: StoredSql | undefined;
 }
 
 export interface SqlRoutine {
@@ -272,8 +272,8 @@ export interface SqlRoutine {
   readonly returnsSet?: boolean | undefined;
   readonly language: 'sql' | 'plpgsql' | 'internal';
   readonly body: string;
-  /** For RETURN and BEGIN ATOMIC, in place of `body`: statements whose names are already resolved. */
-  readonly statements?: readonly string[] | undefined;
+  /** For RETURN and BEGIN ATOMIC, in place of `body`. */
+  readonly statements?: readonly StoredSql[] | undefined;
   /** For PL/pgSQL that only tests and returns: an equivalent query, which an index can evaluate. */
   readonly equivalent?: string | undefined;
   /** Whether the body has statements of SQL, and not only expressions. */
@@ -290,8 +290,9 @@ export interface SqlRoutine {
   readonly rows?: number | undefined;
   readonly aggregate?:
     | {
-        readonly step: SqlName;
-        readonly final?: SqlName | undefined;
+        /** The names of the transition function and of the final function. */
+        readonly step: StoredSql;
+        readonly final?: StoredSql | undefined;
         readonly state: SqlTypeName;
         readonly initial?: string | undefined;
         readonly isStrict?: boolean | undefined;
@@ -308,7 +309,7 @@ export interface SqlTrigger {
   readonly events: readonly TriggerEvent[];
   /** The columns of UPDATE OF. */
   readonly columns?: readonly string[] | undefined;
-  readonly condition?: string | undefined;
+  readonly condition?: StoredSql | undefined;
   readonly function: SqlName;
   readonly args: readonly string[];
   /** `pg_trigger.tgenabled`: in the origin role, disabled, in the replica role, or always. */

@@ -129,7 +129,6 @@ export {
 export {
   boundSettings,
   type CodeVariables,
-  parseExpression as parseSqlExpression,
   type RoutineCall,
   type SqlSchema,
 } from './sql/context.ts';
@@ -148,7 +147,6 @@ export {
   isInput,
   isOutput,
   isPolymorphic,
-  type MarkedCall,
   routinesIn,
   signatureType,
 } from './sql/routines/routine-overloads.ts';
@@ -162,3 +160,15 @@ export {
 export { defaultText, nextvalText } from './sql/writes/write-target.ts';
 export * as sqlTree from './sql/tree.ts';
 export type { Expression } from './plan/expression.ts';
+
+export type { Resolutions } from './sql/resolutions.ts';
+export { castName } from './sql/stored/explicit-text.ts';
+export {
+  identifiedColumns,
+  printStored,
+  storedExpression,
+  storedStatement,
+} from './sql/stored/print-stored.ts';
+export { recordResolutions } from './sql/stored/resolved-text.ts';
+export { SourceTokens } from './sql/stored/source-tokens.ts';
+export { storeSql, type StoreOptions } from './sql/stored/store-sql.ts';

@@ -9,7 +9,6 @@ export {
   rulesWithExpressions,
 } from './storage-extensions.ts';
 export { catalogKey } from './results/catalog-key.ts';
-export { countWhile } from './exec/spill/spool.ts';
 
 export { asSqlViolation } from './exec/writes/statement-writes.ts';
 export { notReadOnly, withoutClock } from './live-plan.ts';

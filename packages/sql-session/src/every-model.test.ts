@@ -53,7 +53,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
       EXPLAIN SELECT * FROM f WHERE delay IN (1, 2.5) ∋ f_delay_idx
       EXPLAIN SELECT * FROM f WHERE origin IN ('SFO', 'LAX') ∋ f_origin_idx
       CREATE VIEW v AS SELECT origin FROM f WHERE delay > 50; CREATE TABLE c AS SELECT delay FROM f, v WHERE f.origin = v.origin; TABLE c → 10, 100
-      SELECT pg_get_viewdef('v') ∋ WHERE delay > 50`,
+      SELECT pg_get_viewdef('v') ∋ WHERE f.delay > 50`,
       async ({ open }) => {
         const { rows } = await new TestSql(open).outcome(
           'SELECT delay FROM f WHERE delay > $1 AND origin = $2',

@@ -2,7 +2,13 @@
 
 import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { describe, expect, test } from 'vitest';
-import type { Authorizer } from '@themisdb/database';
+import {
+  type Authorizer,
+  Collections,
+  Session,
+  embeddedCaller,
+  unrestricted,
+} from '@themisdb/database';
 import {
   openTestDatabase,
   testRootKeys,
@@ -439,4 +445,43 @@ test('views and serial columns protect the collections that they depend on, also
     for (const name of ['totals', 'orders', 'customers', 's-t', 's-', 'mood'])
       await database.collection(name).drop();
     expect(database.collections()).toEqual([]);
+  }));
+
+test('a view follows the columns of a table that is altered outside SQL', () =>
+  withSql(1, async (sql, { database, open }) => {
+    await database.createCollection({
+      name: 't',
+      model: 'relational',
+      columns: [
+        { name: 'a', type: 'int' },
+        { name: 'b', type: 'int' },
+      ],
+    });
+    await sql.rows('INSERT INTO t (a, b) VALUES (1, 2)', 'CREATE VIEW v AS SELECT a FROM t');
+    const collections = new Collections(new Session(open, embeddedCaller('default', unrestricted)));
+    await collections.alter('t', { renameColumns: { a: 'c' } });
+    await collections.alter('t', { renameColumns: { b: 'a' } });
+    expect(await sql.rows('TABLE v')).toEqual(['1']);
+    for (const change of [
+      { dropColumns: ['c'] },
+      { alterColumns: [{ name: 'c', type: 'float' as const }] },
+    ])
+      await expect(collections.alter('t', change)).rejects.toThrow(
+        'the view v depends on the column c',
+      );
+  }));
+
+test('a column keeps its id when a rewrite frees the slots of dropped ones', () =>
+  withSql(1, async (sql) => {
+    const spare = (clause: (name: string) => string): string =>
+      Array.from({ length: 1598 }, (_, i) => clause(`s${i}`)).join();
+    await sql.rows(
+      `CREATE TABLE t (${spare((name) => `${name} int`)}, a int, b int)`,
+      'INSERT INTO t (a, b) VALUES (1, 2)',
+      'CREATE VIEW v AS SELECT b FROM t',
+      `ALTER TABLE t ${spare((name) => `DROP ${name}`)}`,
+      'ALTER TABLE t ADD c int DEFAULT 3',
+      'ALTER TABLE t DROP a, ADD d serial',
+    );
+    expect(await sql.rows('TABLE v')).toEqual(['2']);
   }));

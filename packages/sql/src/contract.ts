@@ -135,10 +135,11 @@ export interface DomainDefinition {
   /** Whether it applies to the elements of an array. */
   readonly isArray?: boolean | undefined;
   readonly isNotNull?: boolean | undefined;
-  readonly default?: string | undefined;
+  /** The default and the conditions are a `StoredSql` of the package `catalog`. */
+  readonly default?: string | object | undefined;
   readonly collation?: string | undefined;
   /** Conditions on the column `value`. */
-  readonly checks: readonly { readonly name: string; readonly text: string }[];
+  readonly checks: readonly { readonly name: string; readonly text: string | object }[];
   /** The domain on which this one is defined. */
   readonly base?: DomainDefinition | undefined;
 }

@@ -182,7 +182,15 @@ class Restore {
       const targets = await statement(async (schema) => {
         const staged = selected.map((each) => this.#staged(each));
         const isWhole = this.#options.request?.collection === undefined;
-        return await schema.stageCollections(isWhole ? staged : await withNewOids(staged, schema));
+        return await schema.stageCollections(
+          isWhole
+            ? staged
+            : await withNewOids(
+                staged,
+                this.#timeline.collections.map(({ last }) => last),
+                schema,
+              ),
+        );
       });
       const sinks = selected.map((each, n) => {
         assert(targets[n]!.state === 'hidden', 'R1: a restore fills only hidden collections');

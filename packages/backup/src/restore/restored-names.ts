@@ -8,7 +8,6 @@ import {
   type IndexSpec,
   type SqlDefinition,
 } from '@themisdb/catalog';
-import { nextvalText } from '@themisdb/planner';
 import { indexOfSql } from '@themisdb/storage';
 
 export type Neighbour = Pick<CollectionInfo, 'name' | 'sql'>;
@@ -85,26 +84,19 @@ export class RestoredNames {
     return { ...index, name: indexOfSql({ ...declared, name: this.#part(declared.name) }).name };
   }
 
-  /** Makes a partition at any level refer to the copy of the table, and to its sequences. */
+  /** Makes a partition refer to the copy of the table. */
   partition(spec: CollectionSpec): CollectionSpec {
-    const { sql, columns } = spec;
-    return {
-      ...spec,
-      columns: columns?.map((column) => this.#column(column)),
-      sql: sql?.partitionOf === this.#table.name ? { ...sql, partitionOf: this.#name } : sql,
-    };
+    const { sql } = spec;
+    return sql?.partitionOf === this.#table.name
+      ? { ...spec, sql: { ...sql, partitionOf: this.#name } }
+      : spec;
   }
 
   #column(column: ColumnSpec): ColumnSpec {
-    const { name, sql } = column;
-    const owned = this.#table.columns?.find((each) => each.name === name)?.sql?.sequence;
-    if (sql === undefined || owned === undefined) return column;
-    const sequence = this.#part(owned);
-    const expression = sql.expression?.replaceAll(
-      nextvalText(owned, sqlSchemaOf(this.#table)),
-      () => nextvalText(sequence, this.#schema),
-    );
-    return { ...column, sql: { ...sql, ...(sql.sequence === owned && { sequence }), expression } };
+    const { sql } = column;
+    return sql?.sequence === undefined
+      ? column
+      : { ...column, sql: { ...sql, sequence: this.#part(sql.sequence) } };
   }
 
   #placed(sqlName: string, name: string): Pick<SqlDefinition, 'name' | 'schema'> {

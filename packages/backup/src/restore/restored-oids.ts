@@ -1,5 +1,7 @@
 import type { StagedCollection, TransactionSchema } from '@themisdb/storage';
 import { oidOffsets, collectionNameOf, type SqlColumn } from '@themisdb/catalog';
+import type { BackedUpCollection } from '../format/format.ts';
+import { relinked } from './relink.ts';
 
 /**
  * Gives new oids to collections that are restored beside others, which may have their old ones. A column takes the oid
@@ -7,6 +9,7 @@ import { oidOffsets, collectionNameOf, type SqlColumn } from '@themisdb/catalog'
  */
 export async function withNewOids(
   collections: readonly StagedCollection[],
+  backedUp: readonly BackedUpCollection[],
   schema: TransactionSchema,
 ): Promise<StagedCollection[]> {
   const catalog = schema.catalog();
@@ -42,12 +45,17 @@ export async function withNewOids(
         };
   return collections.map(({ spec, ...rest }) => ({
     ...rest,
-    spec: {
-      ...spec,
-      oid: mapped(spec.oid!),
-      partOids: undefined,
-      sql: retyped(spec.sql),
-      columns: spec.columns?.map((column) => ({ ...column, sql: retyped(column.sql) })),
-    },
+    spec: relinked(
+      {
+        ...spec,
+        oid: mapped(spec.oid!),
+        partOids: undefined,
+        sql: retyped(spec.sql),
+        columns: spec.columns?.map((column) => ({ ...column, sql: retyped(column.sql) })),
+      },
+      oids,
+      backedUp.filter(({ namespace }) => namespace === rest.namespace),
+      catalog,
+    ),
   }));
 }

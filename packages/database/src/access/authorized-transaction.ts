@@ -6,6 +6,8 @@ import {
   type Catalog,
   type CollectionInfo,
   type IndexInfo,
+  entryWithOid,
+  oidOfCollection,
 } from '@themisdb/catalog';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { sqlError } from '@themisdb/sql';
@@ -216,7 +218,9 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
           runPolicy({
             caller,
             table: entryOf(collection),
-            name: sqlNameOf(table),
+            name: sqlNameOf(
+              entryWithOid(inner.catalog, table.namespace, oidOfCollection(table)) ?? table,
+            ),
             condition,
             rows,
             paths,

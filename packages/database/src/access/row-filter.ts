@@ -32,6 +32,7 @@ import {
   type WriteOptions,
   type WriteResult,
 } from '@themisdb/storage';
+import { printStored } from '@themisdb/planner';
 import type { Owner } from './principal.ts';
 
 export interface PolicyQuery {
@@ -40,7 +41,7 @@ export interface PolicyQuery {
   readonly table: CollectionInfo;
   /** The name of the table in the condition. For a partition, it can be that of its parent. */
   readonly name: string;
-  /** In SQL. */
+  /** As `printStored` spells it. */
   readonly condition: string;
   /** The rows to test. Default: those of the table. */
   readonly rows: readonly ValueObject[] | undefined;
@@ -57,7 +58,12 @@ export type PolicyRunner = (query: PolicyQuery) => AsyncIterable<PolicyBatch>;
 export type PolicyBatch = Pick<ScannedColumns<never>, 'length' | 'vectors'>;
 
 /** Combines the policies for some commands. A command without a permissive policy allows no row. */
-function conditionOf(policies: readonly Policy[], commands: string, isNewRow: boolean): string {
+function conditionOf(
+  { policies, inner, collection }: RowFilterDeps,
+  commands: string,
+  isNewRow: boolean,
+): string {
+  const names = { catalog: inner.catalog, namespace: collection.namespace };
   const parts = Array.from(commands).flatMap((letter) => {
     const texts = (wanted: boolean): string[] =>
       policies
@@ -68,7 +74,7 @@ function conditionOf(policies: readonly Policy[], commands: string, isNewRow: bo
         .flatMap(
           ({ using, check }) => (isNewRow && letter !== 'r' ? (check ?? using) : using) ?? [],
         )
-        .map((text) => `(${text})`);
+        .map((text) => `(${printStored(text, names)})`);
     return [`(${texts(true).join(' OR ') || 'false'})`, ...texts(false)];
   });
   return [...new Set(parts)].join(' AND ');
@@ -107,7 +113,7 @@ export class RowFilter {
   /** Yields the keys of the rows that the policies for reading allow. */
   async *#visibleKeys(rows?: readonly ValueObject[]): AsyncIterable<readonly string[]> {
     for await (const { length, vectors } of this.#deps.matches(
-      conditionOf(this.#deps.policies, this.#reading, false),
+      conditionOf(this.#deps, this.#reading, false),
       rows,
     ))
       for (let from = 0; from < length; from += batchRowsMax)
@@ -120,7 +126,7 @@ export class RowFilter {
   async #count(commands: string, rows?: readonly ValueObject[], isNewRow = false): Promise<number> {
     let count = 0;
     for await (const { length } of this.#deps.matches(
-      conditionOf(this.#deps.policies, commands, isNewRow),
+      conditionOf(this.#deps, commands, isNewRow),
       rows,
       [],
     ))
@@ -176,7 +182,7 @@ export class RowFilter {
     readsRecords: boolean,
   ): AsyncIterable<ScannedColumns<StoredRecord>> {
     const table = this.#table;
-    const condition = conditionOf(this.#deps.policies, this.#reading, false);
+    const condition = conditionOf(this.#deps, this.#reading, false);
     for await (const { length, vectors } of this.#deps.matches(
       condition,
       undefined,
@@ -293,7 +299,7 @@ export class RowFilter {
   }
 
   async #isInsertVolatile(): Promise<boolean> {
-    const condition = conditionOf(this.#deps.policies, this.#commandsFor('a'), true);
+    const condition = conditionOf(this.#deps, this.#commandsFor('a'), true);
     let isVolatile = false;
     for await (const _ of this.#deps.matches(condition, [], [], () => (isVolatile = true)));
     return isVolatile;

@@ -33,6 +33,7 @@ import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { Session } from '../session/session.ts';
 import { planChange, type ChangePlan, type CollectionChange } from './collection-change.ts';
 import { tokenKeysOf } from '../encryption/keyrings.ts';
+import { mustKeepDependents } from './dependents.ts';
 
 /**
  * Converts and validates the existing rows when a collection is altered. The session's schema transaction
@@ -44,12 +45,19 @@ export class Alteration {
   readonly #plan: ChangePlan;
   readonly #origin: WriteOrigin;
 
-  /** @throws UNKNOWN_COLUMN, INVALID_FIELD */
+  /** @throws UNKNOWN_COLUMN, INVALID_FIELD, COLLECTION_IN_USE */
   constructor(session: Session, old: CollectionInfo, change: CollectionChange) {
     this.#session = session;
     this.#old = old;
     this.#plan = planChange(old, change);
     this.#origin = change.sql?.origin ?? { writer: session.caller };
+    // SQL makes this check itself, because it can cascade.
+    if (change.sql === undefined)
+      mustKeepDependents(
+        old,
+        { columns: this.#plan.spec.columns ?? [], nameAfter: (name) => this.#plan.kept.get(name) },
+        { whole: session.schema.catalog(), visible: session.catalog },
+      );
   }
 
   /** Returns the new definition. After an error, nothing has changed. */

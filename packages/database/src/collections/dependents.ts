@@ -2,40 +2,52 @@
 
 import {
   sqlKindOf,
-  sqlNameOf,
-  sqlSchemaOf,
   type Catalog,
   type CollectionInfo,
-  type SqlName,
-  sequenceNamesOf,
+  bySchema,
+  dependentsOf,
+  brokenBy,
+  ownersOfSequence,
+  type NewColumns,
 } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 
-function dependsOn(other: CollectionInfo, { id, name, sql }: CollectionInfo): boolean {
-  if (other.id === id) return false;
-  if (sql?.isSchema === true) return other.sql?.schema === sql.schema;
-  if (sql?.enum !== undefined)
-    return other.columns?.some((column) => column.sql?.enum?.oid === sql.enum!.oid) === true;
-  const isIt = (used: SqlName | undefined): boolean =>
-    used?.name === (sql?.routine?.name ?? sqlNameOf({ name, sql })) &&
-    used.schema === sqlSchemaOf({ name, sql });
-  if (sql?.routine !== undefined)
-    return other.sql?.triggers?.some((trigger) => isIt(trigger.function)) === true;
-  const { result, parameters = [] } = other.sql?.routine ?? {};
-  if (
-    [result, ...parameters.map(({ type }) => type)].some(isIt) ||
-    other.columns?.some((column) => isIt(column.sql?.domain) || isIt(column.sql?.composite))
-  )
-    return true;
-  if (sql?.sequence !== undefined && sequenceNamesOf(other).includes(name)) return true;
-  return other.sql?.view?.sources.includes(name) === true;
+function dependentOn(collection: CollectionInfo, whole: Catalog): CollectionInfo | undefined {
+  const { id, namespace, sql } = collection;
+  return [
+    ...(sql?.isSchema === true && sql.schema !== undefined
+      ? whole.lookup(namespace, bySchema, sql.schema)
+      : []),
+    ...ownersOfSequence(whole, collection),
+    ...dependentsOf(collection, whole).map(({ entry }) => entry),
+  ].find((each) => each.id !== id);
+}
+
+/** An error names a dependent collection only if the caller sees it. */
+function shown(other: CollectionInfo, visible: Catalog): string {
+  return visible.byId(other.id) === undefined
+    ? `a ${sqlKindOf(other)}`
+    : `the ${sqlKindOf(other)} ${other.name}`;
+}
+
+/** @throws COLLECTION_IN_USE if a view, a policy or a function needs the columns as they are. */
+export function mustKeepDependents(
+  table: CollectionInfo,
+  change: NewColumns,
+  { whole, visible }: { readonly whole: Catalog; readonly visible: Catalog },
+): void {
+  const [broken] = brokenBy(table, change, whole);
+  if (broken === undefined) return;
+  const { entry, part, column } = broken;
+  const user = `${part.kind === 'policy' ? 'a policy of ' : ''}${shown(entry, visible)}`;
+  throw themisError('COLLECTION_IN_USE', {
+    message: `${table.name} cannot be changed in this way, because ${user} depends on ${column === undefined ? 'its columns' : `the column ${column}`}; drop that first`,
+    details: { namespace: table.namespace, collection: table.name },
+  });
 }
 
 /**
- * Checks that no view reads a collection, that it is not the sequence or the type of a column, and that it is not a schema
- * with objects.
- *
- * @param visible The caller's catalog. The error names a dependent collection only if this catalog has it.
+ * Checks that no other definition uses a collection, and that it is not a schema with objects.
  * @throws COLLECTION_IN_USE
  */
 export function mustHaveNoDependents(
@@ -43,12 +55,10 @@ export function mustHaveNoDependents(
   { whole, visible }: { readonly whole: Catalog; readonly visible: Catalog },
 ): void {
   const { namespace, name } = collection;
-  const other = whole.collections(namespace).find((each) => dependsOn(each, collection));
+  const other = dependentOn(collection, whole);
   if (other === undefined) return;
-  const kind = sqlKindOf(other);
-  const shown = visible.byId(other.id) === undefined ? `a ${kind}` : `the ${kind} ${other.name}`;
   throw themisError('COLLECTION_IN_USE', {
-    message: `${name} cannot be dropped or renamed, because ${shown} depends on it; drop that first, or use DROP or ALTER in SQL`,
+    message: `${name} cannot be dropped or renamed, because ${shown(other, visible)} depends on it; drop that first, or use DROP or ALTER in SQL`,
     details: { namespace, collection: name },
   });
 }

@@ -10,11 +10,13 @@ import {
   sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
+  type StoredSql,
+  withStoredSql,
 } from '@themisdb/catalog';
 import { indexOfSql, vectorSpecOf, type Store } from '@themisdb/storage';
 import { domainOf, encodingOf, externalValue, sqlColumnType } from '@themisdb/models';
 import { formatType } from '@themisdb/sql';
-import { shownExpression, shownField } from '@themisdb/planner';
+import { shownExpression, shownField, printStored, defaultOfColumn } from '@themisdb/planner';
 
 /**
  * The API representation of a collection: its declaration, its indexes, and an approximate count of its
@@ -36,6 +38,8 @@ export function describeCollection(
   const { keyring: _keyring, ...declared } = encryption ?? {};
   const { partitioning } = collection.sql ?? {};
   const vector = vectorSpecOf(collection);
+  const print = (text: StoredSql): string =>
+    printStored(text, { catalog: visible, namespace }, 'plain');
   return {
     id,
     namespace,
@@ -43,7 +47,9 @@ export function describeCollection(
     model,
     type,
     ...(schema === undefined ? {} : { schema }),
-    ...(columns === undefined ? {} : { columns: columns.map(describeColumn) }),
+    ...(columns === undefined
+      ? {}
+      : { columns: columns.map((column) => describeColumn(column, print)) }),
     ...(collection.sql && {
       sql: {
         kind: sqlKindOf(collection),
@@ -61,13 +67,15 @@ export function describeCollection(
     indexes: collection.indexes.map((index) => describeIndex(store, collection, index, visible)),
     ...(partitioning && {
       partitioning: {
-        by: `${partitioning.strategy.toUpperCase()} (${partitioning.keys.map(({ text }) => text).join(', ')})`,
+        by: `${partitioning.strategy.toUpperCase()} (${partitioning.keys.map(({ text }) => print(text)).join(', ')})`,
         partitions: partitioning.partitions
           .map((each) => each.name)
           .filter((each) => visible.find(namespace, each)),
       },
     }),
-    ...(collection.access && { access: collection.access }),
+    ...(collection.access && {
+      access: withStoredSql({ access: collection.access }, print).access,
+    }),
     count: visible.reader?.isFiltered(collection)
       ? 0
       : partitionLeaves(collection, visible).reduce(
@@ -79,12 +87,12 @@ export function describeCollection(
 }
 
 /** A column that SQL has declared shows its expressions as they were written, and not as they were compiled. */
-function describeColumn(column: ColumnSpec): object {
+function describeColumn(column: ColumnSpec, print: (text: StoredSql) => string): object {
   const { sql, generated, defaultExpression } = column;
   if (sql === undefined) return column;
   const { type, typmod } = sqlColumnType(column);
   const shown = (compiled: string): string =>
-    sql.expression ?? domainOf(column)?.default ?? shownExpression(compiled);
+    print(defaultOfColumn(column) ?? shownExpression(compiled));
   const encoding = encodingOf(column);
   const [{ domainCheck: _check, domain: _domain, composite: _composite, ...declared }, domain] = [
     sql,
@@ -98,6 +106,7 @@ function describeColumn(column: ColumnSpec): object {
     ...(defaultExpression && { defaultExpression: shown(defaultExpression) }),
     sql: {
       ...declared,
+      ...(sql.expression && { expression: print(sql.expression) }),
       declaredType: domain
         ? domain.name + (domain.isArray === true ? '[]' : '')
         : formatType(type, typmod),

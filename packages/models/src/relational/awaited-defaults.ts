@@ -1,10 +1,11 @@
 import { tryParseInteger, type Value, type ValueObject } from '@themisdb/base';
-import { parseQualifiedName } from '@themisdb/sql';
 import {
   type Catalog,
   type CollectionInfo,
   type ColumnSpec,
   collectionNamesOf,
+  oidsIn,
+  entryWithOid,
 } from '@themisdb/catalog';
 import type { Rule } from '@themisdb/storage';
 
@@ -16,10 +17,9 @@ export function isAwaited({ sql }: ColumnSpec): boolean {
 /** Lets every writer fill in the columns whose default needs a sequence or a session. */
 export function awaitedDefaultsRule(table: CollectionInfo, catalog: Catalog): Rule | undefined {
   const columns = (table.columns ?? []).filter(isAwaited).map((spec) => {
-    const [name, schema] = sequenceOf(spec, table);
-    const sequence = (name === undefined ? [] : collectionNamesOf(name, schema))
-      .map((each) => catalog.find(table.namespace, each))
-      .find((each) => each?.sql?.sequence !== undefined);
+    const sequence = sequencesOf(spec, table, catalog).find(
+      (each) => each?.sql?.sequence !== undefined,
+    );
     return { column: spec.name, spec, sequence };
   });
   if (columns.length === 0) return undefined;
@@ -35,18 +35,23 @@ export function awaitedDefaultsRule(table: CollectionInfo, catalog: Catalog): Ru
   };
 }
 
-/** Returns the name and the schema of the sequence. */
-function sequenceOf(
+/** Returns the entries that can be the sequence of an identity, or of a default that is only a call of `nextval`. */
+function sequencesOf(
   { sql, type }: ColumnSpec,
   table: CollectionInfo,
-): readonly (string | undefined)[] {
-  if (sql?.identity !== undefined) return [sql.sequence, table.sql?.schema];
-  const name = /^(?:pg_catalog\.)?nextval\('((?:[^']|'')*)'(?:::regclass)?\)$/i.exec(
-    sql?.expression ?? '',
-  )?.[1];
-  return name === undefined || type !== 'int'
-    ? []
-    : (parseQualifiedName(name.replaceAll("''", "'"))?.toReversed() ?? []);
+  catalog: Catalog,
+): (CollectionInfo | undefined)[] {
+  if (sql?.identity !== undefined)
+    return collectionNamesOf(sql.sequence!, table.sql?.schema).map((name) =>
+      catalog.find(table.namespace, name),
+    );
+  if (type !== 'int' || typeof sql?.expression !== 'object') return [];
+  const shape = sql.expression.parts
+    .map((part) => (typeof part === 'string' ? part : '?'))
+    .join('');
+  return /^(pg_catalog\.)?nextval\(\?(::regclass)?\)$/i.test(shape)
+    ? oidsIn(sql.expression).map((oid) => entryWithOid(catalog, table.namespace, oid))
+    : [];
 }
 
 /** The value of an integer primary key that a writer has given only as the `_key`. */

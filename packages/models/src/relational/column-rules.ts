@@ -8,7 +8,7 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { columnTypeText, themisError, type ErrorCode } from '@themisdb/protocol';
-import { encryptionOf, type CollectionInfo, type ColumnSpec } from '@themisdb/catalog';
+import { encryptionOf, type CollectionInfo, type ColumnSpec, writtenText } from '@themisdb/catalog';
 import type { Rule } from '@themisdb/storage';
 import type { CompileRowExpression, RowExpenses } from '../contract/row-expressions.ts';
 import { columnTypes, tryStored } from './column-types.ts';
@@ -117,7 +117,7 @@ export function columnRules(
 }
 
 function sessionDefault(collection: CollectionInfo, column: ColumnSpec): Error {
-  const source = column.sql!.expression ?? 'an identity';
+  const source = writtenText(column.sql!.expression ?? 'an identity');
   return columnError(
     collection,
     column,

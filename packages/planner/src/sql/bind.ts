@@ -107,7 +107,7 @@ export function bindStatement(
   context.subject = subject;
   context.topWithClause = (Object.values(tree)[0] as pg.SelectStmt).withClause;
   const scope: Scope = new NameScope();
-  scope.onColumn = schema.onColumn;
+  scope.resolutions = schema.resolutions;
   scope.variables = parameterVariables(context);
   const { nodes, outputs: given } =
     'SelectStmt' in tree

@@ -24,8 +24,9 @@ import {
   variable,
   type Typed,
 } from './expressions/typed.ts';
-import { nodeAs, nodesAs, type ModifiedType } from './tree.ts';
+import type { ModifiedType } from './tree.ts';
 import { variablesOf } from '../plan/variables.ts';
+import type { Resolutions } from './resolutions.ts';
 
 /** The surroundings in which a statement is bound. */
 export interface SqlSchema {
@@ -49,14 +50,8 @@ export interface SqlSchema {
   hasRoutines(schema: string): boolean;
   /** Called for each expression with its type. */
   readonly onExpression?: (node: pg.Node, type: ModifiedType) => void;
-  /** Called for each string literal with the type as which it is read, except in the views that are expanded. */
-  readonly onLiteral?: (type: SqlType, value: Value, location: number | undefined) => void;
-  /** Called for each name of a column in a query, except in the views that are expanded. */
-  readonly onColumn?: NameScope['onColumn'];
-  /** Called for each `*` in a select list with the names that it stands for, except in the views that are expanded. */
-  readonly onStar?: (columns: readonly (readonly string[])[], location: number | undefined) => void;
-  /** Called for each natural join with the names of the columns that it compares. */
-  readonly onNaturalJoin?: (columns: readonly string[]) => void;
+  /** Receives the meaning of names and literals. See `recordResolutions`. */
+  readonly resolutions?: Resolutions;
   /** Reads one of `boundSettings`. */
   setting(name: string): string | undefined;
   /** For the conversion of literals. */
@@ -73,7 +68,7 @@ export interface SqlSchema {
   systemTable(schema: string, name: string): readonly SystemColumn[] | undefined;
   oidOf(collection: CollectionInfo): number;
   collectionOf?(oid: number): CollectionInfo | undefined;
-  /** Parses the stored text of a view, or of an expression after SELECT. Its names do not depend on the search path. */
+  /** Parses one statement. */
   parse(text: string): pg.Node;
 }
 
@@ -399,12 +394,4 @@ export function mustNodes(
     'Compute the value in the statement that writes the row.',
     location,
   );
-}
-
-export function parseExpression(
-  text: string,
-  { schema }: { readonly schema: Pick<SqlSchema, 'parse'> },
-): pg.Node {
-  return nodesAs(nodeAs(schema.parse(`SELECT ${text}`), 'SelectStmt')!.targetList, 'ResTarget')[0]!
-    .val!;
 }

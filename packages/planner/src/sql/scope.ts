@@ -2,9 +2,9 @@ import { suggest } from '@themisdb/base';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { element, typed, type Typed } from './expressions/typed.ts';
+import type { SourcedColumn, SourcedTable, Resolutions } from './resolutions.ts';
 
-export interface Column {
-  readonly name: string;
+export interface Column extends SourcedColumn {
   /** Returns the value. A column of a subquery or an outer join is computed only if this is called. */
   get(): Typed;
   /** Whether `*` leaves the column out. */
@@ -12,8 +12,9 @@ export interface Column {
 }
 
 /** An item of FROM, under the name that qualifies its columns. */
-export interface Table {
-  readonly name: string;
+export interface Table extends SourcedTable {
+  /** Set for a relation without an alias. */
+  readonly schema?: string | undefined;
   readonly columns: readonly Column[];
   /** Set if the rows are documents. Returns the same column for the same name. */
   readonly attribute?: ((name: string) => Column) | undefined;
@@ -67,13 +68,12 @@ export class Scope<Cte = unknown> {
   readonly ctes: Map<string, Cte> = new Map();
   grouped: Grouped | undefined;
   variables: Variables | undefined;
-  /** Receives each resolved name of a column, also from the inner scopes. */
-  onColumn: ((found: FoundColumn, location: number) => void) | undefined;
+  resolutions: Resolutions | undefined;
 
   constructor(parent?: Scope<Cte>, names: Names = { tables: [], columns: [] }) {
     this.parent = parent;
     this.names = names;
-    this.onColumn = parent?.onColumn;
+    this.resolutions = parent?.resolutions;
     this.variables = parent?.variables;
   }
 
@@ -81,23 +81,30 @@ export class Scope<Cte = unknown> {
     return this.ctes.get(name) ?? this.parent?.findCte(name);
   }
 
-  findTable(name: string): { readonly table: Table; readonly scope: Scope } | undefined {
+  findTable(
+    name: string,
+    schema?: string,
+  ): { readonly table: Table; readonly scope: Scope } | undefined {
     const table = this.names.tables.find((each) => each.name === name);
-    return table === undefined ? this.parent?.findTable(name) : { table, scope: this };
+    const found = table && { table, scope: this };
+    if (table !== undefined && (schema === undefined || schema === table.schema)) return found;
+    return this.parent?.findTable(name, schema) ?? found;
   }
 
   /** @throws 42P01 */
   mustTable(
     name: string,
     location: number | undefined,
+    schema?: string,
   ): { readonly table: Table; readonly scope: Scope } {
-    const found = this.findTable(name);
+    const found = this.findTable(name, schema);
     if (found !== undefined) return found;
     const row = this.variables?.find([name], location);
     const columns = row?.type.fields?.map((field, i) => ({
       name: field.name,
       get: () => fieldsOf(row)[i]!,
     }));
+    this.resolutions?.note(location, { isVariable: true });
     if (columns !== undefined) return { table: { name, columns }, scope: new Scope() };
     throw sqlError('42P01', `missing FROM-clause entry for table "${name}"`, { location });
   }
@@ -106,9 +113,30 @@ export class Scope<Cte = unknown> {
   findColumn(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
     if (this.findVariable(parts, location) !== undefined) return undefined;
     const found = this.#declared(parts, location) ?? this.#attribute(parts, location);
-    if (found !== undefined && location !== undefined)
-      (parts.length > 1 ? this : found.scope).onColumn?.(found, location);
+    if (found !== undefined && this.resolutions !== undefined) {
+      const isShadowed =
+        found.table !== undefined && this.findTable(found.table.name)?.table !== found.table;
+      this.resolutions.note(location, { column: { ...found, isShadowed } });
+    }
     return found;
+  }
+
+  /** Resolves `*` or `table.*`. @throws 42601, 42P01 */
+  star(parts: readonly string[], location: number | undefined): FoundColumn[] {
+    const named =
+      parts.length > 1 ? this.mustTable(parts.at(-2)!, location, parts.at(-3)) : undefined;
+    const { tables, columns } = this.names;
+    if (named === undefined && tables.length + columns.length === 0)
+      throw sqlError('42601', 'SELECT * with no tables specified is not valid', { location });
+    const star = (named?.table.columns ?? columns)
+      .filter(({ isHidden }) => isHidden !== true)
+      .map((column) => ({
+        column,
+        table: named?.table ?? tables.find((each) => each.columns.includes(column)),
+        scope: named?.scope ?? this,
+      }));
+    this.resolutions?.note(location, { star, table: named?.table });
+    return star;
   }
 
   /** Resolves a name that means a variable, and not a column. @throws 42702 */
@@ -128,9 +156,9 @@ export class Scope<Cte = unknown> {
   }
 
   #declared(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
-    const [name, qualifier] = parts.toReversed();
+    const [name, qualifier, schema] = parts.toReversed();
     const { table, scope = this } =
-      qualifier === undefined ? {} : this.mustTable(qualifier, location);
+      qualifier === undefined ? {} : this.mustTable(qualifier, location, schema);
     const named = (table ?? this.names).columns.filter((each) => each.name === name);
     // A declared column such as `_id` takes precedence over the system columns of other tables.
     const visible = named.filter(({ isHidden }) => isHidden !== true);
@@ -165,10 +193,10 @@ export class Scope<Cte = unknown> {
   }
 
   #attribute(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
-    const [name, qualifier] = parts.toReversed() as [string, string?];
+    const [name, qualifier, schema] = parts.toReversed() as [string, string?, string?];
     if (name === '*' || (qualifier === undefined && this.findTable(name) !== undefined))
       return undefined;
-    const named = qualifier === undefined ? undefined : this.mustTable(qualifier, location);
+    const named = qualifier === undefined ? undefined : this.mustTable(qualifier, location, schema);
     const table = tableWithAttribute(named ? [named.table] : this.names.tables, name, location);
     if (table !== undefined)
       return { column: table.attribute!(name), table, scope: named?.scope ?? this };

@@ -111,11 +111,17 @@ export function builtInType(name: string, schema: string | undefined): SqlType |
 /** @throws 42704 for an unknown type, and 0A000 for one that only PostgreSQL has. */
 export function resolveTypeName(
   { names, typmods = [], arrayBounds, location }: pg.TypeName,
-  userTypes?: { userType(name: string, schema: string | undefined): ModifiedType | undefined },
+  userTypes?: {
+    userType(name: string, schema: string | undefined): ModifiedType | undefined;
+    readonly resolutions?: {
+      note(location: number | undefined, found: { type: ModifiedType }): void;
+    };
+  },
 ): ModifiedType {
   const [name, schema] = namesOf(names).reverse() as [string, string?];
   const builtIn = builtInType(name, schema);
   const own = builtIn ? undefined : userTypes?.userType(name, schema);
+  if (own !== undefined) userTypes!.resolutions?.note(location, { type: own });
   if (own?.domain !== undefined) {
     if (typmods.length > 0)
       throw sqlError('42601', `type modifier is not allowed for type "${name}"`, { location });
@@ -196,4 +202,47 @@ function nameOf(
     CoalesceExpr: 'coalesce',
   };
   return named(constructs[typeOfNode(node)]);
+}
+
+/** A call with the marks that the parser does not make. */
+export interface MarkedCall extends pg.FuncCall {
+  /** In a stored text, a name without a schema is that of a built-in function, and no schema needs USAGE. */
+  isStored?: true;
+  readonly isProcedure?: boolean;
+}
+
+/** In a stored text, this and an oid take the place of the schema of a function. */
+export const overloadMark = '#';
+
+/** Returns the oid that a qualifier stands for. */
+export function markedOverload(qualifier: string | undefined): number | undefined {
+  return /^#\d+$/.test(qualifier ?? '') ? Number(qualifier!.slice(1)) : undefined;
+}
+
+/** Marks the calls in the tree of a text that `printStored` has made. */
+export function markStored(tree: pg.Node): pg.Node {
+  walk(tree, (node) => {
+    if ('FuncCall' in node) (node.FuncCall as MarkedCall).isStored = true;
+  });
+  return tree;
+}
+
+/** Calls `visit` for each object in a tree that has a place in the text. */
+export function eachLocated(
+  tree: unknown,
+  visit: (node: { location?: number | undefined }) => void,
+): void {
+  if (typeof tree !== 'object' || tree === null) return;
+  if (((tree as { location?: number }).location ?? -1) >= 0) visit(tree);
+  for (const child of Object.values(tree)) eachLocated(child, visit);
+}
+
+export function locationsIn(tree: unknown): number[] {
+  const locations: number[] = [];
+  eachLocated(tree, ({ location }) => void locations.push(location!));
+  return locations;
+}
+
+export function parseExpression(text: string, parse: (statement: string) => pg.Node): pg.Node {
+  return nodesAs(nodeAs(parse(`SELECT ${text}`), 'SelectStmt')!.targetList, 'ResTarget')[0]!.val!;
 }

@@ -10,6 +10,7 @@ import {
   type SqlName,
   oidOfCollection,
   oidOffsets,
+  type StoredSql,
 } from '@themisdb/catalog';
 import { domainOf, sqlColumnType } from '@themisdb/models';
 import {
@@ -24,14 +25,7 @@ import {
 import type { Expression } from '../plan/expression.ts';
 import { invoke, mustBe } from './expressions/coerce.ts';
 import { tableColumns } from './collection-table.ts';
-import {
-  bind,
-  parseExpression,
-  shared,
-  type BindContext,
-  type Scope,
-  type Site,
-} from './context.ts';
+import { bind, shared, type BindContext, type Scope, type Site } from './context.ts';
 import { fieldsOf, Scope as NameScope } from './scope.ts';
 import type { ModifiedType } from './tree.ts';
 import {
@@ -46,6 +40,7 @@ import {
   variable,
   type Typed,
 } from './expressions/typed.ts';
+import { storedExpression } from './stored/print-stored.ts';
 
 const rowTypes = new WeakMap<CollectionInfo, SqlType>();
 
@@ -94,10 +89,13 @@ export function typeDefinedBy(entry: CollectionInfo): ModifiedType {
   };
 }
 
-/** The SQL text of a column's own default, or of that of its domain. */
-export function defaultOfColumn(column: ColumnSpec): string | undefined {
+/** A column's own default, or that of its domain. */
+export function defaultOfColumn(column: ColumnSpec): StoredSql | undefined {
   const domain = domainOf(column);
-  return column.sql?.expression ?? (domain?.isArray === true ? undefined : domain?.default);
+  return (
+    column.sql?.expression ??
+    (domain?.isArray === true ? undefined : (domain?.default as StoredSql | undefined))
+  );
 }
 
 /** Finds the entry that defines a type. */
@@ -190,7 +188,7 @@ function checksOf(
     ...checksOf(value, domain.base, site, shown),
     ...domain.checks.map(({ name, text }) => {
       const test = expanding(context, () =>
-        bind(parseExpression(text, context), {
+        bind(storedExpression(text as StoredSql, context.schema), {
           context,
           scope,
           nodes: site.nodes,
@@ -209,7 +207,7 @@ function checksOf(
 
 const expansionDepthMax = 40;
 
-/** Binds a stored text in the place of a name. The observers of the statement do not see it. */
+/** Binds a stored text in the place of a name.  */
 export function expanding<Result>(context: BindContext, work: () => Result): Result {
   context.countQuery();
   if (context.viewDepth >= expansionDepthMax) throw tooComplex();

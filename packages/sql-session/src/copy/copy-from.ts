@@ -1,5 +1,5 @@
 import type { Loader, TextColumn, Transaction, StatementOptions } from '@themisdb/storage';
-import { type CollectionInfo, sqlNameOf } from '@themisdb/catalog';
+import { type CollectionInfo, sqlNameOf, type StoredSql } from '@themisdb/catalog';
 import {
   isThemisError,
   makeObject,
@@ -12,7 +12,7 @@ import {
   andFinally,
 } from '@themisdb/base';
 import { asSqlViolation, type ValueList } from '@themisdb/query';
-import { defaultText, tableColumns, type TableColumn } from '@themisdb/planner';
+import { defaultText, tableColumns, type TableColumn, castName } from '@themisdb/planner';
 import {
   decodeText,
   sqlError,
@@ -28,7 +28,6 @@ import { BinaryReader } from './copy-binary.ts';
 import { type CopyFormat, type Fields } from './copy-format.ts';
 import type { TransactionBlock } from '../statement/transaction-block.ts';
 import { TextReader, type RecordReader, type Records } from './record-reader.ts';
-import { castName } from '../system-catalog/names/stored-text.ts';
 
 export interface CopyFromDeps {
   /** Its transaction has locked the definition of the collection. */
@@ -43,6 +42,8 @@ export interface CopyFromDeps {
   makeList(): ValueList;
   /** Returns the context in which the triggers and defaults of a transaction run. */
   contextIn(transaction: Transaction): SqlContext;
+  print(text: StoredSql): string;
+  /** Runs a query that contains results of `print`. */
   run(text: string, params: readonly Value[]): Promise<SqlRow[]>;
   receive(): AsyncIterable<Uint8Array>;
 }
@@ -238,7 +239,8 @@ export class CopyFrom {
     const omitted = this.#omitted;
     if (omitted.length === 0) return [];
     const list = omitted.map(
-      (column) => `(${defaultText(collection, column)})::${castName(column.type)}`,
+      (column) =>
+        `(${this.#deps.print(defaultText(collection, column)!)})::${castName(column.type)}`,
     );
     const found = await this.#deps.run(
       `SELECT ${list.join(', ')} FROM pg_catalog.generate_series(1, $1::int)`,

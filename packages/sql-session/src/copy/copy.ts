@@ -8,6 +8,7 @@ import {
   sqlTree,
   tableColumns,
   type TableColumn,
+  castName,
 } from '@themisdb/planner';
 import {
   qualifiedName,
@@ -28,10 +29,10 @@ import { optionsOf } from '../ddl/ddl-context.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import type { TransactionBlock } from '../statement/transaction-block.ts';
 import { CopyFrom } from './copy-from.ts';
-import { castName } from '../system-catalog/names/stored-text.ts';
 import { currentRelation } from '../system-catalog/names/sync-definitions.ts';
 import { makeList } from '../routines/call-stack.ts';
 import { contextOf } from '../system-catalog/names/binding-schema.ts';
+import { parsePrinted } from '../plpgsql/sql-body.ts';
 
 /** The COPY subprotocol of a connection. */
 export interface CopyChannel {
@@ -126,7 +127,13 @@ export async function copy(
   await target.prepare(insertOfTexts(table, columns), []);
   const run = async (text: string, params: readonly Value[]): Promise<SqlRow[]> => {
     const all: SqlRow[] = [];
-    for await (const rows of batchesOf(target, await target.prepare(text, []), params, signal))
+    const query = parsePrinted(text, target.engine.cache.parser);
+    for await (const rows of batchesOf(
+      target,
+      await target.prepareParsed(query.text, query, []),
+      params,
+      signal,
+    ))
       all.push(...rows);
     return all;
   };
@@ -140,6 +147,7 @@ export async function copy(
   await target.executor.beginWrite(parsed);
   const copying = new CopyFrom({
     block,
+    print: (text) => target.catalog.print(text),
     context,
     collection,
     columns,

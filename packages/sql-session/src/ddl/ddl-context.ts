@@ -16,6 +16,12 @@ import {
   type PartKind,
   byOid,
   oidOfPart,
+  type Definition,
+  type Dependent,
+  type StoredSql,
+  dependentsOf,
+  entryWithOid,
+  oidOfCollection,
 } from '@themisdb/catalog';
 import {
   findRelation,
@@ -24,6 +30,8 @@ import {
   type CodeVariables,
   type RelationName,
   type SqlSchema,
+  type StoreOptions,
+  storeSql,
 } from '@themisdb/planner';
 import {
   normalizeSql,
@@ -37,14 +45,10 @@ import {
 import { bindingSchema, contextOf } from '../system-catalog/names/binding-schema.ts';
 import type { Relations } from '../system-catalog/names/relations.ts';
 import type { RunningStatement, SessionCatalog } from '../system-catalog/session-catalog.ts';
-import {
-  respelled,
-  storedName,
-  type Definition,
-  type QualifiedName,
-} from '../system-catalog/names/stored-text.ts';
+import type { QualifiedName } from '../system-catalog/names/stored-text.ts';
 import { accessOfNew, mayCreateIn } from './access/access-lists.ts';
 import { SourceText } from './source-text.ts';
+import { parsePrinted } from '../plpgsql/sql-body.ts';
 
 export type RelationKind = 'table' | 'view' | 'materialized view' | 'sequence';
 export const anyRelation: readonly RelationKind[] = [
@@ -66,6 +70,12 @@ export type RunStatement = (
   statement: ParsedStatement,
 ) => Promise<{ readonly rows: readonly (readonly Value[])[]; readonly count: number }>;
 
+/** These are injected, because dropping objects and changing tables call each other. */
+interface Cascades {
+  forgetPartition(table: CollectionInfo, ddl: Ddl): Promise<void>;
+  dropDependents(dependents: readonly Dependent[], ddl: Ddl): Promise<void>;
+}
+
 const accessLengthMax = 256 * 1024;
 const nameLengthMax = 63;
 
@@ -79,8 +89,7 @@ export class Ddl {
   readonly session: Session;
   readonly collections: Collections;
   readonly run: RunStatement;
-  /** Takes a partition off the list of its parent. It is injected, because dropping and changing tables call each other. */
-  readonly forgetPartition: (table: CollectionInfo) => Promise<void>;
+  readonly cascades: Cascades;
   /** Resolves names as the session does. */
   readonly names: SessionCatalog;
   readonly #running: RunningStatement;
@@ -90,9 +99,9 @@ export class Ddl {
     statement: Ddl['statement'],
     running: RunningStatement,
     run: RunStatement,
-    forgetPartition: (table: CollectionInfo, ddl: Ddl) => Promise<void>,
+    cascades: Cascades,
   ) {
-    this.forgetPartition = (table) => forgetPartition(table, this);
+    this.cascades = cascades;
     this.statement = statement;
     this.session = running.scope.session;
     this.collections = new Collections(this.session, { handlesDependents: false });
@@ -115,9 +124,7 @@ export class Ddl {
   }
 
   get source(): SourceText {
-    return (this.#source ??= new SourceText(this.statement, this.names.parse, (text) =>
-      this.stored(text),
-    ));
+    return (this.#source ??= new SourceText(this.statement, this.names.parse));
   }
 
   /** All collections of the namespace, also those that the caller may not see. They can depend on a visible one. */
@@ -134,23 +141,32 @@ export class Ddl {
     return this.#running.parser.parse(text)[0]!;
   }
 
-  /** Parses a statement that is made of stored texts. */
+  /** Parses a statement that contains results of `names.print`. */
   parseStored(text: string): ParsedStatement {
-    return this.parse(
-      respelled(text, this.names.parse, ({ kind, schema = 'public', name }) =>
-        kind === 'function' && this.names.routines(name, schema).length === 0
-          ? undefined
-          : { schema, name },
-      ),
-    );
+    return parsePrinted(text, this.#running.parser);
   }
 
-  /** Turns a statement of the session into a stored text. */
-  stored(text: string): string {
-    return respelled(text, this.names.parse, (written) => {
-      const schema = this.names.schemaOf(written.kind, written);
-      return schema === undefined ? undefined : storedName({ schema, name: written.name });
+  /** Binds an expression of a definition, which `bind` checks as its later users do. See `storeSql`. */
+  storeExpression(
+    text: string,
+    options: Pick<StoreOptions, 'own' | 'isPrinted'>,
+    bind: (node: pg.Node, schema: SqlSchema) => unknown,
+  ): StoredSql {
+    return storeSql(text, {
+      ...options,
+      schema: this.schema,
+      prefix: 'SELECT WHERE ',
+      bind: (tree, schema) => bind(sqlTree.nodeAs(tree, 'SelectStmt')!.whereClause!, schema),
     });
+  }
+
+  dependentsOf(object: CollectionInfo): Dependent[] {
+    return dependentsOf(object, this.session.schema.catalog());
+  }
+
+  /** The present definition of an object, unless the statement has dropped it. */
+  current(object: CollectionInfo): CollectionInfo | undefined {
+    return entryWithOid(this.session.schema.catalog(), object.namespace, oidOfCollection(object));
   }
 
   notice(message: string, sqlstate: string = '00000'): void {

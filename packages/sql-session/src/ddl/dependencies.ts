@@ -8,21 +8,49 @@ import {
   type CollectionInfo,
   sequenceNamesOf,
   ownersOfSequence,
+  type Definition,
+  type Dependent,
+  entryWithOid,
+  oidOfCollection,
+  usedBy,
+  dependentPartsOf,
+  copiersOf,
 } from '@themisdb/catalog';
 import { sqlError } from '@themisdb/sql';
-import { namesUsedBy, takes, withNames, type NameUse } from '../system-catalog/names/name-uses.ts';
-import { type Definition, type QualifiedName } from '../system-catalog/names/stored-text.ts';
+import type { QualifiedName } from '../system-catalog/names/stored-text.ts';
+import { columnOfAttribute } from '@themisdb/protocol';
 import { qualifiedNameOf, type Ddl } from './ddl-context.ts';
 
-export function dependedOn(what: string, dependent: CollectionInfo, ddl: Ddl): Error {
+function shownDependent(dependent: Dependent | CollectionInfo, ddl: Ddl): string {
+  if (!('part' in dependent)) return ddl.shown(dependent);
+  const {
+    entry,
+    part: { kind, name },
+  } = dependent;
+  if (kind === 'object' || ddl.session.catalog.byId(entry.id) === undefined)
+    return ddl.shown(entry);
+  if (kind === 'index') return `index ${name}`;
+  if (kind !== 'column' && kind !== 'default') return `${kind} ${name} on ${ddl.shown(entry)}`;
+  return `${kind === 'default' ? 'default value for ' : ''}column ${columnOfAttribute(name)} of ${ddl.shown(entry)}`;
+}
+
+export function dependedOn(what: string, dependent: Dependent | CollectionInfo, ddl: Ddl): Error {
   return sqlError('2BP01', `cannot drop ${what} because other objects depend on it`, {
-    detail: `${ddl.shown(dependent)} depends on ${what}`,
+    detail: `${shownDependent(dependent, ddl)} depends on ${what}`,
     hint: 'Use DROP ... CASCADE to drop the dependent objects too.',
   });
 }
 
-export function viewsOn({ name }: CollectionInfo, ddl: Ddl): CollectionInfo[] {
-  return ddl.everyCollection.filter(({ sql }) => sql?.view?.sources.includes(name));
+export function cannotAlter(what: string, dependent: Dependent, ddl: Ddl): Error {
+  return sqlError(
+    '0A000',
+    `cannot alter ${what} because ${shownDependent(dependent, ddl)} depends on it`,
+    { hint: 'Drop that object, and create it again afterwards.' },
+  );
+}
+
+export function noticeCascade(dependent: Dependent, ddl: Ddl): void {
+  ddl.notice(`drop cascades to ${shownDependent(dependent, ddl)}`);
 }
 
 export function ownedSequences(table: Definition, ddl: Ddl): CollectionInfo[] {
@@ -49,86 +77,97 @@ export function withSequenceRenamed(
   };
 }
 
-/** Whether a name means an object. A call is matched by the number of its arguments. */
-export function means(
-  { kind, name, schema = 'public', argumentCount }: NameUse,
-  object: CollectionInfo,
-): boolean {
-  const [own, routine] = [qualifiedNameOf(object), object.sql?.routine];
-  return (
-    name === own.name &&
-    schema === own.schema &&
-    (routine === undefined
-      ? kind !== 'function'
-      : kind === 'function' && takes(routine, argumentCount!))
-  );
+/** Whether the copy of a name is that of an object. */
+export function isNameOf({ schema, name }: QualifiedName, object: CollectionInfo): boolean {
+  const own = qualifiedNameOf(object);
+  return name === own.name && schema === own.schema;
 }
 
-export function usesObject(definition: Definition, object: CollectionInfo, ddl: Ddl): boolean {
-  return namesUsedBy(definition, ddl.names.parse, qualifiedNameOf(object).name).some((use) =>
-    means(use, object),
-  );
-}
-
-/** Returns the objects whose definitions name an object, or have a column of its type. */
-export function usersOf(
-  object: CollectionInfo,
-  ddl: Ddl,
-  candidates: readonly CollectionInfo[] = ddl.everyCollection,
-): CollectionInfo[] {
-  return candidates.filter((other) => usesObject(other, object, ddl));
-}
-
-/** Runs a schema change, and then locks the objects on which its new definitions depend. */
+/** Runs a schema change, and then locks the objects on which its new definitions depend. @throws 42501 without USAGE on a type. */
 export async function withDependenciesLocked<Result>(
   ddl: Ddl,
   change: () => Promise<Result>,
 ): Promise<Result> {
   const schema = ddl.session.schemaTransaction?.schema;
   if (schema === undefined) return await change();
-  const before = new Set(ddl.everyCollection);
+  const { caller, privileges, namespace } = ddl.session;
+  const before = schema.catalog();
   const result = await change();
-  const all = ddl.everyCollection;
-  const names = new Set<string>();
-  for (const user of all.filter((each) => !before.has(each) && schema.hasChanged(each.id))) {
-    mustUseTypes(user, before, ddl);
-    names.add(collectionNameOf('', sqlSchemaOf(user)));
-    for (const source of user.sql?.view?.sources ?? []) names.add(source);
-    for (const { kind, name, schema = 'public' } of namesUsedBy(user, ddl.names.parse))
-      if (kind !== 'function') names.add(collectionNameOf(name, schema));
-      else for (const each of ddl.names.routines(name, schema)) names.add(each.name);
+  const catalog = schema.catalog();
+  const locked = new Set<CollectionInfo>();
+  for (const { after: user } of catalog.changesSince(before)) {
+    if (user?.namespace !== namespace || !schema.hasChanged(user.id)) continue;
+    const container = catalog.find(namespace, collectionNameOf('', sqlSchemaOf(user)));
+    if (container !== undefined) locked.add(container);
+    const old = entryWithOid(before, namespace, oidOfCollection(user)) ?? {};
+    const known = usedBy(dependentPartsOf(old), before, namespace).map(oidOfCollection);
+    for (const used of usedBy(dependentPartsOf(user), catalog, namespace)) {
+      locked.add(used);
+      const needsUsage =
+        sqlKindOf(used) === 'type' &&
+        used.access?.grants !== undefined &&
+        !known.includes(oidOfCollection(used));
+      if (needsUsage && !privileges.has(caller.principal, used, 'U'))
+        throw sqlError('42501', `permission denied for type ${sqlNameOf(used)}`);
+    }
   }
-  await schema.dependOn(all.filter(({ name }) => names.has(name)));
+  await schema.dependOn([...locked]);
   return result;
 }
 
-/** @throws 42501 if a definition has come to use a type on which the caller lacks USAGE. */
-function mustUseTypes(user: CollectionInfo, before: ReadonlySet<CollectionInfo>, ddl: Ddl): void {
-  const { caller, privileges } = ddl.session;
-  for (const type of before) {
-    if (
-      type.access?.grants === undefined ||
-      sqlKindOf(type) !== 'type' ||
-      privileges.has(caller.principal, type, 'U') ||
-      !usesObject(user, type, ddl)
-    )
-      continue;
-    const old = [...before].find(
-      ({ id, originId = id }) => originId === (user.originId ?? user.id),
-    );
-    if (old === undefined || !usesObject(old, type, ddl))
-      throw sqlError('42501', `permission denied for type ${sqlNameOf(type)}`);
-  }
+/** Updates the copies that a definition has of the name of a type or of a trigger function. */
+export function withNewName(
+  { columns, sql }: Definition,
+  object: CollectionInfo,
+  to: QualifiedName,
+): Definition {
+  const renamed = <Name extends QualifiedName>(copy: Name): Name =>
+    isNameOf(copy, object) ? { ...copy, schema: to.schema, name: to.name } : copy;
+  if (object.sql?.routine !== undefined)
+    return {
+      columns,
+      sql: {
+        ...sql,
+        triggers: sql!.triggers!.map((each) => ({ ...each, function: renamed(each.function) })),
+      },
+    };
+  const routine = sql?.routine;
+  return {
+    columns: columns?.map((column) => {
+      const { type = '', composite: old, domain } = column.sql ?? {};
+      if ((old ?? domain) === undefined) return column;
+      const composite = old && renamed(old);
+      const name = composite && (type === old.name ? composite.name : `_${composite.name}`);
+      return {
+        ...column,
+        sql: { ...column.sql, type: name ?? type, composite, domain: domain && renamed(domain) },
+      };
+    }),
+    sql:
+      routine === undefined
+        ? sql
+        : {
+            ...sql,
+            routine: {
+              ...routine,
+              result: renamed(routine.result),
+              parameters: routine.parameters.map((each) => ({ ...each, type: renamed(each.type) })),
+              aggregate: routine.aggregate && {
+                ...routine.aggregate,
+                state: renamed(routine.aggregate.state),
+              },
+            },
+          },
+  };
 }
 
-/** Rewrites the stored texts of a table or view for the new name of an object. */
-export function withNewName(
-  user: Definition,
+/** Call this before an object is renamed. It changes no meaning, and so needs no rights on the other objects. */
+export async function renameInCopies(
   object: CollectionInfo,
   to: QualifiedName,
   ddl: Ddl,
-): Definition {
-  return withNames(user, ddl.names.parse, (use) =>
-    means(use, object) ? { schema: to.schema, name: to.name } : undefined,
-  );
+): Promise<void> {
+  const { schema } = ddl.session;
+  for (const user of copiersOf(object, schema.catalog()))
+    await schema.alterCollection(user, withNewName(user, object, to));
 }

@@ -1,23 +1,26 @@
 // DROP of tables, views, sequences, types, functions and schemas.
 
-import { sqlKindOf, sqlNameOf, type CollectionInfo, byOid } from '@themisdb/catalog';
+import {
+  sqlKindOf,
+  sqlNameOf,
+  type CollectionInfo,
+  type Dependent,
+  type DefinitionPart,
+} from '@themisdb/catalog';
 import { findRelation } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
-import { columnOfAttribute } from '@themisdb/protocol';
-import { expressionPrefix, referencesIn } from '../system-catalog/names/stored-text.ts';
 import { objectNameOf, qualifiedNameOf, type Ddl, type RelationKind } from './ddl-context.ts';
 import {
   dependedOn,
-  means,
   ownedSequences,
   ownersOf,
-  usersOf,
-  usesObject,
   withSequenceRenamed,
+  noticeCascade,
 } from './dependencies.ts';
 import { dropAll, withPartitions } from './drop.ts';
 import { TableChange } from './tables/table-change.ts';
 import { setTriggers } from './routines/trigger-statements.ts';
+import { groupedBy } from '../system-catalog/names/relations.ts';
 
 export const relationKinds: Readonly<Partial<Record<pg.ObjectType, RelationKind>>> = {
   OBJECT_TABLE: 'table',
@@ -36,9 +39,9 @@ export async function dropObjects(
   const ofKind = (...kinds: readonly string[]): CollectionInfo[] =>
     given.filter((each) => kinds.includes(sqlKindOf(each)));
   const remains = (other: CollectionInfo): boolean => given.every(({ id }) => id !== other.id);
-  const current = ({ oid }: CollectionInfo): readonly CollectionInfo[] => ddl.lookup(byOid, oid);
+  const current = (object: CollectionInfo): CollectionInfo | [] => ddl.current(object) ?? [];
   const relations = ofKind('table', 'view', 'materialized view');
-  const releases: (readonly [table: CollectionInfo, used: CollectionInfo])[] = [];
+  const parts: Dependent[] = [];
   const owned = relations
     .flatMap((table) => ownedSequences(table, ddl))
     .filter((sequence) => !ownersOf(sequence, ddl).some(remains));
@@ -56,24 +59,22 @@ export async function dropObjects(
         });
       ddl.mustManage(owner.name);
     }
-    for (const user of usersOf(used, ddl, ddl.everyCollection.filter(remains))) {
-      if (!cascades) throw dependedOn(what, user, ddl);
-      ddl.mustManage(user.name);
-      const { view, routine, type } = user.sql!;
-      if (
-        view ??
-        routine ??
-        (type === 'domain' && usesObject({ columns: user.columns }, used, ddl))
-      ) {
-        given.push(user);
-        pending.push(user);
-      } else releases.push([user, used]);
+    for (const dependent of ddl.dependentsOf(used)) {
+      const { entry, part } = dependent;
+      if (!remains(entry)) continue;
+      if (!cascades) throw dependedOn(what, dependent, ddl);
+      ddl.mustManage(entry.name);
+      const whole = part.kind === 'object' ? withPartitions([entry], ddl).filter(remains) : [];
+      if (part.kind !== 'object') parts.push(dependent);
+      given.push(...whole);
+      pending.push(...whole);
     }
   }
-  await dropAll(ofKind('view', 'materialized view'), cascades, ddl);
-  for (const [table, used] of releases)
-    if (remains(table)) await release(current(table)[0]!, used, ddl);
-  await dropAll(ofKind('table').flatMap(current), cascades, ddl);
+  await dropDependents(
+    parts.filter(({ entry }) => remains(entry)),
+    ddl,
+  );
+  await dropAll(ofKind('view', 'materialized view', 'table').flatMap(current), cascades, ddl);
   for (const object of [...ofKind('sequence', 'type', 'function'), ...ofKind('schema')].flatMap(
     current,
   )) {
@@ -83,37 +84,47 @@ export async function dropObjects(
   }
 }
 
-/** Removes the parts of a table that use another object. */
-async function release(table: CollectionInfo, used: CollectionInfo, ddl: Ddl): Promise<void> {
-  const triggers = table.sql!.triggers?.filter(
-    (each) => !usesObject({ sql: { triggers: [each] } }, used, ddl),
-  );
-  if (triggers !== undefined) table = await setTriggers(table, triggers, ddl);
-  if (!usesObject(table, used, ddl)) return;
-  const change = new TableChange(table, ddl);
-  const { draft } = change;
-  const uses = (text: string | undefined): boolean =>
-    text !== undefined &&
-    referencesIn(ddl.names.parse(expressionPrefix + text)).some((use) => means(use, used));
-  draft.checks = draft.checks.filter(({ text }) => !uses(text));
-  draft.indexes = draft.indexes.filter(
-    ({ keys, predicate }) => !uses(predicate) && !keys.some(({ text }) => uses(text)),
-  );
-  // Generated columns go first, because they depend on others.
-  for (const { name, sql, generated } of table.columns!.toSorted(
-    (a, b) => Number(!a.generated) - Number(!b.generated),
-  )) {
-    const hasType = [sql?.enum, sql?.composite, sql?.domain].some(
-      (type) => type && means({ ...type, kind: 'type' }, used),
-    );
-    if (hasType || (generated !== undefined && uses(sql?.expression)))
-      change.apply({
-        subtype: 'AT_DropColumn',
-        name: columnOfAttribute(name),
-        behavior: 'DROP_CASCADE',
-      });
-    else if (uses(sql?.expression)) draft.setDefault(name, undefined);
+/** Drops objects or parts of tables, and all that depends on them. */
+export async function dropDependents(dependents: readonly Dependent[], ddl: Ddl): Promise<void> {
+  for (const group of groupedBy(dependents, ({ entry }) => [entry.id]).values()) {
+    const entry = ddl.current(group[0]!.entry);
+    if (entry === undefined) continue;
+    ddl.mustManage(entry.name);
+    for (const dependent of group) noticeCascade(dependent, ddl);
+    const parts = group.map(({ part }) => part);
+    if (parts.some(({ kind }) => kind === 'object'))
+      await dropObjects(withPartitions([entry], ddl), true, ddl);
+    else await dropParts(entry, parts, ddl);
   }
+}
+
+async function dropParts(
+  table: CollectionInfo,
+  parts: readonly DefinitionPart[],
+  ddl: Ddl,
+): Promise<void> {
+  const has = (kind: DefinitionPart['kind'], name?: string): boolean =>
+    parts.some((part) => part.kind === kind && (name ?? part.name) === part.name);
+  if (has('policy'))
+    await ddl.changeAccess(table, {
+      policies: table.access!.policies!.filter(({ name }) => !has('policy', name)),
+    });
+  if (has('trigger'))
+    await setTriggers(
+      ddl.current(table)!,
+      (table.sql!.triggers ?? []).filter(({ name }) => !has('trigger', name)),
+      ddl,
+    );
+  // A partition loses a column together with its parent.
+  const others = parts.filter(
+    ({ kind }) =>
+      kind !== 'policy' &&
+      kind !== 'trigger' &&
+      (kind !== 'column' || table.sql!.partitionOf === undefined),
+  );
+  if (others.length === 0) return;
+  const change = new TableChange(ddl.current(table)!, ddl);
+  for (const part of others) change.dropPart(part);
   await change.commit();
 }
 

@@ -11,7 +11,7 @@ import { sqlError, type pg } from '@themisdb/sql';
 import { runsCode } from '@themisdb/storage';
 import { withoutAuthorization } from '@themisdb/database';
 import type { Ddl } from './ddl-context.ts';
-import { dependedOn, ownedSequences, ownersOf, viewsOn } from './dependencies.ts';
+import { dependedOn, ownedSequences, ownersOf } from './dependencies.ts';
 
 const { nodesAs } = sqlTree;
 
@@ -43,7 +43,7 @@ export function withPartitions(tables: readonly CollectionInfo[], ddl: Ddl): Col
   return tables.flatMap((each) => partitionTree(each, ddl.session.schema.catalog()));
 }
 
-/** Drops tables and views, each after those that depend on it. All dependencies are checked before the first is dropped. */
+/** Drops tables and views, each after those that refer to it. All foreign keys are checked before the first is dropped. */
 export async function dropAll(
   named: readonly CollectionInfo[],
   cascades: boolean,
@@ -57,11 +57,11 @@ export async function dropAll(
     if (seen.has(collection.name)) return;
     seen.add(collection.name);
     const what = `${sqlKindOf(collection)} ${sqlNameOf(collection)}`;
-    for (const other of [...viewsOn(collection, ddl), ...otherReferrers(collection, ddl)]) {
+    for (const other of otherReferrers(collection, ddl)) {
       const isGiven = given.some(({ id }) => id === other.id);
       if (!isGiven && !cascades) throw dependedOn(what, other, ddl);
       ddl.mustManage(other.name);
-      if (isGiven || other.sql?.view !== undefined) visit(other);
+      if (isGiven) visit(other);
     }
     order.push(collection);
   };
@@ -74,7 +74,7 @@ export async function dropAll(
         ddl,
       );
     const sequences = ownedSequences(collection, ddl);
-    await ddl.forgetPartition(collection);
+    await ddl.cascades.forgetPartition(collection, ddl);
     await ddl.collections.drop(collection.name);
     await dropOrphans(sequences, ddl);
   }

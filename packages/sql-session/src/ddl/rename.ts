@@ -1,4 +1,4 @@
-// RENAME and SET SCHEMA. The stored texts of other objects follow the new name.
+// RENAME and SET SCHEMA.  Stored SQL refers to objects and columns by their ids, and so stays as it is.
 
 import {
   collectionNameOf,
@@ -10,33 +10,22 @@ import {
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
-import { withTexts, type QualifiedName } from '../system-catalog/names/stored-text.ts';
+import type { QualifiedName } from '../system-catalog/names/stored-text.ts';
 import { targetIndex } from './tables/alter.ts';
 import { anyRelation, objectNameOf, objectWord, qualifiedNameOf, type Ddl } from './ddl-context.ts';
-import {
-  ownedSequences,
-  ownersOf,
-  usersOf,
-  viewsOn,
-  withNewName,
-  withSequenceRenamed,
-} from './dependencies.ts';
+import { ownedSequences, ownersOf, withSequenceRenamed, renameInCopies } from './dependencies.ts';
 import { moveType, targetType } from './types/enum-statements.ts';
 import { renameInPartitions } from './tables/partitions.ts';
-import { renameColumnInPolicies, renameInPolicies } from './access/policies.ts';
 import { moveRoutine } from './routines/routine-statements.ts';
-import { withRenamedColumn } from './source-text.ts';
 import { TableChange } from './tables/table-change.ts';
 import { columnOfType } from './tables/table-draft.ts';
 import { targetOfKind } from './types/type-statements.ts';
-import { withColumnRenamed } from './view-columns.ts';
 
 /** Gives a table, view, sequence or type another name or schema. A table takes its indexes and sequences with it. */
 export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Promise<void> {
   const from = qualifiedNameOf(old);
   const stored = ddl.storageNames(to).name;
   ddl.mustManage(stored);
-  await renameInPolicies(old, to, ddl);
   if (old.sql?.enum !== undefined) return moveType(old, to, ddl);
   if (old.sql?.routine !== undefined) return moveRoutine(old, to, ddl);
   const isMoved = from.schema !== to.schema;
@@ -48,27 +37,12 @@ export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Pr
       `this name for "${from.name}", which was not created in SQL,`,
       'Leave it in the schema public, under a name that is valid for a collection.',
     );
-  const owners = ownersOf(old, ddl);
-  const users = [...new Set([...usersOf(old, ddl), ...owners])].filter(({ id }) => id !== old.id);
-  for (const { name } of users) ddl.mustManage(name);
-  for (const user of users) {
-    const { columns, sql } = withNewName(user, old, to, ddl);
-    const view = sql?.view && {
-      ...sql.view,
-      sources: sql.view.sources.map((name) => (name === old.name ? stored : name)),
-    };
-    const renamed = owners.includes(user)
-      ? withSequenceRenamed({ columns }, from.name, to.name)
-      : { columns };
-    await ddl.redefine(user, { ...renamed, sql: { ...sql, view } });
-  }
+  for (const owner of ownersOf(old, ddl))
+    await ddl.redefine(owner, withSequenceRenamed(owner, from.name, to.name));
+  await renameInCopies(old, to, ddl);
   if (old.sql === undefined) return void (await ddl.collections.alter(old.name, { name: stored }));
   await renameInPartitions(old, stored, ddl);
-  // The expressions of a table may qualify its columns with the old name.
-  const own = withTexts(withNewName(old, old, to, ddl), (statement, use) =>
-    use ? withRenamedColumn(statement, undefined, undefined, ddl.names.parse) : statement,
-  );
-  ddl.scope.sequences.follow(old, await ddl.redefine(old, own, to));
+  ddl.scope.sequences.follow(old, await ddl.redefine(old, {}, to));
   for (const name of sequences)
     await move(
       ddl.collections.get(collectionNameOf(name, from.schema)),
@@ -151,16 +125,8 @@ async function renameColumn(
   const { name } = columnOfType(to, sqlColumnType(column));
   draft.renameColumn(from, to);
   change.renamed = { [column.name]: name };
-  const after = { ...table, ...draft.finish() };
-  const views = viewsOn(table, ddl).flatMap((view) => {
-    const definition = withColumnRenamed(view, [table, after], [from, to], ddl);
-    if (JSON.stringify(definition.sql!.view) === JSON.stringify(view.sql!.view)) return [];
-    ddl.mustManage(view.name);
-    return [{ view, definition }];
-  });
-  await renameColumnInPolicies(table, from, to, ddl);
+  await change.releaseDependents();
   await change.commit(false);
-  for (const { view, definition } of views) await ddl.redefine(view, definition);
 }
 
 function renameConstraint(

@@ -165,10 +165,7 @@ export abstract class ExpressionPrinter {
     const { context } = this.context.schema;
     const label = `::${this.context.typeName(type, typmod)}`;
     if (given === undefined) return `NULL${label}`;
-    // Such a literal is evaluated at each use.
-    const isRelative =
-      (type.element ?? type).category === 'D' && /now|today|tomorrow|yesterday/i.test(given);
-    const text = isRelative ? given : type.output(type.input(given, context, typmod), context);
+    const text = type.output(type.input(given, context, typmod), context);
     if (type === types.bool) return String(text === 't');
     if (
       (type === types.int4 && /^\d/.test(text)) ||
@@ -225,7 +222,7 @@ export abstract class ExpressionPrinter {
     }
     if ('ColumnRef' in node) {
       const { fields, location } = node.ColumnRef;
-      if ('A_Star' in fields!.at(-1)!) throw new Unprintable();
+      if ('A_Star' in fields!.at(-1)! || fields!.length > 2) throw new Unprintable();
       return atom(qualifiedName(namesOf(fields).at(-1)!, this.context.tableOf(location)));
     }
     if ('A_Expr' in node) return this.#operator(node.A_Expr);

@@ -1,28 +1,40 @@
 // The body of a function in the language SQL.
-import { isInput, type ResultColumn } from '@themisdb/planner';
-import { findCast, sqlError, types, type SqlParser, type SqlType } from '@themisdb/sql';
+import { isInput, type ResultColumn, sqlTree } from '@themisdb/planner';
+import {
+  findCast,
+  sqlError,
+  types,
+  type SqlParser,
+  type SqlType,
+  type ParsedStatement,
+} from '@themisdb/sql';
 import type { SqlRoutine } from '@themisdb/catalog';
-import { resolvedInPublic } from '../system-catalog/names/stored-text.ts';
 import { mustHaveParsableLength } from './parser.ts';
 import { Namespace } from './reader.ts';
 import type { Sql } from './syntax.ts';
 
-/** Parses the statements, whose slots are the input parameters. */
-export function parseSqlBody(
-  { name, parameters, body, statements }: SqlRoutine,
-  parser: SqlParser,
-): Sql[] {
-  mustHaveParsableLength(body);
+/** Parses a text that `printStored` has made. */
+export function parsePrinted(text: string, parser: SqlParser): ParsedStatement {
+  // The comment keeps the caches from taking it for a statement of a client.
+  return {
+    text: `${text} -- stored`,
+    offset: 0,
+    tree: sqlTree.markStored(parser.parse(text)[0]!.tree),
+  };
+}
+
+/** The names in a body, whose slots are the input parameters. */
+export function bodyNames({ name, parameters }: SqlRoutine): Namespace {
   const names = new Namespace(name, parameters.filter(isInput));
   names.conflict = 'use_column';
-  // The comment keeps the caches from taking a resolved statement for one that follows the search path.
-  const all =
-    statements?.map((text) => ({
-      text: `${text} -- stored`,
-      offset: 0,
-      tree: resolvedInPublic(parser.parse(text)[0]!.tree),
-    })) ?? parser.parse(body);
-  return all.map((parsed) => names.link(parsed));
+  return names;
+}
+
+/** Parses a body that is given as a string. */
+export function parseSqlBody(routine: SqlRoutine, parser: SqlParser): Sql[] {
+  mustHaveParsableLength(routine.body);
+  const names = bodyNames(routine);
+  return parser.parse(routine.body).map((parsed) => names.link(parsed));
 }
 
 /** Whether the result of a function is the only column of its last statement, instead of the whole row. @throws 42P13 */

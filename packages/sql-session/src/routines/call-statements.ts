@@ -1,7 +1,7 @@
 // DO and CALL. They are not statements of the transaction themselves, so that their code can commit.
 import { andFinally, andThen, type Awaitable } from '@themisdb/base';
 import { mustBeAllowed, withoutAuthorization } from '@themisdb/database';
-import { isOutput, sqlTree, type MarkedCall } from '@themisdb/planner';
+import { isOutput, sqlTree } from '@themisdb/planner';
 import { sqlError, types, type pg } from '@themisdb/sql';
 import type { SqlRoutine } from '@themisdb/catalog';
 import type { Transaction } from '@themisdb/storage';
@@ -28,7 +28,7 @@ export function prepareCall(
   const { tree } = statement;
   if ('DoStmt' in tree) return prepareBlock(session, tree.DoStmt);
   if (!('CallStmt' in tree)) return undefined;
-  const call: MarkedCall = { ...tree.CallStmt.funccall, isProcedure: true };
+  const call: sqlTree.MarkedCall = { ...tree.CallStmt.funccall, isProcedure: true };
   sqlTree.walk(call.args, (node) => {
     if ('SubLink' in node) throw sqlError('0A000', 'cannot use subquery in CALL argument');
   });

@@ -162,6 +162,10 @@ export class Execution {
     this.options = options;
   }
 
+  get catalog(): Catalog {
+    return this.#transaction.catalog;
+  }
+
   get #state() {
     const { session: scope } = this;
     const [whole, settings] = [this.#transaction.catalog, scope.parameters.values];

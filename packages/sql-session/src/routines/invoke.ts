@@ -1,11 +1,11 @@
 // Calls a function, procedure or aggregate in any language.
 import { awaited, type Awaitable, type Task, type Value } from '@themisdb/base';
 import { isInput, isPolymorphic, type RoutineCall } from '@themisdb/planner';
-import { describedRecord, qualifiedName, types } from '@themisdb/sql';
-import type { CollectionInfo, SqlName, SqlRoutine } from '@themisdb/catalog';
+import { describedRecord, types } from '@themisdb/sql';
+import type { CollectionInfo, SqlRoutine, StoredSql } from '@themisdb/catalog';
 import type { Transaction } from '@themisdb/storage';
 import { parseProgram } from '../plpgsql/parser.ts';
-import { parseSqlBody, returnsColumn } from '../plpgsql/sql-body.ts';
+import { parseSqlBody, returnsColumn, bodyNames } from '../plpgsql/sql-body.ts';
 import type { Program, Sql } from '../plpgsql/syntax.ts';
 import type { SqlRow } from '../statement/statement.ts';
 import { optionPair } from '../system-catalog/databases.ts';
@@ -14,13 +14,14 @@ import {
   Execution,
   opened,
   plain,
-  withParameters,
   type ExecutionOptions,
   type Rows,
   type Slots,
 } from './execution.ts';
 import { rowTypeWith } from './frame.ts';
 import { Interpreter } from './interpreter.ts';
+import { linkStored } from './stored-expressions.ts';
+import { Namespace } from '../plpgsql/reader.ts';
 
 const programs = new WeakMap<SqlRoutine, Program>();
 const sqlBodies = new WeakMap<SqlRoutine, readonly Sql[]>();
@@ -94,13 +95,25 @@ function* run(invocation: Invocation, execution: Execution): Task<Value> {
   }
 }
 
+function statementsOf(routine: SqlRoutine, execution: Execution): readonly Sql[] {
+  if (routine.statements !== undefined)
+    return linkStored(
+      execution,
+      routine,
+      routine.statements,
+      () => bodyNames(routine),
+      (text) => text,
+    );
+  if (!sqlBodies.has(routine))
+    sqlBodies.set(routine, parseSqlBody(routine, execution.session.engine.cache.parser));
+  return sqlBodies.get(routine)!;
+}
+
 function* runSql(
   { routine, parameters, args, result }: Invocation,
   execution: Execution,
 ): Task<Value> {
-  if (!sqlBodies.has(routine))
-    sqlBodies.set(routine, parseSqlBody(routine, execution.session.engine.cache.parser));
-  const statements = sqlBodies.get(routine)!;
+  const statements = statementsOf(routine, execution);
   const isGiven = (_: unknown, i: number): boolean => isInput(routine.parameters[i]!);
   const slots = { values: args.filter(isGiven), types: parameters.filter(isGiven) };
   const { returnsSet = false } = routine;
@@ -139,20 +152,24 @@ function* runAggregate(
 ): Task<Value> {
   const { step, final, initial } = routine.aggregate!;
   const { state: stateType, inputs } = aggregate!;
-  const callOf = ({ schema, name }: SqlName, count: number): Sql =>
-    withParameters(
-      execution.session.engine.cache.parser.parse(
-        `SELECT ${qualifiedName(name, schema)}(${Array.from({ length: count }, (_, i) => `$${i + 1}`).join()})`,
-      )[0]!,
-      count,
-    );
-  if (!sqlBodies.has(routine))
-    sqlBodies.set(routine, [
-      callOf(step, 1 + parameters.length),
-      ...(final ? [callOf(final, 1)] : []),
-    ]);
-  const [stepCall, finalCall] = sqlBodies.get(routine)!;
   const all = [stateType, ...parameters];
+  const callOf = (called: StoredSql, owner: object, count: number): Sql => {
+    const numbers = Array.from({ length: count }, (_, i) => `$${i + 1}`);
+    const names = (): Namespace =>
+      new Namespace(
+        '',
+        numbers.map(() => ({})),
+      );
+    return linkStored(
+      execution,
+      owner,
+      [called],
+      names,
+      (name) => `SELECT ${name}(${numbers.join()})`,
+    )[0]!;
+  };
+  const stepCall = callOf(step, routine, all.length);
+  const finalCall = final === undefined ? undefined : callOf(final, routine.aggregate!, 1);
   const isStrict = routine.aggregate!.isStrict === true;
   let state = initial === undefined ? undefined : stateType.type.input(initial, execution.context);
   for (const row of (rows ?? []) as readonly SqlRow[]) {
@@ -164,7 +181,7 @@ function* runAggregate(
     state =
       isStrict && state === undefined
         ? values[1]
-        : (yield* execution.evaluate(stepCall!, { values, types: all }, stateType)).value;
+        : (yield* execution.evaluate(stepCall, { values, types: all }, stateType)).value;
   }
   return finalCall === undefined
     ? (state ?? null)

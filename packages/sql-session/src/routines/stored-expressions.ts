@@ -1,29 +1,41 @@
 // Evaluates the expressions of a table's definition that need a session.
-import { type CollectionInfo, sqlNameOf } from '@themisdb/catalog';
+import { type CollectionInfo, sqlNameOf, type StoredSql } from '@themisdb/catalog';
 import type { Task, Value } from '@themisdb/base';
-import { tableColumns, defaultText } from '@themisdb/planner';
+import { tableColumns, defaultText, printStored } from '@themisdb/planner';
 import type { Sql } from '../plpgsql/syntax.ts';
-import type { CodeSession } from './call-stack.ts';
 import { Namespace } from '../plpgsql/reader.ts';
-import { resolvedInPublic } from '../system-catalog/names/stored-text.ts';
 import { type Execution, slotsOf } from './execution.ts';
 import { storedFrom } from '@themisdb/models';
+import { parsePrinted } from '../plpgsql/sql-body.ts';
 
-/** By the trigger, check or column that has the text. */
-const linked = new WeakMap<object, Sql>();
+/** By the routine, trigger, check or column that has the texts. */
+const linked = new WeakMap<
+  object,
+  { readonly texts: readonly string[]; readonly statements: readonly Sql[] }
+>();
 
-/** Parses a stored expression over some variables, once for its `owner`. */
-export function storedExpression(
-  session: CodeSession,
+/**
+ * Parses stored texts over some variables, and again only if a schema change has altered their spelling.
+ * @param complete Turns a text into a statement. By default, the texts are expressions.
+ */
+export function linkStored(
+  { session, catalog }: Execution,
   owner: object,
-  text: string,
+  stored: readonly StoredSql[],
   names: () => Namespace,
-): Sql {
-  if (!linked.has(owner)) {
-    const parsed = session.engine.cache.parser.parse(`SELECT ${text} -- stored`)[0]!;
-    linked.set(owner, names().link({ ...parsed, tree: resolvedInPublic(parsed.tree) }));
-  }
-  return linked.get(owner)!;
+  complete: (text: string, i: number) => string = (text) => `SELECT ${text}`,
+): readonly Sql[] {
+  const texts = stored.map((each) =>
+    printStored(each, { catalog, namespace: session.session.namespace }),
+  );
+  if (linked.get(owner)?.texts.every((text, i) => text === texts[i]) !== true)
+    linked.set(owner, {
+      texts,
+      statements: texts.map((text, i) =>
+        names().link(parsePrinted(complete(text, i), session.engine.cache.parser)),
+      ),
+    });
+  return linked.get(owner)!.statements;
 }
 
 /** Implements `CodeRunner.defaultOf`. */
@@ -33,12 +45,12 @@ export function* computeDefault(
   execution: Execution,
 ): Task<Value> {
   const column = tableColumns(table).find((each) => each.attribute === attribute)!;
-  const sql = storedExpression(
-    execution.session,
+  const [sql] = linkStored(
+    execution,
     column.spec!,
-    defaultText(table, column)!,
+    [defaultText(table, column)!],
     () => new Namespace(sqlNameOf(table), []),
   );
-  const { value } = yield* execution.evaluate(sql, slotsOf([]), column);
+  const { value } = yield* execution.evaluate(sql!, slotsOf([]), column);
   return value === null ? null : storedFrom(value, column.spec!);
 }

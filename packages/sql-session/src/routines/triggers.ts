@@ -16,6 +16,7 @@ import {
   type CollectionInfo,
   type SqlTrigger,
   oidOfCollection,
+  type StoredSql,
 } from '@themisdb/catalog';
 import { sqlViolation } from '@themisdb/models';
 import { tableColumns, checkRowExpression } from '@themisdb/planner';
@@ -38,7 +39,7 @@ import { drive, makeList, type CodeSession } from './call-stack.ts';
 import { Execution, plain, type ExecutionOptions, type Slots } from './execution.ts';
 import { invokeRoutine } from './invoke.ts';
 import { TriggerRows } from './trigger-rows.ts';
-import { storedExpression } from './stored-expressions.ts';
+import { linkStored } from './stored-expressions.ts';
 
 /** Runs stored code in the session of a statement, or else in that of its transaction. */
 export type InSession = <Result>(
@@ -328,15 +329,13 @@ export class Triggers implements StatementTriggers {
   *#test(
     session: CodeSession,
     owner: object,
-    text: string,
+    text: StoredSql,
     names: () => Namespace,
     slots: Slots,
   ): Task<Value> {
-    return (yield* new Execution(session, this.#transaction, this.#caller).evaluate(
-      storedExpression(session, owner, text, names),
-      slots,
-      bool,
-    )).value;
+    const execution = new Execution(session, this.#transaction, this.#caller);
+    return (yield* execution.evaluate(linkStored(execution, owner, [text], names)[0]!, slots, bool))
+      .value;
   }
 
   /** Checks the constraints that call stored code. */

@@ -1,5 +1,5 @@
 import { holderOf, type PolicyQuery, type PolicyRunner } from '@themisdb/database';
-import { statementParams } from '@themisdb/planner';
+import { statementParams, sqlTree } from '@themisdb/planner';
 import { sqlError } from '@themisdb/sql';
 import { bindingSchema, contextOf } from '../system-catalog/names/binding-schema.ts';
 import { bindPolicy, policyPrefix } from '../system-catalog/names/policy-text.ts';
@@ -29,19 +29,24 @@ export async function* runPolicy(
   const running = { scope, parser: scope.engine.cache.parser, transaction, signal, principal };
   const context = contextOf(running);
   const values = rows === undefined ? [] : [rows];
+  const text = policyPrefix(table, name) + condition;
   const run = await database.queries.start({
-    text: policyPrefix(table, name) + condition,
+    text,
     params: statementParams(values, context),
     sql: {
       variant: `${settingsKey(context)} policy ${table.id} ${values.length} ${JSON.stringify(paths)}`,
       kept: {},
       bind: (catalog, joinsSubqueries) =>
-        bindPolicy(table, condition, bindingSchema(running, catalog, context), {
-          name,
-          values,
-          paths,
-          joinsSubqueries,
-        }),
+        bindPolicy(
+          table,
+          sqlTree.markStored(context.catalog.parse(text)),
+          bindingSchema(running, catalog, context),
+          {
+            values,
+            paths,
+            joinsSubqueries,
+          },
+        ),
       context,
       isPolicy: true,
     },

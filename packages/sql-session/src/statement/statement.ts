@@ -36,7 +36,6 @@ import type { Transaction } from '@themisdb/storage';
 import { Ddl, type RunStatement } from '../ddl/ddl-context.ts';
 import { withDependenciesLocked } from '../ddl/dependencies.ts';
 import { checkedOptions } from '../ddl/tables/options.ts';
-import { keepingPoliciesValid } from '../ddl/access/policies.ts';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
 import { withTypesRefreshed } from '../ddl/types/type-statements.ts';
 import { firesStatements } from '../plpgsql/trigger-functions.ts';
@@ -56,6 +55,7 @@ import { absentDropOf, refusalOf } from './refusals.ts';
 import type { Description, StatementCache } from './statement-cache.ts';
 import { forgetPartition } from '../ddl/tables/partitions.ts';
 import { isPortableFunction, readsCatalog } from '../system-catalog/functions/define-function.ts';
+import { dropDependents } from '../ddl/drop-objects.ts';
 
 /** The declared types of a statement's parameters. */
 export type Declared = readonly (SqlType | undefined)[];
@@ -138,9 +138,8 @@ export function prepareStatement(
     return withoutRows('ddl', async (options, params) => {
       const ddl = ddlOf(scope, statement, options, parameterTypes, params);
       return (
-        (await withDependenciesLocked(ddl, () =>
-          keepingPoliciesValid(ddl, () => withTypesRefreshed(ddl, () => change.run(ddl))),
-        )) ?? change.tag
+        (await withDependenciesLocked(ddl, () => withTypesRefreshed(ddl, () => change.run(ddl)))) ??
+        change.tag
       );
     });
   if ('ExplainStmt' in tree)
@@ -194,7 +193,7 @@ function ddlOf(
     { ...statement, declared },
     { scope, parser: scope.engine.cache.parser, signal, transaction },
     run,
-    forgetPartition,
+    { forgetPartition, dropDependents },
   );
 }
 
@@ -231,7 +230,8 @@ function typesKey(parameterTypes: Declared): string {
 }
 
 function pathKey(catalog: SessionCatalog): string {
-  return catalog.hasPlainPath ? '' : JSON.stringify(catalog.path.searchPath);
+  const { searchPath } = catalog.path;
+  return searchPath.length === 1 && searchPath[0] === 'public' ? '' : JSON.stringify(searchPath);
 }
 
 /** The settings on which a plan depends. */

@@ -1,6 +1,6 @@
 import { type Awaitable, type Value } from '@themisdb/base';
 import type { RelationMessage, RowMessage, Tuple } from '@themisdb/pgwire';
-import { type TableColumn } from '@themisdb/planner';
+import { type TableColumn, castName } from '@themisdb/planner';
 import { qualifiedName, quoteIdentifier, sqlError, type SqlType, sqlstateOf } from '@themisdb/sql';
 import { type CollectionInfo, partitionTree } from '@themisdb/catalog';
 import { insertOfTexts } from '../copy/copy.ts';
@@ -8,7 +8,7 @@ import type { SqlSession } from '../session/session.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import { publishedColumns } from '../system-catalog/publications.ts';
 import type { Relation } from '../system-catalog/names/relations.ts';
-import { castName, type QualifiedName } from '../system-catalog/names/stored-text.ts';
+import { type QualifiedName } from '../system-catalog/names/stored-text.ts';
 
 /** A table of the publisher, with the local column for each of its columns. */
 interface Target {

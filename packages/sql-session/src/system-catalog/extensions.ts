@@ -1,6 +1,11 @@
 import { tableColumns } from '@themisdb/planner';
 import { enumOf } from '@themisdb/sql';
-import type { CollectionInfo, SqlDatabase, SqlExtension } from '@themisdb/catalog';
+import {
+  type CollectionInfo,
+  type SqlDatabase,
+  type SqlExtension,
+  writtenText,
+} from '@themisdb/catalog';
 import type { Relations } from './names/relations.ts';
 import { oidOfName } from './names/oids.ts';
 
@@ -114,7 +119,7 @@ export function extensionsUsedBy(collection: CollectionInfo): string[] {
   return [
     ...tableColumns(collection).flatMap(({ type, spec }) => [
       enumOf(type) ? '' : type.name,
-      spec?.sql?.expression,
+      writtenText(spec?.sql?.expression ?? ''),
     ]),
     ...(collection.sql?.indexes ?? []).flatMap(({ keys }) =>
       keys.map(({ operatorClass }) => operatorClass),

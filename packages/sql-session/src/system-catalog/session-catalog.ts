@@ -7,6 +7,8 @@ import {
   type SqlTypeName,
   oidOfCollection,
   CatalogIndex,
+  type StoredSql,
+  entryWithOid,
 } from '@themisdb/catalog';
 import { isThemisError, type Abortable } from '@themisdb/base';
 import {
@@ -21,12 +23,12 @@ import {
 import { catalogKey } from '@themisdb/query';
 import {
   isInput,
-  parseSqlExpression,
   routinesIn,
   schemasFor,
   sqlTree,
   typeDefinedBy,
   type SqlSchema,
+  printStored,
 } from '@themisdb/planner';
 import {
   formatType,
@@ -46,6 +48,7 @@ import {
   type SqlCatalog,
   type SqlParser,
   type SqlType,
+  routineKindOf,
 } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import type { Figures } from './monitor.ts';
@@ -180,12 +183,6 @@ export class SessionCatalog implements SqlCatalog {
     const path = searchPathOf(setting, owner, whole, this.session.namespace);
     lastPaths.set(this.#scope, { whole, setting, principal: this.roles.current, path });
     return path;
-  }
-
-  /** Whether an unqualified name means the same as in a stored text. */
-  get hasPlainPath(): boolean {
-    const { searchPath } = this.path;
-    return searchPath.length === 1 && searchPath[0] === 'public';
   }
 
   /** The session's temporary schema, if it has any objects. */
@@ -331,14 +328,44 @@ export class SessionCatalog implements SqlCatalog {
       : this.shownName('type', definition) + (type.element ? '[]' : '');
   }
 
-  /** Respells a stored text for the search path of this session. */
-  shownStatement(text: string): string {
-    if (this.hasPlainPath) return text;
+  /** The form of a stored text that the binder takes, and that the system tables have as a `pg_node_tree`. */
+  print(text: StoredSql): string {
+    return printStored(text, { catalog: this.whole, namespace: this.session.namespace });
+  }
+
+  /** Qualifies a call unless the search path finds only the functions of its schema under that name. */
+  #callSpelling({ name, schema: qualifier }: WrittenName): WrittenName {
+    const visible = this.routines(name, undefined).map(sqlSchemaOf);
+    if (qualifier === undefined) {
+      const isPlain = visible.length === 0 && this.extensionPrefix(`${name}(`) === '';
+      return {
+        name,
+        schema: isPlain ? undefined : this.schemaOfExtension(extensionOf(`${name}(`)),
+      };
+    }
+    const entry = entryWithOid(
+      this.whole,
+      this.session.namespace,
+      sqlTree.markedOverload(qualifier) ?? 0,
+    );
+    const schema = entry === undefined ? qualifier : sqlSchemaOf(entry);
+    const isPlain =
+      routineKindOf(name) === undefined &&
+      visible.length > 0 &&
+      visible.every((each) => each === schema);
+    return { name, schema: isPlain ? undefined : schema };
+  }
+
+  /** Spells a stored text for the search path of this session. */
+  shownStatement(stored: StoredSql): string {
+    const text = this.print(stored);
     try {
-      return respelled(text, this.parse, ({ kind, name, schema = 'public' }) =>
-        kind === 'function' && this.routines(name, schema).length === 0
-          ? undefined
-          : this.#spelling(kind, { schema, name }),
+      return respelled(text, this.parse, ({ kind, name, schema }) =>
+        kind === 'function'
+          ? this.#callSpelling({ name, schema })
+          : schema === undefined
+            ? undefined
+            : this.#spelling(kind, { schema, name }),
       );
     } catch (error) {
       // The expressions of a collection that was declared over HTTP are in AQL.
@@ -370,7 +397,7 @@ export class SessionCatalog implements SqlCatalog {
   #typeOid(text: string): number | undefined {
     try {
       const typeName = sqlTree.nodeAs(
-        parseSqlExpression(`NULL::${text}`, { schema: this }),
+        sqlTree.parseExpression(`NULL::${text}`, this.parse),
         'TypeCast',
       )!.typeName!;
       const [name, schema] = sqlTree.namesOf(typeName.names).reverse() as [string, string?];

@@ -11,9 +11,17 @@ import {
   type TriggerEvent,
   oidOfCollection,
   oidOfPart,
+  type StoredSql,
+  oidsIn,
 } from '@themisdb/catalog';
 import { isInput, isOutput } from '@themisdb/planner';
-import { qualifiedName, quoteIdentifier, quoteLiteral, sqlError } from '@themisdb/sql';
+import {
+  qualifiedName,
+  quoteIdentifier,
+  quoteLiteral,
+  sqlError,
+  parseQualifiedName,
+} from '@themisdb/sql';
 import { aclOf, ownerOidOf } from './tables/access-rows.ts';
 import { BoundText } from './names/bound-text.ts';
 import { optionPair } from './databases.ts';
@@ -50,15 +58,18 @@ function perRoutine(
     );
 }
 
-function functionOid(
+function triggerFunctionOid(
   { schema, name }: SqlName,
-  count: number,
   catalog: SessionCatalog,
 ): number | undefined {
-  const entry = catalog
-    .routines(name, schema)
-    .find((each) => catalog.inputOids(each).length === count);
+  const entry = catalog.routines(name, schema).find((each) => catalog.inputOids(each).length === 0);
   return entry ? oidOfCollection(entry) : routinesNamed(name)[0]?.oid;
+}
+
+function supportFunctionOid(name: StoredSql): number | undefined {
+  return typeof name === 'string'
+    ? routinesNamed(parseQualifiedName(name)[0]!)[0]?.oid
+    : oidsIn(name)[0];
 }
 
 export const userRoutineRows: RowSource = perRoutine((routine, entry, catalog) => {
@@ -99,7 +110,7 @@ export const userRoutineRows: RowSource = perRoutine((routine, entry, catalog) =
     proargnames: parameters.some((each) => each.name)
       ? parameters.map((each) => each.name ?? '')
       : null,
-    proargdefaults: defaults.join(', ') || null,
+    proargdefaults: defaults.map((each) => catalog.print(each)).join(', ') || null,
     prosrc: routine.body,
     prosqlbody: sqlBodyOf(routine, catalog),
     proconfig: routine.settings,
@@ -146,14 +157,14 @@ function typeColumns(prefix: string, type: SqlTypeName, catalog: SessionCatalog)
 }
 
 export const codeRows: Readonly<Record<string, RowSource>> = {
-  pg_aggregate: perRoutine(({ aggregate, parameters }, entry, catalog) =>
+  pg_aggregate: perRoutine(({ aggregate }, entry, catalog) =>
     aggregate === undefined
       ? []
       : {
           aggfnoid: oidOfCollection(entry),
           aggkind: 'n',
-          aggtransfn: functionOid(aggregate.step, parameters.length + 1, catalog),
-          aggfinalfn: aggregate.final && functionOid(aggregate.final, 1, catalog),
+          aggtransfn: supportFunctionOid(aggregate.step),
+          aggfinalfn: aggregate.final && supportFunctionOid(aggregate.final),
           aggfinalmodify: 'r',
           aggmfinalmodify: 'r',
           aggtranstype: catalog.oidOfType(aggregate.state),
@@ -169,7 +180,7 @@ export const codeRows: Readonly<Record<string, RowSource>> = {
         .flatMap(triggersOf)
         .find(({ name, level }) => name === trigger.name && level === 'row')?.oid,
       tgname: trigger.name,
-      tgfoid: functionOid(trigger.function, 0, catalog),
+      tgfoid: triggerFunctionOid(trigger.function, catalog),
       tgtype: trigger.events.reduce(
         (bits, event) => bits + eventBits[event],
         Number(trigger.level === 'row') + 2 * Number(trigger.timing === 'before'),
@@ -180,7 +191,7 @@ export const codeRows: Readonly<Record<string, RowSource>> = {
       tgnargs: trigger.args.length,
       tgattr: (trigger.columns ?? []).map((name) => columnNumber(table, name)),
       tgargs: toHex(utf8Encode(trigger.args.map((each) => `${each}\0`).join(''))),
-      tgqual: trigger.condition,
+      tgqual: trigger.condition && catalog.print(trigger.condition),
       tgoldtable: trigger.oldTable,
       tgnewtable: trigger.newTable,
     })),
@@ -329,13 +340,15 @@ function conditionOf(
   catalog: SessionCatalog,
 ): string | undefined {
   if (condition === undefined) return undefined;
-  const written = inExpression(condition, (text) => catalog.shownStatement(text)).replace(
-    /'[^']*'|"[^"]*"|\b(OLD|NEW)\./g,
-    (all, row) => (row ? all.toLowerCase() : all),
-  );
+  const written = inExpression(catalog.print(condition), (text) =>
+    catalog.shownStatement(text),
+  ).replace(/'[^']*'|"[^"]*"|\b(OLD|NEW)\./g, (all, row) => (row ? all.toLowerCase() : all));
   return (
-    BoundText.of(conditionQuery(condition, table), catalog)?.print(isPretty, undefined, true) ??
-    (isPretty ? written : `(${written})`)
+    BoundText.of(conditionQuery(catalog.print(condition), table), catalog)?.print(
+      isPretty,
+      undefined,
+      true,
+    ) ?? (isPretty ? written : `(${written})`)
   );
 }
 

@@ -472,3 +472,57 @@ DROP TABLE ballots;
 --> DROP TABLE
 DROP ROLE voter;
 --> DROP ROLE
+-- A definition is bound with the privileges of its author.
+CREATE ROLE author;
+--> CREATE ROLE
+CREATE SCHEMA closed;
+--> ERROR 42P06
+CREATE FUNCTION closed.one() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END';
+--> CREATE FUNCTION
+CREATE TABLE authored (x int DEFAULT closed.one() CHECK (x = closed.one()));
+--> CREATE TABLE
+CREATE VIEW of_another AS SELECT x FROM authored;
+--> CREATE VIEW
+ALTER TABLE authored OWNER TO author;
+--> ALTER TABLE
+SET ROLE author;
+--> SET
+CREATE POLICY p ON authored USING (closed.one() = 1);
+--> ERROR 42501
+ALTER TABLE authored ALTER x SET DEFAULT closed.one();
+--> ERROR 42501
+ALTER TABLE authored RENAME x TO y;
+--> ALTER TABLE
+INSERT INTO authored DEFAULT VALUES;
+--> INSERT 0 1
+RESET ROLE;
+--> RESET
+TABLE of_another;
+--> SELECT 1 (x 23)
+--> ["1"]
+-- The table of a policy takes the name of an item of its subquery.
+CREATE TABLE guarded AS SELECT generate_series(1, 2) AS n;
+--> SELECT 2
+GRANT SELECT ON guarded TO author;
+--> GRANT
+ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
+--> ALTER TABLE
+CREATE POLICY p ON guarded USING (EXISTS (SELECT FROM authored inner_item WHERE y = n));
+--> CREATE POLICY
+ALTER TABLE guarded RENAME TO inner_item;
+--> ALTER TABLE
+ALTER TABLE inner_item RENAME n TO y;
+--> ALTER TABLE
+DO $$BEGIN EXECUTE (SELECT 'CREATE POLICY dumped ON inner_item USING ' || qual FROM pg_policies WHERE tablename = 'inner_item'); END$$;
+--> DO
+SET ROLE author;
+--> SET
+TABLE inner_item;
+--> SELECT 1 (y 23)
+--> ["1"]
+RESET ROLE;
+--> RESET
+DROP TABLE authored, inner_item CASCADE;
+--> DROP TABLE
+DROP ROLE author;
+--> DROP ROLE

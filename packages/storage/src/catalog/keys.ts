@@ -7,6 +7,7 @@ import {
   type SqlIndex,
   declaredFields,
   isCompiled,
+  writtenText,
 } from '@themisdb/catalog';
 import { isPersistent } from './persistent-index.ts';
 
@@ -71,6 +72,6 @@ export function keyNamesOf(collection: CollectionInfo, index: IndexInfo): readon
     ({ fields, claimFields = fields }) => claimFields.join() === index.fields.join(),
   )?.keys;
   return keys?.length === index.fields.length
-    ? keys.map(({ column, text }) => column ?? text)
+    ? keys.map(({ column, text }) => column ?? writtenText(text))
     : declaredFields(collection, index).map((field) => (isCompiled(field) ? 'expression' : field));
 }

@@ -1,4 +1,10 @@
-import type { CollectionSpec, ColumnSpec, Migration, RowLayout } from '@themisdb/catalog';
+import {
+  type CollectionSpec,
+  type ColumnSpec,
+  type Migration,
+  type RowLayout,
+  columnIdsOf,
+} from '@themisdb/catalog';
 import { shardKeyPosition } from '../format/primary-key.ts';
 
 function slottedNames(columns: readonly ColumnSpec[]): string[] {
@@ -17,8 +23,15 @@ export function firstLayout(spec: CollectionSpec, numbered?: RowLayout): RowLayo
   const names =
     numbered !== undefined && numbered.slots.length <= slotsMax
       ? numbered.slots.map(({ name }) => name)
-      : slottedNames(spec.columns);
-  const slots = names.map((name) => (name === undefined ? {} : { name }));
+      : (numbered?.slots.flatMap(({ name }) => name ?? []) ?? slottedNames(spec.columns));
+  const ids = columnIdsOf(numbered);
+  let last = 0;
+  const slots = names.map((name) => {
+    const implied = ++last;
+    if (name === undefined) return {};
+    last = ids.get(name) ?? implied;
+    return last === implied ? { name } : { name, id: last };
+  });
   const keySlots = spec.sql?.primaryKey?.columns.map((name) => names.indexOf(name));
   if (keySlots === undefined || keySlots.includes(-1)) return { slots };
   return { slots, key: { slots: keySlots, shardKeyAt: shardKeyPosition(spec) } };
@@ -34,7 +47,8 @@ export function nextLayout(
   const slots = layout.slots.map((slot) => {
     if (migration === undefined || slot.name === undefined) return slot;
     const name = migration.keptColumns.get(slot.name);
-    return name === undefined ? {} : { ...slot, name };
+    if (name !== undefined) return { ...slot, name };
+    return slot.id === undefined ? {} : { id: slot.id };
   });
   const known = new Set(slots.map(({ name }) => name));
   for (const name of slottedNames(columns)) {

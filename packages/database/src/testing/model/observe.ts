@@ -1,7 +1,7 @@
 import { equalValues } from '@themisdb/base';
 import { decimalSortKey } from '@themisdb/models';
 import { isWideDecimal, stringifyJson } from '@themisdb/protocol';
-import { declaredFields, type CollectionInfo } from '@themisdb/catalog';
+import { declaredFields, type CollectionInfo, writtenText } from '@themisdb/catalog';
 import type { Transaction } from '@themisdb/storage';
 import type { TestDatabase } from '../test-database.ts';
 import type { Model, Row, SqlTable, Table } from './model.ts';
@@ -81,7 +81,7 @@ function sqlTableOf(
             : deferred.some(({ keys }) => keys[0]!.column === name)
               ? 'unique'
               : null,
-          isChecked: sql!.checks!.some(({ text }) => text.startsWith(name)),
+          isChecked: sql!.checks!.some(({ text }) => writtenText(text).startsWith(name)),
         },
       ] as const,
   );
@@ -91,7 +91,7 @@ function sqlTableOf(
     columns: new Map(described),
     guarded:
       access?.hasRowSecurity && access.grants?.length
-        ? access.policies![0]!.using!.split(' ')[0]!
+        ? writtenText(access.policies![0]!.using!).split(' ')[0]!
         : null,
     rows: new Map(rows.map(({ id, ...row }) => keyed({ ...row, _key: id! }))),
   };

@@ -23,10 +23,10 @@ import { coerce, invoke } from './coerce.ts';
 import { bindCollatedCall } from './collations.ts';
 import { bind, mustNodes, type BindContext, type Scope, type Site } from '../context.ts';
 import { inPositionalOrder } from '../routines/named-arguments.ts';
-import { isOutput, routinesFor, type MarkedCall } from '../routines/routine-overloads.ts';
+import { isOutput, routinesFor } from '../routines/routine-overloads.ts';
+import { type MarkedCall, namesOf, nodeAs, walk } from '../tree.ts';
 import type { Scope as NameScope } from '../scope.ts';
 import { bindSearchCall } from './text-search.ts';
-import { namesOf, nodeAs, walk } from '../tree.ts';
 import { arrayOf, constant, form, heldBy, literal, typed, variable, type Typed } from './typed.ts';
 import { attributeAs, overloadFor } from './attributes.ts';
 import { bindSpatialCall } from './spatial.ts';
@@ -292,7 +292,15 @@ function resolveOrCast(
       (Object.hasOwn(types, name) ||
         site.context.schema.userType(name, undefined)?.domain !== undefined);
     if (!isCast) throw error;
-    return bind({ TypeCast: { arg: call.args![0]!, typeName: { names: call.funcname! } } }, site);
+    return bind(
+      {
+        TypeCast: {
+          arg: call.args![0]!,
+          typeName: { names: call.funcname!, location: call.location! },
+        },
+      },
+      site,
+    );
   }
 }
 

@@ -111,10 +111,13 @@ function bindNode(node: pg.Node, site: Site): Typed {
   if ('A_ArrayExpr' in node) return bindArray(node.A_ArrayExpr, undefined, site);
   if ('A_Indirection' in node) return bindIndirection(node.A_Indirection, site);
   if ('RowExpr' in node)
-    return rowOf(
-      bindList(node.RowExpr.args, site).map((value, i) => ({ name: `f${i + 1}`, value })),
-      site.context,
-    );
+    return {
+      ...rowOf(
+        bindList(node.RowExpr.args, site).map((value, i) => ({ name: `f${i + 1}`, value })),
+        site.context,
+      ),
+      location: node.RowExpr.location,
+    };
   if ('SQLValueFunction' in node) return bindValueFunction(node.SQLValueFunction, site);
   if ('CollateClause' in node) {
     const value = attributeAs(
@@ -182,19 +185,24 @@ function bindColumnRef({ fields, location }: pg.ColumnRef, site: Site): Typed {
     isStar && scope.findTable(parts.at(-2) ?? '')
       ? undefined
       : scope.findVariable(isStar ? parts.slice(0, -1) : parts, location);
-  if (held !== undefined) return held;
+  const { resolutions } = site.context.schema;
+  if (held !== undefined) {
+    resolutions?.note(location, { isVariable: true });
+    return held;
+  }
   const whole = isStar
-    ? scope.mustTable(parts.at(-2) ?? '*', location)
+    ? scope.mustTable(parts.at(-2) ?? '*', location, parts.at(-3))
     : parts.length === 1
       ? scope.findTable(parts[0]!)
       : undefined;
   if (whole === undefined) return bindComputedField(parts, location, site);
+  resolutions?.note(location, { table: whole.table });
   const outputs = columnsOf(whole.table, whole.scope, location);
   if (whole.table.isScalar === true) return outputs[0]!.value;
   const { collection } = whole.table;
   const row = { ...rowOf(outputs, site.context) };
   const named = collection?.sql && rowTypeOf(collection);
-  if (named?.fields!.every(({ name }, i) => name === outputs[i]?.name) === true) row.type = named;
+  if (named?.fields!.length === outputs.length) row.type = named;
   const match = whole.scope.grouped === undefined ? whole.table.match?.() : undefined;
   return match === undefined
     ? row
@@ -244,23 +252,14 @@ export function expandStar(node: pg.Node, site: Site): Output[] | undefined {
     );
     if (row.type.fields === undefined)
       throw sqlError('42809', `type ${row.type.displayName} is not composite`);
+    site.context.schema.resolutions?.note(locationOf(indirection.at(-1)!), { fieldOf: row.type });
     return fieldsOf(row).map((value, i) => ({ name: row.type.fields![i]!.name, value }));
   }
   const { fields = [], location } = nodeAs(node, 'ColumnRef') ?? {};
   if (nodeAs(fields.at(-1), 'A_Star') === undefined) return undefined;
-  if (fields.length > 1) {
-    const found = scope.mustTable(namesOf(fields).at(-2)!, location);
-    return columnsOf(found.table, found.scope, location);
-  }
-  const { tables, columns } = scope.names;
-  if (tables.length + columns.length === 0)
-    throw sqlError('42601', 'SELECT * with no tables specified is not valid', { location });
-  return columns
-    .filter(({ isHidden }) => isHidden !== true)
-    .map((column) => {
-      const table = tables.find((each) => each.columns.includes(column));
-      return { name: column.name, value: valueOf({ column, table, scope }, location) };
-    });
+  return scope
+    .star(namesOf(fields), location)
+    .map((found) => ({ name: found.column.name, value: valueOf(found, location) }));
 }
 
 export function bindList(nodes: readonly pg.Node[] | undefined, site: Site): Typed[] {
@@ -614,6 +613,7 @@ function bindIndirection({ arg, indirection = [] }: pg.A_Indirection, site: Site
           '42809',
           `column notation .${name} applied to type ${displayName}, which is not a composite type`,
         );
+      site.context.schema.resolutions?.note(locationOf(step), { fieldOf: value.type });
       const found = fieldsOf(value)[fields.findIndex((field) => field.name === name)];
       if (found === undefined)
         throw sqlError('42703', `could not identify column "${name}" in record data type`);

@@ -170,7 +170,7 @@ export function tryCoerce(
   if (
     value.type === types.unknown &&
     value.constant !== undefined &&
-    !isRelativeTime(value.constant, type)
+    (!isRelativeTime(value.constant, type) || context.schema.resolutions !== undefined)
   )
     return {
       ...literalAs(value, type, context),
@@ -187,6 +187,11 @@ export function tryCoerce(
   }
   const cast = findCast(value.type, type, kind);
   if (cast === undefined) return undefined;
+  if (
+    (type.element ?? type).composite !== undefined &&
+    (value.type.element ?? value.type).fields !== undefined
+  )
+    context.schema.resolutions?.note(value.location, { rowType: type });
   if (cast.routine !== undefined) {
     const keepsValues = type !== types.time && type !== types.timetz && type !== untyped;
     return { ...invoke(cast.routine, [value], context, { keepsValues }), type };
@@ -204,7 +209,7 @@ export function tryCoerce(
   };
 }
 
-/** A plan is reused, so a literal such as `'now'` has to be read when it runs. */
+/** A plan is reused, so a literal such as `'now'` has to be read when it runs. Only a definition fixes it. */
 function isRelativeTime(text: Value, type: SqlType): boolean {
   return (type.element ?? type).category === 'D' && relativeTime.test(text as string);
 }
@@ -216,8 +221,7 @@ function literalAs(
 ): Typed {
   try {
     const value = text === null ? null : type.input(text as string, context.schema.context);
-    if (value !== null && context.viewDepth === 0)
-      context.schema.onLiteral?.(type, value, location);
+    if (value !== null) context.schema.resolutions?.note(location, { literal: { type, value } });
     const relation = type === types.regclass && context.schema.collectionOf?.(value as number);
     if (relation) context.definitions.add(relation);
     return constantOf(value, type, context, location);

@@ -1,11 +1,11 @@
-import { sqlKindOf, sqlNameOf, type CollectionInfo } from '@themisdb/catalog';
+import { sqlKindOf, sqlNameOf, type CollectionInfo, sqlSchemaOf } from '@themisdb/catalog';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { columnOfAttribute } from '@themisdb/protocol';
 import type { Expression } from '../../plan/expression.ts';
 import { type PlanNode } from '../../plan/node.ts';
 import { invokeCall, resolveCall } from '../expressions/bind-call.ts';
 import { coalesce } from '../expressions/bind-expression.ts';
-import { bindFunctions } from './bind-functions.ts';
+import { bindFunctions, noteRowTypes } from './bind-functions.ts';
 import { bindCondition } from '../expressions/bind-subquery.ts';
 import { resolved, unified } from '../expressions/coerce.ts';
 import { mustRelation, tableOver } from '../collection-table.ts';
@@ -44,6 +44,8 @@ import {
   type Typed,
 } from '../expressions/typed.ts';
 import { startOfCalls } from '../../plan/write-events.ts';
+import { storedStatement } from '../stored/print-stored.ts';
+import { noteUse } from '../resolutions.ts';
 
 /** The place of an item in a FROM clause. */
 interface FromSite {
@@ -93,12 +95,14 @@ function bindItem(item: pg.Node, site: FromSite): Relation {
       scope,
     });
   if ('RangeFunction' in item) {
-    const { nodes, table } = bindFunctions(
+    const { nodes, table, rowTypes } = bindFunctions(
       item.RangeFunction,
       new NameScope(scope, earlier),
       context,
     );
-    return relationOf(nodes, table, item.RangeFunction.alias);
+    const relation = relationOf(nodes, table, item.RangeFunction.alias);
+    noteRowTypes(item.RangeFunction, rowTypes, relation.tables[0]!, context.schema);
+    return relation;
   }
   if (!('RangeSubselect' in item))
     throw unsupported(`${typeOfNode(item)} in FROM`, 'Use a subquery.');
@@ -308,6 +312,15 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
       location,
     );
   const collection = mustRelation(range, context.schema);
+  const relation = fromEntry(collection, range, context);
+  const table = { ...relation.tables[0]!, schema: alias ? undefined : sqlSchemaOf(collection) };
+  context.schema.resolutions?.noteRange(location, collection, table, 'from');
+  return { ...relation, tables: [table] };
+}
+
+function fromEntry(collection: CollectionInfo, range: pg.RangeVar, context: BindContext): Relation {
+  const { alias } = range;
+  const name = range.relname!;
   if (context.viewDepth === 0) context.named.add(collection);
   context.definitions.add(collection);
   // Without values, the query is only described, or is that of a new view.
@@ -378,11 +391,9 @@ function fromSubject(
   const nodes: PlanNode[] = isGiven
     ? [{ type: 'enumerate', id: context.id(), variable: row, list: variable('@1') }]
     : scanTable(row, context.using(table, ''), context);
-  return relationOf(
-    nodes,
-    tableOver(table, variable(row), range.relname!, context.schema),
-    undefined,
-  );
+  const subject = tableOver(table, variable(row), range.relname!, context.schema);
+  context.schema.resolutions?.noteRange(range.location, table, subject, 'policy');
+  return relationOf(nodes, subject, undefined);
 }
 
 /** A sequence is a relation with one row. */
@@ -390,13 +401,16 @@ function bindSequence(sequence: CollectionInfo, context: BindContext): BoundSele
   const { schema, binders } = context;
   const text = `SELECT state[1] AS last_value, 0::int8 AS log_cnt, state[2] = 1 AS is_called
     FROM (SELECT sequence_state(${schema.oidOf(sequence)}) AS state OFFSET 0) AS sequence`;
-  return binders.select(nodeAs(schema.parse(text), 'SelectStmt')!, new NameScope(), context);
+  return binders.select(
+    nodeAs(storedStatement(text, schema), 'SelectStmt')!,
+    new NameScope(),
+    context,
+  );
 }
 
 const viewDepthMax = 50;
 
 export function bindView(view: CollectionInfo, context: BindContext): BoundSelect {
-  const { text, outputs: wanted } = view.sql!.view!;
   if (++context.viewDepth > viewDepthMax)
     throw sqlError(
       '42P17',
@@ -405,7 +419,7 @@ export function bindView(view: CollectionInfo, context: BindContext): BoundSelec
   const { schema } = context;
   if (schema.catalog.reader !== undefined)
     context.schema = { ...schema, catalog: schema.catalog.reader.within(view) };
-  const query = nodeAs(context.schema.parse(text), 'SelectStmt')!;
+  const query = nodeAs(storedStatement(view.sql!.view!.text, schema), 'SelectStmt')!;
   // No condition of the outer query moves past OFFSET.
   const isBarrier = view.sql!.tuning?.options?.some((each) =>
     /^security_barrier=(t|y|on|1)/i.test(each),
@@ -417,16 +431,9 @@ export function bindView(view: CollectionInfo, context: BindContext): BoundSelec
   );
   context.schema = schema;
   context.viewDepth--;
-  const unused = [...select.outputs];
   const outputs = view.columns!.map(({ name }, i) => {
-    const at = unused.findIndex((each) => each.name === wanted[i]);
-    if (at < 0)
-      throw sqlError(
-        '42703',
-        `column "${wanted[i]}" of view "${sqlNameOf(view)}" does not exist any more`,
-      );
     const origin = { tableOid: context.schema.oidOf(view), columnNumber: i + 1 };
-    return { name: columnOfAttribute(name), value: { ...unused.splice(at, 1)[0]!.value, origin } };
+    return { name: columnOfAttribute(name), value: { ...select.outputs[i]!.value, origin } };
   });
   return { ...select, outputs };
 }
@@ -497,11 +504,13 @@ function bindSides(join: pg.JoinExpr, site: FromSite): Sides {
     join.isNatural === true
       ? visible(left).filter((name) => visible(right).includes(name))
       : namesOf(join.usingClause);
-  if (join.isNatural === true) context.schema.onNaturalJoin?.(using);
+  context.schema.resolutions?.joins.set(join, using);
   for (const [i, name] of using.entries()) {
     if (using.indexOf(name) !== i)
       throw sqlError('42701', `column name "${name}" appears more than once in USING clause`);
-    const [a, b] = [usedColumn(left, name, 'left').get(), usedColumn(right, name, 'right').get()];
+    const columns = [usedColumn(left, name, 'left'), usedColumn(right, name, 'right')];
+    columns.forEach(noteUse);
+    const [a, b] = columns.map((column) => column.get()) as [Typed, Typed];
     unified([a, b], 'JOIN/USING', context);
     test.push(context.filter(truthOf(compare('=', a, b, context))));
   }

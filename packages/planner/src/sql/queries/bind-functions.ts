@@ -1,6 +1,6 @@
 // Functions in FROM.
 
-import { recordType, sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import { recordType, sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
 import type { Expression } from '../../plan/expression.ts';
 import type { PlanNode } from '../../plan/node.ts';
 import { bindAqlFunction } from './bind-aql.ts';
@@ -18,8 +18,10 @@ import {
   nodesAs,
   resolveTypeName,
   type ModifiedType,
+  locationOf,
 } from '../tree.ts';
 import { constant, element, literal, typed, variable, type Typed } from '../expressions/typed.ts';
+import { typeEntryNamed } from '../user-types.ts';
 
 interface Item {
   readonly node: pg.Node;
@@ -49,7 +51,7 @@ export function bindFunctions(
   range: pg.RangeFunction,
   scope: Scope,
   context: BindContext,
-): { nodes: PlanNode[]; table: Table } {
+): { nodes: PlanNode[]; table: Table; rowTypes: readonly SqlType[] } {
   const { ordinality, alias } = range;
   const nodes: PlanNode[] = [];
   const site: Site = { context, scope, nodes, clause: 'functions in FROM' };
@@ -63,15 +65,19 @@ export function bindFunctions(
         'WITH ORDINALITY or a column definition list for this function',
         'Use row_number(), or cast the columns.',
       );
-    return { nodes, table: { name, columns: fromAql, isScalar: fromAql.length === 1 } };
+    return {
+      nodes,
+      table: { name, columns: fromAql, isScalar: fromAql.length === 1 },
+      rowTypes: [],
+    };
   }
   const [inner, row] = [context.variable(), context.variable(alias?.aliasname)];
   const calls: Expression[] = [];
-  let isRow = false;
+  const rowTypes: SqlType[] = [];
   const columns = items.flatMap((item): Column[] => {
     const { volatileCalls } = context;
     const { value, columnName, isSet } = bindItem(item, site);
-    isRow ||= value.type.composite !== undefined;
+    rowTypes.push(value.type);
     const call = isSet
       ? value
       : items.length > 1 || context.volatileCalls > volatileCalls
@@ -96,7 +102,10 @@ export function bindFunctions(
     );
   });
   const isScalar =
-    !isRow && columns.length === 1 && ordinality !== true && items[0]!.definitions.length === 0;
+    rowTypes.every(({ composite }) => composite === undefined) &&
+    columns.length === 1 &&
+    ordinality !== true &&
+    items[0]!.definitions.length === 0;
   const number = calls.length === 0 ? literal(1) : element(variable(row), calls.length);
   if (ordinality === true)
     columns.push({
@@ -111,7 +120,27 @@ export function bindFunctions(
   ];
   if (calls.length > 0)
     nodes.push({ type: 'derived', id: context.id(), variable: row, bodies: [body] });
-  return { nodes, table: { name, columns, isScalar } };
+  return { nodes, table: { name, columns, isScalar }, rowTypes };
+}
+
+/** Records the composite types from which the columns come. `rowTypes` has the type of each function's rows. */
+export function noteRowTypes(
+  { functions, is_rowsfrom }: pg.RangeFunction,
+  rowTypes: readonly SqlType[],
+  table: Table,
+  { resolutions, catalog, namespace }: SqlSchema,
+): void {
+  const first = itemsOf(functions![0])[0]!;
+  const location = locationOf(first);
+  if (resolutions === undefined || location === undefined) return;
+  for (const { composite } of rowTypes) {
+    const entry =
+      composite && typeEntryNamed(composite, catalog.reader?.whole ?? catalog, namespace);
+    if (entry === undefined) continue;
+    if (rowTypes.length === 1 && is_rowsfrom !== true && 'FuncCall' in first)
+      resolutions.noteRange(location, entry, table, 'from');
+    else resolutions.frozenTypes.add(entry);
+  }
 }
 
 interface BoundItem {

@@ -55,6 +55,7 @@ export function bindLocking(select: pg.SelectStmt, site: Site): PlanNode[] {
   return nodesAs(select.lockingClause, 'LockingClause').flatMap((clause) => {
     const named = nodesAs(clause.lockedRels, 'RangeVar').map(({ relname, location }) => {
       const table = scope.names.tables.find(({ name }) => name === relname);
+      context.schema.resolutions?.note(location, { table });
       if (table !== undefined) return table;
       const message = `relation "${relname}" in ${wordsOf(clause)} clause not found in FROM clause`;
       throw sqlError('42P01', message, { location });

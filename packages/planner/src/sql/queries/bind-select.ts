@@ -216,25 +216,10 @@ function targetsOf(list: readonly pg.Node[] | undefined, site: Site): Target[] {
   const { scope } = site;
   const targets = nodesAs(list, 'ResTarget').flatMap(({ name, val }): Target[] => {
     const { fields = [], location } = nodeAs(val, 'ColumnRef') ?? {};
-    if (nodeAs(fields.at(-1), 'A_Star') !== undefined) {
-      const found =
-        fields.length > 1 ? scope.mustTable(namesOf(fields).at(-2)!, location) : undefined;
-      if (found === undefined && scope.names.tables.length === 0)
-        throw sqlError('42601', 'SELECT * with no tables specified is not valid', { location });
-      const columns = (found?.table ?? scope.names).columns.filter(
-        ({ isHidden }) => isHidden !== true,
-      );
-      const partsOf = (column: Column): string[] => {
-        const table =
-          found?.table ?? scope.names.tables.find((each) => each.columns.includes(column));
-        return table === undefined ? [column.name] : [table.name, column.name];
-      };
-      if (site.context.viewDepth === 0)
-        site.context.schema.onStar?.(columns.map(partsOf), location);
-      return columns.map((column) =>
-        columnTarget(column, (found?.scope ?? scope) as Scope, location),
-      );
-    }
+    if (nodeAs(fields.at(-1), 'A_Star') !== undefined)
+      return scope
+        .star(namesOf(fields), location)
+        .map((found) => columnTarget(found.column, found.scope as Scope, location));
     const { arg, indirection = [] } = nodeAs(val, 'A_Indirection') ?? {};
     if (nodeAs(indirection.at(-1), 'A_Star') === undefined)
       return [expressionTarget(val!, name ?? columnNameOf(val!) ?? '?column?', scope)];

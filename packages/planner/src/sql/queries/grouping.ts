@@ -56,7 +56,9 @@ export function fingerprint(tree: unknown, scope: Scope): string {
       'A_Star' in fields!.at(-1)! ? undefined : scope.findColumn(namesOf(fields), location)?.column;
     return column === undefined ? value : idOf(column);
   };
-  return JSON.stringify(tree, replace) ?? '';
+  const print = JSON.stringify(tree, replace) ?? '';
+  scope.resolutions?.noteFingerprint(scope, print, tree);
+  return print;
 }
 
 export function columnFingerprint(column: Column): string {
@@ -375,8 +377,10 @@ export class Grouping implements Grouped {
     const isDetermined = table?.primaryKey?.every((i) =>
       this.#isInAllSets(columnFingerprint(table.columns[i]!)),
     );
-    if (isDetermined === true && !this.#values.has(print))
+    if (isDetermined === true && !this.#values.has(print)) {
       this.#values.set(print, this.collector.any(column.get()));
+      if (table!.range !== undefined) table!.range.usesKey = true;
+    }
     const value = this.#values.get(print);
     if (value !== undefined) return value;
     const name = table === undefined ? column.name : `${table.name}.${column.name}`;

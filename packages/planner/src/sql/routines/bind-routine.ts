@@ -23,7 +23,6 @@ import { coerce, mustBe, tryFit } from '../expressions/coerce.ts';
 import { deniedUse } from '../collection-table.ts';
 import {
   bind,
-  parseExpression,
   type BindContext,
   type RoutineCall,
   type Scope,
@@ -38,11 +37,10 @@ import {
   isPolymorphic,
   routinesFor,
   signatureType,
-  type MarkedCall,
   type Match,
 } from './routine-overloads.ts';
+import { type MarkedCall, namesOf, nodeAs, nodesAs, walk, type ModifiedType } from '../tree.ts';
 import { Scope as NameScope, variablesAt } from '../scope.ts';
-import { namesOf, nodeAs, nodesAs, walk, type ModifiedType } from '../tree.ts';
 import {
   arrayOf,
   constant,
@@ -56,6 +54,7 @@ import {
   type Typed,
 } from '../expressions/typed.ts';
 import { expanding, inDomain } from '../user-types.ts';
+import { storedExpression, storedStatement } from '../stored/print-stored.ts';
 
 export interface BoundRoutine extends RoutineCall {
   readonly operands: readonly Typed[];
@@ -108,16 +107,14 @@ export function resolveRoutine(
   const { entry, positions, isSpread } = match;
   const routine = entry.sql!.routine!;
   mustBeCallable(routine, call);
-  const isNamed =
-    context.subject === undefined && context.viewDepth === 0 && site.clause !== 'DEFAULT';
-  if (schema.catalog.reader?.mayExecute(entry, isNamed) === false)
+  if (schema.catalog.reader?.mayExecute(entry, call.isStored !== true) === false)
     throw deniedUse(entry, `${routine.kind} ${routine.name}`, 'EXECUTE', schema);
   context.definitions.add(entry);
   const defaults = routine.parameters.map(({ default: text }, i) =>
     text === undefined || positions.includes(i)
       ? undefined
       : expanding(context, () =>
-          bind(parseExpression(text, context), { ...site, scope: new NameScope() }),
+          bind(storedExpression(text, schema), { ...site, scope: new NameScope() }),
         ),
   );
   const pairs = [
@@ -135,6 +132,24 @@ export function resolveRoutine(
       ? { type: concrete(declaredType(type, schema)), typmod: -1 }
       : signatureType(type, schema);
   const parameters = routine.parameters.map(({ type }) => typeOf(type));
+  schema.resolutions?.note(call.location, {
+    call: {
+      entry,
+      casts: routine.aggregate
+        ? []
+        : given.map(({ type }, i) => {
+            const declared = match.declared[i]!;
+            const isKept =
+              typeof declared === 'string' ||
+              declared === type ||
+              type === untyped ||
+              declared.category === 'P' ||
+              (declared.element ?? declared).extension !== undefined ||
+              parameters[positions[i]!]!.domain !== undefined;
+            return isKept ? undefined : declared;
+          }),
+    },
+  });
   const operands = routine.parameters.map((parameter, i) => {
     const { type, domain } = parameters[i]!;
     const own = given.filter((_, at) => positions[at] === i);
@@ -295,7 +310,7 @@ function inlineBody(
   )
     return undefined;
   const trees =
-    statements?.map((text) => schema.parse(text)) ??
+    statements?.map((text) => storedStatement(text, schema)) ??
     schema.parseBody(language === 'sql' ? body : (equivalent ?? '')).map(({ tree }) => tree);
   let node = trees.length === 1 ? soleExpression(trees[0]) : undefined;
   walk(node, (each) => {

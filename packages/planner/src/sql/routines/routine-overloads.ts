@@ -6,6 +6,7 @@ import {
   type SqlParameter,
   type SqlTypeName,
   CatalogIndex,
+  entryWithOid,
 } from '@themisdb/catalog';
 import {
   chooseOverload,
@@ -14,10 +15,17 @@ import {
   untyped,
   type DeclaredType,
   type Overload,
-  type pg,
 } from '@themisdb/sql';
 import type { SqlSchema } from '../context.ts';
-import { namesOf, nodeAs, resolveTypeName, walk, type ModifiedType } from '../tree.ts';
+import {
+  namesOf,
+  nodeAs,
+  resolveTypeName,
+  walk,
+  type ModifiedType,
+  type MarkedCall,
+  markedOverload,
+} from '../tree.ts';
 import type { Typed } from '../expressions/typed.ts';
 
 const byRoutineName = new CatalogIndex(({ sql }) => sql?.routine && [sql.routine.name]);
@@ -33,19 +41,16 @@ export function routinesIn(
   return schemas.flatMap((schema) => all.filter((each) => sqlSchemaOf(each) === schema));
 }
 
-/** A call with the marks that the parser does not make. */
-export interface MarkedCall extends pg.FuncCall {
-  /** In a stored text: the only schema besides `pg_catalog` in which the name is looked up. */
-  storedSchema?: string;
-  readonly isProcedure?: boolean;
-}
-
 export function routinesFor(
-  { funcname, storedSchema }: MarkedCall,
+  { funcname, isStored }: MarkedCall,
   schema: SqlSchema,
 ): readonly CollectionInfo[] {
-  const [name, qualifier = storedSchema] = namesOf(funcname).reverse();
-  return schema.routines(name!, qualifier);
+  const [name, qualifier] = namesOf(funcname).reverse();
+  if (isStored === true && qualifier === undefined) return [];
+  const oid = isStored && markedOverload(qualifier);
+  if (oid === undefined) return schema.routines(name!, qualifier);
+  const entry = entryWithOid(schema.catalog, schema.namespace, oid);
+  return entry?.sql?.routine === undefined ? [] : [entry];
 }
 
 export function callsRoutine(tree: unknown, schema: SqlSchema): boolean {

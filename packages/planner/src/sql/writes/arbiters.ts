@@ -4,10 +4,11 @@ import { sqlNameOf, type CollectionInfo, type Deferrable } from '@themisdb/catal
 import { sqlError, type pg } from '@themisdb/sql';
 import { relationOf } from '../queries/bind-from.ts';
 import type { Target } from './write-target.ts';
-import { bind, parseExpression } from '../context.ts';
+import { bind } from '../context.ts';
 import { isInferred } from './index-inference.ts';
 import { nodesAs } from '../tree.ts';
 import { hasAttributes } from '../collection-table.ts';
+import { storedExpression } from '../stored/print-stored.ts';
 
 /** A unique constraint or index, in the terms of SQL. */
 interface Arbiter {
@@ -40,8 +41,9 @@ function arbitersOf({ context, columns }: Target, collection: CollectionInfo): A
       .map(({ name, keys, predicate, nullsNotDistinct, deferrable }) => ({
         name,
         deferrable,
-        keys: keys.map(({ text }) => parseExpression(text, context)),
-        predicate: predicate === undefined ? undefined : parseExpression(predicate, context),
+        keys: keys.map(({ text }) => storedExpression(text, context.schema)),
+        predicate:
+          predicate === undefined ? undefined : storedExpression(predicate, context.schema),
         nullsNotDistinct,
       })),
     ...others
@@ -97,6 +99,8 @@ function chooseArbiters(
     ({ name, expr }) => expr ?? columnNode(name!),
   );
   for (const key of keys) bind(key, site);
+  if (infer.whereClause !== undefined && site.context.schema.resolutions !== undefined)
+    bind(infer.whereClause, site);
   const found = all.filter((each) =>
     isInferred(each, { keys, predicate: infer.whereClause }, site),
   );

@@ -150,6 +150,7 @@ function bindInsertSource(
       throw sqlError('42601', 'INSERT has more expressions than target columns');
     if (count < (listed?.length ?? 0))
       throw sqlError('42601', 'INSERT has more target columns than expressions');
+    if (listed === undefined) target.noteWritten(columns.slice(0, count));
     return columns.slice(0, count);
   };
   const given = (column: TableColumn, value: Typed): Typed => {

@@ -1,9 +1,12 @@
 // Compares the expressions of ON CONFLICT with those of an index. Either may be in the form that the catalog shows.
 
+import { Scope as NameScope } from '../scope.ts';
 import { types, type pg } from '@themisdb/sql';
-import { bind, type Site } from '../context.ts';
+import { bind, type Site, type Cte } from '../context.ts';
 import { fingerprint } from '../queries/grouping.ts';
-import { namesOf, nodeAs } from '../tree.ts';
+import { namesOf, nodeAs, resolveTypeName } from '../tree.ts';
+import { routinesFor, chooseRoutine } from '../routines/routine-overloads.ts';
+import { bindRoutineArguments } from '../routines/bind-routine.ts';
 
 /** Removes the differences between an expression and its normal form: implicit casts, and the spelling of IN. */
 function plain(tree: unknown, site: Site): unknown {
@@ -16,12 +19,36 @@ function plain(tree: unknown, site: Site): unknown {
   }
   if ('TypeCast' in node && isImplicit(node, site)) return plain(node.TypeCast.arg, site);
   if ('A_ArrayExpr' in node) return { List: { items: plain(node.A_ArrayExpr.elements, site) } };
+  if ('FuncCall' in node) return plainCall(node.FuncCall, site);
+  if ('TypeCast' in node) {
+    const { type, typmod } = resolveTypeName(node.TypeCast.typeName!, site.context.schema);
+    return [type.oid, typmod, plain(node.TypeCast.arg, site)];
+  }
   const { kind, name } = nodeAs(node, 'A_Expr') ?? {};
   if ('A_Expr' in node && kind === 'AEXPR_IN') {
     const quantified = namesOf(name)[0] === '=' ? 'AEXPR_OP_ANY' : 'AEXPR_OP_ALL';
     return plain({ A_Expr: { ...node.A_Expr, kind: quantified } }, site);
   }
   return Object.fromEntries(Object.entries(tree).map(([key, each]) => [key, plain(each, site)]));
+}
+
+/** A stored call names its overload, and converts its arguments explicitly. */
+function plainCall(call: pg.FuncCall, site: Site): unknown {
+  const { schema } = site.context;
+  const match =
+    routinesFor(call, schema).length > 0
+      ? chooseRoutine(call, bindRoutineArguments(call, site), schema)
+      : undefined;
+  const args = call.args?.map((arg, i) => {
+    const cast = nodeAs(arg, 'TypeCast');
+    const isImplied =
+      match !== undefined &&
+      cast !== undefined &&
+      cast.typeName!.typmods === undefined &&
+      bind(arg, site).type === match.declared[i];
+    return isImplied ? cast.arg : arg;
+  });
+  return [match?.entry.id ?? namesOf(call.funcname).at(-1), plain(args, site)];
 }
 
 function isImplicit(cast: { TypeCast: pg.TypeCast }, site: Site): boolean {
@@ -47,7 +74,10 @@ interface IndexShape {
 
 /** Whether an index has the wanted keys, and the wanted predicate includes all of its conditions. */
 export function isInferred(index: IndexShape, wanted: IndexShape, site: Site): boolean {
-  const printOf = (node: pg.Node): string => fingerprint(plain(node, site), site.scope);
+  // These trees are not those of the statement.
+  const scope = new NameScope<Cte>(site.scope.parent, site.scope.names);
+  scope.resolutions = undefined;
+  const printOf = (node: pg.Node): string => fingerprint(plain(node, site), scope);
   const includes = (all: readonly pg.Node[], some: readonly pg.Node[]): boolean => {
     const prints = new Set(all.map(printOf));
     return some.every((node) => prints.has(printOf(node)));

@@ -1,5 +1,5 @@
 import { mustNotBeMaterialized } from '@themisdb/models';
-import { sqlNameOf, type CollectionInfo } from '@themisdb/catalog';
+import { sqlNameOf, type CollectionInfo, type StoredSql } from '@themisdb/catalog';
 import {
   qualifiedName,
   quoteLiteral,
@@ -25,7 +25,6 @@ import {
 } from '../collection-table.ts';
 import {
   bind,
-  parseExpression,
   type BindContext,
   type BoundWrite,
   type Relation,
@@ -45,6 +44,7 @@ import {
 } from '../expressions/typed.ts';
 import { defaultOfColumn } from '../user-types.ts';
 import { privilegesOfWrite } from './write-privileges.ts';
+import { storedExpression } from '../stored/print-stored.ts';
 
 export type Assignments = Map<TableColumn, Typed>;
 
@@ -95,14 +95,28 @@ export class Target {
     this.scope = new NameScope(outer);
     this.#name = alias?.aliasname ?? relname!;
     context.writes.add(this.collection);
+    if (context.schema.resolutions !== undefined) this.table('');
     bindWith(withClause, this.scope, context);
   }
 
   table(row: string, name: string = this.#name): Table {
     const table = tableOver(this.collection, variable(row), name, this.context.schema);
+    this.context.schema.resolutions?.noteRange(
+      this.range.location,
+      this.collection,
+      table,
+      'target',
+    );
     return this.partitions === undefined
       ? table
       : withPartitionColumns(table, variable(row), this.partitions, this.context);
+  }
+
+  /** Records that an INSERT without a list of columns writes these. */
+  noteWritten(columns: readonly TableColumn[]): void {
+    const range = this.context.schema.resolutions?.at(this.range.location).range;
+    if (range !== undefined)
+      for (const column of columns) range.uses.add(this.columns.indexOf(column));
   }
 
   keyOf(row: string): Expression {
@@ -175,7 +189,7 @@ export class Target {
       const { context } = this;
       return assigned(
         column,
-        bind(parseExpression(text, context), {
+        bind(storedExpression(text, context.schema), {
           ...site,
           scope: new NameScope(),
           clause: 'DEFAULT',
@@ -264,7 +278,10 @@ export class Target {
 }
 
 /** The text of a column's default, if it was declared in SQL. */
-export function defaultText(collection: CollectionInfo, { spec }: TableColumn): string | undefined {
+export function defaultText(
+  collection: CollectionInfo,
+  { spec }: TableColumn,
+): StoredSql | undefined {
   if (spec?.sql === undefined || spec.generated !== undefined) return undefined;
   const { identity, sequence } = spec.sql;
   return identity === undefined
@@ -272,9 +289,9 @@ export function defaultText(collection: CollectionInfo, { spec }: TableColumn): 
     : nextvalText(sequence!, collection.sql?.schema);
 }
 
-/** The stored text of a default that draws from a sequence. */
+/** The text of a default that draws from a sequence. */
 export function nextvalText(sequence: string, schema: string = 'public'): string {
-  return `nextval(${quoteLiteral(qualifiedName(sequence, schema === 'public' ? undefined : schema))}::regclass)`;
+  return `nextval(${quoteLiteral(qualifiedName(sequence, schema))}::regclass)`;
 }
 
 /** Converts a value for a column, as an assignment does. @throws 42804 */

@@ -1,4 +1,5 @@
 import { Columns, Constant, type Vector } from '@themisdb/columnar';
+import { countWhile } from '@themisdb/base';
 import { rebatch } from '../chain.ts';
 import { estimateBatchBytes, HeldMemory, rowHeader } from '../memory.ts';
 import type { AnyBatch, Batch, Batches, Row, Run, Value, ValueSpools } from '../operator.ts';
@@ -260,15 +261,4 @@ export async function* withhold(
     yield values;
   }
   if (spool !== undefined) yield* release(spool);
-}
-
-/** Finds the length of the prefix that passes `test`, by binary search. No later item may pass it. */
-export function countWhile<T>(items: readonly T[], test: (item: T) => boolean): number {
-  let low = 0;
-  for (let high = items.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if (test(items[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -6,16 +6,17 @@ import {
   isPolymorphic,
   signatureType,
   sqlTree,
+  bindStatement,
+  castName,
 } from '@themisdb/planner';
-import {
-  formatType,
-  qualifiedName,
-  sqlError,
-  sqlstateOf,
-  userTypeOf,
-  type pg,
-} from '@themisdb/sql';
-import type { CollectionInfo, SqlParameter, SqlRoutine, SqlTypeName } from '@themisdb/catalog';
+import { qualifiedName, sqlError, sqlstateOf, userTypeOf, type pg } from '@themisdb/sql';
+import type {
+  CollectionInfo,
+  SqlParameter,
+  SqlRoutine,
+  SqlTypeName,
+  StoredSql,
+} from '@themisdb/catalog';
 import { returnsPseudoType } from '../../plpgsql/syntax.ts';
 import { declaredTypeOf } from '../../system-catalog/session-catalog.ts';
 import { objectWord, type Ddl } from '../ddl-context.ts';
@@ -49,18 +50,26 @@ export function inputTypes({ parameters }: Pick<SqlRoutine, 'parameters'>): SqlT
   return parameters.filter(isInput).map(({ type }) => type);
 }
 
-function defaultOf(node: pg.Node, type: SqlTypeName, ddl: Ddl): string {
+function defaultOf(node: pg.Node, type: SqlTypeName, ddl: Ddl): StoredSql {
   const text = ddl.source.of(node);
-  if (isPolymorphic(type)) return text;
+  if (isPolymorphic(type))
+    return ddl.storeExpression(text, {}, (val, schema) =>
+      bindStatement({ SelectStmt: { targetList: [{ ResTarget: { val } }] } }, schema, []),
+    );
   const declared = signatureType(type, ddl.names).type;
-  compileRowExpression(
-    node,
-    { kind: 'DEFAULT expression', column: columnOfType('default', { type: declared, typmod: -1 }) },
-    { name: '', columns: [] },
-    ddl.schema,
-  );
+  const column = columnOfType('default', { type: declared, typmod: -1 });
   const { sval, isnull } = nodeAs(node, 'A_Const') ?? {};
-  return (sval ?? isnull) ? `${text}::${formatType(declared, -1)}` : text;
+  return ddl.storeExpression(
+    (sval ?? isnull) ? `${text}::${castName(declared)}` : text,
+    {},
+    (value, schema) =>
+      compileRowExpression(
+        value,
+        { kind: 'DEFAULT expression', column },
+        { name: '', columns: [] },
+        schema,
+      ),
+  );
 }
 
 export function parametersOf(nodes: readonly pg.Node[] | undefined, ddl: Ddl): SqlParameter[] {

@@ -3,10 +3,12 @@ import { isThemisError } from '@themisdb/base';
 import {
   sqlKindOf,
   type CollectionInfo,
-  type SqlName,
   type SqlParameter,
   type SqlRoutine,
   type SqlTypeName,
+  type StoredSql,
+  writtenText,
+  oidOfCollection,
 } from '@themisdb/catalog';
 import {
   bindStatement,
@@ -16,6 +18,8 @@ import {
   outputType,
   signatureType,
   sqlTree,
+  type SqlSchema,
+  storeSql,
 } from '@themisdb/planner';
 import {
   resolveFunction,
@@ -28,10 +32,11 @@ import {
   type pg,
   type SqlType,
   type Volatility,
+  quoteIdentifier,
 } from '@themisdb/sql';
 import { equivalentQuery, mustHaveParsableLength, parseProgram } from '../../plpgsql/parser.ts';
-import { parseSqlBody, returnsColumn } from '../../plpgsql/sql-body.ts';
-import { returnsPseudoType, type Program } from '../../plpgsql/syntax.ts';
+import { parseSqlBody, returnsColumn, bodyNames } from '../../plpgsql/sql-body.ts';
+import { returnsPseudoType, type Program, type Sql } from '../../plpgsql/syntax.ts';
 import {
   assignedText,
   changeableSetting,
@@ -42,9 +47,7 @@ import { optionPair } from '../../system-catalog/databases.ts';
 import { declaredTypeOf } from '../../system-catalog/session-catalog.ts';
 import { expressionPrefix, type QualifiedName } from '../../system-catalog/names/stored-text.ts';
 import { isOn, optionsOf, qualifiedNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
-import { usersOf, usesObject, withNewName } from '../dependencies.ts';
 import { dropObjects } from '../drop-objects.ts';
-import { renameInPolicies } from '../access/policies.ts';
 import {
   inputTypes,
   invalidDefinition,
@@ -57,6 +60,7 @@ import {
 } from './routine-signature.ts';
 import { recompile } from '../types/type-statements.ts';
 import { takeAuthorship } from '../access/owners.ts';
+import { renameInCopies } from '../dependencies.ts';
 
 const { itemsOf, namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -114,7 +118,7 @@ function withClauses(
   };
 }
 
-/** The statements of RETURN or BEGIN ATOMIC, as stored texts. */
+/** The statements of RETURN or BEGIN ATOMIC. */
 function standardBody(body: pg.Node, ddl: Ddl): string[] {
   const returned = nodeAs(body, 'ReturnStmt')?.returnval;
   if (returned !== undefined) return [expressionPrefix + ddl.source.of(returned)];
@@ -128,7 +132,7 @@ function standardBody(body: pg.Node, ddl: Ddl): string[] {
     .slice(1)
     .map((end, i) => text.slice(tokens[ends[i]! + 1]!.start, tokens[end]!.start))
     .filter(Boolean)
-    .map((each) => ddl.stored(each.replace(/^return\b/i, 'SELECT')));
+    .map((each) => each.replace(/^return\b/i, 'SELECT'));
 }
 
 export async function createFunction(create: pg.CreateFunctionStmt, ddl: Ddl): Promise<void> {
@@ -150,7 +154,6 @@ export async function createFunction(create: pg.CreateFunctionStmt, ddl: Ddl): P
       returnsSet: returnType?.setof,
       language,
       body: given.get('as') ?? '',
-      statements: sql_body && standardBody(sql_body, ddl),
       volatility: 'volatile',
     },
     options,
@@ -159,6 +162,13 @@ export async function createFunction(create: pg.CreateFunctionStmt, ddl: Ddl): P
   if (returnsPseudoType(routine, 'trigger') && (language === 'sql' || parameters.length > 0))
     throw invalidDefinition(
       'trigger functions must be in PL/pgSQL, and cannot have declared arguments',
+    );
+  if (sql_body !== undefined)
+    return await store(
+      name,
+      { ...routine, statements: storedBody(routine, standardBody(sql_body, ddl), ddl) },
+      replace,
+      ddl,
     );
   mustHaveParsableLength(routine.body);
   const isChecked = ddl.scope.setting('check_function_bodies') === 'on';
@@ -199,28 +209,65 @@ function inBody<Result>({ name, settings = [] }: SqlRoutine, ddl: Ddl, work: () 
   }
 }
 
-function checkSqlBody(routine: SqlRoutine, ddl: Ddl): void {
-  const statements = parseSqlBody(routine, ddl.scope.engine.cache.parser);
-  if (routine.parameters.some(({ type }) => isPolymorphic(type))) return;
-  const all = routine.parameters.map(({ type }) => signatureType(type, ddl.names));
+const isQuery = (tree: pg.Node): boolean =>
+  /^(Select|Insert|Update|Delete|Merge)Stmt$/.test(sqlTree.typeOfNode(tree));
+
+/** Binds one statement of a body, and checks that the last one has the result of the function. */
+function bindInBody(
+  routine: SqlRoutine,
+  sql: Sql | undefined,
+  isLast: boolean,
+  schema: SqlSchema,
+): void {
+  const all = routine.parameters.map(({ type }) => signatureType(type, schema));
   const inputs = all.filter((_, i) => isInput(routine.parameters[i]!));
   if (inputs.some(({ type }) => type.category === 'P'))
     throw invalidDefinition('SQL functions cannot have arguments of a pseudo-type');
-  const results = statements.map(({ parsed: { tree }, slots, names, conflict }) =>
-    /^(Select|Insert|Update|Delete|Merge)Stmt$/.test(sqlTree.typeOfNode(tree))
+  const columns =
+    sql !== undefined && isQuery(sql.parsed.tree)
       ? bindStatement(
-          tree,
-          {
-            ...ddl.schema,
-            variables: { names, conflict },
-            isDefinition: routine.statements !== undefined,
-          },
-          slots.map((slot) => inputs[slot]!.type),
+          sql.parsed.tree,
+          { ...schema, variables: { names: sql.names, conflict: sql.conflict } },
+          sql.slots.map((slot) => inputs[slot]!.type),
         ).columns
-      : undefined,
-  );
-  const { type } = outputType(routine, all) ?? signatureType(routine.result, ddl.names);
-  if (type !== types.void) returnsColumn(routine, results.at(-1), type);
+      : undefined;
+  const { type } = outputType(routine, all) ?? signatureType(routine.result, schema);
+  if (isLast && type !== types.void) returnsColumn(routine, columns, type);
+}
+
+function checkSqlBody(routine: SqlRoutine, ddl: Ddl): void {
+  const statements = parseSqlBody(routine, ddl.scope.engine.cache.parser);
+  if (routine.parameters.some(({ type }) => isPolymorphic(type))) return;
+  for (const sql of statements.length === 0 ? [undefined] : statements)
+    bindInBody(routine, sql, sql === statements.at(-1), { ...ddl.schema, isDefinition: false });
+}
+
+/** A standard body is bound at once, whatever `check_function_bodies` says. */
+function storedBody(routine: SqlRoutine, statements: readonly string[], ddl: Ddl): StoredSql[] {
+  if (routine.parameters.some(({ type }) => isPolymorphic(type)))
+    throw invalidDefinition(
+      'SQL function with unquoted function body cannot have polymorphic arguments',
+    );
+  if (statements.length === 0) checkSqlBody(routine, ddl);
+  const parameters = routine.parameters.filter(isInput).map(({ name }) => name);
+  return statements.map((statement, i) => {
+    if (!isQuery(ddl.names.parse(statement)))
+      throw unsupported(
+        'a utility statement in an unquoted function body',
+        'Write the body as a string.',
+      );
+    return storeSql(statement, {
+      schema: ddl.schema,
+      routine: { name: routine.name, parameters },
+      bind: (tree, schema, text) =>
+        bindInBody(
+          routine,
+          bodyNames(routine).link({ tree, text, offset: 0 }),
+          i === statements.length - 1,
+          schema,
+        ),
+    });
+  });
 }
 
 function placeOf(parts: readonly pg.Node[] | undefined, ddl: Ddl): QualifiedName {
@@ -298,15 +345,21 @@ async function replaceRoutine(entry: CollectionInfo, routine: SqlRoutine, ddl: D
   await ddl.session.schema.alterCollection(entry, { sql: { ...entry.sql, routine } });
   if (returnsPseudoType(routine, 'trigger')) return;
   const changed = new Map([[entry.id, entry]]);
-  for (const used of changed.values())
+  for (const used of changed.values()) {
+    const direct = new Set(
+      ddl
+        .dependentsOf(used)
+        .flatMap(({ entry: user, part }) => (part.kind === 'policy' ? [] : user.id)),
+    );
     for (const user of ddl.everyCollection) {
       if (changed.has(user.id) || sqlKindOf(user) === 'view') continue;
       const body = user.sql?.routine?.body.toLowerCase();
-      if (!body?.includes(qualifiedNameOf(used).name.toLowerCase()) && !usesObject(user, used, ddl))
+      if (!body?.includes(qualifiedNameOf(used).name.toLowerCase()) && !direct.has(user.id))
         continue;
       if (body !== undefined || user.sql!.type !== undefined) changed.set(user.id, user);
       else if (user.columns !== undefined) await recompile(user, ddl);
     }
+  }
 }
 
 export function alterFunction(
@@ -318,22 +371,10 @@ export function alterFunction(
 }
 
 export async function moveRoutine(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Promise<void> {
-  await renameInPolicies(old, to, ddl);
   const routine = { ...old.sql!.routine!, name: to.name };
   const name = entryName(to, routine, ddl);
-  const users = usersOf(old, ddl).filter(({ id }) => id !== old.id);
+  await renameInCopies(old, to, ddl);
   await ddl.redefine(old, { sql: { routine } }, name);
-  for (const user of users) {
-    const { columns, sql } = withNewName(user, old, to, ddl);
-    // A result column without an alias is named after its function.
-    const view = sql!.view && {
-      ...sql!.view,
-      outputs: bindStatement(ddl.schema.parse(sql!.view.text), ddl.schema, []).columns!.map(
-        (each) => each.name,
-      ),
-    };
-    await ddl.session.schema.alterCollection(user, { columns, sql: { ...sql, view } });
-  }
 }
 
 export function dropRoutines(
@@ -385,7 +426,7 @@ export function createAggregate(
   if (step.type !== sampleOf(state, ddl))
     throw sqlError(
       '42804',
-      `return type of transition function ${step.name.name} is not ${state.name}`,
+      `return type of transition function ${writtenText(step.name)} is not ${state.name}`,
     );
   if (
     step.isStrict &&
@@ -434,7 +475,7 @@ function supportFunction(
   { names }: pg.TypeName,
   inputs: readonly SqlTypeName[],
   ddl: Ddl,
-): { name: SqlName; type: SqlType; result: SqlTypeName; isStrict: boolean } {
+): { name: StoredSql; type: SqlType; result: SqlTypeName; isStrict: boolean } {
   const declared = inputs.map((type) => sampleOf(type, ddl));
   const val = {
     FuncCall: { funcname: names!, args: inputs.map((_, i) => ({ ParamRef: { number: i + 1 } })) },
@@ -448,7 +489,7 @@ function supportFunction(
   const entry = plan.definitions!.find(({ sql }) => sql?.routine?.name === name);
   if (entry !== undefined)
     return {
-      name: qualifiedNameOf(entry),
+      name: { parts: [{ kind: 'routine', oid: oidOfCollection(entry), name }] },
       type,
       result: entry.sql!.routine!.result,
       isStrict: entry.sql!.routine!.isStrict === true,
@@ -456,7 +497,7 @@ function supportFunction(
   const result =
     isPolymorphic(inputs[0]!) && type === declared[0] ? inputs[0]! : pseudoType(type.name);
   return {
-    name: pseudoType(name),
+    name: quoteIdentifier(name),
     type,
     result,
     isStrict: resolveFunction(name, declared, ddl.schema.functions).isStrict,

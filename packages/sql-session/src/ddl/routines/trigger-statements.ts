@@ -5,11 +5,11 @@ import {
   sqlKindOf,
   sqlNameOf,
   type CollectionInfo,
-  type SqlDefinition,
   type SqlName,
   type SqlTrigger,
   type TriggerEvent,
   partitionTree,
+  type StoredSql,
 } from '@themisdb/catalog';
 import {
   bindStatement,
@@ -18,16 +18,10 @@ import {
   tableColumns,
   type RelationName,
 } from '@themisdb/planner';
-import { qualifiedName, sqlError, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import { returnsPseudoType } from '../../plpgsql/syntax.ts';
 import { conditionNames, isBuiltInTrigger } from '../../plpgsql/trigger-functions.ts';
 import { eventBits } from '../../system-catalog/stored-code.ts';
-import {
-  edited,
-  expressionPrefix,
-  inExpression,
-  type Edit,
-} from '../../system-catalog/names/stored-text.ts';
 import { deferrableOf } from '../tables/constraint-attributes.ts';
 import { anyRelation, qualifiedNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
 
@@ -105,7 +99,6 @@ export async function createTrigger(create: pg.CreateTrigStmt, ddl: Ddl): Promis
     level: row ? 'row' : 'statement',
     events: (Object.keys(eventBits) as TriggerEvent[]).filter((event) => events & eventBits[event]),
     columns: create.columns && namesOf(create.columns),
-    condition: whenClause && ddl.source.of(whenClause),
     function: mustTriggerFunction(create, ddl),
     args: nodesAs(create.args, 'String').map(({ sval = '' }) => sval),
     enabled: 'O',
@@ -123,14 +116,14 @@ export async function createTrigger(create: pg.CreateTrigStmt, ddl: Ddl): Promis
       throw sqlError('42701', `column "${name}" specified more than once`);
   }
   for (const transition of transitions) checkTransition(trigger, transition);
-  if (whenClause !== undefined) checkCondition(trigger, whenClause, table, ddl);
+  const condition = whenClause && storedCondition(trigger, whenClause, table, ddl);
   await setTriggers(
     table,
     [
       ...(table.sql?.triggers ?? []).filter(
         (each) => !replace || each.name !== trigname || each.isConstraint,
       ),
-      trigger,
+      { ...trigger, condition },
     ],
     ddl,
   );
@@ -177,12 +170,12 @@ function checkTransition(
     throw sqlError('42P17', `${side} TABLE needs one name of its own`);
 }
 
-function checkCondition(
-  { level, events, condition }: SqlTrigger,
+function storedCondition(
+  { level, events }: SqlTrigger,
   clause: pg.Node,
   table: CollectionInfo,
   ddl: Ddl,
-): void {
+): StoredSql {
   sqlTree.walk(clause, (node) => {
     if ('SubLink' in node) throw sqlError('0A000', 'cannot use subquery in trigger WHEN condition');
     if (!('ColumnRef' in node)) return;
@@ -199,14 +192,16 @@ function checkCondition(
     if (/^(ctid|tableoid)$/.test(column ?? ''))
       throw sqlError('42P17', "a trigger's WHEN condition cannot reference system columns");
   });
-  const { parsed, names, slots } = conditionNames().link(
-    ddl.parseStored(`SELECT WHERE ${condition}`),
-  );
-  bindStatement(
-    parsed.tree,
-    { ...ddl.schema, variables: { names, conflict: 'error' } },
-    slots.map(() => rowTypeOf(table)),
-  );
+  const text = ddl.source.of(clause);
+  return ddl.storeExpression(text, { own: 'transition rows' }, (whereClause, schema) => {
+    const tree = { SelectStmt: { whereClause } };
+    const { names, slots } = conditionNames().link({ tree, text, offset: 0 });
+    bindStatement(
+      tree,
+      { ...schema, variables: { names, conflict: 'error' } },
+      slots.map(() => rowTypeOf(table)),
+    );
+  });
 }
 
 function mustHaveTrigger(table: CollectionInfo, name: string): readonly SqlTrigger[] {
@@ -270,44 +265,4 @@ export async function enableTriggers(
     );
   }
   if (triggers !== undefined) await setTriggers(table, triggers, ddl);
-}
-
-/** Returns the same trigger unless it names the column. */
-export function triggerWithColumn(
-  trigger: SqlTrigger,
-  from: string,
-  to: string,
-  ddl: Ddl,
-): SqlTrigger {
-  const { columns, condition } = trigger;
-  const edits: Edit[] = [];
-  sqlTree.walk(condition && ddl.names.parse(expressionPrefix + condition), (node) => {
-    const { fields, location } = sqlTree.nodeAs(node, 'ColumnRef') ?? {};
-    const [side, name] = namesOf(fields);
-    if (name === from)
-      edits.push({ location: location!, tokens: 3, text: qualifiedName(to, side) });
-  });
-  if (edits.length === 0 && columns?.includes(from) !== true) return trigger;
-  return {
-    ...trigger,
-    columns: columns?.map((name) => (name === from ? to : name)),
-    condition: condition && inExpression(condition, (text) => edited(text, edits)),
-  };
-}
-
-/** @throws 2BP01 without `cascades`, if a trigger names the column. */
-export function triggersWithoutColumn(
-  triggers: SqlDefinition['triggers'],
-  column: string,
-  cascades: boolean,
-  ddl: Ddl,
-): SqlDefinition['triggers'] {
-  return triggers?.filter((each) => {
-    const isKept = triggerWithColumn(each, column, column, ddl) === each;
-    if (isKept || cascades) return isKept;
-    throw sqlError('2BP01', `cannot drop column ${column} because other objects depend on it`, {
-      detail: `trigger ${each.name} depends on column ${column}`,
-      hint: 'Use DROP ... CASCADE to drop the dependent objects too.',
-    });
-  });
 }

@@ -6,9 +6,10 @@ import {
   type ColumnSpec,
   type SqlDefinition,
   type SqlView,
+  brokenBy,
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
-import { bindStatement, sqlTree, type BoundStatement } from '@themisdb/planner';
+import { bindStatement, sqlTree, type BoundStatement, storeSql } from '@themisdb/planner';
 import {
   formatType,
   qualifiedName,
@@ -24,15 +25,14 @@ import { addLike } from './like-clause.ts';
 import { checkedOptions, mustBeDefaultStorage, tuningOf } from './options.ts';
 import { partitioningOf } from './partition-bounds.ts';
 import { addColumnsOf, attachPartition, mustBePartitioned } from './partitions.ts';
-import { withTimesFixed } from '../stored-literals.ts';
 import { createSequencesOf } from './table-change.ts';
 import { columnOfType, TableDraft } from './table-draft.ts';
-import { protectViews, withStarsExpanded } from '../view-columns.ts';
 import { declareModel, entityTypeOf, withOptions } from './models.ts';
 import { tableMethods } from '../../system-catalog/models.ts';
 import { encryptionOption } from './json-options.ts';
 import { takeAuthorship } from '../access/owners.ts';
 import { withoutRepeatedKeys } from './draft-indexes.ts';
+import { cannotAlter } from '../dependencies.ts';
 
 const { namesOf, nodeAs } = sqlTree;
 
@@ -200,7 +200,7 @@ export async function createTableAs(
   const selectStmt = JSON.parse(JSON.stringify(query)) as pg.Node;
   for (const each of referencesIn(selectStmt)) {
     const schema = ddl.names.schemaOf(each.kind, each);
-    if (schema !== undefined) each.qualify(schema);
+    if (schema !== undefined) each.qualify?.(schema);
   }
   await createFrom(draft, into!);
   warnIfUnconfined(draft, bound);
@@ -236,13 +236,12 @@ export async function createView(
     quoteIdentifier(name.name),
     namesOf(aliases).map(quoteIdentifier).join(', '),
   ];
-  const text = ddl.source.viewQuery((given) =>
-    isRecursive
-      ? `WITH RECURSIVE ${self} (${list}) AS (${given}) SELECT ${list} FROM ${self}`
-      : given,
-  );
+  const given = ddl.source.viewQuery();
+  const text = isRecursive
+    ? `WITH RECURSIVE ${self} (${list}) AS (${given}) SELECT ${list} FROM ${self}`
+    : given;
   const columns = columnsOf(bound, namesOf(aliases), 'CREATE VIEW');
-  const sql = { view: viewOf(text, bound, columns, ddl), tuning: tuningOf(options) };
+  const sql = { view: viewOf(text, bound, ddl), tuning: tuningOf(options) };
   if (old === undefined)
     return void (await ddl.create(name, {
       model: 'relational',
@@ -250,26 +249,26 @@ export async function createView(
       sql,
     }));
   mustExtend(old, columns);
-  const changed = { columns, sql: { ...old.sql, ...sql } };
-  await protectViews(old, changed, ddl);
-  await ddl.redefine(old, changed);
+  const [broken] = brokenBy(
+    old,
+    { columns, nameAfter: (column) => column },
+    ddl.session.schema.catalog(),
+  );
+  if (broken !== undefined) throw cannotAlter(`the columns of "${name.name}"`, broken, ddl);
+  await ddl.redefine(old, { columns, sql });
   await takeAuthorship(old, ddl);
 }
 
-function viewOf(
-  text: string,
-  bound: BoundStatement,
-  columns: readonly ColumnSpec[],
-  ddl: Ddl,
-): SqlView {
+function viewOf(text: string, bound: BoundStatement, ddl: Ddl): SqlView {
   if (bound.plan.modifies)
     throw sqlError('0A000', 'views must not contain data-modifying statements in WITH');
-  const view = {
-    text: withStarsExpanded(text, ddl),
+  return {
+    text: storeSql(text, {
+      schema: ddl.schema,
+      bind: (tree, schema) => bindStatement(tree, schema, []),
+    }),
     outputs: bound.columns!.map((column) => column.name),
-    sources: bound.named.map((each) => each.name),
   };
-  return withTimesFixed({ columns, sql: { view } }, '', ddl).sql!.view!;
 }
 
 /** A materialized view is a table with a stored query. Returns the command tag. */
@@ -285,12 +284,7 @@ export async function createMaterializedView(
     throw sqlError('0A000', 'materialized views must not use temporary tables or views');
   const draft = new TableDraft(ddl, name);
   draft.columns = columnsOf(bound, namesOf(into!.colNames), verb);
-  const view = viewOf(
-    ddl.source.viewQuery((text) => text),
-    bound,
-    draft.columns,
-    ddl,
-  );
+  const view = viewOf(ddl.source.viewQuery(), bound, ddl);
   const count = await populate(await createFrom(draft, into!), view, into!.skipData, ddl);
   warnIfUnconfined(draft, bound);
   return count === undefined ? verb : `SELECT ${count}`;
@@ -338,7 +332,7 @@ async function populate(
 ): Promise<number | undefined> {
   const columns = table.columns!.map(({ name }) => quoteIdentifier(name)).join(', ');
   const target = qualifiedName(sqlNameOf(table), sqlSchemaOf(table));
-  const insert = `INSERT INTO ${target} SELECT ${columns} FROM (${view.text}) query ${columns && `(${columns})`}`;
+  const insert = `INSERT INTO ${target} SELECT ${columns} FROM (${ddl.names.print(view.text)}) query ${columns && `(${columns})`}`;
   const filled =
     skipData === true
       ? undefined

@@ -5,8 +5,9 @@ import {
   compileGinIndex,
   defaultOfColumn,
   hasDomain,
-  parseSqlExpression,
   claimField,
+  storedExpression,
+  printStored,
 } from '@themisdb/planner';
 import { quoteIdentifier, sqlError, unsupported } from '@themisdb/sql';
 import {
@@ -93,7 +94,7 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
   const { keys, isUnique, constraint } = index;
   const { schema } = draft.ddl;
   const predicate =
-    index.predicate === undefined ? undefined : parseSqlExpression(index.predicate, { schema });
+    index.predicate === undefined ? undefined : storedExpression(index.predicate, schema);
   const { method } = index;
   if (isInverted(method)) {
     const table = {
@@ -103,7 +104,7 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
       indexes: [],
     } as unknown as CollectionInfo;
     const parsed = keys.map(({ text, operatorClass }) => ({
-      node: parseSqlExpression(text, { schema }),
+      node: storedExpression(text, schema),
       classFor: invertedClassOf.bind(undefined, method, operatorClass),
     }));
     return {
@@ -121,7 +122,10 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
         `data type ${type.type.displayName} has no default operator class for access method "btree"`,
       );
     // A row with a null field is not null itself.
-    const key = predicate !== undefined && index.nullsNotDistinct === true ? `ROW(${text})` : text;
+    const key =
+      predicate !== undefined && index.nullsNotDistinct === true
+        ? `ROW(${printStored(text, schema)})`
+        : text;
     const partial = draft.compile(key, { kind: 'index expression', predicate });
     if (!partial.isImmutable)
       throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');

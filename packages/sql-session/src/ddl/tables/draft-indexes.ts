@@ -2,8 +2,8 @@
 
 import { sqlColumnType } from '@themisdb/models';
 import { collationFor, sqlTree } from '@themisdb/planner';
-import { quoteIdentifier, sqlError, type pg, type SqlType } from '@themisdb/sql';
-import type { SqlIndexKey } from '@themisdb/catalog';
+import { sqlError, type pg, type SqlType } from '@themisdb/sql';
+import { type SqlIndexKey, ownColumn } from '@themisdb/catalog';
 import { columnOfAttribute } from '@themisdb/protocol';
 import { type Value, equalValues } from '@themisdb/base';
 import {
@@ -50,7 +50,7 @@ export function addKey(
     isPrimary ? 'pkey' : 'key',
   );
   mustBeFreeIndexName(draft, name);
-  const keys = columns.map((each) => ({ column: each, text: quoteIdentifier(each) }));
+  const keys = columns.map((each) => ({ column: each, text: ownColumn(each) }));
   draft.indexes.push({
     name,
     keys,
@@ -145,7 +145,6 @@ export function addIndex(
       : accessMethod === 'hash' && indexParams!.length > 1 && 'multicolumn indexes';
   if (accessMethod !== 'btree' && lacking !== false)
     throw sqlError('0A000', `access method "${accessMethod}" does not support ${lacking}`);
-  const { source } = draft.ddl;
   const keys = nodesAs(indexParams, 'IndexElem').map(
     ({ name, expr, collation, ordering, nulls_ordering, opclass, opclassopts }): SqlIndexKey => {
       const column = name ?? namesOf(nodeAs(expr, 'ColumnRef')?.fields).at(-1);
@@ -170,7 +169,10 @@ export function addIndex(
           : nulls_ordering === 'SORTBY_NULLS_FIRST';
       return {
         column,
-        text: column === undefined ? source.of(expr!) : quoteIdentifier(column),
+        text:
+          column === undefined
+            ? draft.store(expr!, { kind: 'index expression' })
+            : ownColumn(column),
         operatorClass:
           opclass &&
           (checkedOperatorClass(namesOf(opclass).at(-1)!, accessMethod!, typeOf()) ??
@@ -194,7 +196,7 @@ export function addIndex(
   draft.indexes.push({
     name,
     keys,
-    predicate: whereClause && source.of(whereClause),
+    predicate: whereClause && draft.store(whereClause, { kind: 'check constraint' }),
     isUnique: unique,
     nullsNotDistinct: nulls_not_distinct,
     isGlobal,

@@ -1,9 +1,8 @@
 // CREATE TABLE … (LIKE source INCLUDING …).
 
-import { mustRelation, sqlTree, tableColumns } from '@themisdb/planner';
+import { mustRelation, sqlTree, tableColumns, storedExpression } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
-import { type SqlDefinition, collectionNameOf } from '@themisdb/catalog';
-import { expressionPrefix } from '../../system-catalog/names/stored-text.ts';
+import { type SqlDefinition, type StoredSql, collectionNameOf } from '@themisdb/catalog';
 import { columnOfType, type DraftIndex, type TableDraft } from './table-draft.ts';
 import { distinctNames } from '../../system-catalog/tables/operator-classes.ts';
 
@@ -69,13 +68,8 @@ export function addIndexes(
   hasComments: boolean,
 ): void {
   const { ddl } = draft;
-  const nameOf = (text: string): string => {
-    const [target] = sqlTree.nodesAs(
-      sqlTree.nodeAs(ddl.names.parse(expressionPrefix + text), 'SelectStmt')!.targetList,
-      'ResTarget',
-    );
-    return sqlTree.columnNameOf(target!.val!) ?? 'expr';
-  };
+  const nameOf = (text: StoredSql): string =>
+    sqlTree.columnNameOf(storedExpression(text, ddl.schema)) ?? 'expr';
   for (const index of sql?.indexes ?? []) {
     const isPrimary = index.constraint === 'primary';
     if (isPrimary && draft.primaryKey !== undefined)

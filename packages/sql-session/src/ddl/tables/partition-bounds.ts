@@ -8,10 +8,11 @@ import {
   type CollectionInfo,
   type PartitionBound,
   type SqlPartitioning,
+  ownColumn,
+  type StoredSql,
 } from '@themisdb/catalog';
-import { sqlTree } from '@themisdb/planner';
+import { sqlTree, castName } from '@themisdb/planner';
 import {
-  formatType,
   quoteIdentifier,
   quoteLiteral,
   sqlError,
@@ -43,7 +44,8 @@ export function partitioningOf(
     ({ name: column, expr, collation, opclass }) => {
       if ((collation ?? opclass) !== undefined)
         throw unsupported('a collation or an operator class in a partition key', 'Leave it out.');
-      const text = column === undefined ? draft.ddl.source.of(expr!) : quoteIdentifier(column);
+      const text =
+        column === undefined ? draft.store(expr!, { kind: 'index expression' }) : ownColumn(column);
       const { type, isImmutable, columns } = draft.compile(text, { kind: 'index expression' });
       if (!isImmutable)
         throw sqlError('42P17', 'functions in partition key expression must be marked IMMUTABLE');
@@ -97,7 +99,7 @@ export async function boundOf(
         'cannot use column reference or subquery in partition bound expression',
       );
     const value =
-      (await ddl.run(ddl.parseStored(`SELECT (${ddl.source.of(node)})::${formatType(type, -1)}`)))
+      (await ddl.run(ddl.parse(`SELECT (${ddl.source.of(node)})::${castName(type)}`)))
         .rows[0]?.[0] ?? null;
     return value === null ? null : type.output(value, utcContext);
   };
@@ -151,7 +153,7 @@ async function orderOf(
       .filter((each) => typeof each === 'string');
     const collation = findColumn(parent.columns, parent.sql!.partitioning!.keys[i]!.column ?? '')
       ?.sql?.collation;
-    const key = `v::${formatType(type, -1)} ${collation === undefined ? '' : `COLLATE ${quoteIdentifier(collation)}`}`;
+    const key = `v::${castName(type)} ${collation === undefined ? '' : `COLLATE ${quoteIdentifier(collation)}`}`;
     const { rows } = await ddl.run(
       ddl.parseStored(
         `SELECT v, rank() OVER (ORDER BY ${key}) FROM jsonb_array_elements_text(${quoteLiteral(JSON.stringify(texts))}) t (v)`,
@@ -206,9 +208,9 @@ function limitText(keys: readonly string[], [value, ...rest]: Limit, operator: '
   return `(${key} ${operator} ${text} OR (${key} = ${text} AND ${limitText(keys.slice(1), rest, operator)}))`;
 }
 
-function conditionsOf(bound: PartitionBound, partitioning: SqlPartitioning): string[] {
+function conditionsOf(bound: PartitionBound, partitioning: SqlPartitioning, ddl: Ddl): string[] {
   const keys = partitioning.keys.map(({ text, column }) =>
-    column === undefined ? `(${text})` : text,
+    column === undefined ? `(${ddl.names.print(text)})` : quoteIdentifier(column),
   );
   const present = keys.map((key) => `${key} IS NOT NULL`);
   switch (bound.kind) {
@@ -231,16 +233,48 @@ function conditionsOf(bound: PartitionBound, partitioning: SqlPartitioning): str
       return partitioning.partitions.flatMap((each) =>
         each.bound.kind === 'default'
           ? []
-          : `NOT (${conditionsOf(each.bound, partitioning).join(' AND ')})`,
+          : `NOT (${conditionsOf(each.bound, partitioning, ddl).join(' AND ')})`,
       );
   }
 }
 
 /** The condition for the rows of a partition, which is never null. */
-export function boundCheck(bound: PartitionBound, parent: CollectionInfo): string {
-  return (
-    [boundCheckOf(parent) ?? [], conditionsOf(bound, parent.sql!.partitioning!)]
-      .flat()
-      .join(' AND ') || 'true'
+export function boundCheck(bound: PartitionBound, parent: CollectionInfo, ddl: Ddl): StoredSql {
+  const inherited = boundCheckOf(parent);
+  const conditions = [
+    ...(inherited ? [ddl.names.print(inherited)] : []),
+    ...conditionsOf(bound, parent.sql!.partitioning!, ddl),
+  ];
+  return draftOf(parent, ddl).store(
+    conditions.join(' AND ') || 'true',
+    { kind: 'check constraint' },
+    true,
   );
+}
+
+/** Changes the values in the bounds of a table's partitions. */
+export function withBoundValues(
+  parent: CollectionInfo,
+  change: (text: string, type: SqlType) => string,
+  ddl: Ddl,
+): SqlPartitioning['partitions'] {
+  const keyTypes = keyTypesOf(parent, ddl);
+  const inLimit = (limit: Limit): Limit =>
+    limit.map((value, i) => (typeof value === 'string' ? change(value, keyTypes[i]!) : value));
+  return parent.sql!.partitioning!.partitions.map((partition) => {
+    const { bound } = partition;
+    if (bound.kind === 'range')
+      return {
+        ...partition,
+        bound: { ...bound, from: inLimit(bound.from), to: inLimit(bound.to) },
+      };
+    if (bound.kind !== 'list') return partition;
+    return {
+      ...partition,
+      bound: {
+        ...bound,
+        values: bound.values.map((value) => (value === null ? null : change(value, keyTypes[0]!))),
+      },
+    };
+  });
 }

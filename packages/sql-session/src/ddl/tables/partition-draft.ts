@@ -2,7 +2,7 @@
 
 import { sqlTree } from '@themisdb/planner';
 import type { pg } from '@themisdb/sql';
-import type { CollectionInfo, ForeignKeySpec } from '@themisdb/catalog';
+import type { CollectionInfo, ForeignKeySpec, StoredSql } from '@themisdb/catalog';
 import { columnPairsOf } from '@themisdb/storage';
 import type { Ddl } from '../ddl-context.ts';
 import type { TableDraft } from './table-draft.ts';
@@ -78,7 +78,7 @@ export function forPartitions(commands: readonly pg.AlterTableCmd[]): pg.AlterTa
     });
 }
 
-export function setBound(draft: TableDraft, text: string | undefined): void {
+export function setBound(draft: TableDraft, text: StoredSql | undefined): void {
   draft.checks = [
     ...draft.checks.filter(({ isBound }) => !isBound),
     ...(text === undefined ? [] : [{ name: '', text, isBound: true as const }]),

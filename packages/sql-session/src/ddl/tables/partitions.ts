@@ -11,6 +11,8 @@ import {
   encryptionOf,
   type CollectionInfo,
   type SqlPartitioning,
+  keyOfStored,
+  ownColumnsIn,
 } from '@themisdb/catalog';
 import { sqlError, type pg } from '@themisdb/sql';
 import { columnOfAttribute } from '@themisdb/protocol';
@@ -58,9 +60,11 @@ async function setPartitions(
     sql: { partitioning: { ...old.sql!.partitioning!, partitions: change(existing) } },
   });
   for (const { table, bound } of partitionsOf(parent, ddl.session.catalog)) {
-    if (bound.kind !== 'default' || boundCheckOf(table) === boundCheck(bound, parent)) continue;
+    if (bound.kind !== 'default') continue;
+    const check = boundCheck(bound, parent, ddl);
+    if (keyOfStored(boundCheckOf(table)) === keyOfStored(check)) continue;
     const own = new TableChange(table, ddl);
-    setBound(own.draft, boundCheck(bound, parent));
+    setBound(own.draft, check);
     await own.commit();
   }
   return parent;
@@ -116,7 +120,7 @@ export async function attachPartition(
   const change = new TableChange(table, ddl);
   change.draft.properties = { ...change.draft.properties, partitionOf: parent.name };
   inherit(change.draft, parent);
-  setBound(change.draft, boundCheck(bound, parent));
+  setBound(change.draft, boundCheck(bound, parent, ddl));
   await change.commit();
   const inherited = parent.sql!.triggers?.filter(({ level }) => level === 'row');
   if (inherited !== undefined)
@@ -204,11 +208,7 @@ export function mustKeepPartitioning(draft: TableDraft, { subtype, name }: pg.Al
         ({ sql }) => sql?.partitioning?.keys ?? [],
       )
     : [];
-  if (
-    keys.some(({ text }) =>
-      draft.compile(text, { kind: 'index expression' }).columns.includes(name!),
-    )
-  )
+  if (keys.some(({ text }) => ownColumnsIn(text).includes(name!)))
     throw sqlError(
       '42P16',
       `cannot alter column "${name}" because it is part of the partition key of relation "${draft.name}"`,

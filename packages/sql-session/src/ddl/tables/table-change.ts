@@ -7,8 +7,15 @@ import {
   type ColumnSpec,
   type SqlDefinition,
   referrersOf,
+  type Dependent,
+  type DefinitionPart,
+  ownColumnsIn,
+  isSameColumnType,
+  keyOfStored,
+  brokenBy,
+  dependentPartsOf,
 } from '@themisdb/catalog';
-import { defaultOfColumn, nextvalText, sqlTree, declaredColumn } from '@themisdb/planner';
+import { defaultOfColumn, nextvalText, sqlTree, declaredColumn, castName } from '@themisdb/planner';
 import { rowExpressionCompiler } from '@themisdb/query';
 import { qualifiedName, quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
 import {
@@ -20,16 +27,14 @@ import {
 } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
 import { foreignKeyName } from '../../system-catalog/names/relations.ts';
-import { type QualifiedName, castName } from '../../system-catalog/names/stored-text.ts';
+import type { QualifiedName } from '../../system-catalog/names/stored-text.ts';
 import { optionsOf, type Ddl } from '../ddl-context.ts';
-import { dependedOn, ownedSequences, viewsOn } from '../dependencies.ts';
-import { dropAll, dropForeignKeys, dropOrphans } from '../drop.ts';
+import { dependedOn, ownedSequences, cannotAlter } from '../dependencies.ts';
+import { dropForeignKeys, dropOrphans } from '../drop.ts';
 import { failBuild } from './failed-build.ts';
 import { defineSequence } from '../sequences/sequence-options.ts';
 import { changeSequence } from '../sequences/sequence-statements.ts';
 import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
-import { triggersWithoutColumn } from '../routines/trigger-statements.ts';
-import { changeBreaks, protectViews, survives } from '../view-columns.ts';
 import { changeProperty } from './table-properties.ts';
 import { isWidening } from './widening.ts';
 import { current, forPartitions, inherit, setBound } from './partition-draft.ts';
@@ -64,6 +69,8 @@ export class TableChange {
   readonly commands: pg.AlterTableCmd[] = [];
   /** The columns whose values are converted to another type. */
   readonly #retyped = new Set<string>();
+  /** The columns that get another type, whether or not their values change. */
+  readonly #redeclared = new Set<string>();
 
   constructor(old: CollectionInfo, ddl: Ddl) {
     this.#old = old;
@@ -84,18 +91,7 @@ export class TableChange {
           return draft.ddl.notice(
             `column "${name}" of relation "${draft.name}" does not exist, skipping`,
           );
-        if (findColumn(this.#old.columns, name) !== undefined)
-          this.#dropped.push(draft.column(name).name);
-        draft.properties = {
-          ...draft.properties,
-          triggers: triggersWithoutColumn(
-            draft.properties.triggers,
-            name,
-            this.cascades,
-            draft.ddl,
-          ),
-        };
-        return draft.dropColumn(name);
+        return this.#dropColumn(name);
       case 'AT_ColumnDefault':
         return draft.setDefault(name, def);
       case 'AT_SetNotNull':
@@ -147,6 +143,58 @@ export class TableChange {
       default:
         return changeProperty(draft, command);
     }
+  }
+
+  /** The triggers and generated columns that read a column of their own table. */
+  #readersOf(column: string): Dependent[] {
+    const { properties, columns } = this.draft;
+    const dependent = (kind: DefinitionPart['kind'], name: string): Dependent => ({
+      entry: this.#old,
+      part: { kind, name, texts: [], copies: [] },
+    });
+    return [
+      ...(properties.triggers ?? [])
+        .filter((each) =>
+          [...(each.columns ?? []), ...ownColumnsIn(each.condition)].includes(column),
+        )
+        .map(({ name }) => dependent('trigger', name)),
+      ...columns
+        .filter(({ sql }) => ownColumnsIn(sql?.expression).includes(column))
+        .map(({ name }) => dependent('column', name)),
+    ];
+  }
+
+  #dropColumn(name: string): void {
+    const { draft } = this;
+    if (findColumn(this.#old.columns, name) !== undefined)
+      this.#dropped.push(draft.column(name).name);
+    for (const reader of this.#readersOf(name)) {
+      if (!this.cascades)
+        throw dependedOn(`column ${name} of table ${draft.name}`, reader, draft.ddl);
+      this.dropPart(reader.part);
+    }
+    draft.dropColumn(name);
+  }
+
+  /** Drops a part that depends on a dropped object, unless it has gone with an earlier one. */
+  dropPart({ kind, name }: DefinitionPart): void {
+    const { draft } = this;
+    const isOther = (each: { readonly name: string }): boolean => each.name !== name;
+    if (kind === 'constraint') draft.checks = draft.checks.filter(isOther);
+    if (kind === 'index') draft.indexes = draft.indexes.filter(isOther);
+    if (kind === 'trigger')
+      draft.properties = {
+        ...draft.properties,
+        triggers: draft.properties.triggers?.filter(isOther),
+      };
+    if (kind === 'default' && draft.hasColumn(name)) draft.setDefault(name, undefined);
+    if (kind === 'column' && draft.hasColumn(name))
+      this.apply({
+        subtype: 'AT_DropColumn',
+        name: columnOfAttribute(name),
+        behavior: 'DROP_CASCADE',
+        missing_ok: true,
+      });
   }
 
   /** Gives each value of a column a new one. */
@@ -217,7 +265,7 @@ export class TableChange {
     // Only a session can compute this default.
     const { type } = sqlColumnType(column);
     const query = ddl.parseStored(
-      `SELECT (${sequence === undefined ? expression : nextvalText(sequence, draft.schema)})::${castName(type)}`,
+      `SELECT (${sequence === undefined ? ddl.names.print(expression!) : nextvalText(sequence, draft.schema)})::${castName(type)}`,
     );
     values.set(column.name, async () => {
       const value = (await ddl.run(query)).rows[0]![0]!;
@@ -234,6 +282,12 @@ export class TableChange {
       collClause,
     );
     draft.change(name, { type, precision, scale }, sql);
+    if (!isSameColumnType(before, draft.column(name))) {
+      const [reader] = this.#readersOf(name);
+      if (reader !== undefined)
+        throw cannotAlter(`the type of column "${name}"`, reader, draft.ddl);
+      this.#redeclared.add(before.name);
+    }
     if (
       before.sql?.identity !== undefined &&
       !/^int\d$/.test(sqlColumnType(draft.column(name)).type.name)
@@ -309,15 +363,17 @@ export class TableChange {
     draft.ddl.notice(`${message}, skipping`);
   }
 
-  /** @param checksDependents False if the caller changes the dependent views too. */
+  /** @param checksDependents False if the caller takes care of partitions, foreign keys and other dependents. */
   async commit(checksDependents: boolean = true): Promise<void> {
     const { draft } = this;
     const { ddl } = draft;
     const old = this.#old;
     const sequences = ownedSequences(old, ddl);
     await createSequencesOf(draft);
+    if (checksDependents) await this.releaseDependents();
+    if (this.#redeclared.size > 0) draft.rebind(this.#redeclared);
     const { columns, foreignKeys, sql } = draft.finish();
-    if (checksDependents) await this.#releaseDependents({ ...old, columns, sql });
+    if (checksDependents) await this.#releaseForeignKeys({ ...old, columns, sql });
     const keyOf = ({ primaryKey }: CollectionInfo['sql'] = {}): string | undefined =>
       primaryKey?.columns.map((name) => this.renamed[name] ?? name).join();
     const isRekeyed = sql.primaryKey !== undefined && keyOf(sql) !== keyOf(old.sql);
@@ -402,12 +458,15 @@ export class TableChange {
       if (
         callsCode !== true ||
         isNotValid === true ||
-        (!hasNewValues && old.sql?.checks?.some((each) => each.text === text && !each.isNotValid))
+        (!hasNewValues &&
+          old.sql?.checks?.some(
+            (each) => keyOfStored(each.text) === keyOfStored(text) && !each.isNotValid,
+          ))
       )
         continue;
       if (
         (await queryLockedTable(
-          `SELECT FROM ${qualifiedName(name, schema)} WHERE NOT (${text}) LIMIT 1`,
+          `SELECT FROM ${qualifiedName(name, schema)} WHERE NOT (${ddl.names.print(text)}) LIMIT 1`,
           ddl,
         )) > 0
       )
@@ -419,19 +478,56 @@ export class TableChange {
     }
   }
 
-  /** Checks the views and foreign keys that depend on the table, and with CASCADE drops those that the change breaks. */
-  async #releaseDependents(after: CollectionInfo): Promise<void> {
+  /** Refuses a change that breaks a definition, or with CASCADE drops that definition. @throws 2BP01, 0A000 */
+  async releaseDependents(): Promise<void> {
+    const { ddl, name, columns, primaryKey } = this.draft;
+    const old = this.#old;
+    const oldKey = old.sql?.indexes?.find(({ constraint }) => constraint === 'primary');
+    const dropsKey =
+      oldKey !== undefined &&
+      (primaryKey === undefined ||
+        this.commands.some(
+          (each) => each.subtype === 'AT_DropConstraint' && each.name === oldKey.name,
+        ));
+    const nameAfter = (column: string): string | undefined =>
+      this.#dropped.includes(column)
+        ? undefined
+        : Object.hasOwn(this.renamed, column)
+          ? this.renamed[column]
+          : column;
+    const broken = brokenBy(old, { columns, nameAfter, dropsKey }, ddl.session.schema.catalog());
+    for (const each of broken) {
+      const column = columnOfAttribute(each.column ?? '');
+      if (each.reason === 'changed type')
+        throw cannotAlter(`the type of column "${column}"`, each, ddl);
+      if (each.reason === 'changed shape') throw cannotAlter(`the columns of "${name}"`, each, ddl);
+      if (!this.cascades)
+        throw dependedOn(
+          `${each.reason === 'dropped key' ? `constraint ${oldKey!.name} on` : `column ${column} of`} table ${name}`,
+          each,
+          ddl,
+        );
+    }
+    const isInDraft = ({ entry, part }: Dependent): boolean =>
+      entry.id === old.id && part.kind !== 'policy';
+    const others = broken.filter((each) => !isInDraft(each));
+    for (const { part } of broken.filter(isInDraft)) this.dropPart(part);
+    await ddl.cascades.dropDependents(others, ddl);
+    // The cascade can come back to this table, for example through a function that a constraint calls.
+    const left = dependentPartsOf(ddl.current(old)!);
+    for (const part of others.length === 0 ? [] : dependentPartsOf(old))
+      if (!left.some((each) => each.kind === part.kind && each.name === part.name))
+        this.dropPart(part);
+  }
+
+  /** Checks the foreign keys that refer to the table, and with CASCADE drops those that the change breaks. */
+  async #releaseForeignKeys(after: CollectionInfo): Promise<void> {
     const { ddl, name } = this.draft;
     const old = this.#old;
     const what =
       this.#dropped.length > 0
         ? `column ${columnOfAttribute(this.#dropped[0]!)} of table ${name}`
         : `a constraint of table ${name}`;
-    await protectViews(old, { columns: after.columns }, ddl);
-    const views = viewsOn(old, ddl).filter((view) => !survives(view, after, ddl));
-    const dropsKey = old.sql?.primaryKey !== undefined && after.sql!.primaryKey === undefined;
-    if (views.length > 0 && this.#dropped.length === 0 && !dropsKey)
-      throw changeBreaks(old, views[0]!, ddl);
     const kept = (index: CollectionInfo['indexes'][number]): boolean =>
       !old.sql?.indexes?.some(({ fields }) => fields.join() === index.fields.join()) ||
       after.sql!.indexes!.some(
@@ -454,9 +550,8 @@ export class TableChange {
     const tables = referrersOf(ddl.session.schema.catalog(), old).filter(
       (other) => other.id !== old.id && other.foreignKeys?.some(isBroken),
     );
-    const [dependent] = [...views, ...tables];
+    const [dependent] = tables;
     if (dependent !== undefined && !this.cascades) throw dependedOn(what, dependent, ddl);
-    await dropAll(views, true, ddl);
     for (const table of tables) await dropForeignKeys(table, isBroken, ddl);
   }
 }
@@ -493,7 +588,7 @@ async function changePartitions(before: CollectionInfo, change: TableChange): Pr
     const own = new TableChange(table, ddl);
     for (const command of forPartitions(change.commands)) own.apply(command);
     inherit(own.draft, parent, before);
-    setBound(own.draft, boundCheck(bound, parent));
+    setBound(own.draft, boundCheck(bound, parent, ddl));
     await own.commit();
   }
 }

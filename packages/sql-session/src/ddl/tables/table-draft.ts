@@ -3,16 +3,17 @@ import {
   collationFor,
   compileRowExpression,
   nextvalText,
-  parseSqlExpression,
   sqlTree,
   tableColumns,
   type CompiledExpression,
   type ExpressionUse,
+  storedExpression,
+  printStored,
+  castName,
 } from '@themisdb/planner';
 import {
   columnStorage,
   enumOf,
-  formatType,
   sqlError,
   types,
   unsupported,
@@ -20,31 +21,33 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import { columnPairsOf, findColumn } from '@themisdb/storage';
-import type {
-  CollectionInfo,
-  ColumnSpec,
-  EncryptionSpec,
-  ForeignKeySpec,
-  SqlCheck,
-  SqlColumn,
-  SqlComment,
-  SqlDefinition,
-  SqlIndex,
-  SqlSequence,
+import {
+  type CollectionInfo,
+  type ColumnSpec,
+  type EncryptionSpec,
+  type ForeignKeySpec,
+  type SqlCheck,
+  type SqlColumn,
+  type SqlComment,
+  type SqlDefinition,
+  type SqlIndex,
+  type SqlSequence,
+  type StoredSql,
+  withStoredSql,
+  type Definition,
+  ownColumnsIn,
+  mapBindings,
 } from '@themisdb/catalog';
 import { encryptionAfter } from '@themisdb/database';
 import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
 import { foreignKeyName } from '../../system-catalog/names/relations.ts';
-import { inExpression, type QualifiedName } from '../../system-catalog/names/stored-text.ts';
+import type { QualifiedName } from '../../system-catalog/names/stored-text.ts';
 import { mustBeSupported, withAttributes } from './constraint-attributes.ts';
 import { qualifiedNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
 import { compileColumn, compileIndex, compileForeignKey } from './draft-compiler.ts';
 import { addKey } from './draft-indexes.ts';
 import { foreignKeyOf } from './foreign-key.ts';
 import { defineSequence } from '../sequences/sequence-options.ts';
-import { withRenamedColumn } from '../source-text.ts';
-import { withTimesFixed } from '../stored-literals.ts';
-import { triggerWithColumn } from '../routines/trigger-statements.ts';
 import { columnTuningAfter } from './tuning.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
@@ -91,8 +94,8 @@ export function columnOfType(
 }
 
 /**
- * The definition of a table while CREATE TABLE or ALTER TABLE changes it. It holds expressions as SQL text, and
- * `finish` compiles them all for the final columns.
+ * The definition of a table while CREATE TABLE or ALTER TABLE changes it. Its expressions are bound as they are added,
+ * and `finish` compiles them all for the final columns.
  */
 export class TableDraft {
   readonly schema: string;
@@ -123,6 +126,8 @@ export class TableDraft {
   readonly renamedParts: Map<string, string> = new Map();
   readonly ddl: Ddl;
   readonly old: CollectionInfo | undefined;
+  /** The columns whose expressions are still as they were written, because they can use later columns or new sequences. */
+  readonly #unbound = new Set<string>();
   /** Foreign keys wait for the end of the statement, because they can refer to keys that it declares later. */
   readonly #pendingKeys: {
     readonly constraint: pg.Constraint;
@@ -194,13 +199,78 @@ export class TableDraft {
   }
 
   compile(
-    text: string | pg.Node,
+    text: StoredSql | pg.Node,
     use: ExpressionUse,
     columns: readonly ColumnSpec[] = this.columns,
   ): CompiledExpression {
     const { schema } = this.ddl;
-    const node = typeof text === 'string' ? parseSqlExpression(text, { schema }) : text;
+    const node =
+      typeof text === 'string' || 'parts' in text ? storedExpression(text, schema) : text;
     return compileRowExpression(node, use, { name: this.name, columns }, schema);
+  }
+
+  /** Binds an expression over the columns of the table. See `StoreOptions.isPrinted`. */
+  store(given: pg.Node | string, use: ExpressionUse, isPrinted?: boolean): StoredSql {
+    const text = typeof given === 'string' ? given : this.ddl.source.of(given);
+    return this.ddl.storeExpression(text, { own: 'columns', isPrinted }, (node, schema) =>
+      compileRowExpression(node, use, this, schema),
+    );
+  }
+
+  #setLater(name: string, expression: string): void {
+    this.change(name, {}, { expression });
+    this.#unbound.add(name);
+  }
+
+  #useOf(name: string): ExpressionUse {
+    const column = this.column(name);
+    return {
+      kind: column.generated === undefined ? 'DEFAULT expression' : 'column generation expression',
+      column,
+    };
+  }
+
+  /** Changes all expressions. */
+  mapTexts(change: (text: StoredSql) => StoredSql): void {
+    const { checks, indexes, properties } = this;
+    // Only the compiled forms are missing, which `finish` adds.
+    this.adopt(
+      withStoredSql(
+        {
+          columns: this.columns,
+          sql: { ...properties, checks, indexes } as unknown as SqlDefinition,
+        },
+        change,
+      ),
+    );
+  }
+
+  adopt({ columns, sql = {} }: Definition): void {
+    this.columns = [...columns!];
+    this.properties = sql;
+    this.checks = [...(sql.checks ?? [])];
+    this.indexes = [...(sql.indexes ?? [])];
+  }
+
+  /** As in PostgreSQL, the expressions that read a column are bound again when its type changes. */
+  rebind(columns: ReadonlySet<string>): void {
+    const again = (text: StoredSql, use: ExpressionUse): StoredSql =>
+      ownColumnsIn(text).some((name) => columns.has(attributeOfColumn(name)))
+        ? this.store(printStored(text, this.ddl.schema, 'qualified'), use, true)
+        : text;
+    this.checks = this.checks.map((check) => ({
+      ...check,
+      text: again(check.text, { kind: 'check constraint' }),
+    }));
+    this.indexes = this.indexes.map((index) => ({
+      ...index,
+      keys: index.keys.map((key) =>
+        key.column === undefined
+          ? { ...key, text: again(key.text, { kind: 'index expression' }) }
+          : key,
+      ),
+      predicate: index.predicate && again(index.predicate, { kind: 'check constraint' }),
+    }));
   }
 
   /** Adds a column, and returns the constraints of its definition that may name other columns. */
@@ -245,11 +315,8 @@ export class TableDraft {
         );
     if (serial !== undefined) {
       const sequence = this.#addSequence(name, undefined);
-      this.change(
-        name,
-        { notNull: true },
-        { sequence, expression: nextvalText(sequence, this.schema) },
-      );
+      this.change(name, { notNull: true }, { sequence });
+      this.#setLater(name, nextvalText(sequence, this.schema));
     }
     return this.addColumnOptions(name, constraints);
   }
@@ -294,7 +361,8 @@ export class TableDraft {
     else if (contype === 'CONSTR_GENERATED') {
       if (constraint.generated_kind !== 's')
         throw sqlError('42601', 'generated columns must be STORED', { location });
-      this.change(name, { generated: '' }, { expression: this.ddl.source.of(raw_expr!) });
+      this.change(name, { generated: '' });
+      this.#setLater(name, this.ddl.source.of(raw_expr!));
     } else return contype === 'CONSTR_NULL';
     return true;
   }
@@ -327,8 +395,7 @@ export class TableDraft {
         ? this.ddl.source.of(expression)
         : undefined;
     // A string keeps its type when that of the column changes.
-    const shown =
-      text && (literal?.sval ?? literal?.isnull) ? `${text}::${formatType(type, -1)}` : text;
+    const shown = text && (literal?.sval ?? literal?.isnull) ? `${text}::${castName(type)}` : text;
     // The sequences of new columns do not exist before `finish`.
     const isEarly = [...this.sequences.keys()].some((sequence) => text?.includes(sequence));
     if (expression !== undefined && !isEarly)
@@ -336,8 +403,13 @@ export class TableDraft {
     this.change(
       name,
       { default: undefined, defaultExpression: undefined },
-      { expression: shown, needsSession: undefined },
+      {
+        expression: isEarly ? undefined : shown && this.store(shown, this.#useOf(name)),
+        needsSession: undefined,
+      },
     );
+    if (isEarly) this.#setLater(name, shown!);
+    else this.#unbound.delete(name);
   }
 
   hasConstraint(name: string): boolean {
@@ -371,7 +443,7 @@ export class TableDraft {
       const { columns } = this.compile(raw_expr!, { kind: 'check constraint' });
       this.checks.push({
         name: this.constraintName(constraint, columns.length === 1 ? columns : [], 'check'),
-        text: this.ddl.source.of(raw_expr!),
+        text: this.store(raw_expr!, { kind: 'check constraint' }),
         isNotValid: this.old && constraint.skip_validation,
         isNoInherit: constraint.is_no_inherit,
       });
@@ -383,34 +455,15 @@ export class TableDraft {
       );
   }
 
-  #reads(text: string | undefined, column: string): boolean {
-    return text !== undefined && this.#renamed(text, column, `${column} `) !== this.#renamed(text);
-  }
-
-  #renamed(text: string, from?: string, to?: string): string {
-    return inExpression(text, (statement) =>
-      withRenamedColumn(statement, from, to, this.ddl.names.parse),
-    );
-  }
-
   /** Removes a column, with the constraints and indexes of this table that use it. */
   dropColumn(name: string): void {
     const column = this.column(name);
-    const dependent = this.columns.find(
-      (each) => each.generated !== undefined && this.#reads(each.sql?.expression, name),
-    );
-    if (dependent !== undefined)
-      throw sqlError(
-        '2BP01',
-        `cannot drop column ${name} of table ${this.name} because other objects depend on it`,
-        { detail: `Column ${dependent.name} is generated from it.` },
-      );
+    const reads = (text: StoredSql | undefined): boolean => ownColumnsIn(text).includes(name);
     this.columns.splice(this.columns.indexOf(column), 1);
-    this.checks = this.checks.filter(({ text }) => !this.#reads(text, name));
+    this.checks = this.checks.filter(({ text }) => !reads(text));
     this.indexes = this.indexes.filter(
       ({ keys, predicate, included }) =>
-        !included?.includes(name) &&
-        ![predicate, ...keys.map(({ text }) => text)].some((text) => this.#reads(text, name)),
+        !included?.includes(name) && ![predicate, ...keys.map(({ text }) => text)].some(reads),
     );
     this.foreignKeys = this.foreignKeys.filter(
       (key) => !columnPairsOf(key).some((pair) => pair.column === column.name),
@@ -428,40 +481,38 @@ export class TableDraft {
     const attribute = (each: string): string => (each === stored ? attributeOfColumn(to) : each);
     this.shardKey &&= attribute(this.shardKey);
     this.encryption &&= encryptionAfter(this.encryption, () => false, attribute);
-    const text = (each: string): string => this.#renamed(each, from, to);
+    this.mapTexts((text) =>
+      mapBindings(text, (each) =>
+        each.kind === 'own column' ? { ...each, name: name(each.name) } : each,
+      ),
+    );
     const own = this.old!.name;
     const { partitioning } = this.properties;
     if (partitioning !== undefined) {
       const keys = partitioning.keys.map((key) => ({
+        ...key,
         column: key.column && name(key.column),
-        text: text(key.text),
       }));
       this.properties = { ...this.properties, partitioning: { ...partitioning, keys } };
     }
     this.properties = {
       ...this.properties,
-      triggers: this.properties.triggers?.map((each) =>
-        triggerWithColumn(each, from, to, this.ddl),
-      ),
+      triggers: this.properties.triggers?.map((each) => ({
+        ...each,
+        columns: each.columns?.map(name),
+      })),
     };
     this.columns = this.columns.map((column) => ({
       ...column,
       name: attribute(column.name),
-      ...(column.generated !== undefined &&
-        column.sql?.expression !== undefined && {
-          sql: { ...column.sql, expression: text(column.sql.expression) },
-        }),
     }));
-    this.checks = this.checks.map((check) => ({ ...check, text: text(check.text) }));
     this.indexes = this.indexes.map((index) => ({
       ...index,
       keys: index.keys.map((key) => ({
         ...key,
         column: key.column && name(key.column),
-        text: text(key.text),
       })),
       included: index.included?.map(name),
-      predicate: index.predicate && text(index.predicate),
     }));
     this.foreignKeys = this.foreignKeys.map((key) => {
       const isOwn = key.references.collection === own;
@@ -481,6 +532,13 @@ export class TableDraft {
 
   /** Compiles the definition. The sequences of its columns must exist by now. */
   finish(): { columns: ColumnSpec[]; foreignKeys: ForeignKeySpec[]; sql: SqlDefinition } {
+    for (const name of this.#unbound)
+      this.change(
+        name,
+        {},
+        { expression: this.store(this.column(name).sql!.expression as string, this.#useOf(name)) },
+      );
+    this.#unbound.clear();
     this.columns = this.columns.map((column) => compileColumn(this, column));
     const { primaryKey, shardKey, comment, name } = this;
     const ends = (columns: readonly ColumnSpec[] = []): string =>
@@ -542,11 +600,10 @@ export class TableDraft {
     };
     for (const { constraint, columns } of this.#pendingKeys.splice(0))
       this.foreignKeys.push(foreignKeyOf(this, constraint, columns, own));
-    const fixed = withTimesFixed({ columns: this.columns, sql }, name, this.ddl);
     return {
-      columns: [...fixed.columns!],
+      columns: [...this.columns],
       foreignKeys: this.foreignKeys.map((key) => compileForeignKey(this, key)),
-      sql: fixed.sql!,
+      sql,
     };
   }
 

@@ -11,18 +11,24 @@ import {
   type ForeignKeySpec,
   type SqlEnum,
   oidOffsets,
+  type Definition,
+  rangesOf,
+  oidOfCollection,
+  withAllStoredSql,
+  mapBindings,
+  parentOf,
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
 import { sqlTree, typeEntryNamed, type RelationName } from '@themisdb/planner';
-import { enumOf, enumType, sqlError, type pg, type SqlType } from '@themisdb/sql';
+import { enumOf, enumType, sqlError, type pg, type SqlType, utcContext } from '@themisdb/sql';
 import { columnPairsOf } from '@themisdb/storage';
-import type { Definition, QualifiedName } from '../../system-catalog/names/stored-text.ts';
-import { objectNameOf, qualifiedNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
-import { usersOf, withNewName } from '../dependencies.ts';
+import type { QualifiedName } from '../../system-catalog/names/stored-text.ts';
+import { objectNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
+import { withNewName, cannotAlter } from '../dependencies.ts';
 import { dropObjects } from '../drop-objects.ts';
 import { dropForeignKeys } from '../drop.ts';
-import { withLiterals } from '../stored-literals.ts';
 import { TableChange } from '../tables/table-change.ts';
+import { withBoundValues } from '../tables/partition-bounds.ts';
 
 const { namesOf, nodesAs } = sqlTree;
 
@@ -100,9 +106,7 @@ export async function dropTypes(
 
 export function moveType(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Promise<void> {
   mustBeNewType(to, ddl);
-  return changeType(old, { ...old.sql!.enum!, ...to }, ddl, (user) =>
-    withNewName(user, old, to, ddl),
-  );
+  return changeType(old, { ...old.sql!.enum!, ...to }, ddl, (user) => withNewName(user, old, to));
 }
 
 export async function alterEnum(
@@ -127,13 +131,18 @@ export async function alterEnum(
     const labels = mustBeLabels(type.labels.with(positionOf(oldVal), newVal));
     const relabel = (value: Value): Value =>
       isArray(value) ? value.map(relabel) : value === oldVal ? newVal : value;
-    const inLiteral = (of: SqlType, value: Value): Value | undefined =>
-      enumOf(of)?.oid === type.oid && [value].flat().includes(oldVal) ? relabel(value) : undefined;
+    // The label may stand in the literal of a row.
+    const frozen = ddl
+      .dependentsOf(old)
+      .find(({ part }) =>
+        part.texts.flatMap(rangesOf).some(({ oid }) => oid === oidOfCollection(old)),
+      );
+    if (frozen !== undefined) throw cannotAlter(`the labels of "${type.name}"`, frozen, ddl);
     return changeType(
       old,
       { ...type, labels },
       ddl,
-      (user) => withLiterals(user, qualifiedNameOf(user).name, inLiteral, ddl),
+      (user) => withLabels(user, old, relabel, ddl),
       relabel,
     );
   }
@@ -158,7 +167,7 @@ export async function alterEnum(
 /**
  * Replaces the definition of a type, also in the tables and views that use it.
  *
- * @param rewrite Returns the new texts of a table or view. It is called while the old definition is in force.
+ * @param rewrite Returns the new definition of a user. It is called while the old definition is in force.
  * @param relabel Converts the stored values.
  */
 async function changeType(
@@ -174,13 +183,7 @@ async function changeType(
     const { name } = sqlColumnType(column).type.enum ? enumType(type) : enumType(type).array!;
     return { ...column, sql: { ...column.sql, type: name, enum: type } };
   };
-  // A view can also have a literal of the type in a comparison with a column that it does not return.
-  const direct = usersOf(old, ddl);
-  const indirect =
-    relabel === undefined
-      ? []
-      : ddl.everyCollection.filter((each) => !direct.includes(each) && readsAny(each, direct));
-  const users = [...direct, ...indirect];
+  const users = usersOf(old, ddl);
   for (const { name } of users) ddl.mustManage(name);
   const definitions = users.map(rewrite);
   // The tables are converted one at a time, so a foreign key on the labels does not hold in between.
@@ -192,18 +195,20 @@ async function changeType(
   const referring = users.filter((user) => user.foreignKeys?.some((key) => isOnLabels(user, key)));
   for (const table of referring) await dropForeignKeys(table, (key) => isOnLabels(table, key), ddl);
   await ddl.redefine(old, { sql: { enum: type } }, type);
-  for (const [i, user] of users.entries()) {
-    const { sql } = definitions[i]!;
-    const columns = definitions[i]!.columns!.map(retyped);
-    if (/^(view|function)$/.test(sqlKindOf(user))) {
+  // Tables come last, because their expressions can inline the functions and the checks of the domains.
+  const rank = (user: CollectionInfo): number =>
+    ['type', 'view', 'function'].indexOf(sqlKindOf(user));
+  for (const [i, user] of [...users.entries()].sort(([, a], [, b]) => rank(b) - rank(a))) {
+    const { sql, access } = definitions[i]!;
+    const columns = definitions[i]!.columns?.map(retyped);
+    if (access?.policies !== undefined) await ddl.changeAccess(user, access);
+    if (sql === undefined) continue;
+    if (columns === undefined || /^(view|function)$/.test(sqlKindOf(user))) {
       await ddl.redefine(user, { columns, sql });
       continue;
     }
     const change = new TableChange(ddl.collections.get(user.name), ddl);
-    change.draft.columns = columns;
-    change.draft.properties = sql ?? {};
-    change.draft.checks = [...(sql?.checks ?? [])];
-    change.draft.indexes = [...(sql?.indexes ?? [])];
+    change.draft.adopt({ columns, sql });
     for (const { name, generated } of relabel === undefined ? [] : columns.filter(hasType))
       if (generated === undefined) change.convert(name, (row) => relabel!(row[name] ?? null));
     await change.commit(false);
@@ -215,6 +220,45 @@ async function changeType(
   }
 }
 
-function readsAny({ sql }: CollectionInfo, sources: readonly CollectionInfo[]): boolean {
-  return sources.some(({ name }) => sql?.view?.sources.includes(name));
+/** Returns a definition whose literals and partition bounds have the new label. */
+function withLabels(
+  user: CollectionInfo,
+  old: CollectionInfo,
+  relabel: (value: Value) => Value,
+  ddl: Ddl,
+): Definition {
+  const definition = old.sql!.enum!;
+  const type = enumType(definition);
+  const inText = (text: string, of: SqlType): string =>
+    enumOf(of)?.oid === definition.oid
+      ? of.output(relabel(of.input(text, utcContext)), utcContext)
+      : text;
+  const changed = withAllStoredSql(user, (text) =>
+    mapBindings(text, (each) =>
+      each.kind === 'enum literal' && each.oid === oidOfCollection(old)
+        ? { ...each, text: inText(each.text, each.isArray ? type.array! : type) }
+        : each,
+    ),
+  );
+  const partitioning = changed.sql?.partitioning;
+  if (partitioning === undefined) return changed;
+  return {
+    ...changed,
+    sql: {
+      ...changed.sql,
+      partitioning: { ...partitioning, partitions: withBoundValues(user, inText, ddl) },
+    },
+  };
+}
+
+/** The entries that use a type, also through other types and through functions, and the parents of the partitions among them. */
+function usersOf(type: CollectionInfo, ddl: Ddl): CollectionInfo[] {
+  const users = new Set(ddl.dependentsOf(type).map(({ entry }) => entry));
+  const catalog = ddl.session.schema.catalog();
+  for (const user of users) {
+    users.add(parentOf(user, catalog) ?? user);
+    if ((user.sql?.type ?? user.sql?.routine?.statements) !== undefined)
+      for (const { entry } of ddl.dependentsOf(user)) users.add(entry);
+  }
+  return [...users];
 }

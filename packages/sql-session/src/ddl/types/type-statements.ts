@@ -8,9 +8,10 @@ import {
   type CollectionInfo,
   type ColumnSpec,
   type SqlDefinition,
-  CatalogIndex,
   type Catalog,
   byOid,
+  type Definition,
+  copiersOf,
 } from '@themisdb/catalog';
 import { sqlTree, typeDefinedBy, typeEntryNamed, type RelationName } from '@themisdb/planner';
 import {
@@ -22,12 +23,11 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import { columnOfAttribute } from '@themisdb/protocol';
-import type { Definition } from '../../system-catalog/names/stored-text.ts';
 import { relationNameOf, type Ddl } from '../ddl-context.ts';
-import { means } from '../dependencies.ts';
 import { mustBeNewType, targetType } from './enum-statements.ts';
 import { queryLockedTable, TableChange } from '../tables/table-change.ts';
 import { columnOfType, draftOf, TableDraft } from '../tables/table-draft.ts';
+import { isNameOf } from '../dependencies.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -127,7 +127,7 @@ export async function alterDomain(
     ? change.draft.checks.at(-1)
     : change.draft.checks.find(({ name }) => name === command.name);
   const isIt = (domain: DomainDefinition | undefined): boolean =>
-    domain !== undefined && (means({ ...domain, kind: 'type' }, old) || isIt(domain.base));
+    domain !== undefined && (isNameOf(domain, old) || isIt(domain.base));
   const isInArray = (domain: DomainDefinition | undefined): boolean =>
     domain !== undefined && (domain.isArray === true ? isIt(domain) : isInArray(domain.base));
   const isInRow = (type: SqlType): boolean =>
@@ -146,7 +146,7 @@ export async function alterDomain(
       const values = `SELECT ${quoteIdentifier(columnOfAttribute(column.name))} AS value FROM ${qualifiedName(sqlNameOf(table), sqlSchemaOf(table))}`;
       if (
         (await queryLockedTable(
-          `SELECT FROM (${values}) stored WHERE NOT (${check?.text ?? 'value IS NOT NULL'}) LIMIT 1`,
+          `SELECT FROM (${values}) stored WHERE NOT (${ddl.names.print(check?.text ?? 'value IS NOT NULL')}) LIMIT 1`,
           ddl,
         )) > 0
       )
@@ -185,16 +185,11 @@ function contains(type: SqlType, entry: CollectionInfo): boolean {
   const { composite, fields } = type.element ?? type;
   return (
     composite !== undefined &&
-    (means({ ...composite, kind: 'type' }, entry) ||
-      fields!.some((field) => contains(field.type, entry)))
+    (isNameOf(composite, entry) || fields!.some((field) => contains(field.type, entry)))
   );
 }
 
-/** The oids differ after a restore, which is no reason to change a table. */
-const copyKey = ({ sql }: ColumnSpec): string =>
-  JSON.stringify([sql!.composite, sql!.domain], (name, value: unknown) =>
-    name === 'oid' ? undefined : value,
-  );
+const copyKey = ({ sql }: ColumnSpec): string => JSON.stringify([sql!.composite, sql!.domain]);
 
 function refreshed(column: ColumnSpec, owner: CollectionInfo, ddl: Ddl): ColumnSpec {
   const name = column.sql?.domain ?? column.sql?.composite;
@@ -222,10 +217,6 @@ function refreshed(column: ColumnSpec, owner: CollectionInfo, ddl: Ddl): ColumnS
   return result;
 }
 
-const byCopiedType = new CatalogIndex(({ columns }) =>
-  columns?.flatMap(({ sql }) => (sql?.domain ?? sql?.composite)?.name ?? []),
-);
-
 /** Brings the copies of the domains and composite types up to date that have changed since a catalog. */
 async function refreshTypes(since: Catalog, ddl: Ddl): Promise<void> {
   const { schema, namespace } = ddl.session;
@@ -235,9 +226,7 @@ async function refreshTypes(since: Catalog, ddl: Ddl): Promise<void> {
       .catalog()
       .changesSince(since)
       .flatMap(({ after }) =>
-        after?.namespace === namespace
-          ? [after, ...ddl.lookup(byCopiedType, sqlNameOf(after))]
-          : [],
+        after?.namespace === namespace ? [after, ...copiersOf(after, schema.catalog())] : [],
       );
     for (const oid of new Set(concerned.map((each) => each.oid))) {
       const [entry] = ddl.lookup(byOid, oid);

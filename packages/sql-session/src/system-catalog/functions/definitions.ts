@@ -1,13 +1,19 @@
 // The definitions of objects as SQL text. Names are qualified unless the session's search path finds them.
 
-import { parseSqlExpression, sqlTree, tableColumns, type TableColumn } from '@themisdb/planner';
-import { qualifiedName, quoteIdentifier, quoteLiteral, types, type pg } from '@themisdb/sql';
+import { sqlTree, tableColumns, type TableColumn, identifiedColumns } from '@themisdb/planner';
+import { qualifiedName, quoteIdentifier, quoteLiteral, types } from '@themisdb/sql';
 import { columnPairsOf, findColumn } from '@themisdb/storage';
-import type { ForeignKeySpec, SqlIndexKey } from '@themisdb/catalog';
+import {
+  type ForeignKeySpec,
+  type SqlIndexKey,
+  ownColumnsIn,
+  type StoredSql,
+  rangesOf,
+} from '@themisdb/catalog';
 import { columnOfAttribute } from '@themisdb/protocol';
-import type { Constraint, Index, Relation } from '../names/relations.ts';
+import { type Constraint, type Index, type Relation, groupedBy } from '../names/relations.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
-import { expressionPrefix, inExpression, type QualifiedName } from '../names/stored-text.ts';
+import { inExpression, type QualifiedName } from '../names/stored-text.ts';
 import { unlessInvalid, BoundText } from '../names/bound-text.ts';
 import { distinctNames } from '../tables/operator-classes.ts';
 import { optionPair } from '../databases.ts';
@@ -34,48 +40,23 @@ export function referencedBy(
   return { table, columns, index };
 }
 
-/** The columns that a stored expression reads, in the order of their first use. */
-export function columnsIn(text: string, { parse }: SessionCatalog): string[] {
-  const names = new Set<string>();
-  sqlTree.walk(
-    unlessInvalid(() => parse(expressionPrefix + text)),
-    (node) => {
-      if ('ColumnRef' in node) names.add(sqlTree.namesOf(node.ColumnRef.fields).at(-1)!);
-    },
-  );
-  return [...names];
+export function constrainedColumns({ columns, check }: Constraint): readonly string[] {
+  return check === undefined ? columns : ownColumnsIn(check);
 }
 
-export function constrainedColumns(
-  { columns, check }: Constraint,
-  catalog: SessionCatalog,
-): readonly string[] {
-  return check === undefined ? columns : columnsIn(check, catalog);
-}
-
-/** The relations that a view reads, each with the columns that it names. */
+/** The relations that some texts read, each with the columns that they use. */
 export function sourcesOf(
-  { collection }: Relation,
-  catalog: SessionCatalog,
-): { table: Relation; columns: string[] }[] {
-  const { text, sources } = collection.sql!.view!;
-  const bound = BoundText.of(text, catalog);
-  const aliases: pg.RangeVar[] = [];
-  sqlTree.walk(bound?.select, (node) => void ('RangeVar' in node && aliases.push(node.RangeVar)));
-  return sources
-    .flatMap((name) => catalog.relations.ofCollection(name) ?? [])
-    .map((table) => {
-      const own = aliases
-        .filter(({ relname }) => relname === table.name)
-        .map(({ alias }) => alias?.aliasname ?? table.name);
-      const used = [...(bound?.columns.values() ?? [])].filter(({ alias }) => own.includes(alias!));
-      return {
-        table,
-        columns: table.columns
-          .map(({ name }) => name)
-          .filter((name) => used.some((each) => each.name === name)),
-      };
-    });
+  texts: readonly StoredSql[],
+  { relations }: SessionCatalog,
+): { table: Relation; columns: string[]; usesKey: boolean }[] {
+  return [...groupedBy(texts.flatMap(rangesOf), ({ oid }) => [oid])].flatMap(([oid, ranges]) => {
+    const table = relations.relation(oid as number);
+    if (table === undefined) return [];
+    const columns = identifiedColumns(table.collection)
+      .filter(({ id, isHidden }) => !isHidden && ranges.some(({ uses }) => uses.includes(id)))
+      .map(({ name }) => name);
+    return { table, columns, usesKey: ranges.some(({ usesKey }) => usesKey) };
+  });
 }
 
 function clauses(...parts: readonly (string | false | undefined)[]): string {
@@ -156,8 +137,9 @@ export function indexKeyText(
   isPretty: boolean,
   catalog: SessionCatalog,
 ): string {
-  if (column !== undefined) return text;
-  const node = unlessInvalid(() => parseSqlExpression(text, { schema: catalog })) ?? {};
+  if (column !== undefined) return quoteIdentifier(column);
+  const node =
+    unlessInvalid(() => sqlTree.parseExpression(catalog.print(text), catalog.parse)) ?? {};
   const shown = expressionDefinition(text, table, isPretty, catalog);
   return 'FuncCall' in node || 'CoalesceExpr' in node || 'MinMaxExpr' in node
     ? shown
@@ -202,18 +184,19 @@ export function indexDefinition(index: Index, isPretty: boolean, catalog: Sessio
 
 /** An expression, or a list of them, as `pg_get_expr` shows it. */
 export function expressionDefinition(
-  stored: string,
+  given: StoredSql,
   table: Relation | QualifiedName | undefined,
   isPretty: boolean,
   catalog: SessionCatalog,
 ): string {
+  const stored = catalog.print(given);
   const bound = BoundText.ofExpressions(stored, table, catalog);
   const printed = bound?.print(isPretty);
   if (printed !== undefined) {
     // The cast to the type of a column is not shown, but its operand has parentheses.
     const column =
       table && 'columns' in table
-        ? table.columns.find(({ spec }) => spec?.sql?.expression === stored)
+        ? table.columns.find(({ spec }) => catalog.print(spec?.sql?.expression ?? '') === stored)
         : undefined;
     const isCast =
       column !== undefined &&
@@ -244,7 +227,7 @@ export function viewDefinition(
 }
 
 /** The default or the generation expression of a column, as a stored text. */
-export function defaultText({ spec }: TableColumn): string | undefined {
+export function defaultText({ spec }: TableColumn): StoredSql | undefined {
   if (spec === undefined || spec.sql !== undefined) return spec?.sql?.expression;
   const { default: preset = null, defaultExpression, generated } = spec;
   if (preset === null) return defaultExpression ?? generated;

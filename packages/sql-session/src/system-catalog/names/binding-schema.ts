@@ -3,7 +3,6 @@ import type { SqlContext } from '@themisdb/sql';
 import { type Catalog, oidOfCollection } from '@themisdb/catalog';
 import { sessionFunctions } from '../functions/functions.ts';
 import { SessionCatalog, type RunningStatement } from '../session-catalog.ts';
-import { resolvedInPublic } from './stored-text.ts';
 import { systemTables } from '../tables/system-tables.ts';
 import { awaitedFunctions, orderedFunctions } from '../functions/define-function.ts';
 
@@ -52,7 +51,7 @@ export function bindingSchema(
         : systemTables().get(`${schema}.${name}`)?.columns,
     oidOf: oidOfCollection,
     collectionOf: (oid) => names.relations.relation(oid)?.collection,
-    parse: (text) => (names.hasPlainPath ? names.parse(text) : resolvedInPublic(names.parse(text))),
+    parse: names.parse,
   };
 }
 

@@ -1,6 +1,16 @@
-import { qualifiedName, quoteIdentifier, untyped, type pg, type SqlType } from '@themisdb/sql';
+import { qualifiedName, quoteIdentifier, untyped, type pg } from '@themisdb/sql';
 import { isThemisError } from '@themisdb/base';
-import { bindStatement, sqlTree, type BoundStatement, type SqlSchema } from '@themisdb/planner';
+import {
+  bindStatement,
+  sqlTree,
+  type BoundStatement,
+  type SqlSchema,
+  type Resolutions,
+  castName,
+  storedStatement,
+  recordResolutions,
+} from '@themisdb/planner';
+import type { StoredSql } from '@themisdb/catalog';
 import { expressionPrefix, shapeOf, type QualifiedName } from './stored-text.ts';
 import { QueryPrinter } from '../../deparse/query-printer.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
@@ -10,32 +20,27 @@ import { Unprintable } from '../../deparse/expression-printer.ts';
 export class BoundText {
   readonly select: pg.SelectStmt;
   readonly statement: BoundStatement;
-  /** The columns that it names, by their locations. */
-  readonly columns: Map<
-    number | undefined,
-    { readonly name: string; readonly alias: string | undefined }
-  > = new Map();
-  /** The types of its literals. */
-  readonly literalTypes: Set<SqlType> = new Set();
+  readonly #resolutions: Resolutions;
   readonly #catalog: SessionCatalog;
   readonly #schema: SqlSchema;
   readonly #types = new Map<pg.Node, sqlTree.ModifiedType>();
 
   /** Returns undefined for an expression in AQL, and for a query on tables that the user may not see. */
-  static of(text: string, catalog: SessionCatalog): BoundText | undefined {
+  static of(text: StoredSql, catalog: SessionCatalog): BoundText | undefined {
     return unlessInvalid(() => new BoundText(text, catalog));
   }
 
   /** Binds a list of expressions over the columns of a table. */
   static ofExpressions(
-    text: string,
+    stored: StoredSql,
     table: QualifiedName | undefined,
     catalog: SessionCatalog,
   ): BoundText | undefined {
+    const text = catalog.print(stored);
     const relation = table && catalog.relations.named(table);
     if (relation !== undefined && 'kind' in relation && relation.kind === 'd')
       return BoundText.of(
-        `${expressionPrefix}${text} FROM (SELECT NULL::${relation.columns[0]!.type.displayName} AS value) AS domain`,
+        `${expressionPrefix}${text} FROM (SELECT NULL::${castName(relation.columns[0]!.type)} AS value) AS domain`,
         catalog,
       );
     return BoundText.of(
@@ -44,23 +49,18 @@ export class BoundText {
     );
   }
 
-  private constructor(text: string, catalog: SessionCatalog) {
+  private constructor(text: StoredSql, catalog: SessionCatalog) {
     this.#catalog = catalog;
     this.#schema = catalog.bindingSchema;
-    const tree = this.#schema.parse(text);
+    const tree = storedStatement(text, this.#schema);
     if (!('SelectStmt' in tree)) throw new Unprintable();
     this.select = tree.SelectStmt;
-    this.statement = bindStatement(
-      tree,
-      {
-        ...this.#schema,
-        onLiteral: (type) => void this.literalTypes.add(type),
-        onExpression: (node, type) => void this.#types.set(node, type),
-        onColumn: ({ table, column }, location) =>
-          void this.columns.set(location, { name: column.name, alias: table?.name }),
-      },
-      [],
+    let statement: BoundStatement | undefined;
+    this.#resolutions = recordResolutions(
+      { ...this.#schema, onExpression: (node, type) => void this.#types.set(node, type) },
+      (schema) => (statement = bindStatement(tree, schema, [])),
     );
+    this.statement = statement!;
     // The binder does not descend into an expression that GROUP BY repeats.
     sqlTree.walk(tree, (node) => {
       const {
@@ -71,7 +71,7 @@ export class BoundText {
       } = sqlTree.nodeAs(node, 'SelectStmt') ?? {};
       for (const key of groupClause.filter((each) => !('A_Const' in each)))
         sqlTree.walk([targetList, havingClause, sortClause], (use) => {
-          if (shapeOf(use) === shapeOf(key)) this.#copyFacts(key, use);
+          if (shapeOf(use) === shapeOf(key)) this.#copyTypes(key, use);
           return !('SubLink' in use);
         });
     });
@@ -81,17 +81,12 @@ export class BoundText {
     return sqlTree.nodesAs(this.select.targetList, 'ResTarget').map(({ val }) => val!);
   }
 
-  #copyFacts(from: pg.Node, to: pg.Node): void {
+  #copyTypes(from: pg.Node, to: pg.Node): void {
     const sources: pg.Node[] = [];
     sqlTree.walk(from, (node) => void sources.push(node));
     sqlTree.walk(to, (node) => {
-      const source = sources.shift()!;
-      const [type, column] = [
-        this.#types.get(source),
-        this.columns.get(sqlTree.locationOf(source)),
-      ];
+      const type = this.#types.get(sources.shift()!);
       if (type !== undefined) this.#types.set(node, type);
-      if (column !== undefined) this.columns.set(sqlTree.locationOf(node), column);
     });
   }
 
@@ -111,7 +106,10 @@ export class BoundText {
     const inSubqueries: number[] = [];
     sqlTree.walk(
       this.select.targetList,
-      (node) => void ('SubLink' in node && shapeOf(node.SubLink.subselect, inSubqueries)),
+      (node) =>
+        void (
+          'SubLink' in node && inSubqueries.push(...sqlTree.locationsIn(node.SubLink.subselect))
+        ),
     );
     const printer = new QueryPrinter({
       schema: this.#schema,
@@ -120,7 +118,7 @@ export class BoundText {
       typeOf: (node) => this.#types.get(node),
       tableOf: (location) =>
         isQualified || inSubqueries.includes(location!)
-          ? this.columns.get(location)?.alias
+          ? this.#resolutions.at(location).column?.table?.name
           : undefined,
       typeName: (type, typmod) => catalog.shownType(type, typmod),
       functionName: (name) => catalog.extensionPrefix(`${name}(`) + quoteIdentifier(name),

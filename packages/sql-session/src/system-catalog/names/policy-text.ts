@@ -7,7 +7,7 @@ import {
   type BoundStatement,
   type SqlSchema,
 } from '@themisdb/planner';
-import { quoteIdentifier, types } from '@themisdb/sql';
+import { quoteIdentifier, types, type pg } from '@themisdb/sql';
 
 /** The condition of a policy follows this text in the query that evaluates it. */
 export function policyPrefix(table: CollectionInfo, name: string = sqlNameOf(table)): string {
@@ -17,11 +17,10 @@ export function policyPrefix(table: CollectionInfo, name: string = sqlNameOf(tab
 /** Binds the query for the keys of the rows that satisfy a condition. With `options.values`, it tests the rows in the first. */
 export function bindPolicy(
   table: CollectionInfo,
-  condition: string,
+  tree: pg.Node,
   schema: SqlSchema,
-  options: BindOptions & { readonly name?: string; readonly paths?: PolicyQuery['paths'] } = {},
+  options: BindOptions & { readonly paths?: PolicyQuery['paths'] } = {},
 ): BoundStatement {
-  const tree = schema.parse(policyPrefix(table, options.name) + condition);
   const [range] = sqlTree.nodesAs(sqlTree.nodeAs(tree, 'SelectStmt')!.fromClause, 'RangeVar');
   const isGiven = options.values?.length === 1;
   return bindStatement(tree, schema, isGiven ? [types.jsonb] : [], {

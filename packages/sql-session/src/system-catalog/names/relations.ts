@@ -29,6 +29,8 @@ import {
   foreignKeyPart,
   type ColumnSpec,
   isCompiled,
+  type StoredSql,
+  type SqlIndexKey,
 } from '@themisdb/catalog';
 import {
   ginKeysOfField,
@@ -75,7 +77,7 @@ export interface Constraint {
   /** Empty for a check constraint; see `constrainedColumns`. */
   readonly columns: readonly string[];
   readonly index?: Index | undefined;
-  readonly check?: string | undefined;
+  readonly check?: StoredSql | undefined;
   readonly deferrable?: Deferrable | undefined;
   readonly isNotValid?: boolean | undefined;
   readonly isNoInherit?: boolean | undefined;
@@ -459,7 +461,7 @@ function indexesOf(
   const { sql, indexes, foreignKeys, shardKey } = collection;
   const implied = [...columnIndexes({ foreignKeys, shardKey }), ...columnIndexes({ sql })];
   const rest = columns.find((column) => column.rest !== undefined)?.name;
-  const indexKeyOf = (field: string, operator = '->>'): SqlIndex['keys'][number] => {
+  const indexKeyOf = (field: string, operator = '->>'): SqlIndexKey & { readonly text: string } => {
     const column = columns.find(
       (each) => each.attribute === field && each.rest === undefined,
     )?.name;

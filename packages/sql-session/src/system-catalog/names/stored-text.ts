@@ -1,20 +1,8 @@
-// The catalog stores views, defaults, checks and index expressions as SQL text. The meaning of a stored text does not
-// depend on the search path: an unqualified name in it belongs to `pg_catalog` or `public`, and all others are qualified.
+// Finds and respells the names of objects in a statement.
 
-import { isThemisError, utf8Encode } from '@themisdb/base';
-import { sqlTree, type ExpressionUse, type MarkedCall } from '@themisdb/planner';
-import {
-  parseQualifiedName,
-  qualifiedName,
-  quoteIdentifier,
-  quoteLiteral,
-  sqlTokens,
-  type pg,
-  type SqlToken,
-  type SqlType,
-  userTypeOf,
-} from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { isThemisError } from '@themisdb/base';
+import { sqlTree, SourceTokens } from '@themisdb/planner';
+import { parseQualifiedName, qualifiedName, quoteLiteral, type pg } from '@themisdb/sql';
 import { systemTables } from '../tables/system-tables.ts';
 
 const { builtInType, namesOf, nodeAs } = sqlTree;
@@ -33,18 +21,13 @@ export interface WrittenName {
 /** A place where a statement names a function, or a relation or a type that is not built in. */
 export interface Reference extends WrittenName {
   readonly kind: 'relation' | 'type' | 'function';
-  /** For a function. */
-  readonly argumentCount?: number;
-  /** The tokens of the name. In `nextval('s')` and `'t'::regclass`, the name is one string. */
+  /** In `nextval('s')` and `'t'::regclass`, the name is one string. */
   readonly location: number;
-  readonly tokens: number;
   readonly isLiteral: boolean;
-  /** Whether the name also serves as the alias of a table. */
-  readonly isAlias: boolean;
   /** The names of the WITH queries that hide relations at this place. */
   readonly hidden: readonly string[];
-  /** Changes the syntax tree. */
-  qualify(schema: string): void;
+  /** Changes the syntax tree. A new relation can hide a relation or a type, but not a function. */
+  qualify?(schema: string): void;
 }
 
 /** Parses one statement, without resolving any names. */
@@ -71,16 +54,15 @@ function inLiteral(node: pg.Node | undefined): Reference[] {
   }
   const [name, schema] = parts.reverse() as [string, string?];
   const qualify = (to: string): void => void (constant!.sval = { sval: qualifiedName(name, to) });
-  const place = { location: constant!.location!, tokens: 1, isLiteral: true, isAlias: false };
+  const place = { location: constant!.location!, isLiteral: true };
   return [{ kind: 'relation', name, schema, ...place, hidden: [], qualify }];
 }
 
 function inRange(range: pg.RangeVar, hidden: readonly string[]): Reference[] {
-  const { catalogname, schemaname: schema, relname, alias, location } = range;
+  const { schemaname: schema, relname, location } = range;
   if (schema === undefined && hidden.includes(relname!)) return [];
-  const tokens = catalogname ? 5 : schema ? 3 : 1;
   const qualify = (to: string): void => void (range.schemaname = to);
-  const place = { location: location!, tokens, isLiteral: false, isAlias: alias === undefined };
+  const place = { location: location!, isLiteral: false };
   return [{ kind: 'relation', name: relname!, schema, ...place, hidden, qualify }];
 }
 
@@ -91,41 +73,17 @@ function inTypeName(typeName: pg.TypeName, operand: pg.Node | undefined): Refere
     return name === 'regclass' ? inLiteral(operand) : [];
   const qualify = (to: string): void =>
     void (typeName.names = [to, name].map((sval) => ({ String: { sval } })));
-  const place = {
-    location: typeName.location!,
-    tokens: 2 * parts.length - 1,
-    isLiteral: false,
-    isAlias: false,
-  };
+  const place = { location: typeName.location!, isLiteral: false };
   return [{ kind: 'type', name, schema, ...place, hidden: [], qualify }];
 }
 
-function inCall(call: MarkedCall): Reference[] {
+function inCall(call: pg.FuncCall): Reference[] {
   const parts = namesOf(call.funcname);
   const [name, schema] = parts.toReversed() as [string, string?];
   if (schema === 'pg_catalog') return [];
-  const qualify = (to: string): void => void (call.storedSchema = to);
   return [
-    {
-      kind: 'function',
-      name,
-      schema,
-      argumentCount: call.args?.length ?? 0,
-      location: call.location!,
-      tokens: 2 * parts.length - 1,
-      isLiteral: false,
-      isAlias: false,
-      hidden: [],
-      qualify,
-    },
+    { kind: 'function', name, schema, location: call.location!, isLiteral: false, hidden: [] },
   ];
-}
-
-/** Changes the tree of a stored text, so that no search path affects it. */
-export function resolvedInPublic(tree: pg.Node): pg.Node {
-  for (const reference of referencesIn(tree))
-    if (reference.schema === undefined) reference.qualify('public');
-  return tree;
 }
 
 /** Finds the names in a statement. */
@@ -157,38 +115,6 @@ export function referencesIn(tree: pg.Node): Reference[] {
   return found.filter((each) => each.kind !== 'relation' || !isSystemTable(each));
 }
 
-/** The tokens of a text, by the byte offsets that the parser gives. */
-export function tokensByOffset(text: string, offset: number): Map<number, SqlToken> {
-  const tokens = new Map<number, SqlToken>();
-  let previous = 0;
-  for (const token of sqlTokens(text)) {
-    offset += utf8Encode(text.slice(previous, token.start)).length;
-    previous = token.start;
-    tokens.set(offset, token);
-  }
-  return tokens;
-}
-
-/** Replaces some tokens, the first of which is at the parser's `location`. */
-export interface Edit {
-  readonly location: number;
-  readonly tokens: number;
-  readonly text: string;
-}
-
-export function edited(statement: string, edits: readonly Edit[]): string {
-  if (edits.length === 0) return statement;
-  const byOffset = tokensByOffset(statement, 0);
-  const tokens = [...byOffset.values()];
-  return [...new Map(edits.map((edit) => [edit.location, edit])).values()]
-    .sort((a, b) => b.location - a.location)
-    .reduce((out, edit) => {
-      const first = byOffset.get(edit.location)!;
-      const last = tokens[tokens.indexOf(first) + edit.tokens - 1]!;
-      return out.slice(0, first.start) + edit.text + out.slice(last.start + last.text.length);
-    }, statement);
-}
-
 /** Applies a function for statements to an expression. */
 export function inExpression(text: string, change: (statement: string) => string): string {
   return change(expressionPrefix + text).slice(expressionPrefix.length);
@@ -200,72 +126,27 @@ export function respelled(
   parse: Parse,
   spell: (reference: Reference) => WrittenName | undefined,
 ): string {
-  const edits = referencesIn(parse(statement)).flatMap((old): Edit[] => {
+  const source = new SourceTokens(statement);
+  const edits = referencesIn(parse(statement)).flatMap((old) => {
     const { name, schema } = spell(old) ?? old;
     // A WITH query or a built-in object of the same name would take precedence over an unqualified name.
     const isHidden =
       old.kind === 'type'
         ? builtInType(name, undefined) !== undefined
-        : old.hidden.includes(name) || isSystemTable({ name, schema: undefined });
+        : old.kind === 'relation' &&
+          (old.hidden.includes(name) || isSystemTable({ name, schema: undefined }));
     const qualifier = isHidden ? (schema ?? old.schema ?? 'public') : schema;
     if (name === old.name && qualifier === old.schema) return [];
     const text = qualifiedName(name, qualifier);
-    const alias = old.isAlias && name !== old.name ? ` ${quoteIdentifier(old.name)}` : '';
-    return [{ ...old, text: old.isLiteral ? quoteLiteral(text) : text + alias }];
+    const first = source.at(old.location);
+    return source.replace(first, source.nameEnd(first), old.isLiteral ? quoteLiteral(text) : text);
   });
-  return edited(statement, edits);
+  return source.apply(edits).join('');
 }
 
-/** The spelling of a name in a stored text. */
-export function storedName({ schema, name }: QualifiedName): WrittenName {
-  return { name, schema: schema === 'public' ? undefined : schema };
-}
-
-export type Definition = Pick<CollectionInfo, 'columns' | 'sql'>;
-
-/** Changes all stored texts of a table or view. `change` receives statements, and no use for the query of a view. */
-export function withTexts(
-  { columns, sql }: Definition,
-  change: (statement: string, use?: ExpressionUse) => string,
-): Definition {
-  const changed = (text: string, use: ExpressionUse): string =>
-    inExpression(text, (statement) => change(statement, use));
-  const inIndex = { kind: 'index expression' } as const;
-  const condition = { kind: 'check constraint' } as const;
-  return {
-    columns: columns?.map((column) => {
-      if (column.sql?.expression === undefined) return column;
-      const kind =
-        column.generated === undefined ? 'DEFAULT expression' : 'column generation expression';
-      return {
-        ...column,
-        sql: { ...column.sql, expression: changed(column.sql.expression, { kind, column }) },
-      };
-    }),
-    sql: sql && {
-      ...sql,
-      view: sql.view && { ...sql.view, text: change(sql.view.text) },
-      checks: sql.checks?.map((check) => ({ ...check, text: changed(check.text, condition) })),
-      indexes: sql.indexes?.map((index) => ({
-        ...index,
-        keys: index.keys.map((key) =>
-          key.column === undefined ? { ...key, text: changed(key.text, inIndex) } : key,
-        ),
-        predicate: index.predicate && changed(index.predicate, condition),
-      })),
-    },
-  };
-}
-
-/** Identifies a syntax tree regardless of its place in the text, and collects its locations. */
-export function shapeOf(tree: unknown, locations: number[] = []): string {
-  return JSON.stringify(tree, (name, value: unknown) => {
-    if (name === 'location' && (value as number) >= 0) locations.push(value as number);
-    return /location$|list_(start|end)$/.test(name) ? undefined : value;
-  });
-}
-
-/** The name of a type in a cast, which does not depend on the search path. */
-export function castName(type: SqlType): string {
-  return qualifiedName(type.name, userTypeOf(type)?.schema ?? 'pg_catalog');
+/** Identifies a syntax tree regardless of its place in the text. */
+export function shapeOf(tree: unknown): string {
+  return JSON.stringify(tree, (name, value: unknown) =>
+    /location$|list_(start|end)$/.test(name) ? undefined : value,
+  );
 }

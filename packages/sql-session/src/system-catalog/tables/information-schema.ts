@@ -2,12 +2,11 @@
 
 import { everyRole, schemaEntryOf } from '@themisdb/database';
 import { domainOf } from '@themisdb/models';
-import { isTemporary } from '@themisdb/catalog';
+import { isTemporary, ownColumnsIn } from '@themisdb/catalog';
 import type { TableColumn } from '@themisdb/planner';
 import { formatType, typeByName, types, userTypeOf, type SqlType } from '@themisdb/sql';
 import { allGrantsOf } from './access-rows.ts';
 import {
-  columnsIn,
   constrainedColumns,
   constraintDefinition,
   defaultText,
@@ -327,7 +326,7 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
   column_udt_usage: columnRows,
   column_column_usage: perRelation('r', (table, catalog) =>
     table.columns.flatMap(({ name, spec }) =>
-      (spec?.sql?.expression ? columnsIn(spec.sql.expression, catalog) : []).map((column) => ({
+      (spec?.sql?.expression ? ownColumnsIn(spec.sql.expression) : []).map((column) => ({
         ...named('table', catalog, table),
         column_name: column,
         dependent_column: name,
@@ -355,13 +354,13 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
     is_trigger_insertable_into: 'NO',
   })),
   view_table_usage: perRelation('v', (view, catalog) =>
-    sourcesOf(view, catalog).map(({ table }) => ({
+    sourcesOf([view.collection.sql!.view!.text], catalog).map(({ table }) => ({
       ...named('view', catalog, view),
       ...named('table', catalog, table),
     })),
   ),
   view_column_usage: perRelation('v', (view, catalog) =>
-    sourcesOf(view, catalog).flatMap(({ table, columns }) =>
+    sourcesOf([view.collection.sql!.view!.text], catalog).flatMap(({ table, columns }) =>
       columns.map((name) => ({
         ...named('view', catalog, view),
         ...named('table', catalog, table),
@@ -418,7 +417,7 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
   constraint_column_usage: perConstraint('pucf', (constraint, own, catalog) => {
     const { table, columns } = constraint.foreignKey
       ? referencedBy(constraint.foreignKey, catalog)
-      : { table: own, columns: constrainedColumns(constraint, catalog) };
+      : { table: own, columns: constrainedColumns(constraint) };
     return columns.map((column) => ({ ...named('table', catalog, table), column_name: column }));
   }),
   referential_constraints: perConstraint('f', ({ foreignKey: key }, _, catalog) => {

@@ -7,8 +7,9 @@ import {
   type CollectionInfo,
   type SqlIndex,
   oidOfCollection,
+  keyOfStored,
 } from '@themisdb/catalog';
-import { quoteLiteral } from '@themisdb/sql';
+import { quoteLiteral, quoteIdentifier } from '@themisdb/sql';
 import { define } from '../functions/define-function.ts';
 import { expressionDefinition } from '../functions/definitions.ts';
 import { columnNumber, type Constraint, type Index, type Relation } from '../names/relations.ts';
@@ -20,8 +21,8 @@ type IndexShape = Pick<SqlIndex, 'keys' | 'predicate' | 'isUnique' | 'method'>;
 export function isSameIndex(a: IndexShape, b: IndexShape): boolean {
   const shapeOf = ({ keys, predicate, isUnique, method }: IndexShape): string =>
     JSON.stringify([
-      keys.map(({ text, isDescending }) => [text, isDescending]),
-      predicate,
+      keys.map(({ text, isDescending }) => [keyOfStored(text), isDescending]),
+      keyOfStored(predicate),
       isUnique,
       method,
     ]);
@@ -119,7 +120,7 @@ export function definePartitionFunctions(): void {
     const texts = keys?.map(({ column, text }) =>
       column === undefined
         ? expressionDefinition(text, table, false, catalog).replace(/^(?!\w+\(.*\)$).*/s, '($&)')
-        : text,
+        : quoteIdentifier(column),
     );
     return texts && `${strategy!.toUpperCase()} (${texts.join(', ')})`;
   });

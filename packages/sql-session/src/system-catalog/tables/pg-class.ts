@@ -256,9 +256,7 @@ function constraintRow(
   } = constraint;
   const inherited = parentConstraint(constraint, table, catalog);
   const target = key && referencedBy(key, catalog);
-  const numbers = constrainedColumns(constraint, catalog).map((column) =>
-    columnNumber(table, column),
-  );
+  const numbers = constrainedColumns(constraint).map((column) => columnNumber(table, column));
   const code = (action: ReferentialAction | undefined): string =>
     key === undefined ? ' ' : action === undefined ? 'a' : actionCodes[action];
   return {
@@ -276,7 +274,7 @@ function constraintRow(
     conrelid: table.oid,
     conindid: (index ?? target?.index)?.oid,
     conkey: numbers.length === 0 ? null : numbers,
-    conbin: check,
+    conbin: check && catalog.print(check),
     confrelid: target?.table.oid,
     confkey: target?.columns.map((column) => columnNumber(target.table, column)),
     confupdtype: code(key?.onUpdate),
@@ -330,9 +328,9 @@ function indexRow(index: Index, table: Relation, catalog: SessionCatalog): Syste
     indexprs:
       keys
         .filter(({ column }) => column === undefined)
-        .map(({ text }) => text)
+        .map(({ text }) => catalog.print(text))
         .join(', ') || null,
-    indpred: predicate,
+    indpred: predicate && catalog.print(predicate),
   };
 }
 
@@ -409,12 +407,17 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
   pg_constraint: perRelation('rd', (table, catalog) =>
     table.constraints.map((each) => constraintRow(each, table, catalog)),
   ),
-  pg_attrdef: perRelation('r', (table) =>
+  pg_attrdef: perRelation('r', (table, catalog) =>
     table.columns.flatMap((column) => {
       const [adbin, adnum] = [defaultText(column), columnNumber(table, column.name)];
       return adbin === undefined
         ? []
-        : { oid: defaultOid(table, column.spec!), adrelid: table.oid, adnum, adbin };
+        : {
+            oid: defaultOid(table, column.spec!),
+            adrelid: table.oid,
+            adnum,
+            adbin: catalog.print(adbin),
+          };
     }),
   ),
   pg_index: perRelation('rm', (table, catalog) =>

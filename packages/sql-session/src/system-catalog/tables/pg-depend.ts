@@ -1,15 +1,27 @@
 import { domainOf } from '@themisdb/models';
-import { sqlSchemaOf, oidOfCollection, oidOffsets, sequenceNamesOf } from '@themisdb/catalog';
-import { enumOf, userTypeOf } from '@themisdb/sql';
+import {
+  sqlSchemaOf,
+  oidOfCollection,
+  type Definition,
+  dependentPartsOf,
+  type StoredSql,
+  type DefinitionPart,
+  bindingsOf,
+  usedBy,
+  sqlKindOf,
+  ownColumnsIn,
+  dependentsOf,
+  oidOffsets,
+  sequenceNamesOf,
+} from '@themisdb/catalog';
+import { userTypeOf } from '@themisdb/sql';
 import type { Value } from '@themisdb/base';
-import { namesUsedBy, takes, type NameUse } from '../names/name-uses.ts';
-import { columnNumber, groupedBy, type Relation, defaultOid } from '../names/relations.ts';
+import { columnNumber, type Relation, defaultOid } from '../names/relations.ts';
 import { triggersOf } from '../stored-code.ts';
 import { indexed, perRelation, type RowSource, type SystemRow } from './system-row.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { classOid } from './system-tables.ts';
 import {
-  columnsIn,
   constrainedColumns,
   indexColumns,
   referencedBy,
@@ -17,7 +29,6 @@ import {
 } from '../functions/definitions.ts';
 import { collationOid } from '../names/oids.ts';
 import { descriptionsOf } from './descriptions.ts';
-import { expressionPrefix, referencesIn, type Definition } from '../names/stored-text.ts';
 import { extensionOid, installedExtensions } from '../extensions.ts';
 import { BoundText } from '../names/bound-text.ts';
 
@@ -60,40 +71,42 @@ function typeDependencies(oid: number): SystemRow[] {
   return dependencies(['pg_type', oid + 1], 'i', ['pg_type', oid]);
 }
 
+/** The objects, columns and keys on which the parts of a definition depend. */
+function addressesIn(definition: Definition, catalog: SessionCatalog): Address[] {
+  return addressesOf(dependentPartsOf(definition), catalog);
+}
+
+function namedIn(texts: readonly (StoredSql | undefined)[], catalog: SessionCatalog): Address[] {
+  return addressesOf([{ texts: texts.filter((each) => each !== undefined), copies: [] }], catalog);
+}
+
 function addressesOf(
-  { kind, name, schema = 'public', argumentCount }: NameUse,
+  parts: readonly Pick<DefinitionPart, 'texts' | 'copies'>[],
   catalog: SessionCatalog,
 ): Address[] {
-  if (kind === 'function')
-    return catalog
-      .routines(name, schema)
-      .filter(({ sql }) => takes(sql!.routine!, argumentCount!))
-      .map((each) => ['pg_proc', oidOfCollection(each)]);
-  if (kind === 'type')
-    return schema === 'pg_catalog' ? [] : [['pg_type', catalog.oidOfType({ schema, name })]];
-  const found = catalog.relations.named({ schema, name });
-  return found === undefined ? [] : [['pg_class', found.oid]];
-}
-
-/** The sequences, types and functions that a stored expression names. */
-function namedIn(text: string, catalog: SessionCatalog): Address[] {
-  return referencesIn(catalog.parse(expressionPrefix + text)).flatMap((each) =>
-    addressesOf(each, catalog),
-  );
-}
-
-function usedBy(
-  definition: Definition,
-  catalog: SessionCatalog,
-  isWanted = (_: NameUse): boolean => true,
-): Address[] {
-  return namesUsedBy(definition, catalog.parse)
-    .filter(isWanted)
-    .flatMap((each) => addressesOf(each, catalog));
-}
-
-function enumsIn(bound: BoundText | undefined): Address[] {
-  return [...(bound?.literalTypes ?? [])].filter(enumOf).map(({ oid }) => ['pg_type', oid]);
+  const texts = parts.flatMap((part) => part.texts);
+  const sources = sourcesOf(texts, catalog);
+  const literals = texts
+    .flatMap(bindingsOf)
+    .flatMap((each) => (each.kind === 'object literal' ? each.oid : []));
+  return usedBy(parts, catalog.whole, catalog.session.namespace).flatMap((entry): Address[] => {
+    const oid = oidOfCollection(entry);
+    const kind = sqlKindOf(entry);
+    if (kind === 'function') return [['pg_proc', oid]];
+    const source = kind === 'type' ? undefined : sources.find(({ table }) => table.oid === oid);
+    if (source !== undefined) {
+      const keys = source.table.constraints.filter((each) => source.usesKey && each.kind === 'p');
+      return [
+        ...columnsOf(source.table, source.columns),
+        ...keys.map((key): Address => ['pg_constraint', key.oid]),
+      ];
+    }
+    return [
+      kind !== 'type' && literals.includes(oid)
+        ? ['pg_class', oid]
+        : ['pg_type', entry.sql?.enum?.oid ?? oid + oidOffsets.type],
+    ];
+  });
 }
 
 /** PostgreSQL records no dependencies on the collations that cannot be dropped. */
@@ -119,27 +132,21 @@ function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generat
     yield* dependencies(
       preset,
       'n',
-      ...namedIn(text, catalog),
-      ...columnsIn(text, catalog).flatMap((each) => columnsOf(table, [each])),
+      ...namedIn([text], catalog),
+      ...ownColumnsIn(text).flatMap((each) => columnsOf(table, [each])),
     );
   }
   for (const constraint of table.constraints) {
     const { oid, index, check, foreignKey } = constraint;
     const own: Address = ['pg_constraint', oid];
     const columns = columnsOf(table, [
-      ...constrainedColumns(constraint, catalog),
+      ...constrainedColumns(constraint),
       ...(index?.included ?? []),
     ]);
     const target = foreignKey && referencedBy(foreignKey, catalog);
     yield* dependencies(own, 'a', ...columns);
     if (check !== undefined)
-      yield* dependencies(
-        own,
-        'n',
-        ...columns,
-        ...namedIn(check, catalog),
-        ...enumsIn(BoundText.ofExpressions(check, table, catalog)),
-      );
+      yield* dependencies(own, 'n', ...columns, ...namedIn([check], catalog));
     if (index !== undefined) yield* dependencies(['pg_class', index.oid], 'i', own);
     if (target !== undefined)
       yield* dependencies(own, 'n', ...columnsOf(target.table, target.columns));
@@ -156,18 +163,9 @@ function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generat
   for (const { oid, keys, included = [], predicate } of table.indexes.filter(
     ({ constraint }) => constraint === undefined,
   )) {
-    const expressions = [...keys.map(({ column, text }) => (column ? undefined : text)), predicate]
-      .filter(Boolean)
-      .join(', ');
-    if (expressions !== '')
-      yield* dependencies(
-        ['pg_class', oid],
-        'n',
-        ...enumsIn(BoundText.ofExpressions(expressions, table, catalog)),
-      );
-    const read = [...keys.map(({ text }) => text), predicate].flatMap((text) =>
-      text ? columnsIn(text, catalog) : [],
-    );
+    const texts = [...keys.map(({ text }) => text), predicate];
+    yield* dependencies(['pg_class', oid], 'n', ...namedIn(texts, catalog));
+    const read = texts.flatMap(ownColumnsIn);
     yield* dependencies(
       ['pg_class', oid],
       'a',
@@ -184,7 +182,7 @@ function* dependenciesOf(relation: Relation, catalog: SessionCatalog): Generator
   const own: Address = isType ? ['pg_type', oid + oidOffsets.type] : ['pg_class', oid];
   yield* dependencies(own, 'n', ['pg_namespace', catalog.relations.schemaOid(schema)]);
   if (isType) {
-    yield* dependencies(own, 'n', ...usedBy(relation.collection, catalog));
+    yield* dependencies(own, 'n', ...addressesIn(relation.collection, catalog));
     if (kind === 'c') yield* dependencies(['pg_class', oid], 'i', own);
     return yield* typeDependencies(own[1]);
   }
@@ -193,7 +191,7 @@ function* dependenciesOf(relation: Relation, catalog: SessionCatalog): Generator
     yield* dependencies(
       ['pg_trigger', trigger.oid],
       'n',
-      ...usedBy({ sql: { triggers: [trigger] } }, catalog),
+      ...addressesIn({ sql: { triggers: [trigger] } }, catalog),
     );
   }
   if (kind === 'S') {
@@ -209,25 +207,19 @@ function* dependenciesOf(relation: Relation, catalog: SessionCatalog): Generator
   yield* dependencies(['pg_type', oid + oidOffsets.type], 'i', own);
   yield* typeDependencies(oid + oidOffsets.type);
   yield* dependenciesOfParts(relation, catalog);
+  yield* dependencies(
+    own,
+    'n',
+    ...namedIn(relation.collection.sql?.partitioning?.keys.map(({ text }) => text) ?? [], catalog),
+  );
   if (kind === 'r') return;
   const rule: Address = ['pg_rewrite', ruleOid(relation)];
   yield* dependencies(rule, 'i', own);
-  yield* dependencies(
-    rule,
-    'n',
-    own,
-    ...enumsIn(BoundText.of(relation.collection.sql!.view!.text, catalog)),
-    ...usedBy(
-      { sql: { view: relation.collection.sql!.view } },
-      catalog,
-      (each) => each.kind !== 'relation',
-    ),
-    ...sourcesOf(relation, catalog).flatMap(({ table, columns }) => columnsOf(table, columns)),
-  );
+  yield* dependencies(rule, 'n', own, ...namedIn([relation.collection.sql!.view!.text], catalog));
 }
 
 /** The relations with an object that can depend on one with the given oid. */
-function possibleDependents(oid: Value, { relations }: SessionCatalog): readonly Relation[] {
+function possibleDependents(oid: Value, { relations, whole }: SessionCatalog): readonly Relation[] {
   const found = relations.having(oid);
   if (found.length === 0)
     return relations.type(oid as number) ||
@@ -235,18 +227,12 @@ function possibleDependents(oid: Value, { relations }: SessionCatalog): readonly
       relations.schemaName(oid) !== undefined
       ? relations.all
       : [];
-  // Any expression can name a sequence.
-  if (found[0]!.kind === 'S')
-    return relations.all.filter(({ collection: { columns, sql } }) =>
-      JSON.stringify([columns, sql]).includes(found[0]!.name.split(/\W/)[0]!),
-    );
-  const views = relations.memo(possibleDependents, () =>
-    groupedBy(relations.all, ({ collection }) => collection.sql?.view?.sources ?? []),
-  );
   return found.flatMap((each) => [
     each,
     ...relations.referrersOf(each),
-    ...(views.get(each.collection.name) ?? []),
+    ...dependentsOf(each.collection, whole).flatMap(
+      ({ entry }) => relations.ofCollection(entry.name) ?? [],
+    ),
     ...sequenceNamesOf(each.collection).flatMap((name) => relations.ofCollection(name) ?? []),
   ]);
 }
@@ -269,7 +255,7 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
           ['pg_proc', oidOfCollection(entry)],
           'n',
           ['pg_namespace', catalog.relations.schemaOid(sqlSchemaOf(entry))],
-          ...usedBy(entry, catalog),
+          ...addressesIn(entry, catalog),
         ),
       );
     for (const { oid, enum: definition } of relations.types) {
@@ -311,12 +297,9 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
 /** The part of PostgreSQL's tree of a view that programs such as PostgREST read: the origin of each column. */
 function actionOf(view: Relation, catalog: SessionCatalog): string {
   const { relations } = catalog;
-  const { text, outputs } = view.collection.sql!.view!;
-  const unused = [...(BoundText.of(text, catalog)?.statement.columns ?? [])];
+  const results = BoundText.of(view.collection.sql!.view!.text, catalog)?.statement.columns;
   const entries = view.columns.map((_, i) => {
-    const at = unused.findIndex(({ name }) => name === outputs[i]);
-    const { tableOid = 0, columnNumber: position = 0 } =
-      (at < 0 ? undefined : unused.splice(at, 1)[0]) ?? {};
+    const { tableOid = 0, columnNumber: position = 0 } = results?.[i] ?? {};
     const table = relations.relation(tableOid);
     const column = table?.columns[position - 1];
     return `{TARGETENTRY :resno ${i + 1} :resorigtbl ${tableOid} :resorigcol ${column ? columnNumber(table, column.name) : 0} :resjunk false}`;

@@ -86,7 +86,7 @@ function domainFacts({ columns: [column] }: Relation, catalog: SessionCatalog): 
     typtypmod: domain ? -1 : typmod,
     typndims: Number(type.category === 'A'),
     typcollation: collationOf(type, spec!.sql!.collation),
-    typdefaultbin: preset,
+    typdefaultbin: preset && catalog.print(preset),
     typdefault: preset && expressionDefinition(preset, undefined, false, catalog),
   };
 }

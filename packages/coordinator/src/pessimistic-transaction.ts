@@ -620,7 +620,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     try {
       await next.pin();
       const used = [...old.schema.keys()].filter((id) => !this.schema.isPrivate(id));
-      await mustBeUnchanged(this.#deps, used, old, next);
+      // Sequences are not part of a snapshot, and the transaction's own draws change them.
+      const tables = used.filter((id) => old.catalog.byId(id)?.sql?.sequence === undefined);
+      await mustBeUnchanged(this.#deps, tables, old, next);
       for (const id of used) next.use(id);
       this.transactionState.mustBeOpen();
     } catch (error) {

@@ -527,7 +527,12 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     if (!this.#isBusy) this.activity.begin(portal.statement.source);
     this.portals.running = portal;
     this.executor.beginStatement(isLast);
-    return this.work(this.#deliver, {
+    const { recovery } = this.block;
+    const run =
+      recovery === undefined
+        ? this.#deliver
+        : (delivery: Delivery) => this.#caller.wait(recovery).then(() => this.#deliver(delivery));
+    return this.work(run, {
       executor: this.executor,
       portal,
       rowsMax,

@@ -1,4 +1,12 @@
-import { andThen, assert, hasCode, thenReturn, type Awaitable, type Lease } from '@themisdb/base';
+import {
+  andThen,
+  assert,
+  hasCode,
+  thenReturn,
+  type Awaitable,
+  type Lease,
+  isThemisError,
+} from '@themisdb/base';
 import { mustBeAllowed, mustNotBeAheadOfLog } from '@themisdb/database';
 import { isTemporary } from '@themisdb/catalog';
 import { prefixOfValue, ringRangeOfPrefix } from '@themisdb/sharding';
@@ -69,6 +77,8 @@ export interface BlockOwner extends SqlScope {
 export class TransactionBlock implements ConstraintModes {
   /** The transaction of a single request, in which statements run instead. Its owner validates and ends it. */
   joined: Transaction | undefined;
+  /** The next statement waits for this, because a write to a table that is still locked would have to run again. */
+  recovery: Promise<void> | undefined;
   readonly #owner: BlockOwner;
   readonly #idle: IdleTimer;
   readonly #savepoints: NamedSavepoint[] = [];
@@ -474,6 +484,7 @@ export class TransactionBlock implements ConstraintModes {
     if (begun !== undefined) {
       this.#begun = session.schemaTransaction = undefined;
       begun.transaction.rollback();
+      if (begun.transaction.schema?.hasStaged === true) this.#recoverSchema();
       begun.slot?.close();
       memory.release(begun.lockBytes);
       sequences.endTransaction();
@@ -484,6 +495,19 @@ export class TransactionBlock implements ConstraintModes {
     this.#rowIds = undefined;
     advisoryLocks.releaseTransactionLocks();
     this.stopIdling();
+  }
+
+  /** Unlocks the tables of an abandoned schema change. If another node leads the catalog, its periodic recovery does so. */
+  #recoverSchema(): void {
+    const recovery = this.#owner.session.database.store
+      .recoverSchema()
+      .catch((error: unknown) => {
+        if (!isThemisError(error)) throw error;
+      })
+      .finally(() => {
+        if (this.recovery === recovery) this.recovery = undefined;
+      });
+    this.recovery = recovery;
   }
 
   #undo({ writes, restore }: NamedSavepoint): void {

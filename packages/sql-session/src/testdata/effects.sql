@@ -197,3 +197,23 @@ SELECT count(*) FROM (SELECT id,act('INSERT INTO unused_c VALUES (2)') FROM unus
 TABLE unused_c;
 --> SELECT 1 (x 23)
 --> ["2"]
+
+-- A schema change neither conflicts with its own transaction's sequence values, nor makes a later write run twice.
+CREATE TABLE drawn (id serial, s text);
+--> CREATE TABLE
+INSERT INTO drawn (s) VALUES ('a');
+--> INSERT 0 1
+BEGIN ISOLATION LEVEL REPEATABLE READ;
+--> BEGIN
+SELECT setval('drawn_id_seq', 10);
+--> SELECT 1 (setval 20)
+--> ["10"]
+INSERT INTO drawn (s) VALUES ('b');
+--> INSERT 0 1
+ALTER TABLE drawn ALTER s TYPE varchar(3);
+--> ALTER TABLE
+ROLLBACK;
+--> ROLLBACK
+INSERT INTO drawn (s) VALUES ('c') RETURNING id;
+--> INSERT 0 1 (id 23)
+--> ["12"]

@@ -76,7 +76,7 @@ describe('the same as PostgreSQL', needs('PostgreSQL', postgres !== undefined), 
       count('s IN (SELECT s FROM t WHERE g > 0)'),
       count('s NOT IN (SELECT s FROM t WHERE g > 0 AND s IS NOT NULL)'),
       count('g = 1 OR (s, g) IN (SELECT s, g FROM t WHERE id > 99)'),
-      count(`id < ${byEffort(30, 30, 900)} AND id > ALL (SELECT g FROM t WHERE id < 2000)`),
+      count('id < 900 AND id > ALL (SELECT g FROM t WHERE id < 2000)'),
       count('id < 3 AND s >= ANY (SELECT s FROM t)'),
       count('id < 3 AND s IN (SELECT s FROM t b WHERE b.id > a.id)'),
       // These subqueries first run after thousands of rows are ready.
@@ -97,7 +97,7 @@ describe('the same as PostgreSQL', needs('PostgreSQL', postgres !== undefined), 
       'SELECT id, g FROM t WHERE id < 110',
     ];
     const queryLimits = { memoryBytesMax: 4 * 2 ** 20 };
-    const setups = [1, 3].map((shards) => ({ shards, queryLimits }));
+    const setups = byEffort([3], [3], [1, 3]).map((shards) => ({ shards, queryLimits }));
     expect((await postgres!.differences(statements, setups)).join('\n')).toBe('');
   });
 });

@@ -172,3 +172,4 @@ export {
 export { recordResolutions } from './sql/stored/resolved-text.ts';
 export { SourceTokens } from './sql/stored/source-tokens.ts';
 export { storeSql, type StoreOptions } from './sql/stored/store-sql.ts';
+export { decisiveAttributes } from './optimizer/decisive-attributes.ts';

@@ -28,6 +28,7 @@ import {
   routingParameterOf,
   type RoutingParameter,
   type Pipeline,
+  decisiveAttributes,
 } from '@themisdb/planner';
 import { valueBytes } from '@themisdb/expression';
 import type {
@@ -175,6 +176,10 @@ export class ActiveQuery implements QueryRun {
       });
     this.#hasBatches = false;
     return this.#stream ?? this.#deliverResult();
+  }
+
+  get decisiveAttributes(): readonly string[] | undefined {
+    return decisiveAttributes(this.#prepared.plan.root);
   }
 
   get callsVolatileCode(): boolean {

@@ -202,7 +202,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
       inner,
       collection,
       policies: privileges.policiesOn(principal, table)!,
-      matches: (condition, rows, paths, onVolatile) => {
+      matches: (condition, rows, paths, onPlan) => {
         const step = `${table.id} ${condition}`;
         if (conditions.includes(step))
           throw sqlError(
@@ -224,7 +224,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
             condition,
             rows,
             paths,
-            onVolatile,
+            onPlan,
             transaction,
           }),
         );

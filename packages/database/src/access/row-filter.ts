@@ -7,8 +7,14 @@
  * - A write tests the existing row first, and the new row just before the transaction buffers it.
  */
 import { valueBytes } from '@themisdb/expression';
-import { isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
-import { sqlNameOf, type CollectionInfo, type IndexInfo, type Policy } from '@themisdb/catalog';
+import { isThemisError, type Awaitable, type ValueObject, type Value } from '@themisdb/base';
+import {
+  sqlNameOf,
+  type CollectionInfo,
+  type IndexInfo,
+  type Policy,
+  hasServerKeys,
+} from '@themisdb/catalog';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError, unsupported } from '@themisdb/sql';
@@ -31,8 +37,10 @@ import {
   type Transaction,
   type WriteOptions,
   type WriteResult,
+  type CommandSnapshot,
 } from '@themisdb/storage';
 import { printStored } from '@themisdb/planner';
+import type { QueryRun } from '@themisdb/query';
 import type { Owner } from './principal.ts';
 
 export interface PolicyQuery {
@@ -47,8 +55,9 @@ export interface PolicyQuery {
   readonly rows: readonly ValueObject[] | undefined;
   /** The attributes to return. Default: `_key`. */
   readonly paths: readonly ColumnPath[] | undefined;
-  /** Called if the condition can depend on the rows that its statement has written. */
-  readonly onVolatile: (() => void) | undefined;
+  /** Receives what the planner knows about the condition. */
+  readonly onPlan:
+    ((facts: Pick<QueryRun, 'callsVolatileCode' | 'decisiveAttributes'>) => void) | undefined;
   readonly transaction: Transaction;
 }
 
@@ -90,8 +99,31 @@ export interface RowFilterDeps {
     condition: string,
     rows?: readonly ValueObject[],
     paths?: PolicyQuery['paths'],
-    onVolatile?: () => void,
+    onPlan?: PolicyQuery['onPlan'],
   ): ReturnType<PolicyRunner>;
+}
+
+/** The new rows that a condition has admitted, by the values that decide. */
+interface Admitted {
+  readonly use: CollectionInfo['use'];
+  readonly commands: string;
+  readonly attributes: readonly string[] | undefined;
+  readonly keys: Set<string | undefined>;
+}
+
+/** A snapshot lasts for one statement, during which stable functions and subqueries keep their results. */
+const admitted = new WeakMap<CommandSnapshot, Admitted>();
+
+/** Returns undefined unless the values are short, and JSON tells them apart. */
+function keyOf(row: ValueObject, { attributes }: Admitted): string | undefined {
+  const values = attributes?.map((name) => row[name] ?? null);
+  const isSimple = (value: Value): boolean =>
+    typeof value === 'string'
+      ? value.length <= 100
+      : value === null ||
+        typeof value === 'boolean' ||
+        (Number.isSafeInteger(value) && !Object.is(value, -0));
+  return values?.every(isSimple) === true ? JSON.stringify(values) : undefined;
 }
 
 /** The reads and writes of one collection under its policies. */
@@ -205,11 +237,14 @@ export class RowFilter {
     range: IndexRange,
     request: ScanRequest = {},
   ): AsyncIterableIterator<IndexEntry[]> {
+    // This spares the reader a second test. Only `getMany` decrypts.
+    const isPlain = !hasServerKeys(this.#table);
+    const isKept = ({ byteLength }: StoredRecord): boolean => isPlain && byteLength <= keptBytesMax;
     return kept(
       this.#inner.scanIndex(this.#table, index, range, unlimited(request)),
       async (entries) =>
         (await this.getMany(entries.map(({ uuid }) => uuid))).map(
-          (record, i) => record && entries[i],
+          (record, i) => record && (isKept(record) ? withRecord(entries[i]!, record) : entries[i]),
         ),
       request,
     );
@@ -255,10 +290,32 @@ export class RowFilter {
     return sqlError('42501', `${subject} for table "${sqlNameOf(this.#table)}"`);
   }
 
+  /** Tests a new row. The rows of one statement mostly agree in the attributes that decide, such as their tenant. */
+  async #admits(commands: string, row: ValueObject): Promise<boolean> {
+    const { snapshot } = this.#inner;
+    const { use } = this.#deps.collection;
+    if (snapshot === undefined || use === undefined)
+      return await this.#satisfies(commands, row, true);
+    const last = admitted.get(snapshot);
+    let known = last?.use === use && last.commands === commands ? last : undefined;
+    if (known?.keys.has(keyOf(row, known)) === true) return true;
+    const condition = conditionOf(this.#deps, commands, true);
+    let count = 0;
+    const onPlan: PolicyQuery['onPlan'] = (facts) =>
+      admitted.set(
+        snapshot,
+        (known ??= { use, commands, attributes: facts.decisiveAttributes, keys: new Set() }),
+      );
+    for await (const { length } of this.#deps.matches(condition, [row], [], onPlan))
+      count += length;
+    const key = keyOf(row, known!);
+    if (count > 0 && key !== undefined && known!.keys.size < admittedMax) known!.keys.add(key);
+    return count > 0;
+  }
+
   #admitting<Options extends InsertOptions>(command: string, options: Options): Options {
     const admit = async (row: ValueObject): Promise<void> => {
-      if (!(await this.#satisfies(this.#commandsFor(command), row, true)))
-        throw this.#violation(true);
+      if (!(await this.#admits(this.#commandsFor(command), row))) throw this.#violation(true);
     };
     return { ...options, admit };
   }
@@ -301,7 +358,12 @@ export class RowFilter {
   async #isInsertVolatile(): Promise<boolean> {
     const condition = conditionOf(this.#deps, this.#commandsFor('a'), true);
     let isVolatile = false;
-    for await (const _ of this.#deps.matches(condition, [], [], () => (isVolatile = true)));
+    for await (const _ of this.#deps.matches(
+      condition,
+      [],
+      [],
+      (facts) => (isVolatile = facts.callsVolatileCode === true),
+    ));
     return isVolatile;
   }
 
@@ -355,6 +417,10 @@ export class RowFilter {
   }
 }
 
+function withRecord({ uuid, values, stored }: IndexEntry, record: StoredRecord): IndexEntry {
+  return { uuid, values, stored, record };
+}
+
 function asRefusal(error: unknown): RefusedRow {
   if (!isThemisError(error) || error.retryable) throw error;
   return { error };
@@ -392,4 +458,6 @@ async function* kept<Given, Item>(
 }
 
 const batchRowsMax = 256;
+const keptBytesMax = 2048;
+const admittedMax = 1000;
 const loadBatchBytes = 256 * 1024;

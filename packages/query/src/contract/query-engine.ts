@@ -300,6 +300,8 @@ export interface QueryRun {
   readonly id: string;
   /** Whether it calls a volatile stored function, which sees the earlier writes of a statement. */
   readonly callsVolatileCode?: boolean;
+  /** For a query over the rows in its first parameter: the attributes that decide its result within a statement, if only they do. */
+  readonly decisiveAttributes?: readonly string[] | undefined;
   /** Instead of `next`, for a read in the caller's transaction whose results are arrays: yields a vector for each element. */
   columns?(): AsyncIterable<Pick<ScannedColumns<never>, 'length' | 'vectors'>>;
   /** Whether the query modifies data. */

@@ -346,6 +346,25 @@ test('a write locks its row only if that is visible', async () => {
   expect([await lock(1), await lock(2)]).toEqual(['55P03', 'ok']);
 });
 
+test.each([
+  ['n < 3', 1],
+  ["to_jsonb(alike) ->> 'n' < '3'", 4],
+  ['EXISTS (SELECT FROM generate_series(0, 2) g WHERE g = n)', 1],
+  ['n < 3 AND random() < 2', 4],
+])('an update tests its new rows against %s, equal ones %i times', async (condition, tests) => {
+  await admin.query(`DROP TABLE IF EXISTS alike; CREATE TABLE alike AS SELECT generate_series(1, 4) AS id, 0 AS n;
+    CREATE OR REPLACE FUNCTION noted(int) RETURNS bool STABLE LANGUAGE plpgsql AS $$BEGIN RAISE NOTICE 'tested'; RETURN true; END$$;
+    ALTER TABLE alike ENABLE ROW LEVEL SECURITY; GRANT ALL ON alike TO visitor;
+    CREATE POLICY p ON alike USING (true) WITH CHECK (${condition} AND noted(n))`);
+  const update = (value: string): Probe => [
+    'POST /query/sql',
+    { query: `BEGIN; UPDATE alike SET n = ${value}; COMMIT` },
+  ];
+  expect((await must(update('1'), ann)).notices).toHaveLength(tests);
+  for (const id of [1, 2])
+    expect((await send(ann, update(`CASE id WHEN ${id} THEN 3 ELSE 1 END`))).status).toBe(403);
+});
+
 test('a call needs USAGE on the schema of the function', async () => {
   await admin.query(
     "CREATE SCHEMA vault; CREATE FUNCTION vault.pin() RETURNS int SECURITY DEFINER LANGUAGE sql AS 'SELECT 7'",

@@ -8,16 +8,7 @@ import { settingsKey, type StatementScope } from './statement.ts';
 /** Implements `PolicyRunner` with the settings and functions of a session. */
 export async function* runPolicy(
   scope: StatementScope,
-  {
-    caller: { principal },
-    table,
-    name,
-    condition,
-    rows,
-    paths,
-    onVolatile,
-    transaction,
-  }: PolicyQuery,
+  { caller: { principal }, table, name, condition, rows, paths, onPlan, transaction }: PolicyQuery,
 ): ReturnType<PolicyRunner> {
   if (scope.setting('row_security') === 'off')
     throw sqlError(
@@ -57,7 +48,7 @@ export async function* runPolicy(
     signal,
   });
   try {
-    if (run.callsVolatileCode === true) onVolatile?.();
+    onPlan?.(run);
     yield* run.columns!();
   } finally {
     await run.close();

@@ -68,6 +68,9 @@ export interface TransactionOptions {
   readonly sameAs?: Timestamp | undefined;
   /** The advisory locks of that session. The commit fails if they are lost. */
   readonly advisoryLocks?: Pick<AdvisoryLocks, 'grant'> | undefined;
+  /** At READ COMMITTED: whether the writes to a table may still commit after a REVOKE on it. Default: no. */
+  readonly keepsPrivileges?:
+    ((before: CollectionInfo, after: CollectionInfo) => boolean) | undefined;
   /** Observes the waits of an optimistic transaction for the locks of pessimistic ones. */
   readonly onLockWait?: LockWaitListener | undefined;
   /**
@@ -212,6 +215,8 @@ export interface IndexEntry {
   readonly uuid: Uuid;
   readonly values: readonly Value[];
   readonly stored: readonly Value[];
+  /** Set if the scan has had to read it. */
+  readonly record?: StoredRecord;
 }
 
 /** Inspects the current record, if any, before a write. Throws to reject the write. */

@@ -79,6 +79,11 @@ export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
       const first = limit ?? (deps.firstRows && Math.max(deps.firstRows, fetchedRowsMin));
       const batches = entries.open(outer, run, limit, ringRanges);
       for await (const batch of inGrowingBatches(batches, first)) {
+        if (batch.every(({ record }) => record !== undefined)) {
+          run.counters.documentLookups += batch.length;
+          yield batch.map(({ record }) => record!);
+          continue;
+        }
         const uuids = batch.map((entry) => entry.uuid);
         for (let start = 0; start < uuids.length;) {
           const records = await fetchPart(deps.collection, uuids, start, run);

@@ -9,6 +9,8 @@ export interface ObjectAccess {
   readonly owner?: string | undefined;
   /** Without `owner`: the user among those who has created the object. See `Privileges.definerOf`. */
   readonly creator?: string | undefined;
+  /** Default: all. */
+  readonly ownerPrivileges?: string | undefined;
   /** Default: the privileges that PostgreSQL gives PUBLIC on this kind of object. */
   readonly grants?: readonly ObjectGrant[] | undefined;
   /** For a schema or a database: the grants that new objects receive. */

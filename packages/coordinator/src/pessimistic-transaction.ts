@@ -61,7 +61,11 @@ import {
 } from './locks/lock-holder.ts';
 import { restart, restartOf } from './locks/restart.ts';
 import { mustBeUnchanged } from './schema/unchanged-tables.ts';
-import { SchemaTransaction, type SchemaTransactionDeps } from './schema/schema-transaction.ts';
+import {
+  SchemaTransaction,
+  type SchemaTransactionDeps,
+  isAnnotation,
+} from './schema/schema-transaction.ts';
 import { StatementLocks } from './locks/statement-locks.ts';
 import { OptimisticTableLocks, tryLockAtHome } from './locks/table-locks.ts';
 
@@ -577,6 +581,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
 
   /** Replaces the view. @throws WRITE_CONFLICT if a table that was written has another definition by now. */
   #advance(): void {
+    const { committedCatalog: last } = this.#view;
     const next = this.#openView();
     this.#adopt(next);
     const isChecked =
@@ -585,7 +590,18 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     for (const [id, version] of this.#expectedVersions()) {
       const { info } = next.committedCatalog.entry(id) ?? {};
       if (info === undefined || info.schemaVersion <= version) continue;
-      if (!this.schema.hasChanged(id)) throw schemaChanged(info.name);
+      if (!this.schema.hasChanged(id)) {
+        const before = last.byId(id);
+        const { keepsPrivileges } = this.transactionState.options;
+        const isSpared =
+          before?.schemaVersion === version &&
+          next.committedCatalog.byId(id) === info &&
+          isAnnotation(before, info) &&
+          keepsPrivileges?.(before, info) === true;
+        if (!isSpared) throw schemaChanged(info.name);
+        this.#rows.written.set(id, info.schemaVersion);
+        continue;
+      }
       throw themisError('WRITE_CONFLICT', {
         message: `the transaction lost its lock on "${info.name}", because a leader changed or the table was changed outside SQL; run it again`,
         details: { locks: 'lost' },

@@ -123,6 +123,7 @@ export {
   ownerOf,
   privilegeKindOf,
   privilegesOfKind,
+  privilegesOfOwner,
   rolesNamedBy,
   schemaEntryOf,
   type Privileges,

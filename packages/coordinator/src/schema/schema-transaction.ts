@@ -418,7 +418,7 @@ export class SchemaTransaction implements TransactionSchema {
 
   /**
    * Whether a change of grants or of a comment does without the table lock. A sequence must go on committing its values, so that
-   * no rollback returns them. A role must not be able to hold off its REVOKE, so a slow writer fails at its commit instead.
+   * no rollback returns them. A role must not be able to hold off its REVOKE, so a slow writer that loses a privilege fails instead.
    */
   async #sparesWriters({ info, isDropped }: CatalogEntry): Promise<boolean> {
     const before = this.catalog().byId(info.id);
@@ -577,7 +577,7 @@ function newIndexes(wanted: CollectionInfo, known: CollectionInfo): IndexInfo[] 
 }
 
 /** Whether two definitions differ in their grants or their comments, and in nothing else. */
-function isAnnotation(before: CollectionInfo, after: CollectionInfo): boolean {
+export function isAnnotation(before: CollectionInfo, after: CollectionInfo): boolean {
   const agree = (part: (info: CollectionInfo) => object): boolean =>
     isDeepEqual(part(before), part(after));
   return (

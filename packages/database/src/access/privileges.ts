@@ -91,6 +91,10 @@ export function grantsOf(object: Securable): readonly ObjectGrant[] {
   );
 }
 
+export function privilegesOfOwner(object: Securable): string {
+  return object.access?.ownerPrivileges ?? privilegesOfKind[privilegeKindOf(object)]![0];
+}
+
 /** The entry of a schema, or an equivalent if it has none yet. That of `pg_catalog` stands for the database. */
 export function schemaEntryOf(catalog: Catalog, namespace: string, schema: string): Securable {
   const name = collectionNameOf('', schema);
@@ -324,8 +328,11 @@ export class Privileges {
     if (object?.access === undefined) return false;
     if (permission === 'collection:manage')
       return this.rolesOf(principal).includes(object.access.owner ?? '');
+    // An owner sees an object even without privileges.
+    const options =
+      permission === 'collection:read' ? this.granted(principal, object, 'grantable') : '';
     return (
-      hasAny(this.granted(principal, object), privilege ?? '') &&
+      hasAny(this.granted(principal, object) + options, privilege ?? '') &&
       this.mayUseSchema(principal, object)
     );
   }
@@ -346,11 +353,14 @@ export class Privileges {
     part: 'privileges' | 'grantable' = 'privileges',
   ): string {
     const grantees = this.#granteesOf(principal, object.namespace);
-    if (grantees.includes(object.access?.owner ?? ''))
-      return privilegesOfKind[privilegeKindOf(object)]![0];
-    return grantsOf(object)
+    const held = grantsOf(object)
       .map((grant) => (grantees.includes(grant.role) ? grant[part] : ''))
       .join('');
+    if (!grantees.includes(object.access?.owner ?? '')) return held;
+    // An owner can always grant, and change the definition.
+    return part === 'grantable' || 'isUnforced' in principal
+      ? privilegesOfKind[privilegeKindOf(object)]![0]
+      : privilegesOfOwner(object) + held;
   }
 
   /** Whether a principal has a privilege, for any reason. */
@@ -373,6 +383,13 @@ export class Privileges {
     return (
       this.granted(principal, object).includes(privilege) &&
       (changesNothing || this.isWithinLimits(principal, request))
+    );
+  }
+
+  /** Whether a change of an object's grants takes no privilege from a principal. */
+  keepsAll(principal: Principal, before: Securable, after: Securable): boolean {
+    return Array.from(this.granted(principal, before)).every((each) =>
+      this.has(principal, after, each),
     );
   }
 

@@ -68,6 +68,32 @@ test('an open transaction cannot hold off REVOKE', async () => {
   await expectDenied(ann, 'TABLE held');
 });
 
+test('REVOKE spares the open writers that lose nothing', async () => {
+  await root.sql('CREATE ROLE bob; CREATE TABLE busy (n int); GRANT ALL ON busy TO ann, bob');
+  const second = await connect('ann');
+  for (const each of [ann, second]) await each.sql('BEGIN; INSERT INTO busy VALUES (1)');
+  await root.sql('REVOKE ALL ON busy FROM bob');
+  await second.sql('UPDATE busy SET n = 2; COMMIT');
+  await ann.sql('COMMIT');
+  expect(await ann.sql('SELECT sum(n) FROM busy')).toBe('3');
+});
+
+test('an owner can revoke its own privileges, and grant them again', async () => {
+  await root.sql('CREATE TABLE ledger (id int PRIMARY KEY); ALTER TABLE ledger OWNER TO ann');
+  await ann.sql(
+    'REVOKE UPDATE, DELETE, TRUNCATE ON ledger FROM ann; INSERT INTO ledger VALUES (1)',
+  );
+  await expectDenied(ann, 'UPDATE ledger SET id = 2', 'DELETE FROM ledger', 'TRUNCATE ledger');
+  expect((await ann.http('DELETE /entity/ledger/1')).status).toBe(403);
+  expect(await ann.sql("SELECT relacl FROM pg_class WHERE relname = 'ledger'")).toBe(
+    '{ann=arxt/ann}',
+  );
+  await ann.sql('REVOKE ALL ON ledger FROM ann');
+  await expectDenied(ann, 'TABLE ledger');
+  await ann.sql('ALTER TABLE ledger ALTER id TYPE bigint, ADD CHECK (id > 0)');
+  expect(await ann.sql('GRANT ALL ON ledger TO ann; DELETE FROM ledger RETURNING id')).toBe('1');
+});
+
 test('EXPLAIN needs the privileges of its statement', async () => {
   await root.sql('CREATE TABLE pay (n int); GRANT INSERT, UPDATE ON pay TO ann');
   await expectDenied(

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { hasCode } from '@themisdb/base';
 import { keyText } from '@themisdb/pki';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { expectSameResults, type ScriptTarget } from '@themisdb/testing/encrypted-copies';
 import { addHiddenCollection, expectHidden } from '../testing/hidden-collection.ts';
 import { addUsersOfRoles, builtInRoles, expectRoutesOfRole } from '../testing/role-matrix.ts';
@@ -143,6 +143,41 @@ test('a token identifies its user on every node and shard, and invalid tokens ar
     for (const [name, token] of Object.entries(await wrongTokens()))
       expect((await ask(token)).code, name).toBe('UNAUTHENTICATED');
   }
+});
+
+test.each([
+  'REVOKE SELECT ON followed FROM ben',
+  'ALTER ROLE ben NOLOGIN',
+  'DROP OWNED BY ben; DROP ROLE ben',
+])('%s ends the streams of every node', async (change) => {
+  const sql = (query: string): Promise<unknown> => post('default', '/query/sql', { query });
+  await sql(`DROP TABLE IF EXISTS followed; DROP ROLE IF EXISTS ben`);
+  await sql(`CREATE USER ben; CREATE TABLE followed (s text); GRANT SELECT ON followed TO ben`);
+  const headers = bearer((await post('default', '/api/admin/api-keys', { user: 'ben' })).key);
+  let open = 0;
+  let received = '';
+  for (const node of cluster.nodes.map(withoutCertificate))
+    for (const path of ['/changefeed/stream?after=now', '/notifications?channels=a']) {
+      // A node may not know the user yet.
+      const stream = await vi.waitFor(async () => {
+        const opened = await node.open('GET', path, { headers });
+        expect(opened.statusCode).toBe(200);
+        return opened;
+      }, 120_000);
+      open++;
+      // A stream without a credential is cut off.
+      stream
+        .on('error', () => undefined)
+        .on('close', () => open--)
+        .on('data', (chunk) => (received += String(chunk)));
+    }
+  await sql(change);
+  await vi.waitFor(async () => {
+    await sql("INSERT INTO followed VALUES ('too late'); NOTIFY a");
+    expect(open).toBe(0);
+  }, 120_000);
+  // A change of a credential takes a moment to reach a node, but no row follows the loss of a grant.
+  if (!change.includes('NOLOGIN')) expect(received).not.toContain('too late');
 });
 
 test.each(['collect', 'indexes', 'modify'])(

@@ -266,6 +266,9 @@ export class Ddl {
         ? privileges.isSqlRole(caller.principal) || privileges.holdsAnywhere(caller, 'C')
         : sqlSchemaOf(object) === this.scope.temporarySchema ||
           (privilege !== undefined && privileges.has(caller.principal, object, privilege));
+    // An owner can have revoked the privilege from itself.
+    if (!isGranted && privilege !== undefined && object?.access?.ownerPrivileges !== undefined)
+      throw sqlError('42501', `permission denied for table ${sqlNameOf(object)}`);
     if (
       !isGranted &&
       object?.sql?.routine !== undefined &&

@@ -67,6 +67,8 @@ interface Batch {
 
 interface BatchTrigger extends SqlTrigger {
   readonly batch?: Batch;
+  /** Whether a cascade has queued this copy. */
+  readonly isCascaded?: true;
 }
 
 const tableRows = new WeakMap<CollectionInfo, TriggerRows>();
@@ -122,6 +124,7 @@ export class Triggers implements StatementTriggers {
   readonly #caller: CodeCaller;
   readonly #inSession: InSession;
   #batches: Batch[] = [];
+  #cascaded: Map<SqlTrigger, BatchTrigger> | undefined;
 
   constructor(transaction: Transaction, caller: CodeCaller, inSession: InSession) {
     this.#transaction = transaction;
@@ -150,6 +153,12 @@ export class Triggers implements StatementTriggers {
     return batch.readers.get(trigger)!;
   }
 
+  #inCascade(trigger: SqlTrigger): BatchTrigger {
+    this.#cascaded ??= new Map();
+    if (!this.#cascaded.has(trigger)) this.#cascaded.set(trigger, { ...trigger, isCascaded: true });
+    return this.#cascaded.get(trigger)!;
+  }
+
   #run<Result>(
     { collection }: WriteEvent,
     task: (session: CodeSession) => Task<Result>,
@@ -157,8 +166,8 @@ export class Triggers implements StatementTriggers {
     return this.#inSession(collection, (session) => drive(task(session)));
   }
 
-  /** As in PostgreSQL, the action of a foreign key and its BEFORE triggers run as the owner of the table. */
-  #runBefore<Result>(
+  /** The action of a foreign key and its triggers run as the owner of the table. PostgreSQL 15 runs AFTER triggers as the caller. */
+  #runAsWriter<Result>(
     write: WriteEvent,
     task: (session: CodeSession) => Task<Result>,
   ): Awaitable<Result> {
@@ -174,7 +183,7 @@ export class Triggers implements StatementTriggers {
     const firings = statementFirings(write, 'before');
     return firings.length === 0
       ? undefined
-      : this.#runBefore(write, (session) => this.#fireEach(session, firings));
+      : this.#runAsWriter(write, (session) => this.#fireEach(session, firings));
   }
 
   end(write: WriteEvent): Awaitable<void> {
@@ -189,7 +198,7 @@ export class Triggers implements StatementTriggers {
     return andThen(
       firings.length === 0
         ? undefined
-        : this.#run(write, (session) => this.#fireEach(session, firings)),
+        : this.#runAsWriter(write, (session) => this.#fireEach(session, firings)),
       () => {
         batches.forEach(clearBatch);
         this.#batches = this.#batches.filter((each) => !batches.includes(each));
@@ -210,7 +219,7 @@ export class Triggers implements StatementTriggers {
     const triggers = triggersFor(write, 'before', 'row');
     return triggers.length === 0
       ? (write.new ?? write.old)
-      : this.#runBefore(write, (session) => this.#fireBefore(session, write, triggers));
+      : this.#runAsWriter(write, (session) => this.#fireBefore(session, write, triggers));
   }
 
   *#fireBefore(
@@ -240,16 +249,17 @@ export class Triggers implements StatementTriggers {
 
   check(write: WriteEvent, row: ValueObject): Awaitable<void> {
     const { collection } = write;
-    return this.#runBefore(write, (session) =>
+    return this.#runAsWriter(write, (session) =>
       this.#check(session, collection, rowsOf(collection).rowOf(row)!),
     );
   }
 
   afterRow(write: WriteEvent, row: WrittenRow): Awaitable<readonly SqlTrigger[]> {
-    const triggers = triggersFor(write, 'after', 'row');
+    const own = triggersFor(write, 'after', 'row');
+    const triggers = write.isCascaded === true ? own.map((each) => this.#inCascade(each)) : own;
     return triggers.length === 0
       ? triggers
-      : this.#runBefore(write, (session) => this.#select(session, triggers, changeOf(row)));
+      : this.#runAsWriter(write, (session) => this.#select(session, triggers, changeOf(row)));
   }
 
   *#select(
@@ -275,10 +285,12 @@ export class Triggers implements StatementTriggers {
     });
   }
 
-  fire(trigger: SqlTrigger, row: WrittenRow): Awaitable<void> {
+  fire(trigger: BatchTrigger, row: WrittenRow): Awaitable<void> {
     const firing = { trigger, ...changeOf(row) };
     return thenReturn(
-      this.#run(firing.write, (session) => this.#fire(session, firing, this.#caller)),
+      this.#runAsWriter({ ...firing.write, isCascaded: trigger.isCascaded }, (session) =>
+        this.#fire(session, firing, this.#caller),
+      ),
       undefined,
     );
   }
@@ -306,7 +318,8 @@ export class Triggers implements StatementTriggers {
       write,
     } = firing;
     if (deferrable === undefined) return false;
-    const writer = roles.isServer ? roles.current : undefined;
+    // Otherwise code that runs as its owner could leave a trigger behind for the role that commits.
+    const writer = roles.isServer || roles.runsAsOwner ? roles.current : undefined;
     const recheck = async (): Promise<void> =>
       void (await this.#inSession(write.collection, (session) => {
         const fire = (): Awaitable<Value> => drive(this.#fire(session, firing, {}));
@@ -321,7 +334,7 @@ export class Triggers implements StatementTriggers {
       isTrigger: true,
       recheck,
     });
-    if (isDeferred && writer === undefined) roles.mustNotBeRestricted('fire deferred trigger');
+    if (isDeferred && !roles.isServer) roles.mustNotBeRestricted('fire deferred trigger');
     return isDeferred;
   }
 

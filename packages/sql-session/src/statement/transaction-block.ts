@@ -261,6 +261,7 @@ export class TransactionBlock implements ConstraintModes {
       lockSession: readOnly ? undefined : lockSession,
       advisoryLocks,
       signal: () => caller.signal,
+      keepsPrivileges: this.#keepsPrivileges,
     };
     const { store } = database;
     // A co-located namespace must not depend on the catalog shard. Its own shard checks the definitions.
@@ -277,6 +278,11 @@ export class TransactionBlock implements ConstraintModes {
       return isSerializable && !needsCatalog ? transaction.pin() : undefined;
     });
   }
+
+  readonly #keepsPrivileges: TransactionOptions['keepsPrivileges'] = (before, after) => {
+    const { privileges, caller } = this.#owner.session;
+    return privileges.keepsAll(caller.principal, before, after);
+  };
 
   /** Begins a read-only transaction on an exported snapshot, which is a read timestamp. @throws SNAPSHOT_TOO_OLD */
   async beginAsOf(asOf: Timestamp): Promise<void> {

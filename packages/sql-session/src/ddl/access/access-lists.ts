@@ -18,7 +18,7 @@ import {
 } from '@themisdb/catalog';
 
 const order = Array.from('arwdDxtXUCTc');
-const union = (a: string, b: string): string =>
+export const union = (a: string, b: string): string =>
   order.filter((each) => (a + b).includes(each)).join('');
 export const except = (a: string, b: string): string =>
   order.filter((each) => a.includes(each) && !b.includes(each)).join('');

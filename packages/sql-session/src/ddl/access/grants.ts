@@ -8,6 +8,8 @@ import {
   ownerOf,
   privilegeKindOf,
   privilegesOfKind,
+  privilegesOfOwner,
+  databaseOwner,
 } from '@themisdb/database';
 import {
   collectionNameOf,
@@ -23,7 +25,14 @@ import { mustRelation, sqlTree } from '@themisdb/planner';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import { routinesNamed } from '../../system-catalog/tables/listed-routines.ts';
 import { privilegeNames } from '../../system-catalog/functions/privileges.ts';
-import { creatorOf, except, withGrant, withoutGrant, withoutOrphans } from './access-lists.ts';
+import {
+  creatorOf,
+  except,
+  withGrant,
+  withoutGrant,
+  withoutOrphans,
+  union,
+} from './access-lists.ts';
 import { changeDatabase, entryOf } from '../databases/database-statements.ts';
 import { objectNameOf, objectWord, type Ddl } from '../ddl-context.ts';
 import { targetType } from '../types/enum-statements.ts';
@@ -120,12 +129,7 @@ function applied(
     const role = ddl.role(spec, true);
     if (isGrant && isOption && role === everyRole)
       throw sqlError('0LP01', 'grant options can only be granted to roles');
-    // An owner always has all privileges.
-    if (role === owner) {
-      if (!isGrant)
-        ddl.scope.notice('WARNING', '01006', 'no privileges could be revoked from the owner');
-      return list;
-    }
+    if (role === owner) return list;
     return isGrant
       ? withGrant(list, { role, privileges: letters, grantable: isOption ? letters : '', grantor })
       : withoutGrant(list, {
@@ -165,7 +169,10 @@ async function grantOn(object: CollectionInfo, statement: pg.GrantStmt, ddl: Ddl
       );
   const letters = Array.from(wanted)
     .filter((each) =>
-      isOwner ? privileges.has(principal, object, each) : option?.grantable.includes(each),
+      isOwner
+        ? privileges.has(principal, object, each) ||
+          privileges.granted(principal, object, 'grantable').includes(each)
+        : option?.grantable.includes(each),
     )
     .join('');
   if (letters === '' || (letters !== wanted && statement.privileges !== undefined))
@@ -190,7 +197,39 @@ async function grantOn(object: CollectionInfo, statement: pg.GrantStmt, ddl: Ddl
     throw sqlError('2BP01', 'dependent privileges exist', {
       hint: 'Use CASCADE to revoke them too.',
     });
-  await ddl.changeAccess(object, { grants });
+  const concernsOwner = isOwner && isGrantee(ownerOf(object), statement, ddl);
+  await ddl.changeAccess(object, {
+    grants,
+    ...(concernsOwner && { ownerPrivileges: appliedToOwner(object, statement, letters, ddl) }),
+  });
+}
+
+function isGrantee(role: string, { grantees }: pg.GrantStmt, ddl: Ddl): boolean {
+  return nodesAs(grantees, 'RoleSpec').some((spec) => ddl.role(spec, true) === role);
+}
+
+function appliedToOwner(
+  object: CollectionInfo,
+  statement: pg.GrantStmt,
+  letters: string,
+  ddl: Ddl,
+): string {
+  const held = privilegesOfOwner(object);
+  if (statement.is_grant === true) return union(held, letters);
+  const isKept = statement.grant_option === true || isDatabaseOwner(ownerOf(object), ddl);
+  if (isKept) ddl.scope.notice('WARNING', '01006', 'no privileges could be revoked from the owner');
+  return isKept ? held : except(held, letters);
+}
+
+/** Like a superuser, such a role needs no privileges. */
+function isDatabaseOwner(
+  role: string,
+  { session: { privileges, namespace }, scope }: Ddl,
+): boolean {
+  return (
+    role === databaseOwner ||
+    privileges.ownsDatabase({ principal: scope.roles.inquired(role), namespace })
+  );
 }
 
 /** Whether GRANT names a system table or a built-in function, which every role may use. */
@@ -260,6 +299,13 @@ export async function alterDefaultPrivileges(
   for (const owner of owners.length > 0 ? owners : [creatorOf(ddl.session)])
     for (const schema of schemas.length > 0 ? schemas : [undefined]) {
       mustActFor(owner, ddl);
+      if (
+        action!.is_grant !== true &&
+        schema === undefined &&
+        isGrantee(owner, action!, ddl) &&
+        !isDatabaseOwner(owner, ddl)
+      )
+        throw unsupported("revoking an owner's default privileges", 'Revoke them on each object.');
       const entry = await (schema === undefined
         ? databaseEntry(ddl.scope.databaseName, ddl)
         : schemaEntry(schema, ddl));

@@ -9,6 +9,7 @@ import {
   privilegeKindOf,
   privilegesOfKind,
   type Securable,
+  privilegesOfOwner,
 } from '@themisdb/database';
 import { sqlSchemaOf, type ObjectGrant, oidOfPart } from '@themisdb/catalog';
 import { tryFormatIso } from '@themisdb/protocol';
@@ -25,8 +26,14 @@ export const ownerNameOf = (object: Securable, { roles }: SessionCatalog): strin
   roles.shown(roles.ownerOf(object));
 
 /** As in PostgreSQL, the privileges that PUBLIC has from the start precede those of the owner. */
-function withOwner(grants: readonly ObjectGrant[], role: string, kind: string): ObjectGrant[] {
-  const [privileges, common] = privilegesOfKind[kind]!;
+function withOwner(
+  grants: readonly ObjectGrant[],
+  role: string,
+  kind: string,
+  privileges = privilegesOfKind[kind]![0],
+): readonly ObjectGrant[] {
+  if (privileges === '') return grants;
+  const [, common] = privilegesOfKind[kind]!;
   return grants.toSpliced(common !== '' && grants[0]?.role === everyRole ? 1 : 0, 0, {
     role,
     privileges,
@@ -34,8 +41,13 @@ function withOwner(grants: readonly ObjectGrant[], role: string, kind: string): 
   });
 }
 
-export function allGrantsOf(object: Securable, { roles }: SessionCatalog): ObjectGrant[] {
-  return withOwner(grantsOf(object), roles.ownerOf(object), privilegeKindOf(object));
+export function allGrantsOf(object: Securable, { roles }: SessionCatalog): readonly ObjectGrant[] {
+  return withOwner(
+    grantsOf(object),
+    roles.ownerOf(object),
+    privilegeKindOf(object),
+    privilegesOfOwner(object),
+  );
 }
 
 function itemsOf(

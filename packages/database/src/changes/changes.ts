@@ -1,6 +1,6 @@
-import { Cancellation } from '@themisdb/base';
+import { Cancellation, type ValueObject, makeObject } from '@themisdb/base';
 import { externalRow, hasEncodings } from '@themisdb/models';
-import { isTemporary, type Catalog } from '@themisdb/catalog';
+import { isTemporary, type Catalog, type CollectionInfo, columnIdsOf } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import type {
   Change,
@@ -66,14 +66,17 @@ function followsNamespace({ caller: { principal }, namespace, isAllowed }: Sessi
 }
 
 function externalChange(change: Change, catalog: Catalog): Change {
-  const { namespace, collection, document, previous, primaryKey } = change;
-  const table = catalog.find(namespace, collection);
-  if (!hasEncodings(table)) return change;
+  const table = catalog.find(change.namespace, change.collection);
+  return hasEncodings(table) ? mapRows(change, (row) => externalRow(table, row)) : change;
+}
+
+function mapRows(change: Change, map: (row: ValueObject) => ValueObject): Change {
+  const { document, previous, primaryKey } = change;
   return {
     ...change,
-    ...(document && { document: externalRow(table, document) }),
-    ...(previous && { previous: externalRow(table, previous) }),
-    ...(primaryKey && { primaryKey: externalRow(table, primaryKey) }),
+    ...(document && { document: map(document) }),
+    ...(previous && { previous: map(previous) }),
+    ...(primaryKey && { primaryKey: map(primaryKey) }),
   };
 }
 
@@ -92,9 +95,9 @@ function visibleChanges(
     if (table !== undefined) {
       if (!feedPermissions.every((each) => privileges.readsAllOf(principal, table, each)))
         return [];
-      // The rows from before a truncation or a rewrite may have columns that are gone.
-      const isReplaced = table.id !== definition!.id && definition!.columns !== undefined;
-      return followsSome && isReplaced && change.uuid !== undefined ? [] : change;
+      return followsSome && table.id !== definition!.id
+        ? inColumnsOf(table, definition!, change)
+        : change;
     }
     const { collection, uuid, isProtected } = change;
     const isVisible = followsSome
@@ -106,6 +109,20 @@ function visibleChanges(
         privileges.bypassesRowSecurity(principal) ||
         privileges.ownsDatabase(caller);
     return isVisible ? change : [];
+  });
+}
+
+/** The rows from before a truncation or a rewrite can have columns that have been renamed or dropped since. */
+function inColumnsOf(table: CollectionInfo, earlier: CollectionInfo, change: Change): Change {
+  const ids = columnIdsOf(earlier.layout);
+  const names = new Map([...columnIdsOf(table.layout)].map(([name, id]) => [id, name]));
+  return mapRows(change, (old) => {
+    const row = makeObject();
+    for (const [oldName, value] of Object.entries(old)) {
+      const name = ids.has(oldName) ? names.get(ids.get(oldName)!) : oldName;
+      if (name !== undefined) row[name] = value;
+    }
+    return row;
   });
 }
 

@@ -20,6 +20,7 @@ test('the change feed shows a table as its reader may see it today', async () =>
   const { text, json } = await ann.http('GET /changefeed');
   expect(text).not.toContain('dropped');
   expect(json.changes).toMatchObject([
+    { document: { id: 41 } },
     { operation: 'truncate' },
     { document: { id: 42 } },
     { operation: 'alter' },
@@ -28,6 +29,16 @@ test('the change feed shows a table as its reader may see it today', async () =>
     'dropped',
     'dropped',
   ]);
+});
+
+test('changes from before a rewrite have the present names of their columns', async () => {
+  await root.sql("CREATE TABLE moved (a int, b text); INSERT INTO moved VALUES (1, 'dropped')");
+  await root.sql('ALTER TABLE moved ALTER a TYPE bigint USING a + 1, DROP b');
+  await root.sql('ALTER TABLE moved RENAME a TO b; GRANT SELECT ON moved TO ann');
+  const { text, json } = await ann.http('GET /changefeed?collection=moved');
+  expect(text).not.toContain('dropped');
+  expect(json.changes[0]).toMatchObject({ operation: 'insert', document: { b: 1 } });
+  await root.sql('DROP TABLE moved');
 });
 
 test.each(['/changefeed/stream?after=now', '/notifications?channels=a'])(

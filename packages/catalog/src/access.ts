@@ -29,6 +29,8 @@ export interface ObjectGrant {
   readonly privileges: string;
   /** The privileges that the role may pass on. */
   readonly grantable: string;
+  /** The id of the only column to which it applies. See `columnIdsOf`. */
+  readonly column?: number | undefined;
   /** Default: the owner. */
   readonly grantor?: string | undefined;
 }

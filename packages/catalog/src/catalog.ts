@@ -221,13 +221,16 @@ export interface CollectionInfo {
 export interface CollectionUse {
   /** The entry of the catalog. */
   readonly collection: CollectionInfo;
-  readonly privileges: string;
+  /** Default: those of each single operation. */
+  readonly privileges?: string;
   /** For a partition: the table that the statement names, whose privileges and policies apply. */
   readonly parent?: CollectionInfo | undefined;
   /** Within a view: its owner, whose privileges apply. */
   readonly role?: string | undefined;
   /** Whether the statement writes only rows that it has read for the same purpose. */
   readonly isPrefiltered?: boolean | undefined;
+  /** The columns to which the statement assigns, by the letter of the privilege. */
+  readonly assigned?: Readonly<Record<string, ReadonlySet<string>>> | undefined;
 }
 
 /** The restrictions of the principal for whom a catalog was filtered. */

@@ -75,6 +75,12 @@ export interface PolicyFrame {
 const revealing = ({ access }: CollectionInfo, privileges: string): string =>
   access === undefined ? privileges : `${privileges}r`;
 
+/** A patch can have the attributes that identify its entity. */
+const attributesIn = (documents: readonly ValueObject[], privilege: string): string[] =>
+  documents
+    .flatMap((each) => Object.keys(each))
+    .filter((name) => privilege !== 'w' || !['_key', '_id', '_rev'].includes(name));
+
 const isDefiner = (principal: Principal): boolean =>
   'definerIn' in principal && principal.definerIn !== undefined;
 
@@ -153,8 +159,15 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
   /**
    * Checks the privileges for a use of a collection, and returns its filter if policies apply.
    * @param usual The privileges, unless the plan names them. `?` is any kind of write.
+   * @param given The documents or patches of a write for which privileges on their columns are enough.
    */
-  #check(collection: CollectionInfo, usual: string): RowFilter | undefined {
+  #check(
+    collection: CollectionInfo,
+    usual: string,
+    given: readonly ValueObject[] | undefined = usual === 'r' || usual === '?'
+      ? noItems
+      : undefined,
+  ): RowFilter | undefined {
     const { use } = collection;
     const named = use?.parent ?? entryOf(collection);
     const { namespace, name } = named;
@@ -170,7 +183,10 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
       const privilege = wanted[i] === '?' ? 'awd' : wanted[i]!;
       const permission = privilege === 'r' ? 'entity:read' : 'entity:write';
       const request = { permission, namespace, collection: name, privilege } as const;
-      if (!privileges.isAllowed(principal, request))
+      if (privileges.isAllowed(principal, request)) continue;
+      const columns =
+        named.access && given && (use?.assigned?.[privilege] ?? attributesIn(given, privilege));
+      if (columns === undefined || !privileges.hasOnColumns(principal, named, privilege, columns))
         throw denial(
           principal,
           request,
@@ -251,8 +267,12 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
   }
 
   /** Checks the privileges for an operation that no policy can concern. */
-  #checked(collection: CollectionInfo, usual: string): CollectionInfo {
-    this.#check(collection, usual);
+  #checked(
+    collection: CollectionInfo,
+    usual: string,
+    given?: readonly ValueObject[],
+  ): CollectionInfo {
+    this.#check(collection, usual, given);
     return entryOf(collection);
   }
 
@@ -439,7 +459,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
     return this.#redacted(
       collection,
       () =>
-        this.#check(collection, 'a')?.insert(document, options) ??
+        this.#check(collection, 'a', [document])?.insert(document, options) ??
         this.inner.insert(entryOf(collection), document, options),
     );
   }
@@ -450,7 +470,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
     return this.#eachRedacted(
       collection,
-      this.#check(collection, 'a')?.insertMany(documents) ??
+      this.#check(collection, 'a', documents)?.insertMany(documents) ??
         this.inner.insertMany(entryOf(collection), documents),
     );
   }
@@ -480,7 +500,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
   }
 
   canLoad(collection: CollectionInfo, hasDefaults?: boolean): boolean {
-    return this.inner.canLoad(this.#checked(collection, 'a'), hasDefaults);
+    return this.inner.canLoad(this.#checked(collection, 'a', noItems), hasDefaults);
   }
 
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
@@ -492,7 +512,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
 
   beginLoad(collection: CollectionInfo, options?: LoadOptions): RowLoader {
     const loader =
-      this.#check(collection, 'a')?.beginLoad(options) ??
+      this.#check(collection, 'a', collection.use?.assigned && noItems)?.beginLoad(options) ??
       this.inner.beginLoad(entryOf(collection), options);
     const finish = loader.finish.bind(loader);
     loader.finish = () => this.#redacted(collection, () => finish());
@@ -544,7 +564,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
     options?: WriteOptions,
   ): Awaitable<WriteResult> {
     const { inner } = this;
-    const filtered = this.#check(collection, revealing(collection, 'w'))
+    const filtered = this.#check(collection, revealing(collection, 'w'), [patch])
       ?.change('w', uuid, options)
       .then(inner.update.bind(inner, entryOf(collection), uuid, patch));
     return this.#redacted(
@@ -614,7 +634,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
 
   /** As in PostgreSQL, locking a row requires the permission to write it. */
   lockRow(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
-    this.inner.lockRow(this.#checked(collection, 'w'), uuid, mode, policy);
+    this.inner.lockRow(this.#checked(collection, 'w', noItems), uuid, mode, policy);
   }
 
   noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {

@@ -21,6 +21,7 @@ import {
   CatalogIndex,
   byOid,
   temporaryObjects,
+  columnIdsOf,
 } from '@themisdb/catalog';
 import {
   everyCollection,
@@ -328,9 +329,14 @@ export class Privileges {
     if (object?.access === undefined) return false;
     if (permission === 'collection:manage')
       return this.rolesOf(principal).includes(object.access.owner ?? '');
-    // An owner sees an object even without privileges.
+    // Owning an object or writing one of its columns is enough to see it.
     const options =
-      permission === 'collection:read' ? this.granted(principal, object, 'grantable') : '';
+      permission === 'collection:read'
+        ? this.granted(principal, object, 'grantable') +
+          this.#columnGrants(principal, object)
+            .map(({ privileges }) => privileges)
+            .join('')
+        : '';
     return (
       hasAny(this.granted(principal, object) + options, privilege ?? '') &&
       this.mayUseSchema(principal, object)
@@ -354,13 +360,44 @@ export class Privileges {
   ): string {
     const grantees = this.#granteesOf(principal, object.namespace);
     const held = grantsOf(object)
-      .map((grant) => (grantees.includes(grant.role) ? grant[part] : ''))
+      .map((grant) =>
+        grant.column === undefined && grantees.includes(grant.role) ? grant[part] : '',
+      )
       .join('');
     if (!grantees.includes(object.access?.owner ?? '')) return held;
     // An owner can always grant, and change the definition.
     return part === 'grantable' || 'isUnforced' in principal
       ? privilegesOfKind[privilegeKindOf(object)]![0]
       : privilegesOfOwner(object) + held;
+  }
+
+  #columnGrants(principal: Principal, object: Securable): readonly ObjectGrant[] {
+    const grantees = this.#granteesOf(principal, object.namespace);
+    return grantsOf(object).filter(
+      ({ role, column }) => column !== undefined && grantees.includes(role),
+    );
+  }
+
+  /** Whether grants on columns give one of some privileges on each of the named columns, and on at least one. */
+  hasOnColumns(
+    principal: Principal,
+    table: CollectionInfo,
+    privileges: string,
+    names: Iterable<string> = [],
+  ): boolean {
+    const { namespace, name: collection, layout } = table;
+    const current = this.successorOf(table);
+    if (current === undefined) return false;
+    const granted = this.#columnGrants(principal, current).filter((grant) =>
+      hasAny(grant.privileges, privileges),
+    );
+    const ids = columnIdsOf(layout);
+    return (
+      granted.length > 0 &&
+      [...names].every((name) => granted.some(({ column }) => column === ids.get(name))) &&
+      this.isWithinLimits(principal, { permission: 'entity:write', namespace, collection }) &&
+      this.maySee(principal, current)
+    );
   }
 
   /** Whether a principal has a privilege, for any reason. */
@@ -388,8 +425,16 @@ export class Privileges {
 
   /** Whether a change of an object's grants takes no privilege from a principal. */
   keepsAll(principal: Principal, before: Securable, after: Securable): boolean {
-    return Array.from(this.granted(principal, before)).every((each) =>
-      this.has(principal, after, each),
+    const left = this.#columnGrants(principal, after);
+    const keeps = ({ privileges, column }: Pick<ObjectGrant, 'privileges' | 'column'>): boolean =>
+      Array.from(privileges).every(
+        (each) =>
+          this.has(principal, after, each) ||
+          left.some((grant) => grant.column === column && grant.privileges.includes(each)),
+      );
+    return (
+      keeps({ privileges: this.granted(principal, before) }) &&
+      this.#columnGrants(principal, before).every(keeps)
     );
   }
 

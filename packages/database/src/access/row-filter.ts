@@ -139,7 +139,7 @@ export class RowFilter {
     this.#deps = deps;
     this.#inner = deps.inner;
     this.#table = use?.collection ?? deps.collection;
-    this.#reading = use?.privileges.replace('a', '') || 'r';
+    this.#reading = use?.privileges?.replace('a', '') || 'r';
   }
 
   /** Yields the keys of the rows that the policies for reading allow. */
@@ -280,7 +280,7 @@ export class RowFilter {
   /** Outside SQL, every write but an insert reveals the row, and so must also satisfy the policies for SELECT. */
   #commandsFor(command: string): string {
     const { use } = this.#deps.collection;
-    return (use?.privileges.includes('r') ?? command !== 'a') ? `${command}r` : command;
+    return (use?.privileges?.includes('r') ?? command !== 'a') ? `${command}r` : command;
   }
 
   #violation(isNewRow: boolean): Error {

@@ -66,12 +66,19 @@ export class CopyFrom {
   async run(): Promise<number> {
     const { block, collection, columns } = this.#deps;
     const hasDefaults = this.#omitted.every(({ spec }) => spec?.sql?.needsSession !== true);
+    const assigned = { a: new Set(columns.map(({ attribute }) => attribute)) };
+    const usedIn = ({ guard }: Transaction): CollectionInfo =>
+      guard === undefined
+        ? collection
+        : { ...collection, use: { collection, privileges: 'a', assigned } };
     // This also checks the permissions, before the client sends anything.
-    const canLoad = await block.run((transaction) => transaction.canLoad(collection, hasDefaults));
+    const canLoad = await block.run((transaction) =>
+      transaction.canLoad(usedIn(transaction), hasDefaults),
+    );
     if (!canLoad || collection.layout === undefined)
       return await this.#runSpooled(canLoad || collection.model === 'timeseries');
     const loader = await block.run((transaction) =>
-      transaction.beginLoad(collection, {
+      transaction.beginLoad(usedIn(transaction), {
         session: this.#deps.context,
         avoidsLock: this.#deps.isAtHome,
         columns: columns.map((column) => this.#textColumn(column)),

@@ -84,3 +84,16 @@ test('COPY writes the points of a series', () =>
     expect(await sql.query('COPY cpu FROM STDIN', [`${fields.join('\t')}\n`])).toBe('COPY 1');
     expect(await sql.must('TABLE cpu')).toBe(fields.join('|'));
   }));
+
+test('COPY needs the privilege INSERT on the columns that it lists', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(
+      'CREATE ROLE ann; CREATE TABLE t (id serial, a int); GRANT INSERT (a) ON t TO ann',
+    );
+    for (const setup of ['', trigger('BEFORE INSERT ON t FOR EACH ROW', 'NULL')]) {
+      await sql.must(`RESET ROLE; ${setup}; SET ROLE ann`);
+      expect(await sql.query('COPY t (a) FROM STDIN', ['1\n'])).toBe('COPY 1');
+      expect(await sql.query('COPY t FROM STDIN', ['9\t1\n'])).toBe('ERROR 42501');
+    }
+  }));

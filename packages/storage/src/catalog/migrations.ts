@@ -30,6 +30,7 @@ import {
   afterChange,
   afterInternalStep,
   publicVersionOf,
+  columnIdsOf,
 } from '@themisdb/catalog';
 import type { IdSource } from '../contract/id-source.ts';
 import type { CatalogEntry, CatalogView } from './catalog.ts';
@@ -125,7 +126,7 @@ export class Migrations {
     const defined = rewrites
       ? await this.#defineCopy(collection, migration)
       : await this.#defineInPlace(collection, migration);
-    const target = await withPartOids(this.#deps, defined, collection);
+    const target = await withPartOids(this.#deps, withoutStaleGrants(defined), collection);
     const added = rewrites
       ? []
       : target.indexes
@@ -423,4 +424,13 @@ export function beingChanged({ name }: CollectionInfo): Error {
     message: `the definition of collection "${name}" is being changed; try again when that has finished`,
     details: { locked: 'table', collection: name },
   });
+}
+
+/** The privileges on a column end with it. */
+function withoutStaleGrants(table: CollectionInfo): CollectionInfo {
+  const { access, layout } = table;
+  if (access?.grants === undefined) return table;
+  const ids = new Set(columnIdsOf(layout).values());
+  const grants = access.grants.filter(({ column }) => column === undefined || ids.has(column));
+  return { ...table, access: { ...access, grants } };
 }

@@ -151,6 +151,7 @@ function bindInsertSource(
     if (count < (listed?.length ?? 0))
       throw sqlError('42601', 'INSERT has more target columns than expressions');
     if (listed === undefined) target.noteWritten(columns.slice(0, count));
+    for (const { attribute } of columns.slice(0, count)) target.assigned.a.add(attribute);
     return columns.slice(0, count);
   };
   const given = (column: TableColumn, value: Typed): Typed => {
@@ -328,6 +329,7 @@ export function bindAssignments(
   for (const item of nodesAs(list, 'ResTarget')) {
     const { indirection, ...whole } = item;
     const column = target.mustColumn(whole);
+    target.assigned.w.add(column.attribute);
     const { source, colno, ncolumns } = nodeAs(item.val, 'MultiAssignRef') ?? {};
     if (colno === 1) {
       if (!('SubLink' in source! || 'RowExpr' in source!))

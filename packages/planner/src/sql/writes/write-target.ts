@@ -70,6 +70,8 @@ export class Target {
   /** Set for a partitioned table. */
   readonly partitions: readonly CollectionInfo[] | undefined;
   readonly range: pg.RangeVar;
+  /** The columns that the statement inserts and updates, apart from defaults. Binding collects them. */
+  readonly assigned: Record<'a' | 'w', Set<string>> = { a: new Set(), w: new Set() };
   readonly #name: string;
   readonly #attributes = new Map<string, TableColumn>();
 
@@ -84,10 +86,17 @@ export class Target {
     mustNotBeMaterialized(this.collection);
     if (view !== undefined)
       throw unsupported(`${verb} on a view`, 'Write to the underlying table.', location);
-    this.written =
+    const written =
       context.schema.catalog.reader === undefined || verb === 'MERGE'
         ? this.collection
         : context.using(this.collection, privilegesOfWrite(statement, verb), verb !== 'INSERT');
+    this.written =
+      context.schema.catalog.reader === undefined
+        ? written
+        : {
+            ...written,
+            use: { collection: this.collection, ...written.use, assigned: this.assigned },
+          };
     this.partitions = this.collection.sql?.partitioning && leavesOf(this.written, context);
     this.range = relation!;
     this.columns = tableColumns(this.collection);

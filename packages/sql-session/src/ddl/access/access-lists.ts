@@ -24,7 +24,7 @@ export const except = (a: string, b: string): string =>
   order.filter((each) => a.includes(each) && !b.includes(each)).join('');
 
 const isSame = (a: ObjectGrant, b: ObjectGrant): boolean =>
-  a.role === b.role && a.grantor === b.grantor;
+  a.role === b.role && a.grantor === b.grantor && a.column === b.column;
 
 export function withGrant(
   grants: readonly ObjectGrant[],
@@ -42,13 +42,14 @@ export function withGrant(
   );
 }
 
+/** Revoking a privilege on a table includes its columns. */
 export function withoutGrant(
   grants: readonly ObjectGrant[],
   removed: ObjectGrant,
 ): readonly ObjectGrant[] {
   return grants
     .map((each) =>
-      isSame(each, removed)
+      isSame(each, { ...removed, column: removed.column ?? each.column })
         ? {
             ...each,
             privileges: except(each.privileges, removed.privileges),

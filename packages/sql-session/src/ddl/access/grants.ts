@@ -20,6 +20,7 @@ import {
   hasServerKeys,
   type CollectionInfo,
   type ObjectGrant,
+  columnIdsOf,
 } from '@themisdb/catalog';
 import { mustRelation, sqlTree } from '@themisdb/planner';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
@@ -104,7 +105,7 @@ function lettersOf({ privileges, objtype }: pg.GrantStmt, kind: string): string 
   const [all] = privilegesOfKind[kind]!;
   const letters = nodesAs(privileges, 'AccessPriv').map(({ priv_name: written = '', cols }) => {
     if (cols !== undefined)
-      throw unsupported('a column privilege', 'Grant SELECT on a view that has these columns.');
+      throw sqlError('0LP01', 'column privileges are only valid for relations');
     const name = written.toUpperCase().replace(/^TEMP$/, 'TEMPORARY');
     const letter = Object.keys(privilegeNames).find((each) => privilegeNames[each] === name);
     if (letter === undefined) throw sqlError('42601', `unrecognized privilege type "${written}"`);
@@ -121,7 +122,12 @@ function lettersOf({ privileges, objtype }: pg.GrantStmt, kind: string): string 
 function applied(
   grants: readonly ObjectGrant[],
   statement: pg.GrantStmt,
-  { letters, owner, grantor }: { letters: string; owner: string; grantor?: string | undefined },
+  {
+    letters,
+    owner,
+    grantor,
+    column,
+  }: { letters: string; owner: string } & Pick<ObjectGrant, 'grantor' | 'column'>,
   ddl: Ddl,
 ): readonly ObjectGrant[] {
   const { is_grant: isGrant, grant_option: isOption, grantees } = statement;
@@ -129,19 +135,78 @@ function applied(
     const role = ddl.role(spec, true);
     if (isGrant && isOption && role === everyRole)
       throw sqlError('0LP01', 'grant options can only be granted to roles');
-    if (role === owner) return list;
+    if (role === owner && column === undefined) return list;
     return isGrant
-      ? withGrant(list, { role, privileges: letters, grantable: isOption ? letters : '', grantor })
+      ? withGrant(list, {
+          role,
+          privileges: letters,
+          grantable: isOption ? letters : '',
+          grantor,
+          column,
+        })
       : withoutGrant(list, {
           role,
           privileges: isOption ? '' : letters,
           grantable: letters,
           grantor,
+          column,
         });
   }, grants);
 }
 
-async function grantOn(object: CollectionInfo, statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
+/** Carries out a statement for the object as a whole, and for each column that it names. */
+async function grantOnParts(
+  object: CollectionInfo,
+  statement: pg.GrantStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const named = nodesAs(statement.privileges, 'AccessPriv');
+  if (named.every(({ cols }) => cols === undefined) || privilegeKindOf(object) !== 'r')
+    return await grantOn(object, statement, ddl);
+  const ids = columnIdsOf(object.layout);
+  for (const { priv_name: name = 'all', cols } of named) {
+    const single = { ...statement, privileges: [{ AccessPriv: { priv_name: name } }] };
+    const grantOnCurrent = (column?: number): Promise<void> =>
+      grantOn(ddl.session.schema.catalog().byId(object.id)!, single, ddl, column);
+    if (cols === undefined) await grantOnCurrent();
+    else mustApplyToColumns(name, object, statement);
+    for (const column of namesOf(cols)) {
+      if (!ids.has(column))
+        throw sqlError(
+          '42703',
+          `column "${column}" of relation "${sqlNameOf(object)}" does not exist`,
+        );
+      await grantOnCurrent(ids.get(column));
+    }
+  }
+}
+
+function mustApplyToColumns(name: string, table: CollectionInfo, statement: pg.GrantStmt): void {
+  if (!['insert', 'update', 'select', 'references', 'all'].includes(name))
+    throw sqlError('0LP01', `invalid privilege type ${name.toUpperCase()} for column`);
+  if (table.layout === undefined || table.sql?.view !== undefined)
+    throw unsupported(
+      'a column privilege on a view or a collection without declared columns',
+      'Use a table.',
+    );
+  if (name !== 'insert' && name !== 'update')
+    throw unsupported(
+      `the column privilege ${name.toUpperCase()}`,
+      'Columns can have INSERT and UPDATE. To hide a column, grant SELECT on a view without it.',
+    );
+  if (statement.grant_option === true)
+    throw unsupported(
+      'a column privilege with GRANT OPTION',
+      'Let the owner grant it to each role.',
+    );
+}
+
+async function grantOn(
+  object: CollectionInfo,
+  statement: pg.GrantStmt,
+  ddl: Ddl,
+  column?: number,
+): Promise<void> {
   const {
     caller: { principal },
     privileges,
@@ -189,7 +254,7 @@ async function grantOn(object: CollectionInfo, statement: pg.GrantStmt, ddl: Ddl
   const changed = applied(
     grantsOf(object),
     statement,
-    { letters, owner: ownerOf(object), grantor: option?.role },
+    { letters, owner: ownerOf(object), grantor: option?.role, column },
     ddl,
   );
   const grants = withoutOrphans(changed);
@@ -197,7 +262,8 @@ async function grantOn(object: CollectionInfo, statement: pg.GrantStmt, ddl: Ddl
     throw sqlError('2BP01', 'dependent privileges exist', {
       hint: 'Use CASCADE to revoke them too.',
     });
-  const concernsOwner = isOwner && isGrantee(ownerOf(object), statement, ddl);
+  const concernsOwner =
+    isOwner && column === undefined && isGrantee(ownerOf(object), statement, ddl);
   await ddl.changeAccess(object, {
     grants,
     ...(concernsOwner && { ownerPrivileges: appliedToOwner(object, statement, letters, ddl) }),
@@ -273,7 +339,7 @@ export async function grant(statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
               (objtype === 'OBJECT_ROUTINE' ||
                 (each.sql?.routine?.kind === 'procedure') === (objtype === 'OBJECT_PROCEDURE')),
           );
-    for (const object of all) await grantOn(object, statement, ddl);
+    for (const object of all) await grantOnParts(object, statement, ddl);
   }
 }
 

@@ -228,7 +228,10 @@ function asLockable(
     parent !== undefined;
     parent = parentOf(parent, whole)
   )
-    if (privileges.has(caller.principal, parent, 'w'))
+    if (
+      privileges.has(caller.principal, parent, 'w') ||
+      privileges.hasOnColumns(caller.principal, parent, 'w')
+    )
       return { ...collection, use: { collection, privileges: 'w', parent } };
   return collection;
 }
@@ -419,7 +422,8 @@ function mustWritableSequence(oid: number, catalog: SessionCatalog, isSet = fals
     const isAllowed =
       (isSet
         ? session.privileges.hasRight(principal, request)
-        : session.isAllowed(principal, request)) ||
+        : session.isAllowed(principal, request) ||
+          session.privileges.hasOnColumns(principal, table, 'aw')) ||
       session.isAllowed(principal, {
         ...request,
         collection: relation.collection.name,

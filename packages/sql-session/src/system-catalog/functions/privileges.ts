@@ -96,6 +96,7 @@ type Inquiry = (
   privileges: string,
   principal: Principal,
   catalog: SessionCatalog,
+  column?: Given,
 ) => boolean | undefined;
 
 /** Defines the overloads with and without a user, in which the user and the object are names or oids. */
@@ -113,6 +114,7 @@ function defineInquiry(
           args.at(-1) as string,
           user === '' ? catalog.roles.current : catalog.roles.inquired(roleOf(args[0]!, catalog)),
           catalog,
+          more === '' ? undefined : args.at(-2),
         ),
       );
 }
@@ -149,8 +151,27 @@ export function definePrivilegeFunctions(): void {
       tableOf(table, catalog) ??
       (typeof table === 'string' || catalog.nameOf('regclass', table) ? 'r' : undefined),
   );
-  defineInquiry('has_table_privilege has_any_column_privilege has_sequence_privilege', onTable);
-  for (const column of ['text, ', 'int2, ']) defineInquiry('has_column_privilege', onTable, column);
+  defineInquiry('has_table_privilege has_sequence_privilege', onTable);
+  const onColumn: Inquiry = (given, list, principal, catalog, column) => {
+    const hasOnTable = onTable(given, list, principal, catalog);
+    const table = hasOnTable === false ? tableOf(given, catalog) : undefined;
+    if (table === undefined) return hasOnTable;
+    const letters = list
+      .split(',', 100)
+      .filter((each) => !/option\s*$/i.test(each))
+      .map(letterOf);
+    const name =
+      typeof column === 'number' ? (table.layout?.slots[column - 1]?.name ?? '') : column;
+    return catalog.session.privileges.hasOnColumns(
+      principal,
+      table,
+      letters.join(''),
+      name === undefined ? [] : [name],
+    );
+  };
+  defineInquiry('has_any_column_privilege', onColumn);
+  for (const column of ['text, ', 'int2, '])
+    defineInquiry('has_column_privilege', onColumn, column);
   defineInquiry(
     'has_database_privilege',
     on((database, { whole, session }) => {

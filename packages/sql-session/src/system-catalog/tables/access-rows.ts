@@ -11,7 +11,13 @@ import {
   type Securable,
   privilegesOfOwner,
 } from '@themisdb/database';
-import { sqlSchemaOf, type ObjectGrant, oidOfPart } from '@themisdb/catalog';
+import {
+  sqlSchemaOf,
+  type ObjectGrant,
+  oidOfPart,
+  type CollectionInfo,
+  columnIdsOf,
+} from '@themisdb/catalog';
 import { tryFormatIso } from '@themisdb/protocol';
 import { types, utcContext } from '@themisdb/sql';
 import { expressionDefinition } from '../functions/definitions.ts';
@@ -43,7 +49,7 @@ function withOwner(
 
 export function allGrantsOf(object: Securable, { roles }: SessionCatalog): readonly ObjectGrant[] {
   return withOwner(
-    grantsOf(object),
+    grantsOf(object).filter(({ column }) => column === undefined),
     roles.ownerOf(object),
     privilegeKindOf(object),
     privilegesOfOwner(object),
@@ -73,6 +79,22 @@ export function aclOf(
   return object.access?.grants === undefined && !isListed
     ? null
     : itemsOf(allGrantsOf(object, catalog), catalog.roles.ownerOf(object), catalog);
+}
+
+export function columnGrantsOf(table: CollectionInfo, name: string): readonly ObjectGrant[] {
+  return grantsOf(table).filter(
+    ({ column }) => column !== undefined && column === columnIdsOf(table.layout).get(name),
+  );
+}
+
+/** `pg_attribute.attacl`. */
+export function columnAclOf(
+  table: CollectionInfo,
+  name: string,
+  catalog: SessionCatalog,
+): string[] | null {
+  const grants = columnGrantsOf(table, name);
+  return grants.length === 0 ? null : itemsOf(grants, catalog.roles.ownerOf(table), catalog);
 }
 
 function roleRows({ roleNames, roles, session: { privileges } }: SessionCatalog): SystemRow[] {

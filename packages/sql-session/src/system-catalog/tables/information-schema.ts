@@ -5,7 +5,7 @@ import { domainOf } from '@themisdb/models';
 import { isTemporary, ownColumnsIn } from '@themisdb/catalog';
 import type { TableColumn } from '@themisdb/planner';
 import { formatType, typeByName, types, userTypeOf, type SqlType } from '@themisdb/sql';
-import { allGrantsOf } from './access-rows.ts';
+import { allGrantsOf, columnGrantsOf } from './access-rows.ts';
 import {
   constrainedColumns,
   constraintDefinition,
@@ -193,11 +193,15 @@ function privilegeRows(
   relation: Relation,
   privileges: string,
   catalog: SessionCatalog,
+  column?: string,
 ): SystemRow[] {
   const { roles, session } = catalog;
   const owner = roles.ownerOf(relation.collection);
   const own = [everyRole, ...session.privileges.rolesOf(roles.current)];
-  const granted = allGrantsOf(relation.collection, catalog).filter(
+  const granted = [
+    ...allGrantsOf(relation.collection, catalog),
+    ...(column === undefined ? [] : columnGrantsOf(relation.collection, column)),
+  ].filter(
     ({ role, grantor = owner }) =>
       own.includes(role) ||
       own.includes(grantor) ||
@@ -227,8 +231,11 @@ const tablePrivileges = perRelation('rv', (table, catalog) =>
   privilegeRows(table, 'INSERT SELECT UPDATE DELETE TRUNCATE REFERENCES TRIGGER', catalog),
 );
 const columnPrivileges = perRelation('rv', (table, catalog) =>
-  privilegeRows(table, 'INSERT SELECT UPDATE REFERENCES', catalog).flatMap((row) =>
-    table.columns.map(({ name }) => ({ ...row, column_name: name })),
+  table.columns.flatMap(({ name }) =>
+    privilegeRows(table, 'INSERT SELECT UPDATE REFERENCES', catalog, name).map((row) => ({
+      ...row,
+      column_name: name,
+    })),
   ),
 );
 function typedObjects(

@@ -2,7 +2,7 @@ import { domainOf } from '@themisdb/models';
 import { isTemporary, type ReferentialAction, oidOffsets } from '@themisdb/catalog';
 import { typeByName, types, type SqlType } from '@themisdb/sql';
 import { fromInteger } from '@themisdb/base';
-import { aclOf, ownerNameOf, ownerOidOf } from './access-rows.ts';
+import { aclOf, ownerNameOf, ownerOidOf, columnAclOf } from './access-rows.ts';
 import {
   boundDefinition,
   parentConstraint,
@@ -130,6 +130,7 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       attstattarget: statistics,
       attcompression: compression,
       attoptions: options,
+      attacl: columnAclOf(table.collection, name, catalog),
       ...attributeType(catalog.relations.typeOid({ type, domain: domainOf(spec) }), catalog),
       ...declared(name, type),
       atttypmod: domainOf(spec) ? -1 : typmod,

@@ -41,6 +41,8 @@ export type Principal =
       readonly definerIn?: string | undefined;
       /** Set while rows are replicated or validated: FORCE ROW LEVEL SECURITY does not apply to a table's owner. */
       readonly isUnforced?: boolean;
+      /** The oids of the objects that a running definition has resolved, which need no USAGE on their schemas. */
+      readonly resolved?: readonly number[];
     }
   /** A cluster operator, authenticated by a certificate or by a login created with one. */
   | {

@@ -40,7 +40,9 @@ export const databaseOwner = 'pg_database_owner';
 export const bootstrapRole = 'pg_bootstrap';
 export const everyRole = 'public';
 
-export type Securable = Pick<CollectionInfo, 'namespace' | 'name' | 'sql' | 'access'>;
+export type Securable = Pick<CollectionInfo, 'namespace' | 'name' | 'sql' | 'access'> & {
+  readonly oid?: number;
+};
 
 /** By the letters of `pg_default_acl`, and `d` for a database: all privileges, and those that PUBLIC has at first. */
 export const privilegesOfKind: Readonly<Record<string, readonly [all: string, common: string]>> = {
@@ -139,7 +141,7 @@ const restrictedRoutines = CatalogIndex.where(
 
 const memosMax = 1000;
 const decisiveFields =
-  'type name token certificate passwordId via capabilities temporarySchema login definerIn isUnforced'.split(
+  'type name token certificate passwordId via capabilities temporarySchema login definerIn isUnforced resolved'.split(
     ' ',
   );
 
@@ -442,6 +444,7 @@ export class Privileges {
     const schema = sqlSchemaOf(object);
     return (
       isTemporary(schema) ||
+      ('resolved' in principal && principal.resolved.some((oid) => oid === object.oid)) ||
       this.has(principal, schemaEntryOf(this.#catalog(), object.namespace, schema), 'U')
     );
   }

@@ -127,6 +127,17 @@ test('the AFTER triggers of a cascade run as the owner of their table, even if t
   ).toBe('8|4');
 });
 
+test('a refresh needs the privileges of the owner on the sources, but not on their schemas', async () => {
+  await root.sql(`CREATE SCHEMA closed; CREATE TABLE closed.source AS SELECT 1 AS n;
+    CREATE MATERIALIZED VIEW closed.copy AS TABLE closed.source WITH NO DATA; ALTER MATERIALIZED VIEW closed.copy OWNER TO ann`);
+  const refresh = 'REFRESH MATERIALIZED VIEW closed.copy';
+  await expectDenied(root, refresh);
+  expect(
+    await root.sql(`GRANT SELECT ON closed.source TO ann; ${refresh}; TABLE closed.copy`),
+  ).toBe('1');
+  await expectDenied(ann, 'TABLE closed.source');
+});
+
 test('managing collections without the rights on their data does not allow writing code', async () => {
   await root.http('PUT /api/admin/roles/builder', {
     permissions: [

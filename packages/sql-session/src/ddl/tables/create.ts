@@ -7,6 +7,8 @@ import {
   type SqlDefinition,
   type SqlView,
   brokenBy,
+  oidOfCollection,
+  oidsIn,
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
 import { bindStatement, sqlTree, type BoundStatement, storeSql } from '@themisdb/planner';
@@ -333,10 +335,14 @@ async function populate(
   const columns = table.columns!.map(({ name }) => quoteIdentifier(name)).join(', ');
   const target = qualifiedName(sqlNameOf(table), sqlSchemaOf(table));
   const insert = `INSERT INTO ${target} SELECT ${columns} FROM (${ddl.names.print(view.text)}) query ${columns && `(${columns})`}`;
+  const { roles } = ddl.scope;
+  const resolved = [oidOfCollection(table), ...oidsIn(view.text)];
   const filled =
     skipData === true
       ? undefined
-      : await ddl.scope.roles.restrictedTo(table, () => ddl.run(ddl.parseStored(insert)));
+      : await roles.restrictedTo(table, () =>
+          roles.withResolved(resolved, () => ddl.run(ddl.parseStored(insert))),
+        );
   await ddl.redefine(ddl.collections.get(table.name), {
     sql: { view: { ...view, materialized: filled ? 'populated' : 'empty' } },
   });

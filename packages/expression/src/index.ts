@@ -12,6 +12,7 @@ export { isMovable, needsSession } from './compiler/movable.ts';
 export { decodeExpression, encodeExpression } from './compiler/codec.ts';
 export {
   attributeWithText,
+  clockOf,
   compileSetCall,
   objectWithOnly,
   relativeTime,

@@ -16,7 +16,7 @@ import {
   type RowExpenses,
 } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import { callUnitsMax } from '@themisdb/sql';
+import { callUnitsMax, type OutputFormats } from '@themisdb/sql';
 import {
   isPersistent,
   persistentIndexWith,
@@ -112,6 +112,9 @@ class RowContext implements EvaluationContext {
   }
   get timeZone(): string | undefined {
     return this.#origin.clock?.timeZone;
+  }
+  get formats(): OutputFormats | undefined {
+    return this.#origin.clock?.formats as OutputFormats | undefined;
   }
   get user(): string | undefined {
     return this.#origin.writer?.principal.name;

@@ -68,7 +68,7 @@ export interface SqlCatalog {
 export interface SqlContext {
   /** The value of the setting `TimeZone`. */
   readonly timeZone: string;
-  /** Present only where values are formatted for a client. Casts to text always use the default formats. */
+  /** Undefined if all formats are the defaults. */
   readonly formats?: OutputFormats | undefined;
   /** The start of the transaction. */
   readonly nowMs: number;

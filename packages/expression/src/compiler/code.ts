@@ -81,6 +81,9 @@ export function makeFoldingContext(
       bytes += amount;
       if (bytes > bytesMax) refuse();
     },
+    get formats() {
+      return refuse();
+    },
     get session() {
       return refuse();
     },

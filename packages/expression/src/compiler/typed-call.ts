@@ -8,7 +8,7 @@ import {
   operandsOf,
   isCallOf,
 } from '../tree/expression.ts';
-import { digitsAttribute, isArray, type Value } from '@themisdb/base';
+import { digitsAttribute, isArray, type Value, objectFrom } from '@themisdb/base';
 import {
   implementationOf,
   utcContext,
@@ -16,6 +16,7 @@ import {
   type SqlCatalog,
   type SqlContext,
   type Routine,
+  type OutputFormats,
 } from '@themisdb/sql';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { once, pauseIfDue, settle, type Steps } from '../runtime/steps.ts';
@@ -113,6 +114,14 @@ function* inTimeSlices<T>(steps: CallSteps<T>, context: EvaluationContext): Step
   }
 }
 
+/**
+ * The part of a session that stable calls receive as a value, so that any node can evaluate them. In a row expression, a
+ * time zone of null stands for the settings of each writer.
+ */
+export function clockOf({ timeZone, nowMs, formats }: SqlContext): Value {
+  return formats === undefined ? [timeZone, nowMs] : [timeZone, nowMs, objectFrom({ ...formats })];
+}
+
 /** Presents the context of an execution to a routine. */
 class CallContext implements SqlContext {
   readonly #context: EvaluationContext;
@@ -125,6 +134,12 @@ class CallContext implements SqlContext {
   get timeZone(): string {
     if (!isArray(this.#clock)) return 'UTC';
     return (this.#clock[0] as string | null) ?? this.#context.timeZone ?? 'UTC';
+  }
+  get formats(): OutputFormats | undefined {
+    if (!isArray(this.#clock)) return undefined;
+    return this.#clock[0] === null
+      ? this.#context.formats
+      : (this.#clock[2] as OutputFormats | undefined);
   }
   get nowMs(): number {
     return isArray(this.#clock) ? (this.#clock[1] as number) : this.#context.nowMs;

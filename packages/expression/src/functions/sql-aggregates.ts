@@ -6,6 +6,7 @@ import {
   type AggregateRoutine,
   type SqlContext,
   type Routine,
+  type OutputFormats,
 } from '@themisdb/sql';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { KeySet } from '../runtime/key-table.ts';
@@ -17,6 +18,7 @@ import type { Accumulator, AggregateFunction } from './aggregates.ts';
 export interface SqlAggregate {
   readonly routine: Routine;
   readonly timeZone?: string;
+  readonly formats?: OutputFormats | undefined;
   /** Set if the input is the only argument itself, and the aggregate ignores nulls and has a state of fixed size. */
   readonly isPlain?: boolean;
   /** Set for DISTINCT or ORDER BY. The input is then `[arguments, their sort keys, the keys of ORDER BY]`. */
@@ -30,10 +32,14 @@ export function sqlAggregate(spec: SqlAggregate): AggregateFunction {
   return { name: spec.routine.signature.name, needsValue: true, summary: '', create };
 }
 
-function contextOf(context: EvaluationContext, { timeZone = 'UTC' }: SqlAggregate): SqlContext {
+function contextOf(
+  context: EvaluationContext,
+  { timeZone = 'UTC', formats }: SqlAggregate,
+): SqlContext {
   return {
     ...utcContext,
     timeZone,
+    formats,
     charge: (bytes) => context.charge(bytes),
     work: (units) => void context.work(units),
   };

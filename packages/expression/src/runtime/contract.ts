@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { ErrorCode } from '@themisdb/protocol';
 import type { Expression } from '../tree/expression.ts';
-import type { SqlContext } from '@themisdb/sql';
+import type { SqlContext, OutputFormats } from '@themisdb/sql';
 import type { KeyTable } from './key-table.ts';
 import type { QueryLocalCache } from './query-local-cache.ts';
 import type { ReplayLog } from './steps.ts';
@@ -50,8 +50,9 @@ export interface EvaluationContext {
   readonly namespace: string;
   /** The caller's user name, if authentication is enabled. */
   readonly user?: string | null | undefined;
-  /** For a row expression: the time zone of the SQL session that writes the row. */
+  /** For a row expression: the settings of the SQL session that writes the row. */
   readonly timeZone?: string | undefined;
+  readonly formats?: OutputFormats | undefined;
   /** Set while an SQL statement runs on the node of its session. */
   readonly session?: SqlContext | undefined;
 }

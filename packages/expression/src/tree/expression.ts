@@ -36,7 +36,7 @@ export interface Call {
    * the node of the session has.
    */
   readonly volatility: Volatility | 'session';
-  /** The array of the time zone and the start of the transaction. An immutable call has none. */
+  /** See `clockOf`. An immutable call has none. */
   readonly clock: Expression | undefined;
   readonly arguments: readonly Expression[];
 }

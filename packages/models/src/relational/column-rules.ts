@@ -98,12 +98,12 @@ export function columnRules(
   };
   const generation: Rule = {
     kind: 'generated columns',
-    prepare(completed, { before }, document) {
+    prepare(completed, { before, origin }, document) {
       const row = completed as Record<string, Value>;
       const spent: RowExpenses = { units: 0, bytes: 0 };
       for (let i = 0; i < generated.length; i++) {
         const column = generated[i]!;
-        row[column.name] = stored(collection, column, computed.get(column)!(row, spent));
+        row[column.name] = stored(collection, column, computed.get(column)!(row, spent, origin));
         mustNotOverride(collection, column, document, [row, before]);
       }
       return row;

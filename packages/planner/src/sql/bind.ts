@@ -11,7 +11,7 @@ import {
 } from '@themisdb/sql';
 import { findColumn } from '@themisdb/storage';
 import { columnOfAttribute } from '@themisdb/protocol';
-import { engineValue, immutableCall, needsSession } from '@themisdb/expression';
+import { engineValue, immutableCall, needsSession, clockOf } from '@themisdb/expression';
 import type { BoundPlan } from '../plan/bound-plan.ts';
 import { asAccess } from '../plan/attribute-access.ts';
 import { callFunction } from './expressions/bind-call.ts';
@@ -195,10 +195,10 @@ export function parameterVariables(context: BindContext): Variables | undefined 
 /** Returns the parameters of a bound statement in the form that the engine takes. */
 export function statementParams(
   values: readonly Value[],
-  { timeZone, nowMs }: SqlSchema['context'],
+  context: SqlSchema['context'],
 ): Record<string, Value> {
   const params = makeObject();
-  params[clockParameter] = [timeZone, nowMs];
+  params[clockParameter] = clockOf(context);
   if (values.length > thresholds.separateParametersMax)
     params[parameterArray] = engineValue(values);
   else for (let i = 0; i < values.length; i++) params[i + 1] = engineValue(values[i]!);
@@ -292,12 +292,9 @@ export function compileGinIndex(
 function indexSite(collection: CollectionInfo, schema: SqlSchema): Site {
   const table = tableOver(collection, variable('row'), sqlNameOf(collection), schema);
   const scope: Scope = new NameScope(undefined, { tables: [table], columns: table.columns });
-  return {
-    context: new BindContext(schema, binders),
-    scope,
-    nodes: undefined,
-    clause: 'index expression',
-  };
+  const context = new BindContext(schema, binders);
+  context.followsFormats = false;
+  return { context, scope, nodes: undefined, clause: 'index expression' };
 }
 
 /** The field for an index on an expression over the attributes of documents, or undefined if it needs whole documents. */
@@ -333,6 +330,7 @@ export function compileRowExpression(
 ): CompiledExpression {
   const context = new BindContext(schema, binders);
   context.isRowExpression = true;
+  context.followsFormats = use.kind !== 'index expression';
   const read = new Set<string>();
   const isDefault = use.kind === 'DEFAULT expression';
   const columns = mentionedColumns([node, 'predicate' in use && use.predicate], table.columns).map(

@@ -196,7 +196,7 @@ export const boundDefaults: Readonly<Record<string, string>> = {
 };
 export const boundSettings: readonly string[] = Object.keys(boundDefaults);
 
-/** The name of the parameter that holds the time zone and the start of the transaction. */
+/** The name of the parameter that holds the result of `clockOf`. */
 export const clockParameter = 'clock';
 
 export const parameterArray = 'all';
@@ -262,6 +262,11 @@ export class BindContext {
   viewDepth = 0;
   /** Set for an expression that is stored in the catalog, and evaluated outside any query. */
   isRowExpression = false;
+  /**
+   * Whether casts to text follow the output formats of the session, although they count as immutable. A plan is bound
+   * for one setting of these, and the keys of an index always have the default formats.
+   */
+  followsFormats: boolean;
   #nextId = 1;
   #queries = 0;
 
@@ -272,6 +277,7 @@ export class BindContext {
     values?: readonly Value[],
   ) {
     this.schema = schema;
+    this.followsFormats = schema.context.formats !== undefined;
     this.binders = binders;
     this.parameterTypes = [...parameterTypes];
     this.values = values;

@@ -305,7 +305,7 @@ export class CopyFrom {
       const [start, end] = [bounds[at++]!, bounds[at++]!];
       if (start < 0) return null;
       return format.isBinary
-        ? type.output(type.receive(bytes.slice(start, end)), context)
+        ? type.output(type.receive(bytes.slice(start, end)), { ...context, formats: undefined })
         : decodeText(bytes, start, end);
     };
     return lines.map((line) => {

@@ -21,7 +21,7 @@ import {
   type ResultColumn,
   type sqlTree,
 } from '@themisdb/planner';
-import { valueBytes } from '@themisdb/expression';
+import { valueBytes, clockOf } from '@themisdb/expression';
 import {
   openRecord,
   sqlError,
@@ -189,7 +189,7 @@ export class Execution {
       running,
       context,
       variant,
-      clock: [context.timeZone, context.nowMs],
+      clock: clockOf(context),
     });
   }
 

@@ -66,7 +66,7 @@ export class SqlSettings {
   #chargedBytes = 0;
   readonly #startup: ReadonlyMap<string, string>;
   #committed = this.#values;
-  #formats: readonly [SettingValues, OutputFormats] | undefined;
+  #formats: readonly [SettingValues, OutputFormats | undefined] | undefined;
   #lastReported: SettingValues | undefined;
   readonly #reportedValues = new Map<string, string>();
 
@@ -123,16 +123,19 @@ export class SqlSettings {
     return fallback === undefined ? settingDefinitions.get(key)?.initial : this.get(fallback);
   }
 
-  get formats(): OutputFormats {
-    if (this.#formats?.[0] !== this.values)
+  /** Undefined if all formats are the defaults. */
+  get formats(): OutputFormats | undefined {
+    if (this.#formats?.[0] !== this.values) {
+      const intervalStyle = this.get('intervalstyle')!;
+      const byteaOutput = this.get('bytea_output')!;
+      const extraFloatDigits = Number(this.get('extra_float_digits'));
+      const isDefault =
+        intervalStyle === 'postgres' && byteaOutput === 'hex' && extraFloatDigits > 0;
       this.#formats = [
         this.values,
-        {
-          intervalStyle: this.get('intervalstyle')!,
-          byteaOutput: this.get('bytea_output')!,
-          extraFloatDigits: Number(this.get('extra_float_digits')),
-        },
+        isDefault ? undefined : { intervalStyle, byteaOutput, extraFloatDigits },
       ];
+    }
     return this.#formats[1];
   }
 

@@ -235,8 +235,9 @@ function pathKey(catalog: SessionCatalog): string {
 }
 
 /** The settings on which a plan depends. */
-export function settingsKey({ timeZone, catalog }: StatementContext): string {
+export function settingsKey({ timeZone, formats, catalog }: StatementContext): string {
   let key = timeZone + pathKey(catalog);
+  if (formats !== undefined) key += JSON.stringify(formats);
   for (let i = 0; i < boundSettings.length; i++) {
     const value = catalog.statement!.scope.setting(boundSettings[i]!);
     // The usual key needs no new string.

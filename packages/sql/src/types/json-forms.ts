@@ -28,8 +28,9 @@ export function toDocument(type: SqlType, value: Value, context: SqlContext): Va
   if (type === types.jsonb || type === types.hstore) return fromJsonb(value);
   if (type === types.json) return parseDocument(value as string, context);
   if (fractions.has(type)) {
-    if (isSpecial(value as Decimal) || (type === types.float8 && typeof value === 'number'))
-      return value;
+    const isExact =
+      type === types.float8 && typeof value === 'number' && context.formats === undefined;
+    if (isExact || isSpecial(value as Decimal)) return value;
     return exactNumber(
       type === types.numeric ? (value as Decimal) : parseDecimal(type.output(value, context)),
     );

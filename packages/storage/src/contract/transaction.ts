@@ -579,9 +579,11 @@ export interface Transaction {
   writeAs?(writer: Writer): void;
 }
 
-/** The time zone of an SQL session, and the start of its transaction. */
+/** The settings of an SQL session, and the start of its transaction. */
 export interface StatementClock {
   readonly timeZone: string;
+  /** The `OutputFormats` of the package `sql`. */
+  readonly formats?: object | undefined;
   readonly nowMs: number;
 }
 

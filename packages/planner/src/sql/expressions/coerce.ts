@@ -17,6 +17,7 @@ import {
   type SqlType,
   type Routine,
   conversion,
+  conversions,
 } from '@themisdb/sql';
 import { relativeTime, valueBytes, type Call } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
@@ -54,7 +55,10 @@ export function invoke(
   const { resultType } = routine;
   const readsCatalog =
     declared === 'stable' && [resultType, ...operands.map(({ type }) => type)].some(namesObjects);
-  const volatility = readsCatalog ? 'session' : declared;
+  const isFormatted = declared === 'immutable' && context.followsFormats && usesFormats(routine);
+  const volatility = readsCatalog ? 'session' : isFormatted ? 'stable' : declared;
+  // A generated column may follow the formats of its writer, but must not read the time.
+  const isOfWriter = isFormatted && context.isRowExpression;
   if (
     routine.kind === 'scalar' &&
     volatility === 'immutable' &&
@@ -77,14 +81,25 @@ export function invoke(
     span,
     routine,
     volatility,
-    clock: volatility === 'immutable' ? undefined : context.clock,
+    clock: volatility === 'immutable' ? undefined : isOfWriter ? literal([null, 0]) : context.clock,
     arguments: operands.map((each) => each.expression),
   };
   const isNullable = !keepsValues || operands.some((each) => each.isNullable);
   return typed(expression, resultType, operands, {
-    dependence: dependence[volatility],
+    dependence: dependence[isOfWriter ? declared : volatility],
     isNullable,
   });
+}
+
+const formattedTypes = [types.float4, types.float8, types.bytea, types.interval];
+
+/** Whether a routine makes a text that depends on the `OutputFormats`. */
+function usesFormats({ signature, volatility, parameterTypes, resultType }: Routine): boolean {
+  return (
+    (signature === conversions.cast || volatility === 'stable') &&
+    (resultType.element ?? resultType).category === 'S' &&
+    parameterTypes.some((type) => formattedTypes.includes(type.element ?? type))
+  );
 }
 
 /** Whether the text form of a type contains the names of catalog objects. */

@@ -260,7 +260,10 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
   const spec = {
     routine,
     ...(isPlain && { isPlain }),
-    ...(routine.volatility !== 'immutable' && { timeZone: context.schema.context.timeZone }),
+    ...(routine.volatility !== 'immutable' && {
+      timeZone: context.schema.context.timeZone,
+      formats: context.schema.context.formats,
+    }),
     ...(order.length > 0 && {
       order: { isDistinct, descending: order.map(({ descending }) => descending) },
     }),

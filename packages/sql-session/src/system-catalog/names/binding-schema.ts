@@ -11,9 +11,10 @@ export type StatementContext = SqlContext & { readonly catalog: SessionCatalog }
 
 export function contextOf(statement: RunningStatement): StatementContext {
   const { context } = statement.scope;
-  const { timeZone, nowMs, clockMs, random, randomBytes, charge, warn } = context;
+  const { timeZone, formats, nowMs, clockMs, random, randomBytes, charge, warn } = context;
   return {
     timeZone,
+    formats,
     nowMs,
     clockMs,
     random,
@@ -59,7 +60,5 @@ function schemaOfStatement(statement: RunningStatement): SqlSchema {
   return bindingSchema(
     statement,
     statement.transaction?.catalog ?? statement.scope.session.catalog,
-    // Definitions show their constants in the session's formats.
-    { ...contextOf(statement), formats: statement.scope.context.formats },
   );
 }

@@ -22,14 +22,15 @@ import {
   persistentIndexWith,
   type RulesFactory,
   type WriteOrigin,
+  type IndexedExpression,
 } from '@themisdb/storage';
 import { bindRowExpression, splitIndexKey, shownExpression } from '@themisdb/planner';
-import { isCompiled } from '@themisdb/catalog';
+import { isCompiled, type ColumnSpec } from '@themisdb/catalog';
 
 type Sources = Pick<Env, 'clock' | 'random'>;
 
 const rowVariable = '#row';
-// A write cannot yield to the event loop, so evaluation is limited to about 20 ms. The limit applies to
+// An evaluation cannot yield to the event loop, so it is limited to about 20 ms. The limit applies to
 // all computed columns of a row together, and to each indexed expression separately. Expressions of SQL have the
 // budget of one call instead, so that a check or a change of type can read a value of any size that can be stored.
 const workUnitsMax = 1_000_000;
@@ -37,16 +38,50 @@ const bytesMax = 16 * 1024 * 1024;
 
 /** The index kinds of the data models, with persistent indexes that accept expressions. */
 export const indexKindsWithExpressions: readonly PlannedIndexKind[] = indexKinds.map((kind) =>
-  isPersistent(kind)
-    ? persistentIndexWith((text, columns) => {
-        const { predicate, value } = splitIndexKey(
-          bindRowExpression(text, rowVariable, columns).key,
-        );
-        const [test, read] = [predicate && evaluator(text, predicate), evaluator(text, value)];
-        return test === undefined ? read : (row) => (test(row) === true ? read(row) : undefined);
-      })
-    : kind,
+  isPersistent(kind) ? persistentIndexWith(indexedExpression) : kind,
 );
+
+/** An indexed expression that needs more work than this, about 0.2 ms, gets a time slice of its own. */
+const quickUnitsMax = 10_000;
+
+function indexedExpression(
+  text: string,
+  columns: readonly ColumnSpec[] | undefined,
+): IndexedExpression {
+  const { predicate, value } = splitIndexKey(bindRowExpression(text, rowVariable, columns).key);
+  const test = predicate && evaluator(text, predicate);
+  const evaluate = evaluator(text, value);
+  const keyOf = (row: Value, spent?: RowExpenses): Value | undefined =>
+    test === undefined || test(row, spent) === true ? evaluate(row, spent) : undefined;
+  const keys = new WeakMap<object, Value | undefined>();
+  const tryPrecompute = (row: Value, spent?: RowExpenses): boolean => {
+    try {
+      keys.set(row as object, keyOf(row, spent));
+      return true;
+    } catch (error) {
+      // If the error is due to the row, `read` raises it again.
+      if (isThemisError(error)) return false;
+      throw error;
+    }
+  };
+  function* inOwnSlice(row: Value): Iterable<void> {
+    tryPrecompute(row);
+    yield;
+  }
+  const unitsBefore = unitsMaxOf(text) - quickUnitsMax;
+  return {
+    precompute: (row) =>
+      tryPrecompute(row, { units: unitsBefore, bytes: 0 }) ? undefined : inOwnSlice(row),
+    read(row) {
+      const key = keys.get(row as object);
+      return keys.delete(row as object) ? key : keyOf(row);
+    },
+  };
+}
+
+function unitsMaxOf(text: string): number {
+  return isCompiled(text) ? callUnitsMax : workUnitsMax;
+}
 
 /** The rules of the data models, with computed defaults and generated columns. */
 export function rulesWithExpressions(env: Sources): RulesFactory {
@@ -139,7 +174,7 @@ class RowContext implements EvaluationContext {
   }
   work(units: number): boolean {
     const spent = (this.#spent.units += units);
-    if (spent <= workUnitsMax || (spent <= callUnitsMax && isCompiled(this.#text))) return false;
+    if (spent <= unitsMaxOf(this.#text)) return false;
     throw this.#tooExpensive();
   }
 

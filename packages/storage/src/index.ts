@@ -29,6 +29,7 @@ export {
   isPersistent,
   isUniqueFor,
   persistentIndex,
+  type IndexedExpression,
   persistentIndexWith,
 } from './catalog/persistent-index.ts';
 export { PathReader, valueAt, valueOfPath } from './format/codec/path-reader.ts';

@@ -58,7 +58,7 @@ test('a foreign key that could not be enforced is refused', () =>
       encryption: { fields: { secret: ['equality'] } },
     });
     for (const field of ['a.b', 'tags[*]', 'LOWER(email)', 'secret']) {
-      await parent.createIndex({ type: 'persistent', fields: [field], unique: true });
+      await parent.createIndex({ type: 'persistent', fields, unique: true });
       await expect(
         table(database, 'child', [{ name: 'p', type: 'string' }], [toParent(field)]),
       ).rejects.toThrow('cannot be referenced');
@@ -71,10 +71,11 @@ test('a foreign key that could not be enforced is refused', () =>
 test('the indexes of a collection are limited, also those that a change implies', longTest, () =>
   withDatabase({}, async ({ database }) => {
     const wide = await table(database, 'wide', [input, { name: 'j', type: 'json' }]);
-    const index = (field: string): Promise<unknown> =>
+    const index = (...fields: string[]): Promise<unknown> =>
       wide.createIndex({ type: 'persistent', fields: [field] });
-    for (let n = 0; n < 16; n++) await index(`LEFT(x, ${n})`);
-    await expect(index('LOWER(x)')).rejects.toThrow('may have 16 indexed expressions');
+    for (let n = 0; n < 16; n++)
+      await index(...Array.from({ length: 32 }, (_, i) => `SUBSTRING(x, ${n}, ${i})`));
+    await expect(index('LOWER(x)')).rejects.toThrow('may have 512 indexed expressions');
     for (let n = 16; n < 128; n++) await index(`j.a${n}`);
     await expect(index('x')).rejects.toThrow('may have 128 indexes');
     await expect(wide.alter({ alterColumns: [{ name: 'x', unique: true }] })).rejects.toThrow(

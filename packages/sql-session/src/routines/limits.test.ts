@@ -87,5 +87,5 @@ test('a table may have as many partial indexes as a job queue needs', () =>
     await sql.must(
       `CREATE TABLE jobs (state int, a int, b int, c int, d int); ${Array.from({ length: 16 }, (_, state) => index(state)).join('')}`,
     );
-    expect(await sql.query(index(16))).toBe('ERROR 54000');
+    expect(await sql.query(index(16))).toBe('CREATE INDEX');
   }));

@@ -81,3 +81,12 @@ INSERT INTO odd (b) VALUES (9223372036854775807);
 --> ERROR 23514: new row for relation "odd" violates check constraint "odd_b_check"
 CREATE INDEX ON odd ((t || '[sql]:'));
 --> CREATE INDEX
+
+CREATE TABLE wide (n int);
+--> CREATE TABLE
+DO $$BEGIN FOR i IN 1..20 LOOP EXECUTE format('CREATE UNIQUE INDEX ON wide ((n %% %s))', 100 + i); END LOOP; END$$;
+--> DO
+INSERT INTO wide VALUES (0), (1);
+--> INSERT 0 2
+INSERT INTO wide VALUES (121);
+--> ERROR 23505: duplicate key value violates unique constraint "wide_expr_idx19"

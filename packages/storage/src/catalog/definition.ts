@@ -22,7 +22,6 @@ import {
   databaseEntryName,
   catalogSchemaOid,
   oidOffsets,
-  compiledMark,
 } from '@themisdb/catalog';
 import type { IdSource } from '../contract/id-source.ts';
 import { indexInfo, type IndexedCollection } from './index-info.ts';
@@ -263,25 +262,21 @@ function mustBeGlobal(
 }
 
 const indexesMax = 128;
-const indexedExpressionsMax = 16;
-/** Each key of a partial index is an expression, but most are only a column under a simple condition. */
-const partialKeysMax = 64;
+/** Each key of a partial index counts as an expression. */
+const indexedExpressionsMax = 512;
 
 /**
- * Limits the number of indexes, because a write updates all of them without yielding to the event loop.
+ * Limits the number of indexes, because a write yields to the event loop only for the slow ones.
  * @throws LIMIT_EXCEEDED
  */
 export function checkIndexCount(collection: string, indexes: readonly IndexInfo[]): void {
   const expressions = indexes
     .flatMap(({ fields, storedValues }) => [...fields, ...storedValues])
     .filter((field) => parseAttributePath(field).expression !== undefined);
-  const partialKeys = expressions.filter((field) =>
-    field.startsWith(`${compiledMark}["Form","where"`),
-  ).length;
+
   for (const [limit, count, max] of [
     ['indexes', indexes.length, indexesMax],
-    ['indexed expressions', expressions.length - partialKeys, indexedExpressionsMax],
-    ['keys of partial indexes', partialKeys, partialKeysMax],
+    ['indexed expressions', expressions.length, indexedExpressionsMax],
   ] as const) {
     if (count > max)
       throw themisError('LIMIT_EXCEEDED', {

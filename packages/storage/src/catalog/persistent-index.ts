@@ -17,19 +17,45 @@ const none: readonly Tuple[] = [];
 /** Returns undefined for a document that a partial index leaves out. */
 type Read = (document: Value) => Value | undefined;
 
-/** Compiles an expression to the function that computes its sort key. See `IndexKind.tuplesOf`. */
-type Compile = (expression: string, columns: readonly ColumnSpec[] | undefined) => Read;
+/** Computes the sort key of an expression. See `IndexKind.tuplesOf` and `IndexKind.precompute`. */
+export interface IndexedExpression {
+  readonly read: Read;
+  precompute(document: Value): Iterable<void> | undefined;
+}
+
+type Compile = (
+  expression: string,
+  columns: readonly ColumnSpec[] | undefined,
+) => IndexedExpression;
 
 /** A sorted index over the values of its fields, like ArangoDB's persistent index. */
 export function persistentIndexWith(compile: Compile): IndexKind {
+  const compiled = new WeakMap<IndexInfo, readonly (IndexedExpression | undefined)[]>();
+  const expressionsOf = (index: IndexInfo): readonly (IndexedExpression | undefined)[] => {
+    if (!compiled.has(index))
+      compiled.set(
+        index,
+        index.paths.map(({ expression }) =>
+          expression === undefined ? undefined : compile(expression, index.columns),
+        ),
+      );
+    return compiled.get(index)!;
+  };
   return {
     type: 'persistent',
     define: definePersistent,
+    precompute: (index) => {
+      const expressions = expressionsOf(index).filter((each) => each !== undefined);
+      if (expressions.length === 0) return undefined;
+      return (document) => {
+        const slow = expressions.map((each) => each.precompute(document));
+        return slow.some((steps) => steps !== undefined) ? inTurn(slow) : undefined;
+      };
+    },
     tuplesOf: (index) => {
-      const reads = index.paths.map(({ steps, expression }): Read =>
-        expression === undefined
-          ? (document) => valueAt(document, steps)
-          : compile(expression, index.columns),
+      const reads = index.paths.map(
+        ({ steps }, i): Read =>
+          expressionsOf(index)[i]?.read ?? ((document) => valueAt(document, steps)),
       );
       const expanded = index.paths.findIndex(({ expandAfter }) => expandAfter !== undefined);
       if (expanded >= 0) return (document) => expandedTuples(index, reads, expanded, document);
@@ -41,6 +67,10 @@ export function persistentIndexWith(compile: Compile): IndexKind {
       };
     },
   };
+}
+
+function* inTurn(all: readonly (Iterable<void> | undefined)[]): Iterable<void> {
+  for (const steps of all) yield* steps ?? [];
 }
 
 /** The persistent index of a store that was opened without a query engine. */

@@ -38,7 +38,7 @@ export interface IndexKind {
    * steps after which both are quick for that document, or undefined if they already are. Storage yields to the event
    * loop between the steps.
    */
-  precompute?(index: IndexInfo): (document: Value) => Iterable<void> | undefined;
+  precompute?(index: IndexInfo): ((document: Value) => Iterable<void> | undefined) | undefined;
   readonly segments?: SegmentKind;
   /**
    * Returns a pure function that is called before each write, and throws if the index cannot hold the

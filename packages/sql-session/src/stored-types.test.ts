@@ -91,12 +91,3 @@ test('a patch of a jsonb object keeps the digits of its other numbers', () =>
       '{"a": 1, "b": [2.0], "c": {"d": 3.0, "e": 4}}',
     ]);
   }));
-
-test('a GiST index on network addresses is reported as unsupported', () =>
-  withDatabase({}, async ({ open }) => {
-    const sql = new TestSql(open);
-    await sql.rows('CREATE TABLE t (address inet)');
-    expect(await sql.outcome('CREATE INDEX ON t USING gist (address inet_ops)')).toMatchObject({
-      sqlstate: '0A000',
-    });
-  }));

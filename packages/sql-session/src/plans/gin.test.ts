@@ -24,6 +24,9 @@ const cases: Readonly<Record<string, readonly [served: string, others?: string]>
   "btree (('10.0.0.0'::inet + id))": [
     `'10.0.0.0'::inet + id << $1 ← 10.0.0.19/28; '10.0.0.7' >>= '10.0.0.0'::inet + id`,
   ],
+  'gist (id, s)': ['id = 7; id BETWEEN 7 AND $1 ← 9', 'id <> 7; s IS NULL'],
+  "gist (('10.0.0.0'::inet + id) inet_ops)": [`'10.0.0.0'::inet + id <<= '10.0.0.16/28'`],
+  'gist (id, h)': [`id = 7; h @> 'k=>7'`, 'id < 7'],
   'gin (v)': [
     `v @@ $1 ← cat & w7; v @@ 'w77:*'; v @@ 'cat <-> w7 | w8'`,
     `v @@ $1 ← !w7; v @@ 'w7 | !cat'; NOT v @@ 'w7'`,

@@ -21,6 +21,7 @@ interface Available {
 
 export const availableExtensions: ReadonlyMap<string, Available> = new Map<string, Available>([
   ['btree_gin', { version: '1.3', comment: 'support for indexing common datatypes in GIN' }],
+  ['btree_gist', { version: '1.7', comment: 'support for indexing common datatypes in GiST' }],
   [
     'citext',
     {

@@ -96,7 +96,7 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
   const predicate =
     index.predicate === undefined ? undefined : storedExpression(index.predicate, schema);
   const { method } = index;
-  if (isInverted(method)) {
+  if (isInverted(method) && !isOrderedGist(draft, index)) {
     const table = {
       name: draft.name,
       model: 'relational',
@@ -146,6 +146,17 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
     (constraint !== 'primary' ||
       keys.some(({ column }) => !isIndexedAsStored(draft.column(column!))));
   return { ...index, fields: [...new Set(fields)], isEnforcing };
+}
+
+/** Whether all keys of a GiST index have plain types. An ordered index then serves their ranges too. */
+function isOrderedGist(draft: TableDraft, { method, keys }: DraftIndex): boolean {
+  return (
+    method === 'gist' &&
+    keys.every(({ text, operatorClass }) => {
+      const { type } = draft.compile(text, { kind: 'index expression' });
+      return invertedClassOf(method, operatorClass, type) === 'scalar_ops';
+    })
+  );
 }
 
 /** The index of an enum column holds the labels. It serves only equality, but survives ALTER TYPE. */

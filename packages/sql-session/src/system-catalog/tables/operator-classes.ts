@@ -1,4 +1,12 @@
-import { allTypes, sqlError, types, unsupported, type SqlType } from '@themisdb/sql';
+import {
+  allTypes,
+  sqlError,
+  types,
+  unsupported,
+  type SqlType,
+  typeByName,
+  isSpatial,
+} from '@themisdb/sql';
 import { oidOfName } from '../names/oids.ts';
 
 // The access methods and operator classes of PostgreSQL. The methods btree, hash and brin are all served by an ordered
@@ -34,7 +42,23 @@ export interface OperatorClass {
   readonly isDefault: boolean;
 }
 
+/** The types of the extension btree_gist, with the names that they have in its operator classes. */
+const gistScalars: ReadonlyMap<SqlType, string> = new Map([
+  ...'bool int2 int4 int8 float4 float8 numeric oid text bpchar bytea bit uuid date time timetz timestamp timestamptz interval inet cidr macaddr'
+    .split(' ')
+    .map((name) => [typeByName(name)!, name] as const),
+  [types.varbit, 'vbit'],
+]);
+
+function gistScalarName(type: SqlType): string | undefined {
+  return type.enum
+    ? 'enum'
+    : gistScalars.get(type === types.varchar || type === types.citext ? types.text : type);
+}
+
 export function defaultOperatorClass(type: SqlType, method: string): string {
+  const scalar = method === 'gist' ? gistScalarName(type) : undefined;
+  if (scalar !== undefined) return `gist_${scalar}_ops`;
   if (type === types.hstore) return `${method}_hstore_ops`;
   const alias =
     type === types.varchar
@@ -84,6 +108,13 @@ export function operatorClasses(): OperatorClass[] {
     { name: 'citext_pattern_ops', method: 'btree', type: types.citext, isDefault: false },
     ...inverted,
     ...scalar,
+    { name: 'inet_ops', method: 'gist', type: types.inet, isDefault: false },
+    ...Array.from(gistScalars.keys(), (type) => ({
+      name: defaultOperatorClass(type, 'gist'),
+      method: 'gist',
+      type,
+      isDefault: true,
+    })),
   ];
 }
 
@@ -111,9 +142,15 @@ export function invertedClassOf(method: string, name: string | undefined, type: 
       `${method} ${(name && checkedOperatorClass(name, method, type)) ?? defaultOperatorClass(type, method)}`
     ];
   if (found !== undefined) return found[1];
-  if (method === 'gin' && type.isComparable) return 'scalar_ops';
-  if (type === types.inet || type === types.cidr || type === types.tsquery)
-    throw unsupported(`a GiST index on ${type.displayName}`, 'Use an index of the method btree.');
+  if (method === 'gin' ? type.isComparable : gistScalarName(type) !== undefined)
+    return 'scalar_ops';
+  if (type === types.tsquery)
+    throw unsupported('a GiST index on tsquery', 'Use an index of the method btree.');
+  if (method === 'gist' && isSpatial(type))
+    throw unsupported(
+      'a GiST index on a computed shape, or on a shape and other keys',
+      'Create an index on the column of the shape alone.',
+    );
   throw sqlError(
     '42704',
     `data type ${type.displayName} has no default operator class for access method "${method}"`,

@@ -274,8 +274,6 @@ export interface SqlRoutine {
   readonly body: string;
   /** For RETURN and BEGIN ATOMIC, in place of `body`. */
   readonly statements?: readonly StoredSql[] | undefined;
-  /** For PL/pgSQL that only tests and returns: an equivalent query, which an index can evaluate. */
-  readonly equivalent?: string | undefined;
   /** Whether the body has statements of SQL, and not only expressions. */
   readonly runsStatements?: boolean | undefined;
   readonly volatility: 'immutable' | 'stable' | 'volatile';

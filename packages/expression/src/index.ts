@@ -78,11 +78,13 @@ export {
   type Call,
   type Callee,
   type Expression,
-  type Form,
   type FormName,
   type FunctionCall,
   type ObjectLiteral,
+  type Program,
   type Property,
+  type SqlNode,
+  type Statement,
   type Satisfies,
 } from './tree/expression.ts';
 export { childrenOf, hasPart, mapOperands } from './tree/map-node.ts';

@@ -131,6 +131,8 @@ export {
   type CodeVariables,
   type RoutineCall,
   type SqlSchema,
+  type AssignmentTarget,
+  type CodeBinder,
 } from './sql/context.ts';
 export { collationFor } from './sql/expressions/collations.ts';
 export { textSearchConfigOf } from './sql/expressions/text-search.ts';
@@ -138,7 +140,6 @@ export { bindSqlComparison } from './sql/queries/comparisons-in-aql.ts';
 export { routineBinder, viewBinder } from './sql/queries/view-in-aql.ts';
 export { outputType, soleExpression } from './sql/routines/bind-routine.ts';
 export {
-  type AssignmentTarget,
   CodeContext,
   type CodeExpression,
   compileCodeExpression,
@@ -173,3 +174,5 @@ export { recordResolutions } from './sql/stored/resolved-text.ts';
 export { SourceTokens } from './sql/stored/source-tokens.ts';
 export { storeSql, type StoreOptions } from './sql/stored/store-sql.ts';
 export { decisiveAttributes } from './optimizer/decisive-attributes.ts';
+export { variablesAt } from './sql/scope.ts';
+export * as sqlValues from './sql/expressions/typed.ts';

@@ -97,3 +97,9 @@ function positionOf(text: string, location: number): number {
   for (const byte of bytes) if ((byte & 0xc0) !== 0x80) position++;
   return position;
 }
+
+/** The error of RAISE. Whatever its SQLSTATE, the server must not take it for one of its own, such as a conflict. */
+export function raisedError({ message, ...details }: SqlErrorFields): ThemisError {
+  const code = details.sqlstate.startsWith('23') ? 'SQL_CONSTRAINT_VIOLATION' : 'SQL_INVALID_DATA';
+  return themisError(code, { message, details });
+}

@@ -45,11 +45,28 @@ const expressions: readonly Expression[] = [
     'a[? 1..2 FILTER !CURRENT] ? null : a[?] ?: a + 1',
     'ANY x IN a SATISFIES x AT LEAST (2) == 1',
   ].map((text) => parseExpression(text)),
+  {
+    type: 'Program',
+    span: noSpan,
+    name: 'f',
+    arguments: [a],
+    body: [
+      { type: 'Block', label: 1, body: [{ type: 'Loop', body: [{ type: 'Leave', label: 1 }] }] },
+      { type: 'Try', body: [{ type: 'Raise', error: a }], variable: 'a', handler: [] },
+      {
+        type: 'If',
+        condition: a,
+        body: [],
+        otherwise: [{ type: 'Assign', variable: 'a', value: a }],
+      },
+      { type: 'Return', value: a },
+    ],
+  },
 ];
 
 function withoutSpans(part: unknown): unknown {
   if (Array.isArray(part)) return part.map(withoutSpans);
-  if (typeof part !== 'object' || part === null || !('span' in part)) return part;
+  if (typeof part !== 'object' || part === null || !('type' in part)) return part;
   return Object.fromEntries(
     Object.entries({ ...part, span: null }).map(([name, each]) => [name, withoutSpans(each)]),
   );

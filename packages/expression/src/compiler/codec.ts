@@ -14,10 +14,11 @@ import {
   type Quantifier,
   noSpan,
   type InlineLimit,
+  type Statement,
 } from '../tree/expression.ts';
 import { valueToExpression } from './constant.ts';
 
-type Part = Expression | Property | Quantifier | InlineLimit | aql.Variable;
+type Part = Expression | Statement | Property | Quantifier | InlineLimit | aql.Variable;
 
 /** A bound expression has no subqueries. */
 type Encodable = Exclude<
@@ -74,6 +75,15 @@ const layouts: {
   Ternary: { condition: 'node', then: 'optional node', otherwise: 'node' },
   Range: { from: 'node', to: 'node' },
   Satisfies: { quantifier: 'plain', variable: 'node', source: 'node', condition: 'node' },
+  Program: { name: 'plain', arguments: 'nodes', body: 'nodes' },
+  Assign: { variable: 'plain', value: 'node' },
+  If: { condition: 'node', body: 'nodes', otherwise: 'nodes' },
+  Loop: { body: 'nodes' },
+  Block: { label: 'plain', body: 'nodes' },
+  Leave: { label: 'plain' },
+  Return: { value: 'node' },
+  Raise: { error: 'node' },
+  Try: { body: 'nodes', variable: 'plain', handler: 'nodes' },
 };
 
 const propertiesByType = new Map<unknown, readonly (readonly [string, PropertyKind])[]>(

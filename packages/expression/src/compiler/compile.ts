@@ -19,6 +19,7 @@ import { compileInvariantList } from './invariant-list.ts';
 import { compileLikeOperator, compileRegexOperator } from './text-match.ts';
 import { compileTypedCall, compileForm } from './typed-call.ts';
 import { childrenOf } from '../tree/map-node.ts';
+import { compileProgram } from './program.ts';
 
 /**
  * Compiles an expression for repeated evaluation. Names, bind parameters and constant parts are resolved
@@ -46,6 +47,7 @@ const operations: ReadonlySet<Expression['type']> = new Set([
   'FunctionCall',
   'Call',
   'Form',
+  'Program',
   'Binary',
   'ArrayComparison',
   'Unary',
@@ -152,6 +154,8 @@ function compileNode(node: Expression, compiler: Compiler): Code {
       return compileCall(node, compiler);
     case 'Call':
       return compileTypedCall(node, compiler);
+    case 'Program':
+      return compileProgram(node, compiler);
     case 'Form':
       return compileForm(node, compiler);
     case 'Satisfies':

@@ -101,7 +101,7 @@ function invocation<Result>(
 }
 
 /** Yields before a call, so that the long calls of one expression do not add up. A replay does not repeat the call. */
-function afterPause<Result>(call: () => Result, context: EvaluationContext): Result {
+export function afterPause<Result>(call: () => Result, context: EvaluationContext): Result {
   settle(pauseIfDue(context), context);
   return once(context, call);
 }

@@ -3,25 +3,27 @@
 import type * as aql from '@themisdb/aql';
 import { type Routine, type Signature, type Volatility, isConversion } from '@themisdb/sql';
 
-export type Expression = aql.Expression<Call | Form>;
-export type ArrayLiteral = aql.ArrayLiteral<Call | Form>;
-export type ObjectLiteral = aql.ObjectLiteral<Call | Form>;
-export type Property = aql.Property<Call | Form>;
-export type BoundProperty = aql.BoundProperty<Call | Form>;
-export type Member = aql.Member<Call | Form>;
-export type BoundMember = aql.BoundMember<Call | Form>;
-export type Index = aql.Index<Call | Form>;
-export type Expansion = aql.Expansion<Call | Form>;
-export type InlineLimit = aql.InlineLimit<Call | Form>;
-export type ArrayTest = aql.ArrayTest<Call | Form>;
-export type Quantifier = aql.Quantifier<Call | Form>;
-export type Unary = aql.Unary<Call | Form>;
-export type Binary = aql.Binary<Call | Form>;
-export type ArrayComparison = aql.ArrayComparison<Call | Form>;
-export type Ternary = aql.Ternary<Call | Form>;
-export type Range = aql.Range<Call | Form>;
-export type FunctionCall = aql.FunctionCall<Call | Form>;
-export type Satisfies = aql.Satisfies<Call | Form>;
+export type SqlNode = Call | Form | Program;
+
+export type Expression = aql.Expression<SqlNode>;
+export type ArrayLiteral = aql.ArrayLiteral<SqlNode>;
+export type ObjectLiteral = aql.ObjectLiteral<SqlNode>;
+export type Property = aql.Property<SqlNode>;
+export type BoundProperty = aql.BoundProperty<SqlNode>;
+export type Member = aql.Member<SqlNode>;
+export type BoundMember = aql.BoundMember<SqlNode>;
+export type Index = aql.Index<SqlNode>;
+export type Expansion = aql.Expansion<SqlNode>;
+export type InlineLimit = aql.InlineLimit<SqlNode>;
+export type ArrayTest = aql.ArrayTest<SqlNode>;
+export type Quantifier = aql.Quantifier<SqlNode>;
+export type Unary = aql.Unary<SqlNode>;
+export type Binary = aql.Binary<SqlNode>;
+export type ArrayComparison = aql.ArrayComparison<SqlNode>;
+export type Ternary = aql.Ternary<SqlNode>;
+export type Range = aql.Range<SqlNode>;
+export type FunctionCall = aql.FunctionCall<SqlNode>;
+export type Satisfies = aql.Satisfies<SqlNode>;
 
 /**
  * A call of a function, operator, cast or other conversion of SQL. The binder has chosen the routine by the static types
@@ -100,6 +102,43 @@ export type FormName =
   | 'document'
   | 'typed';
 
+/**
+ * A call of a PL/pgSQL function that only computes, together with its body. It needs no session, so an index or a
+ * generated column can have it.
+ */
+export interface Program {
+  readonly type: 'Program';
+  readonly span: aql.Span;
+  /** The name of the function in SQL, for display. */
+  readonly name: string;
+  readonly arguments: readonly Expression[];
+  /** It sees only its own variables, which start as null, and the arguments as `$0`, `$1` and so on. */
+  readonly body: readonly Statement[];
+}
+
+export type Statement =
+  | { readonly type: 'Assign'; readonly variable: string; readonly value: Expression }
+  | {
+      readonly type: 'If';
+      readonly condition: Expression;
+      readonly body: readonly Statement[];
+      readonly otherwise: readonly Statement[];
+    }
+  | { readonly type: 'Loop'; readonly body: readonly Statement[] }
+  | { readonly type: 'Block'; readonly label: number; readonly body: readonly Statement[] }
+  /** Continues after the enclosing block that has the label. */
+  | { readonly type: 'Leave'; readonly label: number }
+  | { readonly type: 'Return'; readonly value: Expression }
+  /** An error is an object with `SqlErrorFields`. */
+  | { readonly type: 'Raise'; readonly error: Expression }
+  /** After an error in `body`, assigns it to the variable and runs `handler`. */
+  | {
+      readonly type: 'Try';
+      readonly body: readonly Statement[];
+      readonly variable: string;
+      readonly handler: readonly Statement[];
+    };
+
 /** For nodes that come from no AQL text. */
 export const noSpan: aql.Span = { start: 0, end: 0 };
 
@@ -119,12 +158,12 @@ export function immutableCall(routine: Routine, operands: readonly Expression[])
   };
 }
 
-export function isSqlNode(node: Expression): node is Call | Form {
-  return node.type === 'Call' || node.type === 'Form';
+export function isSqlNode(node: Expression): node is SqlNode {
+  return node.type === 'Call' || node.type === 'Form' || node.type === 'Program';
 }
 
 /** Whether a node is a call in either language, or a form. */
-export function hasArguments(node: Expression): node is Call | Form | FunctionCall {
+export function hasArguments(node: Expression): node is SqlNode | FunctionCall {
   return node.type === 'FunctionCall' || isSqlNode(node);
 }
 
@@ -148,7 +187,7 @@ export function isCallOf(node: Expression, ...callees: readonly Callee[]): boole
 
 /** The arguments of a node for which `isCallOf` holds. Other nodes have none. */
 export function operandsOf(node: Expression, ...callees: readonly Callee[]): readonly Expression[] {
-  return isCallOf(node, ...callees) ? (node as Call | Form).arguments : [];
+  return isCallOf(node, ...callees) ? (node as SqlNode).arguments : [];
 }
 
 /** Returns a node if it is an immutable call of a strict function or operator. */

@@ -64,6 +64,7 @@ export function mapOperands(node: Expression, change: Change): Expression {
     case 'Call':
       return { ...node, clock: maybe(node.clock), arguments: node.arguments.map(change) };
     case 'Form':
+    case 'Program':
     case 'FunctionCall':
       return { ...node, arguments: node.arguments.map(change) };
     case 'Satisfies':

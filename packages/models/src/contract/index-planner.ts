@@ -12,7 +12,10 @@ import type { IndexInfo } from '@themisdb/catalog';
 import type { Meter, Steps } from './meter.ts';
 
 /** A bound expression. An index planner can pass on the calls and forms of SQL, but does not look into them. */
-export type PlanExpression = Syntax<{ readonly type: 'Call' | 'Form'; readonly span: Span }>;
+export type PlanExpression = Syntax<{
+  readonly type: 'Call' | 'Form' | 'Program';
+  readonly span: Span;
+}>;
 
 /** An index type with both its storage format and its query planner. */
 export interface PlannedIndexKind extends IndexKind {

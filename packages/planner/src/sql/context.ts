@@ -11,6 +11,7 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import type { Catalog, CollectionInfo } from '@themisdb/catalog';
+import type { Statement } from '@themisdb/expression';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode, SubqueryNode } from '../plan/node.ts';
 import type { Names, Scope as NameScope, Variables } from './scope.ts';
@@ -42,6 +43,8 @@ export interface SqlSchema {
   routines(name: string, schema: string | undefined): readonly CollectionInfo[];
   /** Parses the body of a function, whose names follow the search path. */
   parseBody(text: string): readonly ParsedStatement[];
+  /** Translates a function in PL/pgSQL. @throws 0A000 unless it only computes with its arguments. */
+  compileBody?(call: RoutineCall, binder: CodeBinder): readonly Statement[];
   /** For a statement in stored code. */
   readonly variables?: CodeVariables | undefined;
   /** Whether the text is to be stored. Its dependencies must then be evident from its syntax. */
@@ -51,7 +54,7 @@ export interface SqlSchema {
   /** Called for each expression with its type. */
   readonly onExpression?: (node: pg.Node, type: ModifiedType) => void;
   /** Receives the meaning of names and literals. See `recordResolutions`. */
-  readonly resolutions?: Resolutions;
+  readonly resolutions?: Resolutions | undefined;
   /** Reads one of `boundSettings`. */
   setting(name: string): string | undefined;
   /** For the conversion of literals. */
@@ -187,6 +190,21 @@ export interface Binders {
   write(tree: pg.Node, outer: Scope, context: BindContext): BoundWrite;
 }
 
+/** The place to which an expression is assigned. */
+export interface AssignmentTarget extends ModifiedType {
+  /** For an assignment to an element or a field: the whole value, and the steps to the part. */
+  readonly part?: { readonly whole: pg.Node; readonly steps: readonly pg.Node[] };
+}
+
+/** Binds the expressions in the body of a `Program`. */
+export interface CodeBinder {
+  bind(node: pg.Node, variables: Variables): Typed;
+  /** @param variables Those that `target.part` may use. */
+  assign(value: Typed, target: AssignmentTarget, variables?: Variables): Typed;
+  /** Calls a built-in function. */
+  call(name: string, ...operands: readonly Typed[]): Typed;
+}
+
 /** The settings whose values become part of a plan, with their defaults. */
 export const boundDefaults: Readonly<Record<string, string>> = {
   default_text_search_config: 'pg_catalog.english',
@@ -267,6 +285,8 @@ export class BindContext {
    * for one setting of these, and the keys of an index always have the default formats.
    */
   followsFormats: boolean;
+  /** In the body of a `Program`: the argument that holds the clock. */
+  programClock: Expression | undefined;
   #nextId = 1;
   #queries = 0;
 
@@ -331,10 +351,19 @@ export class BindContext {
       this.isRowExpression &&
       this.inlining.some(({ sql }) => sql!.routine!.volatility === 'immutable')
     )
-      return literal(['UTC', 0]);
+      return literal([this.#inlinedTimeZone, 0]);
+    if (this.programClock !== undefined) return this.programClock;
     return this.isRowExpression
       ? arrayOf([literal(null), aqlCall('DATE_NOW')])
       : variable(`@${clockParameter}`);
+  }
+
+  /** An immutable function computes in the time zone that it sets, or else in UTC. */
+  get #inlinedTimeZone(): string {
+    const settings = this.inlining.flatMap(({ sql }) => sql!.routine!.settings ?? []);
+    return (
+      settings.findLast((each) => /^timezone=/i.test(each))?.slice('timezone='.length) ?? 'UTC'
+    );
   }
 
   /** Passes a long constant like a parameter, so that the optimizer does not have to traverse it. */

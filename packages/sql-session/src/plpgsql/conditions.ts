@@ -75,8 +75,16 @@ export function sqlstatesNamed(name: string): string[] {
   return found;
 }
 
+/** The SQLSTATE for the name or the code that RAISE is given. */
+export function sqlstateOfCondition(condition: string): string {
+  return /^[\dA-Z]{5}$/.test(condition) ? condition : sqlstatesNamed(condition)[0]!;
+}
+
+/** WHEN OTHERS catches neither a cancellation nor a failed assertion. */
+export const notAmongOthers: readonly string[] = ['57014', 'P0004'];
+
 /** A code that ends in 000 stands for its whole class. */
 export function matchesCondition(condition: string, sqlstate: string): boolean {
-  if (condition === 'others') return sqlstate !== '57014' && sqlstate !== 'P0004';
+  if (condition === 'others') return !notAmongOthers.includes(sqlstate);
   return condition === sqlstate || condition === `${sqlstate.slice(0, 2)}000`;
 }

@@ -1,5 +1,5 @@
 // Parses PL/pgSQL by recursive descent. PostgreSQL's own parser reads the SQL inside it.
-import { isOutput, isPolymorphic, soleExpression, sqlTree } from '@themisdb/planner';
+import { isOutput, isPolymorphic, sqlTree } from '@themisdb/planner';
 import { sqlError, type SqlParser } from '@themisdb/sql';
 import type { SqlRoutine } from '@themisdb/catalog';
 import { sqlstatesNamed } from './conditions.ts';
@@ -518,39 +518,4 @@ class Parser extends Reader {
     if (!isMove) this.expect('into');
     return { kind: 'fetch', slot, direction, count, targets: isMove ? undefined : this.targets() };
   }
-}
-
-const equivalentLengthMax = 4000;
-
-/** Translates a body that only tests and returns to a query of one expression. */
-export function equivalentQuery({ block }: Program): string | undefined {
-  let room = equivalentLengthMax;
-  const textOf = ({ parsed: { text } }: Sql): string => (
-    (room -= text.length),
-    `(${text.slice('SELECT '.length)})`
-  );
-  const translate = ([first, ...rest]: readonly Statement[]): string | undefined => {
-    if (first === undefined || --room < 0) return undefined;
-    if (first.kind === 'return')
-      return first.value && soleExpression(first.value.parsed.tree) && textOf(first.value);
-    if (first.kind === 'block' && first.declared.length + first.handlers.length === 0)
-      return translate([...first.body, ...rest]);
-    if (first.kind !== 'if' || first.subject !== undefined || first.otherwise === undefined)
-      return undefined;
-    const parts = [
-      'CASE',
-      ...first.branches.flatMap(({ condition, body }) => [
-        'WHEN',
-        textOf(condition),
-        'THEN',
-        translate([...body, ...rest]),
-      ]),
-      'ELSE',
-      translate([...first.otherwise, ...rest]),
-      'END',
-    ];
-    return parts.includes(undefined) ? undefined : parts.join(' ');
-  };
-  const expression = translate([block]);
-  return expression && `SELECT ${expression}`;
 }

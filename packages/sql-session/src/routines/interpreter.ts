@@ -1,6 +1,5 @@
 // Runs the statements of PL/pgSQL. They are generators, so that a body without waits runs synchronously.
 import { awaited, hasCode, type Task, type ThemisError, type Value } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
 import { isInput, isOutput, sqlTree } from '@themisdb/planner';
 import { valueBytes } from '@themisdb/expression';
 import type { ValueList } from '@themisdb/query';
@@ -17,9 +16,10 @@ import {
   type RecordField,
   type SqlErrorFields,
   type SqlType,
+  raisedError,
 } from '@themisdb/sql';
 import type { SqlRoutine } from '@themisdb/catalog';
-import { matchesCondition, sqlstatesNamed } from '../plpgsql/conditions.ts';
+import { matchesCondition, sqlstateOfCondition } from '../plpgsql/conditions.ts';
 import {
   returnsPseudoType,
   type Block,
@@ -545,15 +545,11 @@ export class Interpreter implements Place {
       datatype: dataType,
       ...rest
     } = given;
-    const sqlstate = /^[\dA-Z]{5}$/.test(errcode) ? errcode : sqlstatesNamed(errcode)[0]!;
+    const sqlstate = sqlstateOfCondition(errcode);
     const facts = { ...rest, ...(dataType !== undefined && { dataType }) };
     if (level !== 'exception')
       return this.#execution.session.notice(level.toUpperCase(), sqlstate, message, facts);
-    // Whatever the SQLSTATE, the server must not take the error for one of its own, such as a conflict.
-    throw themisError(sqlstate.startsWith('23') ? 'SQL_CONSTRAINT_VIOLATION' : 'SQL_INVALID_DATA', {
-      message,
-      details: { ...facts, sqlstate },
-    });
+    throw raisedError({ ...facts, sqlstate, message });
   }
 
   *#assert({ condition, message }: Of<'assert'>): Task<void> {

@@ -7,6 +7,7 @@ import type { SharedState } from '../system-catalog/scope.ts';
 import { SessionCodeRunner } from './code-runner.ts';
 import { SqlSession } from './session.ts';
 import type { Monitor } from '../system-catalog/monitor.ts';
+import { compileBody } from '../plpgsql/compile-body.ts';
 
 /** The services that a server or an embedded database adds. */
 export interface SqlHost {
@@ -29,6 +30,7 @@ export class SqlEngine implements SharedState {
   readonly notifications: Notifications;
   readonly host: SqlHost;
   readonly startedMs: number;
+  readonly compileBody: typeof compileBody = compileBody;
   #lastTransactionId = 0n;
 
   constructor(database: OpenDatabase, host: SqlHost = {}) {

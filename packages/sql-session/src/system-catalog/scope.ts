@@ -9,6 +9,8 @@ import type { Monitor } from './monitor.ts';
 import type { RowIds } from './row-ids.ts';
 import type { SequenceUser, SessionSequences } from './functions/sequences.ts';
 import type { SessionRoles } from './session-roles.ts';
+import type { Statement } from '@themisdb/expression';
+import type { RoutineCall, CodeBinder } from '@themisdb/planner';
 
 export interface AuditedChange {
   readonly namespace: string;
@@ -30,6 +32,12 @@ export interface SharedState {
   readonly host: { readonly connectToPublisher?: ConnectToPublisher };
   readonly cache: { readonly parser: SqlParser };
   /** The open connections of this process. */
+  /** See `SqlSchema.compileBody`. */
+  readonly compileBody: (
+    call: RoutineCall,
+    binder: CodeBinder,
+    scope: SqlScope,
+  ) => readonly Statement[];
   readonly sessions: ReadonlySet<SqlScope>;
 }
 

@@ -10,8 +10,7 @@ import {
   storePointTime,
   type SqlAggregate,
   isCallOf,
-  type Call,
-  type Form,
+  type SqlNode,
 } from '@themisdb/expression';
 import { bindRowExpression, readRowExpression } from '../../plan/row-expression.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
@@ -207,6 +206,8 @@ export class SqlText {
         return this.#binary(node);
       case 'FunctionCall':
         return `${node.name.toLowerCase()}(${this.#list(node.arguments)})`;
+      case 'Program':
+        return `${node.name}(${this.#list(node.arguments)})`;
       case 'Call':
       case 'Form':
         return this.#call(node);
@@ -254,7 +255,7 @@ export class SqlText {
     return `(${this.of(left)} ${operators[operator] ?? operator} ${this.of(right)})`;
   }
 
-  #call(node: Call | Form): string {
+  #call(node: SqlNode): string {
     const attribute = attributeWithText(node);
     if (attribute?.type === 'Member')
       return `(${this.of(attribute.object)} ->> ${quoteLiteral(attribute.name)})`;

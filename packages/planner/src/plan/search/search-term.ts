@@ -1,7 +1,7 @@
 import type * as aql from '@themisdb/aql';
 import type { Value } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
-import { valueToExpression, type Call, type Form } from '@themisdb/expression';
+import { valueToExpression, type SqlNode } from '@themisdb/expression';
 import type { Expression, ObjectLiteral, Span } from '../expression.ts';
 
 /** The information about `FOR variable IN collection` that BM25() and FULLTEXT() need. */
@@ -26,7 +26,7 @@ export function literal(value: Value, span: Span): aql.Expression {
   return valueToExpression(value, span);
 }
 
-export function call<X extends Call | Form = never>(
+export function call<X extends SqlNode = never>(
   name: string,
   span: Span,
   given: readonly aql.Expression<X>[],
@@ -34,7 +34,7 @@ export function call<X extends Call | Form = never>(
   return { type: 'FunctionCall', span, name, arguments: given };
 }
 
-export function list<X extends Call | Form = never>(
+export function list<X extends SqlNode = never>(
   span: Span,
   elements: readonly aql.Expression<X>[],
 ): aql.ArrayLiteral<X> {

@@ -55,6 +55,7 @@ import {
 } from '../expressions/typed.ts';
 import { expanding, inDomain } from '../user-types.ts';
 import { storedExpression, storedStatement } from '../stored/print-stored.ts';
+import { tryBindProgram } from './bind-program.ts';
 
 export interface BoundRoutine extends RoutineCall {
   readonly operands: readonly Typed[];
@@ -229,7 +230,7 @@ function emitCall(
       throw sqlError('42P17', `functions in ${clause} must be marked IMMUTABLE`);
     throw unsupported(
       `calling ${name}() in ${clause}`,
-      'Use a function that is one expression without subqueries, or fill a column in a trigger.',
+      'Use a function without queries or recursion, or fill a column in a trigger.',
       location,
     );
   }
@@ -298,7 +299,7 @@ export function soleExpression(tree: pg.Node | undefined): pg.Node | undefined {
 }
 
 function inlineBody(
-  { language, body, statements, equivalent, settings, isSecurityDefiner, returnsSet }: SqlRoutine,
+  { language, body, statements, settings, isSecurityDefiner, returnsSet }: SqlRoutine,
   { context, nodes }: Site,
 ): pg.Node | undefined {
   const { schema } = context;
@@ -306,12 +307,13 @@ function inlineBody(
   const isRequired = nodes === undefined;
   if (
     returnsSet === true ||
-    (!isRequired && (language !== 'sql' || isSecurityDefiner === true || settings !== undefined))
+    language !== 'sql' ||
+    (!isRequired && (isSecurityDefiner === true || settings !== undefined))
   )
     return undefined;
   const trees =
     statements?.map((text) => storedStatement(text, schema)) ??
-    schema.parseBody(language === 'sql' ? body : (equivalent ?? '')).map(({ tree }) => tree);
+    schema.parseBody(body).map(({ tree }) => tree);
   let node = trees.length === 1 ? soleExpression(trees[0]) : undefined;
   walk(node, (each) => {
     if ('SubLink' in each) node = undefined;
@@ -319,7 +321,8 @@ function inlineBody(
   return node;
 }
 
-function tryInline({ entry, operands, result }: BoundRoutine, site: Site): Typed | undefined {
+function tryInline(bound: BoundRoutine, site: Site): Typed | undefined {
+  const { entry, operands, result } = bound;
   const { context } = site;
   const routine = entry.sql!.routine!;
   if (
@@ -328,6 +331,7 @@ function tryInline({ entry, operands, result }: BoundRoutine, site: Site): Typed
     operands.some((each) => each.dependence === dependence.volatile)
   )
     return undefined;
+  if (routine.language === 'plpgsql') return tryBindProgram(bound, operands, site);
   const inputs = routine.parameters.flatMap((each, i) =>
     isInput(each) ? { name: each.name, value: operands[i]! } : [],
   );
@@ -355,7 +359,7 @@ function tryInline({ entry, operands, result }: BoundRoutine, site: Site): Typed
       tryFit(
         expanding(context, () => bind(node, inner)),
         result,
-        routine.language === 'sql' ? 'assignment' : 'explicit',
+        'assignment',
         context,
       );
     if (fitted === undefined) return undefined;

@@ -1,6 +1,6 @@
 // The expressions of stored code. Those without subqueries skip the planner, and are evaluated directly.
 import { awaited, perform, type Awaitable, type Task, type Value } from '@themisdb/base';
-import { mustFitBudget, types, type pg, type SqlContext, type SqlType } from '@themisdb/sql';
+import { mustFitBudget, type pg, type SqlContext, type SqlType } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/catalog';
 import {
   compileExpression,
@@ -13,36 +13,20 @@ import type { PlanNode } from '../../plan/node.ts';
 import { isAggregateCall } from '../expressions/bind-call.ts';
 import { isUserAggregate } from './bind-routine.ts';
 import { binders, parameterVariables } from '../bind.ts';
-import { resolved, tryCoerce, tryFit } from '../expressions/coerce.ts';
+import { resolved } from '../expressions/coerce.ts';
 import {
   bind,
   BindContext,
   clockParameter,
   parameterArray,
-  shared,
   type Scope,
   type Site,
   type SqlSchema,
+  type AssignmentTarget,
 } from '../context.ts';
-import { fieldsOf, Scope as NameScope } from '../scope.ts';
-import { withPart } from '../expressions/subscripts.ts';
-import { walk, type ModifiedType } from '../tree.ts';
-import {
-  arrayOf,
-  constant,
-  form,
-  isNull,
-  literal,
-  typed,
-  type Typed,
-} from '../expressions/typed.ts';
-import { inDomain } from '../user-types.ts';
-
-/** The place to which an expression is assigned. */
-export interface AssignmentTarget extends ModifiedType {
-  /** For an assignment to an element or a field: the whole value, and the steps to the part. */
-  readonly part?: { readonly whole: pg.Node; readonly steps: readonly pg.Node[] };
-}
+import { Scope as NameScope } from '../scope.ts';
+import { walk } from '../tree.ts';
+import { assignedInCode } from './code-assignment.ts';
 
 export interface CodeEvaluation {
   readonly context: EvaluationContext;
@@ -61,32 +45,6 @@ export interface CodeExpression {
   readonly isVolatile: boolean;
   readonly sessionCalls: ReadonlySet<string>;
   evaluate(params: readonly Value[], clock: Value, evaluation: CodeEvaluation): Awaitable<Value>;
-}
-
-/** PL/pgSQL converts through the text form if there is no assignment cast, and converts rows field by field. */
-function converted(value: Typed, target: ModifiedType, site: Site): Typed {
-  const { context } = site;
-  const { fields } = target.type;
-  if (fields !== undefined && value.type.fields !== undefined && value.type !== target.type) {
-    const row = shared(value, site);
-    const given = fieldsOf(row);
-    const items = fields.map(({ type, typmod = -1 }, i) =>
-      converted(given[i] ?? constant(null, type), { type, typmod }, site),
-    );
-    return typed(
-      form('case', [
-        isNull(row.expression),
-        literal(null),
-        arrayOf(items.map(({ expression }) => expression)),
-      ]),
-      target.type,
-      items,
-    );
-  }
-  return (
-    tryFit(value, target, 'assignment', context) ??
-    tryFit(tryCoerce(value, types.text, 'explicit', context)!, target, 'explicit', context)!
-  );
 }
 
 function needsPlanner(tree: unknown, schema: SqlSchema): boolean {
@@ -125,17 +83,7 @@ export function compileCodeExpression(
     setCall: (call) => ((hasSet = true), call),
   };
   const given = bind(node, site);
-  const whole = target?.part
-    ? withPart(
-        bind(target.part.whole, site),
-        target.part.steps,
-        (type) => converted(given, { type, typmod: -1 }, site),
-        site,
-      )
-    : given;
-  const value = target
-    ? inDomain(converted(whole, target, site), target.domain, site)
-    : resolved(whole, context);
+  const value = target ? assignedInCode(given, target, site) : resolved(given, context);
   if (hasSet || !nodes.every((each) => each.type === 'let')) return undefined;
   const { literals, hasParameterArray } = context;
   const names = [

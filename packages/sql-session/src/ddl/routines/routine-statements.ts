@@ -34,7 +34,7 @@ import {
   type Volatility,
   quoteIdentifier,
 } from '@themisdb/sql';
-import { equivalentQuery, mustHaveParsableLength, parseProgram } from '../../plpgsql/parser.ts';
+import { mustHaveParsableLength, parseProgram } from '../../plpgsql/parser.ts';
 import { parseSqlBody, returnsColumn, bodyNames } from '../../plpgsql/sql-body.ts';
 import { returnsPseudoType, type Program, type Sql } from '../../plpgsql/syntax.ts';
 import {
@@ -180,7 +180,6 @@ export async function createFunction(create: pg.CreateFunctionStmt, ddl: Ddl): P
     routine = {
       ...routine,
       runsStatements: program.runsStatements,
-      equivalent: equivalentQuery(program),
     };
   await store(name, routine, replace, ddl);
   if (isChecked)

@@ -40,6 +40,8 @@ export function bindingSchema(
     userType: (name, schema) => names.userType(name, schema),
     routines: (name, schema) => names.routines(name, schema),
     parseBody: (text) => statement.parser.parse(text),
+    compileBody: (call, binder) =>
+      statement.scope.engine.compileBody(call, binder, statement.scope),
     hasRoutines: (schema) => names.hasRoutines(schema),
     context,
     setting: (name) => statement.scope.setting(name),
